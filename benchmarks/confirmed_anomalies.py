@@ -17,7 +17,7 @@ from wavetank.core.defects.confirmations import CONFIRMATIONS_FILE, read_confirm
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.programs.kubernetes.confirm import Verdict, confirm
+from wavetank.programs.kubernetes.confirm import ConfirmationVerdict, confirm
 from wavetank.programs.kubernetes.releases import find_release
 
 TRACES = Path(__file__).parent.parent / "traces"
@@ -60,7 +60,9 @@ def main() -> int:
             f"{name},{verdict},{version}\n" for (name, version), verdict in sorted(rows.items())
         )
         CONFIRMATIONS_FILE.write_text("id,verdict,release\n" + "".join(lines))
-    confirmed = {name: e.shown for name, e in results.items() if e.verdict is Verdict.CONFIRMED}
+    confirmed = {
+        name: e.shown for name, e in results.items() if e.verdict is ConfirmationVerdict.CONFIRMED
+    }
     reliable = {name for name, shown in confirmed.items() if shown >= 0.9 * options.tries}
     for title, names, counted in (
         ("sampled anomalies confirmed in nine tries of ten", results.keys() & SAMPLE, reliable),

@@ -23,7 +23,7 @@ from side_by_side import SmallSteps
 
 from wavetank.cli import GC_THRESHOLD
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
@@ -37,7 +37,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
 from wavetank.model.cluster.process_actions import CatchUp, Relist
-from wavetank.model.cluster.recovery import happenings
+from wavetank.model.cluster.recovery import spontaneous_container_actions
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.evolve import evolve
@@ -88,7 +88,7 @@ def follow(run: Run[ControlPlane], actions: Iterable[Action]) -> None:
     """Take the enabled actions; exit if an invariant is violated."""
     for finding in run.follow(actions):
         sys.exit(f"{finding.invariant.name} is violated: {finding.evidence[0]}")
-    run.roll_back(run.world, run.readings, 0)
+    run.roll_back(run.state, run.readings, 0)
 
 
 def is_at_rest(plane: ControlPlane) -> bool:
@@ -103,9 +103,9 @@ def is_at_rest(plane: ControlPlane) -> bool:
 
 def heartbeat(run: Run[ControlPlane]) -> None:
     """Advance time by ten seconds and let every process catch up."""
-    follow(run, (PassTime(HEARTBEAT), *map(CatchUp, run.world.names)))
-    if run.world.clock % COMPACTION == 0:
-        follow(run, (CatchUp(run.world.names[0]), Compact()))
+    follow(run, (PassTime(HEARTBEAT), *map(CatchUp, run.state.names)))
+    if run.state.clock % COMPACTION == 0:
+        follow(run, (CatchUp(run.state.names[0]), Compact()))
 
 
 def come_to_rest(run: Run[ControlPlane]) -> None:
@@ -113,10 +113,10 @@ def come_to_rest(run: Run[ControlPlane]) -> None:
     for _ in range(ROUNDS_MOST):
         heartbeat(run)
         for _ in range(2):
-            plane = run.world
-            follow(run, (*map(Relist, plane.streams), *happenings(plane)))
+            plane = run.state
+            follow(run, (*map(Relist, plane.streams), *spontaneous_container_actions(plane)))
             follow(run, map(CatchUp, plane.names))
-        if is_at_rest(run.world):
+        if is_at_rest(run.state):
             return
     sys.exit(f"the Deployments have not converged after {ROUNDS_MOST} rounds")
 
@@ -130,8 +130,8 @@ def day(share: int, seconds: int) -> Figures:
     """Simulate ``seconds`` of a cluster scaled down by ``share``, printing progress."""
     gc.set_threshold(GC_THRESHOLD)
     services, nodes, rollouts = SERVICES // share, NODES // share, ROLLOUTS * seconds // DAY or 1
-    layer = layer_named("kube")
-    safety = [i for i in invariants_for(layer) if i.kind not in (Kind.SOMETIMES, Kind.EVENTUALLY)]
+    model = model_named("kube")
+    safety = [i for i in invariants_for(model) if i.kind not in (Kind.SOMETIMES, Kind.EVENTUALLY)]
     steps, empty, began = SmallSteps(), resident(), process_time()
     config = KubeConfig(
         nodes=tuple(map(node, range(nodes))),
@@ -139,7 +139,7 @@ def day(share: int, seconds: int) -> Figures:
         max_user_operations=rollouts,
         watch_window=4 * nodes,
     )
-    run = Run(layer, config, Checker.of(layer, safety))
+    run = Run(model, config, Checker.of(model, safety))
 
     def tell(what: str) -> None:
         spent = process_time() - began
@@ -147,16 +147,16 @@ def day(share: int, seconds: int) -> Figures:
         print(f"{what}: {figures}, {resident():.0f} MiB", flush=True)
 
     come_to_rest(run)
-    objects = len(run.world.store.keys)
+    objects = len(run.state.store.keys)
     tell(f"{services} services are up on {nodes} nodes, {objects:,} objects")
-    morning, steps.count, began = run.world.clock, 0, process_time()
+    morning, steps.count, began = run.state.clock, 0, process_time()
     for done in range(1, rollouts + 1):
         run.step(RollOut(f"default/service-{done % services}", f"web:{done + 1}"))
         come_to_rest(run)
-        while run.world.clock < morning + seconds * done // rollouts:
+        while run.state.clock < morning + seconds * done // rollouts:
             heartbeat(run)
         if done % 10 == 0 or done == rollouts:
-            tell(f"  minute {(run.world.clock - morning) // 60}, rollout {done}")
+            tell(f"  minute {(run.state.clock - morning) // 60}, rollout {done}")
     return Figures(objects, (process_time() - began) / steps.count, resident() - empty)
 
 

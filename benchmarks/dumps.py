@@ -20,7 +20,7 @@ from typing import Any
 
 import yaml
 
-from wavetank.checks.placement import decide_placement, read_demand
+from wavetank.checks.placement import decide_placement, read_pod_demand
 from wavetank.checks.placing.questions import Question
 from wavetank.invariants.feasibility import ZONE_LABEL, deadline
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
@@ -125,7 +125,7 @@ def main(nodes: str = "5000", form: str = "json", keep: str = "") -> None:
     with tempfile.TemporaryDirectory() as folder:
         path = Path(keep or f"{folder}/cluster.{form}")
         size, began = path.write_text(dump(int(nodes), form)), process_time()
-        wanted = read_demand([str(path)])
+        wanted = read_pod_demand([str(path)])
     print(f"{len(wanted.pods):,} pods, {size / 1e6:.0f} MB: read in {process_time() - began:.1f} s")
     gc.freeze()
     gc.enable()

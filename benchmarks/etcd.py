@@ -14,7 +14,7 @@ from steps import STEPS, steps_a_second
 
 from wavetank.core.extensions import invariants_for
 from wavetank.core.histories.jepsen import read_history
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.programs.etcd.server import find_binary
 from wavetank.selftest.conformance.etcd.differential import (
@@ -30,10 +30,10 @@ PORCUPINE = 0.64 / 102
 
 def monitors(name: str) -> None:
     """Time the same random walks with all invariants, and without the refinement invariants."""
-    layer = layer_named(name)
-    every = invariants_for(layer)
+    model = model_named(name)
+    every = invariants_for(model)
     fewer = [each for each in every if not each.check.__module__.endswith("etcd.refinement")]
-    rates = [steps_a_second(layer, invariants, STEPS[name])[0] for invariants in (every, fewer) * 2]
+    rates = [steps_a_second(model, invariants, STEPS[name])[0] for invariants in (every, fewer) * 2]
     with_it, without = max(rates[::2]), max(rates[1::2])
     print(f"{name}: {with_it:,.0f} steps/s with all {len(every)} invariants")
     print(

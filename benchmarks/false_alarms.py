@@ -24,10 +24,10 @@ from wavetank.core.traces.trace_file import save_trace
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.search.hunts.scenario_runs import seed_slices
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.hunts.scenario_runs import seeds_by_task
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import read_scenarios
-from wavetank.search.scenarios.shrink import simplest_outcome
+from wavetank.search.scenarios.shrink import shrink_to_minimal_outcome
 
 SCENARIOS = "alarms.jsonl"
 SHRINK_SECONDS = 3
@@ -38,7 +38,7 @@ def report_trace(folder: Path, now: HuntProgress) -> None:
         print(f"after {now.steps:,} actions: {save_trace(now.found, folder)}", flush=True)
 
 
-def save_scenario(folder: Path, outcome: Outcome) -> None:
+def save_scenario(folder: Path, outcome: ScenarioOutcome) -> None:
     folder.mkdir(parents=True, exist_ok=True)
     with (folder / SCENARIOS).open("a", encoding="utf-8") as file:
         print(outcome.scenario.to_json(), file=file)
@@ -46,10 +46,10 @@ def save_scenario(folder: Path, outcome: Outcome) -> None:
 
 def triage(path: Path) -> int:
     """Play saved scenarios, print the first alarm of each invariant shrunk, and count them all."""
-    request = HuntRequest.of(world="kube")
+    request = HuntRequest.of(model="kube")
     assert request.scenarios is not None
     adapt, scenarios = request.scenarios.adapt, read_scenarios(path)
-    search = ScenarioSearch(Checker.of(request.layer, request.asked), Random(0), adapt=adapt)
+    search = ScenarioSearch(Checker.of(request.model, request.asked), Random(0), adapt=adapt)
     alarms: list[str] = []
     for number, scenario in enumerate(scenarios, 1):
         if (outcome := search.play(scenario)) is None:
@@ -58,7 +58,7 @@ def triage(path: Path) -> int:
             alarms.append(name := outcome.run.findings[0].invariant.name)
             if alarms.count(name) == 1:
                 is_late = partial(is_after, time.process_time() + SHRINK_SECONDS)
-                outcome = simplest_outcome(outcome, adapt, is_late)
+                outcome = shrink_to_minimal_outcome(outcome, adapt, is_late)
                 print(f"{path}:{number}: {name}: {outcome.run.findings[0].evidence[0]}")
                 print(outcome.scenario.to_json(), flush=True)
     print(f"{len(alarms)} of {len(scenarios)} scenarios raise an alarm")
@@ -88,9 +88,9 @@ def main() -> int:
         parser.error("expected MODEL FIRST_SEED LAST_SEED, or --triage FILE")
     small_steps = alarms = 0
     for seed in range(options.seeds[0], options.seeds[1] + 1):
-        request = HuntRequest.of(world=options.model, budget=options.steps, seed=seed)
+        request = HuntRequest.of(model=options.model, budget=options.steps, seed=seed)
         if plan := request.scenarios:
-            part = len(seed_slices()) if options.generated else None
+            part = len(seeds_by_task()) if options.generated else None
             plan = evolve(plan, part=part, on_violation=partial(save_scenario, options.out))
         # Shrinking would add its replays to the small steps.
         request = evolve(request, scenarios=plan, shrinks=False, samples=sys.maxsize)

@@ -16,7 +16,7 @@ from pathlib import Path
 from time import process_time
 
 from wavetank.core.defects.bank import put_back
-from wavetank.invariants.invariant import LEVELS
+from wavetank.invariants.invariant import LEVELS_BY_SELECTOR
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 harmless = import_module("tests.invariants.harmless_changes")
@@ -26,9 +26,11 @@ def hunt(change, options):
     """Return the number of runs, and the first evidence and scenario by invariant and verdict."""
     end, runs, alarms = process_time() + options.seconds, 0, {}
     with put_back(change.defect):
-        for each in harmless.play_scenarios(change.subjects, LEVELS[options.level], options.seed):
+        for each in harmless.play_scenarios(
+            change.subjects, LEVELS_BY_SELECTOR[options.level], options.seed
+        ):
             runs += 1
-            is_open = each.run.calm is not None and each.run.calm.verdict == "not_reached"
+            is_open = each.run.recovery is not None and each.run.recovery.verdict == "not_reached"
             for found in each.run.findings:
                 key = "undecided" if is_open else "violated", found.invariant.name
                 alarms.setdefault(key, (found.evidence[0], each.scenario.to_json()))

@@ -27,7 +27,7 @@ def main(seconds: str = "600", search: str = "") -> None:
     """Print the peak memory after each tenth of the time."""
     gc.set_threshold(GC_THRESHOLD)
     budget = Budget(seconds=float(seconds), of_cpu=True)
-    request = evolve(HuntRequest.of(world="kube", budget=budget, seed=1), shrinks=False)
+    request = evolve(HuntRequest.of(model="kube", budget=budget, seed=1), shrinks=False)
     if search == "walks":
         request = evolve(request, scenarios=None)
     due = [float(seconds) * tenth / REPORTS for tenth in range(1, REPORTS)]

@@ -17,7 +17,7 @@ from attrs import evolve
 from side_by_side import SmallSteps, main
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.config import example_node, web_deployment
@@ -38,7 +38,7 @@ SMALL = SmallSteps()
 
 def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, float]:
     """Return the CPU milliseconds per random action, and per small step, at this cluster size."""
-    layer = layer_named("kube")
+    model = model_named("kube")
     web = web_deployment()
     objects = tuple(
         evolve(web, metadata=evolve(web.metadata, name=f"web-{i}")) for i in range(deployments)
@@ -46,12 +46,12 @@ def milliseconds_a_step(deployments: int, least_nodes: int = 3) -> tuple[float, 
     nodes = tuple(
         example_node(f"n{i}", f"zone-{i % 3}") for i in range(max(least_nodes, deployments))
     )
-    config = layer.config(nodes=nodes, objects=objects)
-    run = Run(layer, config, Checker.of(layer, invariants_for(layer)))
+    config = model.config(nodes=nodes, objects=objects)
+    run = Run(model, config, Checker.of(model, invariants_for(model)))
     for _ in range(ROUNDS):
-        for action in layer.calm(run.world):
+        for action in model.recovery(run.state):
             run.try_step(action)
-    random, choice, steps, spent = Random(0), ActionSampler(layer), 0, 0.0
+    random, choice, steps, spent = Random(0), ActionSampler(model), 0, 0.0
     SMALL.count = 0
     for _ in range(EPISODES):
         resumed = Run.resume(run)

@@ -32,20 +32,20 @@ def one_cluster() -> None:
 def many_clusters() -> None:
     """Run each of several random configurations once."""
     from wavetank.core.extensions import invariants_for
-    from wavetank.core.models import layer_named, swarm_of
+    from wavetank.core.models import config_sampler_of, model_named
     from wavetank.core.runs.run import Run
     from wavetank.invariants.checker import Checker
 
-    layer, draw, random = layer_named("kube"), swarm_of("kube"), Random(1)
+    model, draw, random = model_named("kube"), config_sampler_of("kube"), Random(1)
     assert draw is not None
-    checker = Checker.of(layer, invariants_for(layer))
+    checker = Checker.of(model, invariants_for(model))
     for number in range(CLUSTERS):
-        run = Run(layer, draw(Random(number)), checker)
+        run = Run(model, draw(Random(number)), checker)
         for _ in range(ROUNDS):
-            if run.findings or run.follow(layer.calm(run.world)):
+            if run.findings or run.follow(model.recovery(run.state)):
                 break
-            row = random.choice([row for row in layer.rules if row.allowed(run.world)])
-            if actions := list(row.enabled(run.world)):
+            row = random.choice([row for row in model.rules if row.allowed(run.state)])
+            if actions := list(row.enabled(run.state)):
                 run.take(row, random.choice(actions))
         if not run.findings:
             run.settle()
@@ -56,9 +56,9 @@ def measure() -> Mapping[str, float]:
     gc.set_threshold(200_000)  # as in a command
     began = process_time()
     from wavetank.core.extensions import invariants_for
-    from wavetank.core.models import layer_named
+    from wavetank.core.models import model_named
 
-    invariants_for(layer_named("kube"))
+    invariants_for(model_named("kube"))
     figures, steps = {"imports": 1 / (process_time() - began)}, SmallSteps()
     hunts: dict[str, Callable[[], None]] = {
         "one cluster, small steps": one_cluster,

@@ -34,7 +34,7 @@ def main(seconds: str = "3", *names: str) -> None:
     chosen = tuple(each for each in mistakes() if each.id in names or not names)
     for result in run_oracle_in_subprocess(
         MutationTestRequest(
-            "invariants", MODEL_DIR.parent, chosen, float(seconds), worlds=("kube",)
+            "invariants", MODEL_DIR.parent, chosen, float(seconds), models=("kube",)
         )
     ):
         if not isinstance(result, str):

@@ -45,7 +45,7 @@ def test_machine(monkeypatch: Any) -> None:
         case().runTest()
     except _Found as found:
         run, seconds = found.args
-        clean = Run(run.layer, run.config, run.checker)
+        clean = Run(run.model, run.config, run.checker)
         verdict = "false alarm" if clean.follow(run.actions) or clean.settle() else "found"
         name = run.findings[0].invariant.name
         Path(RESULT_FILE).write_text(f"{verdict} after {seconds:.1f} s: {name}", encoding="utf-8")

@@ -7,7 +7,7 @@ import sys
 from random import Random
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.invariants.checker import Checker
 from wavetank.search.walks.random_walk import generate_episodes
 
@@ -21,10 +21,10 @@ def resident_mib() -> float:
 
 def main(name: str = "raft") -> None:
     """Print the peak memory after each tenth of the steps, and its growth over the second half."""
-    layer = layer_named(name)
-    checker = Checker.of(layer, invariants_for(layer))
+    model = model_named(name)
+    checker = Checker.of(model, invariants_for(model))
     done, marks = 0, []
-    for run in generate_episodes(layer, layer.config(), checker, Random(0)):
+    for run in generate_episodes(model, model.config(), checker, Random(0)):
         done += len(run.actions) - run.inherited
         while done >= (len(marks) + 1) * STEPS // 10:
             marks.append(resident_mib())

@@ -19,9 +19,9 @@ from wavetank.search.hunts.detection_benchmark import build_benchmark_request
 from wavetank.search.hunts.hunt import HuntOptions, hunt
 
 
-def outcome_of(world: Any) -> str:
+def outcome_of(state: Any) -> str:
     """Return a digest of what users can see: the stored objects and the nodes."""
-    return digest((world.store, world.machines))
+    return digest((state.store, state.machines))
 
 
 def explain(defect: str, seconds: str, seed: int) -> str:
@@ -29,7 +29,7 @@ def explain(defect: str, seconds: str, seed: int) -> str:
     runs: list[Run[Any]] = []
     options = HuntOptions(request.variants, swarm=request.swarm, scenarios=request.scenarios)
     result = hunt(
-        request.layer,
+        request.model,
         request.config,
         request.asked,
         budget=request.budget,
@@ -39,11 +39,11 @@ def explain(defect: str, seconds: str, seed: int) -> str:
     )
     if result.traces:
         return f"found by {result.traces[0].invariant}"
-    unchecked = Checker.of(request.layer, ())
+    unchecked = Checker.of(request.model, ())
     for number, run in enumerate(runs, 1):
-        clean = Run(request.layer, run.config, unchecked)
-        clean.follow((*run.actions, *(run.calm.actions if run.calm else ())))
-        if outcome_of(clean.world) != outcome_of((run.calm or run).world):
+        clean = Run(request.model, run.config, unchecked)
+        clean.follow((*run.actions, *(run.recovery.actions if run.recovery else ())))
+        if outcome_of(clean.state) != outcome_of((run.recovery or run).state):
             return f"missed, although it changed run {number} of {len(runs)}"
     return f"missed, and it changed none of {len(runs)} runs"
 

@@ -23,7 +23,7 @@ from time import process_time
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.checker import Checker
@@ -64,20 +64,20 @@ def come_to_rest(run: Run, among: list[int]) -> None:
 def question(changes: str, writes: str, case: str) -> SearchProblem:
     """Return the search's bounds and the actions that precede it."""
     words = f"terms=2 entries_max=4 link_capacity=8 {CHANGES[changes][0]} {WRITES[writes]}"
-    invariants = [invariant_named(RAFT, "election_safety")]
+    invariants = [lookup_invariant(RAFT, "election_safety")]
     bounds = f"{words} {CASES[case][0]}".split()
     only = (*ONLY, f"deliver source={NEW_SIDE[changes]} target={NEW_SIDE[changes]}")
     found = build_search_problem(
         RAFT, bounds, invariants, only=only, without=["report_unreachable"]
     )
     run = Run(RAFT, found.config, Checker.of(RAFT, ()))
-    others = [member for member in run.world.ids if member != 3]
+    others = [member for member in run.state.ids if member != 3]
     for action in (TimeOut(1), *CHANGES[changes][1]):
         run.step(action)
         come_to_rest(run, others)
     run.step(Propose(1))
     come_to_rest(run, [member for member in others if member != 2])
-    while run.world.running(3).log.last_index < run.world.running(1).log.last_index:
+    while run.state.running(3).log.last_index < run.state.running(1).log.last_index:
         run.follow((Sync(3), HearDisk(3), Deliver(3, 1), Deliver(1, 3)))
     return evolve(found, after=tuple(run.actions))
 

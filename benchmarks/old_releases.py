@@ -23,10 +23,10 @@ from typing import NamedTuple
 from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.findings import Judge
-from wavetank.programs.kubernetes.invariants import real_checker
+from wavetank.programs.kubernetes.findings import TrialRunner
+from wavetank.programs.kubernetes.invariants import real_component_checker
 from wavetank.programs.kubernetes.releases import find_release
-from wavetank.programs.kubernetes.trials import Trial, trial_of
+from wavetank.programs.kubernetes.trials import Trial, trial_from_scenario
 from wavetank.search.scenarios.seed_corpus import seed_with_id
 
 KUBE = model_named("kube")
@@ -81,7 +81,7 @@ CASES = (
 # fmt: on
 
 
-def outcome(judge: Judge, trial: Trial) -> str:
+def outcome(judge: TrialRunner, trial: Trial) -> str:
     """Play a trial, and return the name of the violated invariant, ``PASSED`` or ``UNDECIDED``."""
     try:
         runs = judge.runs(trial)
@@ -105,14 +105,14 @@ def main() -> int:
         parser.error(f"{min(unknown)} is not one of {', '.join(each.bug for each in CASES)}")
     cases = [each for each in CASES if each.bug in options.bugs or not options.bugs]
     release = cache(lambda version: find_release(options.folder / version))
-    checker, shown = real_checker(KUBE), 0
+    checker, shown = real_component_checker(KUBE), 0
     for case in cases:
-        trial = trial_of(KUBE, seed_with_id(case.seed))
+        trial = trial_from_scenario(KUBE, seed_with_id(case.seed))
         assert trial is not None
         reference = (release(case.fixed),) if case.invariant == COMPARISON else ()
         line, counts = f"{case.bug:8} seed:{case.seed:<5}", []
         for version in case.old, case.fixed:
-            judge = Judge(checker, (*reference, release(version)))
+            judge = TrialRunner(checker, (*reference, release(version)))
             counts.append(Counter(outcome(judge, trial) for _ in range(PLAYS)))
             line += f" {version}: {counts[-1][case.invariant]}/{PLAYS} "
             for other in counts[-1].keys() - {case.invariant, PASSED}:

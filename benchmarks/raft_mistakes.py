@@ -18,19 +18,19 @@ from wavetank.selftest.mutants.mutations import Mutation
 HERE = Path(__file__).parent
 
 
-def seen_by(world: str, variant: str, seconds: float) -> str:
+def seen_by(model_name: str, variant: str, seconds: float) -> str:
     """Return the time to the first violation and the invariant's name, or "survives"."""
     from wavetank.core.defects.bank import defect_named
     from wavetank.core.extensions import invariants_for
-    from wavetank.core.models import layer_named, variants_of
+    from wavetank.core.models import model_named, variants_of
     from wavetank.invariants.checker import Checker
     from wavetank.search.walks.random_walk import generate_episodes
 
-    layer = layer_named(world)
-    checker = Checker.of(layer, invariants_for(layer))
-    config = variants_of(world).get(variant) or defect_named(variant).config or layer.config()
+    model = model_named(model_name)
+    checker = Checker.of(model, invariants_for(model))
+    config = variants_of(model_name).get(variant) or defect_named(variant).config or model.config()
     began = process_time()
-    for number, run in enumerate(generate_episodes(layer, config, checker, Random(0))):
+    for number, run in enumerate(generate_episodes(model, config, checker, Random(0))):
         if run.findings or (number % (3 if number < 120 else 23) == 0 and run.settle()):
             return f"{process_time() - began:5.1f} s  {run.findings[0].invariant.name}"
         if process_time() - began > seconds:
@@ -45,7 +45,7 @@ def main(seconds: str = "20", *names: str) -> None:
         if names and name not in names:
             continue
         path = (HERE.parent / "model" / "raft" / f"{file}.py").resolve()
-        world = "etcd" if path.parent.name == "etcd" else "raft"
+        state = "etcd" if path.parent.name == "etcd" else "raft"
         if os.fork():
             os.wait()
             continue
@@ -53,7 +53,7 @@ def main(seconds: str = "20", *names: str) -> None:
         inject_mutation(
             Mutation(file, name, 1, right, start, start + len(right), wrong, name), path
         )
-        print(f"{name:5} {variant:20} {seen_by(world, variant, float(seconds))}", flush=True)
+        print(f"{name:5} {variant:20} {seen_by(state, variant, float(seconds))}", flush=True)
         os._exit(0)
 
 

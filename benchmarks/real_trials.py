@@ -26,12 +26,22 @@ from random import Random
 from wavetank.core.models import model_named
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.programs.kubernetes.component import CannotJudge, LacksFeature
-from wavetank.programs.kubernetes.invariants import known_bug_of, real_checker
+from wavetank.programs.kubernetes.invariants import known_bug_of, real_component_checker
 from wavetank.programs.kubernetes.releases import find_release
 from wavetank.programs.kubernetes.run import RealRun
-from wavetank.programs.kubernetes.trials import Trial, new_trial, play, subject_of, trial_of
+from wavetank.programs.kubernetes.trials import (
+    Trial,
+    new_trial_from_seeds,
+    run_trial,
+    subject_of,
+    trial_from_scenario,
+)
 from wavetank.search.generation.devices import REAL_SUBJECTS
-from wavetank.search.scenarios.seed_corpus import real_seeds, seed_with_id, shipped_seeds
+from wavetank.search.scenarios.seed_corpus import (
+    seed_with_id,
+    seeds_for_real_components,
+    shipped_seeds,
+)
 
 KUBE = model_named("kube")
 
@@ -42,15 +52,17 @@ def trial_named(name: str) -> Trial | None:
         return Trial.from_json(name)
     source, number, *rest = name.split(":")
     if source == "seed":
-        seed = real_seeds()[int(number)] if number.isdecimal() else seed_with_id(number)
-        return trial_of(KUBE, [*seed.expanded()][int(rest[0])] if rest else seed)
-    parents = [each for each in real_seeds() if subject_of(each) in rest]
-    return new_trial(KUBE, Random(int(number)), parents or shipped_seeds())
+        seed = (
+            seeds_for_real_components()[int(number)] if number.isdecimal() else seed_with_id(number)
+        )
+        return trial_from_scenario(KUBE, [*seed.expanded()][int(rest[0])] if rest else seed)
+    parents = [each for each in seeds_for_real_components() if subject_of(each) in rest]
+    return new_trial_from_seeds(KUBE, Random(int(number)), parents or shipped_seeds())
 
 
 def seed_names(form: str, pattern: str) -> Iterator[str]:
     """Yield the names of the corpus's trials in one form."""
-    for number, seed in enumerate(real_seeds()):
+    for number, seed in enumerate(seeds_for_real_components()):
         if not seed.matches(pattern):
             continue
         if form != "branches":
@@ -94,7 +106,11 @@ def main() -> None:
     parser.add_argument("--part", default="0/1")
     parser.add_argument("--stories", type=Path, help="folder for the story of each alarm")
     options = parser.parse_args()
-    release, checker, words = find_release(options.folder), real_checker(KUBE), options.words
+    release, checker, words = (
+        find_release(options.folder),
+        real_component_checker(KUBE),
+        options.words,
+    )
     if options.mode == "seeds":
         names = list(seed_names(options.form, options.only))
     elif options.mode == "new":
@@ -114,7 +130,7 @@ def main() -> None:
         line = {"name": name, "subject": trial.subject, "real": trial.components}
         whole = {"trial": trial.to_json()}
         try:
-            run = play(trial, checker, release)
+            run = run_trial(trial, checker, release)
         except LacksFeature as error:
             counts.update({"runs": -1, f"skipped: {error}": 1})
             continue

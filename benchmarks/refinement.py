@@ -17,13 +17,13 @@ from scripted_bugs import judge_script
 from wavetank.core.defects.bank import all_defects, put_back
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import (
-    format_tally,
+    count_run_coverage,
+    format_refinement_coverage,
     is_refinement,
+    pop_refinement_coverage,
     refinement_invariants,
-    take_tally,
-    tally_run,
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.trace_file import read_trace
@@ -53,12 +53,12 @@ REFINED_MODULES = {
 def refinement_only(request):
     """Return the refinement invariants, and those that guide the search and the calm phase."""
     targets = (each for each in request.asked if each.kind in (Kind.SOMETIMES, Kind.EVENTUALLY))
-    return (*refinement_invariants(request.layer), *targets)
+    return (*refinement_invariants(request.model), *targets)
 
 
 def runs_of(model, invariants_of):
-    request = HuntRequest.of(world=model)
-    checker = Checker.of(request.layer, invariants_of(request))
+    request = HuntRequest.of(model=model)
+    checker = Checker.of(request.model, invariants_of(request))
     configs = (request.config, *request.variants)
     return MultiConfigWalk(checker, configs, Random(0), request.swarm, None)
 
@@ -78,12 +78,12 @@ def steps(model, count):
         if any(is_refinement(finding.invariant) for finding in run.findings):
             print(run.config, *(action.sentence() for action in run.actions), sep="\n")
             sys.exit(f"FAILED: {run.findings[0].evidence}")
-        tally_run(run.readings.ghosts)
-        tally += take_tally()
+        count_run_coverage(run.readings.ghosts)
+        tally += pop_refinement_coverage()
         first = min(proof for _, proof, _ in tally if proof != "compare_and_swap")
         if sum(n for key, n in tally.items() if key[:2] == ("steps", first)) >= int(count):
             break
-    print(*format_tally(tally), sep="\n")
+    print(*format_refinement_coverage(tally), sep="\n")
     print("abstract steps:", ", ".join(f"{name} {n:,}" for name, n in sorted(taken.items())))
     print(f"no failure; {time.process_time():.0f} s of CPU")
 
@@ -95,12 +95,12 @@ def cost(model, count):
         runs.append(run)
         if sum(len(each.actions) for each in runs) >= int(count):
             break
-    layer, default = runs[0].layer, runs[0].checker.invariants
+    built_model, default = runs[0].model, runs[0].checker.invariants
     seconds = []
-    for invariants in (default, (*default, *refinement_invariants(layer))) * 2:
-        checker, began = Checker.of(layer, invariants), time.process_time()
+    for invariants in (default, (*default, *refinement_invariants(built_model))) * 2:
+        checker, began = Checker.of(built_model, invariants), time.process_time()
         for run in runs:
-            Run(layer, run.config, checker).follow(run.actions)
+            Run(built_model, run.config, checker).follow(run.actions)
         seconds.append(time.process_time() - began)
     print(f"{model}: a step costs {seconds[3] / seconds[2]:.2f} times as much with refinement")
 
@@ -110,7 +110,7 @@ def defects(count, *names):
     for name in names:
         request = HuntRequest.of(defect=name, budget=count)
         result = hunt(
-            request.layer,
+            request.model,
             request.config,
             refinement_only(request),
             budget=request.budget,
@@ -124,17 +124,17 @@ def defects(count, *names):
 
 def is_detected(defect):
     """Return whether a refinement check fails on the bug's scripted run or a saved trace."""
-    layer = layer_named(defect.layer)
-    liveness = (each for each in invariants_for(layer) if each.kind is Kind.EVENTUALLY)
-    invariants = (*refinement_invariants(layer), *liveness)  # the latter drive the recovery phase
+    model = model_named(defect.model)
+    liveness = (each for each in invariants_for(model) if each.kind is Kind.EVENTUALLY)
+    invariants = (*refinement_invariants(model), *liveness)  # the latter drive the recovery phase
     with put_back(defect):
         if defect.is_benchmark:
             findings = judge_script(defect.id, invariants)[1]
             return any(is_refinement(each.invariant) for each in findings)
-        paths = sorted(TRACES.glob(f"{layer.name}-{defect.id}-*"))
+        paths = sorted(TRACES.glob(f"{model.name}-{defect.id}-*"))
         assert paths, f"{defect.id} has no saved trace"
         for trace in map(read_trace, paths):
-            run = Run(layer, trace.config, Checker.of(layer, invariants))
+            run = Run(model, trace.config, Checker.of(model, invariants))
             findings = run.follow(trace.actions) or run.settle(trace.loop)
             if any(is_refinement(each.invariant) for each in findings):
                 return True

@@ -89,8 +89,8 @@ def main() -> None:
     if hasattr(os, "sched_setaffinity"):
         os.sched_setaffinity(0, {max(os.sched_getaffinity(0))})
     checkouts = options.release.resolve(), ROOT
-    world = str(options.manifests.resolve()) if options.manifests else "kube"
-    cluster = "--world", world, "--plain"
+    model_name = str(options.manifests.resolve()) if options.manifests else "kube"
+    cluster = "--world", model_name, "--plain"
     measure(checkouts, [*cluster, "--budget", "1"])  # writes the bytecode caches
     ratios, rates = [], []
     for seed in options.seeds.split(","):

@@ -17,23 +17,26 @@ from attrs import evolve
 
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.model.client.index import Cache
+from wavetank.model.apiserver.watch_cache import CachedObject
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.cache import snapshot_of
-from wavetank.model.scheduler.memory import Memory
-from wavetank.model.scheduler.node_selection import decide
-from wavetank.model.scheduler.spread import HARD, HOSTNAME, SOFT, SYSTEM
+from wavetank.model.scheduler.cache import build_cycle_snapshot
+from wavetank.model.scheduler.memory import SchedulerMemory
+from wavetank.model.scheduler.node_selection import select_node
+from wavetank.model.scheduler.spread import HARD, HOSTNAME_LABEL, SOFT, SYSTEM_DEFAULT_CONSTRAINTS
 
 WORKLOADS = 23
 
 
 def rules(app: str) -> dict[str, dict[str, Any]]:
     own = {"labelSelector": {"matchLabels": {"app": app}}}
-    term = {**own, "topologyKey": HOSTNAME}
-    over = [{**own, "topologyKey": each.topology_key, "maxSkew": 3} for each in SYSTEM]
+    term = {**own, "topologyKey": HOSTNAME_LABEL}
+    over = [
+        {**own, "topologyKey": each.topology_key, "maxSkew": 3}
+        for each in SYSTEM_DEFAULT_CONSTRAINTS
+    ]
     weighed = [{"weight": 9, "podAffinityTerm": term}]
     when = "DuringSchedulingIgnoredDuringExecution"
     return {
@@ -56,20 +59,22 @@ def template(number: int, rule: str) -> Any:
     return decode_object({"apiVersion": "v1", "kind": "Pod", **manifest})
 
 
-def on(pod: Pod, node: str) -> Cached:
-    return Cached(evolve(pod, spec=evolve(pod.spec, node_name=node)), 1)
+def on(pod: Pod, node: str) -> CachedObject:
+    return CachedObject(evolve(pod, spec=evolve(pod.spec, node_name=node)), 1)
 
 
 def measure(nodes: int, pods: int, rule: str) -> tuple[float, float]:
     kinds = [template(number, rule) for number in range(WORKLOADS)]
-    named = {f"n{n}": Cached(example_node(f"n{n}", f"z{n % 3}"), 1) for n in range(nodes)}
+    named = {f"n{n}": CachedObject(example_node(f"n{n}", f"z{n % 3}"), 1) for n in range(nodes)}
     running = {f"p{n}": on(kinds[n % WORKLOADS], f"n{n % nodes}") for n in range(pods)}
-    node_cache, bound = Cache.of(FrozenMap(named)), Cache.of(FrozenMap(running))
+    node_cache, bound = InformerCache.of(FrozenMap(named)), InformerCache.of(FrozenMap(running))
     gc.collect()
     times = []
     for number in range(14):
         pod, began = kinds[number % 7], process_time()
-        node = decide(pod, snapshot_of(View(("Pod", "Node"), (bound, node_cache)), Memory())).node
+        node = select_node(
+            pod, build_cycle_snapshot(View(("Pod", "Node"), (bound, node_cache)), SchedulerMemory())
+        ).node
         times.append(1000 * (process_time() - began))
         assert node
         bound = bound.set(f"new{number}", on(pod, node))

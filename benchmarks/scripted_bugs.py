@@ -19,7 +19,7 @@ from unittest.mock import patch
 
 from wavetank.core.defects.bank import all_defects, put_back
 from wavetank.core.extensions import invariants_for
-from wavetank.core.runs.run import Run, forget_initial_states
+from wavetank.core.runs.run import Run, clear_initial_state_cache
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
@@ -27,7 +27,7 @@ from wavetank.invariants.invariant import Level
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
-from wavetank.search.hunts.impact_search import search_for_harm
+from wavetank.search.hunts.impact_search import search_deviation_impact
 
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
@@ -42,16 +42,16 @@ def record_script(name):
             _, config, actions = origins.get(id(before), (None, before.config, ()))
             last[:] = origins[id(after)] = after, config, (*actions, action)
 
-    def noting_step(layer, state, action):
+    def noting_step(model, state, action):
         with patch.object(Model, "transitions", transitions):
-            done = step(layer, state, action)
-        note(state, action, done.world)
+            done = step(model, state, action)
+        note(state, action, done.state)
         return done
 
-    def noting_transitions(layer, state, action, **options):
-        for small, done in transitions(layer, state, action, **options):
-            note(state, small, done.world)
-            state = done.world
+    def noting_transitions(model, state, action, **options):
+        for small, done in transitions(model, state, action, **options):
+            note(state, small, done.state)
+            state = done.state
             yield small, done
 
     with patch.multiple(Model, step=noting_step, transitions=noting_transitions):
@@ -62,7 +62,7 @@ def record_script(name):
 def run_script(name, invariants):
     """Return the run of a bug's script and its recovery phase, up to the first violation."""
     config, actions = record_script(name)
-    forget_initial_states()
+    clear_initial_state_cache()
     run = Run(KUBE, config, Checker.of(KUBE, invariants))
     for action in actions:
         if not run.findings:
@@ -75,7 +75,7 @@ def run_script(name, invariants):
 def judge_script(name, invariants):
     """Return the verdict on a bug's script (violated, undecided or held), and the findings."""
     run = run_script(name, invariants)
-    if run.calm is not None and run.calm.verdict == "not_reached":
+    if run.recovery is not None and run.recovery.verdict == "not_reached":
         return "undecided", run.findings
     return "violated" if run.findings else "held", run.findings
 
@@ -89,7 +89,7 @@ def count_harms(bugs):
             if not run.findings or run.findings[0].invariant.level is not Level.REFERENCE:
                 continue
             deviation = build_trace(shrink(run).run, bug, "script", 0, digested=False)
-        harm = search_for_harm(deviation)
+        harm = search_deviation_impact(deviation)
         shown.append(harm.trace is not None)
         print(f"{bug.id:8} {deviation.invariant}\n{'':9}{harm.headline()}", flush=True)
     print(f"The harm is shown for {sum(shown)} of the {len(shown)} bugs that deviate first.")

@@ -16,7 +16,7 @@ from typing import Any
 from side_by_side import SmallSteps, main
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.garbage_collection import GC_THRESHOLD
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
@@ -32,19 +32,19 @@ SMALL = SmallSteps()
 
 
 def steps_a_second(
-    layer: Model[Any], invariants: Iterable[Invariant], steps: int
+    model: Model[Any], invariants: Iterable[Invariant], steps: int
 ) -> tuple[float, float]:
     """Return actions and small steps per CPU second in the default configuration, over some
     seeds.
     """
-    checker = Checker.of(layer, invariants)
+    checker = Checker.of(model, invariants)
     done, began, read = 0, process_time(), SMALL.count
     for number in range(SEEDS):
         # Older checkouts take the seed itself.
         seed: Any = (
             Random(number) if "random" in signature(generate_episodes).parameters else number
         )
-        for run in generate_episodes(layer, layer.config(), checker, seed):
+        for run in generate_episodes(model, model.config(), checker, seed):
             done += len(run.actions) - run.inherited
             if done >= steps * (number + 1) / SEEDS:
                 break
@@ -54,8 +54,8 @@ def steps_a_second(
 
 def scenario_steps_a_second() -> float:
     """Return small steps per CPU second over evenly spaced scenarios of the seed corpus."""
-    layer, corpus = layer_named("kube"), shipped_seeds()
-    search = ScenarioSearch(Checker.of(layer, invariants_for(layer)), Random(0))
+    model, corpus = model_named("kube"), shipped_seeds()
+    search = ScenarioSearch(Checker.of(model, invariants_for(model)), Random(0))
     gc.set_threshold(GC_THRESHOLD)  # as in a hunt
     began, read = process_time(), SMALL.count
     for scenario in corpus[:: len(corpus) // SCENARIOS]:
@@ -67,11 +67,11 @@ def measure() -> Mapping[str, float]:
     """Return the steps per second for each model."""
     figures = {}
     for name, steps in STEPS.items():
-        layer = layer_named(name)
-        actions, small = steps_a_second(layer, invariants_for(layer), steps)
+        model = model_named(name)
+        actions, small = steps_a_second(model, invariants_for(model), steps)
         figures[f"{name}, all invariants, actions"] = actions
         figures[f"{name}, all invariants, small steps"] = small
-        figures[f"{name}, no invariants, actions"] = steps_a_second(layer, (), steps)[0]
+        figures[f"{name}, no invariants, actions"] = steps_a_second(model, (), steps)[0]
     figures["kube, seed corpus, small steps"] = scenario_steps_a_second()
     return figures
 

@@ -64,23 +64,23 @@ def time_singles(folder, workloads, faults):
     from wavetank import KUBE, Restrictions, invariants_for
     from wavetank.core.runs.run import Run
     from wavetank.invariants.checker import Checker
-    from wavetank.manifests.inventory.configuration import load_manifest_world
-    from wavetank.search.timelines.search import Stage, TimelineSearch
-    from wavetank.search.timelines.target import Subject
-    from wavetank.stateful.overhead import rare_collections
+    from wavetank.manifests.inventory.configuration import load_manifest_model
+    from wavetank.search.timelines.search import SearchStage, TimelineSearch
+    from wavetank.search.timelines.target import TimelineTarget
+    from wavetank.stateful.overhead import reduced_gc_frequency
 
     path = folder / "app.yaml"
     path.write_text("---".join(WORKLOAD.replace("NAME", f"app{n}") for n in range(workloads)))
     operations = [] if faults else None
     restrictions = Restrictions(True, faults and dict.fromkeys(faults, 1), operations)
-    config = restrictions.apply(KUBE, load_manifest_world([str(path)]).config)
+    config = restrictions.apply(KUBE, load_manifest_model([str(path)]).config)
     start, search = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE))), TimelineSearch(0, 1)
-    search.lift_limit(Stage.SINGLES)
+    search.lift_limit(SearchStage.SINGLES)
     began = time.process_time()
-    with rare_collections():
+    with reduced_gc_frequency():
         for task in search:
-            task(Subject(start, search.known))
-            if search.stage is not Stage.SINGLES:
+            task(TimelineTarget(start, search.known))
+            if search.stage is not SearchStage.SINGLES:
                 break
     count = len(search.coverage().singles)
     print(f"{count} single disturbances in {time.process_time() - began:.1f} CPU-seconds")

@@ -13,7 +13,17 @@ from pathlib import Path
 from tempfile import TemporaryDirectory
 from time import process_time
 
-from tests.checks.whatif.dumps import apart, ask, budget, disks, drawn, node, pods, spread, stateful
+from tests.checks.whatif.dumps import (
+    anti_affinity,
+    budget,
+    node,
+    pods,
+    random_cluster,
+    run_whatif,
+    stateful_set_objects,
+    zonal_storage_class,
+    zone_spread,
+)
 from wavetank.checks.whatif.load import load_cluster
 from wavetank.cli import GC_THRESHOLD
 from wavetank.manifests.dump import read_dump
@@ -28,18 +38,18 @@ def dump(nodes: int) -> str:
     tenth have an unready pod. Each node also runs a DaemonSet pod and a StatefulSet pod.
     """
     names, each = [f"n{n}" for n in range(nodes)], nodes * 30 // WORKLOADS
-    items = [disks(), *(node(name, 16, "abc"[n % 3]) for n, name in enumerate(names))]
+    items = [zonal_storage_class(), *(node(name, 16, "abc"[n % 3]) for n, name in enumerate(names))]
     items += pods("agent", " ".join(names), 0.1, "DaemonSet")
     for number in range(WORKLOADS - 20):
         app, on = f"app{number}", (names[(number * each + n) % nodes] for n in range(each))
-        rule = {0: apart(app), 1: spread(app)}.get(number // 10 % 10, {})
+        rule = {0: anti_affinity(app), 1: zone_spread(app)}.get(number // 10 % 10, {})
         items += pods(app, " ".join(on), (100 + 50 * (number % 9)) / 1000, **rule)
         if not number % 10:
             items[-1]["status"] = pods(app, "n0", ready=False)[0]["status"]
         items.append(budget(app, maxUnavailable="10%" if number % 10 else "25%"))
     for at in range(0, nodes, 25):
         app, on = f"db{at}", " ".join(names[at : at + 25])
-        items += [*stateful(app, on), budget(app, maxUnavailable="20%")]
+        items += [*stateful_set_objects(app, on), budget(app, maxUnavailable="20%")]
     return json.dumps({"apiVersion": "v1", "items": items, "kind": "List"})
 
 
@@ -53,7 +63,7 @@ def time(nodes: int, *questions: str) -> None:
     print(f"{process_time() - began:6.1f} s  reading {len(base.facts.pods):,} pods", flush=True)
     for words in questions or ("drain n1", "lose 1", "lose zone", "upgrade"):
         began = process_time()
-        answer = ask(words, base, wave="10%")
+        answer = run_whatif(words, base, wave="10%")
         print(
             f"{process_time() - began:6.1f} s  {words}: {answer.verdict}, {answer.figures}",
             answer.run or "",
@@ -71,8 +81,8 @@ def agree(clusters: int) -> None:
             ("upgrade", {}),
             ("upgrade", {"wave": "2", "surge": "1"}),
         )[seed % 4]
-        base = drawn(seed)
-        plan, run = (ask(words, base, True, runs, **options) for runs in (False, True))
+        base = random_cluster(seed)
+        plan, run = (run_whatif(words, base, True, runs, **options) for runs in (False, True))
         seen[f"plan {plan.verdict}, run {run.verdict}"] += 1
         if plan.verdict != run.verdict:
             problem = (plan.problems or run.problems)[0]

@@ -11,14 +11,13 @@ from wavetank.invariants.invariant import (
     sometimes,
     transition,
 )
-from wavetank.invariants.triggers import about, trigger
+from wavetank.invariants.triggers import trigger, with_subject
 
 __all__ = [
     "Ghost",
     "Invariant",
     "InvariantViolation",
     "Kind",
-    "about",
     "always",
     "eventually",
     "ghost",
@@ -26,6 +25,7 @@ __all__ = [
     "sometimes",
     "transition",
     "trigger",
+    "with_subject",
 ]
 
 if __name__ == "invariants":  # imported from a clone: replace this copy by an alias

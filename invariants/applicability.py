@@ -8,25 +8,29 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Mapping
 
-from wavetank.invariants.invariant import Invariant, Kind, Level, mirrored_module
+from wavetank.invariants.invariant import Invariant, Kind, Level, guarantee_module_name
 
-_PREFIX = "wavetank.invariants.kube."
-_DEPLOYMENTS = ("deployment-controller", "replicaset-controller")
-_SETS = ("statefulset-controller", "daemonset-controller")
-_PROTECTION = (
+_KUBE_MODULE_PREFIX = "wavetank.invariants.kube."
+_DEPLOYMENT_CONTROLLERS = ("deployment-controller", "replicaset-controller")
+_SET_CONTROLLERS = ("statefulset-controller", "daemonset-controller")
+_PROTECTION_CONTROLLERS = (
     "persistentvolumeclaim-protection-controller",
     "persistentvolume-protection-controller",
 )
 
-_SUBJECTS: Mapping[str, tuple[str, ...]] = {
+_COMPONENTS_BY_MODULE: Mapping[str, tuple[str, ...]] = {
     "apps.daemon_set": ("daemonset-controller",),
-    "apps.deployment": _DEPLOYMENTS,
-    "apps.rollout": _DEPLOYMENTS,
+    "apps.deployment": _DEPLOYMENT_CONTROLLERS,
+    "apps.rollout": _DEPLOYMENT_CONTROLLERS,
     "apps.replica_set": ("replicaset-controller",),
-    "apps.revision": (*_DEPLOYMENTS, *_SETS),
+    "apps.revision": (*_DEPLOYMENT_CONTROLLERS, *_SET_CONTROLLERS),
     "apps.stateful_set": ("statefulset-controller",),
     "apps.pod_safety": ("statefulset-controller", "kubelet"),
-    "autoscaling.": ("horizontal-pod-autoscaler", *_DEPLOYMENTS, "statefulset-controller"),
+    "autoscaling.": (
+        "horizontal-pod-autoscaler",
+        *_DEPLOYMENT_CONTROLLERS,
+        "statefulset-controller",
+    ),
     "batch.cron_job": ("cronjob-controller", "job-controller"),
     "batch.job": ("job-controller",),
     "batch.time_to_live": ("ttl-after-finished-controller",),
@@ -45,12 +49,12 @@ _SUBJECTS: Mapping[str, tuple[str, ...]] = {
     "storage.attachments": ("attachdetach-controller", "kubelet"),
     "storage.mounts": ("attachdetach-controller", "kubelet"),
     "storage.persistent_volumes": ("persistentvolume-binder-controller",),
-    "storage.protection": _PROTECTION,
+    "storage.protection": _PROTECTION_CONTROLLERS,
     "storage.volume_scheduling": ("scheduler", "persistentvolume-binder-controller"),
 }
 """The components that the invariants of a module are about, by prefix of the module's name."""
 
-_LEAVES = frozenset(
+_LEAF_CONTROLLERS = frozenset(
     {
         "cronjob-controller",
         "daemonset-controller",
@@ -64,20 +68,20 @@ _LEAVES = frozenset(
 )
 """Controllers on which no other component waits. Liveness in general needs all the others."""
 
-_OF_ALL_CONTROLLERS = "controllers.dependents"
+_ALL_CONTROLLERS_MODULE = "controllers.dependents"
 """A module whose liveness invariant needs every workload controller."""
 
 
-def applicable_to(invariants: Iterable[Invariant], config: object) -> tuple[Invariant, ...]:
+def applicable_invariants(invariants: Iterable[Invariant], config: object) -> tuple[Invariant, ...]:
     """Return the invariants that can be judged in runs of this configuration, of any model."""
     cluster = getattr(config, "kube", config)
     disabled = getattr(cluster, "disabled_controllers", ())
     if getattr(cluster, "real_components", ()):
-        invariants = filter(judges_real_components, invariants)
-    return tuple(each for each in invariants if applies_without(each, disabled))
+        invariants = filter(can_check_real_components, invariants)
+    return tuple(each for each in invariants if is_applicable_without(each, disabled))
 
 
-def judges_real_components(invariant: Invariant) -> bool:
+def can_check_real_components(invariant: Invariant) -> bool:
     """Return whether the invariant can judge a real program, whose insides no run can see.
 
     Those about the API server are left out, because it is always the model's.
@@ -86,27 +90,31 @@ def judges_real_components(invariant: Invariant) -> bool:
         return False
     if invariant.level is Level.ANOMALY and not invariant.is_public:
         return False
-    return not invariant.check.__module__.startswith(f"{_PREFIX}apiserver.")
+    return not invariant.check.__module__.startswith(f"{_KUBE_MODULE_PREFIX}apiserver.")
 
 
-def applies_without(invariant: Invariant, disabled: Collection[str]) -> bool:
+def is_applicable_without(invariant: Invariant, disabled: Collection[str]) -> bool:
     """Return whether the invariant can be judged although these components do not run.
 
     Users' invariants always apply.
     """
-    module = mirrored_module(invariant.check.__module__)
-    if not disabled or not module.startswith(_PREFIX):
+    module = guarantee_module_name(invariant.check.__module__)
+    if not disabled or not module.startswith(_KUBE_MODULE_PREFIX):
         return True
-    module = module.removeprefix(_PREFIX)
+    module = module.removeprefix(_KUBE_MODULE_PREFIX)
     if invariant.kind is Kind.EVENTUALLY and (
-        module == _OF_ALL_CONTROLLERS or not _LEAVES.issuperset(disabled)
+        module == _ALL_CONTROLLERS_MODULE or not _LEAF_CONTROLLERS.issuperset(disabled)
     ):
         return False
-    return not any(name in disabled for name in subjects_of(invariant))
+    return not any(name in disabled for name in components_checked_by(invariant))
 
 
-def subjects_of(invariant: Invariant) -> tuple[str, ...]:
+def components_checked_by(invariant: Invariant) -> tuple[str, ...]:
     """Return the components that a built-in invariant is about, the main one first, if known."""
-    module = mirrored_module(invariant.module)
-    found = (names for prefix, names in _SUBJECTS.items() if module.startswith(_PREFIX + prefix))
+    module = guarantee_module_name(invariant.module)
+    found = (
+        names
+        for prefix, names in _COMPONENTS_BY_MODULE.items()
+        if module.startswith(_KUBE_MODULE_PREFIX + prefix)
+    )
     return tuple(name for names in found for name in names)

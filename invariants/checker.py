@@ -17,14 +17,14 @@ from wavetank.invariants.evaluation import (
     EvidenceList,
     Finding,
     NamedValues,
-    drain_generator,
     evaluate_groups,
-    evaluate_in_full,
+    evaluate_whole_view,
     find_reached_targets,
     ghost_arguments,
     group_findings,
+    run_monitor_step,
     run_monitors,
-    without_excused,
+    unexcused_evidence,
 )
 from wavetank.invariants.invariant import Invariant, Kind, reject_private_reads
 from wavetank.model.evolve import evolve
@@ -33,7 +33,7 @@ from wavetank.model.interface import Action, Model, Transition
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
-    from wavetank.invariants.deadlines.stopwatch import Stopwatch
+    from wavetank.invariants.deadlines.stopwatch import DeadlineTracker
 
 W = TypeVar("W")
 
@@ -69,7 +69,7 @@ class CheckerState:
 _NO_SUBSCRIBERS = Subscribers()
 """The subscribers for a step without observations."""
 
-_ALL_CHANGED = -1
+_ALL_CHANGED_MASK = -1
 """Change mask with all bits set, used for the initial state."""
 
 
@@ -80,10 +80,10 @@ class Checker(Generic[W]):
     ``layer`` is the model, and ``invariants`` are the invariants on its components.
     """
 
-    layer: Model[W]
+    model: Model[W]
     invariants: tuple[Invariant, ...]
     _turns: Dispatcher = field(init=False, repr=False, eq=False)
-    _stopwatch: Stopwatch | None = field(init=False, repr=False, eq=False)
+    _stopwatch: DeadlineTracker | None = field(init=False, repr=False, eq=False)
     _held: tuple[LivenessStatus, ...] = field(init=False, repr=False, eq=False)
 
     @_held.default
@@ -94,30 +94,30 @@ class Checker(Generic[W]):
     def _by_what_they_read(self) -> Dispatcher:
         for invariant in self.invariants:
             reject_private_reads(invariant)
-        return Dispatcher({part.name: part.of for part in self.layer.components}, self.invariants)
+        return Dispatcher({part.name: part.of for part in self.model.components}, self.invariants)
 
     @_stopwatch.default
-    def _for_deadlines(self) -> Stopwatch | None:
+    def _for_deadlines(self) -> DeadlineTracker | None:
         timed = tuple(inv for inv in self.invariants if inv.within_seconds is not None)
         if not timed:
             return None
-        from wavetank.invariants.deadlines.stopwatch import Stopwatch  # not needed for Raft
+        from wavetank.invariants.deadlines.stopwatch import DeadlineTracker  # not needed for Raft
 
-        return Stopwatch(self.layer, timed, self._view)
+        return DeadlineTracker(self.model, timed, self._view)
 
     @classmethod
-    def of(cls, layer: Model[W], invariants: Iterable[Invariant]) -> Checker[W]:
+    def of(cls, model: Model[W], invariants: Iterable[Invariant]) -> Checker[W]:
         """Build a checker from the ``invariants`` whose component exists in the model."""
-        names = {component.name for component in layer.components}
-        return cls(layer, tuple(inv for inv in invariants if inv.component in names))
+        names = {component.name for component in model.components}
+        return cls(model, tuple(inv for inv in invariants if inv.component in names))
 
     def of_kind(self, kind: Kind) -> tuple[Invariant, ...]:
         """Return the invariants of one kind."""
         return self._turns.of_kind[kind]
 
-    def start(self, world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
+    def start(self, state: W) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Return the initial checker state and the violations in the initial state."""
-        parts = self._parts(world)
+        parts = self._parts(state)
         possible = (
             inv
             for inv in self.of_kind(Kind.SOMETIMES)
@@ -125,32 +125,32 @@ class Checker(Generic[W]):
         )
         by_name, monitors = self._turns.ghosts_by_name, self._turns.initial_monitors
         ghosts = FrozenMap.in_order({g.name: g.start(parts[g.component]) for g in by_name})
-        views = self._turns.sides(None, world).now
+        views = self._turns.sides(None, state).now
         evidence: EvidenceList = []
-        for group in self._turns.asked(_ALL_CHANGED, self._turns.unmet(views)):
+        for group in self._turns.asked(_ALL_CHANGED_MASK, self._turns.unmet(views)):
             for inv in (*group.whole, *group.each):
-                evaluate_in_full(inv, views[group.place], ghosts, evidence)
+                evaluate_whole_view(inv, views[group.place], ghosts, evidence)
         if self._stopwatch is not None:
-            monitors = self._stopwatch.start(monitors, ghosts, world, evidence)
+            monitors = self._stopwatch.start(monitors, ghosts, state, evidence)
         readings = CheckerState(monitors, tuple(possible), ghosts)
-        return self.reach(readings, world), group_findings(without_excused(evidence, ghosts))
+        return self.reach(readings, state), group_findings(unexcused_evidence(evidence, ghosts))
 
-    def applies_to(self, world: W) -> bool:
+    def applies_to(self, state: W) -> bool:
         """Return whether any invariant, other than a coverage target, applies to this state."""
         return any(
             inv.kind is not Kind.SOMETIMES
-            and (inv.needs is None or inv.needs(self._part(inv, world)))
+            and (inv.needs is None or inv.needs(self._part(inv, state)))
             for inv in self.invariants
         )
 
-    def _part(self, reader: Invariant, world: W) -> Any:
-        return self._turns.parts[reader.component](world)
+    def _part(self, reader: Invariant, state: W) -> Any:
+        return self._turns.parts[reader.component](state)
 
-    def _parts(self, world: W) -> dict[str, Any]:
-        return {name: of(world) for name, of in self._turns.parts.items()}
+    def _parts(self, state: W) -> dict[str, Any]:
+        return {name: of(state) for name, of in self._turns.parts.items()}
 
-    def _view(self, invariant: Invariant, world: W) -> Any:
-        part, select = self._part(invariant, world), invariant.reads or invariant.each
+    def _view(self, invariant: Invariant, state: W) -> Any:
+        part, select = self._part(invariant, state), invariant.reads or invariant.each
         return part if select is None else select(part)
 
     def last_deadline(self, readings: CheckerState) -> int:
@@ -162,7 +162,7 @@ class Checker(Generic[W]):
     ) -> tuple[CheckerState, tuple[Finding, ...]]:
         """Check one step. Return the new checker state and the violations that the step caused."""
         turns, observed = self._turns, transition.observed
-        sides = turns.sides(before, transition.world)
+        sides = turns.sides(before, transition.state)
         was, now, changed = sides.was, sides.now, sides.changed
         unmet = moved = 0
         for place in turns.unmet_places:  # turns.unmet(now), inlined
@@ -218,16 +218,16 @@ class Checker(Generic[W]):
                 evidence.append((progress[0], sentence))
             monitors = progress[1]
         if self._stopwatch is not None:
-            step = before, action, transition.world
+            step = before, action, transition.state
             monitors = self._stopwatch.read(monitors, ghosts, step, evidence)
         if ghosts is not old_ghosts or monitors is not readings.monitors:
             readings = CheckerState(monitors, readings.unreached, ghosts)
-        return readings, group_findings(without_excused(evidence, ghosts)) if evidence else ()
+        return readings, group_findings(unexcused_evidence(evidence, ghosts)) if evidence else ()
 
     def reach(
         self,
         readings: CheckerState,
-        world: W,
+        state: W,
         before: W | None = None,
         had: NamedValues | None = None,
     ) -> CheckerState:
@@ -239,7 +239,7 @@ class Checker(Generic[W]):
         turns, unreached, ghosts = self._turns, readings.unreached, readings.ghosts
         if not unreached:
             return readings
-        sides = turns.sides(before, world)
+        sides = turns.sides(before, state)
         changed = sides.changed if ghosts is had else sides.changed | turns.moved(had, ghosts)
         targets = turns.targets
         if targets.unreached is not unreached:
@@ -251,21 +251,21 @@ class Checker(Generic[W]):
             return readings
         return evolve(readings, unreached=tuple(inv for inv in unreached if inv not in reached))
 
-    def bounds(self, world: W) -> dict[str, int]:
+    def bounds(self, state: W) -> dict[str, int]:
         """Return each ``eventually`` invariant's bound, in rounds, for a recovery phase starting
         here.
         """
-        parts = self._parts(world)
+        parts = self._parts(state)
         return {i.name: i.rounds(parts[i.component]) for i in self.of_kind(Kind.EVENTUALLY)}
 
     def reached(
-        self, world: W, readings: CheckerState | None = None, only: Container[str] | None = None
+        self, state: W, readings: CheckerState | None = None, only: Container[str] | None = None
     ) -> tuple[LivenessStatus, ...]:
         """Return the status of each ``eventually`` invariant, or of those named, in this state.
 
         ``readings`` supplies the values for invariants that read ghost variables.
         """
-        statuses, parts = [], self._parts(world)
+        statuses, parts = [], self._parts(state)
         for held in self._held:
             inv = held.invariant
             if only is not None and inv.name not in only:
@@ -276,12 +276,12 @@ class Checker(Generic[W]):
                 continue
             missing: list[str] = []
             ghost_values = ghost_arguments(inv, readings.ghosts) if readings and inv.ghosts else ()
-            value = drain_generator(inv.check(part, *ghost_values), missing)
+            value = run_monitor_step(inv.check(part, *ghost_values), missing)
             if not missing and value is None:
                 statuses.append(held)
                 continue
             if missing and readings is not None:
-                unmet = without_excused([(inv, each) for each in missing], readings.ghosts)
+                unmet = unexcused_evidence([(inv, each) for each in missing], readings.ghosts)
                 missing = [message for _, message in unmet]
             statuses.append(LivenessStatus(inv, tuple(missing), value))
         return tuple(statuses)

@@ -10,16 +10,16 @@ import attrs
 
 from wavetank.model.frozen_map import FrozenMap
 
-MAX_FIELDS = 3
+MAX_REPORTED_FIELDS = 3
 """Number of differing fields that one message names."""
 
 
 def describe_differences(found: Any, expected: Any) -> str:
     """Name the first fields that differ, as in ``spec.replicas is 2, expected 3``."""
-    return "; ".join(islice(_differences(found, expected, ""), MAX_FIELDS))
+    return "; ".join(islice(_field_differences(found, expected, ""), MAX_REPORTED_FIELDS))
 
 
-def _differences(found: Any, expected: Any, path: str) -> Iterator[str]:
+def _field_differences(found: Any, expected: Any, path: str) -> Iterator[str]:
     if found == expected:
         return
     if type(found) is type(expected) and attrs.has(type(found)):
@@ -31,4 +31,4 @@ def _differences(found: Any, expected: Any, path: str) -> Iterator[str]:
         yield f"{path[1:] or 'the value'} is {found!r:.80}, expected {expected!r:.80}"
         return
     for name, one, other in parts:
-        yield from _differences(one, other, f"{path}.{name}")
+        yield from _field_differences(one, other, f"{path}.{name}")

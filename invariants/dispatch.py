@@ -11,7 +11,7 @@ from functools import lru_cache
 from operator import attrgetter, itemgetter
 from typing import Any
 
-from wavetank.invariants.evaluation import Deliveries, InvariantGroup, NamedValues
+from wavetank.invariants.evaluation import InvariantGroup, MonitorDeliveries, NamedValues
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.step_diff import (
@@ -19,10 +19,15 @@ from wavetank.invariants.step_diff import (
     Projection,
     StepDiff,
     canonical_view,
-    depending_on_all,
     fields_read,
+    with_combined_dependencies,
 )
-from wavetank.invariants.topics import Filtered, passes_filters, predicates_for, topic_getter
+from wavetank.invariants.topics import (
+    HasFilters,
+    passes_filters,
+    topic_getter,
+    where_predicates_for,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.values import frozen
@@ -30,10 +35,10 @@ from wavetank.model.values import frozen
 _CACHE_SIZE = 4096
 """Maximum number of step patterns for which the selection is cached."""
 
-_TARGET_SETS = 256
+_MAX_CACHED_TARGET_SETS = 256
 """Maximum number of sets of unreached coverage targets for which the selection is cached."""
 
-_CHECK_THEIR_NEEDS = (Kind.SOMETIMES, Kind.EVENTUALLY)
+_KINDS_WITH_DIRECT_NEEDS = (Kind.SOMETIMES, Kind.EVENTUALLY)
 """The kinds whose ``needs`` the checker evaluates directly."""
 
 IndexedGhosts = tuple[tuple[str, Callable[..., Any], int, int], ...]
@@ -41,9 +46,9 @@ IndexedGhosts = tuple[tuple[str, Callable[..., Any], int, int], ...]
 bit in change masks (0 if no state invariant reads it).
 """
 
-_Readers = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
-_Receivers = tuple[list[Ghost[Any]], list[int]]
-_Due = tuple[IndexedGhosts, tuple[InvariantGroup, ...]]
+_ObservationReaders = tuple[list[Ghost[Any]], list[tuple[int, Invariant]]]
+_ObservationReceivers = tuple[list[Ghost[Any]], list[int]]
+_DueChecks = tuple[IndexedGhosts, tuple[InvariantGroup, ...]]
 _Predicate = Callable[[Any], bool]
 
 
@@ -65,11 +70,11 @@ class Subscribers:
     seeing: tuple[
         tuple[Invariant, Callable[..., Any], int, int, str | None, tuple[str, ...]], ...
     ] = ()
-    histories: Deliveries = ()
+    histories: MonitorDeliveries = ()
 
 
 @frozen
-class Targets:
+class UnreachedTargets:
     """The coverage targets that are still ``unreached``, also as the set ``members``.
 
     ``due(changed)`` returns those to evaluate after a change. It reads only the bits in ``mask``.
@@ -81,7 +86,7 @@ class Targets:
     due: Callable[[int], tuple[InvariantGroup, ...]]
 
 
-class _Topic:
+class _ObservationTopic:
     """Observations that no filter tells apart, except perhaps the ``predicates``.
 
     ``outcomes`` holds, for each result of the first predicate, the topic that leaves the others.
@@ -92,12 +97,12 @@ class _Topic:
 
     def __init__(self, predicates: tuple[_Predicate, ...]) -> None:
         self.predicates = predicates
-        self.outcomes: list[_Topic | None] = [None, None]
-        self.receivers: _Receivers | None = None
+        self.outcomes: list[_ObservationTopic | None] = [None, None]
+        self.receivers: _ObservationReceivers | None = None
 
-    def narrowed(self, outcome: int) -> _Topic:
+    def narrowed(self, outcome: int) -> _ObservationTopic:
         """Add and return the topic for a result of the first predicate."""
-        topic = self.outcomes[outcome] = _Topic(self.predicates[1:])
+        topic = self.outcomes[outcome] = _ObservationTopic(self.predicates[1:])
         return topic
 
 
@@ -124,13 +129,13 @@ def _collect_ghosts(invariants: Iterable[Invariant]) -> tuple[Ghost[Any], ...]:
     return tuple(found.values())
 
 
-def _unmet_mask(bits: Mapping[_Predicate, int]) -> Projection:
+def _unmet_needs_mask(bits: Mapping[_Predicate, int]) -> Projection:
     """Return a view that gives the bits of the predicates that are false of a component."""
 
     def unmet(part: Any) -> int:
         return sum([bit for needs, bit in bits.items() if not needs(part)])
 
-    return depending_on_all(unmet, bits)
+    return with_combined_dependencies(unmet, bits)
 
 
 class Dispatcher:
@@ -192,18 +197,20 @@ class Dispatcher:
         self._stepwise_ghosts = [g for g in self.ghosts if not g.sees]
         self._delivery = lru_cache(_CACHE_SIZE)(self._make_delivery)
         self._topic_getters: dict[type, Callable[[Any], Hashable]] = {}
-        self._topics: dict[Hashable, _Topic] = {}
+        self._topics: dict[Hashable, _ObservationTopic] = {}
         self._concerned: dict[tuple[Any, ...], Subscribers] = {}
         self.asked = self._by_change(
             inv
             for inv in invariants
             if inv.kind is Kind.ALWAYS or (inv.kind is Kind.TRANSITION and inv.sees is None)
         )
-        self._targets_of = lru_cache(_TARGET_SETS)(self._index_targets)
+        self._targets_of = lru_cache(_MAX_CACHED_TARGET_SETS)(self._index_targets)
         self.targets = self._targets_of(())
         self.folded = lru_cache(_CACHE_SIZE)(self._folded)
-        self.due: Callable[[int, int, type], _Due] = lru_cache(_CACHE_SIZE)(self._due)
-        self._of_type: Callable[[type], _Readers] = lru_cache(_CACHE_SIZE)(self._readers_of)
+        self.due: Callable[[int, int, type], _DueChecks] = lru_cache(_CACHE_SIZE)(self._due)
+        self._of_type: Callable[[type], _ObservationReaders] = lru_cache(_CACHE_SIZE)(
+            self._readers_of
+        )
 
     def _number_gates(
         self, readers: Iterable[Invariant | Ghost[Any]]
@@ -214,13 +221,13 @@ class Dispatcher:
         """
         gates: dict[tuple[str, frozenset[str]], dict[_Predicate, int]] = {}
         for reader in readers:
-            is_stepwise = isinstance(reader, Ghost) or reader.kind not in _CHECK_THEIR_NEEDS
+            is_stepwise = isinstance(reader, Ghost) or reader.kind not in _KINDS_WITH_DIRECT_NEEDS
             if reader.needs is not None and is_stepwise:
                 bit = 1 << sum(map(len, gates.values()))
                 fields = frozenset(fields_read(reader.needs))
                 bits = gates.setdefault((reader.component, fields), {})
                 self._gates[reader] = bits.setdefault(reader.needs, bit)
-        return [(part, _unmet_mask(bits)) for (part, _), bits in gates.items()]
+        return [(part, _unmet_needs_mask(bits)) for (part, _), bits in gates.items()]
 
     def unmet(self, views: list[Any]) -> int:
         """Return the mask of the ``needs`` predicates that are false in a state."""
@@ -240,10 +247,10 @@ class Dispatcher:
         self._last = last = StepDiff(self._branches, before, was, after)
         return last
 
-    def seek(self, unreached: tuple[Invariant, ...]) -> Targets:
+    def seek(self, unreached: tuple[Invariant, ...]) -> UnreachedTargets:
         """Return the index of these coverage targets."""
         found = self._targets_of(unreached)
-        self.targets = Targets(unreached, found.members, found.mask, found.due)
+        self.targets = UnreachedTargets(unreached, found.members, found.mask, found.due)
         return self.targets
 
     @property
@@ -251,12 +258,12 @@ class Dispatcher:
         """Like ``targets.due``, but for all coverage targets, whether reached or not."""
         return self._targets_of(self.of_kind[Kind.SOMETIMES]).due
 
-    def _index_targets(self, unreached: tuple[Invariant, ...]) -> Targets:
+    def _index_targets(self, unreached: tuple[Invariant, ...]) -> UnreachedTargets:
         members, mask = frozenset(unreached), 0
         sought = [inv for inv in self.of_kind[Kind.SOMETIMES] if inv in members]
         for inv in sought:
             mask |= self._needs[inv] | self._woken_by[inv]
-        return Targets(unreached, members, mask, self._by_change(sought))
+        return UnreachedTargets(unreached, members, mask, self._by_change(sought))
 
     def moved(self, had: NamedValues | None, ghosts: NamedValues) -> int:
         """Return the mask of ghost variables that differ from ``had``, or of all if it is None."""
@@ -300,7 +307,7 @@ class Dispatcher:
         due = (g for g in self._stepwise_ghosts if not self._needs[g] & ~changed)
         return self._indexed(due, unmet)
 
-    def _due(self, changed: int, unmet: int, action: type) -> _Due:
+    def _due(self, changed: int, unmet: int, action: type) -> _DueChecks:
         return self._folded(changed, unmet), self.asked(changed, unmet, action)
 
     def _indexed(self, ghosts: Iterable[Ghost[Any]], unmet: int) -> IndexedGhosts:
@@ -326,7 +333,7 @@ class Dispatcher:
             found = self._concerned[topics] = self._subscribers(receivers, unmet)
         return found
 
-    def _filtered(self, seen: type) -> list[Filtered]:
+    def _filtered(self, seen: type) -> list[HasFilters]:
         ghosts, invariants = self._of_type(seen)
         return [*ghosts, *(inv for _, inv in invariants)]
 
@@ -334,11 +341,13 @@ class Dispatcher:
         getter = self._topic_getters[seen] = topic_getter(seen, self._filtered(seen))
         return getter
 
-    def _add_topic(self, seen: Observation, key: Hashable) -> _Topic:
-        topic = self._topics[key] = _Topic(predicates_for(seen, self._filtered(type(seen))))
+    def _add_topic(self, seen: Observation, key: Hashable) -> _ObservationTopic:
+        topic = self._topics[key] = _ObservationTopic(
+            where_predicates_for(seen, self._filtered(type(seen)))
+        )
         return topic
 
-    def _subscribers(self, receivers: list[_Receivers], unmet: int) -> Subscribers:
+    def _subscribers(self, receivers: list[_ObservationReceivers], unmet: int) -> Subscribers:
         received: dict[int, tuple[int, ...]] = {}
         for at, (_, numbers) in enumerate(receivers):
             for number in numbers:
@@ -368,7 +377,7 @@ class Dispatcher:
             return inv, inv.name, inv.start, inv.check, *reading, observations
         return inv, inv.check, self._places[inv], observations, *reading
 
-    def _receivers_of(self, seen: Observation, topic: _Topic) -> _Receivers:
+    def _receivers_of(self, seen: Observation, topic: _ObservationTopic) -> _ObservationReceivers:
         """Return the ghost variables and the indexes of the invariants that receive ``seen``."""
         found = topic.receivers
         if found is None:
@@ -379,7 +388,7 @@ class Dispatcher:
             )
         return found
 
-    def _readers_of(self, seen: type) -> _Readers:
+    def _readers_of(self, seen: type) -> _ObservationReaders:
         """Return the ghost variables and the numbered invariants for a type of observation."""
         return [g for g in self.ghosts if issubclass(seen, g.sees)], [
             (number, inv)

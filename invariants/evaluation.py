@@ -14,7 +14,7 @@ from typing import Any, TypeAlias
 
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.statements import (
-    Statement,
+    MessageWithFacts,
 )
 from wavetank.invariants.step_diff import StepDiff
 from wavetank.invariants.triggers import is_excused
@@ -36,7 +36,7 @@ NamedValues = FrozenMap[str, Hashable]
 EvidenceList: TypeAlias = list[tuple[Invariant, str]]
 """Evidence as (invariant, message) pairs. The messages of one invariant are adjacent."""
 
-Deliveries: TypeAlias = tuple[
+MonitorDeliveries: TypeAlias = tuple[
     tuple[
         Invariant, str, Hashable, Callable[..., Any], str | None, tuple[str, ...], tuple[int, ...]
     ],
@@ -47,10 +47,10 @@ reads exactly one, their names if it reads several, and the indexes of its obser
 """
 
 
-def without_excused(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
+def unexcused_evidence(said: EvidenceList, ghosts: NamedValues) -> EvidenceList:
     """Return the evidence that no trigger excuses, as plain strings or statements."""
     return [
-        (inv, message if isinstance(message, Statement) else str(message))
+        (inv, message if isinstance(message, MessageWithFacts) else str(message))
         for inv, message in said
         if inv.unless is None or not is_excused(message, ghosts[inv.unless.name])
     ]
@@ -108,7 +108,7 @@ def find_reached_targets(
             if inv not in sought:
                 continue
             if inv.ghosts:
-                if _is_reached_by_any(inv, now, ghosts):
+                if _is_reached_by_any_entry(inv, now, ghosts):
                     reached.append(inv)
                 continue
             for key, _, value in sides.moved(group.place):
@@ -118,7 +118,7 @@ def find_reached_targets(
     return reached
 
 
-def _is_reached_by_any(inv: Invariant, now: Mapping[Any, Any], ghosts: NamedValues) -> bool:
+def _is_reached_by_any_entry(inv: Invariant, now: Mapping[Any, Any], ghosts: NamedValues) -> bool:
     ghost_values = ghost_arguments(inv, ghosts)
     return any(inv.check(key, value, *ghost_values) for key, value in now.items())
 
@@ -129,7 +129,7 @@ def ghost_arguments(invariant: Invariant, ghosts: NamedValues) -> tuple[Hashable
     return (ghosts[read[0].name],) if len(read) == 1 else tuple([ghosts[g.name] for g in read])
 
 
-def evaluate_in_full(inv: Invariant, now: Any, ghosts: NamedValues, said: EvidenceList) -> None:
+def evaluate_whole_view(inv: Invariant, now: Any, ghosts: NamedValues, said: EvidenceList) -> None:
     """Evaluate an ``always`` invariant on its whole view, including unchanged map values."""
     ghost_values = ghost_arguments(inv, ghosts)
     if inv.each is None:
@@ -162,7 +162,7 @@ def evaluate_groups(
         if group.each:
             for inv in group.each:
                 if inv.ghosts:
-                    evaluate_in_full(inv, after, ghosts, said)
+                    evaluate_whole_view(inv, after, ghosts, said)
                     continue
                 for key, _, new in moved:
                     for sentence in () if new is None else inv.check(key, new):
@@ -188,7 +188,7 @@ def evaluate_groups(
 
 
 def run_monitors(
-    deliveries: Deliveries,
+    deliveries: MonitorDeliveries,
     monitors: NamedValues,
     observed: tuple[Observation, ...],
     ghost_history: list[NamedValues],
@@ -217,7 +217,7 @@ def run_monitors(
     progress[1] = monitors
 
 
-def drain_generator(monitor: Any, said: list[str]) -> Any:
+def run_monitor_step(monitor: Any, said: list[str]) -> Any:
     """Run one monitor step: append its evidence to ``said`` and return its next state."""
     while True:
         try:

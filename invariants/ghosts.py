@@ -5,13 +5,13 @@ updated at every step. Only the invariants that list it can read it. Ghost varia
 ever been committed, written or promised, so the model needs no state that exists only for
 checking::
 
-    @ghost("tank", start=lambda tank: tank.level, sees=(Poured,))
-    def highest_level(highest: int, before: Tank, seen: Poured, after: Tank) -> int:
+    @ghost("boiler", start=lambda boiler: boiler.level, sees=(Poured,))
+    def highest_level(highest: int, before: Boiler, seen: Poured, after: Boiler) -> int:
         '''The highest level reached so far.'''
         return max(highest, after.level)
 
-    @always("tank", source="the label on the tank", ghosts=(highest_level,))
-    def a_tank_that_was_full_is_sealed(tank: Tank, highest: int) -> Iterator[str]:
+    @always("boiler", source="the label on the boiler", ghosts=(highest_level,))
+    def full_boiler_is_sealed(boiler: Boiler, highest: int) -> Iterator[str]:
         ...
 
 A ghost variable is updated once per step however many invariants read it, and never if none does.
@@ -25,8 +25,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import frozen
 
-from wavetank.invariants.topics import NO_FILTER, Only, exact_filters
-from wavetank.invariants.validation import describe_function, with_usage
+from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
+from wavetank.invariants.validation import describe_function, with_usage_hint
 
 V = TypeVar("V", bound=Hashable)
 
@@ -66,7 +66,7 @@ class Ghost(Generic[V]):
         return self.fold(value, before, seen, after)
 
 
-@with_usage('"kube", start=lambda cluster: 0')
+@with_usage_hint('"kube", start=lambda cluster: 0')
 def ghost(
     component: str,
     *,
@@ -88,7 +88,7 @@ def ghost(
 
     def declare(function: Callable[[V, Any, Any, Any], V]) -> Ghost[V]:
         name, doc = function.__name__, describe_function(function)
-        exact = exact_filters(function, sees, by, of, only)
+        exact = build_exact_filter(function, sees, by, of, only)
         return Ghost(name, component, doc, start, function, sees, when, by, of, exact, needs)
 
     return declare

@@ -43,16 +43,25 @@ from typing import Any, TypeVar
 from attrs import evolve, field, frozen
 
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.renamed import builtin_name, cede_name, present_name, released_name
-from wavetank.invariants.topics import NO_FILTER, Only, exact_filters, passes_filters
+from wavetank.invariants.renamed import (
+    builtin_name,
+    present_name,
+    released_name,
+    reserve_name_for_user,
+)
+from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter, passes_filters
 from wavetank.invariants.validation import (
     InvalidInvariantError,
     describe_function,
     find_declaration_error,
-    with_usage,
+    with_usage_hint,
     wrap_with_validation,
 )
-from wavetank.invariants.visibility import PRIVATE_IN_KUBERNETES, PRIVATE_IN_RAFT, find_private_read
+from wavetank.invariants.visibility import (
+    PRIVATE_KUBERNETES_NAMES,
+    PRIVATE_RAFT_NAMES,
+    find_private_read,
+)
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -101,7 +110,7 @@ _LEVEL_LABELS = {
     Level.ANOMALY: "anomaly (a claim that users may assume, but the real system does not keep)",
 }
 
-LEVELS = {level.selector: level for level in Level if level is not Level.ANOMALY}
+LEVELS_BY_SELECTOR = {level.selector: level for level in Level if level is not Level.ANOMALY}
 """The levels that a run can select, by their words. An anomaly is selected by its id instead."""
 
 
@@ -192,12 +201,14 @@ class Invariant:
     def level(self) -> Level:
         """Return what a violation of this form means (see :meth:`in_hunt_for`)."""
         module = self.module
-        is_built_in = module.startswith("wavetank.") and not module.startswith(_CUSTOM_PREFIX)
-        if not is_built_in or self.component in _COMPONENTS_ABOUT_MANIFESTS:
+        is_built_in = module.startswith("wavetank.") and not module.startswith(
+            _CUSTOM_MODULE_PREFIX
+        )
+        if not is_built_in or self.component in _MANIFEST_CHECK_COMPONENTS:
             return Level.CUSTOM
         if self.anomaly and self.unless is None:
             return Level.ANOMALY
-        return Level.REFERENCE if module.startswith(_REFERENCE_PREFIXES) else Level.GUARANTEE
+        return Level.REFERENCE if module.startswith(_REFERENCE_MODULE_PREFIXES) else Level.GUARANTEE
 
     @property
     def level_label(self) -> str:
@@ -209,7 +220,7 @@ class Invariant:
     @property
     def unexcused(self) -> Invariant:
         """Return the claim itself: this invariant, without the excuse for its anomaly."""
-        return _without_excuse(self) if self.anomaly else self
+        return _without_excusing_trigger(self) if self.anomaly else self
 
     @property
     def private_read(self) -> str | None:
@@ -220,10 +231,10 @@ class Invariant:
         if self.within_seconds is not None:
             return "the timers and work queues by which within_seconds= measures time"
         if self.component in ("raft", "etcd", "watch", "lease"):
-            return find_private_read(self, PRIVATE_IN_RAFT)
+            return find_private_read(self, PRIVATE_RAFT_NAMES)
         if self.kind is Kind.HISTORY and self.sees is None:
             return "every observation, because it has no sees="
-        return find_private_read(self, PRIVATE_IN_KUBERNETES)
+        return find_private_read(self, PRIVATE_KUBERNETES_NAMES)
 
     @property
     def is_public(self) -> bool:
@@ -235,7 +246,7 @@ class Invariant:
         if not self.anomaly:
             return self
         if self.anomaly == defect:
-            return _without_excuse(self)
+            return _without_excusing_trigger(self)
         return None if self.unless is None else self
 
     @property
@@ -243,7 +254,7 @@ class Invariant:
         """Return the ghost variables that the checker must track: ``ghosts`` and ``unless``."""
         return self.ghosts if self.unless is None else (*self.ghosts, self.unless)
 
-    def is_told(self, seen: object) -> bool:
+    def is_notified_of(self, seen: object) -> bool:
         """Return whether an observation passes ``sees`` and the other filters."""
         is_seen = self.sees is None or isinstance(seen, self.sees)
         return is_seen and passes_filters(seen, self)
@@ -261,7 +272,7 @@ class Invariant:
 
 
 @cache
-def _without_excuse(invariant: Invariant) -> Invariant:
+def _without_excusing_trigger(invariant: Invariant) -> Invariant:
     if invariant.unless is None:
         return invariant
     strict = evolve(invariant, unless=None)
@@ -272,21 +283,21 @@ def _without_excuse(invariant: Invariant) -> Invariant:
 _BUILTIN_PACKAGE_PREFIX = "wavetank.invariants."
 """Module name prefix of the built-in invariants."""
 
-_COMPONENTS_WITH_SECONDS = ("kube", "network", "full")
-_COMPONENTS_ABOUT_MANIFESTS = ("operations", "traffic")
-_REFERENCE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.core.proofs.")
-_CUSTOM_PREFIX = f"{_BUILTIN_PACKAGE_PREFIX}own."
+_COMPONENTS_WITH_CLOCK = ("kube", "network", "full")
+_MANIFEST_CHECK_COMPONENTS = ("operations", "traffic")
+_REFERENCE_MODULE_PREFIXES = (f"{_BUILTIN_PACKAGE_PREFIX}reference.", "wavetank.core.proofs.")
+_CUSTOM_MODULE_PREFIX = f"{_BUILTIN_PACKAGE_PREFIX}own."
 
 _declared: dict[str, Invariant] = {}
 
 
-def mirrored_module(module: str) -> str:
+def guarantee_module_name(module: str) -> str:
     """Return the name that a module of reference checks would have among the guarantees.
 
     ``reference.apps`` mirrors ``kube.apps``, and ``reference.raft`` mirrors ``raft``. Any other
     module is returned unchanged.
     """
-    rest = module.removeprefix(_REFERENCE_PREFIXES[0])
+    rest = module.removeprefix(_REFERENCE_MODULE_PREFIXES[0])
     if rest == module:
         return module
     is_model = rest.partition(".")[0] in ("raft", "etcd", "network", "full", "served", "operations")
@@ -333,7 +344,7 @@ def _is_same_function(left: Callable[..., Any], right: Callable[..., Any]) -> bo
     )
 
 
-def _check_kind_filter(name: str, kinds: object) -> None:
+def _validate_kind_filter(name: str, kinds: object) -> None:
     """Reject a misspelled built-in kind in ``of``, which no observation would match."""
     if not kinds or not isinstance(kinds, tuple):
         return
@@ -345,38 +356,38 @@ def _check_kind_filter(name: str, kinds: object) -> None:
             raise TypeError(f"invariant {name}: of= takes kind names; write {meant!r}")
 
 
-def _check_deadline(name: str, component: str, seconds: object) -> None:
+def _validate_within_seconds(name: str, component: str, seconds: object) -> None:
     if seconds is None:
         return
     if type(seconds) is not int or seconds < 0:
         raise TypeError(
             f"invariant {name}: within_seconds={seconds!r:.40}: expected whole seconds, such as 90"
         )
-    if component not in _COMPONENTS_WITH_SECONDS:
+    if component not in _COMPONENTS_WITH_CLOCK:
         raise TypeError(
             f"invariant {name}: within_seconds= needs a Kubernetes model "
-            f"({', '.join(_COMPONENTS_WITH_SECONDS)}); for {component}, use @eventually"
+            f"({', '.join(_COMPONENTS_WITH_CLOCK)}); for {component}, use @eventually"
         )
 
 
-def _claim_name(function: Callable[..., Any]) -> str:
+def _reserve_invariant_name(function: Callable[..., Any]) -> str:
     """Return an invariant's name. A user's keeps one that a built-in one was later renamed to."""
     name = function.__name__
     if function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
         return builtin_name(name)
-    if cede_name(name) and name in _declared:
+    if reserve_name_for_user(name) and name in _declared:
         _declared[builtin_name(name)] = evolve(_declared.pop(name), name=builtin_name(name))
     return name
 
 
-def _declare(
+def _register_invariant(
     function: F,
     component: str,
     kind: Kind,
     source: str,
     **more: Any,
 ) -> F:
-    name = _claim_name(function)
+    name = _reserve_invariant_name(function)
     doc = describe_function(function)
     earlier = _declared.get(name) or _declared.get(present_name(name))
     if earlier is not None and not _is_same_function(unwrap(earlier.check), function):
@@ -392,13 +403,13 @@ def _declare(
         raise TypeError(
             f"invariant {name}: unless= takes a function declared by @trigger or @ghost"
         )
-    _check_deadline(name, component, more.get("within_seconds"))
+    _validate_within_seconds(name, component, more.get("within_seconds"))
     check: Callable[..., Any] = function
     if not function.__module__.startswith(_BUILTIN_PACKAGE_PREFIX):
-        _check_kind_filter(name, more.get("of", ()))
+        _validate_kind_filter(name, more.get("of", ()))
         if "only" in more:
             filters = (more[each] for each in ("sees", "by", "of", "only"))
-            more["only"] = exact_filters(function, *filters, sees_all=kind is Kind.HISTORY)
+            more["only"] = build_exact_filter(function, *filters, sees_all=kind is Kind.HISTORY)
         if yields:
             has_result, is_monitor = kind in (Kind.HISTORY, Kind.EVENTUALLY), kind is Kind.HISTORY
             check = wrap_with_validation(function, has_result=has_result, is_monitor=is_monitor)
@@ -406,7 +417,7 @@ def _declare(
     return function
 
 
-@with_usage('"kube"')
+@with_usage_hint('"kube"')
 def always(
     component: str,
     *,
@@ -442,10 +453,10 @@ def always(
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     more |= {"anomaly": anomaly, "unless": unless, "within_seconds": within_seconds}
-    return lambda f: _declare(f, component, Kind.ALWAYS, source, needs=needs, **more)
+    return lambda f: _register_invariant(f, component, Kind.ALWAYS, source, needs=needs, **more)
 
 
-@with_usage('"kube"')
+@with_usage_hint('"kube"')
 def transition(
     component: str,
     *,
@@ -480,10 +491,10 @@ def transition(
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
     more |= {"needs": needs, "actions": actions}
     more |= {"sees": sees, "by": by, "of": of, "only": only, "anomaly": anomaly, "unless": unless}
-    return lambda f: _declare(f, component, Kind.TRANSITION, source, **more)
+    return lambda f: _register_invariant(f, component, Kind.TRANSITION, source, **more)
 
 
-@with_usage('"kube", start=0')
+@with_usage_hint('"kube", start=0')
 def history(
     component: str,
     *,
@@ -517,20 +528,20 @@ def history(
         "ghosts": ghosts,
     }
     more |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _declare(f, component, Kind.HISTORY, source, needs=needs, **more)
+    return lambda f: _register_invariant(f, component, Kind.HISTORY, source, needs=needs, **more)
 
 
-DEFAULT_LASTING_ROUNDS = 2
+DEFAULT_STABLE_ROUNDS = 2
 """Default number of rounds for which an ``eventually`` invariant must keep holding."""
 
 
-@with_usage('"kube", within=20', "within is a number of rounds of the recovery phase")
+@with_usage_hint('"kube", within=20', "within is a number of rounds of the recovery phase")
 def eventually(
     component: str,
     *,
     source: str = "",
     within: int | Callable[[Any], int],
-    lasting: int = DEFAULT_LASTING_ROUNDS,
+    lasting: int = DEFAULT_STABLE_ROUNDS,
     needs: Callable[[Any], bool] | None = None,
     anomaly: str = "",
     unless: Ghost[Any] | None = None,
@@ -550,10 +561,12 @@ def eventually(
     """
     more: dict[str, Any] = {"lasting": lasting, "needs": needs, "ghosts": ghosts}
     more |= {"anomaly": anomaly, "unless": unless}
-    return lambda f: _declare(f, component, Kind.EVENTUALLY, source, within=within, **more)
+    return lambda f: _register_invariant(
+        f, component, Kind.EVENTUALLY, source, within=within, **more
+    )
 
 
-@with_usage('"kube"')
+@with_usage_hint('"kube"')
 def sometimes(
     component: str,
     *,
@@ -570,4 +583,4 @@ def sometimes(
     ``needs(part)`` returns whether the target is reachable in the run's configuration.
     """
     more: dict[str, Any] = {"reads": reads, "each": each, "ghosts": ghosts, "when": when}
-    return lambda f: _declare(f, component, Kind.SOMETIMES, source, needs=needs, **more)
+    return lambda f: _register_invariant(f, component, Kind.SOMETIMES, source, needs=needs, **more)

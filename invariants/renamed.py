@@ -19,7 +19,7 @@ _taken: set[str] = set()
 """Present names that users have given to invariants of their own."""
 
 
-class Name(str):
+class AliasedName(str):
     """A present name that also equals its ``former`` names, for programs that compare with one.
 
     It hashes as the present name, so a set or a dict does not find it by a former one. They compare
@@ -37,15 +37,15 @@ class Name(str):
     __hash__ = str.__hash__
 
 
-def with_former_names(name: str, former: Iterable[str]) -> Name:
+def with_former_names(name: str, former: Iterable[str]) -> AliasedName:
     """Return ``name`` as a string that also equals each of ``former``."""
-    result = Name(name)
+    result = AliasedName(name)
     result.former = tuple(former)
     return result
 
 
 @cache
-def renames() -> dict[str, dict[str, str]]:
+def load_rename_table() -> dict[str, dict[str, str]]:
     """Return the table: by release, oldest first, each former name and the name that followed."""
     table: dict[str, dict[str, str]] = {}
     for line in Path(__file__).with_suffix(".txt").read_text(encoding="utf-8").splitlines():
@@ -57,10 +57,10 @@ def renames() -> dict[str, dict[str, str]]:
 
 
 @cache
-def _names() -> dict[str, Name]:
+def _present_names_table() -> dict[str, AliasedName]:
     """Return the present name for each former and present name. Its ``former`` are oldest first."""
     former: dict[str, list[str]] = {}
-    for section in renames().values():
+    for section in load_rename_table().values():
         for old, new in section.items():
             former[new] = [*former.pop(old, ()), old]
     names = (with_former_names(new, olds) for new, olds in former.items())
@@ -68,13 +68,15 @@ def _names() -> dict[str, Name]:
 
 
 @cache
-def _released(name: Name) -> str:
-    return next((old for old in name.former if old not in renames()[FIRST_RELEASE]), str(name))
+def _released_name_of(name: AliasedName) -> str:
+    return next(
+        (old for old in name.former if old not in load_rename_table()[FIRST_RELEASE]), str(name)
+    )
 
 
 def present_name(name: str) -> str:
     """Return the present name for a former one, and any other name as it is."""
-    found = _names().get(name)
+    found = _present_names_table().get(name)
     return name if found is None or name in _taken else builtin_name(found)
 
 
@@ -85,19 +87,19 @@ def present_names(names: Iterable[str]) -> tuple[str, ...]:
 
 def released_name(name: str) -> str:
     """Return the name by which files and JSON keys of earlier releases know an invariant."""
-    found = _names().get(name)
-    return name if found is None or name in _taken else _released(found)
+    found = _present_names_table().get(name)
+    return name if found is None or name in _taken else _released_name_of(found)
 
 
 def builtin_name(function_name: str) -> str:
     """Return the name of the built-in invariant that a function of this name declares."""
-    found = _names().get(function_name)
+    found = _present_names_table().get(function_name)
     if found is None:
         return function_name
-    return _released(found) if found in _taken else found
+    return _released_name_of(found) if found in _taken else found
 
 
-def cede_name(name: str) -> bool:
+def reserve_name_for_user(name: str) -> bool:
     """Leave a present name to a user's invariant, which may have had it before the built-in one.
 
     The built-in one goes by its released name from then on. Returns whether there is such a one.
@@ -108,12 +110,12 @@ def cede_name(name: str) -> bool:
     return True
 
 
-def invariant_keys(name: str) -> dict[str, str]:
+def invariant_json_keys(name: str) -> dict[str, str]:
     """Return the JSON keys that name one invariant."""
     return {"invariant": released_name(name), "invariant_name": name}
 
 
-def name_list_keys(key: str, new_key: str, names: Iterable[str]) -> dict[str, list[str]]:
+def name_list_json_keys(key: str, new_key: str, names: Iterable[str]) -> dict[str, list[str]]:
     """Return the released names under an existing JSON key, and the present ones under another."""
     present = list(names)
     return {key: list(map(released_name, present)), new_key: present}

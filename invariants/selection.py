@@ -34,7 +34,7 @@ def _compare_to_bound(value: str | None, bound: str, above: bool) -> bool:
     )
 
 
-_OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
+_SELECTOR_OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
     "In": lambda value, values: value in values,
     "NotIn": lambda value, values: value not in values,
     "Exists": lambda value, values: value is not None,
@@ -46,7 +46,8 @@ _OPERATORS: Mapping[str, Callable[[str | None, tuple[str, ...]], bool]] = {
 
 def _matches_requirements(requirements: Iterable[Requirement], labels: Mapping[str, str]) -> bool:
     return all(
-        _OPERATORS[each.operator](labels.get(each.key), each.values) for each in requirements
+        _SELECTOR_OPERATORS[each.operator](labels.get(each.key), each.values)
+        for each in requirements
     )
 
 

@@ -1,7 +1,7 @@
 """Messages that carry their facts, so that later stages need not parse their wording.
 
-A :class:`Statement` is a ``str`` wherever it is printed or stored. Its facts last only as long as
-the process, so a trace that is read from a file has plain messages.
+A :class:`MessageWithFacts` is a ``str`` wherever it is printed or stored. Its facts last only as
+long as the process, so a trace that is read from a file has plain messages.
 """
 
 from __future__ import annotations
@@ -10,12 +10,12 @@ from collections.abc import Iterable
 from enum import Enum, auto
 from typing import Any, NamedTuple
 
-from wavetank.model.apiserver.denial import Denial, Policy
+from wavetank.model.apiserver.denial import AdmissionDenial, DenialReason
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.services.outcome import LOST, Called, Requested
 
 
-class Reason(Enum):
+class FailureReason(Enum):
     """Why pods are missing, a drain is blocked or a request fails. Several can apply at once."""
 
     REJECTED = auto()  # by the API server
@@ -49,7 +49,7 @@ class Reason(Enum):
     NOT_LISTENING = auto()
 
 
-class Facts(NamedTuple):
+class MessageFacts(NamedTuple):
     """What a message states.
 
     - ``about``: kind and key of the object that this message and the following ones concern.
@@ -60,77 +60,77 @@ class Facts(NamedTuple):
     """
 
     about: str = ""
-    reasons: frozenset[Reason] = frozenset()
+    reasons: frozenset[FailureReason] = frozenset()
     objects: tuple[str, ...] = ()
     details: Any = None
     names: tuple[str, ...] = ()
 
 
-class Statement(str):
+class MessageWithFacts(str):
     """A message with its ``facts``."""
 
-    facts: Facts
+    facts: MessageFacts
 
 
-def state(
+def attach_facts(
     message: str,
-    *reasons: Reason | None,
+    *reasons: FailureReason | None,
     about: str = "",
     objects: Iterable[str] = (),
     details: Any = None,
     names: Iterable[str] = (),
 ) -> str:
     """Return the message with these facts. A reason of None is ignored."""
-    statement = Statement(message)
-    statement.facts = Facts(
+    statement = MessageWithFacts(message)
+    statement.facts = MessageFacts(
         about, frozenset(filter(None, reasons)), tuple(objects), details, tuple(names)
     )
     return statement
 
 
-def restate(message: str, original: str) -> str:
+def copy_facts(message: str, original: str) -> str:
     """Return the message with the facts of the original."""
-    statement = Statement(message)
+    statement = MessageWithFacts(message)
     statement.facts = facts_of(original)
     return statement
 
 
-def facts_of(message: str) -> Facts:
+def facts_of(message: str) -> MessageFacts:
     """Return the facts of a message, which are empty for a plain string."""
-    return message.facts if isinstance(message, Statement) else Facts()
+    return message.facts if isinstance(message, MessageWithFacts) else MessageFacts()
 
 
-def reasons_in(messages: Iterable[str]) -> frozenset[Reason]:
+def reasons_in(messages: Iterable[str]) -> frozenset[FailureReason]:
     """Return all reasons that the messages give."""
     return frozenset(reason for each in messages for reason in facts_of(each).reasons)
 
 
 _POLICY_REASONS = {
-    Policy.LIMIT_RANGE: (Reason.LIMITS,),
-    Policy.POD_SECURITY: (Reason.POD_SECURITY,),
-    Policy.QUOTA_LIMIT: (Reason.QUOTA, Reason.QUOTA_EXCEEDED),
-    Policy.QUOTA_FIELDS: (Reason.QUOTA, Reason.QUOTA_UNSPECIFIED),
-    Policy.QUOTA_STATUS: (Reason.QUOTA,),
+    DenialReason.LIMIT_RANGE: (FailureReason.LIMITS,),
+    DenialReason.POD_SECURITY: (FailureReason.POD_SECURITY,),
+    DenialReason.QUOTA_LIMIT: (FailureReason.QUOTA, FailureReason.QUOTA_EXCEEDED),
+    DenialReason.QUOTA_FIELDS: (FailureReason.QUOTA, FailureReason.QUOTA_UNSPECIFIED),
+    DenialReason.QUOTA_STATUS: (FailureReason.QUOTA,),
 }
 
 
-def state_rejection(response: Response, message: str = "", details: Any = None) -> str:
+def attach_rejection_facts(response: Response, message: str = "", details: Any = None) -> str:
     """Return the message, by default the API server's explanation, with a rejection's facts."""
-    denial = response.denial or Denial(response.message)
-    reasons = [Reason.REJECTED, *_POLICY_REASONS.get(denial.policy, ())]
-    reasons += (Reason.LIMITS for each in response.causes if ".resources" in each.field)
-    return state(message or denial.why, *reasons, details=details, names=denial.names)
+    denial = response.denial or AdmissionDenial(response.message)
+    reasons = [FailureReason.REJECTED, *_POLICY_REASONS.get(denial.policy, ())]
+    reasons += (FailureReason.LIMITS for each in response.causes if ".resources" in each.field)
+    return attach_facts(message or denial.why, *reasons, details=details, names=denial.names)
 
 
 def describe_failed_request(seen: Requested | Called) -> str:
     """Return the description of a request that got no response, with the reason."""
     outcome = seen.outcome
     if outcome.is_denied:
-        reason = Reason.DENIED if seen.service else Reason.DNS_DENIED
+        reason = FailureReason.DENIED if seen.service else FailureReason.DNS_DENIED
     elif not seen.service:
-        reason = Reason.UNRESOLVED
+        reason = FailureReason.UNRESOLVED
     elif outcome.address:
         return seen.sentence()
     else:
-        reason = Reason.NO_PORT if outcome.fate == LOST else Reason.NO_ENDPOINTS
-    return state(seen.sentence(), reason, details=outcome)
+        reason = FailureReason.NO_PORT if outcome.fate == LOST else FailureReason.NO_ENDPOINTS
+    return attach_facts(seen.sentence(), reason, details=outcome)

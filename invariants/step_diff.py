@@ -23,7 +23,7 @@ if all its items are the same objects as before.
 
 P = TypeVar("P", bound=Projection)
 
-_Views = tuple[tuple[int, Projection], ...]
+_IndexedViews = tuple[tuple[int, Projection], ...]
 
 
 def depends_on(*fields: str) -> Callable[[P], P]:
@@ -45,15 +45,15 @@ def fields_read(view: Projection) -> set[str]:
 
 def canonical_view(view: Projection | None) -> Projection | None:
     """Return one shared object for all ``attrgetter`` views of the same attributes."""
-    return _getter_of(view.__reduce__()[1]) if type(view) is attrgetter else view
+    return _cached_attrgetter(view.__reduce__()[1]) if type(view) is attrgetter else view
 
 
 @cache
-def _getter_of(paths: tuple[str, ...]) -> Projection:
+def _cached_attrgetter(paths: tuple[str, ...]) -> Projection:
     return attrgetter(*paths)
 
 
-def depending_on_all(view: P, parts: Iterable[Projection]) -> P:
+def with_combined_dependencies(view: P, parts: Iterable[Projection]) -> P:
     """Declare that a view reads only what ``parts`` read, provided that all of that is known."""
     read = [fields_read(each) for each in parts]
     return depends_on(*set().union(*read))(view) if all(read) else view
@@ -64,7 +64,7 @@ def _selects_whole_fields(view: Projection) -> bool:
 
 
 @cache
-def _field_comparison(names: tuple[str, ...]) -> Callable[[Any, Any], int]:
+def _build_field_comparator(names: tuple[str, ...]) -> Callable[[Any, Any], int]:
     """Return a function that gives the mask of these fields that differ between two objects.
 
     It is generated, because plain attribute access is several times faster than ``attrgetter``.
@@ -90,16 +90,16 @@ class ComponentViews:
     __slots__ = ("_names", "_unread", "affected", "compare", "of", "place", "views")
 
     def __init__(
-        self, of: Projection, place: int, views: _Views, unread: Container[int] = ()
+        self, of: Projection, place: int, views: _IndexedViews, unread: Container[int] = ()
     ) -> None:
         self._unread = unread
         self.of, self.place, self.views = of, place, views
         names = self._names = tuple(sorted({n for _, view in views for n in fields_read(view)}))
         are_names = all(name.isidentifier() and not iskeyword(name) for name in names)
-        self.compare = _field_comparison(names) if len(names) > 2 and are_names else None
-        self.affected: dict[int, tuple[int, _Views]] = {}
+        self.compare = _build_field_comparator(names) if len(names) > 2 and are_names else None
+        self.affected: dict[int, tuple[int, _IndexedViews]] = {}
 
-    def affected_by(self, fields: int) -> tuple[int, _Views]:
+    def affected_by(self, fields: int) -> tuple[int, _IndexedViews]:
         """Return the mask of the unread views that differ, and the other views that may differ.
 
         ``fields`` is a result of ``compare``.

@@ -36,7 +36,7 @@ class Only:
 NO_FILTER = Only()
 
 
-class Filtered(Protocol):
+class HasFilters(Protocol):
     """An invariant or a ghost variable."""
 
     @property
@@ -52,13 +52,13 @@ class Filtered(Protocol):
         """The remaining filters."""
 
 
-def passes_filters(seen: Any, reader: Filtered) -> bool:
+def passes_filters(seen: Any, reader: HasFilters) -> bool:
     """Return whether an observation passes the reader's ``by``, ``of`` and ``only`` filters."""
     where = reader.only.where
-    return _passes_plain_filters(seen, reader) and (where is None or where(seen))
+    return _passes_static_filters(seen, reader) and (where is None or where(seen))
 
 
-def _passes_plain_filters(seen: Any, reader: Filtered) -> bool:
+def _passes_static_filters(seen: Any, reader: HasFilters) -> bool:
     if reader.by and not _has_prefix(getattr(seen, "process", None), reader.by):
         return False
     if reader.of and (kind := getattr(seen, "kind", None)) and kind not in reader.of:
@@ -80,7 +80,7 @@ def _has_prefix(name: str | None, prefixes: tuple[str, ...]) -> bool:
     return not name or name.startswith(prefixes)
 
 
-def exact_filters(
+def build_exact_filter(
     function: Callable[..., Any], sees: Any, by: Any, of: Any, only: Only, *, sees_all: bool = False
 ) -> Only:
     """Return the ``only`` filter that makes a user's ``by`` and ``of`` apply to every observation.
@@ -99,7 +99,7 @@ def exact_filters(
         if values and not sees and not sees_all:
             raise TypeError(f"{start} filters observations; add sees=, or remove it")
         for cls in sees if values and isinstance(sees, tuple) else ():
-            if isinstance(cls, type) and not _may_have(cls, attributes):
+            if isinstance(cls, type) and not _may_have_attribute(cls, attributes):
                 raise TypeError(
                     f"{start} cannot filter {cls.__name__}, which names no {what}; remove "
                     f"{option}= and test the observation in the function"
@@ -107,43 +107,45 @@ def exact_filters(
 
     def where(seen: Any) -> bool:
         process = getattr(seen, "process", None) or getattr(seen, "by", None) or ""
-        if (by and not process.startswith(by)) or (of and _kind_of(seen) not in of):
+        if (by and not process.startswith(by)) or (of and _observation_kind(seen) not in of):
             return False
         return only.where is None or only.where(seen)
 
     return evolve(only, where=where)
 
 
-def _may_have(cls: type, attributes: tuple[str, ...]) -> bool:
+def _may_have_attribute(cls: type, attributes: tuple[str, ...]) -> bool:
     """Return whether observations of this type may have one of the attributes."""
     if not cls.__module__.startswith("wavetank.model.") and cls.__dictoffset__:
         return True  # its instances may have further attributes
-    if "kind" in attributes and cls.__module__.startswith(_BELOW_THE_API):
+    if "kind" in attributes and cls.__module__.startswith(_NON_KIND_REQUEST_MODULES):
         return hasattr(cls, "kind")
     return cls is Observation or any(hasattr(cls, name) for name in attributes)
 
 
-_BELOW_THE_API = ("wavetank.model.etcd.", "wavetank.model.cluster.clients")
+_NON_KIND_REQUEST_MODULES = ("wavetank.model.etcd.", "wavetank.model.cluster.clients")
 """Modules with observations whose ``request`` is for keys or a path, and not for a kind."""
 
 
-def _kind_of(seen: Any) -> Any:
+def _observation_kind(seen: Any) -> Any:
     """Return the kind that an observation, or else its API request, is about; otherwise None."""
     request = getattr(seen, "request", None)
     if hasattr(seen, "kind") or request is None:
         return getattr(seen, "kind", None)
-    from wavetank.model.apiserver.requests import Request, target_of  # not needed for Raft
+    from wavetank.model.apiserver.requests import Request, request_target  # not needed for Raft
 
-    return target_of(request)[0] if isinstance(request, Request) else None
+    return request_target(request)[0] if isinstance(request, Request) else None
 
 
-def predicates_for(seen: Any, readers: Iterable[Filtered]) -> tuple[Callable[[Any], bool], ...]:
+def where_predicates_for(
+    seen: Any, readers: Iterable[HasFilters]
+) -> tuple[Callable[[Any], bool], ...]:
     """Return the ``where`` predicates of the readers whose other filters ``seen`` passes."""
-    wheres = (e.only.where for e in readers if e.only.where and _passes_plain_filters(seen, e))
+    wheres = (e.only.where for e in readers if e.only.where and _passes_static_filters(seen, e))
     return tuple(dict.fromkeys(wheres))
 
 
-def topic_getter(cls: type, readers: Iterable[Filtered]) -> Callable[[Any], Hashable]:
+def topic_getter(cls: type, readers: Iterable[HasFilters]) -> Callable[[Any], Hashable]:
     """Return a function that extracts what these readers' filters read from a ``cls`` instance.
 
     It does not cover their ``where`` predicates.

@@ -14,8 +14,8 @@ once the trigger has fired. A hunt for the anomaly itself excuses nothing::
         ...
 
 To excuse only the affected objects, the trigger yields their keys (any hashable *subjects*) instead
-of returning True, and the invariant yields ``about(subject, message)``. A plain message is excused
-by any subject.
+of returning True, and the invariant yields ``with_subject(subject, message)``. A plain message is
+excused by any subject.
 
 ``unless=`` also accepts any ghost variable, for an excuse that needs history or that expires. Its
 value is a bool or a collection of subjects. It is read after the step, so a trigger excuses a
@@ -30,37 +30,37 @@ from collections.abc import Callable, Container, Hashable, Iterable
 from typing import Any, TypeAlias
 
 from wavetank.invariants.ghosts import Ghost
-from wavetank.invariants.topics import NO_FILTER, Only, exact_filters
+from wavetank.invariants.topics import NO_FILTER, Only, build_exact_filter
 from wavetank.invariants.validation import describe_function
 
-Fired: TypeAlias = bool | Iterable[Hashable] | None
+TriggerResult: TypeAlias = bool | Iterable[Hashable] | None
 """The result of a trigger's predicate: True for the whole run, or the affected subjects."""
 
-Excused: TypeAlias = bool | frozenset[Hashable]
+ExcusedSubjects: TypeAlias = bool | frozenset[Hashable]
 """The value of a trigger: True for the whole run, or the subjects for which it has fired."""
 
 
-class Evidence(str):
+class SubjectEvidence(str):
     """An evidence message with the ``subject`` that it concerns."""
 
     subject: Hashable
 
 
-def about(subject: Hashable, message: str) -> str:
+def with_subject(subject: Hashable, message: str) -> str:
     """Return the message, marked so that only a trigger for this subject excuses it."""
-    evidence = Evidence(message)
+    evidence = SubjectEvidence(message)
     evidence.subject = subject
     return evidence
 
 
 def is_excused(message: str, excused: object) -> bool:
     """Return whether a trigger with the value ``excused`` excuses this evidence."""
-    if isinstance(message, Evidence) and isinstance(excused, Container):
+    if isinstance(message, SubjectEvidence) and isinstance(excused, Container):
         return message.subject in excused
     return bool(excused)
 
 
-def _accumulate(excused: Excused, fired: Fired) -> Excused:
+def _merge_excused_subjects(excused: ExcusedSubjects, fired: TriggerResult) -> ExcusedSubjects:
     if fired is None or isinstance(fired, bool):
         return fired or excused
     if isinstance(excused, bool):
@@ -77,8 +77,8 @@ def trigger(
     of: tuple[str, ...] = (),
     only: Only = NO_FILTER,
     when: Callable[[Any], Any] | None = None,
-    initially: Callable[[Any], Fired] = lambda part: False,
-) -> Callable[[Callable[[Any, Any, Any], Fired]], Ghost[Excused]]:
+    initially: Callable[[Any], TriggerResult] = lambda part: False,
+) -> Callable[[Callable[[Any, Any, Any], TriggerResult]], Ghost[ExcusedSubjects]]:
     """Declare a trigger for ``unless=``. Once it has fired, it stays fired for the rest of the run.
 
     The decorated ``fires(before, seen, after)`` returns a bool or yields subjects. ``sees``,
@@ -87,18 +87,18 @@ def trigger(
     cause: the warm-up is not observed.
     """
 
-    def declare(fires: Callable[[Any, Any, Any], Fired]) -> Ghost[Excused]:
-        def start(part: Any) -> Excused:
-            return _accumulate(False, initially(part))
+    def declare(fires: Callable[[Any, Any, Any], TriggerResult]) -> Ghost[ExcusedSubjects]:
+        def start(part: Any) -> ExcusedSubjects:
+            return _merge_excused_subjects(False, initially(part))
 
-        def fold(excused: Excused, before: Any, seen: Any, after: Any) -> Excused:
+        def fold(excused: ExcusedSubjects, before: Any, seen: Any, after: Any) -> ExcusedSubjects:
             if excused is True:
                 return True
             fired = fires(before, seen, after)
-            return excused if fired is False else _accumulate(excused, fired)
+            return excused if fired is False else _merge_excused_subjects(excused, fired)
 
         fold.__module__ = fires.__module__
-        doc, exact = describe_function(fires), exact_filters(fires, sees, by, of, only)
+        doc, exact = describe_function(fires), build_exact_filter(fires, sees, by, of, only)
         return Ghost(fires.__name__, component, doc, start, fold, sees, when, by, of, exact)
 
     return declare

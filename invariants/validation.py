@@ -26,7 +26,7 @@ class InvalidInvariantError(Exception):
     """
 
 
-def with_usage(example: str, note: str = "") -> Callable[[Callable[P, R]], Callable[P, R]]:
+def with_usage_hint(example: str, note: str = "") -> Callable[[Callable[P, R]], Callable[P, R]]:
     """Make a decorator factory raise a ``TypeError`` that shows ``example`` if it is misused."""
 
     def decorate(factory: Callable[P, R]) -> Callable[P, R]:
@@ -40,7 +40,7 @@ def with_usage(example: str, note: str = "") -> Callable[[Callable[P, R]], Calla
             try:
                 return factory(*arguments, **options)
             except TypeError:
-                problem = _binding_problem(factory, arguments, options)
+                problem = _describe_argument_error(factory, arguments, options)
                 raise TypeError(f"{name} {problem}; {usage}") from None
 
         return checked
@@ -48,7 +48,7 @@ def with_usage(example: str, note: str = "") -> Callable[[Callable[P, R]], Calla
     return decorate
 
 
-def _binding_problem(
+def _describe_argument_error(
     factory: Callable[..., Any], arguments: tuple[Any, ...], options: dict[str, Any]
 ) -> str:
     parameters = signature(factory).parameters
@@ -81,7 +81,9 @@ def find_declaration_error(function: Callable[..., Any], *, yields: bool) -> str
     return None
 
 
-_HOW_TO_FAIL = 'to report a violation, write yield "what is wrong" or assert condition, "message"'
+_REPORT_VIOLATION_HINT = (
+    'to report a violation, write yield "what is wrong" or assert condition, "message"'
+)
 
 
 def wrap_with_validation(
@@ -111,7 +113,7 @@ def wrap_with_validation(
                     or not isinstance(result, Iterable)
                     or isinstance(result, str | bytes)
                 ):
-                    raise invalid(f"returns {_describe_type(result)}; {_HOW_TO_FAIL}")
+                    raise invalid(f"returns {_describe_type(result)}; {_REPORT_VIOLATION_HINT}")
             value = yield from checked(result)
         except AssertionError as error:
             if _is_raised_by_wavetank(error):
@@ -119,7 +121,7 @@ def wrap_with_validation(
             yield _assertion_message(error)
             return arguments[0] if is_monitor else None
         if not has_result and (value is False or (value and isinstance(value, str))):
-            raise invalid(f"returns {value!r:.60}, which is ignored; {_HOW_TO_FAIL}")
+            raise invalid(f"returns {value!r:.60}, which is ignored; {_REPORT_VIOLATION_HINT}")
         return value
 
     def checked(result: Any) -> Generator[str, None, Any]:

@@ -24,7 +24,7 @@ from wavetank.model.stored_names import stored_name
 
 T = TypeVar("T")
 
-PRIVATE_IN_KUBERNETES = frozenset(
+PRIVATE_KUBERNETES_NAMES = frozenset(
     {
         # attributes of ControlPlane that lead to processes, informer caches or watch caches
         *("processes", "controller_leaders", "controller_leader", "informers", "view"),
@@ -37,7 +37,7 @@ PRIVATE_IN_KUBERNETES = frozenset(
 )
 """The attributes and model classes that a guarantee about Kubernetes must not use."""
 
-PRIVATE_IN_RAFT = frozenset(
+PRIVATE_RAFT_NAMES = frozenset(
     {
         *("progress", "applying", "pending_conf_index", "uncommitted_size"),
         *("election_elapsed", "heartbeat_elapsed"),
@@ -48,19 +48,19 @@ PRIVATE_IN_RAFT = frozenset(
 """The bookkeeping of etcd-io/raft and of etcd's watches and leases. Raft's figure 2 is public."""
 
 _INVARIANTS, _MODEL = "wavetank.invariants.", "wavetank.model."
-_OPAQUE = {"wavetank.model.identity_cache", "wavetank.invariants.invariant"}
+_OPAQUE_MODULES = {"wavetank.model.identity_cache", "wavetank.invariants.invariant"}
 """Memoizers and decorators, whose globals and closures hold unrelated values."""
 
-_LIBRARIES = sys.stdlib_module_names | {"attr", "attrs", "z3"}
-_ATOMS = (str, int, float, bytes, type(None))
+_LIBRARY_MODULES = sys.stdlib_module_names | {"attr", "attrs", "z3"}
+_ATOMIC_TYPES = (str, int, float, bytes, type(None))
 
 public_facts: dict[int, object] = {}
-"""The values that :func:`public_fact` has marked, by id."""
+"""The values that :func:`mark_as_public` has marked, by id."""
 
 _cleared: dict[frozenset[str], dict[int, object]] = {}
 
 
-def public_fact(reader: T) -> T:
+def mark_as_public(reader: T) -> T:
     """Mark a function or ghost that reads private state, but returns only public facts."""
     public_facts[id(reader)] = reader
     return reader
@@ -78,14 +78,16 @@ def find_private_read(root: object, private: frozenset[str]) -> str | None:
         visited[id(value)] = value
         if isinstance(value, FunctionType):
             path += () if value.__name__ in path[-1:] else (value.__name__,)
-        if found := private.intersection(_names_in(value)):
+        if found := private.intersection(_names_read_by(value)):
             return " -> ".join((*path, min(found)))
-        pending += [(each, path) for each in _referents(value) if not isinstance(each, _ATOMS)]
+        pending += [
+            (each, path) for each in _referents(value) if not isinstance(each, _ATOMIC_TYPES)
+        ]
     cleared.update(visited)
     return None
 
 
-def _names_in(value: Any) -> list[str]:
+def _names_read_by(value: Any) -> list[str]:
     """Return the name of a model class, or the attributes and globals that code reads."""
     if isinstance(value, type):
         return [stored_name(value)] if value.__module__.startswith(_MODEL) else []
@@ -109,7 +111,7 @@ def _nested_code(code: CodeType) -> Iterator[CodeType]:
 
 def _referents_of_function(function: FunctionType) -> Iterator[Any]:
     module = function.__globals__.get("__name__", "attrs")  # its generated methods have none
-    if module in _OPAQUE or module.partition(".")[0] in _LIBRARIES:
+    if module in _OPAQUE_MODULES or module.partition(".")[0] in _LIBRARY_MODULES:
         yield getattr(function, "__wrapped__", None)
         return
     for code in _nested_code(function.__code__):

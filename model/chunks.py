@@ -14,29 +14,29 @@ from typing import Any, Generic, TypeVar
 K = TypeVar("K")
 V = TypeVar("V")
 
-SMALL = 256
+MAX_UNCHUNKED_SIZE = 256
 """Maximum number of entries in a map stored as a single dict.
 
 The built-in ghost variables must fit, because the checker reads dozens of them in every step.
 """
 
-FULL = 64
+CHUNK_SIZE = 64
 """Number of entries in a new chunk, which is split once it has more than twice as many.
 
 Adjacent chunks with at most this many in total are merged.
 """
 
 
-def with_new(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
+def insert_sorted(entries: Mapping[K, V], key: K, value: V) -> dict[K, V]:
     """Return a copy of a sorted dict with a new key inserted in order."""
     pairs = iter(entries.items())
-    result = dict(islice(pairs, before(entries, key)))
+    result = dict(islice(pairs, count_keys_before(entries, key)))
     result[key] = value
     result.update(pairs)
     return result
 
 
-def before(entries: Mapping[K, Any], key: K) -> int:
+def count_keys_before(entries: Mapping[K, Any], key: K) -> int:
     """Return the number of keys in a sorted dict that are smaller than ``key``."""
     return bisect_left(list(entries), key)  # type: ignore[call-overload, no-any-return]
 
@@ -57,7 +57,7 @@ class Chunk(Generic[K, V]):
         return self._total
 
 
-class Chunks(Mapping[K, V], Generic[K, V]):
+class ChunkedMap(Mapping[K, V], Generic[K, V]):
     """A sorted mapping stored in ``chunks``; ``firsts`` holds the first key of each chunk."""
 
     __slots__ = ("_size", "chunks", "firsts")
@@ -69,11 +69,11 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         self._size = size
 
     @classmethod
-    def of(cls, in_order: dict[K, V]) -> Chunks[K, V]:
+    def of(cls, in_order: dict[K, V]) -> ChunkedMap[K, V]:
         """Split a dict that is in key order into chunks."""
         pairs = iter(in_order.items())
         chunks = []
-        while taken := dict(islice(pairs, FULL)):
+        while taken := dict(islice(pairs, CHUNK_SIZE)):
             chunks.append(Chunk(taken))
         return cls(tuple(next(iter(c.entries)) for c in chunks), tuple(chunks), len(in_order))
 
@@ -81,17 +81,17 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         """Return the index of the chunk that holds the key, or would hold it."""
         return max(bisect_right(self.firsts, key) - 1, 0)
 
-    def _with(self, place: int, until: int, fresh: list[dict[K, V]], size: int) -> Chunks[K, V]:
+    def _with(self, place: int, until: int, fresh: list[dict[K, V]], size: int) -> ChunkedMap[K, V]:
         """Return a copy with the chunks from ``place`` up to, but excluding, ``until`` replaced."""
         firsts = tuple(next(iter(entries)) for entries in fresh)
         chunks = tuple(Chunk(entries) for entries in fresh)
-        return Chunks(
+        return ChunkedMap(
             self.firsts[:place] + firsts + self.firsts[until:],
             self.chunks[:place] + chunks + self.chunks[until:],
             size,
         )
 
-    def set(self, key: K, value: V) -> Chunks[K, V]:
+    def set(self, key: K, value: V) -> ChunkedMap[K, V]:
         """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
         place = self._place(key)
         entries = self.chunks[place].entries
@@ -100,21 +100,24 @@ class Chunks(Mapping[K, V], Generic[K, V]):
                 return self
             chunks = list(self.chunks)
             chunks[place] = Chunk({**entries, key: value})
-            return Chunks(self.firsts, tuple(chunks), self._size)
-        grown = with_new(entries, key, value)
+            return ChunkedMap(self.firsts, tuple(chunks), self._size)
+        grown = insert_sorted(entries, key, value)
         fresh = [grown]
-        if len(grown) > 2 * FULL:
+        if len(grown) > 2 * CHUNK_SIZE:
             pairs = iter(grown.items())
             fresh = [dict(islice(pairs, len(grown) // 2)), dict(pairs)]
         return self._with(place, place + 1, fresh, self._size + 1)
 
-    def discard(self, key: K) -> Chunks[K, V]:
+    def discard(self, key: K) -> ChunkedMap[K, V]:
         """Return a copy without ``key``, which must be present. Small chunks are merged."""
         place = self._place(key)
         remaining = self.chunks[place].entries.copy()
         del remaining[key]
         until = place + 1
-        if until < len(self.chunks) and len(remaining) + len(self.chunks[until].entries) <= FULL:
+        if (
+            until < len(self.chunks)
+            and len(remaining) + len(self.chunks[until].entries) <= CHUNK_SIZE
+        ):
             remaining.update(self.chunks[until].entries)
             until += 1
         return self._with(place, until, [remaining] if remaining else [], self._size - 1)
@@ -124,11 +127,11 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         place = self._place(first)
         entries = self.chunks[place].entries
         return chain(
-            islice(entries.items(), before(entries, first), None),
+            islice(entries.items(), count_keys_before(entries, first), None),
             chain.from_iterable(c.entries.items() for c in islice(self.chunks, place + 1, None)),
         )
 
-    def without_those_of(self, other: Chunks[K, V]) -> dict[K, V]:
+    def without_those_of(self, other: ChunkedMap[K, V]) -> dict[K, V]:
         """Return, in key order, the entries of the chunks that are not shared with ``other``."""
         shared = set(self.chunks).intersection(other.chunks)
         fresh = (chunk.entries.items() for chunk in self.chunks if chunk not in shared)
@@ -167,14 +170,14 @@ class Chunks(Mapping[K, V], Generic[K, V]):
 
     def values(self) -> ValuesView[V]:
         """Return the values in key order."""
-        return _Values(self)
+        return _ChunkedValuesView(self)
 
     def items(self) -> ItemsView[K, V]:
         """Return the (key, value) pairs in key order."""
-        return _Items(self)
+        return _ChunkedItemsView(self)
 
     def __eq__(self, other: object) -> bool:
-        if not isinstance(other, Chunks) or self._size != other._size:
+        if not isinstance(other, ChunkedMap) or self._size != other._size:
             return False
         if self.firsts == other.firsts:
             return all(
@@ -184,21 +187,21 @@ class Chunks(Mapping[K, V], Generic[K, V]):
         return all(mine == theirs for mine, theirs in zip(self.items(), other.items(), strict=True))
 
 
-class _Values(ValuesView[V]):
+class _ChunkedValuesView(ValuesView[V]):
     """A values view that iterates over the chunks directly, without a lookup per key."""
 
     __slots__ = ()
-    _mapping: Chunks[Any, V]
+    _mapping: ChunkedMap[Any, V]
 
     def __iter__(self) -> Iterator[V]:
         return chain.from_iterable(chunk.entries.values() for chunk in self._mapping.chunks)
 
 
-class _Items(ItemsView[K, V]):
+class _ChunkedItemsView(ItemsView[K, V]):
     """An items view that iterates over the chunks directly, without a lookup per key."""
 
     __slots__ = ()
-    _mapping: Chunks[K, V]
+    _mapping: ChunkedMap[K, V]
 
     def __iter__(self) -> Iterator[tuple[K, V]]:
         return chain.from_iterable(chunk.entries.items() for chunk in self._mapping.chunks)

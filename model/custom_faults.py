@@ -11,78 +11,90 @@ from contextlib import suppress
 from typing import Any
 
 from wavetank.model.evolve import evolve
-from wavetank.model.faults import Faults, Strike, fault_rule
+from wavetank.model.faults import Faults, FaultStep, fault_rule
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.interface import SMALL_STEPS_MOST, Action, Model, Observation, Rule, Transition
+from wavetank.model.interface import (
+    MAX_SCHEDULE_STEPS,
+    Action,
+    Model,
+    Observation,
+    Rule,
+    Transition,
+)
 
-_AMPLE = SMALL_STEPS_MOST + 1
+_INEXHAUSTIBLE_BUDGET = MAX_SCHEDULE_STEPS + 1
 """A budget that one step cannot exhaust."""
 
 
-def custom_fault_rule(rule: Rule[Any], layer: Model[Any]) -> Rule[Any]:
+def custom_fault_rule(rule: Rule[Any], model: Model[Any]) -> Rule[Any]:
     """Return the result of ``fault_rule`` as a rule whose step can take the actions of ``layer``.
 
     The step either returns a ``Transition``, or is a generator that yields actions and is sent the
     resulting states. Actions that are not enabled are skipped; if all are, the fault is disabled.
     """
     declared, fault = rule.step, rule.fault
-    assert isinstance(declared, Strike) and fault is not None
-    lent = {row.fault: _AMPLE for row in layer.rules if row.fault}
+    assert isinstance(declared, FaultStep) and fault is not None
+    lent = {row.fault: _INEXHAUSTIBLE_BUDGET for row in model.rules if row.fault}
 
-    def with_ample_budgets(world: Any) -> Any:
-        return evolve(world, faults=Faults(FrozenMap({**world.faults.left, **lent})))
+    def with_ample_budgets(state: Any) -> Any:
+        return evolve(state, faults=Faults(FrozenMap({**state.faults.left, **lent})))
 
-    def why_not(world: Any, action: Action) -> str | None:
-        world = with_ample_budgets(world)
-        reason = declared.why_not(world, action)
+    def why_not(state: Any, action: Action) -> str | None:
+        state = with_ample_budgets(state)
+        reason = declared.why_not(state, action)
         if reason is not None or not declared.yields_actions:
             return reason
-        first = _next_enabled(layer, declared.effect(world, action), None, world)
+        first = _next_enabled_action(model, declared.effect(state, action), None, state)
         return "none of its steps is possible" if first is None else None
 
-    def step(world: Any, action: Action) -> Any:
-        start = with_ample_budgets(world)
+    def step(state: Any, action: Action) -> Any:
+        start = with_ample_budgets(state)
         done = declared.effect(start, action)
         if isinstance(done, Generator):
-            done = _taken(layer, done, start)
+            done = _run_fault_actions(model, done, start)
         if not isinstance(done, Transition):
             raise TypeError(f"step must return a Transition(state), not {type(done).__name__}")
-        faults = world.faults
+        faults = state.faults
         for name in lent:
-            faults = faults.with_indirect(name, _AMPLE - done.world.faults.left.get(name, _AMPLE))
-        return Transition(evolve(done.world, faults=faults), done.observed)
+            faults = faults.with_indirect(
+                name,
+                _INEXHAUSTIBLE_BUDGET - done.state.faults.left.get(name, _INEXHAUSTIBLE_BUDGET),
+            )
+        return Transition(evolve(done.state, faults=faults), done.observed)
 
     return fault_rule(
         fault, rule.action, step, rule.domains, why_not, rule.weight, declared.candidates, rule.name
     )
 
 
-def _taken(layer: Model[Any], steps: Generator[Any, Any, Any], world: Any) -> Transition[Any]:
+def _run_fault_actions(
+    model: Model[Any], steps: Generator[Any, Any, Any], state: Any
+) -> Transition[Any]:
     observed: list[Observation] = []
-    action = _next_enabled(layer, steps, None, world)
-    for _ in range(SMALL_STEPS_MOST):
+    action = _next_enabled_action(model, steps, None, state)
+    for _ in range(MAX_SCHEDULE_STEPS):
         if action is None:
-            return Transition(world, tuple(observed))
-        done = layer.step(world, action)
-        world = done.world
+            return Transition(state, tuple(observed))
+        done = model.step(state, action)
+        state = done.state
         observed += done.observed
-        action = _next_enabled(layer, steps, world, world)
-    raise RuntimeError(f"the fault takes more than {SMALL_STEPS_MOST} steps")
+        action = _next_enabled_action(model, steps, state, state)
+    raise RuntimeError(f"the fault takes more than {MAX_SCHEDULE_STEPS} steps")
 
 
-def _next_enabled(layer: Model[Any], steps: Any, sent: Any, world: Any) -> Action | None:
+def _next_enabled_action(model: Model[Any], steps: Any, sent: Any, state: Any) -> Action | None:
     """Resume the generator with ``sent``, and return its next action that is enabled, or None."""
     try:
         action = steps.send(sent)
         while True:
-            if not isinstance(action, Action) or layer.rule_of(action) is None:
+            if not isinstance(action, Action) or model.rule_of(action) is None:
                 raise TypeError(
-                    f"the fault yields {action!r:.60}; expected an action of the {layer.name} "
+                    f"the fault yields {action!r:.60}; expected an action of the {model.name} "
                     'model, as in `yield CrashNode("n1")`'
                 )
             with suppress(KeyError):  # a guard expects its target to exist in this configuration
-                if layer.why_not(world, action) is None:
+                if model.why_not(state, action) is None:
                     return action
-            action = steps.send(world)
+            action = steps.send(state)
     except StopIteration:
         return None

@@ -7,8 +7,8 @@ with BLAKE2b. The encoding omits:
 - fields marked ``metadata={"digest": False}``, such as caches;
 - fields that have their default, so that adding a field to a class changes no existing digest;
 - module paths, so that moving code changes no digest. A class is encoded by its name, and a field
-  marked ``metadata={"digest": FUNCTION_NAME}`` holds ``module:function`` and is encoded by the
-  function's name.
+  marked ``metadata={"digest": DIGEST_AS_FUNCTION_NAME}`` holds ``module:function`` and is encoded
+  by the function's name.
 
 Classes, fields and functions are encoded by their stored names (``stored_names.py``), so renaming
 one changes no digest either.
@@ -30,17 +30,17 @@ from wavetank.model.stored_names import stored_program_name, stored_qualified_na
 
 DIGEST_BYTES = 8
 
-FUNCTION_NAME = "function name"
+DIGEST_AS_FUNCTION_NAME = "function name"
 """The ``digest`` metadata of a required field that holds ``module:function``."""
 
-_LARGE = 4096
+_CACHE_CUTOFF_BYTES = 4096
 """Encodings of this many bytes or more are not cached: they change whenever any part does."""
 
-_KEPT_MOST = 50_000
+_MAX_CACHED = 50_000
 """The maximum number of cached encodings, about ten megabytes."""
 
 
-class _Kept(dict[int, tuple[Any, bytes]]):
+class _EncodingCache(dict[int, tuple[Any, bytes]]):
     """Cached encodings by object identity. Each entry holds its object, so the id stays unique.
 
     ``function_name``: returns the text to encode for a ``module:function`` field.
@@ -58,116 +58,122 @@ def digest(value: Any) -> str:
     Raises ``TypeError`` for a type that has no canonical form (floats, dicts, mutable objects).
     Such values are not allowed in the model.
     """
-    return _hashed(value, _Kept(stored_program_name))
+    return _hash_value(value, _EncodingCache(stored_program_name))
 
 
-def digester(function_name: Callable[[str], str] = stored_program_name) -> Callable[[Any], str]:
+def make_caching_digest(
+    function_name: Callable[[str], str] = stored_program_name,
+) -> Callable[[Any], str]:
     """Return a faster :func:`digest` for values that share most parts, like the states of a run.
 
     It encodes each object only once, so the values must be immutable. ``function_name`` returns
     the text to encode for a ``module:function`` field; format 1 traces included the module.
     """
-    kept = _Kept(function_name)
+    kept = _EncodingCache(function_name)
 
     def digest_of(value: Any) -> str:
-        if len(kept) > _KEPT_MOST:
+        if len(kept) > _MAX_CACHED:
             kept.clear()
-        return _hashed(value, kept)
+        return _hash_value(value, kept)
 
     return digest_of
 
 
-def _hashed(value: Any, kept: _Kept) -> str:
-    return blake2b(_writer(value.__class__)(value, kept), digest_size=DIGEST_BYTES).hexdigest()
+def _hash_value(value: Any, kept: _EncodingCache) -> str:
+    return blake2b(_encoder_for(value.__class__)(value, kept), digest_size=DIGEST_BYTES).hexdigest()
 
 
 @cache
-def _writer(kind: Any) -> Callable[[Any, _Kept], bytes]:
+def _encoder_for(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """Return the function that encodes instances of a class."""
-    for base, write in _PLAIN.items():
+    for base, write in _SCALAR_ENCODERS.items():
         if issubclass(kind, base):
             return write
-    for base, write in _MADE_OF_PARTS.items():
+    for base, write in _CONTAINER_ENCODERS.items():
         if issubclass(kind, base):
-            return _keeping(write)
+            return _caching_encoder(write)
     if hasattr(kind, "__attrs_attrs__"):
-        return _keeping(_writer_of_fields(kind))
-    return _refused
+        return _caching_encoder(_attrs_encoder(kind))
+    return _reject_unhashable
 
 
-def _keeping(write: Callable[[Any, _Kept], bytes]) -> Callable[[Any, _Kept], bytes]:
+def _caching_encoder(
+    write: Callable[[Any, _EncodingCache], bytes],
+) -> Callable[[Any, _EncodingCache], bytes]:
     """Wrap an encoder so that it caches its result for each object."""
 
-    def writing(value: Any, kept: _Kept) -> bytes:
+    def writing(value: Any, kept: _EncodingCache) -> bytes:
         cached = kept.get(id(value))
         if cached is not None:
             return cached[1]
         form = write(value, kept)
-        if len(form) < _LARGE:
+        if len(form) < _CACHE_CUTOFF_BYTES:
             kept[id(value)] = value, form
         return form
 
     return writing
 
 
-def _constant(value: Any, kept: _Kept) -> bytes:
+def _encode_none_or_bool(value: Any, kept: _EncodingCache) -> bytes:
     return b"N" if value is None else b"T" if value else b"F"
 
 
-def _member(value: Any, kept: _Kept) -> bytes:
+def _encode_enum(value: Any, kept: _EncodingCache) -> bytes:
     text = f"{stored_qualified_name(type(value))}.{value.name}".encode()
     return b"E%d:%b" % (len(text), text)
 
 
-def _number(value: Any, kept: _Kept) -> bytes:
+def _encode_int(value: Any, kept: _EncodingCache) -> bytes:
     return b"I%d;" % value
 
 
-def _text(value: Any, kept: _Kept) -> bytes:
+def _encode_str(value: Any, kept: _EncodingCache) -> bytes:
     text = value.encode()
     return b"S%d:%b" % (len(text), text)
 
 
-def _bytes(value: Any, kept: _Kept) -> bytes:
+def _encode_bytes(value: Any, kept: _EncodingCache) -> bytes:
     return b"B%d:%b" % (len(value), value)
 
 
-def _class(value: Any, kept: _Kept) -> bytes:
+def _encode_class(value: Any, kept: _EncodingCache) -> bytes:
     return b"K%b;" % stored_qualified_name(value).encode()
 
 
-def _sequence(value: Any, kept: _Kept) -> bytes:
-    return b"(%d:" % len(value) + b"".join([_writer(item.__class__)(item, kept) for item in value])
+def _encode_sequence(value: Any, kept: _EncodingCache) -> bytes:
+    return b"(%d:" % len(value) + b"".join(
+        [_encoder_for(item.__class__)(item, kept) for item in value]
+    )
 
 
-def _set(value: Any, kept: _Kept) -> bytes:
-    digests = sorted([_hashed(item, kept) for item in value])
+def _encode_set(value: Any, kept: _EncodingCache) -> bytes:
+    digests = sorted([_hash_value(item, kept) for item in value])
     return b"{%d:%b" % (len(value), "".join(digests).encode())
 
 
-def _mapping(value: Any, kept: _Kept) -> bytes:
-    inside = [_writer(part.__class__)(part, kept) for item in value.items() for part in item]
+def _encode_mapping(value: Any, kept: _EncodingCache) -> bytes:
+    inside = [_encoder_for(part.__class__)(part, kept) for item in value.items() for part in item]
     return b"M%d:" % len(value) + b"".join(inside)
 
 
-_PLAIN = {
-    type(None): _constant,
-    bool: _constant,
-    Enum: _member,
-    int: _number,
-    str: _text,
-    bytes: _bytes,
-    type: _class,
+_SCALAR_ENCODERS = {
+    type(None): _encode_none_or_bool,
+    bool: _encode_none_or_bool,
+    Enum: _encode_enum,
+    int: _encode_int,
+    str: _encode_str,
+    bytes: _encode_bytes,
+    type: _encode_class,
 }
-_MADE_OF_PARTS = {
-    tuple: _sequence,
-    FrozenList: _sequence,
-    frozenset: _set,
-    FrozenMap: _mapping,
+_CONTAINER_ENCODERS = {
+    tuple: _encode_sequence,
+    FrozenList: _encode_sequence,
+    frozenset: _encode_set,
+    FrozenMap: _encode_mapping,
 }
 
 
-def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
+def _attrs_encoder(kind: Any) -> Callable[[Any, _EncodingCache], bytes]:
     """Return the encoder of an attrs class.
 
     It writes the class name, the required fields in order, and then the name and value of each
@@ -176,7 +182,9 @@ def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
     fields = [f for f in attrs.fields(kind) if f.metadata.get("digest", True)]
     required = [f for f in fields if f.default is attrs.NOTHING]
     given = [f.name for f in required]
-    functions = [at for at, f in enumerate(required) if f.metadata.get("digest") == FUNCTION_NAME]
+    functions = [
+        at for at, f in enumerate(required) if f.metadata.get("digest") == DIGEST_AS_FUNCTION_NAME
+    ]
     others = [
         (f.name, f.default, b"LS%d:%b" % (len(f.name.encode()), f.name.encode()))
         for f in fields
@@ -185,21 +193,21 @@ def _writer_of_fields(kind: Any) -> Callable[[Any, _Kept], bytes]:
     name = stored_qualified_name(kind).encode()
     begin = b"C%d:%b" % (len(name), name)
 
-    def write(value: Any, kept: _Kept) -> bytes:
+    def write(value: Any, kept: _EncodingCache) -> bytes:
         parts = [getattr(value, name) for name in given]
         for at in functions:
             parts[at] = kept.function_name(parts[at])
-        form = begin + b"".join([_writer(part.__class__)(part, kept) for part in parts])
+        form = begin + b"".join([_encoder_for(part.__class__)(part, kept) for part in parts])
         for name, default, label in others:
             part = getattr(value, name)
             if part is not default and part != default:
-                form += label + _writer(part.__class__)(part, kept)
+                form += label + _encoder_for(part.__class__)(part, kept)
         return form
 
     return write
 
 
-def _refused(value: Any, kept: _Kept) -> bytes:
+def _reject_unhashable(value: Any, kept: _EncodingCache) -> bytes:
     raise TypeError(
         f"cannot hash a {type(value).__qualname__} in a model state: {value!r}; use an immutable "
         "type such as a frozen attrs class, a tuple or a FrozenMap"

@@ -9,7 +9,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, overload
 
 
-class OpenDomain(Sequence[str]):
+class UnboundedDomain(Sequence[str]):
     """An unbounded domain of names: it contains every string, and its first value is ``""``.
 
     ``""`` stands for the first name currently available, so shrinking moves towards it. A name
@@ -36,11 +36,11 @@ class OpenDomain(Sequence[str]):
         return isinstance(value, str)
 
 
-def drawn(domains: Sequence[Sequence[Any]], draws: Sequence[int]) -> list[Any] | None:
+def values_from_draws(domains: Sequence[Sequence[Any]], draws: Sequence[int]) -> list[Any] | None:
     """Map ``draws``, one small integer per field, to domain values; None if a domain is empty."""
     chosen: list[Any] = []
     for values, draw in zip(domains, draws, strict=False):
-        if type(values) is OpenDomain:
+        if type(values) is UnboundedDomain:
             values = values.there(*chosen)
         if not values:
             return None

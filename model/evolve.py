@@ -39,7 +39,7 @@ def evolve(value: T, /, **changes: Any) -> T:
             raise TypeError(f"{kind.__name__} has no field {name!r}") from None
         copy.__class__ = kind
         return copy
-    size, places, read = _copying(kind)
+    size, places, read = _copy_strategy_for(kind)
     if size:
         fields = value.__dict__ | changes  # copies all fields at once
         if len(fields) != size:
@@ -59,7 +59,7 @@ def evolve(value: T, /, **changes: Any) -> T:
     return attrs.evolve(value, **changes)  # type: ignore[misc]
 
 
-_Copying: TypeAlias = tuple[int, dict[str, int], Callable[[Any], tuple[Any, ...]] | None]
+_CopyStrategy: TypeAlias = tuple[int, dict[str, int], Callable[[Any], tuple[Any, ...]] | None]
 """A class's copy strategy.
 
 It holds the field count if ``__dict__`` is copied; otherwise the position of each field and a
@@ -68,7 +68,7 @@ getter that returns all fields as a tuple.
 
 
 @cache
-def _copying(kind: Any) -> _Copying:
+def _copy_strategy_for(kind: Any) -> _CopyStrategy:
     fields = attrs.fields(kind)
     if hasattr(kind, "__attrs_post_init__") or not all(f.init and not f.kw_only for f in fields):
         return 0, {}, None

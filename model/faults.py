@@ -25,10 +25,10 @@ BUILT_IN_FAULTS = (
 )
 """The budgets of the built-in faults, as states and stored data name them."""
 
-INDIRECT = "indirect: "
+INDIRECT_FAULT_PREFIX = "indirect: "
 """The prefix under which ``Faults.left`` counts the faults that were part of a user's fault."""
 
-_LABELS = {"unwell pod": "lose_readiness", "break": "break_link"}
+_FAULT_LABELS = {"unwell pod": "lose_readiness", "break": "break_link"}
 
 
 def snake_case(name: str) -> str:
@@ -38,18 +38,24 @@ def snake_case(name: str) -> str:
 
 def fault_label(fault: str) -> str:
     """Return the name that users see for a fault budget: ``crash_node`` for ``crash node``."""
-    return _LABELS.get(fault) or snake_case(fault)
+    return _FAULT_LABELS.get(fault) or snake_case(fault)
 
 
-_BUDGETS = {fault_label(fault): fault for fault in BUILT_IN_FAULTS if fault_label(fault) != fault}
+_BUDGET_BY_LABEL = {
+    fault_label(fault): fault for fault in BUILT_IN_FAULTS if fault_label(fault) != fault
+}
 
 
-def by_budget(limits: Mapping[str, int]) -> FrozenMap[str, int]:
+def limits_by_budget_name(limits: Mapping[str, int]) -> FrozenMap[str, int]:
     """Return a configuration's fault limits, with each built-in label replaced by its budget."""
-    if _BUDGETS.keys().isdisjoint(limits):
+    if _BUDGET_BY_LABEL.keys().isdisjoint(limits):
         return FrozenMap(limits)
-    renamed = {_BUDGETS[name]: count for name, count in limits.items() if name in _BUDGETS}
-    return FrozenMap({name: n for name, n in limits.items() if name not in _BUDGETS} | renamed)
+    renamed = {
+        _BUDGET_BY_LABEL[name]: count for name, count in limits.items() if name in _BUDGET_BY_LABEL
+    }
+    return FrozenMap(
+        {name: n for name, n in limits.items() if name not in _BUDGET_BY_LABEL} | renamed
+    )
 
 
 @frozen
@@ -72,12 +78,12 @@ class Faults:
 
     def with_indirect(self, name: str, count: int) -> Faults:
         """Return the budgets after ``count`` faults of ``name`` that were part of another fault."""
-        key = INDIRECT + name
+        key = INDIRECT_FAULT_PREFIX + name
         return Faults(self.left.set(key, self.left.get(key, 0) + count)) if count else self
 
     def position(self, name: str) -> int:
         """Return a number that falls with every fault of ``name``, direct or indirect."""
-        position: int = self.left.get(name, 0) - self.left.get(INDIRECT + name, 0)
+        position: int = self.left.get(name, 0) - self.left.get(INDIRECT_FAULT_PREFIX + name, 0)
         return position
 
 
@@ -92,7 +98,7 @@ W = TypeVar("W", bound=HasFaults)
 
 
 @frozen(eq=False)
-class Strike:
+class FaultStep:
     """The step of a fault's rule: it has the ``effect``, and spends the budget ``fault``.
 
     ``why_not`` and ``candidates`` are the rule's own, which ignore the budget.
@@ -108,10 +114,10 @@ class Strike:
         """Whether the effect is a generator of actions; see ``custom_faults.py``."""
         return isgeneratorfunction(self.effect)
 
-    def __call__(self, world: Any, chosen: Any) -> Transition[Any]:
-        struck = self.effect(world, chosen)
-        budget = struck.world.faults.spend(self.fault)
-        return Transition(evolve(struck.world, faults=budget), struck.observed)
+    def __call__(self, state: Any, chosen: Any) -> Transition[Any]:
+        struck = self.effect(state, chosen)
+        budget = struck.state.faults.spend(self.fault)
+        return Transition(evolve(struck.state, faults=budget), struck.observed)
 
 
 def fault_rule(
@@ -119,9 +125,9 @@ def fault_rule(
     action: type[Action],
     step: Callable[[W, Any], Transition[W] | Steps[W]],
     domains: Callable[[W], tuple[Sequence[Any], ...]],
-    why_not: Callable[[W, Any], str | None] = lambda world, action: None,
+    why_not: Callable[[W, Any], str | None] = lambda state, action: None,
     weight: int = 1,
-    candidates: Callable[[W], Iterable[Action] | None] = lambda world: None,
+    candidates: Callable[[W], Iterable[Action] | None] = lambda state: None,
     name: str = "",
 ) -> Rule[W]:
     """Return a rule that is enabled only while the budget ``fault`` lasts, and decrements it.
@@ -131,19 +137,19 @@ def fault_rule(
     """
     spent = f"no {fault_label(fault)!r} faults are left in this run"
 
-    def refuse(world: W, chosen: Any) -> str | None:
-        if world.faults.is_spent(fault):
+    def refuse(state: W, chosen: Any) -> str | None:
+        if state.faults.is_spent(fault):
             return spent
-        return why_not(world, chosen)
+        return why_not(state, chosen)
 
     return Rule(
         action=action,
-        step=Strike(fault, step, why_not, candidates),
+        step=FaultStep(fault, step, why_not, candidates),
         domains=domains,
         why_not=refuse,
         weight=weight,
         fault=fault,
-        candidates=lambda world: () if world.faults.is_spent(fault) else candidates(world),
+        candidates=lambda state: () if state.faults.is_spent(fault) else candidates(state),
         name=name or action.kind(),
-        allowed=lambda world: not world.faults.is_spent(fault),
+        allowed=lambda state: not state.faults.is_spent(fault),
     )

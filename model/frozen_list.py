@@ -14,7 +14,7 @@ from typing import Any, Generic, TypeVar, overload
 
 T = TypeVar("T")
 
-_FULL = 128
+_CHUNK_SIZE = 128
 """Number of items in a full chunk."""
 
 
@@ -51,7 +51,7 @@ class FrozenList(Sequence[T], Generic[T]):
             self._chunks, self._dropped, self._size = items._chunks, items._dropped, items._size
         else:
             given = tuple(items)
-            self._chunks, self._dropped, self._size = _cut(given), 0, len(given)
+            self._chunks, self._dropped, self._size = _split_into_chunks(given), 0, len(given)
         self._hash = None
 
     @classmethod
@@ -69,15 +69,15 @@ class FrozenList(Sequence[T], Generic[T]):
         if not items:
             return self
         chunks = self._chunks
-        if chunks and len(chunks[-1].items) + len(items) <= _FULL:
+        if chunks and len(chunks[-1].items) + len(items) <= _CHUNK_SIZE:
             last = _Chunk(chunks[-1].items + items)
             return self._adopt((*chunks[:-1], last), self._dropped, self._size + len(items))
-        if chunks and len(chunks[-1].items) < _FULL:
+        if chunks and len(chunks[-1].items) < _CHUNK_SIZE:
             chunks, items = chunks[:-1], chunks[-1].items + items
             added = len(items) - len(self._chunks[-1].items)
         else:
             added = len(items)
-        return self._adopt(chunks + _cut(items), self._dropped, self._size + added)
+        return self._adopt(chunks + _split_into_chunks(items), self._dropped, self._size + added)
 
     def drop(self, count: int) -> FrozenList[T]:
         """Return the list without its first ``count`` items."""
@@ -85,12 +85,12 @@ class FrozenList(Sequence[T], Generic[T]):
             return self
         if count >= self._size:
             return FrozenList()
-        whole, dropped = divmod(self._dropped + count, _FULL)
+        whole, dropped = divmod(self._dropped + count, _CHUNK_SIZE)
         return self._adopt(self._chunks[whole:], dropped, self._size - count)
 
     def since(self, position: int) -> Iterator[T]:
         """Iterate over the items from ``position`` on, without traversing the earlier ones."""
-        whole, start = divmod(self._dropped + max(position, 0), _FULL)
+        whole, start = divmod(self._dropped + max(position, 0), _CHUNK_SIZE)
         if whole >= len(self._chunks):
             return iter(())
         return chain(
@@ -139,7 +139,7 @@ class FrozenList(Sequence[T], Generic[T]):
         position = index + self._size if index < 0 else index
         if not 0 <= position < self._size:
             raise IndexError(index)
-        whole, rest = divmod(self._dropped + position, _FULL)
+        whole, rest = divmod(self._dropped + position, _CHUNK_SIZE)
         return self._chunks[whole].items[rest]
 
     def __iter__(self) -> Iterator[T]:
@@ -176,5 +176,5 @@ class FrozenList(Sequence[T], Generic[T]):
         return f"FrozenList({tuple(self)!r})"
 
 
-def _cut(items: tuple[T, ...]) -> tuple[_Chunk[T], ...]:
-    return tuple(_Chunk(items[at : at + _FULL]) for at in range(0, len(items), _FULL))
+def _split_into_chunks(items: tuple[T, ...]) -> tuple[_Chunk[T], ...]:
+    return tuple(_Chunk(items[at : at + _CHUNK_SIZE]) for at in range(0, len(items), _CHUNK_SIZE))

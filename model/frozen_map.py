@@ -6,9 +6,10 @@ insertion order. (Persistent tries iterate in hash order, which can differ betwe
 between hash seeds.)
 
 A small map is a read-only ``dict`` that is copied on update. That is fastest for tens of entries,
-and a lookup runs no Python code. A map with more than ``SMALL`` entries holds chunks of such dicts,
-and an update copies one chunk. The representation depends only on the number of entries. Chunk
-boundaries depend on the update history, so equality, hash and order must not depend on them.
+and a lookup runs no Python code. A map with more than ``MAX_UNCHUNKED_SIZE`` entries holds chunks
+of such dicts, and an update copies one chunk. The representation depends only on the number of
+entries. Chunk boundaries depend on the update history, so equality, hash and order must not depend
+on them.
 """
 
 from __future__ import annotations
@@ -19,8 +20,14 @@ from itertools import islice, takewhile
 from operator import itemgetter
 from typing import TYPE_CHECKING, Any, Generic, NoReturn, TypeAlias, TypeVar
 
-from wavetank.model.chunks import FULL, SMALL, Chunks, before, with_new
-from wavetank.model.identity_cache import once
+from wavetank.model.chunks import (
+    CHUNK_SIZE,
+    MAX_UNCHUNKED_SIZE,
+    ChunkedMap,
+    count_keys_before,
+    insert_sorted,
+)
+from wavetank.model.identity_cache import memoize_last_call
 
 K = TypeVar("K")
 V = TypeVar("V")
@@ -35,11 +42,11 @@ else:
         __slots__ = ("_hash", "_way")
 
 
-Change: TypeAlias = tuple[K, V | None, V | None]
+EntryChange: TypeAlias = tuple[K, V | None, V | None]
 """A key, its old value and its new value. None stands for an absent value."""
 
 
-def _refuse(self: Any, *_: Any) -> NoReturn:
+def _reject_mutation(self: Any, *_: Any) -> NoReturn:
     raise TypeError(
         "a FrozenMap is immutable; use set(), discard() or update(), which return a new map"
     )
@@ -53,14 +60,14 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
     __slots__ = ()
     _hash: int
-    _way: _Way | None
+    _way: _UpdateHistory | None
 
     def __new__(cls, entries: Mapping[K, V] | Iterable[tuple[K, V]] = ()) -> FrozenMap[K, V]:
         """Return a map of these entries, or ``entries`` itself if it is already a FrozenMap."""
         if isinstance(entries, FrozenMap):
             return entries
         pairs = dict(entries)
-        return _of(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
+        return _from_sorted_entries(dict(sorted(pairs.items())) if len(pairs) > 1 else pairs)
 
     if TYPE_CHECKING:
 
@@ -71,12 +78,12 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
 
     else:
         __init__ = object.__init__  # does nothing; ``__new__`` has built the map
-        __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = _refuse
+        __setitem__ = __delitem__ = __ior__ = clear = pop = popitem = setdefault = _reject_mutation
 
     @staticmethod
     def in_order(entries: dict[K, V]) -> FrozenMap[K, V]:
         """Build a map from entries that are already in key order."""
-        return _of(entries)
+        return _from_sorted_entries(entries)
 
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
         """Return a copy with ``key`` set to ``value``, or ``self`` if it already is."""
@@ -84,15 +91,17 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         if old is value:
             return self
         if old is _ABSENT:
-            if self and not _last(self) < key:
-                return _on(self, key, _of(with_new(self, key, value)))
-            if len(self) == SMALL:
-                return _on(self, key, _of({**self, key: value}))
+            if self and not _max_key(self) < key:
+                return _record_update(
+                    self, key, _from_sorted_entries(insert_sorted(self, key, value))
+                )
+            if len(self) == MAX_UNCHUNKED_SIZE:
+                return _record_update(self, key, _from_sorted_entries({**self, key: value}))
         changed = _writable()
         changed |= self
         changed[key] = value
         history = self._way  # _on(), inlined: this is the most frequent update in a model
-        if history is None or history[2] == _KNOWN_WAY:
+        if history is None or history[2] == _MAX_HISTORY_LENGTH:
             history = self._way = (None, key, 0)
         changed._way = (history, key, history[2] + 1)
         changed.__class__ = FrozenMap
@@ -102,7 +111,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         """Return a copy with all entries of ``changes`` set."""
         if not changes:
             return self
-        if len(changes) * FULL < len(self):
+        if len(changes) * CHUNK_SIZE < len(self):
             result = self
             for key, value in changes.items():
                 result = result.set(key, value)
@@ -113,16 +122,16 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         """Return a copy without ``key``, or ``self`` if the key is absent."""
         if key not in self:
             return self
-        result = _copied(self)
+        result = _new_small_map(self)
         _drop(result, key)
-        return _on(self, key, result)
+        return _record_update(self, key, result)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
         """Iterate in key order over the (key, value) pairs whose key is at least ``first``.
 
         The cost depends on the number of pairs yielded, not on the number skipped.
         """
-        return islice(self.items(), before(self, first), None)
+        return islice(self.items(), count_keys_before(self, first), None)
 
     def items_between(self, first: K, last: K) -> Iterator[tuple[K, V]]:
         """Iterate in key order over the (key, value) pairs with ``first <= key < last``.
@@ -133,7 +142,7 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         start, end = bisect_left(keys, first), bisect_left(keys, last)  # type: ignore[call-overload]
         return islice(self.items(), start, end) if start < end else iter(())
 
-    def changes_from(self, before: FrozenMap[K, V]) -> tuple[Change[K, V], ...]:
+    def changes_from(self, before: FrozenMap[K, V]) -> tuple[EntryChange[K, V], ...]:
         """Return (key, old value, new value) for each value that is not identical in ``before``.
 
         The result is sorted by key, with None for an absent value. A map records the last few
@@ -146,11 +155,11 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         ):  # common case: one update
             key = history[1]
             return ((key, before.get(key), self.get(key)),)
-        return _between(before, self)
+        return _memoized_diff(before, self)
 
     def keys_changed(self, other: FrozenMap[K, V]) -> Iterable[K] | None:
         """Return the keys updated to derive one map from the other, or None if that is unknown."""
-        return _keys_between(other, self) or _keys_between(self, other)
+        return _changed_keys_from_history(other, self) or _changed_keys_from_history(self, other)
 
     def _hashed(self) -> int:
         return hash(tuple(self.items()))
@@ -170,27 +179,27 @@ class FrozenMap(Generic[K, V], _Table[K, V]):
         return f"FrozenMap({{{inside}}})"
 
 
-_Way: TypeAlias = tuple[Any, Any, int]
+_UpdateHistory: TypeAlias = tuple[Any, Any, int]
 """A map's update history: (the previous map's history, the changed key, the chain length).
 
 The first link has no previous history. Histories are compared by identity and hold no references to
 the maps.
 """
 
-_KNOWN_WAY = 32
+_MAX_HISTORY_LENGTH = 32
 """Maximum number of updates in a map's history."""
 
 
-def _on(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> FrozenMap[K, V]:
+def _record_update(before: FrozenMap[K, V], key: K, after: FrozenMap[K, V]) -> FrozenMap[K, V]:
     """Record that ``after`` was derived from ``before`` by changing ``key``, and return it."""
     history = before._way
-    if history is None or history[2] == _KNOWN_WAY:
+    if history is None or history[2] == _MAX_HISTORY_LENGTH:
         history = before._way = (None, key, 0)
     after._way = (history, key, history[2] + 1)
     return after
 
 
-def _keys_between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | None:
+def _changed_keys_from_history(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> set[K] | None:
     """Return the keys changed between two maps, or None if the history does not connect them."""
     start, history = before._way, after._way
     keys: set[K] = set()
@@ -208,7 +217,7 @@ _writable: Any = _Table
 _drop: Any = dict.__delitem__
 
 
-def _copied(entries: Mapping[K, V]) -> FrozenMap[K, V]:
+def _new_small_map(entries: Mapping[K, V]) -> FrozenMap[K, V]:
     """Return a new small map of sorted entries. The caller may modify it until it is shared."""
     result = _writable()
     result |= entries
@@ -216,26 +225,33 @@ def _copied(entries: Mapping[K, V]) -> FrozenMap[K, V]:
     return result  # type: ignore[no-any-return]
 
 
-def _of(in_order: dict[K, V]) -> FrozenMap[K, V]:
+def _from_sorted_entries(in_order: dict[K, V]) -> FrozenMap[K, V]:
     """Build a map from entries that are in key order."""
-    return _copied(in_order) if len(in_order) <= SMALL else _Large.of(Chunks.of(in_order))
+    return (
+        _new_small_map(in_order)
+        if len(in_order) <= MAX_UNCHUNKED_SIZE
+        else _ChunkedFrozenMap.of(ChunkedMap.of(in_order))
+    )
 
 
-def _last(entries: Any) -> Any:
+def _max_key(entries: Any) -> Any:
     """Return the greatest key."""
     return next(reversed(entries))
 
 
-class _Large(FrozenMap[K, V]):
-    """A map with more than ``SMALL`` entries, all stored in ``chunks``. Its own dict is empty."""
+class _ChunkedFrozenMap(FrozenMap[K, V]):
+    """A map with more than ``MAX_UNCHUNKED_SIZE`` entries, all stored in ``chunks``.
+
+    Its own dict is empty.
+    """
 
     __slots__ = ("chunks",)
-    chunks: Chunks[K, V]
+    chunks: ChunkedMap[K, V]
 
     @classmethod
-    def of(cls, chunks: Chunks[K, V]) -> _Large[K, V]:
+    def of(cls, chunks: ChunkedMap[K, V]) -> _ChunkedFrozenMap[K, V]:
         """Wrap the chunks in a map."""
-        result: _Large[K, V] = _new(cls)
+        result: _ChunkedFrozenMap[K, V] = _new(cls)
         result._way = None
         result.chunks = chunks
         return result
@@ -243,15 +259,19 @@ class _Large(FrozenMap[K, V]):
     def set(self, key: K, value: V) -> FrozenMap[K, V]:
         """See :meth:`FrozenMap.set`."""
         moved = self.chunks.set(key, value)
-        return self if moved is self.chunks else _on(self, key, self.of(moved))
+        return self if moved is self.chunks else _record_update(self, key, self.of(moved))
 
     def discard(self, key: K) -> FrozenMap[K, V]:
         """See :meth:`FrozenMap.discard`."""
         if key not in self.chunks:
             return self
         fewer = self.chunks.discard(key)
-        result = _of(dict(fewer.items())) if len(fewer) <= SMALL else self.of(fewer)
-        return _on(self, key, result)
+        result = (
+            _from_sorted_entries(dict(fewer.items()))
+            if len(fewer) <= MAX_UNCHUNKED_SIZE
+            else self.of(fewer)
+        )
+        return _record_update(self, key, result)
 
     def items_from(self, first: K) -> Iterator[tuple[K, V]]:
         """See :meth:`FrozenMap.items_from`."""
@@ -296,7 +316,9 @@ class _Large(FrozenMap[K, V]):
         return self.chunks.items()
 
     def __eq__(self, other: object) -> bool:
-        return self is other or (isinstance(other, _Large) and self.chunks == other.chunks)
+        return self is other or (
+            isinstance(other, _ChunkedFrozenMap) and self.chunks == other.chunks
+        )
 
     def __ne__(self, other: object) -> bool:
         return not self == other
@@ -304,28 +326,30 @@ class _Large(FrozenMap[K, V]):
     __hash__ = FrozenMap.__hash__
 
 
-@once
-def _between(before: FrozenMap[K, V], after: FrozenMap[K, V]) -> tuple[Change[K, V], ...]:
+@memoize_last_call
+def _memoized_diff(
+    before: FrozenMap[K, V], after: FrozenMap[K, V]
+) -> tuple[EntryChange[K, V], ...]:
     """Compute :meth:`FrozenMap.changes_from`; memoized because several callers diff each step."""
-    keys = _keys_between(before, after)
+    keys = _changed_keys_from_history(before, after)
     if keys is not None:
         rows = [(key, before.get(key), after.get(key)) for key in sorted(keys)]  # type: ignore[type-var]
         return tuple([row for row in rows if row[1] is not row[2]])
-    found: Iterator[Change[K, V]]
-    if isinstance(before, _Large) and isinstance(after, _Large):
+    found: Iterator[EntryChange[K, V]]
+    if isinstance(before, _ChunkedFrozenMap) and isinstance(after, _ChunkedFrozenMap):
         old, new = before.chunks, after.chunks
         if old.firsts == new.firsts:
             pairs = zip(old.chunks, new.chunks, strict=True)
             differ = ((left.entries, right.entries) for left, right in pairs if left is not right)
-            found = (change for left, right in differ for change in _changes(left, right))
+            found = (change for left, right in differ for change in _diff_entries(left, right))
         else:
-            found = _changes(old.without_those_of(new), new.without_those_of(old))
+            found = _diff_entries(old.without_those_of(new), new.without_those_of(old))
     else:
-        found = _changes(before, after)
+        found = _diff_entries(before, after)
     return tuple(sorted(found, key=itemgetter(0)))
 
 
-def _changes(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[Change[K, V]]:
+def _diff_entries(before: Mapping[K, V], after: Mapping[K, V]) -> Iterator[EntryChange[K, V]]:
     """Yield (key, old value, new value) for values that are not identical; None means absent."""
     for key, value in after.items():
         old = before.get(key)

@@ -16,7 +16,7 @@ P = ParamSpec("P")
 
 
 @frozen(eq=False)
-class Same(Generic[T]):
+class IdentityKey(Generic[T]):
     """A cache key that compares the object ``it`` by identity.
 
     The key keeps the object alive, so its id cannot be reused.
@@ -25,7 +25,7 @@ class Same(Generic[T]):
     it: T = field(repr=False)
 
     def __eq__(self, other: object) -> bool:
-        return isinstance(other, Same) and other.it is self.it
+        return isinstance(other, IdentityKey) and other.it is self.it
 
     def __hash__(self) -> int:
         return id(self.it)
@@ -38,7 +38,7 @@ def _fixed_argument_count(function: Any) -> int:
     return 0 if is_variable else int(code.co_argcount)
 
 
-def once(function: Callable[P, T]) -> Callable[P, T]:
+def memoize_last_call(function: Callable[P, T]) -> Callable[P, T]:
     """Memoize a pure function's most recent call, comparing the arguments by identity.
 
     One entry suffices because several callers inspect the same state in succession.
@@ -94,7 +94,7 @@ def once(function: Callable[P, T]) -> Callable[P, T]:
     return remembering  # type: ignore[no-any-return]
 
 
-def recent(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
+def memoize_recent_calls(size: int) -> Callable[[Callable[P, T]], Callable[P, T]]:
     """Memoize up to ``size`` calls of a pure function, comparing the arguments by identity.
 
     Arguments must be positional. The cache keeps them alive, and is emptied when it is full.

@@ -23,7 +23,7 @@ from attrs import field
 
 from wavetank.model.action import Action as Action
 from wavetank.model.action import Observation as Observation
-from wavetank.model.domains import drawn
+from wavetank.model.domains import values_from_draws
 from wavetank.model.evolve import evolve
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.renaming import Symmetry
@@ -56,7 +56,7 @@ class Transition(Generic[W]):
 Steps: TypeAlias = Generator[Action, W, None]
 """A schedule's small steps: a generator that yields an action and is sent the resulting state."""
 
-NOT_ALLOWED = "this configuration does not allow the action"
+NOT_ALLOWED_REASON = "this configuration does not allow the action"
 """The reason given for an action that its rule's ``allowed`` excludes."""
 
 
@@ -64,11 +64,11 @@ def _no_domains(state: Any) -> tuple[Sequence[Any], ...]:
     return ()
 
 
-def _always(state: Any, action: Any) -> None:
+def _always_enabled(state: Any, action: Any) -> None:
     return None
 
 
-def _guard(row: Any) -> Callable[[Any, Any], str | None]:
+def _build_guard(row: Any) -> Callable[[Any, Any], str | None]:
     """Return a guard that checks the row's own condition, then its ``allowed`` predicate."""
     own: Callable[[Any, Any], str | None] = row.guard
     allowed: Callable[[Any], bool] | None = row.may
@@ -77,12 +77,12 @@ def _guard(row: Any) -> Callable[[Any, Any], str | None]:
 
     def why_not(state: Any, action: Any) -> str | None:
         reason = own(state, action)
-        return reason if reason is not None or allowed(state) else NOT_ALLOWED
+        return reason if reason is not None or allowed(state) else NOT_ALLOWED_REASON
 
     return why_not
 
 
-class _Row(Generic[W]):
+class _RuleBase(Generic[W]):
     """Base class of rules and schedules: enumerates their actions and checks which are enabled."""
 
     __slots__ = ()
@@ -117,7 +117,7 @@ class _Row(Generic[W]):
 
         Return None if a domain is empty. Zero selects the first, simplest value.
         """
-        chosen = drawn(self.domains(state), draws)
+        chosen = values_from_draws(self.domains(state), draws)
         return None if chosen is None else self.action(*chosen)
 
     def _lifted(
@@ -147,13 +147,13 @@ class _Row(Generic[W]):
         }
 
 
-def _name(row: Any) -> str:
+def _default_rule_name(row: Any) -> str:
     name: str = row.action.kind()
     return name
 
 
 @frozen
-class Rule(_Row[W]):
+class Rule(_RuleBase[W]):
     """The definition of one kind of action.
 
     - ``action``: the action class.
@@ -179,15 +179,15 @@ class Rule(_Row[W]):
     action: type[Action]
     step: Callable[[W, Any], Transition[W]]
     domains: Callable[[W], tuple[Sequence[Any], ...]] = _no_domains
-    guard: Callable[[W, Any], str | None] = field(default=_always, alias="why_not")
+    guard: Callable[[W, Any], str | None] = field(default=_always_enabled, alias="why_not")
     weight: int = 4
     fault: str | None = None
     candidates: Callable[[W], Iterable[Action] | None] | None = None
     may: Callable[[W], bool] | None = field(default=None, alias="allowed")
-    name: str = field(default=attrs.Factory(_name, takes_self=True))
+    name: str = field(default=attrs.Factory(_default_rule_name, takes_self=True))
     touches: Callable[[Any], Iterable[str]] | None = None
     why_not: Callable[[W, Any], str | None] = field(
-        init=False, repr=False, eq=False, default=attrs.Factory(_guard, takes_self=True)
+        init=False, repr=False, eq=False, default=attrs.Factory(_build_guard, takes_self=True)
     )
 
     def lift(
@@ -212,7 +212,7 @@ class Rule(_Row[W]):
 
 
 @frozen
-class Schedule(_Row[W]):
+class Schedule(_RuleBase[W]):
     """A compound action that expands to many small steps, such as a process catching up.
 
     ``steps(state, action)`` is a generator. It yields the next action, which must be enabled and
@@ -225,15 +225,15 @@ class Schedule(_Row[W]):
     action: type[Action]
     steps: Callable[[W, Any], Steps[W]]
     domains: Callable[[W], tuple[Sequence[Any], ...]] = _no_domains
-    guard: Callable[[W, Any], str | None] = field(default=_always, alias="why_not")
+    guard: Callable[[W, Any], str | None] = field(default=_always_enabled, alias="why_not")
     weight: int = 4
     fault: str | None = None
     candidates: Callable[[W], Iterable[Action] | None] | None = None
     may: Callable[[W], bool] | None = field(default=None, alias="allowed")
-    name: str = field(default=attrs.Factory(_name, takes_self=True))
+    name: str = field(default=attrs.Factory(_default_rule_name, takes_self=True))
     sure: bool = False
     why_not: Callable[[W, Any], str | None] = field(
-        init=False, repr=False, eq=False, default=attrs.Factory(_guard, takes_self=True)
+        init=False, repr=False, eq=False, default=attrs.Factory(_build_guard, takes_self=True)
     )
 
     def lift(
@@ -275,7 +275,7 @@ class Component(Generic[W]):
     of: Callable[[W], Any]
 
 
-def _by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
+def _index_rules_by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
     rows: dict[type[Action], Row[Any]] = {}
     names: dict[str, type[Action]] = {}
     for row in model.rules:
@@ -292,7 +292,7 @@ def _by_action(model: Any) -> Mapping[type[Action], Row[Any]]:
     return rows
 
 
-SMALL_STEPS_MOST = 100_000
+MAX_SCHEDULE_STEPS = 100_000
 """Maximum number of small steps in one schedule; beyond it, the schedule counts as endless."""
 
 
@@ -326,7 +326,10 @@ class Model(Generic[W]):
     parts: tuple[str, ...] = ()
     symmetries: tuple[Symmetry, ...] = ()
     _by_action: Mapping[type[Action], Row[W]] = field(
-        init=False, repr=False, eq=False, default=attrs.Factory(_by_action, takes_self=True)
+        init=False,
+        repr=False,
+        eq=False,
+        default=attrs.Factory(_index_rules_by_action, takes_self=True),
     )
 
     def rule_of(self, action: Action) -> Row[W] | None:
@@ -358,8 +361,9 @@ class Model(Generic[W]):
     ) -> Iterator[tuple[Action, Transition[W]]]:
         """Yield each small step of ``action`` with its transition; a rule has exactly one.
 
-        Raises :class:`NotEnabled` if the action is not enabled, or if a schedule yields a step that
-        is not (a bug in the schedule). ``is_enabled`` skips the check of the action itself.
+        Raises :class:`NotEnabled` if the action is not enabled, or if a schedule yields a
+        step that is not (a bug in the schedule). ``is_enabled`` skips the check of the action
+        itself.
         """
         row = self._by_action.get(type(action))
         why = None if is_enabled else self.why_not(state, action)
@@ -376,16 +380,17 @@ class Model(Generic[W]):
             if isinstance(inner, Rule) and (row.sure or inner.why_not(state, small) is None):
                 done = inner.step(state, small)  # avoids a nested generator
                 yield small, done
-                state = done.world
+                state = done.state
                 count += 1
             else:
                 for each in self.transitions(state, small):
                     yield each
-                    state = each[1].world
+                    state = each[1].state
                     count += 1
-            if count > SMALL_STEPS_MOST:
+            if count > MAX_SCHEDULE_STEPS:
                 raise RuntimeError(
-                    f"{action.sentence()}: expands to more than {SMALL_STEPS_MOST} primitive steps"
+                    f"{action.sentence()}: expands to more "
+                    f"than {MAX_SCHEDULE_STEPS} primitive steps"
                 )
             try:
                 small = steps.send(state)
@@ -406,7 +411,7 @@ class Model(Generic[W]):
             return row.step(state, action)
         observed: list[Observation] = []
         for _, transition in self.transitions(state, action):
-            state = transition.world
+            state = transition.state
             observed.extend(transition.observed)
         return Transition(state, tuple(observed))
 
@@ -416,7 +421,3 @@ class Model(Generic[W]):
         Raises ``ValueError`` if a name is already in use.
         """
         return evolve(self, rules=(*self.rules, *rules))
-
-
-Layer = Model
-"""The former name of ``Model``."""

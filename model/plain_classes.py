@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 
 import attrs
 
-CACHED_HASH = "_attrs_cached_hash"
+CACHED_HASH_SLOT = "_attrs_cached_hash"
 """The slot in which attrs keeps the hash of a class with ``cache_hash``."""
 
 
@@ -30,36 +30,42 @@ class PlainField(NamedTuple):
     inherited: bool = False
 
 
-_Prototype = attrs.make_class("Prototype", ["_field"], frozen=True, slots=True)
+_FrozenAttrsPrototype = attrs.make_class("Prototype", ["_field"], frozen=True, slots=True)
 
 _SHARED_MEMBERS = {
     name: member
-    for name, member in vars(_Prototype).items()
+    for name, member in vars(_FrozenAttrsPrototype).items()
     if name in ("__setattr__", "__delattr__", "__replace__", "__attrs_props__")
 }
 """The members that attrs gives every frozen class. Some exist only in recent versions."""
 
-_Declaration: type = type(attrs.field())
+_AttrsFieldType: type = type(attrs.field())
 
 _other_options = attrgetter(
     "_validator", "alias", "converter", "eq_key", "kw_only", "on_setattr", "order_key", "type"
 )
 
-_NEEDS_ATTRS: tuple[type, ...] = (_Declaration, type(attrs.Factory(tuple)), cached_property)
+_TYPES_NEEDING_ATTRS: tuple[type, ...] = (
+    _AttrsFieldType,
+    type(attrs.Factory(tuple)),
+    cached_property,
+)
 
-_HOOKS = ("__attrs_pre_init__", "__attrs_post_init__", "__attrs_init_subclass__")
+_ATTRS_HOOKS = ("__attrs_pre_init__", "__attrs_post_init__", "__attrs_init_subclass__")
 
-_RESERVED = frozenset({"__slots__", "__getstate__", "__setstate__", *_SHARED_MEMBERS, *_HOOKS})
+_RESERVED_MEMBERS = frozenset(
+    {"__slots__", "__getstate__", "__setstate__", *_SHARED_MEMBERS, *_ATTRS_HOOKS}
+)
 
 
-_INHERITABLE: dict[type, list[PlainField]] = {}
+_FIELDS_BY_CLASS: dict[type, list[PlainField]] = {}
 """The fields of each class built here that has no other slots."""
 
 
 def plain_fields(cls: type) -> list[PlainField] | None:
     """Return the inherited and declared fields, or None if only attrs can build the class."""
     members, fields = vars(cls), _inherited_fields(cls)
-    if fields is None or not _RESERVED.isdisjoint(members):
+    if fields is None or not _RESERVED_MEMBERS.isdisjoint(members):
         return None
     inherited = {each.name for each in fields}
     declared = {
@@ -68,13 +74,15 @@ def plain_fields(cls: type) -> list[PlainField] | None:
         if not str(annotation).startswith(("ClassVar", "typing.ClassVar"))
     }
     for name, member in members.items():
-        if name not in declared and (isinstance(member, _NEEDS_ATTRS) or _has_closure(member)):
+        if name not in declared and (
+            isinstance(member, _TYPES_NEEDING_ATTRS) or _has_closure(member)
+        ):
             return None
     for name, annotation in declared.items():
         if name[0] == "_" or name in inherited or "ClassVar" in str(annotation):
             return None
         field = _declared_field(name, annotation, members.get(name, attrs.NOTHING))
-        if field is None or isinstance(field.default, _NEEDS_ATTRS):
+        if field is None or isinstance(field.default, _TYPES_NEEDING_ATTRS):
             return None
         if field.default is attrs.NOTHING and fields and fields[-1].default is not attrs.NOTHING:
             return None
@@ -84,7 +92,7 @@ def plain_fields(cls: type) -> list[PlainField] | None:
 
 def _declared_field(name: str, annotation: Any, value: Any) -> PlainField | None:
     """Return the field for a default value or an ``attrs.field()``, if it is only stored."""
-    if not isinstance(value, _Declaration):
+    if not isinstance(value, _AttrsFieldType):
         return PlainField(name, annotation, value)
     it: Any = value
     if not it.init or it.hash is not None or any(_other_options(it)):
@@ -97,12 +105,12 @@ def _inherited_fields(cls: type) -> list[PlainField] | None:
     fields: list[PlainField] = []
     for base in reversed(cls.__mro__[1:-1]):
         members = vars(base)
-        if base in _INHERITABLE:
-            own = [each for each in _INHERITABLE[base] if not each.inherited]
+        if base in _FIELDS_BY_CLASS:
+            own = [each for each in _FIELDS_BY_CLASS[base] if not each.inherited]
             fields += [each._replace(inherited=True) for each in own]
             continue
         adds_slots = members.get("__slots__") not in ((), ("__weakref__",))
-        if adds_slots or members.keys() & _HOOKS or members.get("__attrs_attrs__"):
+        if adds_slots or members.keys() & _ATTRS_HOOKS or members.get("__attrs_attrs__"):
             return None
     return fields
 
@@ -113,7 +121,7 @@ def _has_closure(member: Any) -> bool:
     return getattr(function, "__closure__", None) is not None
 
 
-def with_slots(cls: Any, fields: list[PlainField], caches_hash: bool) -> Any:
+def build_slotted_class(cls: Any, fields: list[PlainField], caches_hash: bool) -> Any:
     """Return a frozen copy of the class that has a slot for each field."""
     names = tuple([each.name for each in fields])
     dropped = {*names, "__dict__", "__weakref__"}
@@ -124,7 +132,7 @@ def with_slots(cls: Any, fields: list[PlainField], caches_hash: bool) -> Any:
         "__match_args__": names,
         **{name: member for name, member in vars(cls).items() if name not in dropped},
         **_SHARED_MEMBERS,
-        "__slots__": (*slots, CACHED_HASH) if caches_hash else tuple(slots),
+        "__slots__": (*slots, CACHED_HASH_SLOT) if caches_hash else tuple(slots),
         "__qualname__": cls.__qualname__,
         "__attrs_attrs__": _LazyAttributes(fields),
         "__getstate__": _get_state,
@@ -132,7 +140,7 @@ def with_slots(cls: Any, fields: list[PlainField], caches_hash: bool) -> Any:
     }
     made = type(cls)(cls.__name__, cls.__bases__, members)
     if not caches_hash:
-        _INHERITABLE[made] = fields
+        _FIELDS_BY_CLASS[made] = fields
     return made
 
 
@@ -144,8 +152,8 @@ def _set_state(self: Any, state: dict[str, Any]) -> None:
     for each in self.__attrs_attrs__:
         if each.name in state:
             object.__setattr__(self, each.name, state[each.name])
-    if hasattr(type(self), CACHED_HASH):
-        object.__setattr__(self, CACHED_HASH, None)
+    if hasattr(type(self), CACHED_HASH_SLOT):
+        object.__setattr__(self, CACHED_HASH_SLOT, None)
 
 
 class _LazyAttributes:

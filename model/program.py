@@ -8,8 +8,9 @@ response arrives. Each is written as an ordinary generator function::
         answer = yield Delete("Pod", key_of(pod))
         return "gone" if answer.ok else answer.reason
 
-In the model's state it is a :class:`Waiting`: the function's name, its arguments and the responses
-so far. Anything can happen before the next response, including a crash of the waiting process.
+In the model's state it is a :class:`SuspendedProgram`: the function's name, its arguments and the
+responses so far. Anything can happen before the next response, including a crash of the waiting
+process.
 
 A program must depend only on its arguments and responses, so that re-running it from the start
 repeats its requests and the value alone determines its position. As an optimization, a bounded
@@ -32,27 +33,27 @@ from weakref import ref
 
 from attrs import field
 
-from wavetank.model.digest import FUNCTION_NAME
-from wavetank.model.type_structure import SORT
+from wavetank.model.digest import DIGEST_AS_FUNCTION_NAME
+from wavetank.model.type_structure import TYPE_METADATA_KEY
 from wavetank.model.values import frozen
 
-Asked = TypeVar("Asked")
-Answer = TypeVar("Answer")
+RequestT = TypeVar("RequestT")
+ResponseT = TypeVar("ResponseT")
 Result = TypeVar("Result")
 Arguments = TypeVarTuple("Arguments")
 Function = TypeVar("Function", bound=Callable[..., Generator[Any, Any, Any]])
 
-Program: TypeAlias = Generator[Asked, Answer, Result]
+Program: TypeAlias = Generator[RequestT, ResponseT, Result]
 """The return type of a program: it yields requests, is sent responses and returns a result."""
 
-_KEPT_RUNNING = 256
+_MAX_CACHED_GENERATORS = 256
 
-ANSWERED_AT_ONCE: set[type] = set()
+IMMEDIATE_REQUEST_TYPES: set[type] = set()
 """Types of request that never stay in a state. Their generators are cached without a weak
 reference, which is faster. The code that answers them adds them.
 """
 
-ASKS_MOST = 10_000
+MAX_PROGRAM_REQUESTS = 10_000
 """The maximum number of responses to one program; beyond it the program counts as endless."""
 
 
@@ -72,9 +73,9 @@ class NoProgram(ProgramError):
 
 
 @cache
-def _arguments_of(program: str, given: int) -> Any:
+def _argument_types(program: str, given: int) -> Any:
     """Return the types of the first ``given`` arguments; the others may have defaults."""
-    function = _function(program)
+    function = _resolve_function(program)
     try:
         hints = get_type_hints(function, include_extras=True)
     except NameError:
@@ -84,13 +85,13 @@ def _arguments_of(program: str, given: int) -> Any:
     return GenericAlias(tuple, tuple(hints.get(name, Any) for name in names))
 
 
-def _as_the_program_says(waiting: Any) -> Any:
+def _argument_annotations(waiting: Any) -> Any:
     """Return the annotations of the program's arguments, which give their sorts."""
-    return _arguments_of(waiting.program, len(waiting.arguments))
+    return _argument_types(waiting.program, len(waiting.arguments))
 
 
 @frozen
-class Waiting(Generic[Asked, Answer, Result]):
+class SuspendedProgram(Generic[RequestT, ResponseT, Result]):
     """A suspended program that is waiting for a response.
 
     - ``program``: its function, as ``module:function``.
@@ -99,14 +100,14 @@ class Waiting(Generic[Asked, Answer, Result]):
     - ``asked``: its pending request, which follows from the other fields.
     """
 
-    program: str = field(metadata={"digest": FUNCTION_NAME})
-    arguments: tuple[Any, ...] = field(metadata={SORT: _as_the_program_says})
-    answers: tuple[Answer, ...]
-    asked: Asked = field(eq=False, metadata={"digest": False})
+    program: str = field(metadata={"digest": DIGEST_AS_FUNCTION_NAME})
+    arguments: tuple[Any, ...] = field(metadata={TYPE_METADATA_KEY: _argument_annotations})
+    answers: tuple[ResponseT, ...]
+    asked: RequestT = field(eq=False, metadata={"digest": False})
 
 
 @frozen
-class Finished(Generic[Result]):
+class FinishedProgram(Generic[Result]):
     """A program that has returned.
 
     ``result``: its return value.
@@ -135,42 +136,43 @@ def program(function: Function) -> Function:
     return function
 
 
-def begin(
-    function: Callable[[*Arguments], Generator[Asked, Answer, Result]], *arguments: *Arguments
-) -> Waiting[Asked, Answer, Result] | Finished[Result]:
+def start_program(
+    function: Callable[[*Arguments], Generator[RequestT, ResponseT, Result]], *arguments: *Arguments
+) -> SuspendedProgram[RequestT, ResponseT, Result] | FinishedProgram[Result]:
     """Run a program with hashable arguments until its first request or its end.
 
     Raises :class:`ProgramError` if the program raises.
     """
     name = f"{function.__module__}:{function.__qualname__}"
-    return _go_on(name, arguments, (), _started(name, arguments), None)
+    return _advance_generator(name, arguments, (), _new_generator(name, arguments), None)
 
 
-def resume(
-    waiting: Waiting[Asked, Answer, Result], answer: Answer
-) -> Waiting[Asked, Answer, Result] | Finished[Result]:
+def resume_program(
+    waiting: SuspendedProgram[RequestT, ResponseT, Result], answer: ResponseT
+) -> SuspendedProgram[RequestT, ResponseT, Result] | FinishedProgram[Result]:
     """Send a program its response, and run it until its next request or its end.
 
     Raises :class:`ProgramError` if the program raises.
     """
-    if len(waiting.answers) >= ASKS_MOST:
+    if len(waiting.answers) >= MAX_PROGRAM_REQUESTS:
         name = waiting.program.partition(":")[2]
         raise NeverEnds(
-            f"{place_of(waiting)}: {name} has yielded {ASKS_MOST:,} requests without returning; "
+            f"{suspension_location(waiting)}: {name} has yielded "
+            f"{MAX_PROGRAM_REQUESTS:,} requests without returning; "
             "check for an infinite loop"
         )
     running = _running.take(waiting)
     if running is None:
-        running = _run_again(waiting)
+        running = _replay_program(waiting)
     answers = waiting.answers + (answer,)  # noqa: RUF005  (unpacking builds a list first)
-    return _go_on(waiting.program, waiting.arguments, answers, running, answer)
+    return _advance_generator(waiting.program, waiting.arguments, answers, running, answer)
 
 
-def place_of(waiting: Waiting[Any, Any, Any]) -> str:
+def suspension_location(waiting: SuspendedProgram[Any, Any, Any]) -> str:
     """Return ``file:line`` of the innermost ``yield`` at which the program is suspended."""
     running = _running.take(waiting)
     if running is None:
-        running = _run_again(waiting)
+        running = _replay_program(waiting)
     _running.keep(waiting, running)
     inner: Any = running
     while isinstance(inner.gi_yieldfrom, GeneratorType):
@@ -178,31 +180,33 @@ def place_of(waiting: Waiting[Any, Any, Any]) -> str:
     return f"{inner.gi_code.co_filename}:{inner.gi_frame.f_lineno}"
 
 
-def place_of_start(name: str) -> str:
+def definition_location(name: str) -> str:
     """Return ``file:line`` of the definition of the program ``module:function``."""
-    code = _function(name).__code__
+    code = _resolve_function(name).__code__
     return f"{code.co_filename}:{code.co_firstlineno}"
 
 
-class _Running:
+class _GeneratorCache:
     """A cache of suspended generators, keyed by the identity of their value, oldest first."""
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._kept: dict[int, tuple[object, Generator[Any, Any, Any]]] = {}
 
-    def keep(self, waiting: Waiting[Any, Any, Any], running: Generator[Any, Any, Any]) -> None:
+    def keep(
+        self, waiting: SuspendedProgram[Any, Any, Any], running: Generator[Any, Any, Any]
+    ) -> None:
         """Cache a generator until its value is garbage-collected or the entry is evicted."""
         kept, key = self._kept, id(waiting)
         if len(kept) >= self._most:
             del kept[next(iter(kept))]
-        if type(waiting.asked) in ANSWERED_AT_ONCE:
+        if type(waiting.asked) in IMMEDIATE_REQUEST_TYPES:
             kept[key] = (waiting, running)
             return
         # The callback must run no Python code, because an interrupt raised there would be lost.
         kept[key] = (ref(waiting, partial(kept.pop, key)), running)
 
-    def take(self, waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
+    def take(self, waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any] | None:
         """Remove and return the generator of this exact value, or None."""
         found = self._kept.pop(id(waiting), None)
         return None if found is None else found[1]
@@ -212,18 +216,18 @@ class _Running:
         self._kept.clear()
 
 
-_running = _Running(_KEPT_RUNNING)
+_running = _GeneratorCache(_MAX_CACHED_GENERATORS)
 
 
 @cache
-def _parts_of(name: str) -> tuple[str, ...]:
+def _split_program_name(name: str) -> tuple[str, ...]:
     """Split a program's name. Interned strings are faster to look up."""
     return tuple(map(sys.intern, name.partition(":")))
 
 
-def _function(name: str) -> Any:
+def _resolve_function(name: str) -> Any:
     """Return the function that currently has this ``module:function`` name."""
-    module_name, _, function_name = _parts_of(name)
+    module_name, _, function_name = _split_program_name(name)
     module = sys.modules.get(module_name)
     if module is None:
         module = import_module(module_name)
@@ -236,27 +240,29 @@ def _function(name: str) -> Any:
     return function
 
 
-def _started(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
+def _new_generator(name: str, arguments: tuple[Any, ...]) -> Generator[Any, Any, Any]:
     """Return a new generator of the program, not yet advanced."""
-    started = _function(name)(*arguments)
+    started = _resolve_function(name)(*arguments)
     if not isinstance(started, GeneratorType):
         raise NoProgram(
-            f"{place_of_start(name)}: {name.partition(':')[2]} is not a generator; it must yield "
+            f"{definition_location(name)}: {name.partition(':')[2]} "
+            f"is not a generator; it must yield "
             "its requests, as in `response = yield Get(...)`"
         )
     return started
 
 
-def _run_again(waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any]:
+def _replay_program(waiting: SuspendedProgram[Any, Any, Any]) -> Generator[Any, Any, Any]:
     """Re-run a program with its recorded responses, and return the suspended generator."""
-    running = _started(waiting.program, waiting.arguments)
+    running = _new_generator(waiting.program, waiting.arguments)
     try:
         asked = next(running)
         for answer in waiting.answers:
             asked = running.send(answer)
     except Exception as error:
         raise NoProgram(
-            f"{_blame(running, error)}, but only when replayed with the same responses; it must "
+            f"{_describe_exception(running, error)}, but only "
+            f"when replayed with the same responses; it must "
             "be deterministic"
         ) from error
     if asked != waiting.asked:
@@ -269,25 +275,25 @@ def _run_again(waiting: Waiting[Any, Any, Any]) -> Generator[Any, Any, Any]:
     return running
 
 
-def _go_on(
+def _advance_generator(
     name: str,
     arguments: tuple[Any, ...],
     answers: tuple[Any, ...],
     running: Generator[Any, Any, Any],
     answer: Any,
-) -> Waiting[Any, Any, Any] | Finished[Any]:
+) -> SuspendedProgram[Any, Any, Any] | FinishedProgram[Any]:
     try:
         asked = running.send(answer)
     except StopIteration as end:
-        return Finished(end.value)
+        return FinishedProgram(end.value)
     except Exception as error:
-        raise ProgramError(_blame(running, error)) from error
-    waiting: Waiting[Any, Any, Any] = Waiting(name, arguments, answers, asked)
+        raise ProgramError(_describe_exception(running, error)) from error
+    waiting: SuspendedProgram[Any, Any, Any] = SuspendedProgram(name, arguments, answers, asked)
     _running.keep(waiting, running)
     return waiting
 
 
-def _blame(running: Generator[Any, Any, Any], error: Exception) -> str:
+def _describe_exception(running: Generator[Any, Any, Any], error: Exception) -> str:
     """Describe an exception with the line of the program that raised it."""
     from wavetank.model.api.field_hints import add_field_hint  # most runs never need the schema
 

@@ -14,24 +14,24 @@ from typing import Any, TypeVar, get_args
 
 from wavetank.model.evolve import evolve
 from wavetank.model.type_structure import (
-    Fields,
-    Hint,
-    Items,
+    DependentType,
     Leaf,
-    Pairs,
-    Places,
-    Told,
-    made_from,
-    structure,
+    MappingEntries,
+    ObjectFields,
+    SequenceItems,
+    TuplePositions,
+    TypeHint,
+    newtype_base,
+    structure_of,
 )
 from wavetank.model.values import frozen
 
 T = TypeVar("T")
-Change = Callable[[Any], Any]
-Renaming = Mapping[Hint, Change]
+RenameFunction = Callable[[Any], Any]
+Renaming = Mapping[TypeHint, RenameFunction]
 """A function per sort that replaces its values, or per attrs class that runs after renaming."""
 
-_KEPT_MOST = 20_000
+_MAX_CACHED = 20_000
 """Maximum number of memoized renaming results per class."""
 
 
@@ -53,57 +53,59 @@ class Symmetry:
     """
 
     name: str
-    sort: Hint
+    sort: TypeHint
     of: Callable[[Any], Iterable[Hashable]]
     tidy: Callable[[Any], Renaming] = lambda start: {}
     unless: tuple[str, ...] = ()
     blurs: tuple[str, ...] = ()
 
-    def lift(self, get: Change) -> Symmetry:
+    def lift(self, get: RenameFunction) -> Symmetry:
         """Return this symmetry for an enclosing state; ``get`` extracts the inner one."""
         return evolve(
             self, of=lambda start: self.of(get(start)), tidy=lambda start: self.tidy(get(start))
         )
 
 
-def exchanging(start: Any, exchanges: Iterable[tuple[Symmetry, Mapping[Any, Any]]]) -> Renaming:
+def permutation_renaming(
+    start: Any, exchanges: Iterable[tuple[Symmetry, Mapping[Any, Any]]]
+) -> Renaming:
     """Return the renaming that applies the given permutation of ids for each symmetry."""
-    renaming: dict[Hint, Change] = {}
-    by_sort: dict[Hint, dict[Any, Any]] = {}
+    renaming: dict[TypeHint, RenameFunction] = {}
+    by_sort: dict[TypeHint, dict[Any, Any]] = {}
     for symmetry, things in exchanges:
         renaming |= symmetry.tidy(start)
         for old, new in things.items():
             pairs = zip(old, new, strict=False) if isinstance(old, tuple) else [(old, new)]
             by_sort.setdefault(symmetry.sort, {}).update(pairs)
-    return renaming | {sort: _replacing(sort, names) for sort, names in by_sort.items()}
+    return renaming | {sort: _make_id_replacer(sort, names) for sort, names in by_sort.items()}
 
 
-def _replacing(sort: Hint, names: Mapping[Any, Any]) -> Change:
+def _make_id_replacer(sort: TypeHint, names: Mapping[Any, Any]) -> RenameFunction:
     if sort is not str:
         return lambda name: names.get(name, name)
     words = "|".join(map(re.escape, sorted(names, key=len, reverse=True)))
     return partial(re.compile(rf"\b(?:{words})\b").sub, lambda found: names[found[0]])
 
 
-def renamed(value: T, renaming: Renaming, hint: Hint = Any) -> T:
+def apply_renaming(value: T, renaming: Renaming, hint: TypeHint = Any) -> T:
     """Return ``value`` with every value of the sorts in ``renaming`` replaced."""
     return Renamer(renaming)(value, hint)
 
 
 class Renamer:
-    """A memoizing :func:`renamed` for values that share parts: each object is renamed once."""
+    """A memoizing ``apply_renaming`` for values that share parts: each object is renamed once."""
 
     def __init__(self, renaming: Renaming) -> None:
         self._renaming = renaming
-        self._walks: dict[Hint, Change] = {}
+        self._walks: dict[TypeHint, RenameFunction] = {}
 
-    def __call__(self, value: T, hint: Hint = Any) -> T:
+    def __call__(self, value: T, hint: TypeHint = Any) -> T:
         """Return ``value`` renamed; ``hint`` is its annotation."""
         result: T = self._walk(hint)(value)
         return result
 
-    def _walk(self, hint: Hint) -> Change:
-        by_class: dict[type, Change | None] = {}
+    def _walk(self, hint: TypeHint) -> RenameFunction:
+        by_class: dict[type, RenameFunction | None] = {}
 
         def walk(value: Any) -> Any:
             kind = type(value)
@@ -114,38 +116,44 @@ class Renamer:
 
         return self._walks.setdefault(hint, walk)
 
-    def _change(self, kind: Any, hint: Hint) -> Change | None:
+    def _change(self, kind: Any, hint: TypeHint) -> RenameFunction | None:
         """Return the renaming function for a class and annotation, or None if none applies."""
         if kind is frozenset:
             element = self._walk(next(iter(get_args(hint)), Any))
             return lambda value: frozenset(map(element, value))
-        match structure(kind, hint):
+        match structure_of(kind, hint):
             case Leaf(sort):
                 while sort is not None and sort not in self._renaming:
-                    sort = made_from(sort)
+                    sort = newtype_base(sort)
                 return self._renaming.get(sort)
-            case Fields(of, derived):
-                return _once(self._of_fields(kind, (*of, *derived)))
-            case Items(each, ascending):
+            case ObjectFields(of, derived):
+                return _memoize_by_identity(self._of_fields(kind, (*of, *derived)))
+            case SequenceItems(each, ascending):
                 item = self._walk(each)
-                order: Change = sorted if ascending else list
-                return lambda value: value and _row(value, order(map(item, value)))
-            case Places(hints):
+                order: RenameFunction = sorted if ascending else list
+                return lambda value: value and _rebuild_if_changed(value, order(map(item, value)))
+            case TuplePositions(hints):
                 walks = [self._walk(each) for each in hints]
-                return lambda value: _row(value, [w(v) for w, v in zip(walks, value, strict=True)])
-            case Pairs(keys, values):
+                return lambda value: _rebuild_if_changed(
+                    value, [w(v) for w, v in zip(walks, value, strict=True)]
+                )
+            case MappingEntries(keys, values):
                 key, held = self._walk(keys), self._walk(values)
-                return _once(lambda of: of and kind({key(k): held(v) for k, v in of.items()}))
+                return _memoize_by_identity(
+                    lambda of: of and kind({key(k): held(v) for k, v in of.items()})
+                )
 
-    def _of_fields(self, kind: type, fields: Sequence[tuple[str, Hint]]) -> Change:
-        walks = [(name, of if isinstance(of, Told) else self._walk(of)) for name, of in fields]
+    def _of_fields(self, kind: type, fields: Sequence[tuple[str, TypeHint]]) -> RenameFunction:
+        walks = [
+            (name, of if isinstance(of, DependentType) else self._walk(of)) for name, of in fields
+        ]
         tidy = self._renaming.get(kind)
 
         def change(value: Any) -> Any:
             changes = {}
             for name, walk in walks:
                 old = getattr(value, name)
-                new = self(old, walk.by(value)) if isinstance(walk, Told) else walk(old)
+                new = self(old, walk.by(value)) if isinstance(walk, DependentType) else walk(old)
                 if new is not old:
                     changes[name.lstrip("_")] = new
             value = evolve(value, **changes) if changes else value
@@ -154,17 +162,17 @@ class Renamer:
         return change
 
 
-def _row(value: Any, items: list[Any]) -> Any:
+def _rebuild_if_changed(value: Any, items: list[Any]) -> Any:
     return value if all(map(is_, items, value)) else type(value)(items)
 
 
-def _once(change: Change) -> Change:
+def _memoize_by_identity(change: RenameFunction) -> RenameFunction:
     memo: dict[int, tuple[Any, Any]] = {}
 
     def changing(value: Any) -> Any:
         known = memo.get(id(value))
         if known is None:
-            if len(memo) > _KEPT_MOST:
+            if len(memo) > _MAX_CACHED:
                 memo.clear()
             known = memo[id(value)] = value, change(value)
         return known[1]

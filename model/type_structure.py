@@ -20,7 +20,7 @@ from wavetank.model.frozen_list import FrozenList
 from wavetank.model.semantic_types import ASCENDING
 from wavetank.model.values import frozen
 
-Hint = Any
+TypeHint = Any
 """A type annotation, as a run-time object."""
 
 
@@ -32,10 +32,10 @@ class Leaf:
     else.
     """
 
-    sort: Hint = None
+    sort: TypeHint = None
 
 
-SORT = "sort"
+TYPE_METADATA_KEY = "sort"
 """The attrs field metadata key for a function that maps the object to the field's annotation.
 
 Used if another field determines the sort, as a comparison's target determines that of its value.
@@ -43,80 +43,80 @@ Used if another field determines the sort, as a comparison's target determines t
 
 
 @frozen
-class Told:
+class DependentType:
     """An annotation that depends on the field's enclosing object; ``by`` computes it."""
 
-    by: Callable[[Any], Hint]
+    by: Callable[[Any], TypeHint]
 
 
 @frozen
-class Fields:
+class ObjectFields:
     """The structure of an attrs object: the name and annotation of each field.
 
     ``of`` lists the fields that are part of its value. ``derived`` lists the fields that are
     computed from them (indexes, caches) and are not part of it.
     """
 
-    of: tuple[tuple[str, Hint], ...]
-    derived: tuple[tuple[str, Hint], ...] = ()
+    of: tuple[tuple[str, TypeHint], ...]
+    derived: tuple[tuple[str, TypeHint], ...] = ()
 
 
 @frozen
-class Items:
+class SequenceItems:
     """A homogeneous sequence.
 
     ``each`` is the annotation of its items. ``ascending`` is true for a set stored in sorted order.
     """
 
-    each: Hint
+    each: TypeHint
     ascending: bool = False
 
 
 @frozen
-class Places:
+class TuplePositions:
     """A fixed-length tuple; ``of`` holds the annotation of each position."""
 
-    of: tuple[Hint, ...]
+    of: tuple[TypeHint, ...]
 
 
 @frozen
-class Pairs:
+class MappingEntries:
     """A mapping; ``keys`` and ``values`` are the annotations of its keys and values."""
 
-    keys: Hint
-    values: Hint
+    keys: TypeHint
+    values: TypeHint
 
 
-Structure = Leaf | Fields | Items | Places | Pairs
+Structure = Leaf | ObjectFields | SequenceItems | TuplePositions | MappingEntries
 
-_SCALARS = (int, str, bool, bytes, float, NoneType, Enum, type, FunctionType)
+_SCALAR_TYPES = (int, str, bool, bytes, float, NoneType, Enum, type, FunctionType)
 
 
 @cache
-def structure(kind: type, hint: Hint = Any) -> Structure:
+def structure_of(kind: type, hint: TypeHint = Any) -> Structure:
     """Return the structure of a value of class ``kind`` that is annotated with ``hint``.
 
     Raises ``TypeError`` for a class that is not allowed in the model.
     """
-    annotation = _meant(kind, hint)
-    base = made_from(annotation)
+    annotation = _select_union_member(kind, hint)
+    base = newtype_base(annotation)
     if base is not None:
-        inside = structure(kind, base)
-        if isinstance(inside, Items) and ASCENDING in typing.get_args(annotation):
-            return Items(inside.each, ascending=True)
+        inside = structure_of(kind, base)
+        if isinstance(inside, SequenceItems) and ASCENDING in typing.get_args(annotation):
+            return SequenceItems(inside.each, ascending=True)
         return Leaf(annotation) if isinstance(inside, Leaf) else inside
     if attrs.has(kind):
-        return _fields(kind, annotation)
+        return _annotated_fields(kind, annotation)
     inner = typing.get_args(annotation)
     if issubclass(kind, Mapping):
-        return Pairs(*inner) if len(inner) == 2 else Pairs(Any, Any)
+        return MappingEntries(*inner) if len(inner) == 2 else MappingEntries(Any, Any)
     if issubclass(kind, (tuple, FrozenList)):
         if len(inner) == 1 or inner[1:] == (Ellipsis,):
-            return Items(inner[0])
-        return Places(inner) if inner else Items(Any)
+            return SequenceItems(inner[0])
+        return TuplePositions(inner) if inner else SequenceItems(Any)
     if kind is str:
         return Leaf(str)
-    if issubclass(kind, (frozenset, *_SCALARS)):
+    if issubclass(kind, (frozenset, *_SCALAR_TYPES)):
         return Leaf()
     raise TypeError(
         f"{kind.__qualname__} cannot be stored in a model state; use an immutable type such as a "
@@ -124,7 +124,7 @@ def structure(kind: type, hint: Hint = Any) -> Structure:
     )
 
 
-def made_from(sort: Hint) -> Hint | None:
+def newtype_base(sort: TypeHint) -> TypeHint | None:
     """Return the base type of ``sort``: another sort, int or str. Return None for int and str."""
     if isinstance(sort, NewType):
         return sort.__supertype__
@@ -132,14 +132,14 @@ def made_from(sort: Hint) -> Hint | None:
     return typing.get_args(sort)[0] if origin is typing.Annotated else None
 
 
-def without_sort(hint: Hint) -> Hint:
+def unwrap_newtype(hint: TypeHint) -> TypeHint:
     """Return the run-time type behind a ``NewType`` annotation, such as int for a member id."""
     while isinstance(hint, NewType):
         hint = hint.__supertype__
     return hint
 
 
-def _meant(kind: type, hint: Hint) -> Hint:
+def _select_union_member(kind: type, hint: TypeHint) -> TypeHint:
     """Return the member of a union annotation that applies to a value of this class."""
     origin: Any = typing.get_origin(hint)
     if origin not in (typing.Union, UnionType):
@@ -148,35 +148,35 @@ def _meant(kind: type, hint: Hint) -> Hint:
     return next((by_class[each] for each in kind.__mro__ if each in by_class), Any)
 
 
-def _run_time_class(hint: Hint) -> Any:
-    base = made_from(hint)
+def _run_time_class(hint: TypeHint) -> Any:
+    base = newtype_base(hint)
     if base is not None:
         return _run_time_class(base)
     origin: Any = typing.get_origin(hint)
     return origin or hint
 
 
-def _fields(kind: Any, hint: Hint) -> Fields:
+def _annotated_fields(kind: Any, hint: TypeHint) -> ObjectFields:
     annotations = typing.get_type_hints(kind, include_extras=True)
     type_arguments = dict(
         zip(getattr(kind, "__parameters__", ()), typing.get_args(hint), strict=False)
     )
     value, derived = [], []
     for field in attrs.fields(kind):
-        compute_hint = field.metadata.get(SORT)
+        compute_hint = field.metadata.get(TYPE_METADATA_KEY)
         inner = (
-            _filled_in(annotations.get(field.name, Any), type_arguments)
+            _substitute_type_args(annotations.get(field.name, Any), type_arguments)
             if compute_hint is None
-            else Told(compute_hint)
+            else DependentType(compute_hint)
         )
         if not field.metadata.get("digest", True) and field.init:
             derived.append((field.name, inner))
         elif field.eq:
             value.append((field.name, inner))
-    return Fields(tuple(value), tuple(derived))
+    return ObjectFields(tuple(value), tuple(derived))
 
 
-def _filled_in(hint: Hint, type_arguments: Mapping[Any, Hint]) -> Hint:
+def _substitute_type_args(hint: TypeHint, type_arguments: Mapping[Any, TypeHint]) -> TypeHint:
     """Substitute a generic class's type arguments into the annotation of one of its fields."""
     if isinstance(hint, typing.TypeVar):
         return type_arguments.get(hint, Any)

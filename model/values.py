@@ -29,16 +29,16 @@ from typing import TYPE_CHECKING, Any
 import attrs
 
 from wavetank.model.keyword_aliases import keyword_aliases
-from wavetank.model.plain_classes import CACHED_HASH, plain_fields, with_slots
-from wavetank.model.stored_names import stored_fields
+from wavetank.model.plain_classes import CACHED_HASH_SLOT, build_slotted_class, plain_fields
+from wavetank.model.stored_names import stored_fields, stored_qualified_name
 
 WRITABLE_COPIERS: dict[type, Callable[[Any], Any]] = {}
 """By class, a function that returns a writable copy of an instance, for ``evolve`` to freeze."""
 
-_FEW_SLOTS = 2
+_MAX_DIRECTLY_SET_SLOTS = 2
 """Up to this many slots are set faster through their descriptors than by changing the class."""
 
-_GENERATED = frozenset({"__eq__", "__ne__", "__hash__", "__repr__", "__init__"})
+_GENERATED_METHODS = frozenset({"__eq__", "__ne__", "__hash__", "__repr__", "__init__"})
 
 _set_class = vars(object)["__class__"].__set__
 
@@ -94,10 +94,10 @@ def renamed_fields(cls: Any) -> Any:
 
 def _build_class(cls: Any, /, **options: Any) -> Any:
     caches_hash = options.get("cache_hash", False)
-    if options.keys() - {"cache_hash"} or not _GENERATED.isdisjoint(vars(cls)):
+    if options.keys() - {"cache_hash"} or not _GENERATED_METHODS.isdisjoint(vars(cls)):
         made = attrs.frozen(cls, **options)
     elif (fields := plain_fields(cls)) is not None:
-        made = with_slots(cls, fields, caches_hash)
+        made = build_slotted_class(cls, fields, caches_hash)
         made.__repr__ = vars(cls).get("_short_repr", fields_repr)
         _add_comparison(made, [each.name for each in fields if each.eq], caches_hash)
         _add_construction(made, fields)
@@ -109,10 +109,10 @@ def _build_class(cls: Any, /, **options: Any) -> Any:
             made = _frozen_without_methods(cls)
         _add_comparison(made, _compared_fields(made), caches_hash)
         made.__repr__ = vars(cls).get("_short_repr", fields_repr)
-    is_own = "__init__" in vars(cls) or hasattr(made, CACHED_HASH) != bool(
+    is_own = "__init__" in vars(cls) or hasattr(made, CACHED_HASH_SLOT) != bool(
         options.get("cache_hash")
     )
-    if not is_own and not made.__dictoffset__ and _is_plain(made, attrs.fields(made)):
+    if not is_own and not made.__dictoffset__ and _has_plain_constructor(made, attrs.fields(made)):
         _add_construction(made, attrs.fields(made))
     return made
 
@@ -127,10 +127,14 @@ def _frozen_without_methods(cls: Any) -> Any:
     def hide(_: type, fields: list[Any]) -> list[Any]:
         has_default = [each.default is not attrs.NOTHING for each in fields]
         is_valid = has_default == sorted(has_default)
-        if not is_valid or hasattr(cls, CACHED_HASH) or not _is_plain(cls, fields):
+        if (
+            not is_valid
+            or hasattr(cls, CACHED_HASH_SLOT)
+            or not _has_plain_constructor(cls, fields)
+        ):
             return fields
         hidden.extend(each if each.alias else each.evolve(alias=each.name) for each in fields)
-        return [_field_without_argument(each.name, each.inherited) for each in fields]
+        return [_no_init_field(each.name, each.inherited) for each in fields]
 
     made: Any = attrs.frozen(cls, eq=False, repr=False, field_transformer=hide)
     if hidden:
@@ -140,12 +144,14 @@ def _frozen_without_methods(cls: Any) -> Any:
     return made
 
 
-_WITHOUT_ARGUMENT = attrs.fields(attrs.make_class("Blank", {"blank": attrs.field(init=False)}))[0]
+_NO_INIT_FIELD_TEMPLATE = attrs.fields(
+    attrs.make_class("Blank", {"blank": attrs.field(init=False)})
+)[0]
 
 
 @cache
-def _field_without_argument(name: str, inherited: bool) -> Any:
-    return _WITHOUT_ARGUMENT.evolve(name=name, alias=name, inherited=inherited)
+def _no_init_field(name: str, inherited: bool) -> Any:
+    return _NO_INIT_FIELD_TEMPLATE.evolve(name=name, alias=name, inherited=inherited)
 
 
 if TYPE_CHECKING:
@@ -155,13 +161,17 @@ else:
 
 
 def fields_repr(self: Any) -> str:
-    """Return an instance of an attrs class as a call of its constructor."""
+    """Return an instance of an attrs class as a call of its constructor.
+
+    The class has its stored name: messages quote this text, and etcd takes its length as the size
+    of a value.
+    """
     shown = (
         f"{each.alias}={(repr if each.repr is True else each.repr)(getattr(self, each.name))}"
         for each in attrs.fields(type(self))
         if each.repr is not False
     )
-    return f"{type(self).__qualname__.rpartition('>.')[2]}({', '.join(shown)})"
+    return f"{stored_qualified_name(type(self)).rpartition('>.')[2]}({', '.join(shown)})"
 
 
 def _compared_fields(cls: Any) -> list[str]:
@@ -188,11 +198,15 @@ class _LazyMethod:
 def _add_comparison(cls: Any, names: list[str], caches_hash: bool) -> None:
     scope = {"_salt": hash(cls.__qualname__), "_set": object.__setattr__}
     hash_source = _cached_hash_source if caches_hash else _hash_source
-    cls.__eq__ = _LazyMethod(cls, "__eq__", partial(_method, cls, _eq_source, names, scope))
-    cls.__hash__ = _LazyMethod(cls, "__hash__", partial(_method, cls, hash_source, names, scope))
+    cls.__eq__ = _LazyMethod(
+        cls, "__eq__", partial(_method_from_template, cls, _eq_source, names, scope)
+    )
+    cls.__hash__ = _LazyMethod(
+        cls, "__hash__", partial(_method_from_template, cls, hash_source, names, scope)
+    )
 
 
-def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
+def _has_plain_constructor(cls: Any, fields: Sequence[Any]) -> bool:
     """Return whether the constructor does nothing but store its arguments in slots."""
     return (
         not any(base.__dictoffset__ for base in cls.__bases__)
@@ -210,8 +224,8 @@ def _is_plain(cls: Any, fields: Sequence[Any]) -> bool:
 
 def _add_construction(cls: Any, fields: Sequence[Any]) -> None:
     scope: dict[str, Any] = {"_frozen": cls, "_set_class": _set_class, "_new": object.__new__}
-    cls.__init__ = _LazyMethod(cls, "__init__", partial(_constructor, cls, fields, scope))
-    WRITABLE_COPIERS[cls] = partial(_first_copy, cls, fields, scope)
+    cls.__init__ = _LazyMethod(cls, "__init__", partial(_build_constructor, cls, fields, scope))
+    WRITABLE_COPIERS[cls] = partial(_build_copier_and_copy, cls, fields, scope)
 
 
 def _add_writable_class(cls: Any, scope: dict[str, Any]) -> None:
@@ -220,27 +234,35 @@ def _add_writable_class(cls: Any, scope: dict[str, Any]) -> None:
         scope["_writable"] = type(cls)(cls.__name__, (cls,), {"__slots__": (), **unguarded})
 
 
-def _first_copy(cls: Any, fields: Sequence[Any], scope: dict[str, Any], instance: Any) -> Any:
+def _build_copier_and_copy(
+    cls: Any, fields: Sequence[Any], scope: dict[str, Any], instance: Any
+) -> Any:
     """Build and register the copier of a class, and return a writable copy of the instance."""
     _add_writable_class(cls, scope)
-    names, caches_hash = [each.name for each in fields], hasattr(cls, CACHED_HASH)
-    copier = WRITABLE_COPIERS[cls] = _method(cls, _copy_source, names, scope, caches_hash)
+    names, caches_hash = [each.name for each in fields], hasattr(cls, CACHED_HASH_SLOT)
+    copier = WRITABLE_COPIERS[cls] = _method_from_template(
+        cls, _copy_source, names, scope, caches_hash
+    )
     return copier(instance)
 
 
-def _constructor(cls: Any, fields: Sequence[Any], scope: dict[str, Any]) -> Any:
-    caches_hash = hasattr(cls, CACHED_HASH)
+def _build_constructor(cls: Any, fields: Sequence[Any], scope: dict[str, Any]) -> Any:
+    caches_hash = hasattr(cls, CACHED_HASH_SLOT)
     names = [each.name for each in fields]
     parameters = [getattr(each, "alias", None) or each.name for each in fields]
-    slots = [*names, CACHED_HASH] if caches_hash else names
-    if len(slots) > _FEW_SLOTS:
+    slots = [*names, CACHED_HASH_SLOT] if caches_hash else names
+    if len(slots) > _MAX_DIRECTLY_SET_SLOTS:
         _add_writable_class(cls, scope)
         scope.update(_general=partial(_fill_slots, slots), _type=type)
-        init = _method(cls, _init_source, names, scope, caches_hash, parameters=parameters)
+        init = _method_from_template(
+            cls, _init_source, names, scope, caches_hash, parameters=parameters
+        )
     else:
         for number, name in enumerate(slots):
             scope[f"_store_{number}"] = getattr(cls, name).__set__
-        init = _method(cls, _short_init_source, names, scope, caches_hash, parameters=parameters)
+        init = _method_from_template(
+            cls, _short_init_source, names, scope, caches_hash, parameters=parameters
+        )
     # For introspection: the same signature, with the globals in which its annotations resolve.
     declared = FunctionType(init.__code__, getattr(sys.modules.get(cls.__module__), "__dict__", {}))
     declared.__module__ = cls.__module__
@@ -274,10 +296,10 @@ def _hash_source(fields: Sequence[str]) -> str:
 
 def _cached_hash_source(fields: Sequence[str]) -> str:
     return f"""def __hash__(self):
-        value = self.{CACHED_HASH}
+        value = self.{CACHED_HASH_SLOT}
         if value is None:
             value = hash((_salt, {"".join(f"self.{f}, " for f in fields)}))
-            _set(self, "{CACHED_HASH}", value)
+            _set(self, "{CACHED_HASH_SLOT}", value)
         return value"""
 
 
@@ -287,7 +309,7 @@ def _init_source(fields: Sequence[str], caches_hash: bool) -> str:
             return _general(self, {", ".join(fields)})
         _set_class(self, _writable)
         {"; ".join(f"self.{f} = {f}" for f in fields)}
-        {f"self.{CACHED_HASH} = None" if caches_hash else ""}
+        {f"self.{CACHED_HASH_SLOT} = None" if caches_hash else ""}
         self.__class__ = _frozen"""
 
 
@@ -301,17 +323,17 @@ def _copy_source(fields: Sequence[str], caches_hash: bool) -> str:
     return f"""def writable_copy(self):
         copy = _new(_writable)
         {"; ".join(f"copy.{f} = self.{f}" for f in fields)}
-        {f"copy.{CACHED_HASH} = None" if caches_hash else ""}
+        {f"copy.{CACHED_HASH_SLOT} = None" if caches_hash else ""}
         return copy"""
 
 
 @cache
-def _template(source: Callable[..., str], size: int, *options: bool) -> CodeType:
+def _compile_template(source: Callable[..., str], size: int, *options: bool) -> CodeType:
     module = compile(source([f"_{n}" for n in range(size)], *options), "<generated method>", "exec")
     return next(each for each in module.co_consts if isinstance(each, CodeType))
 
 
-def _method(
+def _method_from_template(
     cls: type,
     source: Callable[..., str],
     names: list[str],
@@ -320,7 +342,7 @@ def _method(
     parameters: Sequence[str] = (),
 ) -> Any:
     """Return the template's function for these field names, with ``scope`` as its globals."""
-    code = _template(source, len(names), *options)
+    code = _compile_template(source, len(names), *options)
     real = {f"_{n}": name for n, name in enumerate(names)}
     local = real | {f"_{n}": name for n, name in enumerate(parameters)}
     code = code.replace(

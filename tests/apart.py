@@ -17,7 +17,7 @@ from attrs import frozen
 
 
 @frozen
-class Done:
+class ProcessResult:
     """How a process ended."""
 
     returncode: int
@@ -25,7 +25,7 @@ class Done:
     stderr: str
 
 
-def apart(call: Callable[[], int], folder: Path, text: str = "") -> Done:
+def run_in_fork(call: Callable[[], int], folder: Path, text: str = "") -> ProcessResult:
     """``call()`` in a process of its own, in ``folder``, which ends with the code that it returns.
 
     ``text`` is what it can read from its standard input.
@@ -37,13 +37,13 @@ def apart(call: Callable[[], int], folder: Path, text: str = "") -> Done:
         (place / "in").write_text(text)
         child = os.fork()
         if child == 0:
-            _become(call, folder, place)
+            _run_child_and_exit(call, folder, place)
         _, status = os.waitpid(child, 0)
         code = os.waitstatus_to_exitcode(status)
-        return Done(code, (place / "out").read_text(), (place / "err").read_text())
+        return ProcessResult(code, (place / "out").read_text(), (place / "err").read_text())
 
 
-def _become(call: Callable[[], int], folder: Path, place: Path) -> None:
+def _run_child_and_exit(call: Callable[[], int], folder: Path, place: Path) -> None:
     """In the child: do it and end."""
     code = 99
     gc.freeze()  # what was there before stays there: a look at all of it takes longer than the rest
@@ -65,14 +65,14 @@ def _become(call: Callable[[], int], folder: Path, place: Path) -> None:
         os._exit(code)
 
 
-def pytest_apart(folder: Path, *options: str) -> pytest.RunResult:
+def run_pytest_in_fork(folder: Path, *options: str) -> pytest.RunResult:
     """A pytest session in ``folder``, in a process of its own."""
 
     def session() -> int:
         sys.modules.pop("wavetank.plugin.plugin", None)  # so that it is loaded as anywhere else
         return pytest.main(["-p", "no:cacheprovider", *options])
 
-    done = apart(session, folder)
+    done = run_in_fork(session, folder)
     print(done.stdout, done.stderr)  # shown if the test fails
     return pytest.RunResult(
         done.returncode, done.stdout.splitlines(), done.stderr.splitlines(), duration=0

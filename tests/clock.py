@@ -4,7 +4,7 @@ import signal
 import time
 
 from wavetank.core.support import deadlines
-from wavetank.core.support.deadlines import Clock, Usage
+from wavetank.core.support.deadlines import SystemClock, ThreadUsage
 
 HANG_SECONDS = 300
 """The timeout of a wait for an event. It only turns a hang into a failure."""
@@ -18,14 +18,14 @@ def eventually(condition):
         time.sleep(0.02)
 
 
-class ManualClock(Clock):
+class ManualClock(SystemClock):
     """Time passes only in the methods that say what the thread does meanwhile.
 
     The alarm rings inside them, so it interrupts their caller as it would in real time.
     """
 
     def __init__(self):
-        self._usage = Usage(sleeps=1)
+        self._usage = ThreadUsage(sleeps=1)
         self._due = None
         self._period = 0.0
 
@@ -53,7 +53,7 @@ class ManualClock(Clock):
 
     def freeze(self, seconds):
         """Be paused without a signal, as a container can be. The alarm rings late."""
-        self._add(Usage(seconds, sleeps=1))
+        self._add(ThreadUsage(seconds, sleeps=1))
         self._ring_if_due()
 
     def advance(self, seconds, share=0.0, **counts):
@@ -61,12 +61,12 @@ class ManualClock(Clock):
         end = self.now() + seconds
         while self.now() < end:
             stop = end if self._due is None else min(end, self._due)
-            self._add(Usage(0, share * (stop - self.now()), **counts))
+            self._add(ThreadUsage(0, share * (stop - self.now()), **counts))
             self._usage = self._usage._replace(seconds=stop)
             self._ring_if_due()
 
     def _add(self, more):
-        self._usage = Usage(*map(sum, zip(self._usage, more, strict=True)))
+        self._usage = ThreadUsage(*map(sum, zip(self._usage, more, strict=True)))
 
     def _ring_if_due(self):
         if self._due is not None and self._due <= self.now():

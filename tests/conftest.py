@@ -10,11 +10,11 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
-from tests.apart import Done, apart
+from tests.apart import ProcessResult, run_in_fork
 from tests.clock import HANG_SECONDS, ManualClock
 from tests.registries import restored_registries
 from wavetank.cli import GC_THRESHOLD, main
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.core.runs.step_failures import record_progress
 from wavetank.invariants.feasibility.deadline import WorkLimit, start_deadline
 
@@ -50,7 +50,7 @@ def brief_hunts() -> Iterator[None]:
     same; commands in new processes do all of it.
     """
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr("wavetank.search.hunts.hunt.MAX_POLISH_STEPS", 0)
+        patch.setattr("wavetank.search.hunts.hunt.MAX_SHORTENING_STEPS", 0)
         patch.setattr("wavetank.search.hunts.impact_search.TIMELINE_STEPS", 0)
         patch.setattr("wavetank.search.hunts.impact_search.RANDOM_STEPS", 0)
         yield
@@ -98,7 +98,7 @@ def registries() -> Iterator[None]:
 @pytest.fixture(autouse=True)
 def fresh_initial_states() -> None:
     """A test that patches the model must not share cached initial states with other tests."""
-    forget_initial_states()
+    clear_initial_state_cache()
 
 
 @pytest.fixture
@@ -124,10 +124,10 @@ def timed_steps(clock: ManualClock, monkeypatch: pytest.MonkeyPatch) -> ManualCl
 
 
 @pytest.fixture
-def wavetank(tmp_path: Path) -> Callable[..., Done]:
+def wavetank(tmp_path: Path) -> Callable[..., ProcessResult]:
     """``wavetank(*arguments)``: the command in a process of its own, in ``tmp_path``."""
 
-    def run(*arguments: str, folder: Path = tmp_path, text: str = "") -> Done:
-        return apart(lambda: main(arguments), folder, text)
+    def run(*arguments: str, folder: Path = tmp_path, text: str = "") -> ProcessResult:
+        return run_in_fork(lambda: main(arguments), folder, text)
 
     return run

@@ -26,6 +26,6 @@ def skip_reason(path: Path) -> str:
     return f"{path} is missing: {how} (see CONTRIBUTING.md#test-data)"
 
 
-def needs(path: Path) -> pytest.MarkDecorator:
+def skip_unless_exists(path: Path) -> pytest.MarkDecorator:
     """Return a mark that skips a test unless the file or folder exists."""
     return pytest.mark.skipif(not path.exists(), reason=skip_reason(path))

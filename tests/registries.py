@@ -30,7 +30,7 @@ _CONTAINERS = [
 _INVARIANTS = import_module("wavetank.invariants.invariant")._declared
 
 # A user's adapter replaces a built-in one, which must be in the snapshot to be restored.
-for _module in adapters._BUILT_IN.values():
+for _module in adapters._ADAPTER_MODULE_BY_GROUP.values():
     import_module(f"{adapters.__name__}.{_module}")
 
 

@@ -18,11 +18,13 @@ def shipped_traces(prefix: str = "") -> tuple[Path, ...]:
         ["git", "ls-files", "-z", "."], cwd=TRACES, capture_output=True, text=True, check=False
     )
     names = [name for name in listed.stdout.split("\0") if name.endswith(".json")]
-    found = [TRACES / name for name in names] or [p for p in TRACES.glob("*.json") if _is_read(p)]
+    found = [TRACES / name for name in names] or [
+        p for p in TRACES.glob("*.json") if _is_readable_defect_trace(p)
+    ]
     return tuple(sorted(p for p in found if p.exists() and p.name.startswith(prefix)))
 
 
-def _is_read(path: Path) -> bool:
+def _is_readable_defect_trace(path: Path) -> bool:
     try:
         return read_trace(path).defect is not None
     except BadInput:

@@ -39,21 +39,21 @@ from seed_growth import Grower, without_unused_edits
 from seed_mutants import omissions
 from seed_ranking import Entry, best_within, rank, times_reached
 
-from wavetank.core.conditions.goals import Goal
-from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+from wavetank.core.conditions.goals import CoverageGoal
+from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_condition_coverage
 from wavetank.core.defects.bank import all_defects, put_back
 from wavetank.core.defects.defect import Defect
 from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.traces.trace_file import replace_file
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import (
-    SECOND_TIER,
+    EXTENDED_SEEDS_FILE,
     SEEDS_FOLDER,
     Scenario,
     format_scenarios,
     seed_tiers,
 )
-from wavetank.stateful.overhead import rare_collections
+from wavetank.stateful.overhead import reduced_gc_frequency
 
 T = TypeVar("T")
 
@@ -225,16 +225,19 @@ class Build:
             sys.exit(f"these seeds fail or are rejected; fix or remove them: {' '.join(lost)}")
         if missed := [name for name in self.defects if pins.get(name) not in early | {*self.given}]:
             sys.exit(f"no seed of the first tier detects {' '.join(missed)}; run `pin`, or add one")
-        replace_file(SECOND_TIER, format_scenarios(second))
+        replace_file(EXTENDED_SEEDS_FILE, format_scenarios(second))
         replace_file(SEEDS_FOLDER / "kube.jsonl", format_scenarios(first))
-        for path in {*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER, SEEDS_FOLDER / "kube.jsonl"}:
+        for path in {*SEEDS_FOLDER.glob("*.jsonl")} - {
+            EXTENDED_SEEDS_FILE,
+            SEEDS_FOLDER / "kube.jsonl",
+        }:
             path.unlink()  # its seeds are now in the tiers
         branches = sum(len(each.branches) for each in first)
         print(f"{len(first)} seeds with {branches} branches, and {len(second)} extended seeds")
 
     @cached_property
-    def _goals(self) -> dict[int, Goal]:
-        with record_conditions(thorough=True, packages=PACKAGES) as probes:
+    def _goals(self) -> dict[int, CoverageGoal]:
+        with record_condition_coverage(thorough=True, packages=PACKAGES) as probes:
             return dict(zip(Recorder(probes).conditions, probes.goals, strict=True))
 
     @cached_property
@@ -257,7 +260,7 @@ class Build:
     @contextmanager
     def _grower(self, resumed_at: int = 0) -> Iterator[Grower]:
         seed = crc32(f"{self.options.seed} {self.options.part} {resumed_at}".encode())
-        with record_conditions(thorough=True, packages=PACKAGES) as probes:
+        with record_condition_coverage(thorough=True, packages=PACKAGES) as probes:
             yield Grower(probes, seed, self._report)
 
     def _own(self, items: Sequence[T]) -> Iterator[T]:
@@ -267,7 +270,7 @@ class Build:
         shares = (crc32(str(key).encode()) % parts for key in keys)
         return _with_progress(e for e, share in zip(items, shares, strict=True) if share == part)
 
-    def _report(self, outcome: Outcome) -> None:
+    def _report(self, outcome: ScenarioOutcome) -> None:
         self.violations += 1
         name = outcome.run.findings[0].invariant.name
         print(f"{name} is violated by {outcome.scenario.to_json()}", flush=True)
@@ -378,7 +381,7 @@ def _joined(family: list[Entry]) -> Entry:
     return Entry(seed, times_reached(family).keys(), sum(e.cost for e in family), steps)
 
 
-def _nearness(defect: Defect, goals: dict[int, Goal]) -> Iterator[tuple[int, float]]:
+def _nearness(defect: Defect, goals: dict[int, CoverageGoal]) -> Iterator[tuple[int, float]]:
     """Yield the features of the files that a bug changes, weighting its functions the most."""
     places = {
         (each.module.removeprefix("wavetank.").replace(".", "/") + ".py", each.function)
@@ -415,7 +418,7 @@ def parse_options(words: Sequence[str] | None = None) -> argparse.Namespace:
 
 
 def main(build: Build) -> int:
-    with rare_collections(), hang_watchdog():
+    with reduced_gc_frequency(), hang_watchdog():
         for stage in build.options.stages:
             print(stage, flush=True)
             getattr(build, stage)()

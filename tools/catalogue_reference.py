@@ -8,12 +8,12 @@ from itertools import groupby
 
 from cli_reference import ROOT, prose, table, write_pages
 
-from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, summary_of
-from wavetank.cli.lists import KIND_MEANINGS
+from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, docstring_summary
+from wavetank.cli.lists import INVARIANT_KIND_DESCRIPTIONS
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.confirmations import describe_confirmation
 from wavetank.core.defects.defect import Anomaly, Defect
-from wavetank.core.models import all_worlds
+from wavetank.core.models import all_models
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.proofs import PROVED_PARTS
 
@@ -31,7 +31,7 @@ def _invariant_row(entry: InvariantEntry) -> tuple[str, ...]:
         note = f" Excused in runs that contain the trigger of {invariant.anomaly}."
     if proved := PROVED_PARTS.get(invariant.name):
         note += f" [Proved](../proofs.md) in part: {prose(proved.describe())}."
-    summary = prose(summary_of(invariant.doc)) + note
+    summary = prose(docstring_summary(invariant.doc)) + note
     level = "" if invariant.kind is Kind.SOMETIMES else invariant.unexcused.level.value
     return f"`{invariant.name}`", level, invariant.kind.value, summary, prose(invariant.source)
 
@@ -40,18 +40,21 @@ def render_invariants() -> str:
     """Return the page of invariants: an index by model, then one table per component."""
     entries = list(all_invariants().values())
     index = []
-    for world in all_worlds():
-        own = [entry for entry in entries if world.name in entry.models]
+    for model in all_models():
+        own = [entry for entry in entries if model.name in entry.models]
         sections = dict.fromkeys(map(_section_of, own))
         links = (f"[{s}](#{re.sub(r'[^a-z0-9_-]', '', s.replace(' ', '-'))})" for s in sections)
-        index.append((f"`{world.name}`", str(len(own)), ", ".join(links)))
+        index.append((f"`{model.name}`", str(len(own)), ", ".join(links)))
     parts = [
         "# Invariant reference\n",
         NOTICE,
         "`wavetank invariants NAME` shows one invariant in full, and `wavetank hunt --invariant "
         "NAME` checks only that one. The counts include coverage targets, which have no "
         "[level](../concepts.md#guarantees-and-reference-checks).\n",
-        table(("Kind", "Meaning"), ((kind.value, text) for kind, text in KIND_MEANINGS.items())),
+        table(
+            ("Kind", "Meaning"),
+            ((kind.value, text) for kind, text in INVARIANT_KIND_DESCRIPTIONS.items()),
+        ),
         table(("Model", "Invariants", "Components"), index),
     ]
     for section, group in groupby(entries, _section_of):
@@ -88,10 +91,10 @@ def render_bugs() -> str:
         "benchmark, and has no prepared configuration. Each is listed "
         "under the smallest model that has it.\n",
     ]
-    for world in all_worlds():
-        if rows := [_defect_row(each) for each in defects if each.layer == world.name]:
+    for entry in all_models():
+        if rows := [_defect_row(each) for each in defects if each.model == entry.name]:
             header = ("ID", "Name", "What goes wrong", "Violates", "Source", "On real binaries")
-            parts += [f"## {world.name}\n", table(header, rows)]
+            parts += [f"## {entry.name}\n", table(header, rows)]
     return "\n".join(parts)
 
 

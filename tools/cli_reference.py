@@ -9,7 +9,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli import COMMAND_ALIASES, COMMANDS, EXIT_CODES, build_parser, group_of
+from wavetank.cli import COMMAND_ALIASES, COMMANDS, EXIT_CODES, build_parser, command_group_of
 from wavetank.cli.command_parser import leaf_parsers, subcommands_of
 from wavetank.plugin.plugin import pytest_addoption
 
@@ -134,12 +134,12 @@ def render() -> str:
     """Return the page."""
     top = build_parser(*COMMANDS)
     parsers = {name: list(leaf_parsers(subcommands_of(top)[name])) for name in COMMANDS}
-    groups = dict.fromkeys(map(group_of, COMMANDS))
+    groups = dict.fromkeys(map(command_group_of, COMMANDS))
     index = (
         (f"[`{name}`](#{parsers[name][0].prog.replace(' ', '-')})", command.help)
         for group in groups
         for name, command in COMMANDS.items()
-        if group_of(name) == group
+        if command_group_of(name) == group
     )
     parts = [INTRODUCTION, "## Commands\n", table(("Command", "Description"), index)]
     parts += [
@@ -149,7 +149,7 @@ def render() -> str:
     ]
     for group in groups:
         parts.append(f"## {group.capitalize()}\n")
-        for name in (name for name in COMMANDS if group_of(name) == group):
+        for name in (name for name in COMMANDS if command_group_of(name) == group):
             parts += (part for parser in parsers[name] for part in command_section(parser))
     renamed = ", ".join(f"`wavetank {old}` for `{new}`" for old, new in COMMAND_ALIASES.items())
     parts += [

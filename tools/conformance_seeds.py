@@ -14,7 +14,12 @@ from typing import Any
 
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.search.generation.draft import Manifest, manifest, merged, to_object
+from wavetank.search.generation.draft import (
+    Manifest,
+    build_manifest,
+    deep_merge_json,
+    manifest_to_object,
+)
 from wavetank.search.scenarios.seed_corpus import Scenario
 
 RECORDED = Path(__file__).parents[1] / "tests/selftest/conformance/recorded"
@@ -49,13 +54,13 @@ class _Converter:
 
     def _create(self, kind: str, name: str, body: Manifest) -> None:
         body = {k: v for k, v in body.items() if k != "status" or kind == "Node"}
-        data = manifest(kind, name, **body)
-        to_object(data)
+        data = build_manifest(kind, name, **body)
+        manifest_to_object(data)
         nodes = self.parts.get("nodes", ())
         if kind != "Node":
             self.script += [f"edit {self._index('applies', data) + 1}", "settle"]
         elif all(each["metadata"]["name"] != name for each in nodes):
-            self._index("nodes", data if "status" in data else merged(CAPACITY, data))
+            self._index("nodes", data if "status" in data else deep_merge_json(CAPACITY, data))
 
     def add(self, verb: str, resource: str = "", name: Any = "", body: Any = None) -> None:
         """Convert one move. Raises ``ValueError`` if the model's own clients cannot send it."""
@@ -93,7 +98,7 @@ def convert(moves: list[list[Any]]) -> Scenario:
                 converter.add(verb, *arguments)
             except ValueError:
                 continue
-    nodes = [manifest("Node", "n1", **CAPACITY)]
+    nodes = [build_manifest("Node", "n1", **CAPACITY)]
     text = json.dumps({"nodes": nodes} | converter.parts, separators=(",", ":"))
     return Scenario({"manifests": text}, tuple(converter.script))
 

@@ -82,7 +82,7 @@ def pytest_interface() -> dict[str, Any]:
         "options": [n for group in parser._groups for each in group.options for n in each.names()],
         "ini": list(parser._inidict),
         "fixtures": [name for name in vars(plugin) if name.startswith("tank_")],
-        "profiles": list(plugin.PROFILES),
+        "profiles": list(plugin.HYPOTHESIS_PROFILES),
     }
 
 

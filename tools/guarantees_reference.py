@@ -8,7 +8,7 @@ from importlib import import_module
 from cli_reference import ROOT, table, write_pages
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant, Kind, Level
 
@@ -117,14 +117,14 @@ def _cell(invariant: Invariant) -> str:
 
 
 def _components() -> list[tuple[str, str]]:
-    folders = {subcomponent_of(each) for each in invariants_for(layer_named("kube"), None)}
+    folders = {subcomponent_of(each) for each in invariants_for(model_named("kube"), None)}
     packages = {f: import_module(f"wavetank.invariants.kube.{f}") for f in sorted(folders - {""})}
     return [(f"`{f}`", (each.__doc__ or "").partition(".")[0]) for f, each in packages.items()]
 
 
 def render() -> str:
     """Return the page. Raise if a guarantee names no invariant, or one that is not checked."""
-    checked = {each.name: each for each in invariants_for(layer_named("served"), None)}
+    checked = {each.name: each for each in invariants_for(model_named("served"), None)}
     parts = [INTRODUCTION]
     for section, guarantees in GUARANTEES.items():
         rows = []

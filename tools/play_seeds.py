@@ -17,9 +17,9 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers
-from wavetank.stateful.overhead import rare_collections
+from wavetank.stateful.overhead import reduced_gc_frequency
 
 
 def checked_search() -> ScenarioSearch:
@@ -28,7 +28,7 @@ def checked_search() -> ScenarioSearch:
     return ScenarioSearch(Checker.of(KUBE, invariants), Random(0))
 
 
-def print_writes(outcome: Outcome) -> None:
+def print_writes(outcome: ScenarioOutcome) -> None:
     """Print the writes and the failed requests of a run, without those of its trunk."""
     print(" ", "; ".join(outcome.scenario.script))
     state = KUBE.start(outcome.run.config)
@@ -74,7 +74,7 @@ def main() -> int:
     if options.defect and not defects:
         parser.error(f"unknown defect {options.defect}")
     search, began = checked_search(), time.process_time()
-    with rare_collections(), put_back(defects[0]) if defects else nullcontext():
+    with reduced_gc_frequency(), put_back(defects[0]) if defects else nullcontext():
         failed = sum(not play(search, seed, options.writes) for seed in seeds)
     print(f"{len(seeds)} seeds, {failed} failed, {time.process_time() - began:.1f} CPU-seconds")
     return int(failed > 0 or not seeds)

@@ -182,7 +182,7 @@ def structs(program: Program) -> dict[str, int]:
 def line(program: Program, name: str, type: int) -> tuple[str, list[str]]:
     """Return a struct's table line, and the names of the structs that it contains."""
     try:
-        known = openapi.struct(name)
+        known = openapi.struct_fields(name)
     except KeyError:
         known = {}
     words, inner = [name], []
@@ -204,10 +204,12 @@ def main() -> None:
         sys.exit("usage: python tools/protobuf_tables.py KUBE-APISERVER")
     programs = (Program(Path(sys.argv[1])), Program(Path(path)))  # the later one wins
     available = {name: (each, type) for each in programs for name, type in structs(each).items()}
-    from wavetank.model.api.kind_table import ROWS
+    from wavetank.model.api.kind_table import KIND_TABLE
 
-    served = ((version, row.kind) for row in ROWS for version in (row.api_version, *row.served))
-    pending = [openapi.struct_of(*each) or "" for each in served] + ALSO
+    served = (
+        (version, row.kind) for row in KIND_TABLE for version in (row.api_version, *row.served)
+    )
+    pending = [openapi.struct_name_of(*each) or "" for each in served] + ALSO
     lines: dict[str, str] = {}
     while pending:
         name = pending.pop()

@@ -15,17 +15,17 @@ from typing import Any, NamedTuple
 
 import attrs
 
-from wavetank.core.conditions.recording import Probes
+from wavetank.core.conditions.recording import CoverageRecording
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.scenarios import combinations
-from wavetank.search.scenarios.phases import phase_of, phases_in
-from wavetank.search.scenarios.search import Outcome
+from wavetank.search.scenarios.phases import current_phases, phase_of
+from wavetank.search.scenarios.search import ScenarioOutcome
 
 
 class Sort(IntEnum):
@@ -81,15 +81,18 @@ def feature(sort: Sort, *parts: Hashable) -> int:
     return int.from_bytes(digest) & ~SORT_MASK | sort
 
 
-def features_of(outcome: Outcome) -> frozenset[int]:
+def features_of(outcome: ScenarioOutcome) -> frozenset[int]:
     """Return the features of a scenario that was played with a :class:`Recorder`."""
     found = {e if isinstance(e, int) else feature(Sort.FAULT, e) for e in outcome.features}
     for kind, subject, *parts in combinations.combinations_of(outcome.scenario.recipe, outcome.met):
-        is_multiple = kind in (combinations.PAIR, combinations.TRIPLE)
+        is_multiple = kind in (
+            combinations.FEATURE_PAIR,
+            combinations.FEATURE_X_DISTURBANCE_X_PHASE,
+        )
         found.add(feature(Sort.MULTIPLE if is_multiple else Sort.SINGLE, kind, subject, *parts))
-        if kind in (combinations.VALUE, combinations.DETAIL):
+        if kind in (combinations.FEATURE_VALUE, combinations.DETAILED_DISTURBANCE_X_PHASE):
             found.add(feature(Sort.ANY_SUBJECT, kind, *parts))
-        if kind == combinations.VALUE and _is_written(parts[0]):
+        if kind == combinations.FEATURE_VALUE and _is_written(parts[0]):
             found.add(feature(Sort.VARIATION, *parts))
     restarts = (each for each in outcome.met if each.name in ("crash", "crash_node"))
     found.update(feature(Sort.IN_PHASE, *each) for each in restarts)
@@ -98,7 +101,10 @@ def features_of(outcome: Outcome) -> frozenset[int]:
 
 
 def _is_written(choice: str) -> bool:
-    return choice.startswith((combinations.VARIATION, "then.", "patch.")) and ".field" not in choice
+    return (
+        choice.startswith((combinations.VARIATION_PREFIX, "then.", "patch."))
+        and ".field" not in choice
+    )
 
 
 class _Cause(NamedTuple):
@@ -117,7 +123,7 @@ class Recorder:
     and the phases that kubelets reported. ``last`` has the features that were taken last.
     """
 
-    def __init__(self, probes: Probes) -> None:
+    def __init__(self, probes: CoverageRecording) -> None:
         self._probes, goals = probes, probes.goals
         self._deciding = {n for n, goal in enumerate(goals) if goal.file.startswith(_DECIDING)}
         self.conditions = [
@@ -158,7 +164,7 @@ class Recorder:
         site, obj = _site(seen.request), getattr(seen.request, "obj", None)
         if site.endswith(":Lease"):
             return
-        if not seen.process.startswith(KUBELET):
+        if not seen.process.startswith(KUBELET_PREFIX):
             outcome = getattr(seen.request, "node_name", ""), seen.response.code
             self.story[seen.process, site, after.clock, *outcome] += 1
         elif obj and not (phase := phase_of(after, obj)).startswith("starting"):
@@ -201,7 +207,7 @@ class Recorder:
         if woken:
             is_update = event.type == "MODIFIED"
             fields = _changed_fields(event.old, event.obj) if is_update else (event.type,)
-            waiting = (each for each in phases_in(before) if each.startswith("unschedulable"))
+            waiting = (each for each in current_phases(before) if each.startswith("unschedulable"))
             phases = {phase_of(before, event.old or event.obj)}
             phases.update(waiting if "scheduler" in name else ())
             changed = (f"{event.kind} {' '.join(fields)}",)
@@ -224,7 +230,9 @@ class Recorder:
 
 
 def _actor(process: str) -> str:
-    return next((each for each in (KUBELET, "garbage-collector") if each in process), process)
+    return next(
+        (each for each in (KUBELET_PREFIX, "garbage-collector") if each in process), process
+    )
 
 
 def _site(request: Any) -> str:

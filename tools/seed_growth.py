@@ -16,19 +16,19 @@ from attrs import evolve
 from seed_features import SORT_MASK, Recorder, Sort, feature, features_of
 from seed_ranking import Entry, worth
 
-from wavetank.core.conditions.recording import Probes
+from wavetank.core.conditions.recording import CoverageRecording
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.assembled.kube import KUBE
-from wavetank.programs.kubernetes.trials import components_about
+from wavetank.programs.kubernetes.trials import components_under_test
 from wavetank.search.generation.choices import Recipe, Scalar
-from wavetank.search.generation.clusters import Cluster, build_cluster
-from wavetank.search.generation.control_plane import IDLE
-from wavetank.search.scenarios.combinations import VARIATION, is_feature, subject_of
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
-from wavetank.search.scenarios.seed_corpus import Branch, Scenario
+from wavetank.search.generation.clusters import GeneratedCluster, build_cluster
+from wavetank.search.generation.control_plane import DISABLED_CONTROLLERS_CHOICE
+from wavetank.search.scenarios.combinations import VARIATION_PREFIX, is_cluster_feature, subject_of
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
+from wavetank.search.scenarios.seed_corpus import Scenario, ScriptBranch
 
 START_COST, BRANCH_COST, CHOICE_COST = 25, 10, 3
 ACTION_COSTS = {"apply": 3, "patch_object": 3, "issue_request": 10}
@@ -67,7 +67,9 @@ class Grower:
     addition must have for each small step.
     """
 
-    def __init__(self, probes: Probes, seed: int, on_violation: Callable[[Outcome], None]) -> None:
+    def __init__(
+        self, probes: CoverageRecording, seed: int, on_violation: Callable[[ScenarioOutcome], None]
+    ) -> None:
         self.recorder, self.times, self.price = Recorder(probes), Counter[int](), 0.0
         liveness = [each for each in invariants_for(KUBE, "") if each.kind is Kind.EVENTUALLY]
         checker = Checker.of(KUBE, (*liveness, self.recorder.invariant()))
@@ -104,7 +106,7 @@ class Grower:
         best, seed = None, entry.seed
         names = [name for name in seed.recipe if subject_of(seed.recipe) and name != "subject"]
         used = {f"edit{e.split()[1]}" for e in seed.script if e.startswith(("edit ", "revert "))}
-        unused = [name for name in names if not is_feature(name) and name not in used]
+        unused = [name for name in names if not is_cluster_feature(name) and name not in used]
         cuts = [(unused + _part(names, n), 0) for n in range(3) if names]
         for dropped, commands in [([], len(seed.script) // 2), *cuts]:
             recipe = {k: v for k, v in seed.recipe.items() if k not in dropped or k in used}
@@ -167,7 +169,7 @@ class Grower:
             self.times.update(e for e in new if e & SORT_MASK <= Sort.SUPPORT)
         return is_new
 
-    def _least_tried(self, cluster: Cluster, name: str, kind: str) -> Scalar:
+    def _least_tried(self, cluster: GeneratedCluster, name: str, kind: str) -> Scalar:
         """Return the option of a choice that was tried least in this subject, and then in any."""
         subject, tried = cluster.taken["subject"], self._tried
         option = min(
@@ -177,13 +179,13 @@ class Grower:
         tried.update([(subject, kind, option), (kind, option)])
         return option
 
-    def _more_variations(self, cluster: Cluster, vary: Recipe, count: int) -> Recipe:
+    def _more_variations(self, cluster: GeneratedCluster, vary: Recipe, count: int) -> Recipe:
         sizes = {
             name: (len(set(options)) - 1) ** 0.5 * (1 if name.islower() else 2)  # that of one kind
             for name, options in cluster.options.items()
-            if name.startswith(VARIATION) and not options[0] and any(options)
+            if name.startswith(VARIATION_PREFIX) and not options[0] and any(options)
         }
-        more = {name: value for name, value in vary.items() if is_feature(name)}
+        more = {name: value for name, value in vary.items() if is_cluster_feature(name)}
         config = build_cluster({**cluster.recipe, **more}).config
         for name in self._random.choices([*sizes], [*sizes.values()], k=3 * count) if sizes else ():
             options = more.get(name, cluster.taken[name]), self._least_tried(cluster, name, name)
@@ -194,7 +196,7 @@ class Grower:
                 break
         return more
 
-    def _new_edits(self, cluster: Cluster) -> Recipe:
+    def _new_edits(self, cluster: GeneratedCluster) -> Recipe:
         names = [name for name in NEW_EDITS if any(cluster.options.get(name, ()))]
         free = (f"edit{n}" for n in range(FIRST_NEW_EDIT, 99) if f"edit{n}" not in cluster.recipe)
         return {next(free): self._least_tried(cluster, e, "edit") for e in names}
@@ -237,7 +239,11 @@ class Grower:
             yield evolve(branch, features=added)
 
     def _entry(
-        self, seed: Scenario, outcome: Outcome | None, before: int, branch: Branch | None = None
+        self,
+        seed: Scenario,
+        outcome: ScenarioOutcome | None,
+        before: int,
+        branch: ScriptBranch | None = None,
     ) -> Entry | None:
         if outcome is None:
             return None
@@ -247,20 +253,26 @@ class Grower:
         actions = outcome.run.actions[outcome.run.inherited :]
         cost = small_steps_checked() - before + sum(ACTION_COSTS.get(e.kind(), 0) for e in actions)
         choices = (
-            v for k, v in outcome.scenario.recipe.items() if k.startswith((VARIATION, "edit"))
+            v
+            for k, v in outcome.scenario.recipe.items()
+            if k.startswith((VARIATION_PREFIX, "edit"))
         )
         building = START_COST + CHOICE_COST * sum(str(each).count("+") + 1 for each in choices)
         cost += BRANCH_COST if branch else building
         return Entry(seed, array("q", features_of(outcome)), cost, len(actions), branch)
 
 
-def _idle(seed: Scenario, cluster: Cluster, story: Counter[Any]) -> Recipe:
+def _idle(seed: Scenario, cluster: GeneratedCluster, story: Counter[Any]) -> Recipe:
     """Return the choice that stops the controllers that send nothing and are not the topic."""
-    needed = " ".join((*(each[0] for each in story), *components_about(seed), *seed.script))
+    needed = " ".join((*(each[0] for each in story), *components_under_test(seed), *seed.script))
     idle = [each for each in cluster.config.controllers if each not in needed]
     if any(each.startswith(("delete_with", "delete_object")) for each in seed.script):
         idle = [each for each in idle if "garbage" not in each]
-    return {IDLE: "+".join(idle)} if 0 < len(idle) < len(cluster.config.controllers) else {}
+    return (
+        {DISABLED_CONTROLLERS_CHOICE: "+".join(idle)}
+        if 0 < len(idle) < len(cluster.config.controllers)
+        else {}
+    )
 
 
 def without_unused_edits(vary: Recipe, branches: Iterable[Entry]) -> Recipe:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from seed_features import SORT_MASK, Sort
 
-from wavetank.core.conditions.goals import TRUTH, Goal
+from wavetank.core.conditions.goals import BOOLEAN_OUTCOMES, CoverageGoal
 from wavetank.core.defects.defect import Defect
 from wavetank.core.defects.source_edit import SourceEdit
 from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
@@ -20,11 +20,11 @@ from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 OMISSIONS = ("a guard is gone", "a condition is forgotten", "all are taken")
 
 
-def omissions(goals: Mapping[int, Goal]) -> Iterator[tuple[Defect, list[int]]]:
+def omissions(goals: Mapping[int, CoverageGoal]) -> Iterator[tuple[Defect, list[int]]]:
     """Yield each mutant of a top-level function, and the features of the conditions it omits."""
-    by_file: dict[str, dict[int, Goal]] = {}
+    by_file: dict[str, dict[int, CoverageGoal]] = {}
     for number, goal in goals.items():
-        if number & SORT_MASK == Sort.CONDITION and goal.outcome in TRUTH:
+        if number & SORT_MASK == Sort.CONDITION and goal.outcome in BOOLEAN_OUTCOMES:
             by_file.setdefault(goal.file, {})[number] = goal
     for file, own in by_file.items():
         text = (Path(__file__).parents[1] / file).read_text(encoding="utf-8")

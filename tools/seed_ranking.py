@@ -10,7 +10,7 @@ from itertools import chain
 from attrs import frozen
 from seed_features import SORT_MASK, WEIGHTS, Sort
 
-from wavetank.search.scenarios.seed_corpus import Branch, Scenario
+from wavetank.search.scenarios.seed_corpus import Scenario, ScriptBranch
 
 COMMON = 60
 """A feature of more seeds than this is reached anyway, and does not count in the ranking."""
@@ -29,7 +29,7 @@ class Entry:
     features: Collection[int]
     cost: int
     steps: int
-    branch: Branch | None = None
+    branch: ScriptBranch | None = None
 
 
 def worth(features: Iterable[int], times: Counter[int]) -> float:

@@ -21,11 +21,11 @@ from attrs import evolve
 sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from tests.report.browser import WINDOW, chromium
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.traces.trace import Trace
 from wavetank.report.page import write_page
 from wavetank.report.viewer.server import ViewerServer
-from wavetank.report.viewer.session import Session, empty_trace
+from wavetank.report.viewer.session import InteractiveSession, empty_trace
 
 ACTIONS = 2000
 CLICKS = 40
@@ -42,14 +42,14 @@ CLICK = """async (choice) => {
 
 def random_run(model: str) -> Trace:
     """Return a run of random enabled actions, with rules chosen by weight."""
-    layer, random = layer_named(model), Random(0)
-    config = layer.config()
-    world, actions = layer.start(config), []
+    built_model, random = model_named(model), Random(0)
+    config = built_model.config()
+    state, actions = built_model.start(config), []
     while len(actions) < ACTIONS:
-        (rule,) = random.choices(layer.rules, [each.weight for each in layer.rules])
-        if enabled := list(rule.enabled(world)):
+        (rule,) = random.choices(built_model.rules, [each.weight for each in built_model.rules])
+        if enabled := list(rule.enabled(state)):
             actions.append(random.choice(enabled))
-            world = layer.step(world, actions[-1]).world
+            state = built_model.step(state, actions[-1]).state
     return evolve(empty_trace(model, config), actions=tuple(actions))
 
 
@@ -70,7 +70,7 @@ def measure(tab: Any, model: str, page: Path) -> None:
     size = page.stat().st_size / 1e6
     print(f"{model}: {size:.1f} MB written in {written:.1f} s of CPU, opened in {opened}")
     with (
-        Session(empty_trace(model, trace.config), None) as session,
+        InteractiveSession(empty_trace(model, trace.config), None) as session,
         ViewerServer(session) as server,
     ):
         Thread(target=server.serve_forever, daemon=True).start()

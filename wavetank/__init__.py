@@ -391,15 +391,17 @@ if TYPE_CHECKING:
     from wavetank.selftest.conformance.raft_trace.write import as_lines as as_lines
 
     # Former names
-    from wavetank.model.interface import Layer as Layer
-    from wavetank.model.etcd.cluster import EtcdWorld as EtcdWorld
-    from wavetank.model.assembled.full_state import FullWorld as FullWorld
-    from wavetank.core.registration import add_world as add_world
-    from wavetank.core.models import layer_named as layer_named
-    from wavetank.manifests.inventory.configuration import (
-        load_manifest_world as load_manifest_world,
-    )
+    Layer = Model
+    EtcdWorld = EtcdState
+    FullWorld = FullState
+    add_world = add_model  # type: ignore[has-type]
+    layer_named = model_named
+    load_manifest_world = load_manifest_model
 # isort: on
+
+
+_PRESENT_NAMES: dict[str, str] = {}
+"""The present name for each former name above. ``_sections`` fills it."""
 
 
 @cache
@@ -407,11 +409,14 @@ def _sections() -> dict[str, dict[str, str]]:
     """Return the imports above as {heading: {name: module}}."""
     source = Path(__file__).read_text(encoding="utf-8")
     block = source.partition("\nif TYPE_CHECKING:")[2].partition("\n# isort: on")[0]
-    sections = {}
+    sections: dict[str, dict[str, str]] = {}
     for section in block.split("\n    # ")[1:]:
         heading, _, lines = section.partition("\n")
         imports = re.findall(r"from (\S+) import [(\s]*(\w+) as", lines)
         sections[heading] = {name: module for module, name in imports}
+        for former, name in re.findall(r"(\w+) = (\w+)", lines):
+            _PRESENT_NAMES[former] = name
+            sections[heading][former] = next(it[name] for it in sections.values() if name in it)
     return sections
 
 
@@ -429,7 +434,7 @@ if not TYPE_CHECKING:  # a type checker would accept any name if it saw __getatt
         module = _public_names().get(name)
         if module is None:
             return _compat.deprecated_attribute(__name__, name, callers=2)
-        value = globals()[name] = getattr(import_module(module), name)
+        value = globals()[name] = getattr(import_module(module), _PRESENT_NAMES.get(name, name))
         _compat.add_former_module_names(f"{__name__}.{name}", value)
         return value
 

@@ -18,13 +18,13 @@ from typing import Any, Self
 
 from wavetank.core.support.processes import Process
 from wavetank.model.api.kind_table import KINDS
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.selftest.conformance.cluster.proxy import GateProxy
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.selftest.conformance.cluster.proxy import FaultInjectingProxy
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,
     serve_in_thread,
 )
-from wavetank.selftest.conformance.recorder import component
+from wavetank.selftest.conformance.recorder import control_plane_process
 
 REACTION_SECONDS, STALL_SECONDS, TIMEOUT_SECONDS = 3, 30, 90
 
@@ -34,7 +34,7 @@ _UNDECODABLE_EVENT = b"\0\0\0\1\xff\n"
 """Neither JSON nor protobuf, so that a reflector ends its watch and relists."""
 
 
-class FaultProxy(GateProxy):
+class FaultProxy(FaultInjectingProxy):
     """Counts ``requests``, and keeps back the events of the kinds in ``held``.
 
     Requests have names such as ``change Job/status``. ``hooks`` is by name and count. A hook gets
@@ -65,7 +65,9 @@ class FaultProxy(GateProxy):
 class Cluster(ExitStack):
     """A new namespace and its programs. Without ``has_trigger``, no fault is injected."""
 
-    def __init__(self, server: RealApiServer, release: Release, *, has_trigger: bool) -> None:
+    def __init__(
+        self, server: RealApiServer, release: KubernetesRelease, *, has_trigger: bool
+    ) -> None:
         super().__init__()
         self.server, self.release, self.has_trigger = server, release, has_trigger
         self.namespace = f"case-{secrets.token_hex(4)}"
@@ -98,7 +100,7 @@ class Cluster(ExitStack):
         flags = [f"--kubeconfig={kubeconfig}", "--kube-api-content-type=application/json"]
         flags += [f"--controllers={controllers}"] if controllers else []
         program = self.release.controller_manager if controllers else self.release.scheduler
-        process = self.enter_context(component(program, folder, *flags))
+        process = self.enter_context(control_plane_process(program, folder, *flags))
         wait_for(lambda: (proxy.requests - before).keys() - {"get "})
         time.sleep(REACTION_SECONDS * (2 if "garbagecollector" in controllers else 1))
         return process

@@ -9,7 +9,7 @@ from typing import Any
 from benchmarks.real_defects.cluster import POD_SPEC, Cluster, name_of, pause, stays, wait_for
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.kubernetes.programs import command_for
-from wavetank.programs.operators.process.clock import GO_VARIABLES
+from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV
 from wavetank.programs.operators.process.process_group import ProcessGroup
 
 WEB = {"app": "web"}
@@ -46,7 +46,9 @@ def rs_scale_down_divides_by_zero(cluster: Cluster) -> bool:
         stamp = cluster.patch("Pod", name, metadata=owner)["metadata"]["creationTimestamp"]
     created, home = datetime.fromisoformat(stamp).timestamp(), cluster.folder()
     command = command_for("replicaset-controller", cluster.release, KubeConfig(), home)
-    manager = ProcessGroup("manager", command, home, cluster.proxy.address, variables=GO_VARIABLES)
+    manager = ProcessGroup(
+        "manager", command, home, cluster.proxy.address, variables=GO_RUNTIME_ENV
+    )
     cluster.callback(manager.kill)
     manager.start(created - 4)
     for offset in (-3, -2, -1, 0 if cluster.has_trigger else 0.5):

@@ -10,9 +10,13 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import all_repairs, plane_of, uid_of_pod
-from wavetank.invariants.deadlines.timers import events_in, has_changed, last_poll_in
-from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.invariants.deadlines.repairs import all_repairs, control_plane_of, uid_of_pod
+from wavetank.invariants.deadlines.timers import (
+    has_cluster_changed,
+    seconds_until_all_polled,
+    seconds_until_timers,
+)
+from wavetank.model.cluster.clock import PassTime, pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.evolve import evolve
@@ -24,7 +28,7 @@ MAX_ELECTION_ROUNDS = 12
 
 
 @frozen
-class FairTime:
+class FairTimeTracker:
     """What a run's history adds to its state, to decide which time is fair.
 
     - ``held``: the repairs of the faults that are in place.
@@ -37,14 +41,14 @@ class FairTime:
     unready: frozenset[tuple[Any, str]] = frozenset()
     polls_in: int | None = None
 
-    def after(self, layer: Model[Any], before: Any, action: Action, after: Any) -> FairTime:
+    def after(self, model: Model[Any], before: Any, action: Action, after: Any) -> FairTimeTracker:
         """Return the value after one small step."""
-        was, plane, row = plane_of(before), plane_of(after), layer.rule_of(action)
+        was, plane, row = control_plane_of(before), control_plane_of(after), model.rule_of(action)
         held, unready, polls_in = self.held, self.unready, self.polls_in
         is_fault = row is not None and bool(row.fault)
         if is_fault or held:
-            repairs = frozenset(all_repairs(layer, after))
-            new = repairs.difference(all_repairs(layer, before)) if is_fault else frozenset()
+            repairs = frozenset(all_repairs(model, after))
+            new = repairs.difference(all_repairs(model, before)) if is_fault else frozenset()
             held = held & repairs | new
         if isinstance(action, LoseReadiness):
             unready |= {(action.pod, uid_of_pod(plane, action.pod))}
@@ -54,40 +58,44 @@ class FairTime:
                 for key, uid in unready
                 if uid_of_pod(plane, key) == uid and action != BecomeReady(key)
             )
-        if is_fault or held != self.held or (polls_in is not None and has_changed(was, plane)):
+        if (
+            is_fault
+            or held != self.held
+            or (polls_in is not None and has_cluster_changed(was, plane))
+        ):
             polls_in = None
         elif plane.clock > was.clock:
             polls_in = max(self._polls_in(was) - (plane.clock - was.clock), 0)
         value = evolve(self, held=held, unready=unready, polls_in=polls_in)
         return self if value == self else value
 
-    def fair_seconds(self, layer: Model[Any], before: Any, after: Any) -> int:
+    def fair_seconds(self, model: Model[Any], before: Any, after: Any) -> int:
         """Return how many of the seconds that pass in one small step are fair."""
-        was = plane_of(before)
-        seconds = plane_of(after).clock - was.clock
-        if not seconds or not self._is_idle(layer, before):
+        was = control_plane_of(before)
+        seconds = control_plane_of(after).clock - was.clock
+        if not seconds or not self._is_idle(model, before):
             return 0
-        waits = due_in(was) if self._polls_in(was) else events_in(was)
+        waits = pending_timer_delays(was) if self._polls_in(was) else seconds_until_timers(was)
         return min((seconds, *waits[:1]))
 
     def _polls_in(self, plane: ControlPlane) -> int:
-        return last_poll_in(plane) if self.polls_in is None else self.polls_in
+        return seconds_until_all_polled(plane) if self.polls_in is None else self.polls_in
 
-    def _is_idle(self, layer: Model[Any], state: Any) -> bool:
+    def _is_idle(self, model: Model[Any], state: Any) -> bool:
         """Try a fair round without time and without the repairs; return whether it only retries."""
-        start = plane_of(state)
+        start = control_plane_of(state)
         withheld = self.held | {BecomeReady(key) for key, _ in self.unready}
         for _ in range(MAX_ELECTION_ROUNDS):
-            for action in layer.calm(state):
+            for action in model.recovery(state):
                 if isinstance(action, PassTime) or action in withheld:
                     continue
-                if layer.why_not(state, action) is None:
-                    state = layer.step(state, action).world
-                    if not only_retried(start, state):
+                if model.why_not(state, action) is None:
+                    state = model.step(state, action).state
+                    if not is_retry_only_step(start, state):
                         return False
-            if plane_of(state) is state or state.leader() is not None:
+            if control_plane_of(state) is state or state.leader() is not None:
                 break
-        end = plane_of(state)
+        end = control_plane_of(state)
         return all(
             end.processes[name] is process
             or (_is_retrying(start, end, name) and end.processes[name].later == process.later)
@@ -95,9 +103,9 @@ class FairTime:
         )
 
 
-def only_retried(before: Any, after: Any) -> bool:
+def is_retry_only_step(before: Any, after: Any) -> bool:
     """Return whether nothing was written, received or changed on a node."""
-    before, after = plane_of(before), plane_of(after)
+    before, after = control_plane_of(before), control_plane_of(after)
     return (
         before.store.revision == after.store.revision
         and before.informers is after.informers

@@ -15,13 +15,13 @@ from wavetank.model.interface import Action, Model
 _RAFT_REPAIRS = ("raft.restart", "raft.heal")
 
 
-def plane_of(state: Any) -> ControlPlane:
+def control_plane_of(state: Any) -> ControlPlane:
     """Return the control plane in the state of a Kubernetes model."""
     plane: ControlPlane = getattr(state, "plane", state)
     return plane
 
 
-def repairs_of(plane: ControlPlane) -> list[Action]:
+def control_plane_repairs(plane: ControlPlane) -> list[Action]:
     """Return the actions that reconnect and restart what is down, in an order that works."""
     return [
         *map(HealNode, plane.cut),
@@ -31,16 +31,16 @@ def repairs_of(plane: ControlPlane) -> list[Action]:
     ]
 
 
-def all_repairs(layer: Model[Any], state: Any) -> Iterator[Action]:
+def all_repairs(model: Model[Any], state: Any) -> Iterator[Action]:
     """Yield the repairs of a replicated etcd, if there is one, and then the control plane's."""
-    plane = plane_of(state)
+    plane = control_plane_of(state)
     if plane is not state:
         yield from (
             action
-            for action in layer.calm(state)
-            if layer.name_of(action) in _RAFT_REPAIRS and layer.why_not(state, action) is None
+            for action in model.recovery(state)
+            if model.name_of(action) in _RAFT_REPAIRS and model.why_not(state, action) is None
         )
-    yield from repairs_of(plane)
+    yield from control_plane_repairs(plane)
 
 
 def uid_of_pod(plane: ControlPlane, key: str) -> str:

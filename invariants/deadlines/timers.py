@@ -10,25 +10,32 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
-from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.kinds import store_prefix
 from wavetank.model.api.node import Node
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
-from wavetank.model.cluster.clock import due_in
+from wavetank.model.cluster.clock import pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import KUBELET
-from wavetank.model.cluster.kubectl import Drained
-from wavetank.model.controllers import node_lifecycle
-from wavetank.model.controllers import pod_gc as pod_garbage
-from wavetank.model.controllers.node_lifecycle import MONITOR, MONITOR_SECONDS, NODE_LIFECYCLE
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.kubectl import DrainKey
+from wavetank.model.controllers import node_lifecycle, pod_gc
+from wavetank.model.controllers.node_lifecycle import (
+    MONITOR_QUEUE_KEY,
+    NODE_LIFECYCLE_CONTROLLER,
+    NODE_MONITOR_PERIOD,
+)
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.kubelet import HEARTBEAT, HEARTBEAT_SECONDS, kubelet_of
+from wavetank.model.kubelet.kubelet import (
+    HEARTBEAT_QUEUE_KEY,
+    HEARTBEAT_SECONDS,
+    kubelet_process_name,
+)
 
-_LEASES = store_prefix(Lease.kind)
+_LEASE_KEY_PREFIX = store_prefix(Lease.kind)
 
 
-def has_changed(before: ControlPlane, after: ControlPlane) -> bool:
+def has_cluster_changed(before: ControlPlane, after: ControlPlane) -> bool:
     """Return whether a container or an object has changed. Renewals of Leases do not count."""
     if before.machines is not after.machines and before.machines != after.machines:
         return True
@@ -37,16 +44,20 @@ def has_changed(before: ControlPlane, after: ControlPlane) -> bool:
     if after.store.compact_revision > before.store.revision:
         return True
     events = after.store.events_after(before.store.revision)
-    return any(not event.current.key.startswith(_LEASES) for event in events)
+    return any(not event.current.key.startswith(_LEASE_KEY_PREFIX) for event in events)
 
 
-def last_poll_in(plane: ControlPlane) -> int:
+def seconds_until_all_polled(plane: ControlPlane) -> int:
     """Return the seconds until every poll has run once more."""
-    waits = (wait for wait, process, key in _timers(plane) if _is_poll(plane, process, key))
+    waits = (
+        wait
+        for wait, process, key in _pending_timers(plane)
+        if _is_polling_timer(plane, process, key)
+    )
     return max(waits, default=0)
 
 
-def events_in(plane: ControlPlane) -> tuple[int, ...]:
+def seconds_until_timers(plane: ControlPlane) -> tuple[int, ...]:
     """Return the seconds until each timer that can have an effect, in ascending order.
 
     This is valid only if every poll has run since the last change.
@@ -54,68 +65,75 @@ def events_in(plane: ControlPlane) -> tuple[int, ...]:
     waits: set[int] = set()
     processes = {}
     for name, process in plane.processes.items():
-        kept = tuple(each for each in process.later if not _is_poll(plane, process, each[1]))
+        kept = tuple(
+            each for each in process.later if not _is_polling_timer(plane, process, each[1])
+        )
         if len(kept) < len(process.later):
             processes[name] = evolve(process, later=kept)
-            if isinstance(process.memory, node_lifecycle.Memory):
-                waits.update(_node_events_in(plane, process))
-    waits.update(due_in(evolve(plane, processes=plane.processes.update(processes))))
+            if isinstance(process.memory, node_lifecycle.NodeLifecycleMemory):
+                waits.update(_node_monitor_delays(plane, process))
+    waits.update(pending_timer_delays(evolve(plane, processes=plane.processes.update(processes))))
     return tuple(sorted(waits))
 
 
-def _timers(plane: ControlPlane) -> Iterator[tuple[int, Process, Hashable]]:
+def _pending_timers(plane: ControlPlane) -> Iterator[tuple[int, Process, Hashable]]:
     for process in plane.processes.values():
         for when, key in process.later:
             yield when - plane.now(process), process, key
 
 
-def _is_poll(plane: ControlPlane, process: Process, key: Hashable) -> bool:
+def _is_polling_timer(plane: ControlPlane, process: Process, key: Hashable) -> bool:
     """Return whether a timer only repeats what it did last time, as long as nothing changes."""
-    if process.name.startswith(KUBELET):
-        return key == HEARTBEAT and not _may_have_pressure(plane)  # which it also measures
-    if process.name == pod_garbage.POD_GARBAGE_COLLECTOR.name:
+    if process.name.startswith(KUBELET_PREFIX):
+        return key == HEARTBEAT_QUEUE_KEY and not _may_have_node_pressure(
+            plane
+        )  # which it also measures
+    if process.name == pod_gc.POD_GARBAGE_COLLECTOR.name:
         return not process.memory  # no missing node is in quarantine
-    return isinstance(key, Drained) or (process.name == NODE_LIFECYCLE.name and key == MONITOR)
+    return isinstance(key, DrainKey) or (
+        process.name == NODE_LIFECYCLE_CONTROLLER.name and key == MONITOR_QUEUE_KEY
+    )
 
 
-def _may_have_pressure(plane: ControlPlane) -> bool:
+def _may_have_node_pressure(plane: ControlPlane) -> bool:
     behaviours = plane.config.behaviours.values()
     return any(each.memory or each.leaks or each.disk or each.writes for each in behaviours)
 
 
-def _node_events_in(plane: ControlPlane, monitor: Process) -> Iterator[int]:
+def _node_monitor_delays(plane: ControlPlane, monitor: Process) -> Iterator[int]:
     """Yield the seconds until each run of the node monitor that can act on a node or a pod."""
-    now, view = plane.now(monitor), plane.view(NODE_LIFECYCLE)
-    first = min(when for when, key in monitor.later if key == MONITOR)
+    now, view = plane.now(monitor), plane.view(NODE_LIFECYCLE_CONTROLLER)
+    first = min(when for when, key in monitor.later if key == MONITOR_QUEUE_KEY)
     for moment in _node_deadlines(plane, view, monitor.memory):
-        polls = max(-((first - moment) // MONITOR_SECONDS), 0)
-        yield first + polls * MONITOR_SECONDS - now
+        polls = max(-((first - moment) // NODE_MONITOR_PERIOD), 0)
+        yield first + polls * NODE_MONITOR_PERIOD - now
 
 
 def _node_deadlines(
-    plane: ControlPlane, view: View, memory: node_lifecycle.Memory
+    plane: ControlPlane, view: View, memory: node_lifecycle.NodeLifecycleMemory
 ) -> Iterator[int]:
     for eviction in memory.evictions.values():
         yield eviction.since + eviction.after
     for node in view.list(Node):
         name = node.metadata.name
         is_tainted = any(
-            taint.effect == "NoExecute" and taint.key in node_lifecycle.TAINT_OF.values()
+            taint.effect == "NoExecute"
+            and taint.key in node_lifecycle.TAINT_KEY_BY_READY_STATUS.values()
             for taint in node.spec.taints
         )
-        if node_lifecycle.ready_of(node) in node_lifecycle.TAINT_OF:
+        if node_lifecycle.ready_condition_status(node) in node_lifecycle.TAINT_KEY_BY_READY_STATUS:
             if not is_tainted and not memory.cut_off:
                 yield view.now  # it waits for its zone's rate limiter
         elif name not in memory.heard:
             yield view.now
-        elif not _is_heard(plane, view, name):
+        elif not _is_heartbeat_current(plane, view, name):
             yield memory.heard[name].at + view.flag("node-monitor-grace-period") + 1
 
 
-def _is_heard(plane: ControlPlane, view: View, node: str) -> bool:
+def _is_heartbeat_current(plane: ControlPlane, view: View, node: str) -> bool:
     """Return whether the monitor has seen a node's last heartbeat, and the next one will arrive."""
-    kubelet = plane.processes.get(kubelet_of(node))
-    lease = view.get(Lease, f"{NODE_LEASES}/{node}")
+    kubelet = plane.processes.get(kubelet_process_name(node))
+    lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
     if kubelet is None or lease is None:
         return False
-    return (lease.spec.renew_time + HEARTBEAT_SECONDS, HEARTBEAT) in kubelet.later
+    return (lease.spec.renew_time + HEARTBEAT_SECONDS, HEARTBEAT_QUEUE_KEY) in kubelet.later

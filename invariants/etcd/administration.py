@@ -11,22 +11,22 @@ from wavetank.invariants.etcd.consistency import was_rejected_early
 from wavetank.invariants.etcd.servers import servers_and_disks
 from wavetank.invariants.etcd.specification import is_in_range
 from wavetank.invariants.invariant import history, sometimes, transition
-from wavetank.model.etcd.auth import ROOT, Auth
-from wavetank.model.etcd.call import ITSELF
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.auth import ROOT_ROLE, AuthStore
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.maintenance_requests import HashKV, HashKVReply, StatusReply
 from wavetank.model.etcd.mvcc import Event
-from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
+from wavetank.model.etcd.observed import Executed, Returned, describe_reply
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.requests import Refused
-from wavetank.model.etcd.snapshot_actions import works_behind
+from wavetank.model.etcd.snapshot_actions import has_async_background_work
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 
 @transition("etcd", source="etcd documentation: runtime reconfiguration", sees=(Executed,))
 def etcd_removed_member_never_rejoins(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """The store and Raft list the same voters and learners, and none has a removed member's ID."""
     for seen in observed if after.group.config.changes else ():
@@ -50,7 +50,7 @@ def etcd_removed_member_never_rejoins(
 
 @transition("etcd", source="etcd documentation: learner", sees=(Returned,))
 def etcd_learner_serves_only_serializable_reads(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Returned, ...]
 ) -> Iterator[str]:
     """A learner serves only status requests and serializable reads, and rejects all others."""
     for seen in observed:
@@ -68,7 +68,7 @@ def etcd_learner_serves_only_serializable_reads(
             )
 
 
-def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
+def _events_written(seen: Executed, before: EtcdState) -> tuple[Event, ...]:
     server = before.server(seen.server)
     if server is None or server.received:  # events from a snapshot are not this call's
         return ()
@@ -77,7 +77,7 @@ def _events_written(seen: Executed, before: EtcdWorld) -> tuple[Event, ...]:
 
 @transition("etcd", source="etcd documentation: space quota; authentication", sees=(Executed,))
 def etcd_writes_respect_alarms_and_permissions(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """No key is put while an alarm is active, and with auth enabled only permitted users write."""
     for seen in observed:
@@ -86,7 +86,7 @@ def etcd_writes_respect_alarms_and_permissions(
             if was_rejected_early(seen.result):
                 yield (
                     f"{seen.sentence()}: the request was rejected "
-                    f"({reply_sentence(seen.result)}), although no alarm is active and auth is "
+                    f"({describe_reply(seen.result)}), although no alarm is active and auth is "
                     "disabled"
                 )
             continue
@@ -96,19 +96,21 @@ def etcd_writes_respect_alarms_and_permissions(
                     f"{seen.sentence()}: key {event.key} was written while alarm "
                     f"{store.alarms[0][1]} is active"
                 )
-            if call.client != ITSELF and not _may_write(store.auth, call.user, event.key):
+            if call.client != INTERNAL_CLIENT_NAME and not _may_write(
+                store.auth, call.user, event.key
+            ):
                 yield (
                     f"{seen.sentence()}: key {event.key} was written, but user "
                     f"{call.user or '(anonymous)'} has no write permission for it"
                 )
 
 
-def _may_write(auth: Auth, user: str, key: str) -> bool:
+def _may_write(auth: AuthStore, user: str, key: str) -> bool:
     roles = auth.users.get(user, ())
     granted = [each for role in roles for each in auth.roles.get(role, ()) if each.kind != "read"]
     return (
         not auth.enabled
-        or ROOT in roles
+        or ROOT_ROLE in roles
         or any(is_in_range(key, p.key, p.range_end) for p in granted)
     )
 
@@ -134,52 +136,54 @@ def etcd_members_return_same_hashkv(
     return hashes
 
 
-def _can_send_snapshots(world: EtcdWorld) -> bool:
-    return works_behind(world) and world.group.config.snapshots > 0
+def _can_send_snapshots(state: EtcdState) -> bool:
+    return has_async_background_work(state) and state.group.config.snapshots > 0
 
 
 @sometimes("etcd", source="etcd issue 18055", needs=_can_send_snapshots, when=servers_and_disks)
-def etcd_snapshot_on_disk_not_yet_opened(world: EtcdWorld) -> bool:
+def etcd_snapshot_on_disk_not_yet_opened(state: EtcdState) -> bool:
     """A member has a snapshot on disk that its server has not yet opened."""
     return any(
-        server.received and world.group.running(server.id).leader for _, server in world.servers()
+        server.received and state.group.running(server.id).leader for _, server in state.servers()
     )
 
 
 @sometimes(
     "etcd",
     source="etcd issue 17780",
-    needs=lambda world: works_behind(world) and "compaction" in world.config.operator.subjects,
+    needs=lambda state: (
+        has_async_background_work(state) and "compaction" in state.config.operator.subjects
+    ),
     when=servers_and_disks,
 )
-def etcd_compaction_running_with_newest_tombstone(world: EtcdWorld) -> bool:
+def etcd_compaction_running_with_newest_tombstone(state: EtcdState) -> bool:
     """A compaction still has records to delete, and the newest record is a tombstone."""
     return any(
         server.file.garbage
         and server.store.revision == server.store.compact_revision
         and all(event.kind == "delete" for event in server.store.history)
-        for _, server in world.servers()
+        for _, server in state.servers()
     )
 
 
 @sometimes(
     "etcd",
     source="etcd documentation: runtime reconfiguration",
-    needs=lambda world: "members" in world.config.operator.subjects,
+    needs=lambda state: "members" in state.config.operator.subjects,
     when=servers_and_disks,
 )
-def etcd_membership_changed(world: EtcdWorld) -> bool:
+def etcd_membership_changed(state: EtcdState) -> bool:
     """A member has been added to or removed from the cluster."""
-    return newest_configuration(world.group) != world.group.config.founders()
+    return newest_configuration(state.group) != state.group.config.founders()
 
 
 @sometimes("etcd", source="etcd issue 15271", needs=_can_send_snapshots, when=servers_and_disks)
-def etcd_watch_on_partitioned_stale_member(world: EtcdWorld) -> bool:
+def etcd_watch_on_partitioned_stale_member(state: EtcdState) -> bool:
     """A member that has sent watch events is partitioned from a member with a newer revision."""
     return any(
         1 < watch.sent <= server.store.revision < other.store.revision
-        and world.group.network.is_cut(other.id, server.id)
-        for _, server in world.servers()
+        and state.group.network.is_cut(other.id, server.id)
+        for _, server in state.servers()
         for watch in server.watches.values()
-        for _, other in world.servers()
+        for _, other in state.servers()
     )

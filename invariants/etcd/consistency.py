@@ -27,8 +27,8 @@ from wavetank.invariants.histories.online import (
     record_response,
 )
 from wavetank.invariants.invariant import history
-from wavetank.model.etcd.call import ITSELF, Call
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.lease_requests import LeaseRequest, LeaseTimeToLiveReply
 from wavetank.model.etcd.observed import Executed, GaveUp, Invoked, Returned
 from wavetank.model.etcd.requests import (
@@ -57,19 +57,19 @@ def _can_linearize_later(state: Any, request: Any, result: Any) -> bool:
     return bool(state.revision < result.revision + keeps_revision)
 
 
-def initial_key_space(world: EtcdWorld) -> KeySpace:
+def initial_key_space(state: EtcdState) -> KeySpace:
     """Return the key space of the most advanced server in the initial state, after any warm-up."""
-    return key_space_of(most_applied_server(world).store)
+    return key_space_of(most_applied_server(state).store)
 
 
-def most_applied_server(world: EtcdWorld) -> Server:
+def most_applied_server(state: EtcdState) -> Server:
     """Return the server with the highest applied index. At least one server must be running."""
-    return max((server for _, server in world.servers()), key=attrgetter("applied"))
+    return max((server for _, server in state.servers()), key=attrgetter("applied"))
 
 
 @ghost("etcd", start=initial_key_space, sees=(Invoked,))
 def what_there_was_at_first(
-    origin: KeySpace, before: EtcdWorld, seen: Invoked, after: EtcdWorld
+    origin: KeySpace, before: EtcdState, seen: Invoked, after: EtcdState
 ) -> KeySpace:
     """The state of the atomic store before the first request."""
     return origin
@@ -88,7 +88,7 @@ class LinearizabilityState:
 
     known: LinearizationSet
     executed: FrozenMap[str, Reply] = FrozenMap()
-    given_up: FrozenMap[str, Call] = FrozenMap()
+    given_up: FrozenMap[str, InFlightCall] = FrozenMap()
     own_index: int = 0
 
 
@@ -120,7 +120,7 @@ def linearizable_reads_and_writes(
     known, request_id = asked.known, seen.request.id
     if (
         isinstance(seen, Executed)
-        and seen.request.client == ITSELF
+        and seen.request.client == INTERNAL_CLIENT_NAME
         and seen.index > asked.own_index
     ):
         with_internal = asked.given_up.set(request_id, seen.request)
@@ -135,13 +135,13 @@ def linearizable_reads_and_writes(
                 known=record_invocation(known, request_id, seen.request.request),
                 given_up=remaining,
             )
-            return (yield from _record_result(asked, seen, seen.result))
+            return (yield from _record_request_result(asked, seen, seen.result))
         if request_id in known.open and request_id not in asked.executed:
             return evolve(asked, executed=asked.executed.set(request_id, seen.result))
         return asked
     if isinstance(seen, GaveUp):
         if request_id in asked.executed:
-            return (yield from _record_result(asked, seen, asked.executed[request_id]))
+            return (yield from _record_request_result(asked, seen, asked.executed[request_id]))
         known = record_no_effect(known, request_id)
         if not known.configurations:
             yield (
@@ -152,7 +152,7 @@ def linearizable_reads_and_writes(
         if seen.request.is_read:
             return evolve(asked, known=known)
         return evolve(asked, known=known, given_up=asked.given_up.set(request_id, seen.request))
-    return (yield from _record_result(asked, seen, seen.result))
+    return (yield from _record_request_result(asked, seen, seen.result))
 
 
 def was_rejected_early(reply: Reply) -> bool:
@@ -160,7 +160,7 @@ def was_rejected_early(reply: Reply) -> bool:
     return isinstance(reply, Refused) and not reply.revision
 
 
-def _record_result(
+def _record_request_result(
     state: LinearizabilityState, seen: Executed | GaveUp | Returned, result: Reply
 ) -> Generator[str, None, LinearizabilityState | None]:
     """Record that a request has taken effect with this result, and yield any violation."""
@@ -188,13 +188,13 @@ KeysByRevision = FrozenMap[int, FrozenMap[str, KeyValue]]
 
 @ghost(
     "etcd",
-    start=lambda world: FrozenMap(
-        {initial_key_space(world).revision: initial_key_space(world).keys}
+    start=lambda state: FrozenMap(
+        {initial_key_space(state).revision: initial_key_space(state).keys}
     ),
     sees=(Executed,),
 )
 def past_states(
-    past: KeysByRevision, before: EtcdWorld, seen: Executed, after: EtcdWorld
+    past: KeysByRevision, before: EtcdState, seen: Executed, after: EtcdState
 ) -> KeysByRevision:
     """The contents of the key space at each revision."""
     store = seen.store

@@ -48,12 +48,12 @@ class LeaseTracker:
     """
 
     slack: float
-    calm: float = 0
+    stable_seconds: float = 0
     spans: FrozenMap[int, LeaseBounds] = FrozenMap()
 
     def granted(self, lease: int, ttl: int) -> LeaseTracker:
         """Record that the lease has been granted."""
-        due = self.calm + ttl
+        due = self.stable_seconds + ttl
         return evolve(self, spans=self.spans.set(lease, LeaseBounds(ttl, due, due, ttl)))
 
     def revoked(self, lease: int) -> LeaseTracker:
@@ -65,7 +65,10 @@ class LeaseTracker:
         return self._with(
             lease,
             lambda s: evolve(
-                s, due=self.calm + s.ttl, unextended=self.calm + s.ttl, checkpoint=s.ttl
+                s,
+                due=self.stable_seconds + s.ttl,
+                unextended=self.stable_seconds + s.ttl,
+                checkpoint=s.ttl,
             ),
         )
 
@@ -81,14 +84,15 @@ class LeaseTracker:
         """Record that the lease has expired by the time ``by``, without a client revoking it."""
         return self._with(lease, lambda span: evolve(span, expired=by))
 
-    def calm_for(self, seconds: float) -> LeaseTracker:
+    def after_stable_seconds(self, seconds: float) -> LeaseTracker:
         """Advance the count of calm seconds."""
-        return evolve(self, calm=self.calm + seconds)
+        return evolve(self, stable_seconds=self.stable_seconds + seconds)
 
     def failed_over(self) -> LeaseTracker:
         """Record a possible leader change, which restarts each TTL from its checkpoint."""
         spans = {
-            n: evolve(s, due=max(s.due, self.calm + s.checkpoint)) for n, s in self.spans.items()
+            n: evolve(s, due=max(s.due, self.stable_seconds + s.checkpoint))
+            for n, s in self.spans.items()
         }
         return evolve(self, spans=FrozenMap(spans))
 
@@ -108,7 +112,7 @@ class LeaseTracker:
     def late(self, lease: int, *, whoever_leads: bool = False) -> Iterator[str]:
         """Yield a message if the lease should have expired by now but has not."""
         span = self.spans[lease]
-        over = self.calm - (span.unextended if whoever_leads else span.due)
+        over = self.stable_seconds - (span.unextended if whoever_leads else span.due)
         if span.expired is None and over > self.slack:
             yield (
                 f"lease {lease} (TTL {span.ttl} s) still exists {over:.3g} s after it should have "

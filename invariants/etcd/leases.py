@@ -11,13 +11,13 @@ from operator import attrgetter
 from attrs import frozen
 
 from wavetank.invariants.etcd.lease_bounds import LeaseBounds, LeaseTracker
-from wavetank.invariants.etcd.servers import rounds_to_serve, stores_to_converge
+from wavetank.invariants.etcd.servers import etcd_liveness_rounds, stores_to_converge
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.raft.quorums import nodes_of
-from wavetank.model.etcd.call import ITSELF, Call
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
-from wavetank.model.etcd.lease_actions import LOCK, counts_leases
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState
+from wavetank.model.etcd.lease_actions import LOCK_KEY, tracks_lease_expiry
 from wavetank.model.etcd.lease_requests import (
     LeaseCheckpoint,
     LeaseGrant,
@@ -58,11 +58,11 @@ class LeaseHistory:
 
 @ghost(
     "lease",
-    start=lambda world: LeaseHistory(),
+    start=lambda state: LeaseHistory(),
     sees=(Invoked, Returned, Executed, BecameLeader, SecondPassed),
 )
 def lease_times(
-    timed: LeaseHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
+    timed: LeaseHistory, before: EtcdState, seen: Observation, after: EtcdState
 ) -> LeaseHistory:
     """The earliest and latest permitted expiry of each lease."""
     if not after.config.servers.counts_leases:
@@ -71,11 +71,13 @@ def lease_times(
     match seen:
         case SecondPassed():
             return evolve(
-                timed, now=timed.now + 1, times=times.calm_for(_has_stable_leader(before))
+                timed,
+                now=timed.now + 1,
+                times=times.after_stable_seconds(_has_stable_leader(before)),
             )
         case BecameLeader():
             return evolve(timed, times=times.failed_over())
-        case Invoked(Call(call, _, LeaseGrant(id=lease) | LeaseKeepAlive(lease))):
+        case Invoked(InFlightCall(call, _, LeaseGrant(id=lease) | LeaseKeepAlive(lease))):
             return evolve(
                 timed, times=times.perhaps_renewed(lease), asked=timed.asked.set(call, timed.now)
             )
@@ -97,7 +99,7 @@ def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
     match seen.request.request, seen.result:
         case _, LeaseGrantReply(_, lease, ttl) if lease not in timed.used:
             return evolve(timed, times=times.granted(lease, ttl), used=(*timed.used, lease))
-        case LeaseRevoke(lease), _ if seen.request.client == ITSELF:
+        case LeaseRevoke(lease), _ if seen.request.client == INTERNAL_CLIENT_NAME:
             times = times.expired(lease, timed.now)
         case ((LeaseRevoke(lease) | LeaseGrant(_, lease)), _):
             times = times.revoked(lease)
@@ -108,12 +110,12 @@ def _record_execution(timed: LeaseHistory, seen: Executed) -> LeaseHistory:
     return evolve(timed, times=times)
 
 
-def _has_stable_leader(world: EtcdWorld) -> bool:
+def _has_stable_leader(state: EtcdState) -> bool:
     """Return whether the latest term has a leader that has applied its whole log.
 
     A leader that is transferring leadership does not count.
     """
-    members = world.group.members
+    members = state.group.members
     term = max(member.disk.written.term for member in members.values())
     return any(
         (node.leader, node.term, node.applied) == (node.id, term, node.log.last_index)
@@ -145,25 +147,25 @@ def etcd_lease_ttl_survives_leader_change(config: EtcdConfig, timed: LeaseHistor
 @eventually(
     "lease",
     source="etcd Lease API: expiry",
-    within=lambda world: rounds_to_serve(world) + world.config.lease_ttl,
+    within=lambda state: etcd_liveness_rounds(state) + state.config.lease_ttl,
 )
-def etcd_leases_expire_without_keepalive(world: EtcdWorld) -> Iterator[str]:
+def etcd_leases_expire_without_keepalive(state: EtcdState) -> Iterator[str]:
     """Client leases that are not kept alive are eventually removed from every member."""
-    for server_id, store in stores_to_converge(world).items() if counts_leases(world) else ():
+    for server_id, store in stores_to_converge(state).items() if tracks_lease_expiry(state) else ():
         for number, lease in store.leases.items():
-            if lease.ttl <= world.config.lease_ttl:
+            if lease.ttl <= state.config.lease_ttl:
                 yield f"lease {number} is not kept alive, but has not expired on server {server_id}"
 
 
-def _acquires_lock(call: Call, result: Reply) -> bool | None:
+def _acquires_lock(call: InFlightCall, result: Reply) -> bool | None:
     """Return whether a successful transaction on the lock acquires it; None for other requests."""
     request = call.request
     if not isinstance(result, TxnReply) or not isinstance(request, Txn) or not result.succeeded:
         return None
-    return next((not each.value for each in request.compares if each.key == LOCK), None)
+    return next((not each.value for each in request.compares if each.key == LOCK_KEY), None)
 
 
-def _holder_after(holder: str, seen: Invoked | Returned) -> str:
+def _lock_holder_after(holder: str, seen: Invoked | Returned) -> str:
     """Return the client that believes it holds the lock after this observation, or ""."""
     call = seen.request
     if isinstance(seen, Invoked):
@@ -183,16 +185,16 @@ def etcd_lock_is_mutually_exclusive(
 
     etcd does not guarantee this.
     """
-    now = _holder_after(holder, seen)
+    now = _lock_holder_after(holder, seen)
     if holder and now not in ("", holder):
         yield f"{now} acquired the lock while {holder} still believes that it holds the lock"
     return now
 
 
-@ghost("lease", start=lambda world: "", sees=(Invoked, Returned))
-def lock_holder(holder: str, before: EtcdWorld, seen: Invoked | Returned, after: EtcdWorld) -> str:
+@ghost("lease", start=lambda state: "", sees=(Invoked, Returned))
+def lock_holder(holder: str, before: EtcdState, seen: Invoked | Returned, after: EtcdState) -> str:
     """The client that believes it holds the lock."""
-    return _holder_after(holder, seen) if counts_leases(after) else holder
+    return _lock_holder_after(holder, seen) if tracks_lease_expiry(after) else holder
 
 
 @history("lease", source="Jepsen etcd 3.4.3: fencing tokens", sees=(Executed,))
@@ -201,7 +203,7 @@ def etcd_lock_blocks_other_acquirers_and_writers(
 ) -> Generator[str, None, None]:
     """The lock is acquired only when it is free, and only its holder's fenced writes succeed."""
     if _acquires_lock(seen.request, seen.result) is not None:
-        lock = seen.store.get(LOCK)
+        lock = seen.store.get(LOCK_KEY)
         if lock is None or lock.value != seen.request.client or lock.version != 1:
             yield (
                 f"{seen.sentence()}: the lock transaction succeeded, but {seen.request.client} is "
@@ -212,7 +214,7 @@ def etcd_lock_blocks_other_acquirers_and_writers(
 @sometimes(
     "lease",
     source="etcd Lease API",
-    needs=counts_leases,
+    needs=tracks_lease_expiry,
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
@@ -223,22 +225,22 @@ def etcd_lease_acknowledged_to_client(config: EtcdConfig, timed: LeaseHistory) -
     )
 
 
-@sometimes("lease", source="etcd issue 9888", needs=counts_leases, ghosts=(lease_times,))
-def etcd_lease_ttl_reset_by_new_leader(world: EtcdWorld, timed: LeaseHistory) -> bool:
+@sometimes("lease", source="etcd issue 9888", needs=tracks_lease_expiry, ghosts=(lease_times,))
+def etcd_lease_ttl_reset_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
     """A new leader has restarted the TTL of a lease."""
-    return _has_stable_leader(world) and any(
+    return _has_stable_leader(state) and any(
         span.promised
-        and span.ttl <= world.config.lease_ttl
+        and span.ttl <= state.config.lease_ttl
         and span.expired is None
         and span.due > span.unextended
         for span in timed.times.spans.values()
     )
 
 
-@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases)
-def etcd_lock_held(world: EtcdWorld) -> bool:
+@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=tracks_lease_expiry)
+def etcd_lock_held(state: EtcdState) -> bool:
     """The lock's key exists on a server."""
-    return any(LOCK in server.store.keys for _, server in world.servers())
+    return any(LOCK_KEY in server.store.keys for _, server in state.servers())
 
 
 def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
@@ -250,7 +252,7 @@ def _overdue_leases(timed: LeaseHistory) -> list[LeaseBounds]:
 @sometimes(
     "lease",
     source="etcd Lease API",
-    needs=counts_leases,
+    needs=tracks_lease_expiry,
     reads=etcd_config_of,
     ghosts=(lease_times,),
 )
@@ -261,23 +263,27 @@ def etcd_lease_expiry_not_yet_committed(config: EtcdConfig, timed: LeaseHistory)
     return bool(_overdue_leases(timed))
 
 
-@sometimes("lease", source="etcd issue 15247", needs=counts_leases, ghosts=(lease_times,))
-def etcd_expired_lease_extended_by_new_leader(world: EtcdWorld, timed: LeaseHistory) -> bool:
+@sometimes("lease", source="etcd issue 15247", needs=tracks_lease_expiry, ghosts=(lease_times,))
+def etcd_expired_lease_extended_by_new_leader(state: EtcdState, timed: LeaseHistory) -> bool:
     """A lease whose TTL elapsed under one leader has been extended by the next leader."""
     return any(
         span.due > span.unextended for span in _overdue_leases(timed)
-    ) and _has_stable_leader(world)
+    ) and _has_stable_leader(state)
 
 
-@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
-def etcd_client_holds_lock_under_stable_leader(world: EtcdWorld, holder: str) -> bool:
+@sometimes(
+    "lease", source="Jepsen etcd 3.4.3: locks", needs=tracks_lease_expiry, ghosts=(lock_holder,)
+)
+def etcd_client_holds_lock_under_stable_leader(state: EtcdState, holder: str) -> bool:
     """A client believes it holds the lock, there is a stable leader, and two more requests
     remain.
     """
-    return bool(holder) and world.asked + 2 <= world.config.requests and _has_stable_leader(world)
+    return bool(holder) and state.asked + 2 <= state.config.requests and _has_stable_leader(state)
 
 
-@sometimes("lease", source="Jepsen etcd 3.4.3: locks", needs=counts_leases, ghosts=(lock_holder,))
-def etcd_lock_expired_unknown_to_holder(world: EtcdWorld, holder: str) -> bool:
+@sometimes(
+    "lease", source="Jepsen etcd 3.4.3: locks", needs=tracks_lease_expiry, ghosts=(lock_holder,)
+)
+def etcd_lock_expired_unknown_to_holder(state: EtcdState, holder: str) -> bool:
     """A client believes it holds the lock, but the lock's key no longer exists on any server."""
-    return etcd_client_holds_lock_under_stable_leader(world, holder) and not etcd_lock_held(world)
+    return etcd_client_holds_lock_under_stable_leader(state, holder) and not etcd_lock_held(state)

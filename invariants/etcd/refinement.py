@@ -16,17 +16,17 @@ from wavetank.invariants.etcd.consistency import (
     most_applied_server,
     was_rejected_early,
 )
-from wavetank.invariants.etcd.servers import describe_store, members_of, servers_and_disks
+from wavetank.invariants.etcd.servers import describe_store, etcd_members_of, servers_and_disks
 from wavetank.invariants.etcd.specification import KeySpace, apply_request
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.raft.quorums import Members, changed_members
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
-from wavetank.model.etcd.raft_adapter import backend_of, server_of
+from wavetank.model.etcd.raft_adapter import committed_backend_of, server_of_member
 from wavetank.model.etcd.requests import Refused, Reply
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 
 
@@ -50,14 +50,14 @@ class AtomicStore:
         return max(bisect_right(self.indexes, index) - 1, 0)
 
 
-def _initial_atomic_store(world: EtcdWorld) -> AtomicStore:
-    index = most_applied_server(world).applied
-    return AtomicStore((initial_key_space(world),), (index,), began=index)
+def _initial_atomic_store(state: EtcdState) -> AtomicStore:
+    index = most_applied_server(state).applied
+    return AtomicStore((initial_key_space(state),), (index,), began=index)
 
 
 @ghost("etcd", start=_initial_atomic_store, sees=(Executed,))
 def atomic_store(
-    atomic: AtomicStore, before: EtcdWorld, seen: Executed, after: EtcdWorld
+    atomic: AtomicStore, before: EtcdState, seen: Executed, after: EtcdState
 ) -> AtomicStore:
     """The state of the atomic store at each log index that some server may still be at."""
     if seen.index <= atomic.indexes[-1]:
@@ -77,7 +77,7 @@ def atomic_store(
 @transition(
     "etcd",
     source="wavetank design: replicated etcd behaves like a single atomic store",
-    reads=members_of,
+    reads=etcd_members_of,
     when=servers_and_disks,
     ghosts=(atomic_store,),
 )
@@ -86,11 +86,11 @@ def etcd_store_matches_atomic_specification(
 ) -> Iterator[str]:
     """Each server's store, in memory and on disk, equals the atomic store at its applied index."""
     for server_id, old, new in changed_members(before, after):
-        was, now, held = server_of(old), server_of(new), []
+        was, now, held = server_of_member(old), server_of_member(new), []
         if now and (not was or now.store is not was.store or now.applied != was.applied):
             held.append(("server", now.store, now.applied))
         if new.saved is not old.saved:
-            disk = backend_of(new)
+            disk = committed_backend_of(new)
             held.append(("the disk of server", disk.store, disk.consistent_index))
         for label, store, index in held:
             difference = _describe_difference(store, atomic.states[atomic.place_of(index)])
@@ -98,7 +98,7 @@ def etcd_store_matches_atomic_specification(
                 yield f"at applied index {index}, {label} {server_id} {difference}"
 
 
-@once
+@memoize_last_call
 def _describe_difference(store: Store, expected: KeySpace) -> str:
     if store.revision != expected.revision or store.keys != expected.keys:
         actual_text, expected_text = (

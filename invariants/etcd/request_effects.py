@@ -15,10 +15,10 @@ from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, is_in_ran
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.quorums import voters_in
 from wavetank.model.etcd import auth_requests as asked
-from wavetank.model.etcd.auth import ROOT, Auth
+from wavetank.model.etcd.auth import ROOT_ROLE, AuthStore
 from wavetank.model.etcd.auth_requests import AuthRequest, Permission
-from wavetank.model.etcd.call import ITSELF, Call
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.errors import CORRUPT_CLUSTER, INVALID_TOKEN, NO_SPACE, PERMISSION_DENIED
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
@@ -27,7 +27,7 @@ from wavetank.model.etcd.lease_requests import (
 from wavetank.model.etcd.maintenance_requests import NOSPACE, Alarm
 from wavetank.model.etcd.member_requests import MemberChange
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.observed import Executed, Returned, reply_sentence
+from wavetank.model.etcd.observed import Executed, Returned, describe_reply
 from wavetank.model.etcd.requests import (
     Compact,
     Compare,
@@ -40,12 +40,12 @@ from wavetank.model.etcd.requests import (
     Txn,
 )
 from wavetank.model.interface import Action
-from wavetank.model.raft.node import ReadOnly
+from wavetank.model.raft.node import ReadOnlyOption
 
 AuthFact = tuple[str, ...]
 
 
-def _auth_facts(auth: Auth) -> set[AuthFact]:
+def _auth_facts(auth: AuthStore) -> set[AuthFact]:
     facts: set[AuthFact] = {("enabled",)} if auth.enabled else set()
     facts |= {("user", user, "has a token") for user in auth.sessions}
     facts |= {("user", user, "has the password", word) for user, word in auth.passwords.items()}
@@ -56,7 +56,7 @@ def _auth_facts(auth: Auth) -> set[AuthFact]:
     return facts
 
 
-def _removed_fact_prefixes(auth: Auth, request: Request | None) -> list[AuthFact]:
+def _removed_fact_prefixes(auth: AuthStore, request: Request | None) -> list[AuthFact]:
     """Return the prefixes of the facts that the request removes."""
     match request:
         case asked.AuthDisable():
@@ -93,7 +93,7 @@ def _added_facts(request: Request | None) -> set[AuthFact]:
     return set()
 
 
-def find_auth_mismatches(old: Auth, done: Request | None, new: Auth) -> Iterator[str]:
+def find_auth_mismatches(old: AuthStore, done: Request | None, new: AuthStore) -> Iterator[str]:
     """Yield each difference between the new auth state and the expected one.
 
     ``done`` is the applied request, or None if it was rejected. If a role has several permissions
@@ -120,7 +120,7 @@ store.
 
 
 def store_before_request(
-    seen: Executed | Returned, before: EtcdWorld, after: EtcdWorld
+    seen: Executed | Returned, before: EtcdState, after: EtcdState
 ) -> Store | None:
     """Return the store that an entry or read was applied to, or None if the step did more than
     that.
@@ -136,7 +136,7 @@ def store_before_request(
 
 @transition("etcd", source="etcd API: Alarm, Auth, Cluster", sees=(Executed,))
 def etcd_admin_state_changes_only_as_requested(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """Alarms, users and members change only as the applied request specifies."""
     for seen in observed:
@@ -177,7 +177,7 @@ def _flatten_request(request: Request) -> Iterator[Request | Compare]:
         yield request
 
 
-def _is_granted(granted: list[Permission], key: str, range_end: str = "") -> bool:
+def _permissions_cover_range(granted: list[Permission], key: str, range_end: str = "") -> bool:
     """Return whether the permissions cover the whole key range.
 
     A gap would start at the range's first key or at the end of a permission, so only those keys are
@@ -188,21 +188,25 @@ def _is_granted(granted: list[Permission], key: str, range_end: str = "") -> boo
     return all(any(is_in_range(edge, p.key, p.range_end) for p in granted) for edge in edges)
 
 
-def _is_permitted(store: Store, roles: tuple[str, ...], part: Request | Compare) -> bool:
+def _is_request_permitted(store: Store, roles: tuple[str, ...], part: Request | Compare) -> bool:
     granted = [each for role in roles for each in store.auth.roles.get(role, ())]
     reads, writes = ([p for p in granted if p.kind != other] for other in ("write", "read"))
     match part:
         case Put(lease=lease) | LeaseRevoke(lease) if lease:
             held = [key for key, kv in store.keys.items() if kv.lease == lease]
-            if not all(_is_granted(writes, key) for key in held):
+            if not all(_permissions_cover_range(writes, key) for key in held):
                 return False
     if isinstance(part, Put | DeleteRange):
         keys = part.key, getattr(part, "range_end", "")
-        return _is_granted(writes, *keys) and (not part.prev_kv or _is_granted(reads, *keys))
-    return not isinstance(part, Range | Compare) or _is_granted(reads, part.key, part.range_end)
+        return _permissions_cover_range(writes, *keys) and (
+            not part.prev_kv or _permissions_cover_range(reads, *keys)
+        )
+    return not isinstance(part, Range | Compare) or _permissions_cover_range(
+        reads, part.key, part.range_end
+    )
 
 
-def _expected_error(store: Store, call: Call) -> str | None:
+def _expected_error(store: Store, call: InFlightCall) -> str | None:
     """Return the expected error: "" if there must be none, None if it is unspecified."""
     auth, parts = store.auth, list(_flatten_request(call.request))
     if any(kind != NOSPACE for _, kind in store.alarms):
@@ -210,18 +214,20 @@ def _expected_error(store: Store, call: Call) -> str | None:
         return CORRUPT_CLUSTER if any(isinstance(each, writes) for each in parts) else None
     if store.alarms and any(isinstance(each, Put | LeaseGrant) for each in parts):
         return NO_SPACE
-    if not auth.enabled or call.client == ITSELF:
+    if not auth.enabled or call.client == INTERNAL_CLIENT_NAME:
         return ""
     if call.user not in auth.sessions:
         return INVALID_TOKEN if call.user and isinstance(call.request, Operation) else None
     roles = auth.users.get(call.user, ())
-    is_permitted = ROOT in roles or all(_is_permitted(store, roles, each) for each in parts)
+    is_permitted = ROOT_ROLE in roles or all(
+        _is_request_permitted(store, roles, each) for each in parts
+    )
     return "" if is_permitted else PERMISSION_DENIED
 
 
 @transition("etcd", source="etcd apply_auth.go; space quota", sees=(Executed, Returned))
 def etcd_rejects_exactly_forbidden_requests(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed | Returned, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed | Returned, ...]
 ) -> Iterator[str]:
     """A request is rejected if and only if an alarm or a missing permission forbids any part of it.
 
@@ -238,14 +244,14 @@ def etcd_rejects_exactly_forbidden_requests(
         if expected not in (None, actual) and actual in ("", *_STORE_ERRORS):
             yield (
                 f"server {seen.server} responded to {call.request.sentence()} from {call.client} "
-                f"with {reply_sentence(seen.result)}; expected "
+                f"with {describe_reply(seen.result)}; expected "
                 f"{expected or 'the request to be accepted'}"
             )
 
 
 @transition("etcd", source="etcd KV API guarantees; etcd issue 15247", sees=(Returned,))
 def etcd_linearizable_request_needs_quorum(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Returned, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Returned, ...]
 ) -> Iterator[str]:
     """With several voters, no server answers a linearizable key or lease request without a
     quorum.
@@ -259,7 +265,7 @@ def etcd_linearizable_request_needs_quorum(
         node = before.group.node(seen.server)
         if node is None or call.is_serializable or was_rejected_early(seen.result):
             continue
-        if node.config.read_only is ReadOnly.SAFE and len(voters_in(node.configuration)) > 1:
+        if node.config.read_only is ReadOnlyOption.SAFE and len(voters_in(node.configuration)) > 1:
             yield (
                 f"{seen.sentence()}, but server {seen.server} responded to this linearizable "
                 "request without contacting a quorum"

@@ -12,36 +12,40 @@ from typing import Any
 from attrs import fields
 
 from wavetank.invariants.invariant import always, eventually, sometimes, transition
-from wavetank.invariants.raft.liveness import rounds_to_settle
+from wavetank.invariants.raft.liveness import raft_liveness_rounds
 from wavetank.invariants.raft.quorums import Members, changed_members
-from wavetank.invariants.visibility import public_fact
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.invariants.visibility import mark_as_public
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.raft_adapter import backend_of, newest_configuration, server_of
+from wavetank.model.etcd.raft_adapter import (
+    committed_backend_of,
+    newest_configuration,
+    server_of_member,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 
-def members_of(world: EtcdWorld) -> Members:
+def etcd_members_of(state: EtcdState) -> Members:
     """Return the members of the Raft group, each with its server."""
-    return world.group.members
+    return state.group.members
 
 
-def rounds_to_serve(world: EtcdWorld) -> int:
+def etcd_liveness_rounds(state: EtcdState) -> int:
     """Return the number of fair rounds within which the underlying Raft group converges."""
-    return rounds_to_settle(world.group)
+    return raft_liveness_rounds(state.group)
 
 
-def servers_and_disks(world: EtcdWorld) -> object:
+def servers_and_disks(state: EtcdState) -> object:
     """Return each server's in-memory state and backend, for change detection."""
-    members = world.group.members.values()
+    members = state.group.members.values()
     return tuple([part for m in members for part in (m.memory and m.memory.state, m.saved)])
 
 
 @always(
     "etcd",
     source="etcd KV API guarantees: replicated state machine",
-    reads=members_of,
+    reads=etcd_members_of,
     when=servers_and_disks,
 )
 def etcd_stores_match_at_same_applied_index(members: Members) -> Iterator[str]:
@@ -66,7 +70,7 @@ def _describe_store_difference(one: Store, other: Store) -> str:
     return " in " + ", ".join(name for name in names if getattr(one, name) != getattr(other, name))
 
 
-@always("etcd", source="etcd issue 18055", reads=members_of, when=servers_and_disks)
+@always("etcd", source="etcd issue 18055", reads=etcd_members_of, when=servers_and_disks)
 def etcd_server_never_panics(members: Members) -> Iterator[str]:
     """No server reaches a state in which etcd would panic."""
     for server_id, member in members.items():
@@ -102,14 +106,17 @@ def describe_changed_keys(before: FrozenMap[str, Any], after: FrozenMap[str, Any
 
 
 @transition(
-    "etcd", source="etcd KV API guarantees: revisions", reads=members_of, when=servers_and_disks
+    "etcd",
+    source="etcd KV API guarantees: revisions",
+    reads=etcd_members_of,
+    when=servers_and_disks,
 )
 def etcd_applied_index_never_decreases(
     before: Members, action: Action, after: Members
 ) -> Iterator[str]:
     """A running server's applied index and revision never decrease."""
     for server_id, old, new in changed_members(before, after):
-        was, now = server_of(old), server_of(new)
+        was, now = server_of_member(old), server_of_member(new)
         if now is None or was is None or now is was:
             continue
         if now.applied < was.applied or now.store.revision < was.store.revision:
@@ -123,20 +130,20 @@ def etcd_applied_index_never_decreases(
 @sometimes(
     "etcd", source="etcd documentation: serializable reads may be stale", when=servers_and_disks
 )
-def etcd_server_revisions_differ(world: EtcdWorld) -> bool:
+def etcd_server_revisions_differ(state: EtcdState) -> bool:
     """Two running servers have different revisions."""
-    return len({server.store.revision for _, server in world.servers()}) > 1
+    return len({server.store.revision for _, server in state.servers()}) > 1
 
 
-@sometimes("etcd", source="etcd server/storage: consistent index", when=members_of)
-def etcd_applied_index_behind_commit_index(world: EtcdWorld) -> bool:
+@sometimes("etcd", source="etcd server/storage: consistent index", when=etcd_members_of)
+def etcd_applied_index_behind_commit_index(state: EtcdState) -> bool:
     """A server's applied index is behind its commit index and ahead of its consistent index."""
     return any(
         member.memory.node.commit
         > member.memory.state.applied
-        > backend_of(member).consistent_index
+        > committed_backend_of(member).consistent_index
         > 0
-        for member in world.group.members.values()
+        for member in state.group.members.values()
         if member.memory is not None
     )
 
@@ -146,53 +153,53 @@ def etcd_applied_index_behind_commit_index(world: EtcdWorld) -> bool:
     source="Jepsen: indeterminate operations",
     when=attrgetter("clients", "group.members"),
 )
-def etcd_write_outcome_unknown_to_client(world: EtcdWorld) -> bool:
+def etcd_write_outcome_unknown_to_client(state: EtcdState) -> bool:
     """A client has abandoned a write that is still in a member's log."""
     return any(
         client.gave_up is not None
         and any(
             entry.data == client.gave_up
-            for member in world.group.members.values()
+            for member in state.group.members.values()
             for entry in member.disk.written.log.entries
         )
-        for client in world.clients.values()
+        for client in state.clients.values()
     )
 
 
-@eventually("etcd", source="etcd KV API guarantees: availability", within=rounds_to_serve)
-def etcd_request_is_answered_or_abandoned(world: EtcdWorld) -> Iterator[str]:
+@eventually("etcd", source="etcd KV API guarantees: availability", within=etcd_liveness_rounds)
+def etcd_request_is_answered_or_abandoned(state: EtcdState) -> Iterator[str]:
     """Every request eventually gets a response or is abandoned by its client.
 
     Not checked while a link is permanently broken.
     """
-    if world.group.broken:
+    if state.group.broken:
         return
-    for name, client in world.clients.items():
+    for name, client in state.clients.items():
         if client.calls:
             yield f"{name} is still waiting for a response to {', '.join(client.calls)}"
 
 
-@public_fact  # `servers` are etcd's here, not API servers
-def stores_to_converge(world: EtcdWorld) -> dict[int, Store]:
+@mark_as_public  # `servers` are etcd's here, not API servers
+def stores_to_converge(state: EtcdState) -> dict[int, Store]:
     """Return the stores that must converge, by server ID.
 
     Servers outside the configuration are excluded. The result is empty while a link is permanently
     broken.
     """
-    if world.group.broken:
+    if state.group.broken:
         return {}
-    members = newest_configuration(world.group).members()
+    members = newest_configuration(state.group).members()
     return {
-        server_id: server.store for server_id, server in world.servers() if server_id in members
+        server_id: server.store for server_id, server in state.servers() if server_id in members
     }
 
 
 @eventually(
-    "etcd", source="etcd KV API guarantees: durability, availability", within=rounds_to_serve
+    "etcd", source="etcd KV API guarantees: durability, availability", within=etcd_liveness_rounds
 )
-def etcd_stores_converge(world: EtcdWorld) -> Iterator[str]:
+def etcd_stores_converge(state: EtcdState) -> Iterator[str]:
     """All members eventually have identical stores, unless a link is permanently broken."""
-    stores = stores_to_converge(world)
+    stores = stores_to_converge(state)
     first = next(iter(stores), None)
     for server_id, store in stores.items():
         if first is not None and store != stores[first]:

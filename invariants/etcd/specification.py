@@ -15,11 +15,11 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.etcd.errors import (
-    COMPACTED,
     FUTURE_REVISION,
     KEY_NOT_FOUND,
     LEASE_EXISTS,
     LEASE_NOT_FOUND,
+    REVISION_COMPACTED,
 )
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
@@ -54,9 +54,9 @@ from wavetank.model.etcd.requests import (
     TxnReply,
 )
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
-_RELATIONS: Mapping[str, Callable[[Any, Any], bool]] = {
+_COMPARE_OPERATORS: Mapping[str, Callable[[Any, Any], bool]] = {
     "=": operator.eq,
     "!=": operator.ne,
     "<": operator.lt,
@@ -67,7 +67,7 @@ AnyLeaseRequest = LeaseGrant | LeaseRevoke | LeaseKeepAlive | LeaseTimeToLive | 
 SPECIFIED_REQUESTS = Operation | Compact | AnyLeaseRequest
 """The key and lease requests. No other request changes the state of the specification."""
 
-Keys = FrozenMap[str, KeyValue]
+KeyValuesByKey = FrozenMap[str, KeyValue]
 KeyChange = tuple[str, KeyValue, KeyValue | None]
 """The event type (``put`` or ``delete``), the key-value (the old one for a delete), and the
 previous key-value.
@@ -83,9 +83,9 @@ class KeySpace:
     """
 
     revision: int = 1
-    keys: Keys = FrozenMap()
+    keys: KeyValuesByKey = FrozenMap()
     compact_revision: int = 0
-    past: FrozenMap[int, Keys] = FrozenMap()
+    past: FrozenMap[int, KeyValuesByKey] = FrozenMap()
     leases: FrozenMap[int, int] = FrozenMap()
 
     def __eq__(self, other: object) -> bool:
@@ -100,7 +100,7 @@ class KeySpace:
         return self.revision  # states rarely share a revision, and hashing keys is slow
 
 
-@once
+@memoize_last_call
 def key_space_of(store: Store) -> KeySpace:
     """Convert a store of the model to a key space, for use as the initial state."""
     leases = FrozenMap({number: lease.ttl for number, lease in store.leases.items()})
@@ -113,7 +113,7 @@ def apply_request(state: KeySpace, request: Request) -> tuple[KeySpace, Reply]:
     return after, reply
 
 
-@once
+@memoize_last_call
 def apply_with_changes(
     state: KeySpace, request: Request
 ) -> tuple[KeySpace, Reply, tuple[KeyChange, ...]]:
@@ -126,7 +126,7 @@ def apply_with_changes(
     if isinstance(request, AnyLeaseRequest):
         leases, reply = _apply_lease_request(state, keys, changes, request)
         return _next_key_space(state, keys, changes, leases), reply, tuple(changes)
-    for operation in _selected_operations(state, request):
+    for operation in _executed_operations(state, request):
         error = _operation_error(state, operation, in_txn=isinstance(request, Txn))
         if error:
             return state, Refused(state.revision, error), ()
@@ -151,14 +151,14 @@ def _next_key_space(
     return KeySpace(revision, now, state.compact_revision, past, leases)
 
 
-def _selected_operations(state: KeySpace, request: Operation) -> Iterator[Operation]:
+def _executed_operations(state: KeySpace, request: Operation) -> Iterator[Operation]:
     """Yield the operations that will be executed, including those of nested transactions."""
     if not isinstance(request, Txn):
         yield request
         return
     held = all(_evaluate_compare(state.keys, compare) for compare in request.compares)
     for operation in request.success if held else request.failure:
-        yield from _selected_operations(state, operation)
+        yield from _executed_operations(state, operation)
 
 
 def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str:
@@ -172,7 +172,7 @@ def _operation_error(state: KeySpace, operation: Operation, in_txn: bool) -> str
         if operation.revision > state.revision:
             return FUTURE_REVISION
         if operation.revision < (state.compact_revision or -1):
-            return COMPACTED
+            return REVISION_COMPACTED
     return ""
 
 
@@ -265,7 +265,7 @@ def _without_value(kv: KeyValue) -> KeyValue:
     return KeyValue(kv.key, "", kv.create_revision, kv.mod_revision, kv.version, kv.lease)
 
 
-def _evaluate_compare(keys: Keys, compare: Compare) -> bool:
+def _evaluate_compare(keys: KeyValuesByKey, compare: Compare) -> bool:
     """Return whether the comparison holds for every key in its range.
 
     A missing key has no value, and all its other fields are zero.
@@ -274,7 +274,7 @@ def _evaluate_compare(keys: Keys, compare: Compare) -> bool:
     if not inside and compare.target == "value":
         return False
     actual = [getattr(kv, compare.target) for kv in inside] or [0]
-    return all(_RELATIONS[compare.relation](each, compare.value) for each in actual)
+    return all(_COMPARE_OPERATORS[compare.relation](each, compare.value) for each in actual)
 
 
 def _apply_lease_request(
@@ -309,7 +309,7 @@ def _apply_lease_request(
 
 def _apply_compaction(state: KeySpace, revision: int) -> tuple[KeySpace, Reply]:
     if revision <= state.compact_revision:
-        return state, Refused(state.revision, COMPACTED)
+        return state, Refused(state.revision, REVISION_COMPACTED)
     if revision > state.revision:
         return state, Refused(state.revision, FUTURE_REVISION)
     past = FrozenMap({each: keys for each, keys in state.past.items() if each >= revision})

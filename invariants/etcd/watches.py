@@ -14,11 +14,11 @@ from attrs import frozen
 
 from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.etcd.consistency import initial_key_space, was_rejected_early
-from wavetank.invariants.etcd.servers import rounds_to_serve, servers_and_disks
+from wavetank.invariants.etcd.servers import etcd_liveness_rounds, servers_and_disks
 from wavetank.invariants.etcd.specification import KeySpace, apply_with_changes
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, history, sometimes
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.observed import (
     Executed,
@@ -33,7 +33,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 
-WATCH_GUARANTEES = "etcd Watch API guarantees"
+WATCH_GUARANTEES_DOCS = "etcd Watch API guarantees"
 
 
 @frozen
@@ -120,11 +120,11 @@ class WatchHistory:
 
 @ghost(
     "watch",
-    start=lambda world: WatchHistory(initial_key_space(world)),
+    start=lambda state: WatchHistory(initial_key_space(state)),
     sees=(Executed, WatchOpened, WatchCancelled, Watched, ProgressSeen),
 )
 def watches(
-    so_far: WatchHistory, before: EtcdWorld, seen: Observation, after: EtcdWorld
+    so_far: WatchHistory, before: EtcdState, seen: Observation, after: EtcdState
 ) -> WatchHistory:
     """All events written so far, and the progress of each client's watch."""
     return so_far.after(seen)
@@ -135,7 +135,7 @@ MonitorStep = Generator[str, None, None]
 
 @history(
     "watch",
-    source=f"{WATCH_GUARANTEES}: ordered; etcd issues 15271, 20221",
+    source=f"{WATCH_GUARANTEES_DOCS}: ordered; etcd issues 15271, 20221",
     sees=(Watched,),
     ghosts=(watches,),
 )
@@ -150,7 +150,7 @@ def etcd_watch_events_are_ordered(nothing: None, seen: Watched, had: WatchHistor
         )
 
 
-@history("watch", source=f"{WATCH_GUARANTEES}: unique", sees=(Watched,), ghosts=(watches,))
+@history("watch", source=f"{WATCH_GUARANTEES_DOCS}: unique", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory) -> MonitorStep:
     """A watch never delivers an event twice."""
     keys = [event.key for event in seen.events]
@@ -163,7 +163,7 @@ def etcd_watch_events_are_unique(nothing: None, seen: Watched, had: WatchHistory
         yield f"{seen.sentence()}: the watch response contains the same key twice"
 
 
-@history("watch", source=f"{WATCH_GUARANTEES}: atomic", sees=(Watched,), ghosts=(watches,))
+@history("watch", source=f"{WATCH_GUARANTEES_DOCS}: atomic", sees=(Watched,), ghosts=(watches,))
 def etcd_watch_delivers_revisions_atomically(
     nothing: None, seen: Watched, had: WatchHistory
 ) -> MonitorStep:
@@ -183,7 +183,7 @@ def etcd_watch_delivers_revisions_atomically(
 
 @history(
     "watch",
-    source=f"{WATCH_GUARANTEES}: reliable; etcd issues 17529, 18089, 19179",
+    source=f"{WATCH_GUARANTEES_DOCS}: reliable; etcd issues 17529, 18089, 19179",
     sees=(Watched, WatchCancelled),
     ghosts=(watches,),
 )
@@ -212,7 +212,7 @@ def etcd_watch_skips_no_event(
 
 @history(
     "watch",
-    source=f"{WATCH_GUARANTEES}: bookmarkable; etcd issue 15220",
+    source=f"{WATCH_GUARANTEES_DOCS}: bookmarkable; etcd issue 15220",
     sees=(ProgressSeen,),
     ghosts=(watches,),
 )
@@ -231,9 +231,9 @@ def etcd_watch_progress_follows_its_events(
 
 
 @sometimes("watch", source="etcd API: a watch delivers events", when=servers_and_disks)
-def etcd_watch_response_in_flight(world: EtcdWorld) -> bool:
+def etcd_watch_response_in_flight(state: EtcdState) -> bool:
     """A watch stream holds a response that the client has not yet received."""
-    return any(watch.stream for _, server in world.servers() for watch in server.watches.values())
+    return any(watch.stream for _, server in state.servers() for watch in server.watches.values())
 
 
 @sometimes(
@@ -241,19 +241,19 @@ def etcd_watch_response_in_flight(world: EtcdWorld) -> bool:
     source="etcd API: compaction; a watch is cancelled with compact_revision",
     when=servers_and_disks,
 )
-def etcd_watch_behind_compaction(world: EtcdWorld) -> bool:
+def etcd_watch_behind_compaction(state: EtcdState) -> bool:
     """A watch is about to be cancelled because it lags behind a compaction."""
     return any(
         has_lost_history(watch.sent, server.store.compact_revision)
-        for _, server in world.servers()
+        for _, server in state.servers()
         if server.store.compact_revision
         for watch in server.watches.values()
     )
 
 
-def _rounds_to_catch_up(world: EtcdWorld) -> int:
+def _rounds_to_catch_up(state: EtcdState) -> int:
     """Return the bound in rounds: each drains one full stream, and each call may add a revision."""
-    return rounds_to_serve(world) + world.asked // world.config.stream_capacity
+    return etcd_liveness_rounds(state) + state.asked // state.config.stream_capacity
 
 
 @eventually(
@@ -262,9 +262,9 @@ def _rounds_to_catch_up(world: EtcdWorld) -> int:
     within=_rounds_to_catch_up,
     ghosts=(watches,),
 )
-def etcd_watches_catch_up(world: EtcdWorld, had: WatchHistory) -> Iterator[str]:
+def etcd_watches_catch_up(state: EtcdState, had: WatchHistory) -> Iterator[str]:
     """Every watch on a running server eventually delivers all of that server's events."""
     for (name, watch_id), watch in had.watches.items():
-        found = world.watch_of(name, watch_id)
+        found = state.watch_of(name, watch_id)
         if found and (missed := had.missed(watch, found[0].store.revision)):
             yield f"watch {watch_id} of {name} has not delivered the events of revision {missed[0]}"

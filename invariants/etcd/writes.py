@@ -11,8 +11,8 @@ from wavetank.invariants.etcd.consistency import was_rejected_early
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.raft.quorums import has_entry, is_quorum
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed, Returned
 from wavetank.model.etcd.requests import Put, Refused, Reply, Txn, TxnReply
@@ -26,7 +26,7 @@ IndexesByRequest = FrozenMap[str, tuple[int, ...]]
 
 
 def _check_applied_once(
-    done: IndexesByRequest, seen: Executed, is_relevant: Callable[[Call], bool]
+    done: IndexesByRequest, seen: Executed, is_relevant: Callable[[InFlightCall], bool]
 ) -> Generator[str, None, IndexesByRequest]:
     """Yield a violation if a request and its retries succeed at more than one log index.
 
@@ -51,7 +51,7 @@ def _is_success(reply: Reply) -> bool:
     return reply.succeeded if isinstance(reply, TxnReply) else not isinstance(reply, Refused)
 
 
-def _is_guarded(call: Call) -> bool:
+def _is_guarded_by_mod_revision(call: InFlightCall) -> bool:
     """Return whether the call is conditional on a key's mod_revision, which never recurs."""
     request = call.request
     return isinstance(request, Txn) and any(
@@ -59,7 +59,7 @@ def _is_guarded(call: Call) -> bool:
     )
 
 
-def _has_put(call: Call) -> bool:
+def _has_put(call: InFlightCall) -> bool:
     request = call.request
     operations = request.success if isinstance(request, Txn) else (request,)
     return any(isinstance(operation, Put) for operation in operations)
@@ -94,20 +94,24 @@ def etcd_compare_and_swap_applies_at_most_once(
     """A write that compares a key's mod_revision takes effect at most once, even if it is
     retried.
     """
-    return (yield from _check_applied_once(done, seen, lambda r: _has_put(r) and _is_guarded(r)))
+    return (
+        yield from _check_applied_once(
+            done, seen, lambda r: _has_put(r) and _is_guarded_by_mod_revision(r)
+        )
+    )
 
 
-@ghost("etcd", start=lambda world: FrozenMap[str, int](), sees=(Executed,))
+@ghost("etcd", start=lambda state: FrozenMap[str, int](), sees=(Executed,))
 def applied_at(
-    indexes: FrozenMap[str, int], before: EtcdWorld, seen: Executed, after: EtcdWorld
+    indexes: FrozenMap[str, int], before: EtcdState, seen: Executed, after: EtcdState
 ) -> FrozenMap[str, int]:
     """The log index at which each request was applied, by request ID."""
     return indexes if seen.request.id in indexes else indexes.set(seen.request.id, seen.index)
 
 
-@ghost("etcd", start=lambda world: tuple[Configuration, ...](), sees=(Committed,))
+@ghost("etcd", start=lambda state: tuple[Configuration, ...](), sees=(Committed,))
 def configurations(
-    known: tuple[Configuration, ...], before: EtcdWorld, seen: Committed, after: EtcdWorld
+    known: tuple[Configuration, ...], before: EtcdState, seen: Committed, after: EtcdState
 ) -> tuple[Configuration, ...]:
     """The Raft configurations under which entries were committed, if membership can change."""
     node = after.group.node(seen.member) if after.group.config.changes else None
@@ -121,9 +125,9 @@ def configurations(
     ghosts=(applied_at, configurations),
 )
 def etcd_acknowledged_write_is_durable(
-    before: EtcdWorld,
+    before: EtcdState,
     action: Action,
-    after: EtcdWorld,
+    after: EtcdState,
     observed: tuple[Returned, ...],
     indexes: FrozenMap[str, int],
     formerly: tuple[Configuration, ...],

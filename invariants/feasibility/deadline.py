@@ -13,7 +13,7 @@ from time import monotonic
 TimeLeft = Callable[[], float]
 """A deadline: a function that returns the remaining seconds."""
 
-POLL_COST = 0.0003
+WORK_PER_POLL = 0.0003
 """The work that a :class:`WorkLimit` assumes between two calls."""
 
 
@@ -30,8 +30,8 @@ def start_deadline(seconds: float) -> TimeLeft:
 class WorkLimit:
     """A deadline that counts work and not time, so that it passes at the same point everywhere.
 
-    Its unit is roughly a second. Each call counts as :data:`POLL_COST`, and a solver reports its
-    own work with :meth:`charge`. A limit made from a ``parent`` charges that too.
+    Its unit is roughly a second. Each call counts as :data:`WORK_PER_POLL`, and a solver reports
+    its own work with :meth:`charge`. A limit made from a ``parent`` charges that too.
     """
 
     def __init__(self, seconds: float, parent: WorkLimit | None = None) -> None:
@@ -39,7 +39,7 @@ class WorkLimit:
 
     def __call__(self) -> float:
         """Return the remaining work."""
-        self.charge(POLL_COST)
+        self.charge(WORK_PER_POLL)
         return self._remaining
 
     def charge(self, seconds: float) -> None:

@@ -20,7 +20,7 @@ from wavetank.invariants.feasibility.deadline import (
     start_deadline,
 )
 from wavetank.invariants.feasibility.messages import format_names
-from wavetank.invariants.feasibility.order_search import Move, OrderSearch
+from wavetank.invariants.feasibility.order_search import OrderSearch, SearchMove
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.feasibility.results import (
@@ -162,7 +162,7 @@ class _DrainSearch(OrderSearch):
         for group, pods in self.waiting.items():
             self.down.update({budget.name: pods for budget in guards[group]})
 
-    def moves(self) -> Iterator[Move]:
+    def moves(self) -> Iterator[SearchMove]:
         yield from super().moves()
         first = len(self.evicted)
         for at in range(first - len(self.evictions), first):

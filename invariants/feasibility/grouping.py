@@ -19,8 +19,8 @@ from wavetank.invariants.feasibility.problem import (
     affinity_of,
     anti_affinity_of,
     format_object_name,
-    node_terms_of,
-    spreads_of,
+    hard_spread_constraints,
+    node_affinity_terms,
 )
 from wavetank.invariants.feasibility.volumes import StorageIndex
 from wavetank.model.api.meta import controller_of, is_deleting
@@ -31,7 +31,7 @@ from wavetank.model.frozen_map import FrozenMap
 DEFAULT_MAX_PODS = 110
 """The kubelet's default maximum number of pods."""
 
-AdmitHook = Callable[[PodGroup, bool], PodGroup]
+GroupAdmissionHook = Callable[[PodGroup, bool], PodGroup]
 """A hook that applies the effects of other objects to a group. Its second argument is true if the
 pods have not been created yet.
 """
@@ -44,7 +44,7 @@ def build_problem(
     *,
     whole: bool = False,
     storage: StorageIndex | None = None,
-    admit: AdmitHook = lambda group, is_new: group,
+    admit: GroupAdmissionHook = lambda group, is_new: group,
 ) -> PlacementProblem:
     """Build the problem of placing the unbound pods and ``groups`` on the nodes.
 
@@ -52,7 +52,7 @@ def build_problem(
     """
 
     def complete(group: PodGroup, is_new: bool = True) -> PodGroup:
-        return with_claims(admit(group, is_new), storage)
+        return with_volume_requirements(admit(group, is_new), storage)
 
     alike: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     by_identity: dict[Hashable, list[Pod]] = {}
@@ -61,8 +61,8 @@ def build_problem(
             continue
         parts = _identity_key(pod)
         if parts not in by_identity:
-            group = complete(_group_of(pod), not pod.metadata.uid)
-            key = (group.name, group.labels, bool(pod.spec.node_name), scheduling_shape(group))
+            group = complete(_single_pod_group(pod), not pod.metadata.uid)
+            key = (group.name, group.labels, bool(pod.spec.node_name), scheduling_signature(group))
             by_identity[parts] = alike.setdefault(key, (group, []))[1]
         by_identity[parts].append(pod)
     given = [complete(group) for group in groups]
@@ -71,7 +71,7 @@ def build_problem(
     waiting: dict[Hashable, tuple[PodGroup, list[Pod]]] = {}
     for group, members in alike.values():
         if members[0].spec.node_name:
-            group = _with_members(group, members)
+            group = _with_count_and_name(group, members)
             for pod in members:
                 running.setdefault(pod.spec.node_name, []).append(
                     RunningPod(pod.metadata.name, group)
@@ -80,7 +80,7 @@ def build_problem(
             waiting_key = (
                 group.name,
                 group.labels if group.name else visible_labels(group),
-                scheduling_shape(group),
+                scheduling_signature(group),
             )
             waiting.setdefault(waiting_key, (group, []))[1].extend(members)
     rooms = []
@@ -90,18 +90,18 @@ def build_problem(
         free = FrozenMap(
             {"pods": DEFAULT_MAX_PODS, **(node.status.allocatable or node.status.capacity)}
         )
-        rooms.append(with_running(NodeCapacity(node, free, (), limits), running.get(name, ())))
-    found = (_with_members(group, members) for group, members in waiting.values())
+        rooms.append(with_running_pods(NodeCapacity(node, free, (), limits), running.get(name, ())))
+    found = (_with_count_and_name(group, members) for group, members in waiting.values())
     return PlacementProblem((*given, *found), tuple(rooms), whole)
 
 
-def with_claims(group: PodGroup, storage: StorageIndex | None) -> PodGroup:
+def with_volume_requirements(group: PodGroup, storage: StorageIndex | None) -> PodGroup:
     """Return the group with the node requirements of its volumes."""
     claims = () if storage is None else storage.claims_of(group.namespace, group.spec)
     return evolve(group, claims=claims) if claims else group
 
 
-def with_running(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapacity:
+def with_running_pods(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapacity:
     """Return the node with its pods replaced by ``running``, and its free capacity updated."""
     now, free = tuple(running), dict(room.free)
     for sign, pods in ((1, room.running), (-1, now)):
@@ -111,13 +111,13 @@ def with_running(room: NodeCapacity, running: Iterable[RunningPod]) -> NodeCapac
     return NodeCapacity(room.node, FrozenMap(free), now, room.attachable)
 
 
-def scheduling_shape(group: PodGroup) -> Hashable:
+def scheduling_signature(group: PodGroup) -> Hashable:
     """Return everything that filters and preemption read from the pods, except their labels."""
     spec = group.spec
     return (
         (group.namespace, tuple(group.requests.items()), group.ports, group.claims),
-        (spec.node_selector, node_terms_of(spec), spec.tolerations, spec.scheduler_name),
-        (affinity_of(spec), anti_affinity_of(spec), spreads_of(spec)),
+        (spec.node_selector, node_affinity_terms(spec), spec.tolerations, spec.scheduler_name),
+        (affinity_of(spec), anti_affinity_of(spec), hard_spread_constraints(spec)),
         (spec.priority, group.tied, group.stopping),
         tuple(map(spec.rest.get, ("preemptionPolicy", "resourceClaims", "schedulingGates"))),
     )
@@ -135,7 +135,7 @@ def _identity_key(pod: Pod) -> Hashable:
     return (*map(id, shared), *own, not meta.uid, meta.deletion_timestamp is None)
 
 
-def _group_of(pod: Pod) -> PodGroup:
+def _single_pod_group(pod: Pod) -> PodGroup:
     """Return a group of just this pod, named after its owner, or "" if it has none."""
     meta, owner = pod.metadata, controller_of(pod)
     spec: PodSpec = evolve(pod.spec, node_name="") if pod.spec.node_name else pod.spec
@@ -152,7 +152,7 @@ def is_tied_to_node(pod: Pod) -> bool:
     return is_static or (owner is not None and owner.kind in ("DaemonSet", "Node"))
 
 
-def _with_members(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
+def _with_count_and_name(group: PodGroup, pods: Sequence[Pod]) -> PodGroup:
     """Set the group's count. Name an ownerless group ``Pod a`` or ``Pod a and 3 like it``."""
     name = format_object_name("Pod", group.namespace, pods[0].metadata.name)
     alike = name if len(pods) == 1 else f"{name} and {len(pods) - 1:,} similar"
@@ -164,7 +164,7 @@ def _build_label_projection(groups: Iterable[PodGroup]) -> Callable[[PodGroup], 
     values: dict[str, set[str]] = {}
     compared: set[str] = set()
     for group in groups:
-        spreads = spreads_of(group.spec)
+        spreads = hard_spread_constraints(group.spec)
         compared.update(key for spread in spreads for key in spread.match_label_keys)
         terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
         selectors = [t.label_selector for t in terms] + [s.label_selector for s in spreads]

@@ -9,19 +9,19 @@ from typing import NamedTuple
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    state,
+    attach_facts,
 )
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 
 
-class Capacity(NamedTuple):
+class CapacityDetails(NamedTuple):
     """The details of a capacity constraint: a ``resource``, and the ``free`` amount by node."""
 
     resource: str
     free: Sequence[int]
 
 
-class TopologyRule(NamedTuple):
+class TopologyRuleDetails(NamedTuple):
     """The details of an ``affinity``, ``anti-affinity`` or ``topology spread`` constraint.
 
     ``limit`` is the spread's maxSkew, or the matching pods that anti-affinity allows in a domain.
@@ -38,24 +38,24 @@ class TopologyRule(NamedTuple):
 def format_demand(group: PodGroup) -> str:
     """Format a demand as ``3 pods of Deployment web, requesting cpu 40 each, must be placed``."""
     requests = ", ".join(
-        f"{name} {format_amount(name, amount)}"
+        f"{name} {format_resource_quantity(name, amount)}"
         for name, amount in group.requests.items()
         if name != "pods"
     )
     each = " each" if group.count > 1 else ""
     requesting = f", requesting {requests}{each}," if requests else ""
     text = f"{format_count(group.count, 'pod')} of {group.name}{requesting} must be placed"
-    return state(text, objects=[group.name], details=group)
+    return attach_facts(text, objects=[group.name], details=group)
 
 
 def format_capacity(resource: str, free: Sequence[int]) -> str:
     """Format a capacity as ``free cpu: 12 in total on 3 nodes, at most 4 on one node``."""
     total, most = sum(free), max(free, default=0)
-    in_all = format_amount(resource, total)
-    return state(
+    in_all = format_resource_quantity(resource, total)
+    return attach_facts(
         f"free {resource}: {in_all} in total on {format_count(len(free), 'node')}, at most "
-        f"{format_amount(resource, most)} on one node",
-        details=Capacity(resource, free),
+        f"{format_resource_quantity(resource, most)} on one node",
+        details=CapacityDetails(resource, free),
     )
 
 

@@ -29,7 +29,7 @@ from wavetank.invariants.feasibility.problem import (
     PlacementProblem,
     PodGroup,
     anti_affinity_of,
-    node_terms_of,
+    node_affinity_terms,
     taints_of,
     topology_domain,
 )
@@ -71,7 +71,7 @@ def check_node_loss(
     left = left or start_deadline(20)
     done, open_case = 0, None
     if isinstance(lose, str):
-        zones = _domain_losses(problem, lose)
+        zones = _topology_domain_losses(problem, lose)
         when, cases = f"after losing any one {lose}", len(zones)
     else:
         lose = min(lose, len(problem.nodes))
@@ -109,7 +109,7 @@ def check_node_loss(
     return evolve(open_case or ScenarioResult(Feasible(), when), cases=done)
 
 
-def _domain_losses(problem: PlacementProblem, key: str) -> list[NodeLoss]:
+def _topology_domain_losses(problem: PlacementProblem, key: str) -> list[NodeLoss]:
     names: dict[str, list[str]] = defaultdict(list)
     for room in problem.nodes:
         if (value := topology_domain(room.node, key)) is not None:
@@ -174,7 +174,7 @@ def _build_node_signature(problem: PlacementProblem) -> Callable[[NodeCapacity],
             named[key].add(value)
         reaches = [claim.reach for claim in group.claims]
         reaches += [volume.reach for claim in group.claims for volume in claim.choices or ()]
-        for term in chain(node_terms_of(spec) or (), *chain(*reaches)):
+        for term in chain(node_affinity_terms(spec) or (), *chain(*reaches)):
             for each in (*term.match_expressions, *term.match_fields):
                 named[each.key].update(each.values)
                 if each.operator in ("Gt", "Lt"):

@@ -17,12 +17,12 @@ from wavetank.invariants.feasibility.deadline import TimeLeft, check_deadline
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PodGroup
 from wavetank.invariants.feasibility.results import Infeasible, PlacementStep
-from wavetank.invariants.feasibility.search import find_order
+from wavetank.invariants.feasibility.search import find_move_order
 from wavetank.invariants.feasibility.solve import decide_feasibility
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.plurals import format_count
 
-Move = tuple[PlacementStep, ...]
+SearchMove = tuple[PlacementStep, ...]
 
 
 class OrderSearch:
@@ -50,7 +50,7 @@ class OrderSearch:
         self.path: list[PlacementStep] = []
         self.stuck: tuple[tuple[PlacementStep, ...], PodGroup] | None = None
 
-    def moves(self) -> Iterator[Move]:
+    def moves(self) -> Iterator[SearchMove]:
         """Yield the possible next moves. By default, each places one pending pod."""
         for group in list(self.waiting):
             yield from self.arrivals(group)
@@ -80,7 +80,7 @@ class OrderSearch:
                 self.at = at
                 yield self.names[at]
 
-    def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[Move]:
+    def arrivals(self, group: PodGroup, nodes: Iterable[str] | None = None) -> Iterator[SearchMove]:
         """Yield a move for each node that currently accepts a pod of the group."""
         for name in self.nodes_for(group) if nodes is None else nodes:
             if self.placing.objection(group, name) is None:
@@ -93,7 +93,7 @@ class OrderSearch:
 
         The placement checker is restored afterwards. Raises ``OutOfTime`` at the deadline.
         """
-        found = find_order(self._made, self.is_done, self.left)
+        found = find_move_order(self._made, self.is_done, self.left)
         return None if found is None else tuple(chain(*found))
 
     def dead_end(self, rule: str, left: TimeLeft) -> Infeasible:
@@ -117,7 +117,7 @@ class OrderSearch:
             self._kinds[group] = evolve(group, name="", count=0)
         return self.hints[self._kinds[group]]
 
-    def _made(self) -> Generator[Move]:
+    def _made(self) -> Generator[SearchMove]:
         for move in self.moves():
             self._take(move, 1)
             self.path += move
@@ -127,7 +127,7 @@ class OrderSearch:
                 del self.path[-len(move) :]
                 self._take(move[::-1], -1)
 
-    def _take(self, move: Move, sign: int) -> None:
+    def _take(self, move: SearchMove, sign: int) -> None:
         for step in move:
             self.placing.place(step.group, step.node, sign * step.count)
             self.note(step, sign)

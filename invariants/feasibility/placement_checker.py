@@ -20,18 +20,22 @@ from wavetank.invariants.feasibility.problem import (
     NodeCapacity,
     PlacementProblem,
     PodGroup,
+    affinity_term_matches,
     anti_affinity_of,
     counts_for_spread,
     find_blocking_taint,
-    index_labels,
-    is_spread_node,
-    node_terms_of,
-    selector_allows,
-    term_matches,
+    is_eligible_for_spread,
+    matches_node_selection,
+    node_affinity_terms,
+    selector_index_labels,
     topology_domain,
 )
 from wavetank.invariants.feasibility.results import PlacementStep
-from wavetank.invariants.feasibility.volumes import Claim, Volume, matches_volume_affinity
+from wavetank.invariants.feasibility.volumes import (
+    ClaimRequirements,
+    UnboundVolume,
+    matches_volume_affinity,
+)
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.api.selectors import LabelSelector
@@ -126,10 +130,10 @@ class PlacementChecker:
         self._pods_with: dict[Label | None, list[GroupState]] = defaultdict(list)
         self._tallies_of: dict[Label | None, list[DomainCounter]] = defaultdict(list)
         self._ports: dict[str, dict[HostPort, int]] = defaultdict(dict)
-        self._attached: dict[tuple[str, str], dict[Claim, int]] = defaultdict(dict)
-        self._users: dict[Claim, int] = {}
-        self._bound: dict[tuple[Claim, str], list[Volume]] = defaultdict(list)
-        self._taken: set[Volume] = set()
+        self._attached: dict[tuple[str, str], dict[ClaimRequirements, int]] = defaultdict(dict)
+        self._users: dict[ClaimRequirements, int] = {}
+        self._bound: dict[tuple[ClaimRequirements, str], list[UnboundVolume]] = defaultdict(list)
+        self._taken: set[UnboundVolume] = set()
         for name, room in self.rooms.items():
             check_deadline(left)
             for pod in room.running:
@@ -151,7 +155,9 @@ class PlacementChecker:
 
     def selected(self, selector: LabelSelector | None) -> list[GroupState]:
         """Return a small superset of the groups that the selector matches."""
-        return [pods for label in index_labels(selector) for pods in self._pods_with[label]]
+        return [
+            pods for label in selector_index_labels(selector) for pods in self._pods_with[label]
+        ]
 
     def _of_terms(
         self, terms: tuple[PodAffinityTerm, ...], term: PodAffinityTerm, space: str
@@ -161,20 +167,22 @@ class PlacementChecker:
             (terms, space),
             self._over(term.topology_key, None, lambda room: True),
             term.label_selector,
-            lambda other: all(term_matches(t, space, other.namespace, other.labels) for t in terms),
+            lambda other: all(
+                affinity_term_matches(t, space, other.namespace, other.labels) for t in terms
+            ),
         )
 
     def _of_spread(self, spread: TopologySpreadConstraint, group: PodGroup) -> DomainCounter:
         spec, keys = group.spec, tuple(each.topology_key for each in self.problem.spreads(group))
         affinity_key = spread.node_affinity_policy == "Honor" and (
             spec.node_selector,
-            node_terms_of(spec),
+            node_affinity_terms(spec),
         )
         tolerations_key = spread.node_taints_policy == "Honor" and spec.tolerations
 
         def has_a_say(room: NodeCapacity) -> bool:
             keyed = all(topology_domain(room.node, key) is not None for key in keys)
-            return keyed and is_spread_node(spread, group, room.node)
+            return keyed and is_eligible_for_spread(spread, group, room.node)
 
         return self._tally(
             (spread, group.namespace, tuple(map(group.labels.get, spread.match_label_keys))),
@@ -208,7 +216,7 @@ class PlacementChecker:
         found = self._tallies.get((cache_key, domains))
         if found is None:
             found = self._tallies[cache_key, domains] = DomainCounter(domains, counts)
-            for label in index_labels(selector):
+            for label in selector_index_labels(selector):
                 self._tallies_of[label].append(found)
                 for pods in self._pods_with[label]:
                     if counts(pods.group):
@@ -237,7 +245,7 @@ class PlacementChecker:
             return f"{group.name} does not tolerate the taint {taint.key} of {name}"
         if spec.node_name not in ("", name):
             return f"{group.name} sets nodeName to {spec.node_name}"
-        if (spec.node_selector or spec.affinity) and not selector_allows(group, room.node):
+        if (spec.node_selector or spec.affinity) and not matches_node_selection(group, room.node):
             return f"{name} does not match the node selector or affinity of {group.name}"
         for port in self.problem.ports(group):
             if any(map(port.clashes, self._ports[name])):
@@ -298,9 +306,11 @@ class PlacementChecker:
                 return f"{room.name} is at its volume attach limit for {driver}"
         return None
 
-    def _choose(self, group: PodGroup, room: NodeCapacity) -> Iterator[tuple[Claim, Volume | None]]:
+    def _choose(
+        self, group: PodGroup, room: NodeCapacity
+    ) -> Iterator[tuple[ClaimRequirements, UnboundVolume | None]]:
         """For each unbound claim, yield the smallest free volume that the node can use, or None."""
-        chosen: list[Volume | None] = []
+        chosen: list[UnboundVolume | None] = []
         for claim in sorted(group.claims, key=lambda claim: len(claim.choices or ())):
             if claim.choices is not None and (claim.each or claim not in self._users):
                 left = (v for v in claim.choices if v not in self._taken and v not in chosen)

@@ -20,7 +20,7 @@ from wavetank.invariants.feasibility.deadline import (
     share_of_deadline,
     start_deadline,
 )
-from wavetank.invariants.feasibility.order_search import Move, OrderSearch
+from wavetank.invariants.feasibility.order_search import OrderSearch, SearchMove
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.feasibility.results import (
@@ -40,7 +40,7 @@ from wavetank.invariants.feasibility.transforms import (
 )
 from wavetank.invariants.plurals import format_count
 
-PREEMPTION_RULE = (
+PREEMPTION_RULE_MESSAGE = (
     "a pod preempts only lower-priority pods on its own node, and no more than necessary"
 )
 
@@ -101,7 +101,7 @@ def _decide_preemption(problem: PlacementProblem, left: TimeLeft) -> Feasibility
         if (steps := course.search()) is not None:
             return Feasible(steps=steps, by="search")
         return (
-            course.dead_end(PREEMPTION_RULE, left)
+            course.dead_end(PREEMPTION_RULE_MESSAGE, left)
             if isinstance(unpreempted, Infeasible)
             else unpreempted
         )
@@ -143,7 +143,7 @@ class _PreemptionSearch(OrderSearch):
         super().__init__(PlacementChecker(problem, left), problem.groups, hints, left)
         self.gone: set[PlacementStep] = set()
 
-    def moves(self) -> Iterator[Move]:
+    def moves(self) -> Iterator[SearchMove]:
         """Yield moves for the highest priority that can be placed, skipping pods that fit
         nowhere.
         """

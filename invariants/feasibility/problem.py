@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cached_property
 
-from wavetank.invariants.feasibility.volumes import Claim
+from wavetank.invariants.feasibility.volumes import ClaimRequirements
 from wavetank.invariants.selection import (
     find_untolerated_taint,
     matches_node_affinity,
@@ -47,14 +47,14 @@ class PodGroup:
     namespace: str
     labels: FrozenMap[str, str]
     spec: PodSpec
-    claims: tuple[Claim, ...] = ()
+    claims: tuple[ClaimRequirements, ...] = ()
     tied: bool = False
     stopping: bool = False
 
     @cached_property
     def requests(self) -> Mapping[str, int]:
         """The non-zero resource requests of one pod."""
-        return {name: amount for name, amount in requests_of(self.spec).items() if amount}
+        return {name: amount for name, amount in effective_requests(self.spec).items() if amount}
 
     @cached_property
     def ports(self) -> tuple[HostPort, ...]:
@@ -125,7 +125,7 @@ class PlacementProblem:
 
     def spreads(self, group: PodGroup) -> tuple[TopologySpreadConstraint, ...]:
         """Return the topology spread constraints that apply to the group."""
-        return spreads_of(group.spec) if self.whole else ()
+        return hard_spread_constraints(group.spec) if self.whole else ()
 
     def ports(self, group: PodGroup) -> tuple[HostPort, ...]:
         """Return the host ports that apply to the group."""
@@ -137,7 +137,7 @@ class PlacementProblem:
         return sum(group.count for group in self.groups)
 
 
-def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
+def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     """Return a pod's effective resource requests, including one unit of ``pods``.
 
     The request is the sum over containers and sidecars or, if larger, that of any init container
@@ -179,7 +179,7 @@ def affinity_of(spec: PodSpec) -> tuple[PodAffinityTerm, ...]:
     return () if spec.affinity is None else spec.affinity.pod
 
 
-def spreads_of(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
+def hard_spread_constraints(spec: PodSpec) -> tuple[TopologySpreadConstraint, ...]:
     """Return the pod's ``DoNotSchedule`` topology spread constraints."""
     return tuple(
         each
@@ -219,17 +219,17 @@ def counts_for_spread(
     return is_non_empty and all(labels.get(key) == own.labels[key] for key in keys)
 
 
-def is_spread_node(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
+def is_eligible_for_spread(spread: TopologySpreadConstraint, group: PodGroup, node: Node) -> bool:
     """Return whether the node is eligible for the group's topology spread constraint."""
     if topology_domain(node, spread.topology_key) is None:
         return False
-    if spread.node_affinity_policy == "Honor" and not selector_allows(group, node):
+    if spread.node_affinity_policy == "Honor" and not matches_node_selection(group, node):
         return False
     honors = spread.node_taints_policy == "Honor"
     return not honors or find_untolerated_taint(node.spec.taints, group.spec.tolerations) is None
 
 
-def term_matches(
+def affinity_term_matches(
     term: PodAffinityTerm, own: str, namespace: str, labels: FrozenMap[str, str]
 ) -> bool:
     """Return whether an affinity term of a pod in namespace ``own`` matches the given pod."""
@@ -237,7 +237,7 @@ def term_matches(
     return namespace in spaces and selector_matches(term.label_selector, labels)
 
 
-def index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
+def selector_index_labels(selector: LabelSelector | None) -> tuple[Label | None, ...]:
     """Return labels of which every matching pod has exactly one, or ``(None,)`` if there are none.
 
     They are keys for an index by label, which avoids matching every selector against every pod.
@@ -264,14 +264,14 @@ def find_blocking_taint(group: PodGroup, node: Node) -> Taint | None:
     return find_untolerated_taint(taints_of(node), group.spec.tolerations)
 
 
-def node_terms_of(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
+def node_affinity_terms(spec: PodSpec) -> tuple[NodeSelectorTerm, ...] | None:
     """Return the pod's required node affinity terms, or None if it has none."""
     return None if spec.affinity is None else spec.affinity.node
 
 
-def selector_allows(group: PodGroup, node: Node) -> bool:
+def matches_node_selection(group: PodGroup, node: Node) -> bool:
     """Return whether the node matches the group's nodeSelector and required node affinity."""
-    required = node_terms_of(group.spec)
+    required = node_affinity_terms(group.spec)
     meta = node.metadata
     return matches_node_affinity(group.spec.node_selector, required, meta.labels, meta.name)
 

@@ -22,7 +22,7 @@ from wavetank.invariants.feasibility.deadline import (
     start_deadline,
 )
 from wavetank.invariants.feasibility.messages import format_names
-from wavetank.invariants.feasibility.order_search import Move, OrderSearch
+from wavetank.invariants.feasibility.order_search import OrderSearch, SearchMove
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import PlacementProblem, PodGroup
 from wavetank.invariants.feasibility.results import (
@@ -246,7 +246,7 @@ class _RolloutSearch(OrderSearch):
         self.olds, self.news = self.old.total(), 0
         self.order: list[PlacementStep] = []
 
-    def moves(self) -> Iterator[Move]:
+    def moves(self) -> Iterator[SearchMove]:
         if self.waiting:
             return super().moves()
         if len(self.path) == self.before:
@@ -254,7 +254,7 @@ class _RolloutSearch(OrderSearch):
         found = self._one_by_one() if self.rollout.keeps else self._within_bounds()
         return found if self.turns_back else islice(found, 1)
 
-    def _within_bounds(self) -> Iterator[Move]:
+    def _within_bounds(self) -> Iterator[SearchMove]:
         rollout, pods = self.rollout, self.olds + self.news
         if self.news < rollout.new.count and pods < rollout.new.count + rollout.max_surge:
             yield from self.arrivals(rollout.new)
@@ -263,7 +263,7 @@ class _RolloutSearch(OrderSearch):
                 if self.old[self.order[at]]:
                     yield (self.order[at],)
 
-    def _one_by_one(self) -> Iterator[Move]:
+    def _one_by_one(self) -> Iterator[SearchMove]:
         """Replace pods from the highest ordinal down. With surge, the new pod is placed first."""
         done, is_second = divmod(len(self.path) - self.before, 2)
         old = self.order[-1 - done]

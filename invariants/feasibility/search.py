@@ -14,7 +14,7 @@ MAX_STATES = 2_000_000
 """Maximum number of visited states. Beyond it, the search ends as if it had timed out."""
 
 
-def find_order(
+def find_move_order(
     moves: Callable[[], Generator[T]], is_done: Callable[[], bool], left: TimeLeft
 ) -> list[T] | None:
     """Return moves that reach the goal, or None if there are none. Raises ``OutOfTime``.

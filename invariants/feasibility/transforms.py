@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 from attrs import evolve
 
-from wavetank.invariants.feasibility.grouping import with_running
+from wavetank.invariants.feasibility.grouping import with_running_pods
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.problem import (
     CORDON_TAINT,
@@ -16,11 +16,11 @@ from wavetank.invariants.feasibility.problem import (
     PodGroup,
     RunningPod,
     affinity_of,
+    affinity_term_matches,
     counts_for_spread,
     format_object_name,
-    selector_allows,
-    spreads_of,
-    term_matches,
+    hard_spread_constraints,
+    matches_node_selection,
 )
 from wavetank.invariants.feasibility.results import PlacementStep
 from wavetank.model.api.selectors import Taint
@@ -68,7 +68,10 @@ def without_nodes(
         group
         for group in problem.groups
         if not group.tied
-        or (group.spec.node_name not in gone and any(selector_allows(group, r.node) for r in nodes))
+        or (
+            group.spec.node_name not in gone
+            and any(matches_node_selection(group, r.node) for r in nodes)
+        )
     ]
     for room in lost if not_ready else ():
         spec = evolve(room.node.spec, taints=(*room.node.spec.taints, UNREACHABLE_TAINT))
@@ -129,7 +132,7 @@ def apply_steps(
         if room.name in change:
             pods = Counter(room.running)
             pods.update(change[room.name])
-            room = with_running(room, pods.elements())
+            room = with_running_pods(room, pods.elements())
         nodes.append(room)
     return PlacementProblem(
         tuple(group for group in groups if group.count), tuple(nodes), problem.whole
@@ -145,11 +148,11 @@ def relax_dependent_constraints(group: PodGroup, helpers: Sequence[PodGroup]) ->
     spec, terms = group.spec, affinity_of(group.spec)
     if not terms and not spec.topology_spread_constraints:
         return group
-    spreads = spreads_of(spec)
+    spreads = hard_spread_constraints(spec)
     if any(counts_for_spread(s, it.namespace, it.labels, group) for s in spreads for it in helpers):
         spec = evolve(spec, topology_spread_constraints=())  # each restricts the others' domains
     if spec.affinity and any(
-        term_matches(term, group.namespace, it.namespace, it.labels)
+        affinity_term_matches(term, group.namespace, it.namespace, it.labels)
         for term in terms
         for it in helpers
     ):

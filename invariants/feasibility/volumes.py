@@ -43,7 +43,7 @@ MIGRATED_CSI_DRIVERS = {
 
 
 @frozen(cache_hash=True)
-class Volume:
+class UnboundVolume:
     """A PersistentVolume that is not bound to a claim."""
 
     name: str
@@ -51,7 +51,7 @@ class Volume:
 
 
 @frozen(cache_hash=True)
-class Claim:
+class ClaimRequirements:
     """The scheduling requirements of the PersistentVolumeClaim ``key``.
 
     - ``reach``: the nodes where its volume is available or can be provisioned.
@@ -66,7 +66,7 @@ class Claim:
 
     key: str
     reach: VolumeAffinity = ()
-    choices: tuple[Volume, ...] | None = None
+    choices: tuple[UnboundVolume, ...] | None = None
     driver: str = ""
     each: bool = False
     one_pod: bool = False
@@ -103,7 +103,7 @@ class StorageIndex:
                 self.attachable[obj.metadata.name] = _attach_limits_of(encode(obj))
         named = {claim.spec.rest.get("volumeName") for claim in self.claims.values()}
         self.reserved: dict[str, str] = {}
-        self.free: list[tuple[PersistentVolume, Volume]] = []
+        self.free: list[tuple[PersistentVolume, UnboundVolume]] = []
         for name, volume in sorted(
             self.volumes.items(), key=lambda each: _storage_capacity(each[1])
         ):
@@ -113,22 +113,22 @@ class StorageIndex:
                         f"{claim_ref.get('namespace', 'default')}/{claim_ref.get('name')}"
                     ] = name
             elif name not in named and not is_deleting(volume):
-                self.free.append((volume, Volume(name, _volume_affinity_of(volume))))
+                self.free.append((volume, UnboundVolume(name, _volume_affinity_of(volume))))
 
-    def claims_of(self, namespace: str, spec: PodSpec) -> tuple[Claim, ...]:
+    def claims_of(self, namespace: str, spec: PodSpec) -> tuple[ClaimRequirements, ...]:
         """Return the distinct claims of a pod."""
         return tuple(dict.fromkeys(self._claims_of(namespace, spec)))
 
-    def _claims_of(self, namespace: str, spec: PodSpec) -> Iterator[Claim]:
+    def _claims_of(self, namespace: str, spec: PodSpec) -> Iterator[ClaimRequirements]:
         for volume in spec.rest.get("volumes") or ():
             if volume_source := volume.get("persistentVolumeClaim"):
                 key = f"{namespace}/{volume_source.get('claimName')}"
                 if key in self.claims:
                     yield self._read(self.claims[key])
                 elif self.claims:
-                    yield Claim(key, refusal="does not exist")
+                    yield ClaimRequirements(key, refusal="does not exist")
                 else:
-                    yield Claim(key, unknown="claims missing from the input")
+                    yield ClaimRequirements(key, unknown="claims missing from the input")
             elif volume_source := volume.get("ephemeral"):
                 claim_spec = (
                     thaw((volume_source.get("volumeClaimTemplate") or {}).get("spec")) or {}
@@ -139,15 +139,19 @@ class StorageIndex:
                         meta, decode(PersistentVolumeClaimSpec, claim_spec)
                     )
                 except Undecodable as error:
-                    yield Claim(meta.name, each=True, unknown=f"claim templates with {error}")
+                    yield ClaimRequirements(
+                        meta.name, each=True, unknown=f"claim templates with {error}"
+                    )
                 else:
                     yield evolve(self._read(claim), each=True, one_pod=False)
             elif any(source in volume for source in (*MIGRATED_CSI_DRIVERS, "iscsi", "rbd")):
                 key = f"{namespace}/{volume.get('name')}"
-                yield Claim(key, each=True, unknown="inline disk volumes (without a claim)")
+                yield ClaimRequirements(
+                    key, each=True, unknown="inline disk volumes (without a claim)"
+                )
 
-    def _read(self, claim: PersistentVolumeClaim) -> Claim:
-        found = Claim(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
+    def _read(self, claim: PersistentVolumeClaim) -> ClaimRequirements:
+        found = ClaimRequirements(key_of(claim), one_pod="ReadWriteOncePod" in _access_modes(claim))
         if is_deleting(claim):
             return evolve(found, refusal="is being deleted")
         name = claim.spec.rest.get("volumeName") or self.reserved.get(found.key)
@@ -158,13 +162,13 @@ class StorageIndex:
             return evolve(found, unknown="claims whose PersistentVolume is missing from the input")
         return evolve(found, reach=_volume_affinity_of(volume), driver=_csi_driver(volume))
 
-    def _unbound(self, claim: PersistentVolumeClaim, found: Claim) -> Claim:
+    def _unbound(self, claim: PersistentVolumeClaim, found: ClaimRequirements) -> ClaimRequirements:
         """Return the requirements of an unbound claim.
 
         A claim from a live cluster is taken as it is. A claim that is yet to be applied may still
         be bound.
         """
-        name = _class_name(claim)
+        name = _storage_class_name(claim)
         storage_class = self.classes.get(name)
         waits = (
             storage_class is not None
@@ -229,7 +233,7 @@ def _access_modes(obj: PersistentVolume | PersistentVolumeClaim) -> set[str]:
     return set(obj.spec.rest.get("accessModes") or ())
 
 
-def _class_name(obj: PersistentVolume | PersistentVolumeClaim) -> str | None:
+def _storage_class_name(obj: PersistentVolume | PersistentVolumeClaim) -> str | None:
     annotations = obj.metadata.annotations
     return annotations.get("volume.beta.kubernetes.io/storage-class", obj.spec.storage_class_name)
 
@@ -246,7 +250,7 @@ def _satisfies_claim(volume: PersistentVolume, claim: PersistentVolumeClaim, of_
     volume_spec, claim_spec = volume.spec.rest, claim.spec.rest
     selector = claim_spec.get("selector")
     return (
-        _class_name(volume) == of_class
+        _storage_class_name(volume) == of_class
         and _storage_capacity(volume) >= claim.spec.resources.requests.get("storage", 0)
         and _access_modes(claim) <= _access_modes(volume)
         and volume_spec.get("volumeMode", "Filesystem")

@@ -98,7 +98,7 @@ class LinearizabilityResult:
     refuted: tuple[Operation, ...] = ()
 
 
-FIRST_SLICE_STEPS = 2_000
+FIRST_TIME_SLICE_STEPS = 2_000
 """Steps in each partition's first time slice. Each later slice is twice as long."""
 
 HARD_STEPS_PER_OPERATION = 20
@@ -126,7 +126,7 @@ def check_linearizability(
         (key, _PartitionSearch(part, specification))
         for key, part in sorted(parts.items(), key=_partition_sort_key)
     ]
-    turn, spent = FIRST_SLICE_STEPS, 0
+    turn, spent = FIRST_TIME_SLICE_STEPS, 0
     open_searches = searches
     while open_searches:
         undecided = []
@@ -189,8 +189,8 @@ def history_until(operations: Iterable[Operation], time: int) -> Iterator[Operat
 
 
 _UsedCounts = tuple[int, ...]
-_Trail = tuple[Operation, Any] | None
-_Choice = tuple[Operation, int, int, Hashable]
+_LinearizedPrefix = tuple[Operation, Any] | None
+_SearchChoice = tuple[Operation, int, int, Hashable]
 
 
 @frozen
@@ -207,7 +207,7 @@ class _SearchNode:
     first: int
     used: _UsedCounts
     state: Hashable
-    trail: _Trail = None
+    trail: _LinearizedPrefix = None
 
 
 class _PartitionSearch:
@@ -231,7 +231,7 @@ class _PartitionSearch:
         self.looks = [not changes(op.request) or failed(op) for op in self.known]
         self.all = (1 << len(self.known)) - 1
         self.seen: dict[tuple[int, Hashable], list[_UsedCounts]] = {}
-        self.trail: _Trail = None
+        self.trail: _LinearizedPrefix = None
         self.verdict: bool | None = None if self.known else True
         if specification.invents(part):
             self.verdict = False
@@ -329,7 +329,7 @@ class _PartitionSearch:
 
     def _choices(
         self, done: int, used: _UsedCounts, first: int, state: Hashable
-    ) -> Iterator[_Choice]:
+    ) -> Iterator[_SearchChoice]:
         """Yield each possible next operation as (operation, its bit or 0, group, next state)."""
         apply = self.apply
         candidates: list[tuple[int, int]] = []

@@ -109,12 +109,14 @@ def record_response(
         if outcomes[request_id][1] == result:
             stays = request_id in idle
             found.append(
-                current if stays else _advance(current, request_id, *outcomes[request_id], idle)
+                current
+                if stays
+                else _advance_linearization(current, request_id, *outcomes[request_id], idle)
             )
         if may_wait(current.state, request, result):
             for other, outcome in outcomes.items():
                 if other != request_id and other not in idle:
-                    after = _advance(current, other, *outcome, idle)
+                    after = _advance_linearization(current, other, *outcome, idle)
                     if after not in seen:
                         seen.add(after)
                         todo.append(after)
@@ -122,7 +124,7 @@ def record_response(
     return LinearizationSet(remaining, known.open.discard(request_id))
 
 
-def _advance(
+def _advance_linearization(
     now: Linearization,
     request_id: str,
     state: Hashable,

@@ -12,7 +12,7 @@ from wavetank.invariants.histories.offline import Operation, SearchHints, Specif
 from wavetank.model.frozen_map import FrozenMap
 
 
-def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
+def _apply_register_op(state: Any, request: Any) -> tuple[Any, Any]:
     """Apply ``("read",)``, ``("write", v)`` or ``("cas", old, new)``. A cas returns its success."""
     match request:
         case ("read",):
@@ -24,7 +24,7 @@ def _apply_register(state: Any, request: Any) -> tuple[Any, Any]:
     raise ValueError(f"unknown register operation {request!r}; choose from: read, write, cas")
 
 
-def _apply_text(state: Any, request: Any) -> tuple[Any, Any]:
+def _apply_string_op(state: Any, request: Any) -> tuple[Any, Any]:
     """Apply ``("get",)``, ``("put", text)`` or ``("append", text)`` to one key."""
     match request:
         case ("get",):
@@ -60,7 +60,7 @@ def _written_state(operation: Operation) -> tuple[Hashable, ...]:
     return (operation.request[-1],) if is_set else ()
 
 
-_OTHER_VALUE = ("any other value",)
+_MERGED_VALUE = ("any other value",)
 
 
 def _coarsened_histories(part: Sequence[Operation], stuck: int) -> Iterator[list[Operation]]:
@@ -82,8 +82,8 @@ def _merge_other_values(kept: set[Hashable], part: Sequence[Operation]) -> Itera
         kind, *values = each.request
         if each.result is False and values and values[0] not in kept:
             continue  # the value it saw may be one of the merged values
-        request = (kind, *(value if value in kept else _OTHER_VALUE for value in values))
-        result = _OTHER_VALUE if kind == "read" and each.result not in kept else each.result
+        request = (kind, *(value if value in kept else _MERGED_VALUE for value in values))
+        result = _MERGED_VALUE if kind == "read" and each.result not in kept else each.result
         yield Operation(each.client, each.called, each.returned, request, result, each.key)
 
 
@@ -103,7 +103,7 @@ def _apply_transaction(state: FrozenMap[str, Any], request: Any) -> tuple[Any, A
 
 REGISTER_SPEC = Specification(
     None,
-    _apply_register,
+    _apply_register_op,
     _is_write,
     _reads_unwritten_value,
     SearchHints(
@@ -117,7 +117,7 @@ REGISTER_SPEC = Specification(
 
 TEXT_SPEC = Specification(
     "",
-    _apply_text,
+    _apply_string_op,
     _is_write,
     hints=SearchHints(
         finds=_observed_state,

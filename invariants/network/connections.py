@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.endpoints import backend_pods, endpoint_conditions
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -59,7 +59,9 @@ def _ready_endpoints(plane: ControlPlane, service: Service | None) -> set[str]:
     of=(Pod.kind, Service.kind),
     only=Only(verbs=("updated", "deleted")),
 )
-def pod_left_the_endpoints(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def pod_left_the_endpoints(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A pod stops being a ready endpoint of a Service, to which connections may still be open."""
     if seen.kind == Service.kind:
         left = _ready_endpoints(before, before.object(Service.kind, seen.key))
@@ -92,7 +94,7 @@ def connections_close_when_endpoint_is_removed(
         if seen.outcome.fate != ANSWERED or service is None:
             continue
         if seen.uid not in _ready_endpoints(before, service):
-            yield about(
+            yield with_subject(
                 (seen.service, seen.uid),
                 f"{seen.sentence()}, although that pod is no longer a ready endpoint of Service "
                 f"{seen.service}",

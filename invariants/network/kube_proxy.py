@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.model.api.service import EndpointSlice, Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.machines.forwarding import Chain
+from wavetank.model.machines.forwarding import ServiceChain
 
 SERVICE_NAME_LABEL = "kubernetes.io/service-name"
 
@@ -94,7 +94,7 @@ def service_frontends(service: Service) -> Iterator[tuple[str, ServicePort, bool
             yield at, port, fields.get("externalTrafficPolicy") == "Local"
 
 
-def chain_backends(chain: Chain | None) -> Backends:
+def chain_backends(chain: ServiceChain | None) -> Backends:
     backends = () if chain is None else chain.backends
     return frozenset((each.address, each.port) for each in backends)
 

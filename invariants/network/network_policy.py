@@ -23,14 +23,14 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.services.outcome import ANSWERED, Called, Requested
 
-SOURCE = "Kubernetes documentation: Network Policies"
-NAME_LABEL = "kubernetes.io/metadata.name"
+NETWORK_POLICY_DOCS = "Kubernetes documentation: Network Policies"
+NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
 
-Verdict = bool | None
+PolicyVerdict = bool | None
 """Whether something is allowed, or None if the state does not determine it."""
 
 
-@transition("network", source=SOURCE, sees=(Requested, Called))
+@transition("network", source=NETWORK_POLICY_DOCS, sees=(Requested, Called))
 def requests_obey_network_policies(
     before: ControlPlane,
     action: Action,
@@ -45,27 +45,29 @@ def requests_obey_network_policies(
             continue
         source = before.object(Pod.kind, seen.pod) if isinstance(seen, Called) else None
         port = outcome.port, outcome.protocol
-        sides = [_allows(before, "Ingress", target, source, target, port)]
+        sides = [_policy_allows(before, "Ingress", target, source, target, port)]
         if source is not None:
-            sides.append(_allows(before, "Egress", source, target, target, port))
-        if outcome.is_denied and (all(sides) or _is_same(source, target)):
+            sides.append(_policy_allows(before, "Egress", source, target, target, port))
+        if outcome.is_denied and (all(sides) or _is_same_pod(source, target)):
             yield f"{seen.sentence()}, although the NetworkPolicies allow the connection"
-        elif not outcome.is_denied and False in sides and not _is_same(source, target):
+        elif not outcome.is_denied and False in sides and not _is_same_pod(source, target):
             yield f"{seen.sentence()}, although the NetworkPolicies deny the connection"
 
 
-@transition("network", source=SOURCE, sees=(Called,))
+@transition("network", source=NETWORK_POLICY_DOCS, sees=(Called,))
 def dns_queries_obey_network_policies(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Called, ...]
 ) -> Iterator[str]:
     """A pod resolves no name if its egress rules allow no DNS port, and any if it has none."""
     for seen in observed:
-        rules = _rules(before, "Egress", before.object(Pod.kind, seen.pod))
+        rules = _applicable_policy_rules(before, "Egress", before.object(Pod.kind, seen.pod))
         if rules is None:
             if seen.outcome.is_denied and not seen.service:
                 yield f"{seen.sentence()}, although no NetworkPolicy restricts the pod's egress"
         elif seen.service and not any(
-            _has_port(rule, None, (number, "UDP")) for rule in rules for number in (53, 5353)
+            _rule_matches_port(rule, None, (number, "UDP"))
+            for rule in rules
+            for number in (53, 5353)
         ):
             yield f"{seen.sentence()}, although no egress rule allows the pod's DNS queries"
 
@@ -78,49 +80,51 @@ def pod_to_service_calls_succeed(
     yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
 
 
-def _is_same(source: Pod | None, target: Pod) -> bool:
+def _is_same_pod(source: Pod | None, target: Pod) -> bool:
     return source is not None and source.metadata.uid == target.metadata.uid
 
 
-def _matches(selector: Any, labels: Any) -> bool:
+def _matches_selector(selector: Any, labels: Any) -> bool:
     return selector_matches(decode(LabelSelector, thaw(selector) or {}), labels)
 
 
-def _rules(plane: ControlPlane, direction: str, pod: Pod) -> list[Any] | None:
+def _applicable_policy_rules(plane: ControlPlane, direction: str, pod: Pod) -> list[Any] | None:
     """Return the rules that apply to the pod, or None if it is not isolated."""
     specs = [
         each.spec.rest
         for each in plane.objects("NetworkPolicy")
         if each.metadata.namespace == pod.metadata.namespace
         and direction in each.spec.rest["policyTypes"]
-        and _matches(each.spec.rest.get("podSelector"), pod.metadata.labels)
+        and _matches_selector(each.spec.rest.get("podSelector"), pod.metadata.labels)
     ]
     if not specs or pod.spec.rest.get("hostNetwork"):
         return None
     return [rule for spec in specs for rule in spec.get(direction.lower()) or ()]
 
 
-def _allows(
+def _policy_allows(
     plane: ControlPlane,
     direction: str,
     pod: Pod,
     other: Pod | None,
     target: Pod,
     port: tuple[int, str],
-) -> Verdict:
+) -> PolicyVerdict:
     """Return whether the pod's rules allow a connection with ``other`` (None: any client)."""
-    rules = _rules(plane, direction, pod)
+    rules = _applicable_policy_rules(plane, direction, pod)
     if rules is None:
         return True
-    verdicts: list[Verdict] = []
+    verdicts: list[PolicyVerdict] = []
     for rule in rules:
-        if _has_port(rule, None if target.spec.rest.get("hostNetwork") else target, port):
+        if _rule_matches_port(rule, None if target.spec.rest.get("hostNetwork") else target, port):
             peers = rule.get("from") or rule.get("to")
-            verdicts += [_is_peer(plane, each, pod, other) for each in peers] if peers else [True]
+            verdicts += (
+                [_matches_peer(plane, each, pod, other) for each in peers] if peers else [True]
+            )
     return True if True in verdicts else None if None in verdicts else False
 
 
-def _has_port(rule: Any, target: Pod | None, port: tuple[int, str]) -> bool:
+def _rule_matches_port(rule: Any, target: Pod | None, port: tuple[int, str]) -> bool:
     number, protocol = port
     containers = (*target.spec.containers, *target.spec.init_containers) if target else ()
     names = {p.name for c in containers for p in c.ports if (p.container_port, p.protocol) == port}
@@ -135,7 +139,7 @@ def _has_port(rule: Any, target: Pod | None, port: tuple[int, str]) -> bool:
     return not rule.get("ports")
 
 
-def _is_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -> Verdict:
+def _matches_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -> PolicyVerdict:
     if other is None or other.spec.rest.get("hostNetwork"):
         return None
     if block := peer.get("ipBlock"):
@@ -146,14 +150,20 @@ def _is_peer(plane: ControlPlane, peer: Any, pod: Pod, other: Pod | None) -> Ver
             ip_address(other.status.pod_ip) in ip_network(each, strict=False) for each in ranges
         )
         return inside and not any(excepted)
-    if not _matches(peer.get("podSelector"), other.metadata.labels):
+    if not _matches_selector(peer.get("podSelector"), other.metadata.labels):
         return False
     name, selector = other.metadata.namespace, peer.get("namespaceSelector")
     if selector is None:
         return name == pod.metadata.namespace
     namespace = plane.object("Namespace", name)
     if namespace is not None:
-        return _matches(selector, {**namespace.metadata.labels, NAME_LABEL: name})
+        return _matches_selector(
+            selector, {**namespace.metadata.labels, NAMESPACE_NAME_LABEL: name}
+        )
     keys = {*(selector.get("matchLabels") or ())}
     keys |= {each["key"] for each in selector.get("matchExpressions") or ()}
-    return _matches(selector, {NAME_LABEL: name}) if keys <= {NAME_LABEL} else None
+    return (
+        _matches_selector(selector, {NAMESPACE_NAME_LABEL: name})
+        if keys <= {NAMESPACE_NAME_LABEL}
+        else None
+    )

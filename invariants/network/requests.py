@@ -166,7 +166,7 @@ def has_restricted_backends(service: Service, seen: Requested) -> bool:
 
 
 @frozen
-class _AffinityEntry:
+class _SessionAffinityEntry:
     """The UID of the ``pod`` that last served a client, and the time ``at`` which it did."""
 
     pod: str
@@ -181,7 +181,7 @@ class SessionAffinityState:
     for each request that went to a different pod.
     """
 
-    pods: FrozenMap[str, _AffinityEntry] = FrozenMap()
+    pods: FrozenMap[str, _SessionAffinityEntry] = FrozenMap()
     broken: tuple[str, ...] = ()
 
 
@@ -215,7 +215,7 @@ def session_affinity_targets(
             "client before",
         )
     return SessionAffinityState(
-        known.pods.set(client_key, _AffinityEntry(seen.outcome.uid, after.clock)), broken
+        known.pods.set(client_key, _SessionAffinityEntry(seen.outcome.uid, after.clock)), broken
     )
 
 

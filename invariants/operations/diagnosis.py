@@ -16,9 +16,9 @@ from wavetank.invariants.kube.oracle.filters import (
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
-    state,
-    state_rejection,
+    FailureReason,
+    attach_facts,
+    attach_rejection_facts,
 )
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.container_status import ContainerStatus
@@ -27,14 +27,18 @@ from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.volume_attachment import claims_of
-from wavetank.model.api.volume_binding import class_name, class_of, waits_for_a_pod
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.api.volume_binding import (
+    storage_class_name_of,
+    storage_class_of,
+    waits_for_first_consumer,
+)
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.initial_state import binds_claims
+from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
+from wavetank.model.kubelet.references import ConfigReference, env_references, volume_references
 from wavetank.model.semantic_types import Uid
 
 MAX_NODE_POD_PAIRS = 50_000
@@ -46,14 +50,14 @@ REJECTION_PREFIX = "the API server rejects"
 
 RejectionsByWorkload = FrozenMap[Uid, str]
 
-_FILTERS = {
-    AFFINITY_NOT_MET: Reason.AFFINITY,
-    ANTI_AFFINITY_CONFLICT: Reason.AFFINITY,
-    MAX_SKEW_EXCEEDED: Reason.SPREAD,
+_REASON_BY_FILTER_MESSAGE = {
+    AFFINITY_NOT_MET: FailureReason.AFFINITY,
+    ANTI_AFFINITY_CONFLICT: FailureReason.AFFINITY,
+    MAX_SKEW_EXCEEDED: FailureReason.SPREAD,
 }
 
 
-class Rejection(NamedTuple):
+class RejectionDetails(NamedTuple):
     """The details of a rejected request: the object's ``kind``, and the API server's Status."""
 
     kind: str
@@ -63,7 +67,9 @@ class Rejection(NamedTuple):
 
 def describe_rejection(text: str, kind: str, response: Response) -> str:
     """Return the text with the facts of the API server's response."""
-    return state_rejection(response, text, Rejection(kind, response.message, response.causes))
+    return attach_rejection_facts(
+        response, text, RejectionDetails(kind, response.message, response.causes)
+    )
 
 
 @ghost("operations", start=lambda plane: RejectionsByWorkload(), sees=(Answered,))
@@ -105,7 +111,7 @@ def explain_missing_pods(plane: ControlPlane, pods: Sequence[Pod]) -> Iterator[s
     running = (pod for pod in pods if pod.spec.node_name and not is_deleting(pod))
     unready = next((pod for pod in running if not is_ready(pod)), None)
     if unready is not None:
-        yield _explain_unready(plane, unready)
+        yield _explain_unready_pod(plane, unready)
 
 
 def container_statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
@@ -113,42 +119,51 @@ def container_statuses_of(pod: Pod) -> tuple[ContainerStatus, ...]:
     return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
-def _explain_unready(plane: ControlPlane, pod: Pod) -> str:
+def _explain_unready_pod(plane: ControlPlane, pod: Pod) -> str:
     for status in container_statuses_of(pod):
         waiting = status.state.waiting
         if waiting is not None and waiting.rest.get("message"):
             text = f"pod {key_of(pod)} is waiting: {waiting.reason}: {waiting.rest['message']}"
             reason = _reason_for_waiting(plane, pod, waiting.reason)
-            absent = _absent_references(plane, pod) if reason is Reason.CONFIG_MISSING else ()
-            return state(text, reason, names=(waiting.reason, *absent))
-    return state(f"pod {key_of(pod)} has started but is not ready", Reason.NOT_READY)
+            absent = (
+                _missing_references(plane, pod) if reason is FailureReason.CONFIG_MISSING else ()
+            )
+            return attach_facts(text, reason, names=(waiting.reason, *absent))
+    return attach_facts(f"pod {key_of(pod)} has started but is not ready", FailureReason.NOT_READY)
 
 
-def _is_absent(plane: ControlPlane, reference: Reference) -> bool:
+def _is_reference_missing(plane: ControlPlane, reference: ConfigReference) -> bool:
     is_needed = not reference.optional and reference.name not in plane.config.granted
     return is_needed and plane.stored_object(reference.kind, reference.key) is None
 
 
-def _absent_references(plane: ControlPlane, pod: Pod) -> list[str]:
+def _missing_references(plane: ControlPlane, pod: Pod) -> list[str]:
     """Return the names of the ConfigMaps and Secrets that the pod needs, and that do not exist."""
     containers = (*pod.spec.init_containers, *pod.spec.containers)
-    needed = (*in_volumes(pod), *(e for each in containers for e in in_environment(pod, each)))
-    return [each.key.rpartition("/")[2] for each in needed if _is_absent(plane, each)]
+    needed = (
+        *volume_references(pod),
+        *(e for each in containers for e in env_references(pod, each)),
+    )
+    return [each.key.rpartition("/")[2] for each in needed if _is_reference_missing(plane, each)]
 
 
-def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> Reason | None:
+def _reason_for_waiting(plane: ControlPlane, pod: Pod, reason: str) -> FailureReason | None:
     if reason not in ("ContainerCreating", "PodInitializing"):
-        return Reason.CONFIG_MISSING if reason == "CreateContainerConfigError" else None
-    lacks_files = any(_is_absent(plane, each) for each in in_volumes(pod))
-    return Reason.NOT_ATTACHED if any(claims_of(pod)) and not lacks_files else Reason.CONFIG_MISSING
+        return FailureReason.CONFIG_MISSING if reason == "CreateContainerConfigError" else None
+    lacks_files = any(_is_reference_missing(plane, each) for each in volume_references(pod))
+    return (
+        FailureReason.NOT_ATTACHED
+        if any(pod_claim_keys(pod)) and not lacks_files
+        else FailureReason.CONFIG_MISSING
+    )
 
 
-def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
+def _explain_unbound_claim(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
     """Return why the claim is unbound, or "" if it is bound or waits for its first consumer."""
-    storage_class = class_of(claim, plane.objects("StorageClass"))
-    if claim.status.phase == "Bound" or waits_for_a_pod(storage_class):
+    storage_class = storage_class_of(claim, plane.objects("StorageClass"))
+    if claim.status.phase == "Bound" or waits_for_first_consumer(storage_class):
         return ""
-    name = class_name(claim)
+    name = storage_class_name_of(claim)
     lacking = f"StorageClass {name} does not exist" if name else "it has no StorageClass"
     return (
         "no available PersistentVolume matches it, and "
@@ -159,20 +174,24 @@ def _explain_unbound(plane: ControlPlane, claim: PersistentVolumeClaim) -> str:
 def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Iterator[str]:
     """Yield why the first pending pod cannot be scheduled, counting the nodes for each reason."""
     pod, number = waiting[0], format_count(len(waiting), "pod")
-    for key in claims_of(pod) if binds_claims(plane.config) else ():
+    for key in pod_claim_keys(pod) if is_pvc_binding_enabled(plane.config) else ():
         claim = plane.object(PersistentVolumeClaim.kind, key)
         name = f"{PersistentVolumeClaim.kind} {key}"
-        if claim is not None and (why := _explain_unbound(plane, claim)):
-            yield state(f"{name} cannot be bound: {why}", Reason.CLAIM_UNBOUND, objects=[name])
+        if claim is not None and (why := _explain_unbound_claim(plane, claim)):
+            yield attach_facts(
+                f"{name} cannot be bound: {why}", FailureReason.CLAIM_UNBOUND, objects=[name]
+            )
             return
         if claim is None:
             text = f"{number} cannot be scheduled: {name} does not exist"
-            yield state(text, Reason.UNSCHEDULABLE, Reason.CLAIM_MISSING, objects=[name])
+            yield attach_facts(
+                text, FailureReason.UNSCHEDULABLE, FailureReason.CLAIM_MISSING, objects=[name]
+            )
             return
     nodes = {node.metadata.name: node for node in plane.objects(Node.kind)}
     all_pods = plane.objects(Pod.kind)
     if len(nodes) * len(all_pods) > MAX_NODE_POD_PAIRS:
-        yield state(f"{number} cannot be scheduled", Reason.UNSCHEDULABLE)
+        yield attach_facts(f"{number} cannot be scheduled", FailureReason.UNSCHEDULABLE)
         return
     placed = [
         (p, str(p.spec.node_name)) for p in all_pods if p.spec.node_name and not is_terminal(p)
@@ -183,12 +202,14 @@ def _explain_unschedulable(plane: ControlPlane, waiting: Sequence[Pod]) -> Itera
         if node.spec.unschedulable
         else find_unfit_reason(pod, node, nodes, placed)
         or (devices and f"the devices of claim {devices} cannot be allocated")
-        or ("the pod's volume is not accessible" if any(claims_of(pod)) else "the pod fits")
+        or ("the pod's volume is not accessible" if any(pod_claim_keys(pod)) else "the pod fits")
         for node in nodes.values()
     )
     reasons = "; ".join(
         f"{count} {why}" if why.startswith("node(s)") else f"{format_count(count, 'node')}: {why}"
         for why, count in nodes_by_reason.most_common()
     )
-    filters = map(_FILTERS.get, nodes_by_reason)
-    yield state(f"{number} cannot be scheduled ({reasons})", Reason.UNSCHEDULABLE, *filters)
+    filters = map(_REASON_BY_FILTER_MESSAGE.get, nodes_by_reason)
+    yield attach_facts(
+        f"{number} cannot be scheduled ({reasons})", FailureReason.UNSCHEDULABLE, *filters
+    )

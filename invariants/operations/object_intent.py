@@ -21,8 +21,8 @@ from wavetank.invariants.operations.rollouts_and_drains import (
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
+    attach_facts,
     describe_failed_request,
-    state,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import Job
@@ -38,7 +38,7 @@ from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
+from wavetank.model.services.cluster_dns import CLUSTER_DNS, resolve_dns_name
 from wavetank.model.services.outcome import ANSWERED, Requested
 
 ROUNDS_PER_MINUTE = 6
@@ -99,7 +99,7 @@ def webhook_service_has_ready_pod(plane: ControlPlane) -> Iterator[str]:
             service = plane.object("Service", key)
             ports = [p.name for p in service.spec.ports if p.port == number] if service else []
             if not any((to["namespace"], to["name"], port) in served for port in ports):
-                yield state(
+                yield attach_facts(
                     f"failed calling webhook {hook['name']}: no ready pod serves port {number} of "
                     f"Service {key}",
                     names=[hook["name"]],
@@ -265,9 +265,9 @@ def service_request_reaches_listening_pod(
     yield from (describe_failed_request(seen) for seen in observed if seen.outcome.fate != ANSWERED)
 
 
-def _resolves(plane: ControlPlane, name: str) -> bool:
+def _resolves_in_dns(plane: ControlPlane, name: str) -> bool:
     """Return whether cluster DNS would answer a query for the name."""
-    return looked_up(plane.view(CLUSTER_DNS), name) is not None
+    return resolve_dns_name(plane.view(CLUSTER_DNS), name) is not None
 
 
 @eventually(
@@ -280,7 +280,7 @@ def statefulset_pod_resolves_in_dns(plane: ControlPlane) -> Iterator[str]:
     for owner in plane.objects(StatefulSet.kind):
         meta, spec = owner.metadata, owner.spec
         name = f"{meta.name}-{spec.start}.{spec.service_name}.{meta.namespace}.svc"
-        if not _resolves(plane, name):
+        if not _resolves_in_dns(plane, name):
             yield f"cluster DNS cannot resolve {name}"
 
 

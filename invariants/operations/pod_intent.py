@@ -15,8 +15,8 @@ from wavetank.invariants.operations.diagnosis import container_statuses_of
 from wavetank.invariants.operations.object_intent import ROUNDS_PER_MINUTE
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, key_of
@@ -43,20 +43,22 @@ def job_eventually_completes(plane: ControlPlane) -> Iterator[str]:
         if "Complete" in reasons:
             continue
         if failure := reasons.get("Failed") or reasons.get("FailureTarget"):
-            yield state(f"Job {key_of(job)} fails: {failure}", names=[failure])
+            yield attach_facts(f"Job {key_of(job)} fails: {failure}", names=[failure])
         else:
             yield f"Job {key_of(job)} does not complete"
         pods = [pod for pod in plane.objects(Pod.kind) if _belongs_to_job(pod)]
-        yield from _explain_unfinished(pods[0]) if pods else ()
+        yield from _explain_unfinished_pod(pods[0]) if pods else ()
 
 
-def _explain_unfinished(pod: Pod) -> Iterator[str]:
+def _explain_unfinished_pod(pod: Pod) -> Iterator[str]:
     if pod.status.reason:
-        yield state(f"pod {key_of(pod)} fails: {pod.status.reason}", names=[pod.status.reason])
+        yield attach_facts(
+            f"pod {key_of(pod)} fails: {pod.status.reason}", names=[pod.status.reason]
+        )
     for status in container_statuses_of(pod):
         end = status.state.terminated or status.last_state.terminated
         if end is not None and end.reason == "OOMKilled":
-            yield state(
+            yield attach_facts(
                 f"container {status.name} of pod {key_of(pod)} is OOMKilled", names=[end.reason]
             )
     statuses = pod.status.container_statuses
@@ -64,7 +66,7 @@ def _explain_unfinished(pod: Pod) -> Iterator[str]:
     for status in statuses if ended else ():
         if status.state.running:
             text = f"container {status.name} keeps running after container {ended[0]} has exited"
-            yield state(text, Reason.STILL_RUNNING)
+            yield attach_facts(text, FailureReason.STILL_RUNNING)
 
 
 @transition(
@@ -85,7 +87,7 @@ def containers_stop_gracefully(name: str, machine: Machine) -> Iterator[str]:
     for sandbox in machine.pods.values():
         for run in sandbox.containers if sandbox.state != "running" else ():
             if run.state == "ended" and run.exit_code == SIGKILL_EXIT_CODE:
-                yield state(
+                yield attach_facts(
                     f"container {run.name} of pod {sandbox.key} is killed with SIGKILL",
                     names=[run.name],
                 )

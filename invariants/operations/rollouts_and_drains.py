@@ -25,8 +25,8 @@ from wavetank.invariants.operations.diagnosis import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -42,7 +42,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import NodeName
 
-LACKS_PODS_SUFFIX = "has too few ready pods"
+TOO_FEW_PODS_SUFFIX = "has too few ready pods"
 """The end of the first evidence message for a workload that lacks ready pods."""
 
 PER_POD_LABELS = ("statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index")
@@ -96,8 +96,10 @@ def service_keeps_ready_pod_during_operations(
                 for pod in others
             ):
                 name = f"Service {key_of(service)}"
-                yield state(f"{name} has no ready endpoints", about=name)
-                yield state(f"pod {seen.key} was its last ready pod", objects=[f"Pod {seen.key}"])
+                yield attach_facts(f"{name} has no ready endpoints", about=name)
+                yield attach_facts(
+                    f"pod {seen.key} was its last ready pod", objects=[f"Pod {seen.key}"]
+                )
 
 
 def _is_per_pod_service(plane: ControlPlane, service: Service, pod: Pod) -> bool:
@@ -125,7 +127,9 @@ def planned_node_drain_completes(plane: ControlPlane) -> Iterator[str]:
             guarded = [pod for pod in remaining if _budget_selects(budget, pod)]
             if guarded:
                 name = f"{budget.kind} {key_of(budget)}"
-                yield state(f"{name} allows 0 disruptions", Reason.NO_DISRUPTIONS, about=name)
+                yield attach_facts(
+                    f"{name} allows 0 disruptions", FailureReason.NO_DISRUPTIONS, about=name
+                )
                 yield from _describe_budget_wait(plane, budget)
         names = ", ".join(key_of(pod) for pod in remaining[:3])
         more = f" and {format_count(len(remaining) - 3, 'other')}" if len(remaining) > 3 else ""
@@ -153,7 +157,7 @@ def _describe_budget_wait(plane: ControlPlane, budget: PodDisruptionBudget) -> I
     if awaited := len(unready or waiting):
         goal = "become ready" if unready else "be scheduled"
         text = f"the budget is waiting for {format_count(awaited, 'pod')} to {goal}"
-        yield state(text, Reason.BUDGET_WAITS)
+        yield attach_facts(text, FailureReason.BUDGET_WAITS)
 
 
 def _budget_selects(budget: PodDisruptionBudget, pod: Pod) -> bool:
@@ -176,7 +180,7 @@ def workload_reaches_desired_ready_pods(
     rollouts are not checked.
     """
     for owner in long_running_workloads(plane):
-        if not _is_rollout_held(owner):
+        if not _is_rollout_on_hold(owner):
             yield from describe_missing_pods(plane, owner, refused.get(owner.metadata.uid))
 
 
@@ -188,7 +192,7 @@ def long_running_workloads(plane: ControlPlane) -> Iterator[Any]:
                 yield owner
 
 
-def _is_rollout_held(owner: Any) -> bool:
+def _is_rollout_on_hold(owner: Any) -> bool:
     """Return whether old pods are kept on purpose: the rollout is paused, OnDelete or
     partitioned.
     """
@@ -226,6 +230,6 @@ def describe_missing_pods(
     ready = sum(map(_can_receive_traffic, new))
     if ready < wanted:
         name = f"{owner.kind} {key_of(owner)}"
-        yield state(f"{name} {LACKS_PODS_SUFFIX}", about=name)
+        yield attach_facts(f"{name} {TOO_FEW_PODS_SUFFIX}", about=name)
         yield f"{ready} of {wanted:,} pods are up to date and ready"
         yield from (refused,) if refused else explain_missing_pods(plane, pods)

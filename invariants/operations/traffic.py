@@ -13,8 +13,8 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.network.requests import serving_pod_keys
 from wavetank.invariants.operations.rollouts_and_drains import workload_reaches_desired_ready_pods
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -39,10 +39,12 @@ def service_drops_no_requests_during_operations(
         if service is None or seen.outcome.fate == ANSWERED or seen.outcome.is_denied:
             continue
         if next(serving_pod_keys(after, service), None) is not None:
-            yield state(f"Service {seen.service} drops requests", about=f"Service {seen.service}")
+            yield attach_facts(
+                f"Service {seen.service} drops requests", about=f"Service {seen.service}"
+            )
             pod = after.object(Pod.kind, seen.outcome.pod)
             is_early = pod is not None and not is_deleting(pod)
-            yield state(seen.sentence(), Reason.NOT_LISTENING if is_early else None)
+            yield attach_facts(seen.sentence(), FailureReason.NOT_LISTENING if is_early else None)
 
 
 @eventually(

@@ -22,25 +22,25 @@ from wavetank.invariants.operations.diagnosis import (
 from wavetank.invariants.operations.rollouts_and_drains import long_running_workloads
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service, ServicePort
-from wavetank.model.apiserver.requests import Create, Delete, Get, target_of
+from wavetank.model.apiserver.requests import Create, Delete, Get, request_target
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
-from wavetank.model.services.ingress import ways_of
+from wavetank.model.kubelet.references import ConfigReference, env_references, volume_references
+from wavetank.model.services.ingress import ingress_routes
 
-STALLS_SUFFIX = "does not finish its rollout"
+STALLED_ROLLOUT_SUFFIX = "does not finish its rollout"
 """The end of the first evidence message for a workload whose rollout stalls."""
 
-_POD_OWNERS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "CronJob")
+_POD_OWNER_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "ReplicaSet", "CronJob")
 
 
 @transition("operations", source="Kubernetes API reference: immutable fields", sees=(Answered,))
@@ -52,7 +52,7 @@ def upgrade_changes_are_accepted_by_apiserver(
         answer = seen.response
         if seen.process == KUBECTL and not answer.ok and not isinstance(seen.request, Get | Delete):
             why = "; ".join(dict.fromkeys(f"{c.field}: {c.message}" for c in answer.causes))
-            kind, key = target_of(seen.request)
+            kind, key = request_target(seen.request)
             yield describe_rejection(
                 f"{kind} {key} is rejected: {why or answer.message}", kind, answer
             )
@@ -72,17 +72,17 @@ def upgrade_keeps_service_port_backed_by_ready_pod(
             wanted = new.spec.selector.items() - was[0].metadata.labels.items()
             labels = ", ".join(f"{key}={value}" for key, value in sorted(wanted))
             text = f"Service {seen.key} has no ready endpoints: no running pod has {labels}"
-            yield state(text, Reason.NO_ENDPOINTS)
+            yield attach_facts(text, FailureReason.NO_ENDPOINTS)
             continue
         ports = {(port.port, port.protocol): port for port in old.spec.ports}
         for port in new.spec.ports if now else ():
             earlier = ports.get((port.port, port.protocol))
-            had = earlier is not None and any(_serves(pod, earlier) for pod in was)
-            if had and not any(_serves(pod, port) for pod in now):
-                yield state(
+            had = earlier is not None and any(_serves_port(pod, earlier) for pod in was)
+            if had and not any(_serves_port(pod, port) for pod in now):
+                yield attach_facts(
                     f"Service {seen.key} has no backend for port {port.port}: no running pod has "
                     f"the targetPort {port.target_port}",
-                    Reason.NO_PORT,
+                    FailureReason.NO_PORT,
                 )
 
 
@@ -98,7 +98,7 @@ def _ready_pods(plane: ControlPlane, service: Service) -> list[Pod]:
     ]
 
 
-def _serves(pod: Pod, port: ServicePort) -> bool:
+def _serves_port(pod: Pod, port: ServicePort) -> bool:
     """Return whether the pod lists or probes the target port. One with no ports has any number."""
     target = port.target_port or port.port
     containers = (*pod.spec.init_containers, *pod.spec.containers)
@@ -121,7 +121,9 @@ def upgrade_deletes_no_referenced_object(
             users = [
                 f"{obj.kind} {key_of(obj)}"
                 for obj in stored
-                if not is_deleting(obj) and controller_of(obj) is None and refers_to(obj, gone)
+                if not is_deleting(obj)
+                and controller_of(obj) is None
+                and depends_on_object(obj, gone)
             ]
             if users:
                 more = f" and {len(users) - 3:,} more" if len(users) > 3 else ""
@@ -129,11 +131,11 @@ def upgrade_deletes_no_referenced_object(
                 yield f"{gone.kind} {key_of(gone)} is deleted while in use by {names}"
 
 
-def refers_to(obj: Any, other: Any) -> bool:
+def depends_on_object(obj: Any, other: Any) -> bool:
     """Return whether ``obj`` needs ``other``."""
     name, space = other.metadata.name, other.metadata.namespace
     if other.kind == "Namespace":
-        return obj.metadata.namespace == name and obj.kind in (*_POD_OWNERS, "Service")
+        return obj.metadata.namespace == name and obj.kind in (*_POD_OWNER_KINDS, "Service")
     if other.kind == "CustomResourceDefinition":
         return bool(obj.kind == f"{other.spec.names.kind}.{other.spec.group}")
     if obj.kind in ("RoleBinding", "ClusterRoleBinding"):
@@ -147,8 +149,10 @@ def refers_to(obj: Any, other: Any) -> bool:
         claims = (each.get("spec") or {} for each in obj.spec.volume_claim_templates)
         return any(each.get("storageClassName") == name for each in claims)
     if obj.kind == "Ingress":
-        return other.kind == Service.kind and any(w.service == key_of(other) for w in ways_of(obj))
-    pod = _template_pod(obj) if obj.kind in _POD_OWNERS else None
+        return other.kind == Service.kind and any(
+            w.service == key_of(other) for w in ingress_routes(obj)
+        )
+    pod = _pod_from_template(obj) if obj.kind in _POD_OWNER_KINDS else None
     if pod is None:
         return False
     if other.kind == Service.kind:
@@ -156,37 +160,37 @@ def refers_to(obj: Any, other: Any) -> bool:
             space,
             name,
         )
-        return is_governing or _calls(pod, other)
-    return any(each.name == f"{other.kind} {key_of(other)}" for each in _needs(pod))
+        return is_governing or _references_service_host(pod, other)
+    return any(each.name == f"{other.kind} {key_of(other)}" for each in _required_references(pod))
 
 
-def _template_pod(obj: Any) -> Pod:
+def _pod_from_template(obj: Any) -> Pod:
     if isinstance(obj, Pod):
         return obj
     spec = obj.spec.job_template.spec if obj.kind == "CronJob" else obj.spec
     return Pod(obj.metadata, spec.template.spec)
 
 
-def _needs(pod: Pod) -> Iterator[Reference]:
+def _required_references(pod: Pod) -> Iterator[ConfigReference]:
     """Yield the objects without which the pod cannot be created or started."""
     space, fields = pod.metadata.namespace, pod.spec.rest
-    yield from (each for each in in_volumes(pod) if not each.optional)
+    yield from (each for each in volume_references(pod) if not each.optional)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        yield from (each for each in in_environment(pod, container) if not each.optional)
+        yield from (each for each in env_references(pod, container) if not each.optional)
     for volume in fields.get("volumes") or ():
         if claim := volume.get("persistentVolumeClaim"):
-            yield Reference("PersistentVolumeClaim", f"{space}/{claim.get('claimName')}")
+            yield ConfigReference("PersistentVolumeClaim", f"{space}/{claim.get('claimName')}")
     if (account := fields.get("serviceAccountName") or "default") != "default":
-        yield Reference("ServiceAccount", f"{space}/{account}")
+        yield ConfigReference("ServiceAccount", f"{space}/{account}")
     for name, kind in (
         ("priorityClassName", "PriorityClass"),
         ("runtimeClassName", "RuntimeClass"),
     ):
         if fields.get(name):
-            yield Reference(kind, fields[name])
+            yield ConfigReference(kind, fields[name])
 
 
-def _calls(pod: Pod, service: Service) -> bool:
+def _references_service_host(pod: Pod, service: Service) -> bool:
     """Return whether a variable or an argument of the pod has the Service as a host."""
     name, space = re.escape(service.metadata.name), re.escape(service.metadata.namespace)
     host = rf"(?<![\w.-]){name}\.{space}(\.svc|(?![\w.-]))"
@@ -211,7 +215,7 @@ def upgrade_hook_dependencies_already_exist(
         hook = seen.request.obj if isinstance(seen.request, Create) else None
         if seen.process != KUBECTL or hook is None or hook.kind not in ("Job", Pod.kind):
             continue
-        for each in _needs(_template_pod(hook)):
+        for each in _required_references(_pod_from_template(hook)):
             lead, found = (
                 f"{hook.kind} {key_of(hook)} needs",
                 after.stored_object(each.kind, each.key),
@@ -235,12 +239,16 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
     A paused, OnDelete or partitioned rollout only needs its pods to be ready.
     """
     for owner in long_running_workloads(plane):
-        wanted, updated, ready, total = _progress(owner)
+        wanted, updated, ready, total = _rollout_counts(owner)
         is_seen = owner.status.observed_generation >= owner.metadata.generation
-        if is_seen and ready >= wanted and (_is_held(owner) or updated >= max(wanted, total)):
+        if (
+            is_seen
+            and ready >= wanted
+            and (_is_rollout_on_hold(owner) or updated >= max(wanted, total))
+        ):
             continue
         name = f"{owner.kind} {key_of(owner)}"
-        yield state(f"{name} {STALLS_SUFFIX}", about=name)
+        yield attach_facts(f"{name} {STALLED_ROLLOUT_SUFFIX}", about=name)
         yield f"{updated} of {wanted:,} pods are updated, and {ready} pods are ready"
         pods = [
             pod
@@ -253,7 +261,7 @@ def upgrade_rollouts_complete(plane: ControlPlane, refused: RejectionsByWorkload
         yield from (why,) if why else explain_missing_pods(plane, pods)
 
 
-def _progress(owner: Any) -> tuple[int, int, int, int]:
+def _rollout_counts(owner: Any) -> tuple[int, int, int, int]:
     """Return the numbers of desired, updated, ready and existing pods."""
     status = owner.status
     if owner.kind == "DaemonSet":
@@ -263,7 +271,7 @@ def _progress(owner: Any) -> tuple[int, int, int, int]:
     return owner.spec.replicas, updated, status.ready_replicas, status.replicas
 
 
-def _is_held(owner: Any) -> bool:
+def _is_rollout_on_hold(owner: Any) -> bool:
     strategy = getattr(owner.spec, "update_strategy", None)
     if strategy is None:
         return bool(getattr(owner.spec, "paused", False))

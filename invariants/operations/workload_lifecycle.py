@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    state,
+    attach_facts,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
@@ -23,7 +23,7 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 
 CRON_JOB_OBSERVATION_SECONDS = 330
 """Seconds for which a CronJob that runs every minute is observed before it is checked."""
@@ -53,7 +53,7 @@ def apply_does_not_undo_hpa_scale_up(
             if scaler.metadata.namespace == seen.obj.metadata.namespace and (
                 (target.kind, target.name) == (seen.kind, seen.obj.metadata.name)
             ):
-                yield _about(
+                yield _message_about(
                     f"{seen.kind} {seen.key}",
                     f"loses {had - has:,} of {had:,} pods under full load",
                 )
@@ -73,7 +73,7 @@ def drain_evicts_only_controller_managed_pods(
         if seen.kind != Pod.kind or seen.by != KUBECTL or seen.before is None:
             continue
         if controller_of(seen.obj) is None and not is_terminal(seen.before):
-            yield _about(f"Pod {seen.key}", "is not recreated")
+            yield _message_about(f"Pod {seen.key}", "is not recreated")
             yield "it has no controller"
 
 
@@ -96,22 +96,30 @@ def hung_job_is_eventually_terminated(plane: ControlPlane) -> Iterator[str]:
             continue
         owner = controller_of(job)
         if owner is None:
-            yield _about(f"Job {key_of(job)}", "runs indefinitely if one of its containers hangs")
+            yield _message_about(
+                f"Job {key_of(job)}", "runs indefinitely if one of its containers hangs"
+            )
         else:
             by_owner.setdefault(owner.uid, []).append(job)
     for cron_job in hanging:
         if not isinstance(cron_job, CronJob):
             continue
         if plane.clock - cron_job.metadata.creation_timestamp < CRON_JOB_OBSERVATION_SECONDS:
-            yield _about(f"CronJob {key_of(cron_job)}", "has not been simulated for long enough")
+            yield _message_about(
+                f"CronJob {key_of(cron_job)}", "has not been simulated for long enough"
+            )
             continue
         running = by_owner.get(cron_job.metadata.uid, ())
         policy = cron_job.spec.concurrency_policy
         if policy == "Allow" and len(running) > 2:
-            yield _about(f"CronJob {key_of(cron_job)}", "keeps starting Jobs while none finishes")
+            yield _message_about(
+                f"CronJob {key_of(cron_job)}", "keeps starting Jobs while none finishes"
+            )
             yield f"{format_count(len(running), 'Job')} are running concurrently"
-        elif policy == "Forbid" and any(_is_old(plane, job) for job in running):
-            yield _about(f"CronJob {key_of(cron_job)}", "never runs again if one of its Jobs hangs")
+        elif policy == "Forbid" and any(_is_long_running_job(plane, job) for job in running):
+            yield _message_about(
+                f"CronJob {key_of(cron_job)}", "never runs again if one of its Jobs hangs"
+            )
             yield "concurrencyPolicy: Forbid skips new Jobs until the previous one finishes"
 
 
@@ -122,11 +130,11 @@ def _hanging_jobs(plane: ControlPlane) -> tuple[Job | CronJob, ...]:
     return tuple(
         obj
         for obj, spec in (*jobs, *cron_jobs)
-        if spec.template.annotations.get(EXIT_CODES) == HANGS
+        if spec.template.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
     )
 
 
-def _is_old(plane: ControlPlane, job: Job) -> bool:
+def _is_long_running_job(plane: ControlPlane, job: Job) -> bool:
     return plane.clock - job.metadata.creation_timestamp > 150
 
 
@@ -180,12 +188,14 @@ def workload_pods_are_not_replaced_endlessly(
         owner_object = after.stored_object(owner.kind, f"{space}/{owner.name}")
         top = (owner_object and controller_of(owner_object)) or owner
         fate = f"fails ({seen.obj.status.reason})" if is_terminal(seen.obj) else "is evicted"
-        yield _about(f"{top.kind} {space}/{top.name}", "replaces its pods in an endless loop")
+        yield _message_about(
+            f"{top.kind} {space}/{top.name}", "replaces its pods in an endless loop"
+        )
         yield (
             f"pod {seen.key} {fate} on node {seen.obj.spec.node_name}, like the pods that it "
             "replaced"
         )
 
 
-def _about(name: str, predicate: str) -> str:
-    return state(f"{name} {predicate}", about=name)
+def _message_about(name: str, predicate: str) -> str:
+    return attach_facts(f"{name} {predicate}", about=name)

@@ -13,10 +13,10 @@ from wavetank.invariants.own.tracking import (
     find_requesting_program,
 )
 from wavetank.invariants.own.trial_restart import run_trial_restart
-from wavetank.model.api.kinds import owners_kind, store_key_of
+from wavetank.model.api.kinds import owner_reference_kind, store_key_of
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Response
-from wavetank.model.client.process import Running
+from wavetank.model.client.process import RunningProgram
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -37,11 +37,11 @@ def controller_deletes_only_owned_objects(
     """A controller deletes only objects that it has created or owns."""
     for seen in observed:
         controller = controller_for_process(seen.by)
-        if controller is None or not _is_deletion(seen):
+        if controller is None or not _is_first_deletion(seen):
             continue
         kind, known = controller.reconciles, made.get(seen.uid)
         owners = seen.before.metadata.owner_references
-        is_owned = any(owners_kind(each) == kind for each in owners) or seen.kind == kind
+        is_owned = any(owner_reference_kind(each) == kind for each in owners) or seen.kind == kind
         if not is_owned and (known is None or known.by != controller.name):
             yield (
                 f"{controller.name} deletes {seen.kind} {seen.key}, which it did not create and "
@@ -55,7 +55,7 @@ def controller_never_deletes_recreated_object(
 ) -> Iterator[str]:
     """A controller deletes the object that it read, not a newer object with the same name."""
     for seen in observed:
-        if controller_for_process(seen.by) is None or not _is_deletion(seen):
+        if controller_for_process(seen.by) is None or not _is_first_deletion(seen):
             continue
         running = find_requesting_program(before, seen)
         if running is None or not isinstance(seen.request, Delete) or seen.request.uid is not None:
@@ -92,7 +92,7 @@ def controller_preserves_foreign_finalizers(
                 )
 
 
-def _observed_uids(running: Running, kind: str, key: str) -> tuple[str, ...]:
+def _observed_uids(running: RunningProgram, kind: str, key: str) -> tuple[str, ...]:
     """Return the UIDs that a program has seen for this key, in its cache or in API responses."""
     views = [each for each in running.waiting.arguments if isinstance(each, View)]
     cached = [view.get(kind, key) for view in views if kind in view.kinds]
@@ -104,7 +104,7 @@ def _observed_uids(running: Running, kind: str, key: str) -> tuple[str, ...]:
     )
 
 
-def _is_deletion(seen: ApiEvent) -> bool:
+def _is_first_deletion(seen: ApiEvent) -> bool:
     """Return whether the event is the first request to delete the object."""
     if seen.before is None or is_deleting(seen.before):
         return False

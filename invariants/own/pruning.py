@@ -8,10 +8,10 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.own.sources import PRUNING_SOURCE
 from wavetank.invariants.own.tracking import controller_for_process
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.api.structural.prune_and_default import read
+from wavetank.model.api.structural.prune_and_default import prune_and_default_object
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
@@ -38,7 +38,7 @@ def controller_writes_only_fields_in_crd_schema(
 
 def _pruned_fields(plane: ControlPlane, obj: CustomResource) -> Iterator[str]:
     for definition in plane.objects(CustomResourceDefinition.kind):
-        for names, row in defined_kinds(definition):
+        for names, row in kinds_from_crd(definition):
             if names == (obj.api_version, obj.custom_kind) and row.schema is not None:
                 data = {name: part for name, part in encode_object(obj).items() if part}
-                yield from read(data, row.schema)[1]
+                yield from prune_and_default_object(data, row.schema)[1]

@@ -54,7 +54,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 
@@ -127,7 +127,7 @@ def controller_does_not_loop_on_own_writes(
 # -- level triggering ---------------------------------------------------------------------------
 
 
-@once
+@memoize_last_call
 def _cached_trial_restart(controller: Controller, plane: ControlPlane) -> TrialResult:
     return run_trial_restart(controller, plane)
 
@@ -282,7 +282,7 @@ def _existing_objects(
             yield each, obj
 
 
-@once
+@memoize_last_call
 def _trial_from_scratch(
     controller: Controller, plane: ControlPlane, made: CreatedObjects
 ) -> TrialResult:

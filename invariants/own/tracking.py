@@ -15,10 +15,10 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.client.process import Running
+from wavetank.model.client.process import RunningProgram
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -60,7 +60,7 @@ def registered_controllers() -> Mapping[ProcessName, Controller]:
 
 def controller_for_process(process: str) -> Controller | None:
     """Return the user-supplied controller that runs as this process, or None."""
-    return _registered.get(component_of(ProcessName(process)))
+    return _registered.get(component_name_of(ProcessName(process)))
 
 
 @frozen
@@ -120,13 +120,13 @@ def belongings(
     return made.set(seen.uid, evolve(known, is_changed=True))
 
 
-Finalizers = FrozenMap[str, ProcessName]
+FinalizerOwners = FrozenMap[str, ProcessName]
 
 
-@ghost("kube", start=lambda plane: Finalizers(), sees=(ApiEvent,))
+@ghost("kube", start=lambda plane: FinalizerOwners(), sees=(ApiEvent,))
 def finalizers(
-    put_on: Finalizers, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Finalizers:
+    put_on: FinalizerOwners, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> FinalizerOwners:
     """The finalizers that user-supplied controllers have added, each with its controller."""
     controller = controller_for_process(seen.by)
     if controller is None or seen.before is None:
@@ -141,7 +141,7 @@ def desired_state_of(obj: Any) -> tuple[Any, ...]:
     return tuple(getattr(obj, name) for name in names if name not in ("metadata", "status"))
 
 
-def find_requesting_program(before: ControlPlane, seen: ApiEvent) -> Running | None:
+def find_requesting_program(before: ControlPlane, seen: ApiEvent) -> RunningProgram | None:
     """Return the program that requested this write, or None if it is no longer running."""
     process = before.processes.get(ProcessName(seen.by))
     programs = () if process is None else process.running.values()
@@ -227,7 +227,7 @@ def changes_in_a_row(
 ) -> WriteStreaks:
     """For each user-supplied controller, the last object it wrote and how many times in a row."""
     for name, controller in _registered.items():
-        if component_of(ProcessName(seen.by)) == name:
+        if component_name_of(ProcessName(seen.by)) == name:
             obj = f"{seen.kind} {key_of(seen.obj)}"
             last = rows.get(name)
             since = after.clock - (0 if is_periodic(name) else TIMER_INTERVAL_SECONDS)

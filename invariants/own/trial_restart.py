@@ -9,15 +9,15 @@ from __future__ import annotations
 from functools import lru_cache
 
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
-from wavetank.model.assembled.kube import kube_layer
+from wavetank.model.assembled.kube import kube_model
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.processes import crash, start_process, with_process
+from wavetank.model.cluster.processes import crash_process, start_process, with_process
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Model
 from wavetank.model.program import ProgramError
 from wavetank.model.values import frozen
@@ -37,8 +37,8 @@ class TrialResult:
 
 
 @lru_cache(maxsize=16)
-def _single_controller_layer(controller: Same[Controller]) -> Model[ControlPlane]:
-    return kube_layer((controller.it,), ())
+def _single_controller_model(controller: IdentityKey[Controller]) -> Model[ControlPlane]:
+    return kube_model((controller.it,), ())
 
 
 def run_trial_restart(
@@ -65,16 +65,16 @@ def run_trial_restart(
         cut=(),
         stalled=(),
     )
-    plane = crash(plane, controller)
+    plane = crash_process(plane, controller)
     plane = with_process(plane, evolve(plane.processes[name], candidacy=None))
     plane = start_process(plane, controller)
-    layer, work, changes = _single_controller_layer(Same(controller)), CatchUp(name), []
+    model, work, changes = _single_controller_model(IdentityKey(controller)), CatchUp(name), []
     try:
         for _ in range(turns):
-            if layer.why_not(plane, work) is not None:
+            if model.why_not(plane, work) is not None:
                 break
-            for _, transition in layer.transitions(plane, work):
-                plane = transition.world
+            for _, transition in model.transitions(plane, work):
+                plane = transition.state
                 changes += [each for each in transition.observed if isinstance(each, ApiEvent)]
     except ProgramError:
         pass  # reported with its source line when it occurs in a real run

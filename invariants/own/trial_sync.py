@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable
 
-from wavetank.model.assembled.kube import STOCK, cast_of
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
-from wavetank.model.cluster import processes
-from wavetank.model.cluster import request_handling as handling
+from wavetank.model.cluster import processes, request_handling
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
@@ -21,15 +20,15 @@ from wavetank.model.semantic_types import ProcessName
 MAX_REQUESTS = 50
 """Maximum number of requests that a trial sends in search of a write."""
 
-_BUILT_IN = cast_of(STOCK, ())
+_BUILT_IN_CONTROLLERS = build_controller_registry(DEFAULT_CONTROLLERS, ())
 
 
 def built_in_controller(name: ProcessName) -> Controller:
     """Return the default controller for a process name. Raises ``KeyError`` if there is none."""
-    return _BUILT_IN[name]
+    return _BUILT_IN_CONTROLLERS[name]
 
 
-def is_built_in(controller: Controller) -> bool:
+def is_built_in_controller(controller: Controller) -> bool:
     """Return whether this is a default controller, and not a replacement of the same name."""
     try:
         default = built_in_controller(controller.name)
@@ -42,7 +41,7 @@ def is_built_in(controller: Controller) -> bool:
     )
 
 
-def keys_on_add(
+def keys_enqueued_on_add(
     controller: Controller, view: View, kind: str, keys: Iterable[str]
 ) -> list[Hashable]:
     """Return the work queue keys that the controller enqueues when it first sees these objects."""
@@ -51,7 +50,9 @@ def keys_on_add(
     return [key for event in events for key in controller.keys(view, event)]
 
 
-def first_write(controller: Controller, plane: ControlPlane, key: Hashable) -> ApiEvent | None:
+def first_write_of_sync(
+    controller: Controller, plane: ControlPlane, key: Hashable
+) -> ApiEvent | None:
     """Return the first change to the store that a sync of this key would make now, or None.
 
     The process must have no running program, and its API server must be up to date.
@@ -59,12 +60,14 @@ def first_write(controller: Controller, plane: ControlPlane, key: Hashable) -> A
     name = controller.name
     plane = processes.with_process(plane, evolve(plane.processes[name], queue=(key,)))
     try:
-        step = processes.reconcile(plane, controller, "")
+        step = processes.start_reconcile(plane, controller, "")
         for _ in range(MAX_REQUESTS):
-            unsent = step.world.processes[name].unsent()
+            unsent = step.state.processes[name].unsent()
             if not unsent:
                 break
-            step = handling.send(evolve(step.world, etcd=None), controller, unsent[0])
+            step = request_handling.advance_request_handler(
+                evolve(step.state, etcd=None), controller, unsent[0]
+            )
             for seen in step.observed:
                 if isinstance(seen, ApiEvent):
                     return seen

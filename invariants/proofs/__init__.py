@@ -51,25 +51,31 @@ class ProvedPart(NamedTuple):
         )
 
 
-_FIXED = "fixed membership"
-_ONE_LEADER = ProvedPart("raft", "at most one member is elected in a term", _FIXED)
+_FIXED_MEMBERSHIP_LIMIT = "fixed membership"
+_ELECTION_SAFETY_PART = ProvedPart(
+    "raft", "at most one member is elected in a term", _FIXED_MEMBERSHIP_LIMIT
+)
 
 PROVED_PARTS = {
-    "election_safety": _ONE_LEADER,
-    "raft_one_leader_per_term": _ONE_LEADER,
-    "raft_one_vote_per_term": ProvedPart("raft", "a member sends one vote in a term", _FIXED),
+    "election_safety": _ELECTION_SAFETY_PART,
+    "raft_one_leader_per_term": _ELECTION_SAFETY_PART,
+    "raft_one_vote_per_term": ProvedPart(
+        "raft", "a member sends one vote in a term", _FIXED_MEMBERSHIP_LIMIT
+    ),
     "log_matching": ProvedPart(
         "raft",
         "logs with the same term at an index agree up to it",
-        f"{_FIXED}; only logs on disk, not snapshots",
+        f"{_FIXED_MEMBERSHIP_LIMIT}; only logs on disk, not snapshots",
     ),
     "leader_completeness": ProvedPart(
-        "raft", "every later leader has each committed entry", f"{_FIXED}; not snapshots"
+        "raft",
+        "every later leader has each committed entry",
+        f"{_FIXED_MEMBERSHIP_LIMIT}; not snapshots",
     ),
     "state_machine_safety": ProvedPart(
         "raft",
         "no two members apply different values at an index, if each applies the leader's entries",
-        f"{_FIXED}; not order, gaps or snapshots",
+        f"{_FIXED_MEMBERSHIP_LIMIT}; not order, gaps or snapshots",
     ),
     "replicaset_converges_to_desired_replicas": ProvedPart(
         "replicas",

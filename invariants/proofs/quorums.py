@@ -24,32 +24,34 @@ PROOF = quorums = Proof(
     outside=("the model's quorum code, except as the refinement of raft exercises it",),
 )
 
-SETS = ("old", "new", "a", "b")
-REGIONS = {
+SERVER_SET_NAMES = ("old", "new", "a", "b")
+VENN_REGIONS = {
     "_".join(("in", *(name for name in names if name))): {name for name in names if name}
-    for names in product(*((name, "") for name in SETS))
+    for names in product(*((name, "") for name in SERVER_SET_NAMES))
     if any(names)
 }
 """The sets that contain each region: ``in_old_a`` counts the servers in exactly ``old`` and
 ``a``.
 """
 
-for region in REGIONS:
+for region in VENN_REGIONS:
     quorums.constant(region, INT)
 quorums.variable("both_decided", BOOL)
 
 
-def size(s: State, contains: Callable[[set[str]], bool]) -> Expr:
-    return sum(getattr(s, region) for region, sets in REGIONS.items() if contains(sets))
+def count_servers(s: State, contains: Callable[[set[str]], bool]) -> Expr:
+    return sum(getattr(s, region) for region, sets in VENN_REGIONS.items() if contains(sets))
 
 
 def is_majority(s: State, supporters: str, voters: str) -> Expr:
-    return 2 * size(s, lambda sets: {supporters, voters} <= sets) > size(s, lambda x: voters in x)
+    return 2 * count_servers(s, lambda sets: {supporters, voters} <= sets) > count_servers(
+        s, lambda x: voters in x
+    )
 
 
 @quorums.axiom()
 def sizes_are_natural(s: State) -> Expr:
-    return reduce(and_, (getattr(s, region) >= 0 for region in REGIONS))
+    return reduce(and_, (getattr(s, region) >= 0 for region in VENN_REGIONS))
 
 
 @quorums.initially()
@@ -75,7 +77,9 @@ def decide_in_and_around_a_joint_configuration(s: State) -> None:
 
 @quorums.action()
 def decide_across_a_single_change(s: State) -> None:
-    s.require("one voter differs", size(s, lambda sets: ("old" in sets) != ("new" in sets)) <= 1)
+    s.require(
+        "one voter differs", count_servers(s, lambda sets: ("old" in sets) != ("new" in sets)) <= 1
+    )
     s.require("a is a majority of the old voters", is_majority(s, "a", "old"))
     s.require("b is a majority of the new voters", is_majority(s, "b", "new"))
     s.both_decided = True
@@ -83,7 +87,7 @@ def decide_across_a_single_change(s: State) -> None:
 
 @quorums.invariant()
 def quorums_intersect(s: State) -> Expr:
-    return implies(s.both_decided, size(s, lambda sets: {"a", "b"} <= sets) > 0)
+    return implies(s.both_decided, count_servers(s, lambda sets: {"a", "b"} <= sets) > 0)
 
 
 quorums.bug(

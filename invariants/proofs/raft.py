@@ -76,16 +76,16 @@ def has_leader(s: State, w: Expr) -> Expr:
     return s.leader_log(w, Index.zero, Term.zero)
 
 
-def follows(p: Expr, i: Expr) -> Expr:
+def is_next_index(p: Expr, i: Expr) -> Expr:
     """i = p + 1."""
     return (p < i) & forall([Index], lambda j: (j <= p) | (i <= j))
 
 
-def ends_with(s: State, n: Expr, i: Expr, t: Expr) -> Expr:
+def log_ends_with(s: State, n: Expr, i: Expr, t: Expr) -> Expr:
     return s.log(n, i, t) & forall([Index, Term], lambda j, u: (j <= i) | ~s.log(n, j, u))
 
 
-def has_left(s: State, n: Expr, t: Expr) -> Expr:
+def has_left_term(s: State, n: Expr, t: Expr) -> Expr:
     """The member's term is above t."""
     return s.reached(n, t) & ~s.term(n, t)
 
@@ -122,7 +122,7 @@ def enter_term(s: State, n: Expr, t: Expr) -> None:
 
 @raft.action(Node, Term, Index, Term)
 def campaign(s: State, c: Expr, t: Expr, last: Expr, last_term: Expr) -> None:
-    s.require("the request names the last entry on disk", ends_with(s, c, last, last_term))
+    s.require("the request names the last entry on disk", log_ends_with(s, c, last, last_term))
     enter_term(s, c, t)
     s.candidate[c] = True
     s.voted_for[c, c] = True
@@ -136,7 +136,7 @@ def vote(s: State, n: Expr, c: Expr, t: Expr, i: Expr, u: Expr, own_i: Expr, own
     s.require("the candidate asked", s.requested(c, t, i, u))
     s.require("the voter is in that term", s.term(n, t))
     s.require("it has voted for no other", forall([Node], lambda d: (d == c) | ~s.voted_for(n, d)))
-    s.require("it compares its last entry", ends_with(s, n, own_i, own_u))
+    s.require("it compares its last entry", log_ends_with(s, n, own_i, own_u))
     s.require("the candidate is up to date", (u > own_u) | ((u == own_u) & (i >= own_i)))
     s.voted_for[n, c] = True
     s.voted[n, t, c] = True
@@ -183,10 +183,10 @@ def append(s: State, n: Expr, w: Expr, p: Expr, p_term: Expr, i: Expr, t: Expr) 
 
     Its term may still be below w: etcd writes entries before the term, and can crash in between.
     """
-    s.require("the leader is not stale", ~has_left(s, n, w))
+    s.require("the leader is not stale", ~has_left_term(s, n, w))
     s.require(
         "the leader has both entries",
-        follows(p, i) & s.leader_log(w, p, p_term) & s.leader_log(w, i, t),
+        is_next_index(p, i) & s.leader_log(w, p, p_term) & s.leader_log(w, i, t),
     )
     s.require("the previous entry matches", s.log(n, p, p_term))
     s.require("the entry is new", ~s.log(n, i, t))
@@ -301,7 +301,9 @@ def roles_agree_with_history(s: State, n: Expr, t: Expr) -> Expr:
 
 @raft.invariant(Node, Term, Index, Term)
 def candidates_keep_their_log(s: State, c: Expr, t: Expr, i: Expr, u: Expr) -> Expr:
-    return implies(s.candidate(c) & s.term(c, t) & s.requested(c, t, i, u), ends_with(s, c, i, u))
+    return implies(
+        s.candidate(c) & s.term(c, t) & s.requested(c, t, i, u), log_ends_with(s, c, i, u)
+    )
 
 
 @raft.invariant(Node, Term, Index, Term, Node)
@@ -356,12 +358,12 @@ def leader_logs_match_their_source(s: State, w: Expr, i: Expr, t: Expr, j: Expr,
 # The inductive invariant: commitment. An entry can be lost only if it can never be committed.
 
 
-def is_doomed(s: State, i: Expr, t: Expr) -> Expr:
+def is_never_committable(s: State, i: Expr, t: Expr) -> Expr:
     """Every quorum has a member that left term t without acknowledging the entry (i, t)."""
     return forall(
         [Quorum],
         lambda q: exists(
-            [Node], lambda n: s.member(n, q) & has_left(s, n, t) & ~s.acked(n, t, i, t)
+            [Node], lambda n: s.member(n, q) & has_left_term(s, n, t) & ~s.acked(n, t, i, t)
         ),
     )
 
@@ -374,7 +376,7 @@ def acks_name_leader_entries(s: State, n: Expr, w: Expr, i: Expr, t: Expr) -> Ex
 @raft.invariant(Index, Term)
 def members_keep_what_they_acked(s: State, i: Expr, t: Expr) -> Expr:
     kept = forall([Node], lambda n: implies(s.acked(n, t, i, t), s.log(n, i, t)))
-    return kept | is_doomed(s, i, t)
+    return kept | is_never_committable(s, i, t)
 
 
 @raft.invariant(Index, Term)
@@ -383,13 +385,13 @@ def candidates_have_what_their_voters_acked(s: State, i: Expr, t: Expr) -> Expr:
         backs = s.acked(n, t, i, t) & (t < u) & s.voted(n, u, c)
         return implies(backs & s.candidate(c) & s.term(c, u), s.log(c, i, t))
 
-    return forall([Node, Node, Term], has_it) | is_doomed(s, i, t)
+    return forall([Node, Node, Term], has_it) | is_never_committable(s, i, t)
 
 
 @raft.invariant(Index, Term)
 def later_leaders_have_every_entry(s: State, i: Expr, t: Expr) -> Expr:
     kept = forall([Term], lambda w: implies((t < w) & has_leader(s, w), s.leader_log(w, i, t)))
-    return kept | is_doomed(s, i, t)
+    return kept | is_never_committable(s, i, t)
 
 
 @raft.invariant(Term, Index)

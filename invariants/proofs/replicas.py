@@ -9,7 +9,13 @@ linear integer arithmetic.
 from __future__ import annotations
 
 from wavetank.invariants.proofs.language.interpreter import Execution
-from wavetank.invariants.proofs.language.logic import INT, Expr, distance, maximum, minimum
+from wavetank.invariants.proofs.language.logic import (
+    INT,
+    Expr,
+    absolute_difference,
+    maximum,
+    minimum,
+)
 from wavetank.invariants.proofs.language.system import Proof, State
 
 PROOF = replicas = Proof(
@@ -91,11 +97,11 @@ def observe_deletion(s: State) -> None:
     s.expected -= 1
 
 
-def requests(s: State) -> Expr:
+def pending_requests(s: State) -> Expr:
     return s.to_create + s.to_delete
 
 
-def events(s: State) -> Expr:
+def unobserved_events(s: State) -> Expr:
     return s.unseen_creations + s.unseen_deletions
 
 
@@ -112,7 +118,7 @@ def the_cache_lags_by_its_events(s: State) -> Expr:
 
 @replicas.invariant()
 def expectations_cover_the_lag(s: State) -> Expr:
-    return s.expected == requests(s) + events(s)
+    return s.expected == pending_requests(s) + unobserved_events(s)
 
 
 @replicas.invariant()
@@ -124,8 +130,8 @@ def requests_do_not_overshoot(s: State) -> Expr:
 
 def remaining_steps(s: State) -> Expr:
     """Each pod of the difference takes a sync, a request and an event."""
-    not_requested = distance(s.pods, s.desired) - requests(s)
-    return 3 * not_requested + 2 * requests(s) + events(s)
+    not_requested = absolute_difference(s.pods, s.desired) - pending_requests(s)
+    return 3 * not_requested + 2 * pending_requests(s) + unobserved_events(s)
 
 
 replicas.progress(lambda s: s.pods == s.desired, remaining_steps, fair=tuple(replicas.actions))

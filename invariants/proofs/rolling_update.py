@@ -10,7 +10,13 @@ integer arithmetic.
 from __future__ import annotations
 
 from wavetank.invariants.proofs.language.interpreter import Execution
-from wavetank.invariants.proofs.language.logic import INT, Expr, distance, maximum, minimum
+from wavetank.invariants.proofs.language.logic import (
+    INT,
+    Expr,
+    absolute_difference,
+    maximum,
+    minimum,
+)
 from wavetank.invariants.proofs.language.system import Proof, State
 
 PROOF = rollout = Proof(
@@ -48,13 +54,13 @@ def statuses_are_within_specs(s: State) -> Expr:
     return new_is_within & (s.old_available >= 0) & (s.old_available <= s.old)
 
 
-def next_size(s: State) -> Expr:
+def new_replica_set_size(s: State) -> Expr:
     """``NewRSNewReplicas``."""
     room = s.replicas + s.max_surge - (s.new + s.old)
     return minimum(s.replicas, s.new + maximum(0, room))
 
 
-def resize(s: State, new: Expr, old: Expr) -> None:
+def resize_replica_sets(s: State, new: Expr, old: Expr) -> None:
     """Set the sizes, and state the bounds that every step of the controller must keep."""
     total, available = s.new + s.old, s.new_available + s.old_available
     usable = s.new_available + s.old
@@ -74,8 +80,8 @@ def resize(s: State, new: Expr, old: Expr) -> None:
 
 @rollout.action()
 def scale_new(s: State) -> None:
-    s.require("the new ReplicaSet can be scaled", next_size(s) != s.new)
-    resize(s, next_size(s), s.old)
+    s.require("the new ReplicaSet can be scaled", new_replica_set_size(s) != s.new)
+    resize_replica_sets(s, new_replica_set_size(s), s.old)
 
 
 @rollout.action(INT, INT)
@@ -85,7 +91,7 @@ def scale_old(s: State, unhealthy: Expr, healthy: Expr) -> None:
     budget = s.new + s.old - least - (s.new - s.new_available)
     spare = s.new_available + s.old_available - least
     unavailable = s.old - s.old_available
-    s.require("the new ReplicaSet cannot be scaled", next_size(s) == s.new)
+    s.require("the new ReplicaSet cannot be scaled", new_replica_set_size(s) == s.new)
     s.require("some pod is removed", unhealthy + healthy > 0)
     s.require("the cleanup stays within the budget", unhealthy <= budget)
     s.require(
@@ -96,7 +102,7 @@ def scale_old(s: State, unhealthy: Expr, healthy: Expr) -> None:
         "exactly the spare available pods are removed",
         healthy == minimum(s.old_available, maximum(0, spare)),
     )
-    resize(s, s.new, s.old - unhealthy - healthy)
+    resize_replica_sets(s, s.new, s.old - unhealthy - healthy)
 
 
 @rollout.action()
@@ -121,7 +127,7 @@ def pods_fail(s: State, new: Expr, old: Expr) -> None:
 
 rollout.progress(
     goal=lambda s: (s.new == s.replicas) & (s.new_available == s.replicas) & (s.old == 0),
-    rank=lambda s: 2 * distance(s.new, s.replicas) + (s.new - s.new_available) + s.old,
+    rank=lambda s: 2 * absolute_difference(s.new, s.replicas) + (s.new - s.new_available) + s.old,
     fair=("scale_new", "scale_old", "new_pod_becomes_available"),
     faults=("pods_fail",),
 )

@@ -19,13 +19,13 @@ from wavetank.invariants.raft.quorums import (
     members_of,
     nodes_of,
 )
-from wavetank.model.identity_cache import once
-from wavetank.model.raft.group.application import ValueList
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.raft.group.application import ValueListApplication
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.log import Entry, shared_by
+from wavetank.model.raft.log import Entry, overlapping_entries
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.node import NO_MEMBER, Node, Role
 from wavetank.model.raft.progress import ProgressState
 from wavetank.model.semantic_types import Index, MemberId
 
@@ -44,13 +44,13 @@ def _node_if_leader(member: Member) -> Node | None:
     return memory.node if memory is not None and memory.node.role is Role.LEADER else None
 
 
-@once
+@memoize_last_call
 def _leaders(members: Members) -> tuple[Node, ...]:
     """Return all current leaders. Cached, because most targets need them for the same state."""
     return tuple([node for node in nodes_of(members) if node.role is Role.LEADER])
 
 
-def _oldest_uncommitted(node: Node) -> Entry | None:
+def _oldest_uncommitted_entry(node: Node) -> Entry | None:
     """Return the leader's first uncommitted entry if it is from an earlier term, otherwise None."""
     entry = node.log.at(node.commit + 1)
     return entry if entry is not None and entry.term < node.term else None
@@ -60,7 +60,7 @@ def _oldest_uncommitted(node: Node) -> Entry | None:
 def raft_leader_has_uncommitted_old_term_entry(member_id: MemberId, member: Member) -> bool:
     """A leader has an uncommitted entry from an earlier term."""
     node = _node_if_leader(member)
-    return node is not None and _oldest_uncommitted(node) is not None
+    return node is not None and _oldest_uncommitted_entry(node) is not None
 
 
 @sometimes("raft", source="Raft paper, figure 8 (b) and (c)", reads=members_of)
@@ -69,7 +69,7 @@ def raft_old_term_entry_could_be_overwritten(members: Members) -> bool:
     term.
     """
     for node in _leaders(members):
-        entry = _oldest_uncommitted(node)
+        entry = _oldest_uncommitted_entry(node)
         if entry is not None and any(
             (member.disk.synced.log.term_at(entry.index) or 0) > entry.term
             for member in members.values()
@@ -82,7 +82,7 @@ def raft_old_term_entry_could_be_overwritten(members: Members) -> bool:
 def raft_old_term_entry_on_majority_uncommitted(members: Members) -> bool:
     """A leader has an uncommitted entry from an earlier term that a majority has persisted."""
     for node in _leaders(members):
-        entry = _oldest_uncommitted(node)
+        entry = _oldest_uncommitted_entry(node)
         if entry is None:
             continue
         have = [
@@ -110,7 +110,7 @@ def raft_logs_diverged(members: Members) -> bool:
     return any(
         ours.term != theirs.term
         for one, two in diverging_pairs(members)
-        for ours, theirs in zip(*shared_by(logs[one], logs[two]), strict=True)
+        for ours, theirs in zip(*overlapping_entries(logs[one], logs[two]), strict=True)
     )
 
 
@@ -172,7 +172,7 @@ def raft_removed_voter_unaware_of_removal(members: Members) -> bool:
 def raft_leadership_transfer_in_progress(member_id: MemberId, member: Member) -> bool:
     """A leadership transfer is in progress."""
     node = _node_if_leader(member)
-    return node is not None and node.transferee != NONE
+    return node is not None and node.transferee != NO_MEMBER
 
 
 @sometimes("raft", source="Raft paper, section 7", needs=_allows_snapshots, each=members_of)
@@ -205,7 +205,7 @@ def _deposed_leaders(members: Members) -> list[Node]:
     ]
 
 
-def _has_a_rival(group: RaftGroup, role: Role) -> bool:
+def _has_later_term_rival(group: RaftGroup, role: Role) -> bool:
     """Return whether reads remain and a leader that can serve them has a rival in a later term."""
     return group.used.get("reads", 0) < group.config.reads and any(
         other.role is role and other.term > node.term
@@ -218,13 +218,13 @@ def _has_a_rival(group: RaftGroup, role: Role) -> bool:
 @sometimes("raft", source="dissertation 6.4", needs=_allows_reads, when=members_of)
 def raft_leader_unaware_of_newer_candidate(group: RaftGroup) -> bool:
     """A leader has committed in its term and is unaware of a candidate in a later term."""
-    return _has_a_rival(group, Role.CANDIDATE)
+    return _has_later_term_rival(group, Role.CANDIDATE)
 
 
 @sometimes("raft", source="dissertation 6.4", needs=_allows_reads, when=members_of)
 def raft_leader_unaware_of_newer_leader(group: RaftGroup) -> bool:
     """A leader has committed in its term and is unaware of a leader in a later term."""
-    return _has_a_rival(group, Role.LEADER)
+    return _has_later_term_rival(group, Role.LEADER)
 
 
 @sometimes("raft", source="dissertation 6.4, step 3", needs=_allows_reads, reads=members_of)
@@ -388,7 +388,7 @@ def _pending_storage_acks(members: Members) -> Iterator[tuple[Node, Message]]:
 
 def _pending_storage_acks_of(member: Member) -> Iterator[tuple[Node, Message]]:
     if member.memory is not None:
-        for message in member.memory.told:
+        for message in member.memory.storage_responses:
             if message.type is MessageType.STORAGE_APPEND_RESP:
                 yield member.memory.node, message
 
@@ -409,15 +409,15 @@ HIGH_FAULT_LIMIT = 4
 """Minimum limit on compactions or reorderings for a run to pursue the long scenarios about them."""
 
 
-def _raft_alone_with(*bounds: str) -> Callable[[RaftGroup], bool]:
+def _raft_only_predicate(*bounds: str) -> Callable[[RaftGroup], bool]:
     """Return a predicate: Raft runs without etcd, and each of these configuration fields is set."""
     return lambda group: (
         all(getattr(group.config, name) for name in bounds)
-        and isinstance(group.members[group.ids[0]].application, ValueList)
+        and isinstance(group.members[group.ids[0]].application, ValueListApplication)
     )
 
 
-def _in_flight(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
+def _in_flight_messages(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, Node]]:
     """Yield in-flight messages of a type with their receivers, omitting those of a stale term."""
     for queue in group.network.queues.values():
         for message in queue:
@@ -427,23 +427,23 @@ def _in_flight(group: RaftGroup, kind: MessageType) -> Iterator[tuple[Message, N
                     yield message, node
 
 
-def _has_unapplied_change(node: Node, index: int) -> bool:
+def _has_unapplied_conf_change(node: Node, index: int) -> bool:
     return any(e.change and e.index <= index for e in node.log.entries_after(node.applied))
 
 
 @sometimes(
-    "raft", source="Raft paper, figure 2: AppendEntries", needs=_raft_alone_with("proposals")
+    "raft", source="Raft paper, figure 2: AppendEntries", needs=_raft_only_predicate("proposals")
 )
 def raft_stale_append_in_flight(group: RaftGroup) -> bool:
     """An append is in flight to a member whose log is already longer and not fully committed."""
     return any(
         node.log.last_index > max(node.commit, message.index + len(message.entries))
-        for message, node in _in_flight(group, MessageType.APP)
+        for message, node in _in_flight_messages(group, MessageType.APP)
     )
 
 
 @sometimes(
-    "raft", source="Raft paper, section 7", needs=_raft_alone_with("snapshots"), when=members_of
+    "raft", source="Raft paper, section 7", needs=_raft_only_predicate("snapshots"), when=members_of
 )
 def raft_compaction_would_force_snapshot(group: RaftGroup) -> bool:
     """A leader would have to send a follower a snapshot if it compacted its log now."""
@@ -455,21 +455,21 @@ def raft_compaction_would_force_snapshot(group: RaftGroup) -> bool:
     )
 
 
-@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_raft_alone_with("snapshots"))
+@sometimes("raft", source="Raft paper, figure 13, step 6", needs=_raft_only_predicate("snapshots"))
 def raft_snapshot_overlaps_uncommitted_entries(group: RaftGroup) -> bool:
     """A snapshot is in flight to a member with an uncommitted entry at or beyond the snapshot's
     index.
     """
     return any(
         message.snapshot and node.log.last_index >= max(message.snapshot.index, node.commit + 1)
-        for message, node in _in_flight(group, MessageType.SNAP)
+        for message, node in _in_flight_messages(group, MessageType.SNAP)
     )
 
 
 @sometimes(
     "raft",
     source="Raft paper, figure 13, step 8",
-    needs=_raft_alone_with("snapshots"),
+    needs=_raft_only_predicate("snapshots"),
     when=members_of,
 )
 def raft_follower_lags_in_log_and_apply(group: RaftGroup) -> bool:
@@ -486,7 +486,7 @@ def raft_follower_lags_in_log_and_apply(group: RaftGroup) -> bool:
 @sometimes(
     "raft",
     source="etcd-io/raft log_unstable.go",
-    needs=_raft_alone_with("snapshots"),
+    needs=_raft_only_predicate("snapshots"),
     each=members_of,
 )
 def raft_snapshot_not_yet_persisted(member_id: MemberId, member: Member) -> bool:
@@ -494,16 +494,22 @@ def raft_snapshot_not_yet_persisted(member_id: MemberId, member: Member) -> bool
     return member.memory is not None and member.memory.node.unstable.snapshot is not None
 
 
-@sometimes("raft", source="dissertation 4.1", needs=_raft_alone_with("changes"), each=members_of)
+@sometimes(
+    "raft", source="dissertation 4.1", needs=_raft_only_predicate("changes"), each=members_of
+)
 def raft_follower_has_unapplied_conf_change(member_id: MemberId, member: Member) -> bool:
     """A follower has a committed configuration change that it has not yet applied."""
     node = None if member.memory is None else member.memory.node
     return (
-        node is not None and node.role is Role.FOLLOWER and _has_unapplied_change(node, node.commit)
+        node is not None
+        and node.role is Role.FOLLOWER
+        and _has_unapplied_conf_change(node, node.commit)
     )
 
 
-@sometimes("raft", source="dissertation 4.3", needs=_raft_alone_with("changes"), each=members_of)
+@sometimes(
+    "raft", source="dissertation 4.3", needs=_raft_only_predicate("changes"), each=members_of
+)
 def raft_follower_is_only_outgoing_voter(member_id: MemberId, member: Member) -> bool:
     """A follower is a voter only in the outgoing half of a joint configuration."""
     node = None if member.memory is None else member.memory.node
@@ -515,7 +521,7 @@ def raft_follower_is_only_outgoing_voter(member_id: MemberId, member: Member) ->
 @sometimes(
     "raft",
     source="dissertation 3.10",
-    needs=_raft_alone_with("changes", "transfers"),
+    needs=_raft_only_predicate("changes", "transfers"),
     each=members_of,
 )
 def raft_transfer_during_conf_change(member_id: MemberId, member: Member) -> bool:
@@ -523,17 +529,17 @@ def raft_transfer_during_conf_change(member_id: MemberId, member: Member) -> boo
     node = None if member.memory is None else member.memory.node
     return (
         node is not None
-        and node.transferee != NONE
-        and _has_unapplied_change(node, node.log.last_index)
+        and node.transferee != NO_MEMBER
+        and _has_unapplied_conf_change(node, node.log.last_index)
     )
 
 
 def _compacts_often(group: RaftGroup) -> bool:
-    return group.config.snapshots >= HIGH_FAULT_LIMIT and _raft_alone_with()(group)
+    return group.config.snapshots >= HIGH_FAULT_LIMIT and _raft_only_predicate()(group)
 
 
 def _reorders_often(group: RaftGroup) -> bool:
-    return group.config.faults.get("reorder", 0) >= HIGH_FAULT_LIMIT and _raft_alone_with(
+    return group.config.faults.get("reorder", 0) >= HIGH_FAULT_LIMIT and _raft_only_predicate(
         "proposals"
     )(group)
 
@@ -541,7 +547,7 @@ def _reorders_often(group: RaftGroup) -> bool:
 @sometimes("raft", source="Raft paper, figure 13", needs=_compacts_often)
 def raft_snapshot_in_flight(group: RaftGroup) -> bool:
     """A snapshot is in flight to a running member that is not in a later term."""
-    return any(_in_flight(group, MessageType.SNAP))
+    return any(_in_flight_messages(group, MessageType.SNAP))
 
 
 @sometimes("raft", source="Raft paper, figure 13, step 6", needs=_compacts_often)
@@ -549,7 +555,7 @@ def raft_obsolete_snapshot_in_flight(group: RaftGroup) -> bool:
     """A snapshot is in flight to a member whose commit index already covers it."""
     return any(
         message.snapshot and message.snapshot.index <= node.commit
-        for message, node in _in_flight(group, MessageType.SNAP)
+        for message, node in _in_flight_messages(group, MessageType.SNAP)
     )
 
 
@@ -570,15 +576,15 @@ def raft_leader_committed_past_in_flight_snapshot(group: RaftGroup) -> bool:
     """
     return any(
         snap.snapshot and response.source == snap.target and leader.commit > snap.snapshot.index
-        for snap, _ in _in_flight(group, MessageType.SNAP)
-        for response, leader in _in_flight(group, MessageType.HEARTBEAT_RESP)
+        for snap, _ in _in_flight_messages(group, MessageType.SNAP)
+        for response, leader in _in_flight_messages(group, MessageType.HEARTBEAT_RESP)
     )
 
 
-_HAS_LATE_REPORTS = _raft_alone_with("late_reports", "snapshots")
+_RAFT_ONLY_LATE_REPORTS = _raft_only_predicate("late_reports", "snapshots")
 
 
-@sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS, when=members_of)
+@sometimes("raft", source="etcd issue 18055", needs=_RAFT_ONLY_LATE_REPORTS, when=members_of)
 def raft_leader_compacted_past_unpersisted_snapshot(group: RaftGroup) -> bool:
     """A member is still persisting a snapshot, and the leader has already compacted past it."""
     nodes = nodes_of(group.members)
@@ -586,11 +592,13 @@ def raft_leader_compacted_past_unpersisted_snapshot(group: RaftGroup) -> bool:
     return any(node.unstable.snapshot and node.log.last_index < begins for node in nodes)
 
 
-@sometimes("raft", source="etcd issue 18055", needs=_HAS_LATE_REPORTS)
+@sometimes("raft", source="etcd issue 18055", needs=_RAFT_ONLY_LATE_REPORTS)
 def raft_second_snapshot_before_first_persisted(group: RaftGroup) -> bool:
     """A snapshot is in flight to a member that has not yet persisted an earlier one."""
     ends = {(node.id, node.unstable.snapshot) for node in nodes_of(group.members)}
-    ends |= {(node.id, each.snapshot) for each, node in _in_flight(group, MessageType.SNAP)}
+    ends |= {
+        (node.id, each.snapshot) for each, node in _in_flight_messages(group, MessageType.SNAP)
+    }
     receivers = [member for member, snapshot in ends if snapshot]
     return len(receivers) > len({*receivers})
 
@@ -626,10 +634,12 @@ def raft_log_conflict_in_compacted_range(group: RaftGroup) -> bool:
     return any(at == leader.log.compacted for leader, _, at in _log_conflicts(group))
 
 
-_HAS_ASYNC_WRITES = _raft_alone_with("async_storage_writes", "proposals", "snapshots")
+_RAFT_ONLY_ASYNC_WRITES = _raft_only_predicate("async_storage_writes", "proposals", "snapshots")
 
 
-@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
+@sometimes(
+    "raft", source="etcd-io/raft log_unstable.go", needs=_RAFT_ONLY_ASYNC_WRITES, when=members_of
+)
 def raft_log_ends_within_peer_unstable_entries(group: RaftGroup) -> bool:
     """One member's log ends within the unstable entries of another member."""
     nodes = nodes_of(group.members)
@@ -638,7 +648,9 @@ def raft_log_ends_within_peer_unstable_entries(group: RaftGroup) -> bool:
     )
 
 
-@sometimes("raft", source="etcd-io/raft log_unstable.go", needs=_HAS_ASYNC_WRITES, when=members_of)
+@sometimes(
+    "raft", source="etcd-io/raft log_unstable.go", needs=_RAFT_ONLY_ASYNC_WRITES, when=members_of
+)
 def raft_unstable_entries_partly_conflict_with_leader(group: RaftGroup) -> bool:
     """A leader's log matches the first of a member's unstable entries and conflicts with a later
     one.
@@ -649,7 +661,7 @@ def raft_unstable_entries_partly_conflict_with_leader(group: RaftGroup) -> bool:
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
 def raft_append_rejection_in_flight(group: RaftGroup) -> bool:
     """A follower's rejection of an append is in flight to the leader."""
-    return any(message.reject for message, _ in _in_flight(group, MessageType.APP_RESP))
+    return any(message.reject for message, _ in _in_flight_messages(group, MessageType.APP_RESP))
 
 
 @sometimes("raft", source="etcd-io/raft tracker/progress.go MaybeDecrTo", needs=_reorders_often)
@@ -659,7 +671,7 @@ def raft_stale_append_rejection_in_flight(group: RaftGroup) -> bool:
     """
     return any(
         message.reject and group.members[message.source].disk.synced.log.last_index >= message.index
-        for message, _ in _in_flight(group, MessageType.APP_RESP)
+        for message, _ in _in_flight_messages(group, MessageType.APP_RESP)
     )
 
 
@@ -670,13 +682,16 @@ def raft_match_index_reached_in_flight_rejection(group: RaftGroup) -> bool:
     """
     return any(
         message.source in node.progress and node.progress[message.source].match == message.index
-        for message, node in _in_flight(group, MessageType.APP_RESP)
+        for message, node in _in_flight_messages(group, MessageType.APP_RESP)
         if message.reject
     )
 
 
 @sometimes(
-    "raft", source="Raft paper, figure 8 (b)", needs=_raft_alone_with("transfers"), when=members_of
+    "raft",
+    source="Raft paper, figure 8 (b)",
+    needs=_raft_only_predicate("transfers"),
+    when=members_of,
 )
 def raft_member_with_conflicting_entry_could_win(group: RaftGroup) -> bool:
     """Only the leader has written an entry that conflicts with an older one, and another term

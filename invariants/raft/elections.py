@@ -25,7 +25,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import BecameLeader, Promised
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.message import MessageType as Type
-from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.node import NO_MEMBER, Node, Role
 from wavetank.model.semantic_types import Ascending, MemberId, Term
 
 
@@ -87,7 +87,7 @@ def raft_one_vote_per_term(
 
 
 @frozen
-class GivenVotes:
+class GrantedVotes:
     """The ``voters`` that have granted a vote, by (term, candidate)."""
 
     voters: FrozenMap[tuple[Term, MemberId], Ascending[MemberId]] = FrozenMap()
@@ -96,12 +96,12 @@ class GivenVotes:
 @history(
     "raft",
     source="Raft paper, sections 5.2 and 6; dissertation 4.2.1: learners never count",
-    start=GivenVotes(),
+    start=GrantedVotes(),
     sees=(Promised, BecameLeader),
 )
 def raft_leader_elected_by_voter_quorum(
-    given: GivenVotes, seen: Observation
-) -> Generator[str, None, GivenVotes]:
+    given: GrantedVotes, seen: Observation
+) -> Generator[str, None, GrantedVotes]:
     """A leader is elected by the votes of a majority of voters in its term (both majorities, if
     joint).
     """
@@ -110,7 +110,7 @@ def raft_leader_elected_by_voter_quorum(
         voter, term, candidate = vote
         voters = given.voters.get((term, candidate), ())
         now = tuple(sorted({*voters, voter}))
-        return GivenVotes(given.voters.set((term, candidate), now))
+        return GrantedVotes(given.voters.set((term, candidate), now))
     if isinstance(seen, BecameLeader):
         voters = given.voters.get((seen.term, seen.member), ())
         if not is_quorum(seen.configuration, voters):
@@ -144,7 +144,7 @@ def raft_transfer_waits_for_transferee_to_catch_up(
     """A leader sends MsgTimeoutNow only to a transferee whose log has caught up with its own."""
     for source, _, leader in changed_nodes(before.members, after.members):
         target = leader.transferee
-        if target == NONE:
+        if target == NO_MEMBER:
             continue
         disk, last = after.members[target].disk.synced, leader.log.last_index
         lags = disk.term <= leader.term and disk.log.last_index < last
@@ -166,7 +166,7 @@ def raft_leader_appends_nothing_during_transfer(
 ) -> Iterator[str]:
     """A leader appends no entries while it is transferring leadership."""
     for member_id, old, new in changed_nodes(before, after):
-        is_transferring = NONE != old.transferee == new.transferee and old.term == new.term
+        is_transferring = NO_MEMBER != old.transferee == new.transferee and old.term == new.term
         if is_transferring and new.log.last_index > old.log.last_index:
             yield (
                 f"leader {member_id} appended an entry at {describe_entry(new.log.entries[-1])} "

@@ -18,7 +18,7 @@ from wavetank.model.raft.node import Node, Role
 
 InputCheck = Callable[[Node, Message, Node], Iterator[str]]
 
-TICK = MessageType.BEAT
+TICK_MESSAGE_TYPE = MessageType.BEAT
 """The message type that represents a tick. An election timeout is represented by MsgHup."""
 
 

@@ -34,7 +34,7 @@ campaigns within one.
 """
 
 
-def rounds_to_settle(group: RaftGroup) -> int:
+def raft_liveness_rounds(group: RaftGroup) -> int:
     """Return the liveness bound: the base rounds scaled by the election timeout, plus the backlog.
 
     In the worst case, one entry is replicated and one is applied per round.
@@ -123,7 +123,7 @@ def required_commit_index(leader: Node) -> int:
 @eventually(
     "raft",
     source="etcd-io/raft doc.go, on groups of two; dissertation 4.2.2",
-    within=rounds_to_settle,
+    within=raft_liveness_rounds,
     anomaly="W3",
 )
 def raft_elects_leader_after_leader_removes_itself(group: RaftGroup) -> Iterator[str]:
@@ -138,7 +138,9 @@ def raft_elects_leader_after_leader_removes_itself(group: RaftGroup) -> Iterator
         )
 
 
-@eventually("raft", source="Raft paper, section 5.2: a leader is elected", within=rounds_to_settle)
+@eventually(
+    "raft", source="Raft paper, section 5.2: a leader is elected", within=raft_liveness_rounds
+)
 def raft_leader_is_eventually_elected(group: RaftGroup) -> Iterator[str]:
     """A leader is eventually elected, and all other members follow it.
 
@@ -159,7 +161,7 @@ def raft_leader_is_eventually_elected(group: RaftGroup) -> Iterator[str]:
 @eventually(
     "raft",
     source="dissertation 4.2.3 and 9.6; Howard and Abraham 2020; etcd-io/raft raft.go",
-    within=lambda group: BASE_ROUNDS + rounds_to_settle(group),
+    within=lambda group: BASE_ROUNDS + raft_liveness_rounds(group),
     lasting=STABLE_LEADER_ROUNDS,
 )
 def raft_leadership_eventually_stabilizes(group: RaftGroup) -> Generator[str, None, Hashable]:
@@ -183,7 +185,9 @@ def raft_leadership_eventually_stabilizes(group: RaftGroup) -> Generator[str, No
     return f"member {leader.id} in term {leader.term}"
 
 
-@eventually("raft", source="Raft paper, section 5.3: followers catch up", within=rounds_to_settle)
+@eventually(
+    "raft", source="Raft paper, section 5.3: followers catch up", within=raft_liveness_rounds
+)
 def raft_logs_converge(group: RaftGroup) -> Iterator[str]:
     """All members eventually have the leader's log, fully committed and applied."""
     if group.broken or has_disruptive_server(group) or _is_stuck_after_leader_removal(group):
@@ -210,7 +214,9 @@ def _format_entry_count(node: Node) -> str:
 
 
 @eventually(
-    "raft", source="Raft paper, section 6; etcd-io/raft raft.go AutoLeave", within=rounds_to_settle
+    "raft",
+    source="Raft paper, section 6; etcd-io/raft raft.go AutoLeave",
+    within=raft_liveness_rounds,
 )
 def raft_auto_leave_ends_joint_config(group: RaftGroup) -> Iterator[str]:
     """A joint configuration with AutoLeave is eventually left.

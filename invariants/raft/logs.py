@@ -16,15 +16,15 @@ from wavetank.invariants.raft.quorums import (
 )
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.log import Log, shared_by
-from wavetank.model.raft.node import NONE, Node, Role, Stable
+from wavetank.model.raft.log import Log, overlapping_entries
+from wavetank.model.raft.node import NO_MEMBER, Node, PersistentState, Role
 from wavetank.model.semantic_types import Index, MemberId
 
 
-def _first_mismatch(left: Log, right: Log) -> Index | None:
+def _first_log_mismatch(left: Log, right: Log) -> Index | None:
     """Return an index where both logs have the same term but differ at or below it, or None."""
     differs = matches = Index(0)
-    for left_entry, right_entry in zip(*shared_by(left, right), strict=True):
+    for left_entry, right_entry in zip(*overlapping_entries(left, right), strict=True):
         if left_entry is right_entry or left_entry == right_entry:
             matches = left_entry.index
         elif left_entry.term == right_entry.term:
@@ -41,7 +41,7 @@ def log_matching(members: Members) -> Iterator[str]:
     """
     for one, two in diverging_pairs(members):
         left, right = members[one].disk.written.log, members[two].disk.written.log
-        index = _first_mismatch(left, right)
+        index = _first_log_mismatch(left, right)
         if index is not None:
             entry = left.at(index)
             words = f"index {index}" if entry is None else describe_entry(entry)
@@ -89,13 +89,16 @@ def raft_member_never_panics(member_id: MemberId, member: Member) -> Iterator[st
 
 
 def _find_regressions(
-    old: Node | Stable, new: Node | Stable, indexes: tuple[str, ...], where: str = ""
+    old: Node | PersistentState,
+    new: Node | PersistentState,
+    indexes: tuple[str, ...],
+    where: str = "",
 ) -> Iterator[str]:
     """Yield a message for each field that decreased, and for a vote that changed within a term."""
     for name in indexes:
         if getattr(new, name) < getattr(old, name):
             yield f"{name}{where} decreased from {getattr(old, name)} to {getattr(new, name)}"
-    if old.term == new.term and NONE != old.vote != new.vote:
+    if old.term == new.term and NO_MEMBER != old.vote != new.vote:
         yield f"the vote{where} for term {new.term} changed from {old.vote} to {new.vote}"
 
 

@@ -9,12 +9,12 @@ from collections.abc import Collection, Iterator
 from itertools import combinations
 
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.log import Log, shared_by
+from wavetank.model.raft.log import Log, overlapping_entries
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.semantic_types import Index, MemberId, Term
 
@@ -31,7 +31,7 @@ def disks_of(group: RaftGroup) -> tuple[Disk, ...]:
     return tuple([member.disk for member in group.members.values()])
 
 
-@once
+@memoize_last_call
 def nodes_of(members: Members) -> tuple[Node, ...]:
     """Return the running nodes in order of ID."""
     return tuple([m.memory.node for m in members.values() if m.memory is not None])
@@ -45,7 +45,7 @@ def changed_members(before: Members, after: Members) -> Iterator[tuple[MemberId,
             yield member_id, was, now
 
 
-@once
+@memoize_last_call
 def changed_nodes(before: Members, after: Members) -> tuple[tuple[MemberId, Node, Node], ...]:
     """Return (id, before, after) for each changed node that was running before and after the
     step.
@@ -57,7 +57,7 @@ def changed_nodes(before: Members, after: Members) -> tuple[tuple[MemberId, Node
     )
 
 
-@once
+@memoize_last_call
 def diverging_pairs(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
     """Return the pairs of members whose logs differ at an index that both have, in order of ID."""
     logs = [(i, m.disk.written.log) for i, m in members.items()]
@@ -70,7 +70,7 @@ def diverging_pairs(members: Members) -> tuple[tuple[MemberId, MemberId], ...]:
 def _logs_differ(left: Log, right: Log) -> bool:
     if left.compacted == right.compacted:
         return left.entries[: len(right.entries)] != right.entries[: len(left.entries)]
-    ours, theirs = shared_by(left, right)
+    ours, theirs = overlapping_entries(left, right)
     return ours != theirs
 
 

@@ -25,7 +25,7 @@ READ_REQUEST_TYPE = MessageType.READ_INDEX
 
 
 @frozen
-class ReadFloors:
+class MinReadIndexes:
     """The highest known commit index, now and at the time of each read request.
 
     - ``committed``, ``by_term``: the highest known commit index, overall and by term.
@@ -61,7 +61,7 @@ class ReadFloors:
         return seen.term in self.lone and committed.get(seen.term, 0) < self.own.get(seen.term, inf)
 
 
-def _update_floors(floors: ReadFloors, seen: Observation) -> ReadFloors:
+def _update_min_read_indexes(floors: MinReadIndexes, seen: Observation) -> MinReadIndexes:
     """Return the floors updated with an observation. A retried read keeps its first floor."""
     if isinstance(seen, BecameLeader):
         alone = len(seen.configuration.voters) == 1 and not seen.configuration.outgoing
@@ -91,7 +91,7 @@ def _update_floors(floors: ReadFloors, seen: Observation) -> ReadFloors:
     return floors
 
 
-def _describe_stale_read(floors: ReadFloors, seen: ReadConfirmed) -> str:
+def _describe_stale_read(floors: MinReadIndexes, seen: ReadConfirmed) -> str:
     floor = floors.floors.get(seen.context, 0)
     if seen.index >= floor:
         return ""
@@ -104,13 +104,13 @@ def _describe_stale_read(floors: ReadFloors, seen: ReadConfirmed) -> str:
 @history(
     "raft",
     source="dissertation, section 6.4; etcd-io/raft read_only.go",
-    start=ReadFloors(),
+    start=MinReadIndexes(),
     sees=(*READ_OBSERVATIONS, Handled),
     of=(READ_REQUEST_TYPE.value,),
 )
 def raft_read_index_is_linearizable(
-    floors: ReadFloors, seen: Observation
-) -> Generator[str, None, ReadFloors]:
+    floors: MinReadIndexes, seen: Observation
+) -> Generator[str, None, MinReadIndexes]:
     """A read confirmed by a quorum reflects every entry committed before it was requested.
 
     Not checked for a single voter at the start of its term, or for a non-voting leader of a single
@@ -124,20 +124,20 @@ def raft_read_index_is_linearizable(
         stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _update_floors(floors, seen)
+    return _update_min_read_indexes(floors, seen)
 
 
 @history(
     "raft",
     source="dissertation, section 6.4, step 1; etcd-io/raft raft.go, IsSingleton",
-    start=ReadFloors(),
+    start=MinReadIndexes(),
     sees=(*READ_OBSERVATIONS, Handled),
     of=(READ_REQUEST_TYPE.value,),
     anomaly="W4",
 )
 def raft_single_voter_reads_are_linearizable(
-    floors: ReadFloors, seen: Observation
-) -> Generator[str, None, ReadFloors]:
+    floors: MinReadIndexes, seen: Observation
+) -> Generator[str, None, MinReadIndexes]:
     """A read in a single-voter group reflects every entry committed before it was requested.
 
     etcd does not guarantee this.
@@ -146,36 +146,36 @@ def raft_single_voter_reads_are_linearizable(
         stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _update_floors(floors, seen)
+    return _update_min_read_indexes(floors, seen)
 
 
 @history(
     "raft",
     source="dissertation, section 6.4.1; etcd-io/raft issue 166",
-    start=ReadFloors(),
+    start=MinReadIndexes(),
     sees=READ_OBSERVATIONS,
     anomaly="R10",
 )
 def raft_lease_reads_are_linearizable(
-    floors: ReadFloors, seen: Observation
-) -> Generator[str, None, ReadFloors]:
+    floors: MinReadIndexes, seen: Observation
+) -> Generator[str, None, MinReadIndexes]:
     """A lease-based read reflects every entry committed before it was requested."""
     if isinstance(seen, ReadConfirmed) and seen.on_lease:
         stale = _describe_stale_read(floors, seen)
         if stale:
             yield stale
-    return _update_floors(floors, seen)
+    return _update_min_read_indexes(floors, seen)
 
 
 @history(
     "raft",
     source="dissertation, section 6.4, step 1; section 5.4",
-    start=ReadFloors(),
+    start=MinReadIndexes(),
     sees=READ_OBSERVATIONS,
 )
 def raft_lease_reads_miss_only_later_term_entries(
-    floors: ReadFloors, seen: Observation
-) -> Generator[str, None, ReadFloors]:
+    floors: MinReadIndexes, seen: Observation
+) -> Generator[str, None, MinReadIndexes]:
     """A lease-based read can miss only entries that were committed in a later term."""
     if isinstance(seen, ReadConfirmed) and seen.on_lease and not floors.is_of_a_lone_beginner(seen):
         by_term = floors.floors_by_term.get(seen.context, FrozenMap())
@@ -186,4 +186,4 @@ def raft_lease_reads_miss_only_later_term_entries(
                 f"{seen.index} in term {seen.term}, but index {floor} was committed in that term "
                 "or earlier"
             )
-    return _update_floors(floors, seen)
+    return _update_min_read_indexes(floors, seen)

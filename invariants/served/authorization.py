@@ -10,14 +10,14 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.public_facts import sent_to_api_servers
+from wavetank.invariants.kube.oracle.public_facts import watch_cache_contents
 from wavetank.model.api.rbac import User
 from wavetank.model.cluster.clients import Call, Responded
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 
-_KINDS = ("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding")
-_VERBS = {
+_RBAC_KINDS = ("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding")
+_VERBS_BY_METHOD = {
     "GET": ("get", "list"),
     "POST": ("create", "create"),
     "PUT": ("update", "update"),
@@ -27,16 +27,16 @@ _VERBS = {
 """The verb of each HTTP method, for one object and for a collection."""
 
 
-def _known_objects(plane: ControlPlane) -> list[Any]:
+def _known_rbac_objects(plane: ControlPlane) -> list[Any]:
     """Return the default RBAC objects, and those in any API server's cache, however stale."""
-    from wavetank.model.apiserver.default_roles import default_objects
+    from wavetank.model.apiserver.default_roles import default_rbac_objects
 
-    sent = (each for kind in _KINDS for each in sent_to_api_servers(plane, kind).values())
+    sent = (each for kind in _RBAC_KINDS for each in watch_cache_contents(plane, kind).values())
     cached = (each.obj for objects in sent for each in objects.values())
-    return [*default_objects(), *cached]
+    return [*default_rbac_objects(), *cached]
 
 
-def _binds(binding: Any, user: User) -> bool:
+def _binding_applies_to_user(binding: Any, user: User) -> bool:
     for subject in binding.rest.get("subjects") or ():
         name = subject["name"]
         if subject["kind"] == "ServiceAccount":
@@ -47,29 +47,31 @@ def _binds(binding: Any, user: User) -> bool:
     return False
 
 
-def _selects(selector: Any, role: Any) -> bool:
+def _may_select_role(selector: Any, role: Any) -> bool:
     """Return whether an aggregation selector may select the role. Expressions count as met."""
     labels = selector.get("matchLabels") or {}
     return all(role.metadata.labels.get(key) == value for key, value in labels.items())
 
 
-def _rules(objects: Sequence[Any], user: User, namespace: str) -> Iterator[Any]:
+def _policy_rules_for_user(objects: Sequence[Any], user: User, namespace: str) -> Iterator[Any]:
     wanted = {
         (ref["kind"], each.metadata.namespace if ref["kind"] == "Role" else "", ref["name"])
         for each in objects
         if (ref := each.rest.get("roleRef"))
         and each.metadata.namespace in ("", namespace)
-        and _binds(each, user)
+        and _binding_applies_to_user(each, user)
     }
     roles = [o for o in objects if (o.kind, o.metadata.namespace, o.metadata.name) in wanted]
     for role in roles:  # grows as aggregated roles are found
         yield from role.rest.get("rules") or ()
         for selector in (role.rest.get("aggregationRule") or {}).get("clusterRoleSelectors") or ():
-            found = (o for o in objects if o.kind == "ClusterRole" and _selects(selector, o))
+            found = (
+                o for o in objects if o.kind == "ClusterRole" and _may_select_role(selector, o)
+            )
             roles += [each for each in found if each not in roles]
 
 
-def _is_granted(plane: ControlPlane, user: User, call: Call) -> bool:
+def _is_authorized(plane: ControlPlane, user: User, call: Call) -> bool:
     path, _, query = call.path.partition("?")
     root, *parts = filter(None, path.split("/"))
     group, parts = ("", parts[1:]) if root == "api" else (parts[0], parts[2:])
@@ -79,7 +81,7 @@ def _is_granted(plane: ControlPlane, user: User, call: Call) -> bool:
     plural, name, sub, *_ = (*parts, "", "")
     resources = {"*", f"{plural}/{sub}", f"*/{sub}"} if sub else {"*", plural}
     return any(
-        {"*", _VERBS[call.method][not name]} & set(rule["verbs"])
+        {"*", _VERBS_BY_METHOD[call.method][not name]} & set(rule["verbs"])
         and {"*", group} & set(rule.get("apiGroups") or ())
         and resources & set(rule.get("resources") or ())
         and (
@@ -87,7 +89,7 @@ def _is_granted(plane: ControlPlane, user: User, call: Call) -> bool:
             or "metadata.name" in query
             or "%" in name
         )
-        for rule in _rules(_known_objects(plane), user, namespace)
+        for rule in _policy_rules_for_user(_known_rbac_objects(plane), user, namespace)
     )
 
 
@@ -105,5 +107,9 @@ def rbac_allows_only_requests_granted_by_role(
         return
     user = action.user
     succeeded = any(seen.response.ok for seen in observed)
-    if succeeded and "system:masters" not in user.groups and not _is_granted(before, user, action):
+    if (
+        succeeded
+        and "system:masters" not in user.groups
+        and not _is_authorized(before, user, action)
+    ):
         yield f"{action.sentence()}, which succeeds although no role of that user allows it"

@@ -16,12 +16,12 @@ from typing import Any
 
 from wavetank.invariants.kube.oracle.object_diff import desired_state
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_text import json_value
+from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 
-Entries = list[list[Any]]
+StateEntries = list[list[Any]]
 """``[name, content]`` for each object. In a name, ``*`` stands for a generated or random part."""
 
 IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
@@ -30,18 +30,20 @@ IGNORED_KINDS = ("Event", "IPAddress", "Lease", "RangeAllocation")
 UID_PATTERN = re.compile(r"uid-\d+")
 """The format of the UIDs that the model's API servers assign."""
 
-MOCK_STATE = "mock state"
+MOCK_STATE_ENTRY = "mock state"
 
-ANY = "<any value>"
-OPTIONAL = "<any value, or none>"
-OTHER_KEYS = "<other keys>"
+ANY_VALUE = "<any value>"
+OPTIONAL_VALUE = "<any value, or none>"
+OTHER_KEYS_ALLOWED = "<other keys>"
 """A key that allows a map to have keys that are not listed."""
-CONCEALED = "<a different secret value>"
+REDACTED_VALUE = "<a different secret value>"
 _SECRET_FIELDS = ("data", "annotations")
 """The fields of a Secret whose values are never shown or saved."""
 
-_TIME = re.compile(r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?([.,]\d+)?(Z|[+-]\d\d:?\d\d)?")
-_ADDRESS = re.compile(r"\b\d{1,3}(\.\d{1,3}){3}\b")
+_TIMESTAMP_PATTERN = re.compile(
+    r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d)?([.,]\d+)?(Z|[+-]\d\d:?\d\d)?"
+)
+_IPV4_PATTERN = re.compile(r"\b\d{1,3}(\.\d{1,3}){3}\b")
 _HISTORY_FIELD = re.compile(
     r"^(kopf|diffBase|history|events|logs?|node|nodeName)$|^last_?(error|failure|exception)"
     r"|(generation|resource_?version|retries|attempts|restarts|failures|duration|uptime)$"
@@ -53,8 +55,8 @@ _HISTORY_FIELD = re.compile(
 _BOOKKEEPING_ANNOTATION = re.compile(r"kopf|kubernetes\.io/|last-handled-configuration$")
 _REVISION_LABELS = ("pod-template-hash", "controller-revision-hash")
 """Labels with the hash of a pod template, which also depends on earlier name collisions."""
-_EXCERPT = 80
-_YEAR_S = 365 * 86400
+_EXCERPT_LENGTH = 80
+_SECONDS_PER_YEAR = 365 * 86400
 
 _OUTCOME_FIELDS = (
     *("metadata.finalizers", "metadata.ownerReferences.name", "spec.replicas", "spec.taints.key"),
@@ -74,14 +76,16 @@ def object_name(obj: Any) -> str:
     return f"{obj.kind.partition('.')[0]} {key_of(obj)}"
 
 
-def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str] = ()) -> Entries:
+def final_state(
+    plane: ControlPlane, made: Collection[str], also: Collection[str] = ()
+) -> StateEntries:
     """Return the custom resources, the objects with a UID in ``made``, and those named in ``also``.
 
     Objects whose owners are gone are omitted, because the garbage collector deletes them. So is
     the revision history, because a controller that misses an edit makes no revision for it.
     """
     objects = [kv.value for kv in plane.store.keys.values()]
-    uids, stable = {obj.metadata.uid for obj in objects}, _stabilizer(plane)
+    uids, stable = {obj.metadata.uid for obj in objects}, _build_text_normalizer(plane)
     entries = []
     for obj in objects:
         meta, is_custom = obj.metadata, isinstance(obj, CustomResource)
@@ -95,7 +99,7 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
         data = encode_object(obj)
         content = {"labels": dict(meta.labels), **desired_state(data)} if is_made else {}
         if is_custom:
-            content["status"] = lasting_status(data.get("status") or {}, plane.clock)
+            content["status"] = without_volatile_status(data.get("status") or {}, plane.clock)
             if meta.deletion_timestamp is not None:
                 content["being deleted"] = True
         elif not is_made:
@@ -106,23 +110,27 @@ def final_state(plane: ControlPlane, made: Collection[str], also: Collection[str
     return entries
 
 
-def mock_entries(plane: ControlPlane, state: str) -> Entries:
+def mock_entries(plane: ControlPlane, state: str) -> StateEntries:
     """Return the entry for the state of the user's mocks, which is JSON, or "" without mocks."""
-    return [[MOCK_STATE, map_strings(json_value(state), _stabilizer(plane))]] if state else []
+    return (
+        [[MOCK_STATE_ENTRY, map_strings(parse_json(state), _build_text_normalizer(plane))]]
+        if state
+        else []
+    )
 
 
-def cluster_outcome(plane: ControlPlane) -> Entries:
+def cluster_outcome(plane: ControlPlane) -> StateEntries:
     """Return every object with what built-in controllers decide about it, for comparing runs.
 
     Placement, times and the fields that only newer releases write are left out.
     """
-    stable = _stabilizer(plane)
+    stable = _build_text_normalizer(plane)
     entries = []
     for obj in (kv.value for kv in plane.store.keys.values()):
         if obj.kind in IGNORED_KINDS or _is_revision_history(obj):
             continue
         data, meta = encode_object(obj), obj.metadata
-        content = {path: _values_at(data, path.split(".")) for path in _OUTCOME_FIELDS}
+        content = {path: _values_at_path(data, path.split(".")) for path in _OUTCOME_FIELDS}
         content |= {
             f"condition {each['type']}": each["status"] == "True"
             for each in data.get("status", {}).get("conditions", ())
@@ -137,13 +145,13 @@ def cluster_outcome(plane: ControlPlane) -> Entries:
     return entries
 
 
-def _values_at(data: Any, path: Sequence[str]) -> Any:
+def _values_at_path(data: Any, path: Sequence[str]) -> Any:
     if isinstance(data, list):
-        return [found for each in data if (found := _values_at(each, path)) is not None]
-    return _values_at(data.get(path[0]), path[1:]) if path and isinstance(data, dict) else data
+        return [found for each in data if (found := _values_at_path(each, path)) is not None]
+    return _values_at_path(data.get(path[0]), path[1:]) if path and isinstance(data, dict) else data
 
 
-def _stabilizer(plane: ControlPlane) -> Callable[[str], str]:
+def _build_text_normalizer(plane: ControlPlane) -> Callable[[str], str]:
     """Return a function that replaces the UIDs, generated names, hashes and times in a text."""
     objects = [kv.value for kv in plane.store.keys.values()]
     uids = {obj.metadata.uid: f"<uid of {object_name(obj)}>" for obj in objects}
@@ -162,7 +170,9 @@ def _stabilizer(plane: ControlPlane) -> Callable[[str], str]:
 
     def stable(text: str) -> str:
         text = UID_PATTERN.sub(lambda uid: uids.get(uid[0], "<uid of a deleted object>"), text)
-        return _TIME.sub("<time>", revision.sub("*", generated.sub(without_suffix, text)))
+        return _TIMESTAMP_PATTERN.sub(
+            "<time>", revision.sub("*", generated.sub(without_suffix, text))
+        )
 
     return stable
 
@@ -182,38 +192,38 @@ def map_strings(data: Any, change: Callable[[str], str]) -> Any:
     return change(data) if isinstance(data, str) else data
 
 
-def lasting_status(data: Any, now: int) -> Any:
+def without_volatile_status(data: Any, now: int) -> Any:
     """Return a status without times, retry counters, allocated addresses and condition messages."""
     if isinstance(data, list):
-        return [lasting_status(item, now) for item in data]
+        return [without_volatile_status(item, now) for item in data]
     if not isinstance(data, dict):
-        return _ADDRESS.sub("<address>", data) if isinstance(data, str) else data
+        return _IPV4_PATTERN.sub("<address>", data) if isinstance(data, str) else data
     is_condition = "type" in data and "status" in data
     kept = {
-        key: lasting_status(value, now)
+        key: without_volatile_status(value, now)
         for key, value in data.items()
-        if not (_HISTORY_FIELD.search(key) or _is_time(value, now))
+        if not (_HISTORY_FIELD.search(key) or _is_timestamp(value, now))
         and not (is_condition and key == "message")
     }
     return {key: value for key, value in kept.items() if value not in (None, "", [], {})}
 
 
-def _is_time(value: Any, now: int) -> bool:
+def _is_timestamp(value: Any, now: int) -> bool:
     if isinstance(value, int | float):
-        return any(abs(value / unit - now) < _YEAR_S for unit in (1, 1000))
-    return isinstance(value, str) and _TIME.fullmatch(value) is not None
+        return any(abs(value / unit - now) < _SECONDS_PER_YEAR for unit in (1, 1000))
+    return isinstance(value, str) and _TIMESTAMP_PATTERN.fullmatch(value) is not None
 
 
 # -- Comparison -----------------------------------------------------------------------------------
 
 
 def describe_final_differences(
-    expected: Entries, found: Entries, other_run: str = "a fault-free run"
+    expected: StateEntries, found: StateEntries, other_run: str = "a fault-free run"
 ) -> Iterator[str]:
     """Yield one sentence for each way in which a final state differs from that of ``other_run``."""
-    required = [entry for entry in expected if entry[1] != OPTIONAL]
-    optional = [name for name, content in expected if content == OPTIONAL]
-    pairs, missing, extra = pair_up(required, found, entry_distance)
+    required = [entry for entry in expected if entry[1] != OPTIONAL_VALUE]
+    optional = [name for name, content in expected if content == OPTIONAL_VALUE]
+    pairs, missing, extra = pair_by_distance(required, found, entry_distance)
     absent = Counter(name for name, _ in missing)
     surplus = Counter(n for n, _ in extra if not any(fnmatchcase(n, each) for each in optional))
     paired = Counter(name for _, (name, _) in pairs)
@@ -221,57 +231,62 @@ def describe_final_differences(
     for name in {**absent, **surplus}:
         if paired[name]:  # objects with generated names share one name here
             now, wanted = paired[name] + surplus[name], paired[name] + absent[name]
-            lines.append(f"{name} exists {_times(now)}, but {_times(wanted)} in {other_run}")
+            lines.append(
+                f"{name} exists {_format_occurrences(now)}, but "
+                f"{_format_occurrences(wanted)} in {other_run}"
+            )
         elif name in absent:
             lines.append(f"{name} is missing, but exists in {other_run}")
         else:
             lines.append(f"{name} exists, but does not in {other_run}")
     for (_, wanted), (name, content) in pairs:
         for path, one, other in _differences(wanted, content):
-            if _is_secret(name) and path.startswith(_SECRET_FIELDS):
+            if _is_secret_entry(name) and path.startswith(_SECRET_FIELDS):
                 lines.append(f"{name}: {path} differs from {other_run}")
             elif path == "being deleted" and other:
                 lines.append(f"{name} is still being deleted, but is not in {other_run}")
             else:
-                one, other = _excerpt(one, other), _excerpt(other, one)
-                lines.append(f"{name}: {path} is {_show(other)} instead of {_show(one)}")
+                one, other = _excerpt_at_difference(one, other), _excerpt_at_difference(other, one)
+                lines.append(
+                    f"{name}: {path} is {_format_value(other)} instead of {_format_value(one)}"
+                )
     yield from sorted(lines)
 
 
-def _times(count: int) -> str:
+def _format_occurrences(count: int) -> str:
     return "once" if count == 1 else f"{count} times"
 
 
-def _excerpt(value: Any, other: Any) -> Any:
+def _excerpt_at_difference(value: Any, other: Any) -> Any:
     """Cut a long text, such as a script, down to where it first differs from the other."""
-    if not (isinstance(value, str) and isinstance(other, str)) or len(value) <= 2 * _EXCERPT:
+    if not (isinstance(value, str) and isinstance(other, str)) or len(value) <= 2 * _EXCERPT_LENGTH:
         return value
-    start = max(0, len(_shared_prefix(value, other)) - _EXCERPT // 2)
-    end = start + _EXCERPT
+    start = max(0, len(_shared_prefix(value, other)) - _EXCERPT_LENGTH // 2)
+    end = start + _EXCERPT_LENGTH
     return "..." * (start > 0) + value[start:end] + "..." * (end < len(value))
 
 
-def _show(value: Any) -> str:
+def _format_value(value: Any) -> str:
     if value is None:
         return "unset"
-    return "set" if value == ANY else repr(value)
+    return "set" if value == ANY_VALUE else repr(value)
 
 
-def _is_secret(name: str) -> bool:
+def _is_secret_entry(name: str) -> bool:
     return name.startswith("Secret ")
 
 
 def _differences(expected: Any, found: Any, path: str = "") -> Iterator[tuple[str, Any, Any]]:
     """Yield the path, the expected value and the actual value of each difference."""
-    if expected in (OPTIONAL, found) or (expected == ANY and found is not None):
+    if expected in (OPTIONAL_VALUE, found) or (expected == ANY_VALUE and found is not None):
         return
     if isinstance(expected, dict) and isinstance(found, dict | None):
         present = found or {}
-        for key in sorted({*expected, *(() if OTHER_KEYS in expected else present)}):
+        for key in sorted({*expected, *(() if OTHER_KEYS_ALLOWED in expected else present)}):
             inner = f"{path}.{key}" if path else key
             yield from _differences(expected.get(key), present.get(key), inner)
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
-        pairs, _, _ = pair_up(expected, found, count_differences)
+        pairs, _, _ = pair_by_distance(expected, found, count_differences)
         for one, other in pairs:
             yield from _differences(one, other, f"{path}[{found.index(other)}]")
     else:
@@ -286,7 +301,7 @@ def entry_distance(expected: Sequence[Any], found: Sequence[Any]) -> int | None:
     return count_differences(expected[1], found[1]) if fnmatchcase(found[0], expected[0]) else None
 
 
-def pair_up(
+def pair_by_distance(
     left: Sequence[Any], right: Sequence[Any], distance: Callable[[Any, Any], int | None]
 ) -> tuple[list[tuple[Any, Any]], list[Any], list[Any]]:
     """Pair up items. Return the pairs, and the items of each side that are left over.
@@ -326,7 +341,7 @@ def pair_up(
 # -- Expectations ---------------------------------------------------------------------------------
 
 
-def generalize(expected: Entries, found: Entries) -> Entries:
+def widen_expectation(expected: StateEntries, found: StateEntries) -> StateEntries:
     """Widen an expectation so that the final state of another fault-free run meets it too."""
 
     def distance_within_kind(one: Sequence[Any], other: Sequence[Any]) -> int | None:
@@ -336,20 +351,23 @@ def generalize(expected: Entries, found: Entries) -> Entries:
         unshared_words = len(re.findall(r"[-/.]", one[0][len(shared) :]))
         return 1 + count_differences(one[1], other[1]) + unshared_words
 
-    same, missing, extra = pair_up(expected, found, entry_distance)
-    renamed, missing, extra = pair_up(missing, extra, distance_within_kind)
+    same, missing, extra = pair_by_distance(expected, found, entry_distance)
+    renamed, missing, extra = pair_by_distance(missing, extra, distance_within_kind)
     return [
-        *([one[0], _widen(one[1], other[1])] for one, other in same),
-        *([_name_pattern(a[0], b[0]), _widen(a[1], b[1])] for a, b in renamed),
-        *([re.sub(r"[a-z]*\d[a-z\d]*$", "*", name), OPTIONAL] for name, _ in (*missing, *extra)),
+        *([one[0], _widen_value(one[1], other[1])] for one, other in same),
+        *([_common_name_glob(a[0], b[0]), _widen_value(a[1], b[1])] for a, b in renamed),
+        *(
+            [re.sub(r"[a-z]*\d[a-z\d]*$", "*", name), OPTIONAL_VALUE]
+            for name, _ in (*missing, *extra)
+        ),
     ]
 
 
-def generalize_status(expected: Entries, found: Entries) -> Entries:
-    """Like :func:`generalize`, but widen only the status of custom resources."""
-    pairs, unpaired, _ = pair_up(expected, found, entry_distance)
+def widen_status_expectation(expected: StateEntries, found: StateEntries) -> StateEntries:
+    """Like :func:`widen_expectation`, but widen only the status of custom resources."""
+    pairs, unpaired, _ = pair_by_distance(expected, found, entry_distance)
     return unpaired + [
-        [name, {**one, "status": _widen(one["status"], other.get("status"))}]
+        [name, {**one, "status": _widen_value(one["status"], other.get("status"))}]
         if isinstance(one, dict) and "status" in one
         else [name, one]
         for (name, one), (_, other) in pairs
@@ -361,47 +379,55 @@ def _shared_prefix(one: str, other: str) -> str:
     return "".join(letter for letter, _ in pairs)
 
 
-def _name_pattern(one: str, other: str) -> str:
+def _common_name_glob(one: str, other: str) -> str:
     """Return the leading words that two names share, followed by ``*``."""
     return re.sub(r"[a-z\d]*$", "", _shared_prefix(one, other), count=1) + "*"
 
 
-def _widen(expected: Any, found: Any) -> Any:
+def _widen_value(expected: Any, found: Any) -> Any:
     if not count_differences(expected, found):
         return expected
     if isinstance(expected, dict) and isinstance(found, dict):
-        widened = {key: _widen(expected.get(key), found.get(key)) for key in {**expected, **found}}
+        widened = {
+            key: _widen_value(expected.get(key), found.get(key)) for key in {**expected, **found}
+        }
         has_random_keys = expected.keys() - found.keys() and found.keys() - expected.keys()
-        return {**widened, OTHER_KEYS: OPTIONAL} if has_random_keys else widened
+        return {**widened, OTHER_KEYS_ALLOWED: OPTIONAL_VALUE} if has_random_keys else widened
     if isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
-        return [_widen(*pair) for pair in pair_up(expected, found, count_differences)[0]]
-    return OPTIONAL if expected is None or found is None else ANY
+        return [
+            _widen_value(*pair) for pair in pair_by_distance(expected, found, count_differences)[0]
+        ]
+    return OPTIONAL_VALUE if expected is None or found is None else ANY_VALUE
 
 
-def _conceal_values(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, Any]:
+def _redact_values(expected: Mapping[str, Any], found: Mapping[str, Any]) -> dict[str, Any]:
     return {
-        key: value if value in (ANY, OPTIONAL) else ANY if found.get(key) == value else CONCEALED
+        key: value
+        if value in (ANY_VALUE, OPTIONAL_VALUE)
+        else ANY_VALUE
+        if found.get(key) == value
+        else REDACTED_VALUE
         for key, value in expected.items()
     }
 
 
-def conceal_secrets(expected: Entries, found: Entries) -> Entries:
+def redact_secrets(expected: StateEntries, found: StateEntries) -> StateEntries:
     """Return an expectation without Secret values, which gives the same verdict on ``found``.
 
     A trace stores the expectation, and must not contain the values.
     """
 
     def conceal(name: str, content: Any, actual: Mapping[str, Any]) -> list[Any]:
-        if not (_is_secret(name) and isinstance(content, dict)):
+        if not (_is_secret_entry(name) and isinstance(content, dict)):
             return [name, content]
         hidden = {
-            field: _conceal_values(content[field], actual.get(field) or {})
+            field: _redact_values(content[field], actual.get(field) or {})
             for field in _SECRET_FIELDS
             if isinstance(content.get(field), dict)
         }
         return [name, {**content, **hidden}]
 
-    pairs, unpaired, _ = pair_up(expected, found, entry_distance)
+    pairs, unpaired, _ = pair_by_distance(expected, found, entry_distance)
     return [conceal(one[0], one[1], other[1]) for one, other in pairs] + [
         conceal(name, content, {}) for name, content in unpaired
     ]

@@ -13,60 +13,66 @@ from typing import Any
 
 from wavetank.invariants.own.exemptions import CURRENT_STATE_FIELDS, RETAINED_KINDS
 from wavetank.invariants.served.final_state import (
-    ANY,
-    MOCK_STATE,
-    OPTIONAL,
-    Entries,
+    ANY_VALUE,
+    MOCK_STATE_ENTRY,
+    OPTIONAL_VALUE,
+    StateEntries,
     count_differences,
     entry_distance,
-    pair_up,
+    pair_by_distance,
 )
 
 _IMMUTABLE_FIELDS = ("volumeClaimTemplates", "serviceName", "podManagementPolicy")
 """Fields of a StatefulSet that stay as created. An operator resizes the claims instead."""
 
 
-def kind_in(name: str) -> str:
+def kind_of_entry(name: str) -> str:
     """Return the kind in the name of an entry."""
     return name.partition(" ")[0]
 
 
-def required_of(fresh: Entries, earlier: Sequence[Entries], found: Entries) -> Entries:
+def fresh_start_expectation(
+    fresh: StateEntries, earlier: Sequence[StateEntries], found: StateEntries
+) -> StateEntries:
     """Return the expectation that ``found`` misses exactly where it has failed to follow users.
 
     ``fresh`` and ``earlier`` are the ends of runs that start with the last spec and earlier ones.
     """
 
     def versions_of(name: str) -> list[Any]:
-        entries = (each for run in earlier for each in run if each[1] != OPTIONAL)
+        entries = (each for run in earlier for each in run if each[1] != OPTIONAL_VALUE)
         return [content for pattern, content in entries if fnmatchcase(name, pattern)]
 
     def is_exempt(name: str) -> bool:
-        optional = (pattern for pattern, content in fresh if content == OPTIONAL)
-        has_history = kind_in(name) in RETAINED_KINDS
-        if name == MOCK_STATE:  # it may record history, so it counts only if no edit changed it
+        optional = (pattern for pattern, content in fresh if content == OPTIONAL_VALUE)
+        has_history = kind_of_entry(name) in RETAINED_KINDS
+        if (
+            name == MOCK_STATE_ENTRY
+        ):  # it may record history, so it counts only if no edit changed it
             has_history = not any([name, each] in found for each in versions_of(name)[:1])
         return has_history or any(fnmatchcase(name, each) for each in optional)
 
-    pairs, missing, extra = pair_up(
+    pairs, missing, extra = pair_by_distance(
         [each for each in fresh if not is_exempt(each[0])],
         [each for each in found if not is_exempt(each[0])],
         entry_distance,
     )
-    required = [[name, OPTIONAL] for name, _ in found if is_exempt(name)]
+    required = [[name, OPTIONAL_VALUE] for name, _ in found if is_exempt(name)]
     for (_, wanted), (name, content) in pairs:
-        stale = _stale_parts(_comparable(name, wanted), versions_of(name), content)
-        required.append([name, stale if count_differences(stale, content) else ANY])
+        stale = _mask_all_but_stale_parts(
+            _mask_immutable_fields(name, wanted), versions_of(name), content
+        )
+        required.append([name, stale if count_differences(stale, content) else ANY_VALUE])
     for name, content in extra:
         if not versions_of(name):  # perhaps a missing object under another name
-            same_kind = [each for each in missing if kind_in(each[0]) == kind_in(name)]
+            same_kind = [each for each in missing if kind_of_entry(each[0]) == kind_of_entry(name)]
             missing = [each for each in missing if each not in same_kind[:1]]
         if not versions_of(name) or content.get("immutable"):
-            required.append([name, ANY])
-    return required + [[name, ANY] for name, _ in missing]
+            required.append([name, ANY_VALUE])
+    return required + [[name, ANY_VALUE] for name, _ in missing]
 
 
-def _comparable(name: str, content: Any) -> Any:
+def _mask_immutable_fields(name: str, content: Any) -> Any:
     """Return an object's content with placeholders for what may stay as it was created."""
     if not isinstance(content, dict):
         return content
@@ -74,16 +80,18 @@ def _comparable(name: str, content: Any) -> Any:
     if "status" in content:
         status = content["status"] if isinstance(content["status"], dict) else {}
         current = {key: it for key, it in status.items() if CURRENT_STATE_FIELDS.fullmatch(key)}
-        content["status"] = current or OPTIONAL
-    if kind_in(name) == "StatefulSet" and isinstance(content.get("spec"), dict):
-        content["spec"] = content["spec"] | dict.fromkeys(_IMMUTABLE_FIELDS, OPTIONAL)
-    is_generated = isinstance(data := content.get("data"), dict) and ANY in data.values()
+        content["status"] = current or OPTIONAL_VALUE
+    if kind_of_entry(name) == "StatefulSet" and isinstance(content.get("spec"), dict):
+        content["spec"] = content["spec"] | dict.fromkeys(_IMMUTABLE_FIELDS, OPTIONAL_VALUE)
+    is_generated = isinstance(data := content.get("data"), dict) and ANY_VALUE in data.values()
     return (
-        ANY if content.get("immutable") or (kind_in(name) == "Secret" and is_generated) else content
+        ANY_VALUE
+        if content.get("immutable") or (kind_of_entry(name) == "Secret" and is_generated)
+        else content
     )
 
 
-def _stale_parts(
+def _mask_all_but_stale_parts(
     wanted: Any, earlier: Sequence[Any], found: Any, *, is_status: bool = False
 ) -> Any:
     """Return ``wanted``, with placeholders where ``found`` differs but has no earlier value."""
@@ -92,9 +100,9 @@ def _stale_parts(
     if isinstance(wanted, dict) and isinstance(found, dict):
         maps = [each for each in earlier if isinstance(each, dict)]
         return {
-            key: OPTIONAL
+            key: OPTIONAL_VALUE
             if is_status and key not in wanted
-            else _stale_parts(
+            else _mask_all_but_stale_parts(
                 wanted.get(key),
                 [each.get(key) for each in maps],
                 found.get(key),
@@ -104,9 +112,9 @@ def _stale_parts(
         }
     if isinstance(wanted, list) and isinstance(found, list):
         items = [item for each in earlier if isinstance(each, list) for item in each]
-        pairs, _, surplus = pair_up(wanted, found, count_differences)
+        pairs, _, surplus = pair_by_distance(wanted, found, count_differences)
         if len(wanted) == len(found):
-            return [_stale_parts(one, items, other) for one, other in pairs]
+            return [_mask_all_but_stale_parts(one, items, other) for one, other in pairs]
         if any(each in items for each in surplus):
             return wanted
-    return wanted if found in earlier else OPTIONAL
+    return wanted if found in earlier else OPTIONAL_VALUE

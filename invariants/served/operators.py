@@ -23,12 +23,12 @@ from wavetank.invariants.served.final_state import (
     object_name,
 )
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_text import json_text, json_value
+from wavetank.model.api.json_text import parse_json, to_canonical_json
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR, LeftAlone, MockStateRecorded
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME, LeftAlone, MockStateRecorded
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
@@ -37,7 +37,7 @@ CreatedByUid = FrozenMap[str, str]
 
 VOLUME_KINDS = ("PersistentVolumeClaim", "PersistentVolume")
 
-_RETENTION = re.compile(
+_RETENTION_POLICY_PATTERN = re.compile(
     r'(policy|deleted?|deletion)": ?"(retain|orphan|keep|abandon|halt)"'
     r'|"(retain|orphan|preserve|keep(?!_?alive))\w*": ?true',
     re.IGNORECASE,
@@ -66,7 +66,7 @@ def made_for_custom_resources(
     """
     if made:
         return record_creation(made, seen)
-    is_first = isinstance(seen.obj, CustomResource) and seen.by != OPERATOR
+    is_first = isinstance(seen.obj, CustomResource) and seen.by != OPERATOR_CLIENT_NAME
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_first else made
 
 
@@ -87,13 +87,15 @@ def retention_was_requested(
         return was
     fields = seen.obj.spec.items() if isinstance(seen.obj.spec, Mapping) else ()
     return bool(
-        _RETENTION.search(json_text({k: v for k, v in fields if isinstance(v, str | bool)}))
+        _RETENTION_POLICY_PATTERN.search(
+            to_canonical_json({k: v for k, v in fields if isinstance(v, str | bool)})
+        )
     )
 
 
 def record_creation(made: CreatedByUid, seen: ApiEvent) -> CreatedByUid:
     """Return the operator's created objects, updated with one API event."""
-    is_new = seen.by == OPERATOR and seen.verb == "created"
+    is_new = seen.by == OPERATOR_CLIENT_NAME and seen.verb == "created"
     return made.set(seen.uid, f"{seen.kind} {seen.key}") if is_new else made
 
 
@@ -179,7 +181,7 @@ def operator_converges_to_fault_free_state(
 ) -> Iterator[str]:
     """After the faults stop, the cluster converges to the same state as in a fault-free run."""
     for seen in observed:
-        expected: Any = json_value(seen.undisturbed) if seen.undisturbed else None
+        expected: Any = parse_json(seen.undisturbed) if seen.undisturbed else None
         if isinstance(expected, list):
             names = {name for name, _ in expected}
             found = final_state(after, made, names) + mock_entries(after, mocks)
@@ -239,7 +241,7 @@ def operator_deletes_only_owned_objects(
 ) -> Iterator[str]:
     """An operator deletes only its custom resources, what it has created, and their dependents."""
     for seen in observed:
-        if seen.by != OPERATOR or seen.verb != "deleted" or seen.uid in made:
+        if seen.by != OPERATOR_CLIENT_NAME or seen.verb != "deleted" or seen.uid in made:
             continue
         if not is_deleting(seen.before) and not _belongs_to_operator(seen.obj, before, made):
             yield f"the operator deleted {seen.kind} {seen.key}, which it did not create"

@@ -2,7 +2,7 @@
 
 They are the counterparts of the ``controller_*`` invariants, with the same exemptions. Those
 restart a model controller on a copy of the state. A real operator is instead compared with another
-run (``fresh_start.py``).
+run (``direct_creation_operations.py``).
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.own.exemptions import RUN_ONCE_KINDS, is_paused
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE
 from wavetank.invariants.served.final_state import (
-    Entries,
+    StateEntries,
     describe_final_differences,
     final_state,
     mock_entries,
     object_name,
 )
-from wavetank.invariants.served.fresh_start import kind_in
+from wavetank.invariants.served.fresh_start import kind_of_entry
 from wavetank.invariants.served.operators import (
     CreatedByUid,
     made_by_the_operator,
@@ -30,24 +30,24 @@ from wavetank.invariants.served.operators import (
 )
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.json_text import json_text, json_value
+from wavetank.model.api.json_text import parse_json, to_canonical_json
 from wavetank.model.api.meta import is_deleting
-from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR, USER, LeftAlone
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME, USER_CLIENT_NAME, LeftAlone
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
-Names = frozenset[str]
+NameSet = frozenset[str]
 
-EMPTY_CLAIM_S = 20
+EMPTY_CLAIM_SECONDS = 20
 """Seconds after its creation in which a claim is taken to be empty."""
 
 _PROTECTION_FIELD = re.compile("(delet|terminat).*protect|prevent.*(delet|destr)", re.IGNORECASE)
 
 
-def _no_names(plane: ControlPlane) -> Names:
+def _no_names(plane: ControlPlane) -> NameSet:
     return frozenset()
 
 
@@ -70,16 +70,16 @@ def operator_requests_eventually_succeed(
 
 @ghost("served", start=_no_names, sees=(ApiEvent,))
 def deleted_by_users(
-    names: Names, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Names:
+    names: NameSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> NameSet:
     """The objects that users have deleted, and that have not been created again."""
-    if seen.by == USER and _is_first_deletion(seen):
+    if seen.by == USER_CLIENT_NAME and _is_first_deletion(seen):
         return names | {object_name(seen.obj)}
     return names - {object_name(seen.obj)} if names and seen.verb == "created" else names
 
 
-def _fresh_objects(observed: tuple[LeftAlone, ...]) -> Entries:
-    expected: Any = next((json_value(each.fresh) for each in observed if each.fresh), [])
+def _fresh_start_entries(observed: tuple[LeftAlone, ...]) -> StateEntries:
+    expected: Any = next((parse_json(each.fresh) for each in observed if each.fresh), [])
     return list(expected)
 
 
@@ -95,11 +95,11 @@ def operator_keeps_children_up_to_date(
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
     made: CreatedByUid,
-    deleted: Names,
+    deleted: NameSet,
     mocks: str,
 ) -> Iterator[str]:
     """After an edit, the operator's objects match what it creates for the edited resource."""
-    if expected := _fresh_objects(observed):
+    if expected := _fresh_start_entries(observed):
         found = final_state(after, made, {name for name, _ in expected}) + mock_entries(
             after, mocks
         )
@@ -116,13 +116,13 @@ def operator_recreates_deleted_children(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    deleted: Names,
+    deleted: NameSet,
 ) -> Iterator[str]:
     """An operator recreates an object that a user has deleted, if its resource still needs it."""
-    if expected := _fresh_objects(observed):
+    if expected := _fresh_start_entries(observed):
         existing = {object_name(kv.value) for kv in after.store.keys.values()}
         for name, _ in expected:
-            if name in deleted - existing and kind_in(name) not in RUN_ONCE_KINDS:
+            if name in deleted - existing and kind_of_entry(name) not in RUN_ONCE_KINDS:
                 yield (
                     f"{name} was deleted, but the operator does not recreate it; watch that kind "
                     "(Owns), and check each object in every reconcile"
@@ -134,10 +134,10 @@ def operator_recreates_deleted_children(
 
 @ghost("served", start=_no_names, sees=(ApiEvent,))
 def finalizers_of_the_operator(
-    names: Names, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Names:
+    names: NameSet, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> NameSet:
     """The finalizers that the operator has added to any object, except those of Kubernetes."""
-    if seen.by != OPERATOR or not seen.obj.metadata.finalizers:
+    if seen.by != OPERATOR_CLIENT_NAME or not seen.obj.metadata.finalizers:
         return names
     added = {*seen.obj.metadata.finalizers} - {
         *(seen.before.metadata.finalizers if seen.before else ())
@@ -153,11 +153,16 @@ def _may_be_protected(obj: Any, resources: list[CustomResource]) -> bool:
     if not isinstance(obj, CustomResource):
         return bool(resources)
     spec = obj.spec if isinstance(obj.spec, Mapping) else {}
-    name, owners = json_text(obj.metadata.name), {o.uid for o in obj.metadata.owner_references}
+    name, owners = (
+        to_canonical_json(obj.metadata.name),
+        {o.uid for o in obj.metadata.owner_references},
+    )
     return (
         is_paused(obj)
         or any(value is True and _PROTECTION_FIELD.search(key) for key, value in spec.items())
-        or any(r.metadata.uid in owners or name in json_text(thaw(r.spec)) for r in resources)
+        or any(
+            r.metadata.uid in owners or name in to_canonical_json(thaw(r.spec)) for r in resources
+        )
     )
 
 
@@ -169,7 +174,7 @@ def operator_eventually_removes_its_finalizer(
     action: Action,
     after: ControlPlane,
     observed: tuple[LeftAlone, ...],
-    added: Names,
+    added: NameSet,
 ) -> Iterator[str]:
     """An operator eventually removes its finalizer from a deleted object."""
     objects = [kv.value for kv in after.store.keys.values()]
@@ -186,35 +191,35 @@ def operator_eventually_removes_its_finalizer(
 # -- Claims ---------------------------------------------------------------------------------------
 
 
-def _is_leaving(plane: ControlPlane, obj: Any) -> bool:
+def _is_self_or_owners_deleted(plane: ControlPlane, obj: Any) -> bool:
     """Return whether an object or all of its owners are deleted."""
     owners = {each.uid for each in obj.metadata.owner_references}
     live = (kv.value.metadata.uid for kv in plane.store.keys.values() if not is_deleting(kv.value))
     return is_deleting(obj) or (bool(owners) and owners.isdisjoint(live))
 
 
-def _user_of_claim(plane: ControlPlane, key: str) -> str:
+def _live_claim_consumer(plane: ControlPlane, key: str) -> str:
     """Return the name of a workload or pod that needs the claim and is not on its way out."""
     for workload in plane.stored_objects("StatefulSet"):
         meta, spec = workload.metadata, workload.spec
         stems = [each["metadata"]["name"] for each in spec.volume_claim_templates]
         ordinals = range(spec.start, spec.start + spec.replicas)
         keys = (f"{meta.namespace}/{stem}-{meta.name}-{n}" for stem in stems for n in ordinals)
-        if key in keys and not _is_leaving(plane, workload):
+        if key in keys and not _is_self_or_owners_deleted(plane, workload):
             return object_name(workload)
     for workload in plane.stored_objects("Deployment"):
         meta, spec = workload.metadata, workload.spec
         volumes = spec.template.spec.rest.get("volumes") or ()
         claims = (each.get("persistentVolumeClaim") or {} for each in volumes)
         keys = (f"{meta.namespace}/{each.get('claimName')}" for each in claims)
-        if spec.replicas and key in keys and not _is_leaving(plane, workload):
+        if spec.replicas and key in keys and not _is_self_or_owners_deleted(plane, workload):
             return object_name(workload)
     for pod in plane.stored_objects("Pod"):
         is_active = not is_deleting(pod) and pod.status.phase not in ("Succeeded", "Failed")
         is_replica = any(
             o.kind in ("StatefulSet", "ReplicaSet") for o in pod.metadata.owner_references
         )
-        if is_active and not is_replica and key in claims_of(pod):
+        if is_active and not is_replica and key in pod_claim_keys(pod):
             return object_name(pod)
     return ""
 
@@ -228,11 +233,15 @@ def claims_deleted_in_use(
     users: FrozenMap[str, str], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> FrozenMap[str, str]:
     """The claims that the operator has deleted, each with what has needed it ever since."""
-    if seen.kind == "PersistentVolumeClaim" and seen.by == OPERATOR and _is_first_deletion(seen):
+    if (
+        seen.kind == "PersistentVolumeClaim"
+        and seen.by == OPERATOR_CLIENT_NAME
+        and _is_first_deletion(seen)
+    ):
         users = users.set(seen.key, "")
     if not users:
         return users
-    return FrozenMap({key: user for key in users if (user := _user_of_claim(after, key))})
+    return FrozenMap({key: user for key in users if (user := _live_claim_consumer(after, key))})
 
 
 @ghost("served", start=_no_claims, sees=(ApiEvent,))
@@ -243,14 +252,14 @@ def claims_since_the_last_request(
 
     Each is "created", or "deleted" if the operator has deleted it when it could hold data.
     """
-    if seen.by == USER:
+    if seen.by == USER_CLIENT_NAME:
         return FrozenMap()
     if seen.kind != "PersistentVolumeClaim":
         return claims
     if seen.key not in claims:
         return claims.set(seen.key, "created") if seen.verb == "created" else claims
-    has_data = after.clock - seen.obj.metadata.creation_timestamp >= EMPTY_CLAIM_S
-    is_lost = has_data and seen.by == OPERATOR and _is_first_deletion(seen)
+    has_data = after.clock - seen.obj.metadata.creation_timestamp >= EMPTY_CLAIM_SECONDS
+    is_lost = has_data and seen.by == OPERATOR_CLIENT_NAME and _is_first_deletion(seen)
     return claims.set(seen.key, "deleted") if is_lost else claims
 
 
@@ -275,7 +284,7 @@ def operator_never_deletes_claim_in_use(
             "data is lost once the pod stops"
         )
     for key, state in recent.items():
-        if state == "deleted" and key not in users and (user := _user_of_claim(after, key)):
+        if state == "deleted" and key not in users and (user := _live_claim_consumer(after, key)):
             yield (
                 f"the operator deleted PersistentVolumeClaim {key}, although no user asked for "
                 f"that; {user} needs it, and its data is lost"

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.values import frozen
 
@@ -19,4 +19,4 @@ class ServiceAccount:
     kind: ClassVar[str] = "ServiceAccount"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

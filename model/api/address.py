@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.values import frozen
 
 
@@ -20,5 +20,5 @@ class IPAddress:
     kind: ClassVar[str] = "IPAddress"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -5,9 +5,9 @@ Models ``Affinity`` (core/v1). This module only defines the values; the schedule
 
 from __future__ import annotations
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm, Requirement
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.values import frozen
 
 
@@ -23,11 +23,11 @@ class PodAffinityTerm:
     label_selector: LabelSelector | None = None
     topology_key: str = ""
     namespaces: tuple[str, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-_REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
-_PREFERRED = "preferredDuringSchedulingIgnoredDuringExecution"
+_REQUIRED_TERMS_FIELD = "requiredDuringSchedulingIgnoredDuringExecution"
+_PREFERRED_TERMS_FIELD = "preferredDuringSchedulingIgnoredDuringExecution"
 
 
 @frozen
@@ -38,16 +38,16 @@ class NodeSelector:
     """
 
     node_selector_terms: tuple[NodeSelectorTerm, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
 class PreferredSchedulingTerm:
     """A soft node affinity term: nodes matching ``preference`` gain ``weight`` (1 to 100)."""
 
-    weight: int = wire(1, absent=0)
+    weight: int = json_field(1, absent=0)
     preference: NodeSelectorTerm = NodeSelectorTerm()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -58,9 +58,9 @@ class NodeAffinity:
     that raise a node's score.
     """
 
-    required: NodeSelector | None = wire(None, key=_REQUIRED)
-    preferred: tuple[PreferredSchedulingTerm, ...] = wire((), key=_PREFERRED)
-    rest: Rest = NOTHING
+    required: NodeSelector | None = json_field(None, key=_REQUIRED_TERMS_FIELD)
+    preferred: tuple[PreferredSchedulingTerm, ...] = json_field((), key=_PREFERRED_TERMS_FIELD)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -70,9 +70,9 @@ class WeightedPodAffinityTerm:
     ``weight`` (1 to 100) counts once for each pod that ``pod_affinity_term`` selects.
     """
 
-    weight: int = wire(1, absent=0)
+    weight: int = json_field(1, absent=0)
     pod_affinity_term: PodAffinityTerm = PodAffinityTerm()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -82,9 +82,9 @@ class PodAffinity:
     ``required``: terms that must all hold. ``preferred``: terms that affect a node's score.
     """
 
-    required: tuple[PodAffinityTerm, ...] = wire((), key=_REQUIRED)
-    preferred: tuple[WeightedPodAffinityTerm, ...] = wire((), key=_PREFERRED)
-    rest: Rest = NOTHING
+    required: tuple[PodAffinityTerm, ...] = json_field((), key=_REQUIRED_TERMS_FIELD)
+    preferred: tuple[WeightedPodAffinityTerm, ...] = json_field((), key=_PREFERRED_TERMS_FIELD)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -97,7 +97,7 @@ class Affinity:
     node_affinity: NodeAffinity | None = None
     pod_affinity: PodAffinity | None = None
     pod_anti_affinity: PodAffinity | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def node(self) -> tuple[NodeSelectorTerm, ...] | None:
@@ -134,16 +134,18 @@ class Affinity:
 
 def namespace_selector_of(term: PodAffinityTerm) -> LabelSelector | None:
     """Return the term's namespaceSelector, which adds further namespaces, or None if unset."""
-    return selector_in(term.rest, "namespaceSelector")
+    return label_selector_in_field(term.rest, "namespaceSelector")
 
 
-def selector_in(carried: Rest, field: str) -> LabelSelector | None:
+def label_selector_in_field(carried: UntypedFields, field: str) -> LabelSelector | None:
     """Return the label selector in an uninterpreted field, or None if the field is unset."""
     if carried.get(field) is None:
         return None
-    selector = within(carried, field)
+    selector = nested_object(carried, field)
     expressions = (
-        Requirement(text_of(each, "key"), text_of(each, "operator"), each.get("values") or ())
-        for _, each in items_of(selector, "matchExpressions")
+        Requirement(
+            string_field(each, "key"), string_field(each, "operator"), each.get("values") or ()
+        )
+        for _, each in enumerate_list_field(selector, "matchExpressions")
     )
-    return LabelSelector(within(selector, "matchLabels"), tuple(expressions))
+    return LabelSelector(nested_object(selector, "matchLabels"), tuple(expressions))

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Since
@@ -19,13 +19,13 @@ from wavetank.model.values import frozen
 class ScaleTarget:
     """The object to scale, in the same namespace: its ``kind``, ``name`` and ``api_version``."""
 
-    kind: str = wire("", written=True)
-    name: str = wire("", written=True)
+    kind: str = json_field("", written=True)
+    name: str = json_field("", written=True)
     api_version: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def cpu_at(percent: int) -> Rest:
+def cpu_utilization_metric(percent: int) -> UntypedFields:
     """Return a MetricSpec that targets this average CPU utilization, in percent of requests."""
     target = FrozenMap({"type": "Utilization", "averageUtilization": percent})
     return FrozenMap({"type": "Resource", "resource": FrozenMap({"name": "cpu", "target": target})})
@@ -43,10 +43,10 @@ class HorizontalPodAutoscalerSpec:
 
     scale_target_ref: ScaleTarget = ScaleTarget()
     min_replicas: int = 1
-    max_replicas: int = wire(0, written=True)
-    metrics: Any = (cpu_at(80),)
+    max_replicas: int = json_field(0, written=True)
+    metrics: Any = (cpu_utilization_metric(80),)
     behavior: Any = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -60,11 +60,11 @@ class HorizontalPodAutoscalerStatus:
     """
 
     current_replicas: int = 0
-    desired_replicas: int = wire(0, written=True)
-    last_scale_time: Since | None = wire(None, format="time")
+    desired_replicas: int = json_field(0, written=True)
+    last_scale_time: Since | None = json_field(None, format="time")
     current_metrics: Any = ()
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -76,4 +76,4 @@ class HorizontalPodAutoscaler:
     metadata: ObjectMeta
     spec: HorizontalPodAutoscalerSpec = HorizontalPodAutoscalerSpec()
     status: HorizontalPodAutoscalerStatus = HorizontalPodAutoscalerStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -9,21 +9,28 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, GatedCause
+from wavetank.model.api.causes import (
+    FORBIDDEN,
+    INVALID,
+    NOT_SUPPORTED,
+    REQUIRED,
+    Cause,
+    FeatureGateCause,
+)
 from wavetank.model.api.feature_gates import gate_hint
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
 
 Causes = Iterator[Cause]
 
 
-def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
+def validate_autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     """Validate a HorizontalPodAutoscaler."""
     spec = obj.spec
     if spec.min_replicas < 1:
         hint = gate_hint("HPAScaleToZero") if spec.min_replicas == 0 else ""
-        cause = GatedCause if hint else Cause
+        cause = FeatureGateCause if hint else Cause
         yield cause("spec.minReplicas", INVALID, f"must be greater than or equal to 1{hint}")
     if spec.max_replicas < 1:
         yield Cause("spec.maxReplicas", INVALID, "must be greater than 0")
@@ -33,16 +40,16 @@ def autoscaler(obj: HorizontalPodAutoscaler) -> Causes:
     for field in ("kind", "name"):
         if not getattr(spec.scale_target_ref, field):
             yield Cause(f"spec.scaleTargetRef.{field}", REQUIRED, "the field is missing")
-    raw_spec: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    for number, metric in items_of(raw_spec, "metrics"):
-        yield from _metric(metric, f"spec.metrics[{number}]")
+    raw_spec: UntypedFields = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
+    for number, metric in enumerate_list_field(raw_spec, "metrics"):
+        yield from _validate_metric_spec(metric, f"spec.metrics[{number}]")
     for field in ("scaleUp", "scaleDown"):
-        rules = within(raw_spec, "behavior", field)
+        rules = nested_object(raw_spec, "behavior", field)
         if rules:
-            yield from _speed(rules, f"spec.behavior.{field}")
+            yield from _validate_scaling_rules(rules, f"spec.behavior.{field}")
 
 
-SOURCES = {
+METRIC_SOURCE_FIELDS = {
     "Object": "object",
     "Pods": "pods",
     "Resource": "resource",
@@ -52,14 +59,14 @@ SOURCES = {
 """The MetricSpec field that holds the details of each metric source type."""
 
 
-def _metric(metric: Rest, path: str) -> Causes:
-    type = text_of(metric, "type")
-    given = [field for field in SOURCES.values() if metric.get(field) is not None]
-    wanted = SOURCES.get(type)
+def _validate_metric_spec(metric: UntypedFields, path: str) -> Causes:
+    type = string_field(metric, "type")
+    given = [field for field in METRIC_SOURCE_FIELDS.values() if metric.get(field) is not None]
+    wanted = METRIC_SOURCE_FIELDS.get(type)
     if not type:
         yield Cause(f"{path}.type", REQUIRED, "must specify a metric source type")
     if wanted is None:
-        what = f"expected one of {', '.join(SOURCES)}, found {type!r}"
+        what = f"expected one of {', '.join(METRIC_SOURCE_FIELDS)}, found {type!r}"
         yield from [Cause(f"{path}.type", NOT_SUPPORTED, what)] * 2  # Kubernetes checks this twice
     elif wanted not in given:
         what = "must populate information for the given metric source"
@@ -69,17 +76,17 @@ def _metric(metric: Rest, path: str) -> Causes:
             what = "must populate the given metric source only"
             yield Cause(f"{path}.{field}", FORBIDDEN, what)
     if given:
-        yield from _source(within(metric, given[0]), f"{path}.{given[0]}")
+        yield from _validate_metric_source(nested_object(metric, given[0]), f"{path}.{given[0]}")
 
 
-def _source(source: Rest, path: str) -> Causes:
+def _validate_metric_source(source: UntypedFields, path: str) -> Causes:
     is_resource = path.endswith(("resource", "Resource"))
-    if is_resource and not text_of(source, "name"):
+    if is_resource and not string_field(source, "name"):
         yield Cause(f"{path}.name", REQUIRED, "must specify a resource name")
-    elif not is_resource and not text_of(within(source, "metric"), "name"):
+    elif not is_resource and not string_field(nested_object(source, "metric"), "name"):
         yield Cause(f"{path}.metric.name", REQUIRED, "must specify a metric name")
-    target, at = within(source, "target"), f"{path}.target"
-    type, utilization = text_of(target, "type"), target.get("averageUtilization")
+    target, at = nested_object(source, "target"), f"{path}.target"
+    type, utilization = string_field(target, "type"), target.get("averageUtilization")
     if not type:
         yield Cause(f"{at}.type", REQUIRED, "must specify a metric target type")
     if type not in ("Utilization", "Value", "AverageValue"):
@@ -87,7 +94,7 @@ def _source(source: Rest, path: str) -> Causes:
     if utilization is not None and utilization < 1:
         yield Cause(f"{at}.averageUtilization", INVALID, "must be greater than 0")
     for key in ("value", "averageValue"):
-        if target.get(key) == "0" or text_of(target, key).startswith("-"):
+        if target.get(key) == "0" or string_field(target, key).startswith("-"):
             yield Cause(f"{at}.{key}", INVALID, "must be greater than 0")
     if path.endswith(".pods") and target.get("averageValue") is None:
         yield Cause(f"{at}.averageValue", REQUIRED, "the field is missing")
@@ -101,7 +108,7 @@ def _source(source: Rest, path: str) -> Causes:
         yield Cause(f"{at}.averageValue", FORBIDDEN, what)
 
 
-def _speed(rules: Rest, path: str) -> Causes:
+def _validate_scaling_rules(rules: UntypedFields, path: str) -> Causes:
     """Validate the scaling rules for one direction (scaleUp or scaleDown)."""
     window, choice = rules.get("stabilizationWindowSeconds"), rules.get("selectPolicy")
     if window is not None and not 0 <= window <= 3600:
@@ -111,9 +118,9 @@ def _speed(rules: Rest, path: str) -> Causes:
         yield Cause(f"{path}.selectPolicy", NOT_SUPPORTED, "expected Max, Min or Disabled")
     if not rules.get("policies"):
         yield Cause(f"{path}.policies", REQUIRED, "must specify at least one Policy")
-    for number, policy in items_of(rules, "policies"):
+    for number, policy in enumerate_list_field(rules, "policies"):
         at = f"{path}.policies[{number}]"
-        if text_of(policy, "type") not in ("Pods", "Percent"):
+        if string_field(policy, "type") not in ("Pods", "Percent"):
             yield Cause(f"{at}.type", NOT_SUPPORTED, "expected Pods or Percent")
         if (policy.get("value") or 0) <= 0:
             yield Cause(f"{at}.value", INVALID, "must be greater than zero")

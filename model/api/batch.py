@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
@@ -26,10 +26,10 @@ class OnExitCodes:
     - ``container_name``: the container to check, or None for any.
     """
 
-    operator: str = wire("In", absent="")
+    operator: str = json_field("In", absent="")
     values: tuple[int, ...] = ()
     container_name: str | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -38,7 +38,7 @@ class OnPodCondition:
 
     type: str = ""
     status: str = "True"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -52,7 +52,7 @@ class PodFailurePolicyRule:
     action: str = ""
     on_exit_codes: OnExitCodes | None = None
     on_pod_conditions: tuple[OnPodCondition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -60,7 +60,7 @@ class PodFailurePolicy:
     """A pod failure policy: the first of ``rules`` that matches a failed pod applies."""
 
     rules: tuple[PodFailurePolicyRule, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -73,7 +73,7 @@ class SuccessPolicyRule:
 
     succeeded_indexes: str | None = None
     succeeded_count: int | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -81,7 +81,7 @@ class SuccessPolicy:
     """A success policy: the Job succeeds once any one of ``rules`` is met."""
 
     rules: tuple[SuccessPolicyRule, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -115,11 +115,11 @@ class JobSpec:
     completion_mode: str = "NonIndexed"
     backoff_limit_per_index: int | None = None
     max_failed_indexes: int | None = None
-    suspend: bool = wire(False, written=True)
+    suspend: bool = json_field(False, written=True)
     pod_failure_policy: PodFailurePolicy | None = None
     success_policy: SuccessPolicy | None = None
     pod_replacement_policy: str = "TerminatingOrFailed"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def is_indexed(self) -> bool:
@@ -133,7 +133,7 @@ class UncountedTerminatedPods:
 
     succeeded: tuple[Uid, ...] = ()
     failed: tuple[Uid, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -151,8 +151,8 @@ class JobStatus:
     """
 
     conditions: tuple[Condition, ...] = ()
-    start_time: Since | None = wire(None, format="time")
-    completion_time: Since | None = wire(None, format="time")
+    start_time: Since | None = json_field(None, format="time")
+    completion_time: Since | None = json_field(None, format="time")
     active: int = 0
     ready: int | None = None
     terminating: int | None = None
@@ -161,7 +161,7 @@ class JobStatus:
     completed_indexes: str = ""
     failed_indexes: str | None = None
     uncounted_terminated_pods: UncountedTerminatedPods | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -173,7 +173,7 @@ class Job:
     metadata: ObjectMeta
     spec: JobSpec = JobSpec()
     status: JobStatus = JobStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -182,7 +182,7 @@ class JobTemplate:
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: JobSpec = JobSpec()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -203,10 +203,10 @@ class CronJobSpec:
     time_zone: str | None = None
     starting_deadline_seconds: Seconds | None = None
     concurrency_policy: str = "Allow"
-    suspend: bool = wire(False, written=True)
+    suspend: bool = json_field(False, written=True)
     successful_jobs_history_limit: int = 3
     failed_jobs_history_limit: int = 1
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -219,9 +219,9 @@ class CronJobStatus:
     """
 
     active: tuple[ObjectReference, ...] = ()
-    last_schedule_time: Moment | None = wire(None, format="time")
-    last_successful_time: Moment | None = wire(None, format="time")
-    rest: Rest = NOTHING
+    last_schedule_time: Moment | None = json_field(None, format="time")
+    last_successful_time: Moment | None = json_field(None, format="time")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -233,4 +233,4 @@ class CronJob:
     metadata: ObjectMeta
     spec: CronJobSpec = CronJobSpec()
     status: CronJobStatus = CronJobStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -11,19 +11,19 @@ from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import CronJob, CronJobSpec, Job, JobSpec
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import encode
-from wavetank.model.api.cron_syntax import not_a_schedule
-from wavetank.model.api.json_mapping import Rest, freeze
-from wavetank.model.api.label_validation import among, not_negative
-from wavetank.model.api.name_formats import not_a_qualified_name
+from wavetank.model.api.cron_syntax import cron_schedule_error
+from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.model.api.label_validation import validate_non_negative, validate_one_of
+from wavetank.model.api.name_formats import qualified_name_error
 from wavetank.model.api.pod import PodTemplate
-from wavetank.model.api.pod_validation import template_is_good
-from wavetank.model.api.struct_validation import carried_is_good
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.pod_validation import validate_pod_template
+from wavetank.model.api.struct_validation import validate_untyped_fields
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
 
-_COUNTS = (
+_NON_NEGATIVE_FIELDS = (
     "activeDeadlineSeconds",
     "ttlSecondsAfterFinished",
     "backoffLimitPerIndex",
@@ -31,31 +31,40 @@ _COUNTS = (
 )
 
 
-_READ = ("parallelism", "completions", "backoffLimit", "selector", "template", "jobTemplate")
+_TYPED_SPEC_FIELDS = (
+    "parallelism",
+    "completions",
+    "backoffLimit",
+    "selector",
+    "template",
+    "jobTemplate",
+)
 """Spec fields that are validated as attributes. The others are validated in their JSON form."""
 
 
-def _said(spec: JobSpec | CronJobSpec) -> Rest:
-    """Return the spec's fields that are not in ``_READ``, as JSON."""
-    fields: Rest = freeze({key: each for key, each in encode(spec).items() if key not in _READ})
+def _untyped_spec_fields(spec: JobSpec | CronJobSpec) -> UntypedFields:
+    """Return the spec's fields that are not in ``_TYPED_SPEC_FIELDS``, as JSON."""
+    fields: UntypedFields = freeze(
+        {key: each for key, each in encode(spec).items() if key not in _TYPED_SPEC_FIELDS}
+    )
     return fields
 
 
-def job(obj: Job) -> Causes:
+def validate_job(obj: Job) -> Causes:
     """Validate a Job."""
-    yield from _job(obj.spec, "spec")
+    yield from _validate_job_spec(obj.spec, "spec")
     if obj.spec.selector is None and obj.spec.rest.get("manualSelector") is True:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
 
 
-def _job(spec: JobSpec, path: str) -> Causes:
-    carried, template = _said(spec), f"{path}.template"
-    yield from not_negative(spec.parallelism, f"{path}.parallelism")
-    yield from not_negative(spec.completions, f"{path}.completions")
-    yield from not_negative(spec.backoff_limit, f"{path}.backoffLimit")
-    for key in _COUNTS:
-        yield from not_negative(carried.get(key), f"{path}.{key}")
-    yield from carried_is_good(carried, "batch/v1/JobSpec", path)
+def _validate_job_spec(spec: JobSpec, path: str) -> Causes:
+    carried, template = _untyped_spec_fields(spec), f"{path}.template"
+    yield from validate_non_negative(spec.parallelism, f"{path}.parallelism")
+    yield from validate_non_negative(spec.completions, f"{path}.completions")
+    yield from validate_non_negative(spec.backoff_limit, f"{path}.backoffLimit")
+    for key in _NON_NEGATIVE_FIELDS:
+        yield from validate_non_negative(carried.get(key), f"{path}.{key}")
+    yield from validate_untyped_fields(carried, "batch/v1/JobSpec", path)
     is_indexed = spec.is_indexed
     if is_indexed and spec.completions is None:
         yield Cause(f"{path}.completions", REQUIRED, "when completion mode is Indexed")
@@ -68,7 +77,9 @@ def _job(spec: JobSpec, path: str) -> Causes:
     if carried.get("successPolicy") is not None and not is_indexed:
         yield Cause(f"{path}.successPolicy", INVALID, "requires indexed completion mode")
     elif carried.get("successPolicy") is not None:
-        yield from _successes(carried["successPolicy"], spec, f"{path}.successPolicy.rules")
+        yield from _validate_success_policy(
+            carried["successPolicy"], spec, f"{path}.successPolicy.rules"
+        )
     if (
         is_indexed
         and spec.completions is not None
@@ -77,11 +88,13 @@ def _job(spec: JobSpec, path: str) -> Causes:
     ):
         yield Cause(f"{path}.maxFailedIndexes", INVALID, "must not be more than completions")
     manager = carried.get("managedBy")
-    if manager is not None and ("/" not in str(manager) or not_a_qualified_name(str(manager))):
+    if manager is not None and ("/" not in str(manager) or qualified_name_error(str(manager))):
         what = f"must be a domain-prefixed path, found {manager!r}"
         yield Cause(f"{path}.managedBy", INVALID, what)
-    yield from _failures(within(carried, "podFailurePolicy"), spec, f"{path}.podFailurePolicy")
-    yield from template_is_good(spec.template, template)
+    yield from _validate_pod_failure_policy(
+        nested_object(carried, "podFailurePolicy"), spec, f"{path}.podFailurePolicy"
+    )
+    yield from validate_pod_template(spec.template, template)
     policy = spec.template.spec.restart_policy
     if policy not in ("OnFailure", "Never"):
         what = f"expected OnFailure or Never, found {policy!r}"
@@ -92,14 +105,14 @@ def _job(spec: JobSpec, path: str) -> Causes:
         yield Cause(f"{template}.spec.restartPolicy", INVALID, what)
 
 
-_ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
+_FAILURE_POLICY_ACTIONS = ("Count", "FailIndex", "FailJob", "Ignore")
 
 
-def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
+def _validate_success_policy(policy: UntypedFields, spec: JobSpec, path: str) -> Causes:
     """Validate a Job's success policy."""
     if not policy.get("rules"):
         yield Cause(path, REQUIRED, "expected at least one rule")
-    for number, rule in items_of(policy, "rules"):
+    for number, rule in enumerate_list_field(policy, "rules"):
         if not rule:
             yield Cause(
                 f"{path}[{number}]", REQUIRED, "expected succeededCount or succeededIndexes"
@@ -111,12 +124,17 @@ def _successes(policy: Rest, spec: JobSpec, path: str) -> Causes:
                 "must be between 0 and spec.completions",
             )
         if "succeededIndexes" in rule and spec.completions is not None:
-            yield from _succeeded_indexes(rule, spec.completions, f"{path}[{number}]")
+            yield from _validate_succeeded_indexes(rule, spec.completions, f"{path}[{number}]")
 
 
-def _succeeded_indexes(rule: Rest, completions: int, path: str) -> Causes:
+def _validate_succeeded_indexes(rule: UntypedFields, completions: int, path: str) -> Causes:
     """Validate ascending intervals such as ``0,2-4``, which must be below ``completions``."""
-    text, at, last, total = text_of(rule, "succeededIndexes"), f"{path}.succeededIndexes", -1, 0
+    text, at, last, total = (
+        string_field(rule, "succeededIndexes"),
+        f"{path}.succeededIndexes",
+        -1,
+        0,
+    )
     for interval in text.split(",") if text else ():
         ends = [int(e) if e.isdecimal() and len(e) < 10 else -1 for e in interval.split("-")]
         if len(ends) > 2 or not last < ends[0] or (len(ends) == 2 and ends[0] >= ends[1]):
@@ -131,21 +149,21 @@ def _succeeded_indexes(rule: Rest, completions: int, path: str) -> Causes:
         yield Cause(f"{path}.succeededCount", INVALID, what)
 
 
-def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
+def _validate_pod_failure_policy(policy: UntypedFields, spec: JobSpec, path: str) -> Causes:
     """Validate a Job's pod failure policy."""
     pod = spec.template.spec
     names = (None, *(each.name for each in (*pod.containers, *pod.init_containers)))
-    for number, rule in items_of(policy, "rules"):
-        at, codes = f"{path}.rules[{number}]", within(rule, "onExitCodes")
-        action = text_of(rule, "action")
-        if action and action not in _ACTIONS:
-            what = f"expected one of {', '.join(_ACTIONS)}, found {action!r}"
+    for number, rule in enumerate_list_field(policy, "rules"):
+        at, codes = f"{path}.rules[{number}]", nested_object(rule, "onExitCodes")
+        action = string_field(rule, "action")
+        if action and action not in _FAILURE_POLICY_ACTIONS:
+            what = f"expected one of {', '.join(_FAILURE_POLICY_ACTIONS)}, found {action!r}"
             yield Cause(f"{at}.action", NOT_SUPPORTED, what)
         has_codes = rule.get("onExitCodes") is not None
         if has_codes == bool(rule.get("onPodConditions")):
             what = "specifying one of OnExitCodes and OnPodConditions is required"
             yield Cause(at, INVALID, what)
-        yield from among(
+        yield from validate_one_of(
             codes.get("operator") or None, ("In", "NotIn"), f"{at}.onExitCodes.operator"
         )
         if has_codes and not codes.get("operator"):
@@ -160,27 +178,27 @@ def _failures(policy: Rest, spec: JobSpec, path: str) -> Causes:
         for place, value in enumerate(values):
             if value in values[:place]:
                 yield Cause(f"{at}.onExitCodes.values[{place}]", DUPLICATE, "is given twice")
-            if value == 0 and text_of(codes, "operator") == "In":
+            if value == 0 and string_field(codes, "operator") == "In":
                 where = f"{at}.onExitCodes.values[{place}]"
                 yield Cause(where, INVALID, "must not be 0 for the In operator")
 
 
-def cron_job(obj: CronJob) -> Causes:
+def validate_cron_job(obj: CronJob) -> Causes:
     """Validate a CronJob."""
-    spec, carried = obj.spec, _said(obj.spec)
+    spec, carried = obj.spec, _untyped_spec_fields(obj.spec)
     if not spec.schedule:
         yield Cause("spec.schedule", REQUIRED, "the field is missing")
-    elif (why := not_a_schedule(spec.schedule)) is not None:
+    elif (why := cron_schedule_error(spec.schedule)) is not None:
         yield Cause("spec.schedule", INVALID, why)
     for key in ("startingDeadlineSeconds", "successfulJobsHistoryLimit", "failedJobsHistoryLimit"):
-        yield from not_negative(carried.get(key), f"spec.{key}")
+        yield from validate_non_negative(carried.get(key), f"spec.{key}")
     zone = carried.get("timeZone")
     if zone in ("", "Local"):
         what = "timeZone must be nil or the name of a time zone, like Europe/Amsterdam"
         yield Cause("spec.timeZone", INVALID, what)
-    yield from carried_is_good(carried, "batch/v1/CronJobSpec", "spec")
+    yield from validate_untyped_fields(carried, "batch/v1/CronJobSpec", "spec")
     job_spec, at = spec.job_template.spec, "spec.jobTemplate.spec"
-    yield from _job(job_spec, at)
+    yield from _validate_job_spec(job_spec, at)
     if job_spec.selector is not None:
         yield Cause(f"{at}.selector", INVALID, "`selector` will be auto-generated")
     if job_spec.rest.get("manualSelector") is True:
@@ -189,7 +207,7 @@ def cron_job(obj: CronJob) -> Causes:
 
 # -- changes --------------------------------------------------------------------------------------
 
-_IMMUTABLE = (
+_IMMUTABLE_JOB_FIELDS = (
     "completionMode",
     "podFailurePolicy",
     "successPolicy",
@@ -198,37 +216,42 @@ _IMMUTABLE = (
 )
 
 
-def job_spec_change(old: Job, new: Job) -> Causes:
+def validate_job_spec_update(old: Job, new: Job) -> Causes:
     """Validate that an update leaves a Job's immutable fields alone (``ValidateJobSpecUpdate``)."""
     old_spec, new_spec, what = old.spec, new.spec, "field is immutable"
-    if old_spec.completions != new_spec.completions and not _grows(new_spec):
+    if old_spec.completions != new_spec.completions and not _is_elastic_indexed_job(new_spec):
         yield Cause("spec.completions", INVALID, what)
     if old_spec.selector != new_spec.selector:
         yield Cause("spec.selector", INVALID, what)
-    if old_spec.template != new_spec.template and not _is_only_placed(old, new_spec.template):
+    if old_spec.template != new_spec.template and not _is_scheduling_only_update(
+        old, new_spec.template
+    ):
         yield Cause("spec.template", INVALID, what)
-    before, after = _said(old_spec), _said(new_spec)
-    for key in _IMMUTABLE:
+    before, after = _untyped_spec_fields(old_spec), _untyped_spec_fields(new_spec)
+    for key in _IMMUTABLE_JOB_FIELDS:
         if before.get(key) != after.get(key):
             yield Cause(f"spec.{key}", INVALID, what)
 
 
-def _grows(spec: JobSpec) -> bool:
+def _is_elastic_indexed_job(spec: JobSpec) -> bool:
     """Return whether completions may change: the Job is Indexed and it equals parallelism."""
     return spec.is_indexed and spec.completions == spec.parallelism
 
 
-def _without_gates(template: PodTemplate) -> PodTemplate:
+def _without_scheduling_gates(template: PodTemplate) -> PodTemplate:
     spec = template.spec
     return evolve(template, spec=evolve(spec, rest=spec.rest.discard("schedulingGates")))
 
 
-def _is_only_placed(old: Job, new_template: PodTemplate) -> bool:
+def _is_scheduling_only_update(old: Job, new_template: PodTemplate) -> bool:
     """Return whether only scheduling directives change, on a suspended Job that has not started."""
     if not old.spec.suspend or old.status.start_time is not None:
         return False
     old_template = old.spec.template
-    old_template, new_template = _without_gates(old_template), _without_gates(new_template)
+    old_template, new_template = (
+        _without_scheduling_gates(old_template),
+        _without_scheduling_gates(new_template),
+    )
     before, after = (each.spec.affinity or Affinity() for each in (old_template, new_template))
     if evolve(before, node_affinity=after.node_affinity) != after:
         return False

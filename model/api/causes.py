@@ -20,7 +20,7 @@ NOT_SUPPORTED = "FieldValueNotSupported"
 FORBIDDEN = "FieldValueForbidden"
 TYPE_INVALID = "FieldValueTypeInvalid"
 TOO_LONG = "FieldValueTooLong"
-UNKNOWN = "UnknownField"
+UNKNOWN_FIELD = "UnknownField"
 """The reason for an unknown field under strict decoding. The real API defines none for it."""
 
 
@@ -34,7 +34,7 @@ class Cause:
 
 
 @frozen
-class GatedCause(Cause):
+class FeatureGateCause(Cause):
     """An error that a cluster with other feature gates does not report."""
 
 
@@ -46,16 +46,16 @@ class UnknownFieldCause(Cause):
 
 
 @frozen
-class EvaluationCause(Cause):
+class CelEvaluationCause(Cause):
     """A CEL rule whose evaluation failed."""
 
 
-def join(path: str, key: str) -> str:
+def join_field_path(path: str, key: str) -> str:
     """Return the path of the field ``key`` of the object at ``path``."""
     return f"{path}.{key}" if path else key
 
 
-def words(value: Any) -> str:
+def describe_json_value(value: Any) -> str:
     """Describe a JSON value briefly, for an error message."""
     if isinstance(value, dict):
         return "an object"
@@ -71,15 +71,15 @@ def words(value: Any) -> str:
     return text if len(text) <= 80 else f"{text[:60]}... ({len(text)} characters)"
 
 
-def near_words(word: str, known: Iterable[str]) -> tuple[str, ...]:
+def close_matches(word: str, known: Iterable[str]) -> tuple[str, ...]:
     """Return up to three known words that are close to this one, closest first."""
     lower = {each.lower(): each for each in known}
     close = get_close_matches(word[:100].lower(), sorted(lower), n=3, cutoff=0.6)
     return tuple(lower[each] for each in close)
 
 
-def nearest(word: str, known: Iterable[str]) -> str:
+def did_you_mean(word: str, known: Iterable[str]) -> str:
     """Return a hint such as ``; did you mean 'spec'?``, or "" if no known word is close."""
-    if not (close := near_words(word, known)):
+    if not (close := close_matches(word, known)):
         return ""
     return "; did you mean " + " or ".join(map(repr, close)) + "?"

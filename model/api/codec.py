@@ -18,25 +18,36 @@ from typing import Any, TypeVar
 
 import attrs
 
-from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, join, words
+from wavetank.model.api.causes import (
+    INVALID,
+    REQUIRED,
+    TYPE_INVALID,
+    describe_json_value,
+    join_field_path,
+)
 from wavetank.model.api.json_mapping import (
     ABSENT,
-    NOTHING,
-    Mark,
-    Rest,
-    Wire,
-    camel,
+    NO_UNTYPED_FIELDS,
+    JsonMapping,
+    Sentinel,
+    UntypedFields,
     freeze,
-    implied_by,
+    implied_defaults_of,
+    json_mapping_of,
     thaw,
-    wire_of,
+    to_camel_case,
 )
-from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
+from wavetank.model.api.quantity import (
+    NotAQuantity,
+    canonical_quantity,
+    format_resource_quantity,
+    parse_resource_quantity,
+)
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
-from wavetank.model.type_structure import without_sort
+from wavetank.model.identity_cache import memoize_recent_calls
+from wavetank.model.type_structure import unwrap_newtype
 from wavetank.model.values import frozen
 
 T = TypeVar("T")
@@ -55,12 +66,12 @@ class Undecodable(ValueError):
         self.path, self.reason, self.message = path, reason, message
 
 
-Decode = Callable[[Any, str], Any]
-Encode = Callable[[Any, bool], Any]
+Decoder = Callable[[Any, str], Any]
+Encoder = Callable[[Any, bool], Any]
 
 
 @frozen
-class Slot:
+class FieldCodec:
     """The encoding of one field of a class.
 
     - ``name``, ``key``: the field's name in Python and in JSON.
@@ -68,13 +79,13 @@ class Slot:
     - ``absent``: the value of an omitted field; ``attrs.NOTHING`` if the field is required.
     - ``written``: whether the field is encoded even when it equals ``absent``.
     - ``plain``: the value has no ``rest``, so the enclosing object's keeps its original spelling.
-    - ``filled``: see ``Wire``.
+    - ``filled``: see ``JsonMapping``.
     """
 
     name: str
     key: str
-    decode: Decode
-    encode: Encode
+    decode: Decoder
+    encode: Encoder
     absent: Any
     written: bool
     plain: bool
@@ -82,23 +93,23 @@ class Slot:
 
 
 @cache
-def layout(cls: Hashable) -> tuple[Slot, ...]:
-    """Return a :class:`Slot` for each field of the class except ``rest``."""
+def field_codecs(cls: Hashable) -> tuple[FieldCodec, ...]:
+    """Return a :class:`FieldCodec` for each field of the class except ``rest``."""
     assert isinstance(cls, type)
     hints = typing.get_type_hints(cls)
     slots = []
     for attribute in attrs.fields(cls):
         if attribute.name == "rest":
             continue
-        how = wire_of(attribute)
-        decode, encode, plain = _ways(hints[attribute.name], how)
-        absent = _default(attribute) if how.absent is Mark.DEFAULT else how.absent
-        implied = how.absent is Mark.DEFAULT and not _is_empty(absent)
+        how = json_mapping_of(attribute)
+        decode, encode, plain = _codec_for_type(hints[attribute.name], how)
+        absent = _attribute_default(attribute) if how.absent is Sentinel.DEFAULT else how.absent
+        implied = how.absent is Sentinel.DEFAULT and not _is_empty(absent)
         written = implied if how.written is None else how.written
         slots.append(
-            Slot(
+            FieldCodec(
                 attribute.name,
-                how.key or camel(attribute.name),
+                how.key or to_camel_case(attribute.name),
                 decode,
                 encode,
                 absent,
@@ -110,7 +121,7 @@ def layout(cls: Hashable) -> tuple[Slot, ...]:
     return tuple(slots)
 
 
-def _default(attribute: attrs.Attribute[Any]) -> Any:
+def _attribute_default(attribute: attrs.Attribute[Any]) -> Any:
     factory = getattr(attribute.default, "factory", None)
     return attribute.default if factory is None else factory()
 
@@ -125,35 +136,37 @@ def _is_empty(value: Any) -> bool:
 def decode(cls: type[T], data: Any, path: str = "") -> T:
     """Decode JSON data into an instance of the class, or raise :class:`Undecodable`."""
     if not isinstance(data, dict):
-        raise Undecodable(path, TYPE_INVALID, f"expected an object, found {words(data)}")
+        raise Undecodable(
+            path, TYPE_INVALID, f"expected an object, found {describe_json_value(data)}"
+        )
     any_cls: Any = cls
     values: dict[str, Any] = {}
     rest: dict[str, Any] = {}
     known = set()
-    for slot in layout(any_cls):
+    for slot in field_codecs(any_cls):
         known.add(slot.key)
         given = data.get(slot.key, ABSENT)
         if given is ABSENT or given is None:
             if slot.absent is attrs.NOTHING:
-                raise Undecodable(join(path, slot.key), REQUIRED, "the field is missing")
+                raise Undecodable(join_field_path(path, slot.key), REQUIRED, "the field is missing")
             values[slot.name] = slot.absent
             if given is None or slot.written:
                 rest[slot.key] = given
             continue
-        value = values[slot.name] = slot.decode(given, join(path, slot.key))
+        value = values[slot.name] = slot.decode(given, join_field_path(path, slot.key))
         spelled_out = value == slot.absent and not slot.written
         if spelled_out or (slot.plain and not same_json(slot.encode(value, False), given)):
             rest[slot.key] = freeze(given)
     rest.update((key, freeze(item)) for key, item in data.items() if key not in known)
-    obj: T = any_cls(**values, rest=FrozenMap(rest) if rest else NOTHING)
-    for key, item in implied_by(obj).items():
+    obj: T = any_cls(**values, rest=FrozenMap(rest) if rest else NO_UNTYPED_FIELDS)
+    for key, item in implied_defaults_of(obj).items():
         if key not in rest:
             rest[key] = ABSENT
         elif rest[key] == item and type(rest[key]) is type(item):
             del rest[key]
     if rest == dict(obj.rest):  # type: ignore[attr-defined]
         return obj
-    rebuilt: T = any_cls(**values, rest=FrozenMap(rest) if rest else NOTHING)
+    rebuilt: T = any_cls(**values, rest=FrozenMap(rest) if rest else NO_UNTYPED_FIELDS)
     return rebuilt
 
 
@@ -174,17 +187,17 @@ def same_json(left: Any, right: Any) -> bool:
 def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     """Encode an object as JSON data.
 
-    With ``terse``, default values are omitted; :func:`filled` restores them.
+    With ``terse``, default values are omitted; :func:`with_explicit_defaults` restores them.
     """
     out: dict[str, Any] = {}
     if not terse:
-        out.update((key, thaw(item)) for key, item in implied_by(value).items())
-    rest: Rest = value.rest
+        out.update((key, thaw(item)) for key, item in implied_defaults_of(value).items())
+    rest: UntypedFields = value.rest
     known = set()
-    for slot in layout(value.__class__):
+    for slot in field_codecs(value.__class__):
         known.add(slot.key)
         current = getattr(value, slot.name)
-        if slot.key in rest and _still_means(slot, rest[slot.key], current):
+        if slot.key in rest and _spelling_matches_value(slot, rest[slot.key], current):
             if rest[slot.key] is not ABSENT:
                 out[slot.key] = thaw(rest[slot.key])
         elif (slot.written and not (terse and slot.filled)) or current != slot.absent:
@@ -199,7 +212,7 @@ def encode(value: Any, terse: bool = False) -> dict[str, Any]:
     return out
 
 
-def _still_means(slot: Slot, original: Any, value: Any) -> bool:
+def _spelling_matches_value(slot: FieldCodec, original: Any, value: Any) -> bool:
     """Return whether a field's original JSON spelling still decodes to its current value."""
     if original is ABSENT or original is None:
         return bool(value == slot.absent)
@@ -208,65 +221,69 @@ def _still_means(slot: Slot, original: Any, value: Any) -> bool:
 
 def without_stale_spellings(value: T) -> T:
     """Return the value without the original spelling of its own fields that have since changed."""
-    rest: Rest = getattr(value, "rest", NOTHING)
+    rest: UntypedFields = getattr(value, "rest", NO_UNTYPED_FIELDS)
     kind: type = type(value)
-    for slot in layout(kind) if rest else ():
-        if slot.key in rest and not _still_means(slot, rest[slot.key], getattr(value, slot.name)):
+    for slot in field_codecs(kind) if rest else ():
+        if slot.key in rest and not _spelling_matches_value(
+            slot, rest[slot.key], getattr(value, slot.name)
+        ):
             rest = rest.discard(slot.key)
-            value = evolve(value, rest=rest or NOTHING)
+            value = evolve(value, rest=rest or NO_UNTYPED_FIELDS)
     return value
 
 
 @cache
-def _inside(of: Hashable) -> tuple[str, ...]:
+def _nested_struct_fields(of: Hashable) -> tuple[str, ...]:
     """Return the names of the class's fields whose values have their own ``rest``."""
-    return tuple(slot.name for slot in layout(of) if not slot.plain)
+    return tuple(slot.name for slot in field_codecs(of) if not slot.plain)
 
 
-def filled(value: Any) -> Any:
+def with_explicit_defaults(value: Any) -> Any:
     """Return the object without omitted or null fields, so that its defaults are encoded.
 
     Also drops the original spelling of any field that has changed since decoding.
     """
     if isinstance(value, tuple):
-        return _filled_items(value)
+        return _items_with_explicit_defaults(value)
     if value is None:
         return value
     changes: dict[str, Any] = {}
-    for name in _inside(value.__class__):
+    for name in _nested_struct_fields(value.__class__):
         old = getattr(value, name)
-        if old and (new := filled(old)) is not old:
+        if old and (new := with_explicit_defaults(old)) is not old:
             changes[name] = new
     if value.rest:
-        kept = _still_said(value)
+        kept = _rest_after_defaulting(value)
         if kept != dict(value.rest):
-            changes["rest"] = FrozenMap(kept) if kept else NOTHING
+            changes["rest"] = FrozenMap(kept) if kept else NO_UNTYPED_FIELDS
     return evolve(value, **changes) if changes else value
 
 
-@recent(256)
-def _filled_items(values: tuple[Any, ...]) -> tuple[Any, ...]:
+@memoize_recent_calls(256)
+def _items_with_explicit_defaults(values: tuple[Any, ...]) -> tuple[Any, ...]:
     """Fill a list, such as the containers that all the pods of a template share."""
-    items = tuple(map(filled, values))
+    items = tuple(map(with_explicit_defaults, values))
     return values if all(map(is_, items, values)) else items
 
 
-def _still_said(value: Any) -> dict[str, Any]:
+def _rest_after_defaulting(value: Any) -> dict[str, Any]:
     """Return the entries of an object's ``rest`` that are still encoded after defaulting."""
     kept = dict(value.rest)
     for key, item in value.rest.items():
         if item is ABSENT or item is None:
             del kept[key]
-    for slot in layout(value.__class__):
+    for slot in field_codecs(value.__class__):
         original = value.rest.get(slot.key, ABSENT)
         if not slot.filled and slot.key in value.rest:
             kept[slot.key] = original
-        if slot.key in kept and not _still_means(slot, original, getattr(value, slot.name)):
+        if slot.key in kept and not _spelling_matches_value(
+            slot, original, getattr(value, slot.name)
+        ):
             del kept[slot.key]
-        elif slot.encode is _amounts and kept.get(slot.key):
-            spelled = {name: canonical(amount) for name, amount in thaw(original).items()}
+        elif slot.encode is _encode_quantities and kept.get(slot.key):
+            spelled = {name: canonical_quantity(amount) for name, amount in thaw(original).items()}
             kept[slot.key] = FrozenMap(spelled)
-            if spelled == _amounts(getattr(value, slot.name), False):
+            if spelled == _encode_quantities(getattr(value, slot.name), False):
                 del kept[slot.key]
     return kept
 
@@ -274,24 +291,28 @@ def _still_said(value: Any) -> dict[str, Any]:
 # -- codecs by type annotation ------------------------------------------------------------------
 
 
-def _ways(hint: Any, how: Wire) -> tuple[Decode, Encode, bool]:
+def _codec_for_type(hint: Any, how: JsonMapping) -> tuple[Decoder, Encoder, bool]:
     """Return (decoder, encoder, whether the value has no ``rest``) for a type annotation."""
     if how.format:
-        return (*_FORMATS[how.format], True)
-    hint = without_sort(hint)
+        return (*_CODECS_BY_FORMAT[how.format], True)
+    hint = unwrap_newtype(hint)
     origin, inner = typing.get_origin(hint), typing.get_args(hint)
     if origin in (typing.Union, types.UnionType):
-        members = [without_sort(each) for each in inner if each is not type(None)]
+        members = [unwrap_newtype(each) for each in inner if each is not type(None)]
         if len(members) == 1:
-            return _ways(members[0], how)
-        return _scalar(*members), _as_it_is, True
+            return _codec_for_type(members[0], how)
+        return _scalar_decoder(*members), _encode_identity, True
     if origin is tuple:
-        read, write, plain = _ways(inner[0], Wire())
-        return _list(read), lambda value, terse: [write(item, terse) for item in value], plain
-    if origin is FrozenMap:
-        read, write, plain = _ways(inner[1], Wire())
+        read, write, plain = _codec_for_type(inner[0], JsonMapping())
         return (
-            _map(read),
+            _list_decoder(read),
+            lambda value, terse: [write(item, terse) for item in value],
+            plain,
+        )
+    if origin is FrozenMap:
+        read, write, plain = _codec_for_type(inner[1], JsonMapping())
+        return (
+            _map_decoder(read),
             lambda value, terse: {k: write(v, terse) for k, v in value.items()},
             plain,
         )
@@ -299,95 +320,115 @@ def _ways(hint: Any, how: Wire) -> tuple[Decode, Encode, bool]:
         return (lambda data, path: freeze(data)), lambda value, terse: thaw(value), True
     if attrs.has(hint):
         return (lambda data, path: decode(hint, data, path)), encode, False
-    return _scalar(hint), _as_it_is, True
+    return _scalar_decoder(hint), _encode_identity, True
 
 
-def _as_it_is(value: Any, terse: bool) -> Any:
+def _encode_identity(value: Any, terse: bool) -> Any:
     return value
 
 
-_NAMES = {str: "a string", int: "a whole number", bool: "true or false"}
+_TYPE_DESCRIPTIONS = {str: "a string", int: "a whole number", bool: "true or false"}
 
 
-def _scalar(*kinds: Any) -> Decode:
-    names = " or ".join(_NAMES[kind] for kind in kinds)
+def _scalar_decoder(*kinds: Any) -> Decoder:
+    names = " or ".join(_TYPE_DESCRIPTIONS[kind] for kind in kinds)
 
     def read(data: Any, path: str) -> Any:
         if type(data) not in kinds:
             hint = "; quote it" if kinds == (str,) and isinstance(data, int | float) else ""
-            raise Undecodable(path, TYPE_INVALID, f"expected {names}, found {words(data)}{hint}")
+            raise Undecodable(
+                path, TYPE_INVALID, f"expected {names}, found {describe_json_value(data)}{hint}"
+            )
         return data
 
     return read
 
 
-def _list(read: Decode) -> Decode:
+def _list_decoder(read: Decoder) -> Decoder:
     def read_list(data: Any, path: str) -> tuple[Any, ...]:
         if not isinstance(data, list):
-            raise Undecodable(path, TYPE_INVALID, f"expected a list, found {words(data)}")
+            raise Undecodable(
+                path, TYPE_INVALID, f"expected a list, found {describe_json_value(data)}"
+            )
         return tuple(read(item, f"{path}[{i}]") for i, item in enumerate(data))
 
     return read_list
 
 
-def _map(read: Decode) -> Decode:
+def _map_decoder(read: Decoder) -> Decoder:
     def read_map(data: Any, path: str) -> FrozenMap[str, Any]:
         if not isinstance(data, dict):
-            raise Undecodable(path, TYPE_INVALID, f"expected an object, found {words(data)}")
-        return FrozenMap({key: read(item, join(path, key)) for key, item in data.items()})
+            raise Undecodable(
+                path, TYPE_INVALID, f"expected an object, found {describe_json_value(data)}"
+            )
+        return FrozenMap(
+            {key: read(item, join_field_path(path, key)) for key, item in data.items()}
+        )
 
     return read_map
 
 
-def _time(data: Any, path: str) -> int:
+def _decode_time(data: Any, path: str) -> int:
     seconds = parse_time(data) if isinstance(data, str) else None
     if seconds is None:
         raise Undecodable(
-            path, INVALID, f"expected a time like 2026-11-28T13:00:00Z, found {words(data)}"
+            path,
+            INVALID,
+            f"expected a time like 2026-11-28T13:00:00Z, found {describe_json_value(data)}",
         )
     return seconds
 
 
-def _quantities(data: Any, path: str) -> FrozenMap[str, int]:
+def _decode_quantities(data: Any, path: str) -> FrozenMap[str, int]:
     if not isinstance(data, dict):
-        raise Undecodable(path, TYPE_INVALID, f"expected an object, found {words(data)}")
+        raise Undecodable(
+            path, TYPE_INVALID, f"expected an object, found {describe_json_value(data)}"
+        )
     found = {}
     for name, amount in data.items():
-        at = join(path, name)
+        at = join_field_path(path, name)
         if type(amount) not in (int, float, str):
-            what = f"expected a quantity like 500m or 1Gi, found {words(amount)}"
+            what = f"expected a quantity like 500m or 1Gi, found {describe_json_value(amount)}"
             raise Undecodable(at, TYPE_INVALID, what)
         try:
-            found[name] = parse_amount(name, str(amount))
+            found[name] = parse_resource_quantity(name, str(amount))
         except NotAQuantity as error:
             raise Undecodable(at, INVALID, str(error)) from None
     return FrozenMap(found)
 
 
-def _amounts(value: FrozenMap[str, int], terse: bool) -> dict[str, str]:
-    return {name: canonical(format_amount(name, amount)) for name, amount in value.items()}
+def _encode_quantities(value: FrozenMap[str, int], terse: bool) -> dict[str, str]:
+    return {
+        name: canonical_quantity(format_resource_quantity(name, amount))
+        for name, amount in value.items()
+    }
 
 
-_FORMATS: Mapping[str, tuple[Decode, Encode]] = {
-    "time": (_time, lambda value, terse: format_time(value)),
-    "micro_time": (_time, lambda value, terse: format_time(value, micro=True)),
-    "times": (_map(_time), lambda value, terse: {k: format_time(at) for k, at in value.items()}),
-    "quantities": (_quantities, _amounts),
+_CODECS_BY_FORMAT: Mapping[str, tuple[Decoder, Encoder]] = {
+    "time": (_decode_time, lambda value, terse: format_time(value)),
+    "micro_time": (_decode_time, lambda value, terse: format_time(value, micro=True)),
+    "times": (
+        _map_decoder(_decode_time),
+        lambda value, terse: {k: format_time(at) for k, at in value.items()},
+    ),
+    "quantities": (_decode_quantities, _encode_quantities),
 }
 
 
-def unread(value: Any, path: str = "") -> Iterator[str]:
+def uninterpreted_field_paths(value: Any, path: str = "") -> Iterator[str]:
     """Yield the paths of the object's fields that the model does not interpret."""
     if isinstance(value, tuple):
         for item in value:
-            yield from unread(item, path)
+            yield from uninterpreted_field_paths(item, path)
     if not attrs.has(type(value)) or not hasattr(value, "rest"):
         return
-    slots = layout(value.__class__)
+    slots = field_codecs(value.__class__)
     known = {slot.key for slot in slots}
     for key, item in value.rest.items():
         if key not in known and item is not ABSENT:
-            yield join(path, key)
+            yield join_field_path(path, key)
     for slot in slots:
         if not slot.plain:
-            yield from unread(getattr(value, slot.name), join(path, slot.key))
+            yield from uninterpreted_field_paths(
+                getattr(value, slot.name), join_field_path(path, slot.key)
+            )

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-ROOT_CA = "kube-root-ca.crt"
+ROOT_CA_CONFIG_MAP = "kube-root-ca.crt"
 """The ConfigMap in which every namespace has the CA certificate of the API server."""
 
 
@@ -31,7 +31,7 @@ class ConfigMap:
     metadata: ObjectMeta
     data: FrozenMap[str, str] = FrozenMap()
     immutable: bool = False
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -51,4 +51,4 @@ class Secret:
     data: FrozenMap[str, str] = FrozenMap()
     immutable: bool = False
     type: str = "Opaque"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

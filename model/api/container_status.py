@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Mark
 from wavetank.model.values import frozen
@@ -20,15 +20,15 @@ class Waiting:
     """The state of a container waiting to start or restart. ``reason``: e.g. CrashLoopBackOff."""
 
     reason: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
 class Running:
     """The state of a running container. ``started_at`` is in seconds on the kubelet's clock."""
 
-    started_at: Mark | None = wire(None, format="time")
-    rest: Rest = NOTHING
+    started_at: Mark | None = json_field(None, format="time")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -40,11 +40,11 @@ class Terminated:
     - ``started_at``, ``finished_at``: in seconds on the kubelet's clock.
     """
 
-    exit_code: int = wire(0, written=True)
+    exit_code: int = json_field(0, written=True)
     reason: str = ""
-    started_at: Mark | None = wire(None, format="time")
-    finished_at: Mark | None = wire(None, format="time")
-    rest: Rest = NOTHING
+    started_at: Mark | None = json_field(None, format="time")
+    finished_at: Mark | None = json_field(None, format="time")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -54,7 +54,7 @@ class ContainerState:
     waiting: Waiting | None = None
     running: Running | None = None
     terminated: Terminated | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 UNKNOWN_STATE = ContainerState()
@@ -74,9 +74,9 @@ class ContainerStatus:
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"imageID": ""})
 
     name: str = ""
-    ready: bool = wire(False, written=True)
-    restart_count: int = wire(0, written=True)
-    image: str = wire("", written=True)
+    ready: bool = json_field(False, written=True)
+    restart_count: int = json_field(0, written=True)
+    image: str = json_field("", written=True)
     state: ContainerState = UNKNOWN_STATE
     last_state: ContainerState = UNKNOWN_STATE
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.values import frozen
 
@@ -24,5 +24,5 @@ class ControllerRevision:
 
     metadata: ObjectMeta
     data: Any = None
-    revision: int = wire(0, written=True)
-    rest: Rest = NOTHING
+    revision: int = json_field(0, written=True)
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -10,27 +10,27 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.model.api.json_text import json_object, json_text
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 
-Data: TypeAlias = "dict[str, Any]"
-Convert: TypeAlias = Callable[[Data], Data]
+JsonObject: TypeAlias = "dict[str, Any]"
+Converter: TypeAlias = Callable[[JsonObject], JsonObject]
 
 
-def to_kept(data: Data, api_version: str) -> Data:
+def convert_to_storage_version(data: JsonObject, api_version: str) -> JsonObject:
     """Convert an object's data to its storage version, ``api_version``."""
-    converters = _WAYS.get((str(data.get("apiVersion")), str(data.get("kind"))))
+    converters = _CONVERTERS.get((str(data.get("apiVersion")), str(data.get("kind"))))
     return data if converters is None else {**converters[0](data), "apiVersion": api_version}
 
 
-def told_in(data: Data, api_version: str) -> Data:
+def convert_to_served_version(data: JsonObject, api_version: str) -> JsonObject:
     """Convert a stored object's data to the version that a client requested."""
-    converters = _WAYS.get((api_version, str(data.get("kind"))))
+    converters = _CONVERTERS.get((api_version, str(data.get("kind"))))
     return {**(data if converters is None else converters[1](data)), "apiVersion": api_version}
 
 
 # -- Events ---------------------------------------------------------------------------------------
 
-_OF_EVENTS = {
+_CORE_EVENT_FIELD_NAMES = {
     "regarding": "involvedObject",
     "note": "message",
     "reportingController": "reportingComponent",
@@ -42,17 +42,17 @@ _OF_EVENTS = {
 """Event field names in events.k8s.io, mapped to their names in the core group."""
 
 
-def _renamed(names: Mapping[str, str]) -> Convert:
+def _key_renamer(names: Mapping[str, str]) -> Converter:
     return lambda data: {names.get(key, key): value for key, value in data.items()}
 
 
 # -- HorizontalPodAutoscalers ---------------------------------------------------------------------
 
-_PERCENT = "targetCPUUtilizationPercentage"
-_CURRENT = "currentCPUUtilizationPercentage"
-_NOTED = "autoscaling.alpha.kubernetes.io/"
+_TARGET_CPU_FIELD = "targetCPUUtilizationPercentage"
+_CURRENT_CPU_FIELD = "currentCPUUtilizationPercentage"
+_HPA_ANNOTATION_PREFIX = "autoscaling.alpha.kubernetes.io/"
 
-_OLD_NAMES: Mapping[str, Mapping[str, str]] = {
+_V1_METRIC_FIELDS: Mapping[str, Mapping[str, str]] = {
     "resource": {
         "name": "name",
         "target.averageUtilization": "targetAverageUtilization",
@@ -84,28 +84,28 @@ _OLD_NAMES: Mapping[str, Mapping[str, str]] = {
     },
 }
 """For each metric source, its autoscaling/v2 field paths mapped to their autoscaling/v1 names."""
-_OF_CONTAINERS = {**_OLD_NAMES["resource"], "container": "container"}
-_OLD_NAMES = {**_OLD_NAMES, "containerResource": _OF_CONTAINERS}
+_V1_CONTAINER_METRIC_FIELDS = {**_V1_METRIC_FIELDS["resource"], "container": "container"}
+_V1_METRIC_FIELDS = {**_V1_METRIC_FIELDS, "containerResource": _V1_CONTAINER_METRIC_FIELDS}
 
 
-def _old_metric(metric: Data) -> Data:
+def _metric_to_v1(metric: JsonObject) -> JsonObject:
     """Convert an autoscaling/v2 metric to the form used in autoscaling/v1 annotations."""
-    out: Data = {"type": metric.get("type")}
-    for source, names in _OLD_NAMES.items():
+    out: JsonObject = {"type": metric.get("type")}
+    for source, names in _V1_METRIC_FIELDS.items():
         if isinstance(metric.get(source), dict):
-            found = {old: _at(metric[source], path) for path, old in names.items()}
+            found = {old: _value_at_path(metric[source], path) for path, old in names.items()}
             out[source] = {old: value for old, value in found.items() if value is not None}
     return out
 
 
-def _new_metric(metric: Data) -> Data:
+def _metric_to_v2(metric: JsonObject) -> JsonObject:
     """Convert a metric from an autoscaling/v1 annotation to autoscaling/v2."""
-    out: Data = {"type": metric.get("type")}
-    for source, names in _OLD_NAMES.items():
+    out: JsonObject = {"type": metric.get("type")}
+    for source, names in _V1_METRIC_FIELDS.items():
         old_source = metric.get(source)
         if not isinstance(old_source, dict):
             continue
-        new_source: Data = {}
+        new_source: JsonObject = {}
         for path, old in names.items():
             if old_source.get(old) is not None:
                 first, _, inner = path.partition(".")
@@ -115,45 +115,47 @@ def _new_metric(metric: Data) -> Data:
                     new_source[first] = old_source[old]
         target = new_source.get("target")
         if isinstance(target, dict):
-            target["type"] = _target_type(target)
+            target["type"] = _metric_target_type(target)
         out[source] = new_source
     return out
 
 
-def _target_type(target: Data) -> str:
+def _metric_target_type(target: JsonObject) -> str:
     if "averageUtilization" in target:
         return "Utilization"
     return "AverageValue" if "averageValue" in target else "Value"
 
 
-def _at(data: Data, path: str) -> Any:
+def _value_at_path(data: JsonObject, path: str) -> Any:
     first, _, inner = path.partition(".")
     found = data.get(first)
     return found if not inner else found.get(inner) if isinstance(found, dict) else None
 
 
-def _is_cpu(metric: Data) -> bool:
+def _is_cpu_utilization(metric: JsonObject) -> bool:
     """Return whether the metric is CPU utilization, for which autoscaling/v1 has a field."""
     resource = metric.get("resource")
     if metric.get("type") != "Resource" or not isinstance(resource, dict):
         return False
-    shares = (_at(resource, f"{each}.averageUtilization") for each in ("target", "current"))
+    shares = (
+        _value_at_path(resource, f"{each}.averageUtilization") for each in ("target", "current")
+    )
     return resource.get("name") == "cpu" and any(share is not None for share in shares)
 
 
-def _as_first_version(data: Data) -> Data:
+def _hpa_to_v1(data: JsonObject) -> JsonObject:
     """Convert a HorizontalPodAutoscaler from autoscaling/v2 to v1."""
     spec, status = dict(data.get("spec") or {}), dict(data.get("status") or {})
-    notes: Data = {}
+    notes: JsonObject = {}
     for part, key, field, what in (
-        (spec, "metrics", _PERCENT, "target"),
-        (status, "currentMetrics", _CURRENT, "current"),
+        (spec, "metrics", _TARGET_CPU_FIELD, "target"),
+        (status, "currentMetrics", _CURRENT_CPU_FIELD, "current"),
     ):
         metrics = part.pop(key, None) or []
-        cpu = next((each for each in metrics if _is_cpu(each)), None)
+        cpu = next((each for each in metrics if _is_cpu_utilization(each)), None)
         if cpu is not None:
             part[field] = cpu["resource"][what]["averageUtilization"]
-        others = [_old_metric(each) for each in metrics if each is not cpu]
+        others = [_metric_to_v1(each) for each in metrics if each is not cpu]
         if others:
             notes["metrics" if key == "metrics" else "current-metrics"] = others
     for part, key in ((spec, "behavior"), (status, "conditions")):
@@ -162,21 +164,23 @@ def _as_first_version(data: Data) -> Data:
         part.pop(key, None)
     metadata = dict(data.get("metadata") or {})
     if notes:
-        texts = {_NOTED + key: json_text(value) for key, value in notes.items()}
+        texts = {
+            _HPA_ANNOTATION_PREFIX + key: to_canonical_json(value) for key, value in notes.items()
+        }
         metadata["annotations"] = {**(metadata.get("annotations") or {}), **texts}
     return {**data, "metadata": metadata, "spec": spec, "status": status}
 
 
-def _from_first_version(data: Data) -> Data:
+def _hpa_to_v2(data: JsonObject) -> JsonObject:
     """Convert a HorizontalPodAutoscaler from autoscaling/v1 to v2."""
     spec, metadata = dict(data.get("spec") or {}), dict(data.get("metadata") or {})
     annotations = dict(metadata.get("annotations") or {})
     notes = {
-        key: _list_or_object(annotations.pop(_NOTED + key, None))
+        key: _parse_json_annotation(annotations.pop(_HPA_ANNOTATION_PREFIX + key, None))
         for key in ("metrics", "behavior", "current-metrics", "conditions")
     }
-    metrics = [_new_metric(each) for each in notes["metrics"] or [] if isinstance(each, dict)]
-    percent = spec.pop(_PERCENT, None)
+    metrics = [_metric_to_v2(each) for each in notes["metrics"] or [] if isinstance(each, dict)]
+    percent = spec.pop(_TARGET_CPU_FIELD, None)
     if percent is not None:
         target = {"type": "Utilization", "averageUtilization": percent}
         resource = {"name": "cpu", "target": target}
@@ -190,16 +194,16 @@ def _from_first_version(data: Data) -> Data:
         metadata["annotations"] = annotations
     out = {**data, "metadata": metadata, "spec": spec}
     if isinstance(data.get("status"), dict):
-        out["status"] = _status_from_first(data["status"], notes)
+        out["status"] = _hpa_status_to_v2(data["status"], notes)
     return out
 
 
-def _status_from_first(v1_status: Data, notes: Data) -> Data:
+def _hpa_status_to_v2(v1_status: JsonObject, notes: JsonObject) -> JsonObject:
     status = dict(v1_status)
     metrics = [
-        _new_metric(each) for each in notes["current-metrics"] or [] if isinstance(each, dict)
+        _metric_to_v2(each) for each in notes["current-metrics"] or [] if isinstance(each, dict)
     ]
-    percent = status.pop(_CURRENT, None)
+    percent = status.pop(_CURRENT_CPU_FIELD, None)
     if percent is not None:
         resource = {"name": "cpu", "current": {"averageUtilization": percent}}
         metrics.insert(0, {"type": "Resource", "resource": resource})
@@ -210,19 +214,19 @@ def _status_from_first(v1_status: Data, notes: Data) -> Data:
     return status
 
 
-def _list_or_object(text: Any) -> Any:
+def _parse_json_annotation(text: Any) -> Any:
     """Parse an annotation value as JSON. Return None if it is missing or malformed."""
     if not isinstance(text, str):
         return None
-    found = json_object(f'{{"it": {text}}}')
+    found = parse_json_object(f'{{"it": {text}}}')
     return None if found is None else found["it"]
 
 
-_WAYS: Mapping[tuple[str, str], tuple[Convert, Convert]] = {
-    ("autoscaling/v1", "HorizontalPodAutoscaler"): (_from_first_version, _as_first_version),
+_CONVERTERS: Mapping[tuple[str, str], tuple[Converter, Converter]] = {
+    ("autoscaling/v1", "HorizontalPodAutoscaler"): (_hpa_to_v2, _hpa_to_v1),
     ("events.k8s.io/v1", "Event"): (
-        _renamed(_OF_EVENTS),
-        _renamed({kept: name for name, kept in _OF_EVENTS.items()}),
+        _key_renamer(_CORE_EVENT_FIELD_NAMES),
+        _key_renamer({kept: name for name, kept in _CORE_EVENT_FIELD_NAMES.items()}),
     ),
 }
 """Converters to and from the storage version, by (apiVersion, kind)."""

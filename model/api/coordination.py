@@ -8,12 +8,12 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.semantic_types import Mark, Moment, Unread
 from wavetank.model.values import frozen
 
-NODE_LEASES = "kube-node-lease"
+NODE_LEASE_NAMESPACE = "kube-node-lease"
 """The namespace that holds node Leases."""
 
 
@@ -29,11 +29,11 @@ class LeaseSpec:
     """
 
     holder_identity: str = ""
-    renew_time: Moment = wire(0, format="micro_time")
-    acquire_time: Mark = wire(0, format="micro_time")
-    lease_duration_seconds: int | None = wire(40, absent=None)
+    renew_time: Moment = json_field(0, format="micro_time")
+    acquire_time: Mark = json_field(0, format="micro_time")
+    lease_duration_seconds: int | None = json_field(40, absent=None)
     lease_transitions: Unread = 0
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -43,5 +43,5 @@ class Lease:
     kind: ClassVar[str] = "Lease"
 
     metadata: ObjectMeta
-    spec: LeaseSpec = wire(LeaseSpec(), absent=LeaseSpec(lease_duration_seconds=None))
-    rest: Rest = NOTHING
+    spec: LeaseSpec = json_field(LeaseSpec(), absent=LeaseSpec(lease_duration_seconds=None))
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -9,48 +9,52 @@ from __future__ import annotations
 import re
 
 _MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
-_DAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
+_WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
 
-FIELDS: tuple[tuple[str, int, int, dict[str, int]], ...] = (
+CRON_FIELDS: tuple[tuple[str, int, int, dict[str, int]], ...] = (
     ("minute", 0, 59, {}),
     ("hour", 0, 23, {}),
     ("day of the month", 1, 31, {}),
     ("month", 1, 12, {name: number for number, name in enumerate(_MONTHS, 1)}),
-    ("day of the week", 0, 6, {name: number for number, name in enumerate(_DAYS)}),
+    ("day of the week", 0, 6, {name: number for number, name in enumerate(_WEEKDAYS)}),
 )
 """The cron fields as (name, minimum, maximum, numbers by symbolic name)."""
 
-WORDS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
-_EVERY = re.compile(r"@every [-+]?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)([nuµμm]?s|m|h))+)\Z")
-_NUMBER = re.compile(r"\+?0*([0-9]{1,18})\Z")
+CRON_DESCRIPTORS = ("@yearly", "@annually", "@monthly", "@weekly", "@daily", "@midnight", "@hourly")
+_EVERY_DESCRIPTOR_RE = re.compile(
+    r"@every [-+]?(0|(([0-9]+(\.[0-9]*)?|\.[0-9]+)([nuµμm]?s|m|h))+)\Z"
+)
+_NUMBER_RE = re.compile(r"\+?0*([0-9]{1,18})\Z")
 
 
-def not_a_schedule(text: str) -> str | None:
+def cron_schedule_error(text: str) -> str | None:
     """Check a CronJob schedule, such as ``*/5 * * * *``, ``@daily`` or ``@every 1h30m``."""
-    if text in WORDS or (_EVERY.match(text) and not re.search(r"(?<![.\d])[1-9]\d{19}", text)):
+    if text in CRON_DESCRIPTORS or (
+        _EVERY_DESCRIPTOR_RE.match(text) and not re.search(r"(?<![.\d])[1-9]\d{19}", text)
+    ):
         return None
     given = text.split()
-    if len(given) != len(FIELDS) or text.startswith("@"):
+    if len(given) != len(CRON_FIELDS) or text.startswith("@"):
         return f"expected five fields like '*/5 * * * *', found {text[:60]!r}"
-    for part, (name, least, most, words) in zip(given, FIELDS, strict=True):
-        if not all(_is_range(each, least, most, words) for each in part.split(",") if each):
+    for part, (name, least, most, words) in zip(given, CRON_FIELDS, strict=True):
+        if not all(_is_valid_range(each, least, most, words) for each in part.split(",") if each):
             return f"expected {name} from {least} to {most}, found {part[:60]!r}"
     return None
 
 
-def _is_range(text: str, least: int, most: int, words: dict[str, int]) -> bool:
+def _is_valid_range(text: str, least: int, most: int, words: dict[str, int]) -> bool:
     """Return whether the text is a valid range (``*``, ``5``, ``1-5``) with an optional /step."""
     inside, slash, step = text.partition("/")
-    if slash and _number(step) <= 0:
+    if slash and _parse_number(step) <= 0:
         return False
     ends = inside.split("-")
     if ends[0] in ("*", "?"):  # robfig/cron ignores the rest of such a range
         return True
-    numbers = [words.get(end.lower(), _number(end)) for end in ends]
+    numbers = [words.get(end.lower(), _parse_number(end)) for end in ends]
     return len(numbers) <= 2 and least <= numbers[0] <= numbers[-1] <= most
 
 
-def _number(text: str) -> int:
+def _parse_number(text: str) -> int:
     """Return the number that the text spells, or -1."""
-    found = _NUMBER.match(text)
+    found = _NUMBER_RE.match(text)
     return int(found[1]) if found else -1

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, freeze, wire
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, freeze, json_field
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -31,7 +31,7 @@ class CustomResource:
     spec: Any = FrozenMap()
     status: Any = FrozenMap()
     api_version: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def kind(self) -> str:
@@ -60,7 +60,7 @@ class CustomKind:
         return self.new("").kind
 
     def new(
-        self, name: str, spec: Mapping[str, Any] = NOTHING, *, namespace: str = "default"
+        self, name: str, spec: Mapping[str, Any] = NO_UNTYPED_FIELDS, *, namespace: str = "default"
     ) -> CustomResource:
         """Build an object of this kind. ``spec`` is JSON; ``namespace`` is "" if cluster-scoped."""
         metadata = ObjectMeta(name, namespace)
@@ -80,7 +80,7 @@ class CustomResourceNames:
     plural: str = ""
     singular: str = ""
     short_names: tuple[str, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -93,10 +93,10 @@ class CustomResourceVersion:
     """
 
     name: str = ""
-    served: bool = wire(True, absent=False, written=True)
-    storage: bool = wire(True, absent=False, written=True)
+    served: bool = json_field(True, absent=False, written=True)
+    storage: bool = json_field(True, absent=False, written=True)
     subresources: FrozenMap[str, Any] = FrozenMap()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -109,9 +109,9 @@ class CustomResourceDefinitionSpec:
 
     group: str = ""
     names: CustomResourceNames = CustomResourceNames()
-    scope: str = wire("Namespaced", absent="")
+    scope: str = json_field("Namespaced", absent="")
     versions: tuple[CustomResourceVersion, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -122,5 +122,5 @@ class CustomResourceDefinition:
 
     metadata: ObjectMeta
     spec: CustomResourceDefinitionSpec = CustomResourceDefinitionSpec()
-    status: Unread = wire(Unread(), written=False)
-    rest: Rest = NOTHING
+    status: UntypedStruct = json_field(UntypedStruct(), written=False)
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
@@ -17,16 +17,16 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class NodeByNode:
+class RollingUpdateDaemonSet:
     """Limits on the number of nodes whose pods a rolling update replaces at once.
 
     ``max_surge``: nodes where the new pod is created before the old one is deleted.
     ``max_unavailable``: nodes where the old pod is deleted first. One of the two is 0.
     """
 
-    max_surge: int | str = wire(0, written=True)
+    max_surge: int | str = json_field(0, written=True)
     max_unavailable: int | str = 1
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -37,8 +37,8 @@ class DaemonSetUpdateStrategy:
     """
 
     type: str = "RollingUpdate"
-    rolling_update: NodeByNode | None = None
-    rest: Rest = NOTHING
+    rolling_update: RollingUpdateDaemonSet | None = None
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -51,12 +51,14 @@ class DaemonSetSpec:
     - ``revision_history_limit``: the number of old revisions to retain.
     """
 
-    selector: LabelSelector = wire(LabelSelector(), filled=False)
+    selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
-    update_strategy: DaemonSetUpdateStrategy = DaemonSetUpdateStrategy(rolling_update=NodeByNode())
+    update_strategy: DaemonSetUpdateStrategy = DaemonSetUpdateStrategy(
+        rolling_update=RollingUpdateDaemonSet()
+    )
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -74,17 +76,17 @@ class DaemonSetStatus:
     - ``conditions``: the controller sets none.
     """
 
-    current_number_scheduled: int = wire(0, written=True)
-    number_misscheduled: int = wire(0, written=True)
-    desired_number_scheduled: int = wire(0, written=True)
-    number_ready: int = wire(0, written=True)
+    current_number_scheduled: int = json_field(0, written=True)
+    number_misscheduled: int = json_field(0, written=True)
+    desired_number_scheduled: int = json_field(0, written=True)
+    number_ready: int = json_field(0, written=True)
     number_available: int = 0
     number_unavailable: int = 0
     updated_number_scheduled: int = 0
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -96,4 +98,4 @@ class DaemonSet:
     metadata: ObjectMeta
     spec: DaemonSetSpec = DaemonSetSpec()
     status: DaemonSetStatus = DaemonSetStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -1,8 +1,9 @@
 """API server defaulting: the defaults that depend on other fields.
 
 Models ``pkg/apis/*/v1/defaults.go``. A constant default is the attribute's default or an entry in
-the class's ``IMPLIED``, and :func:`filled` makes it explicit. Defaults inside uninterpreted fields
-are in ``carried``. Each function is idempotent and returns the same object if nothing is missing.
+the class's ``IMPLIED``, and :func:`with_explicit_defaults` makes it explicit. Defaults inside
+uninterpreted fields are in ``carried``. Each function is idempotent and returns the same object if
+nothing is missing.
 """
 
 from __future__ import annotations
@@ -11,69 +12,82 @@ from base64 import b64encode
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
 
-from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_at
+from wavetank.model.api.autoscaling import HorizontalPodAutoscaler, cpu_utilization_metric
 from wavetank.model.api.batch import CronJob, Job
-from wavetank.model.api.codec import decode, encode, filled
+from wavetank.model.api.codec import decode, encode, with_explicit_defaults
 from wavetank.model.api.config import Secret
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
-from wavetank.model.api.json_mapping import ABSENT, NOTHING, Rest
+from wavetank.model.api.daemon_set import DaemonSet, RollingUpdateDaemonSet
+from wavetank.model.api.json_mapping import ABSENT, NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodTemplate
 from wavetank.model.api.quota import LimitRange
 from wavetank.model.api.service import Service
-from wavetank.model.api.stateful_set import PartitionedUpdate, StatefulSet
+from wavetank.model.api.stateful_set import RollingUpdateStatefulSetStrategy, StatefulSet
 from wavetank.model.api.storage import PersistentVolume
-from wavetank.model.api.untyped_fields import completed, with_defaults, within
+from wavetank.model.api.untyped_fields import (
+    nested_object,
+    with_missing_defaults,
+    with_struct_defaults,
+)
 from wavetank.model.api.webhooks import WebhookConfiguration
 from wavetank.model.api.workloads import (
     Deployment,
     ReplicaSet,
     ReplicationController,
-    RollingUpdate,
+    RollingUpdateDeployment,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 T = TypeVar("T")
-Default = Callable[[Any], Any]
+Defaulter = Callable[[Any], Any]
 Workload = TypeVar("Workload", Deployment, ReplicaSet, StatefulSet, DaemonSet, Job)
 
 
-def nothing_more(obj: T) -> T:
+def set_constant_defaults(obj: T) -> T:
     """Apply only the constant defaults, for kinds that have no others."""
-    return _filled(obj)
+    return _with_explicit_defaults(obj)
 
 
-def pod(obj: Pod) -> Pod:
+def set_pod_defaults(obj: Pod) -> Pod:
     """Default a Pod: missing requests take the value of the limits, and the QoS class is set."""
-    spec = pod_spec(obj.spec)
+    spec = set_pod_spec_defaults(obj.spec)
     for field in ("containers", "init_containers"):
         if any(each.resources.limits for each in getattr(spec, field)):
-            spec = _with(spec, **{field: tuple(map(_requesting, getattr(spec, field)))})
+            spec = _evolve_if_changed(
+                spec, **{field: tuple(map(_default_requests_to_limits, getattr(spec, field)))}
+            )
     if spec.rest.get("hostNetwork") is True:
-        spec = _with(spec, containers=tuple(map(_on_the_nodes_network, spec.containers)))
+        spec = _evolve_if_changed(
+            spec, containers=tuple(map(_default_host_network_ports, spec.containers))
+        )
     if "enableServiceLinks" not in spec.rest:
-        spec = evolve(spec, rest=_LINKED if not spec.rest else spec.rest.update(_LINKED))
+        spec = evolve(
+            spec,
+            rest=_SERVICE_LINKS_DEFAULT
+            if not spec.rest
+            else spec.rest.update(_SERVICE_LINKS_DEFAULT),
+        )
     status = obj.status
     if "qosClass" not in status.rest:
-        qos = _QOS[qos_class(spec)]
+        qos = _QOS_STATUS_FIELDS[qos_class(spec)]
         status = evolve(status, rest=qos if not status.rest else status.rest.update(qos))
-    return _filled(_with(obj, spec=spec, status=status))
+    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec, status=status))
 
 
-def _on_the_nodes_network(container: Container) -> Container:
+def _default_host_network_ports(container: Container) -> Container:
     """Default each hostPort to its containerPort, for a pod on the host network."""
     ports = tuple(
         port if port.host_port else evolve(port, host_port=port.container_port)
         for port in container.ports
     )
-    return _with(container, ports=ports)
+    return _evolve_if_changed(container, ports=ports)
 
 
-_LINKED: Rest = FrozenMap({"enableServiceLinks": True})
-_QOS: Mapping[str, Rest] = {
+_SERVICE_LINKS_DEFAULT: UntypedFields = FrozenMap({"enableServiceLinks": True})
+_QOS_STATUS_FIELDS: Mapping[str, UntypedFields] = {
     name: FrozenMap({"qosClass": name}) for name in ("BestEffort", "Burstable", "Guaranteed")
 }
 
@@ -88,50 +102,54 @@ def qos_class(spec: PodSpec) -> str:
     resources = [each.resources for each in (*spec.init_containers, *spec.containers)]
     if spec.resources is not None:
         resources = [spec.resources]
-    if not any(each.requests.get(n) or each.limits.get(n) for each in resources for n in _COMPUTE):
+    if not any(
+        each.requests.get(n) or each.limits.get(n) for each in resources for n in _QOS_RESOURCES
+    ):
         return "BestEffort"
     if all(
         each.limits.get(n) and each.limits.get(n) == each.requests.get(n, each.limits.get(n))
         for each in resources
-        for n in _COMPUTE
+        for n in _QOS_RESOURCES
     ):
         return "Guaranteed"
     return "Burstable"
 
 
-_COMPUTE = ("cpu", "memory")
+_QOS_RESOURCES = ("cpu", "memory")
 
 
-def pod_spec(spec: PodSpec) -> PodSpec:
+def set_pod_spec_defaults(spec: PodSpec) -> PodSpec:
     """Default a pod spec."""
-    containers = tuple(map(_container, spec.containers))
-    init_containers = tuple(map(_container, spec.init_containers))
-    spec = _with(spec, containers=containers, init_containers=init_containers)
+    containers = tuple(map(_set_container_defaults, spec.containers))
+    init_containers = tuple(map(_set_container_defaults, spec.init_containers))
+    spec = _evolve_if_changed(spec, containers=containers, init_containers=init_containers)
     if spec.rest.get("serviceAccount"):  # the legacy name of serviceAccountName
         account = spec.rest.get("serviceAccountName") or spec.rest["serviceAccount"]
         spec = evolve(
             spec, rest=spec.rest.discard("serviceAccount").set("serviceAccountName", account)
         )
-    return _carrying(spec, "core/v1/PodSpec")
+    return _set_untyped_field_defaults(spec, "core/v1/PodSpec")
 
 
-def _carrying(value: T, struct: str) -> T:
+def _set_untyped_field_defaults(value: T, struct: str) -> T:
     """Return the value with defaults applied inside its uninterpreted fields."""
-    rest: Rest = value.rest  # type: ignore[attr-defined]
-    return _with(value, rest=with_defaults(rest, struct)) if rest else value
+    rest: UntypedFields = value.rest  # type: ignore[attr-defined]
+    return _evolve_if_changed(value, rest=with_struct_defaults(rest, struct)) if rest else value
 
 
-def _container(container: Container) -> Container:
+def _set_container_defaults(container: Container) -> Container:
 
-    container = _carrying(container, "core/v1/Container")
+    container = _set_untyped_field_defaults(container, "core/v1/Container")
     for name in ("readiness_probe", "liveness_probe"):
         probe = getattr(container, name)
         if probe is not None and probe.rest:
-            container = _with(container, **{name: _carrying(probe, "core/v1/Probe")})
+            container = _evolve_if_changed(
+                container, **{name: _set_untyped_field_defaults(probe, "core/v1/Probe")}
+            )
     return container
 
 
-def _requesting(container: Container) -> Container:
+def _default_requests_to_limits(container: Container) -> Container:
     """Default a container's missing requests to its limits. Applies to pods, not to templates."""
     resources = container.resources
     if container.requests is resources.requests:
@@ -141,13 +159,17 @@ def _requesting(container: Container) -> Container:
     return evolve(container, resources=decode(type(resources), data))
 
 
-def workload(obj: Workload) -> Workload:
+def set_workload_defaults(obj: Workload) -> Workload:
     """Default a workload, applying the pod spec defaults to its template."""
-    spec = _with(obj.spec, template=_template(obj.spec.template))
-    return _filled(_with(obj, spec=_carrying(spec, _SPECS[obj.kind])))
+    spec = _evolve_if_changed(obj.spec, template=_set_template_defaults(obj.spec.template))
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj, spec=_set_untyped_field_defaults(spec, _SPEC_STRUCT_BY_KIND[obj.kind])
+        )
+    )
 
 
-_SPECS = {
+_SPEC_STRUCT_BY_KIND = {
     "Deployment": "apps/v1/DeploymentSpec",
     "ReplicaSet": "apps/v1/ReplicaSetSpec",
     "StatefulSet": "apps/v1/StatefulSetSpec",
@@ -156,49 +178,58 @@ _SPECS = {
 }
 
 
-def _template(template: PodTemplate) -> PodTemplate:
-    return _with(template, spec=pod_spec(template.spec))
+def _set_template_defaults(template: PodTemplate) -> PodTemplate:
+    return _evolve_if_changed(template, spec=set_pod_spec_defaults(template.spec))
 
 
-def replication_controller(obj: ReplicationController) -> ReplicationController:
+def set_replication_controller_defaults(obj: ReplicationController) -> ReplicationController:
     """Default a ReplicationController: its labels and selector default to the template's labels."""
-    template = _template(obj.spec.template)
-    spec = _with(obj.spec, template=template, labels=obj.spec.labels or template.labels)
-    metadata = _with(obj.metadata, labels=obj.metadata.labels or template.labels)
-    return _filled(_with(obj, metadata=metadata, spec=spec))
+    template = _set_template_defaults(obj.spec.template)
+    spec = _evolve_if_changed(
+        obj.spec, template=template, labels=obj.spec.labels or template.labels
+    )
+    metadata = _evolve_if_changed(obj.metadata, labels=obj.metadata.labels or template.labels)
+    return _with_explicit_defaults(_evolve_if_changed(obj, metadata=metadata, spec=spec))
 
 
-def deployment(obj: Deployment) -> Deployment:
+def set_deployment_defaults(obj: Deployment) -> Deployment:
     """Default a Deployment: RollingUpdate gets its default limits, and Recreate gets none."""
     strategy = obj.spec.strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
-        strategy = evolve(strategy, rolling_update=RollingUpdate())
+        strategy = evolve(strategy, rolling_update=RollingUpdateDeployment())
         obj = evolve(obj, spec=evolve(obj.spec, strategy=strategy))
-    return workload(obj)
+    return set_workload_defaults(obj)
 
 
-def stateful_set(obj: StatefulSet) -> StatefulSet:
+def set_stateful_set_defaults(obj: StatefulSet) -> StatefulSet:
     """Default a StatefulSet, including its rolling update partition and volume claim templates."""
     spec = obj.spec
     strategy = spec.update_strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
-        strategy = evolve(strategy, rolling_update=PartitionedUpdate())
-    raw_claims: Rest = FrozenMap({"volumeClaimTemplates": spec.volume_claim_templates})
-    claims = with_defaults(raw_claims, _SPECS[obj.kind])["volumeClaimTemplates"]
-    return workload(
-        _with(obj, spec=_with(spec, update_strategy=strategy, volume_claim_templates=claims))
+        strategy = evolve(strategy, rolling_update=RollingUpdateStatefulSetStrategy())
+    raw_claims: UntypedFields = FrozenMap({"volumeClaimTemplates": spec.volume_claim_templates})
+    claims = with_struct_defaults(raw_claims, _SPEC_STRUCT_BY_KIND[obj.kind])[
+        "volumeClaimTemplates"
+    ]
+    return set_workload_defaults(
+        _evolve_if_changed(
+            obj,
+            spec=_evolve_if_changed(spec, update_strategy=strategy, volume_claim_templates=claims),
+        )
     )
 
 
-def daemon_set(obj: DaemonSet) -> DaemonSet:
+def set_daemon_set_defaults(obj: DaemonSet) -> DaemonSet:
     """Default a DaemonSet, including its rolling update limits."""
     strategy = obj.spec.update_strategy
     if strategy.type == "RollingUpdate" and strategy.rolling_update is None:
-        strategy = evolve(strategy, rolling_update=NodeByNode())
-    return workload(_with(obj, spec=_with(obj.spec, update_strategy=strategy)))
+        strategy = evolve(strategy, rolling_update=RollingUpdateDaemonSet())
+    return set_workload_defaults(
+        _evolve_if_changed(obj, spec=_evolve_if_changed(obj.spec, update_strategy=strategy))
+    )
 
 
-def job(obj: Job) -> Job:
+def set_job_defaults(obj: Job) -> Job:
     """Default a Job: parallelism defaults to 1, and so does completions if both are unset."""
     spec = obj.spec
     if spec.completions is None and spec.parallelism is None:
@@ -211,129 +242,162 @@ def job(obj: Job) -> Job:
     if spec.pod_failure_policy is not None and "podReplacementPolicy" in left_out:
         rest = spec.rest.discard("podReplacementPolicy")
         spec = evolve(spec, pod_replacement_policy="Failed", rest=rest)
-    return workload(_with(obj, spec=spec))
+    return set_workload_defaults(_evolve_if_changed(obj, spec=spec))
 
 
-def cron_job(obj: CronJob) -> CronJob:
+def set_cron_job_defaults(obj: CronJob) -> CronJob:
     """Default a CronJob, applying the pod spec defaults inside its Job template."""
     job_template = obj.spec.job_template
-    spec = _with(job_template.spec, template=_template(job_template.spec.template))
-    return _filled(_with(obj, spec=_with(obj.spec, job_template=_with(job_template, spec=spec))))
+    spec = _evolve_if_changed(
+        job_template.spec, template=_set_template_defaults(job_template.spec.template)
+    )
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj,
+            spec=_evolve_if_changed(
+                obj.spec, job_template=_evolve_if_changed(job_template, spec=spec)
+            ),
+        )
+    )
 
 
-def service(obj: Service) -> Service:
+def set_service_defaults(obj: Service) -> Service:
     """Default a Service. An unset targetPort takes the value of its port."""
     ports = tuple(
         evolve(port, target_port=port.port) if port.target_port in (0, "") else port
         for port in obj.spec.ports
     )
-    spec = _with(obj.spec, ports=ports)
+    spec = _evolve_if_changed(obj.spec, ports=ports)
     if spec.type == "ClusterIP" and spec.rest.get("externalIPs"):
         policy = spec.rest.get("externalTrafficPolicy") or "Cluster"
-        spec = _with(spec, rest=spec.rest.set("externalTrafficPolicy", policy))
-    if spec.rest.get("sessionAffinity") == "ClientIP" and not within(
+        spec = _evolve_if_changed(spec, rest=spec.rest.set("externalTrafficPolicy", policy))
+    if spec.rest.get("sessionAffinity") == "ClientIP" and not nested_object(
         spec.rest, "sessionAffinityConfig", "clientIP"
     ):
-        spec = evolve(spec, rest=spec.rest.set("sessionAffinityConfig", _THREE_HOURS))
+        spec = evolve(spec, rest=spec.rest.set("sessionAffinityConfig", _DEFAULT_SESSION_AFFINITY))
     if "sessionAffinityConfig" in spec.rest and spec.rest.get("sessionAffinity", ABSENT) in (
         ABSENT,
         None,
     ):
         spec = evolve(spec, rest=spec.rest.discard("sessionAffinityConfig"))
-    return _filled(_with(obj, spec=spec, status=_carrying(obj.status, "core/v1/ServiceStatus")))
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj, spec=spec, status=_set_untyped_field_defaults(obj.status, "core/v1/ServiceStatus")
+        )
+    )
 
 
-_THREE_HOURS: Rest = FrozenMap({"clientIP": FrozenMap({"timeoutSeconds": 10800})})
+_DEFAULT_SESSION_AFFINITY: UntypedFields = FrozenMap(
+    {"clientIP": FrozenMap({"timeoutSeconds": 10800})}
+)
 
 
-def namespace(obj: Namespace) -> Namespace:
+def set_namespace_defaults(obj: Namespace) -> Namespace:
     """Default a Namespace: label it with its name, so that namespace selectors can match it."""
     labels = obj.metadata.labels.set("kubernetes.io/metadata.name", obj.metadata.name)
     if not obj.metadata.name or labels == obj.metadata.labels:
-        return _filled(obj)
-    return _filled(evolve(obj, metadata=evolve(obj.metadata, labels=labels)))
+        return _with_explicit_defaults(obj)
+    return _with_explicit_defaults(evolve(obj, metadata=evolve(obj.metadata, labels=labels)))
 
 
-def secret(obj: Secret) -> Secret:
+def set_secret_defaults(obj: Secret) -> Secret:
     """Default a Secret: move stringData into data, base64-encoded."""
     texts = obj.rest.get("stringData", ABSENT)
     if texts is ABSENT:
-        return _filled(obj)
-    given = texts if isinstance(texts, FrozenMap) else NOTHING
+        return _with_explicit_defaults(obj)
+    given = texts if isinstance(texts, FrozenMap) else NO_UNTYPED_FIELDS
     data = {key: b64encode(str(text).encode()).decode() for key, text in given.items()}
     rest = obj.rest.discard("stringData")
-    return _filled(evolve(obj, data=obj.data.update(data), rest=rest or NOTHING))
+    return _with_explicit_defaults(
+        evolve(obj, data=obj.data.update(data), rest=rest or NO_UNTYPED_FIELDS)
+    )
 
 
-def limit_range(obj: LimitRange) -> LimitRange:
+def set_limit_range_defaults(obj: LimitRange) -> LimitRange:
     """Default a LimitRange: container bounds also serve as default limits and requests."""
-    return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/LimitRangeSpec")))
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj, spec=_set_untyped_field_defaults(obj.spec, "core/v1/LimitRangeSpec")
+        )
+    )
 
 
-def ingress_class(obj: Any) -> Any:
+def set_ingress_class_defaults(obj: Any) -> Any:
     """Default an IngressClass: the scope of its parameters defaults to Cluster."""
-    return _filled(_with(obj, spec=_carrying(obj.spec, "networking/v1/IngressClassSpec")))
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj, spec=_set_untyped_field_defaults(obj.spec, "networking/v1/IngressClassSpec")
+        )
+    )
 
 
-def webhooks(obj: WebhookConfiguration) -> WebhookConfiguration:
+def set_webhook_defaults(obj: WebhookConfiguration) -> WebhookConfiguration:
     """Default a webhook configuration, including each webhook's failure policy and timeout."""
-    return _filled(_carrying(obj, f"admissionregistration/v1/{obj.kind}"))
+    return _with_explicit_defaults(
+        _set_untyped_field_defaults(obj, f"admissionregistration/v1/{obj.kind}")
+    )
 
 
-def definition(obj: CustomResourceDefinition) -> CustomResourceDefinition:
+def set_crd_defaults(obj: CustomResourceDefinition) -> CustomResourceDefinition:
     """Default a CustomResourceDefinition: singular name, listKind and conversion strategy None."""
     names = obj.spec.names
-    rest = completed(names.rest, {"listKind": names.kind and f"{names.kind}List"})
-    names = _with(names, singular=names.singular or names.kind.lower(), rest=rest)
-    spec = _with(obj.spec, names=names, rest=completed(obj.spec.rest, _NO_CONVERSION))
-    return _filled(_with(obj, spec=spec))
+    rest = with_missing_defaults(names.rest, {"listKind": names.kind and f"{names.kind}List"})
+    names = _evolve_if_changed(names, singular=names.singular or names.kind.lower(), rest=rest)
+    spec = _evolve_if_changed(
+        obj.spec, names=names, rest=with_missing_defaults(obj.spec.rest, _NO_CONVERSION)
+    )
+    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec))
 
 
-_NO_CONVERSION: Rest = FrozenMap({"conversion": FrozenMap({"strategy": "None"})})
+_NO_CONVERSION: UntypedFields = FrozenMap({"conversion": FrozenMap({"strategy": "None"})})
 
 
-def autoscaler(obj: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
+def set_autoscaler_defaults(obj: HorizontalPodAutoscaler) -> HorizontalPodAutoscaler:
     """Default a HorizontalPodAutoscaler. The default metric is CPU, the only one that v1 has."""
     spec = obj.spec
-    percent = spec.rest.get(_TARGET_OF_V1, ABSENT)
+    percent = spec.rest.get(_V1_TARGET_CPU_FIELD, ABSENT)
     if percent is not ABSENT:
-        rest = spec.rest.discard(_TARGET_OF_V1)
-        spec = evolve(spec, rest=rest or NOTHING)
+        rest = spec.rest.discard(_V1_TARGET_CPU_FIELD)
+        spec = evolve(spec, rest=rest or NO_UNTYPED_FIELDS)
         if isinstance(percent, int):
-            spec = evolve(spec, metrics=(cpu_at(percent),))
-    raw_spec: Rest = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
-    raw_spec = with_defaults(raw_spec, "autoscaling/v2/HorizontalPodAutoscalerSpec")
-    spec = _with(spec, metrics=raw_spec["metrics"], behavior=raw_spec["behavior"])
-    return _filled(_with(obj, spec=spec))
+            spec = evolve(spec, metrics=(cpu_utilization_metric(percent),))
+    raw_spec: UntypedFields = FrozenMap({"metrics": spec.metrics, "behavior": spec.behavior})
+    raw_spec = with_struct_defaults(raw_spec, "autoscaling/v2/HorizontalPodAutoscalerSpec")
+    spec = _evolve_if_changed(spec, metrics=raw_spec["metrics"], behavior=raw_spec["behavior"])
+    return _with_explicit_defaults(_evolve_if_changed(obj, spec=spec))
 
 
-_TARGET_OF_V1 = "targetCPUUtilizationPercentage"
+_V1_TARGET_CPU_FIELD = "targetCPUUtilizationPercentage"
 
 
-def volume(obj: PersistentVolume) -> PersistentVolume:
+def set_pv_defaults(obj: PersistentVolume) -> PersistentVolume:
     """Default a PersistentVolume. Its source gets the same defaults as in a pod."""
-    return _filled(_with(obj, spec=_carrying(obj.spec, "core/v1/PersistentVolumeSpec")))
+    return _with_explicit_defaults(
+        _evolve_if_changed(
+            obj, spec=_set_untyped_field_defaults(obj.spec, "core/v1/PersistentVolumeSpec")
+        )
+    )
 
 
-def node(obj: Node) -> Node:
+def set_node_defaults(obj: Node) -> Node:
     """Default a Node: align podCIDR with podCIDRs, and default allocatable to capacity."""
     first, cidrs = obj.spec.rest.get("podCIDR"), obj.spec.rest.get("podCIDRs") or ()
     if first or cidrs:  # the legacy podCIDR is the first of podCIDRs, and wins a conflict
         cidrs = (first,) if first and cidrs[:1] != (first,) else cidrs
         rest = obj.spec.rest.update({"podCIDR": next(iter(cidrs)), "podCIDRs": cidrs})
-        obj = _with(obj, spec=_with(obj.spec, rest=rest))
+        obj = _evolve_if_changed(obj, spec=_evolve_if_changed(obj.spec, rest=rest))
     status = obj.status
     if not status.allocatable and status.capacity:
         obj = evolve(obj, status=evolve(status, allocatable=status.capacity))
-    return _filled(obj)
+    return _with_explicit_defaults(obj)
 
 
-def _filled(obj: T) -> T:
-    done: T = filled(obj)
+def _with_explicit_defaults(obj: T) -> T:
+    done: T = with_explicit_defaults(obj)
     return done
 
 
-def _with(value: T, **changes: Any) -> T:
+def _evolve_if_changed(value: T, **changes: Any) -> T:
     """Return the value with these fields changed, or the same object if they are already equal."""
     if all(getattr(value, name) == new for name, new in changes.items()):
         return value

@@ -10,16 +10,21 @@ from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
-from wavetank.model.api.codec import filled
-from wavetank.model.api.json_mapping import NOTHING, Rest
-from wavetank.model.api.label_validation import among, needed
-from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.untyped_fields import items_of, text_of, with_defaults, within
+from wavetank.model.api.codec import with_explicit_defaults
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.label_validation import validate_one_of, validate_required
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.untyped_fields import (
+    enumerate_list_field,
+    nested_object,
+    string_field,
+    with_struct_defaults,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
-GROUP = "resource.k8s.io"
-ADMIN_ACCESS = "resource.kubernetes.io/admin-access"
+DRA_GROUP = "resource.k8s.io"
+ADMIN_ACCESS_LABEL = "resource.kubernetes.io/admin-access"
 
 
 @frozen
@@ -29,8 +34,8 @@ class DeviceClass:
     kind: ClassVar[str] = "DeviceClass"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -40,9 +45,9 @@ class ResourceClaim:
     kind: ClassVar[str] = "ResourceClaim"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -52,8 +57,8 @@ class ResourceClaimTemplate:
     kind: ClassVar[str] = "ResourceClaimTemplate"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -63,47 +68,51 @@ class ResourceSlice:
     kind: ClassVar[str] = "ResourceSlice"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 CLAIM_KINDS = (ResourceClaim.kind, ResourceClaimTemplate.kind)
-DEVICE_KINDS = (DeviceClass.kind, ResourceSlice.kind, *CLAIM_KINDS)
+DRA_KINDS = (DeviceClass.kind, ResourceSlice.kind, *CLAIM_KINDS)
 
 
-def claim_spec(obj: Any) -> Rest:
+def resource_claim_spec(obj: Any) -> UntypedFields:
     """Return the spec of a claim, or of the claims that a template makes."""
-    spec: Rest = obj.spec.rest
-    return within(spec, "spec") if obj.kind == ResourceClaimTemplate.kind else spec
+    spec: UntypedFields = obj.spec.rest
+    return nested_object(spec, "spec") if obj.kind == ResourceClaimTemplate.kind else spec
 
 
 def claim_references(namespace: str, spec: Any) -> Iterator[tuple[str, str]]:
     """Yield the kind and key of each claim or template that a pod spec refers to."""
-    for _, each in items_of(spec.rest, "resourceClaims"):
-        if name := text_of(each, "resourceClaimName"):
+    for _, each in enumerate_list_field(spec.rest, "resourceClaims"):
+        if name := string_field(each, "resourceClaimName"):
             yield ResourceClaim.kind, f"{namespace}/{name}"
-        elif name := text_of(each, "resourceClaimTemplateName"):
+        elif name := string_field(each, "resourceClaimTemplateName"):
             yield ResourceClaimTemplate.kind, f"{namespace}/{name}"
 
 
-def alternatives(request: Rest) -> tuple[Rest, ...]:
+def request_alternatives(request: UntypedFields) -> tuple[UntypedFields, ...]:
     """Return the ways to satisfy a request, in order of preference."""
     if request.get("exactly") is not None:
-        return (within(request, "exactly"),)
-    return tuple(each for _, each in items_of(request, "firstAvailable"))
+        return (nested_object(request, "exactly"),)
+    return tuple(each for _, each in enumerate_list_field(request, "firstAvailable"))
 
 
-def with_request_defaults(obj: Any) -> Any:
+def set_dra_defaults(obj: Any) -> Any:
     """Apply the defaults of nested structs, such as a request's count."""
-    rest = with_defaults(obj.spec.rest, f"resource/v1/{obj.kind}Spec")
+    rest = with_struct_defaults(obj.spec.rest, f"resource/v1/{obj.kind}Spec")
     if obj.kind == ResourceClaimTemplate.kind:
-        rest = _without_empty(rest).set("spec", _without_empty(within(rest, "spec")))
+        rest = _without_empty_structs(rest).set(
+            "spec", _without_empty_structs(nested_object(rest, "spec"))
+        )
     elif obj.kind == ResourceClaim.kind:
-        rest = _without_empty(rest)
-    return filled(obj if rest == obj.spec.rest else evolve(obj, spec=Unread(rest)))
+        rest = _without_empty_structs(rest)
+    return with_explicit_defaults(
+        obj if rest == obj.spec.rest else evolve(obj, spec=UntypedStruct(rest))
+    )
 
 
-def _without_empty(spec: Rest) -> Rest:
+def _without_empty_structs(spec: UntypedFields) -> UntypedFields:
     """Drop the empty structs that Go writes, which must not count as a change of the spec."""
     for key in ("metadata", "devices"):
         if not spec.get(key):
@@ -111,43 +120,51 @@ def _without_empty(spec: Rest) -> Rest:
     return spec
 
 
-def admin_access_causes(obj: Any, namespace_labels: Mapping[str, str]) -> Iterator[Cause]:
+def validate_admin_access(obj: Any, namespace_labels: Mapping[str, str]) -> Iterator[Cause]:
     """Validate that the namespace allows a new claim or template to request ``adminAccess``."""
-    if namespace_labels.get(ADMIN_ACCESS) == "true":
+    if namespace_labels.get(ADMIN_ACCESS_LABEL) == "true":
         return
-    for number, request in items_of(within(claim_spec(obj), "devices"), "requests"):
-        if within(request, "exactly").get("adminAccess"):
-            what = f'requires the label {ADMIN_ACCESS}: "true" on the namespace'
+    for number, request in enumerate_list_field(
+        nested_object(resource_claim_spec(obj), "devices"), "requests"
+    ):
+        if nested_object(request, "exactly").get("adminAccess"):
+            what = f'requires the label {ADMIN_ACCESS_LABEL}: "true" on the namespace'
             yield Cause(f"spec.devices.requests[{number}].adminAccess", FORBIDDEN, what)
             return
 
 
-def claim_is_good(obj: Any) -> Iterator[Cause]:
+def validate_resource_claim(obj: Any) -> Iterator[Cause]:
     """Validate the requests of a claim or template."""
     path = "spec.spec" if obj.kind == ResourceClaimTemplate.kind else "spec"
-    for number, request in items_of(within(claim_spec(obj), "devices"), "requests"):
+    for number, request in enumerate_list_field(
+        nested_object(resource_claim_spec(obj), "devices"), "requests"
+    ):
         at, is_exact = f"{path}.devices.requests[{number}]", request.get("exactly") is not None
-        yield from needed(text_of(request, "name"), f"{at}.name")
+        yield from validate_required(string_field(request, "name"), f"{at}.name")
         if is_exact == bool(request.get("firstAvailable")):
             what = "exactly one of `exactly` or `firstAvailable` is required"
             yield Cause(at, INVALID if is_exact else REQUIRED, what)
             continue
-        for place, each in enumerate(alternatives(request)):
+        for place, each in enumerate(request_alternatives(request)):
             here = f"{at}.exactly" if is_exact else f"{at}.firstAvailable[{place}]"
             mode, count = each.get("allocationMode") or "ExactCount", each.get("count")
-            yield from needed(text_of(each, "deviceClassName"), f"{here}.deviceClassName")
-            yield from among(mode, ("All", "ExactCount"), f"{here}.allocationMode")
+            yield from validate_required(
+                string_field(each, "deviceClassName"), f"{here}.deviceClassName"
+            )
+            yield from validate_one_of(mode, ("All", "ExactCount"), f"{here}.allocationMode")
             if mode == "All" and count:
                 yield Cause(f"{here}.count", INVALID, "must not be set with allocationMode All")
             elif isinstance(count, int) and count < 0:
                 yield Cause(f"{here}.count", INVALID, "must be greater than zero")
 
 
-def slice_is_good(obj: ResourceSlice) -> Iterator[Cause]:
+def validate_resource_slice(obj: ResourceSlice) -> Iterator[Cause]:
     """Validate a slice's driver, pool and node selection."""
     spec = obj.spec.rest
-    yield from needed(text_of(spec, "driver"), "spec.driver")
-    yield from needed(text_of(within(spec, "pool"), "name"), "spec.pool.name")
+    yield from validate_required(string_field(spec, "driver"), "spec.driver")
+    yield from validate_required(
+        string_field(nested_object(spec, "pool"), "name"), "spec.pool.name"
+    )
     fields = ("nodeName", "nodeSelector", "allNodes", "perDeviceNodeSelection")
     given = sum(bool(spec.get(each)) for each in fields)
     if given != 1:

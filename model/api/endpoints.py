@@ -10,17 +10,25 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
-from wavetank.model.api.json_mapping import NOTHING, Rest
-from wavetank.model.api.label_validation import is_supported, named, needed
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.label_validation import (
+    validate_format,
+    validate_required,
+    validate_schema_enum,
+)
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.name_formats import (
-    not_a_label,
-    not_a_qualified_name,
-    not_a_subdomain,
-    not_an_address,
+    dns_label_error,
+    dns_subdomain_error,
+    ip_address_error,
+    qualified_name_error,
 )
-from wavetank.model.api.service_validation import special_use
-from wavetank.model.api.untyped_fields import items_of, text_of, with_defaults
+from wavetank.model.api.service_validation import special_ip_error
+from wavetank.model.api.untyped_fields import (
+    enumerate_list_field,
+    string_field,
+    with_struct_defaults,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -32,43 +40,45 @@ class Endpoints:
     kind: ClassVar[str] = "Endpoints"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def with_protocols(obj: Endpoints) -> Endpoints:
+def set_endpoints_defaults(obj: Endpoints) -> Endpoints:
     """Default the protocol of each port to TCP."""
-    return evolve(obj, rest=with_defaults(obj.rest, "core/v1/Endpoints"))
+    return evolve(obj, rest=with_struct_defaults(obj.rest, "core/v1/Endpoints"))
 
 
-def endpoints(obj: Endpoints) -> Iterator[Cause]:
+def validate_endpoints(obj: Endpoints) -> Iterator[Cause]:
     """Validate an Endpoints object."""
-    for number, subset in items_of(obj.rest, "subsets"):
+    for number, subset in enumerate_list_field(obj.rest, "subsets"):
         at, lists = f"subsets[{number}]", ("addresses", "notReadyAddresses")
         if not any(map(subset.get, lists)):
             yield Cause(at, REQUIRED, "expected addresses or notReadyAddresses")
         for key in lists:
-            for place, address in items_of(subset, key):
-                yield from _address(address, f"{at}.{key}[{place}]")
-        for place, port in items_of(subset, "ports"):
-            yield from _port(port, f"{at}.ports[{place}]", is_alone=len(subset["ports"]) == 1)
+            for place, address in enumerate_list_field(subset, key):
+                yield from _validate_endpoint_address(address, f"{at}.{key}[{place}]")
+        for place, port in enumerate_list_field(subset, "ports"):
+            yield from _validate_endpoint_port(
+                port, f"{at}.ports[{place}]", is_alone=len(subset["ports"]) == 1
+            )
 
 
-def _address(address: Rest, at: str) -> Iterator[Cause]:
-    ip = text_of(address, "ip")
-    if why := not_an_address(ip):
+def _validate_endpoint_address(address: UntypedFields, at: str) -> Iterator[Cause]:
+    ip = string_field(address, "ip")
+    if why := ip_address_error(ip):
         yield Cause(f"{at}.ip", INVALID, f"{ip!r}: {why}")
-    if why := why or special_use(ip):
+    if why := why or special_ip_error(ip):
         yield Cause(f"{at}.ip", INVALID, f"{ip!r} is not a valid endpoint address: {why}")
-    yield from named(address.get("hostname") or None, not_a_label, f"{at}.hostname")
-    yield from named(address.get("nodeName"), not_a_subdomain, f"{at}.nodeName")
+    yield from validate_format(address.get("hostname") or None, dns_label_error, f"{at}.hostname")
+    yield from validate_format(address.get("nodeName"), dns_subdomain_error, f"{at}.nodeName")
 
 
-def _port(port: Rest, at: str, *, is_alone: bool) -> Iterator[Cause]:
+def _validate_endpoint_port(port: UntypedFields, at: str, *, is_alone: bool) -> Iterator[Cause]:
     if port.get("name") or not is_alone:
-        yield from needed(text_of(port, "name"), f"{at}.name", not_a_label)
+        yield from validate_required(string_field(port, "name"), f"{at}.name", dns_label_error)
     if not 1 <= port.get("port", 0) <= 65535:
         yield Cause(f"{at}.port", INVALID, "expected 1 to 65535")
-    yield from is_supported(
-        text_of(port, "protocol"), "core/v1/EndpointPort", "protocol", f"{at}.protocol"
+    yield from validate_schema_enum(
+        string_field(port, "protocol"), "core/v1/EndpointPort", "protocol", f"{at}.protocol"
     )
-    yield from named(port.get("appProtocol"), not_a_qualified_name, f"{at}.appProtocol")
+    yield from validate_format(port.get("appProtocol"), qualified_name_error, f"{at}.appProtocol")

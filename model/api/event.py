@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.values import frozen
@@ -32,4 +32,4 @@ class Event:
     reason: str = ""
     message: str = ""
     count: int = 0
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -10,14 +10,14 @@ from collections.abc import Iterator
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import encode
 from wavetank.model.api.event import Event
-from wavetank.model.api.label_validation import key_is_good, named
-from wavetank.model.api.name_formats import not_a_subdomain
+from wavetank.model.api.label_validation import validate_format, validate_label_key
+from wavetank.model.api.name_formats import dns_subdomain_error
 
-STRICT = "events.k8s.io/v1"
-"""The API version to which :func:`strictly` also applies."""
+STRICT_EVENT_API_VERSION = "events.k8s.io/v1"
+"""The API version to which :func:`validate_event` also applies."""
 
 
-def event(obj: Event) -> Iterator[Cause]:
+def validate_legacy_event(obj: Event) -> Iterator[Cause]:
     """Validate an Event's namespace against its object's, and its reporter if eventTime is set."""
     namespace, object_namespace = obj.metadata.namespace, obj.involved_object.namespace
     is_timed = bool(obj.rest.get("eventTime"))
@@ -30,13 +30,13 @@ def event(obj: Event) -> Iterator[Cause]:
         yield Cause("involvedObject.namespace", INVALID, "does not match event.namespace")
     if is_timed:
         data = encode(obj)
-        yield from key_is_good(data.get("reportingComponent", ""), "reportingComponent")
+        yield from validate_label_key(data.get("reportingComponent", ""), "reportingComponent")
         for key in ("reportingComponent", "reportingInstance", "action", "reason"):
             if not data.get(key):
                 yield Cause(key, REQUIRED, "the field is missing")
 
 
-def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
+def validate_event(old: Event | None, new: Event) -> Iterator[Cause]:
     """Apply the additional validation of ``events.k8s.io/v1``.
 
     A new Event (``old`` is None) must not set deprecated fields. An update may change only the
@@ -49,7 +49,7 @@ def strictly(old: Event | None, new: Event) -> Iterator[Cause]:
             if key not in ("metadata", "series") and old_data.get(key) != data.get(key):
                 yield Cause(key, INVALID, "field is immutable")
         return
-    yield from named(new.metadata.name or None, not_a_subdomain, "metadata.name")
+    yield from validate_format(new.metadata.name or None, dns_subdomain_error, "metadata.name")
     if "series" in data and data["series"].get("count", 0) < 2:
         yield Cause("series.count", INVALID, "must be at least 2")
     if "series" in data and not data["series"].get("lastObservedTime"):

@@ -11,8 +11,8 @@ from collections.abc import Iterator, Mapping
 from functools import cache
 from typing import Any
 
-from wavetank.model.api.causes import FORBIDDEN, Cause, join, nearest
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.causes import FORBIDDEN, Cause, did_you_mean, join_field_path
+from wavetank.model.api.schema.openapi import struct_fields
 from wavetank.model.api.schema.tables import RELEASE
 from wavetank.model.values import frozen
 
@@ -23,9 +23,9 @@ class FeatureGate:
 
     - ``default_since``: the minor version of the first release that has it on by default; None if
       there is none yet.
-    - ``fields``: the fields that it guards, as ``struct.field``.
+    - ``fields``: the fields that it guards, as ``struct_fields.field``.
     - ``values``: a description of the values that it allows in a field that always exists. For the
-      gates in ``NOT_IMPLEMENTED``, validation rejects them whatever the setting.
+      gates in ``UNIMPLEMENTED_GATES``, validation rejects them whatever the setting.
     """
 
     default_since: int | None
@@ -33,97 +33,107 @@ class FeatureGate:
     values: str = ""
 
 
-def _gate(default_since: int | None, *fields: str) -> FeatureGate:
+def _feature_gate(default_since: int | None, *fields: str) -> FeatureGate:
     names = (each if "/" in each else f"core/v1/{each}" for each in fields)
     return FeatureGate(default_since, tuple(names))
 
 
-def _dra(default_since: int | None, fields: str) -> FeatureGate:
-    return _gate(default_since, *(f"resource/v1/{each}" for each in fields.split()))
+def _dra_feature_gate(default_since: int | None, fields: str) -> FeatureGate:
+    return _feature_gate(default_since, *(f"resource/v1/{each}" for each in fields.split()))
 
 
-_DRIVER = "storage/v1/CSIDriverSpec"
+_CSI_DRIVER_SPEC = "storage/v1/CSIDriverSpec"
 
 FEATURE_GATES: Mapping[str, FeatureGate] = {
-    "ClusterTrustBundleProjection": _gate(37, "VolumeProjection.clusterTrustBundle"),
-    "ContainerRestartRules": _gate(35, "Container.restartPolicyRules"),
-    "ContainerStopSignals": _gate(None, "Lifecycle.stopSignal"),
-    "CoordinatedLeaderElection": _gate(
+    "ClusterTrustBundleProjection": _feature_gate(37, "VolumeProjection.clusterTrustBundle"),
+    "ContainerRestartRules": _feature_gate(35, "Container.restartPolicyRules"),
+    "ContainerStopSignals": _feature_gate(None, "Lifecycle.stopSignal"),
+    "CoordinatedLeaderElection": _feature_gate(
         None, "coordination/v1/LeaseSpec.preferredHolder", "coordination/v1/LeaseSpec.strategy"
     ),
-    "CrossNamespaceVolumeDataSource": _gate(None, "TypedObjectReference.namespace"),
-    "CSIServiceAccountTokenSecrets": _gate(35, f"{_DRIVER}.serviceAccountTokenInSecrets"),
-    "DRAAdminAccess": _dra(34, "ExactDeviceRequest.adminAccess"),
-    "DRAConsumableCapacity": _dra(
+    "CrossNamespaceVolumeDataSource": _feature_gate(None, "TypedObjectReference.namespace"),
+    "CSIServiceAccountTokenSecrets": _feature_gate(
+        35, f"{_CSI_DRIVER_SPEC}.serviceAccountTokenInSecrets"
+    ),
+    "DRAAdminAccess": _dra_feature_gate(34, "ExactDeviceRequest.adminAccess"),
+    "DRAConsumableCapacity": _dra_feature_gate(
         36,
         "Device.allowMultipleAllocations DeviceCapacity.requestPolicy DeviceSubRequest.capacity "
         "DeviceConstraint.distinctAttribute ExactDeviceRequest.capacity",
     ),
-    "DRADeviceBindingConditions": _dra(
+    "DRADeviceBindingConditions": _dra_feature_gate(
         36, "Device.bindingConditions Device.bindingFailureConditions Device.bindsToNode"
     ),
-    "DRADeviceTaints": _dra(
+    "DRADeviceTaints": _dra_feature_gate(
         36, "Device.taints DeviceSubRequest.tolerations ExactDeviceRequest.tolerations"
     ),
-    "DRAExtendedResource": _dra(36, "DeviceClassSpec.extendedResourceName"),
-    "DRAListTypeAttributes": _dra(
+    "DRAExtendedResource": _dra_feature_gate(36, "DeviceClassSpec.extendedResourceName"),
+    "DRAListTypeAttributes": _dra_feature_gate(
         None,
         "DeviceAttribute.bools DeviceAttribute.ints DeviceAttribute.strings "
         "DeviceAttribute.versions",
     ),
-    "DRANodeAllocatableResources": _dra(None, "Device.nodeAllocatableResourceMappings"),
-    "DRAPartitionableDevices": _dra(
+    "DRANodeAllocatableResources": _dra_feature_gate(
+        None, "Device.nodeAllocatableResourceMappings"
+    ),
+    "DRAPartitionableDevices": _dra_feature_gate(
         36,
         "Device.allNodes Device.consumesCounters Device.nodeName Device.nodeSelector "
         "ResourceSliceSpec.perDeviceNodeSelection ResourceSliceSpec.sharedCounters",
     ),
-    "DRAPrioritizedList": _dra(34, "DeviceRequest.firstAvailable"),
-    "DynamicResourceAllocation": _gate(34, "PodSpec.resourceClaims", "ResourceRequirements.claims"),
-    "EnvFiles": _gate(35, "EnvVarSource.fileKeyRef"),
-    "GenericWorkload": _gate(None, "PodSpec.schedulingGroup"),
-    "HPAConfigurableTolerance": _gate(35, "autoscaling/v2/HPAScalingRules.tolerance"),
+    "DRAPrioritizedList": _dra_feature_gate(34, "DeviceRequest.firstAvailable"),
+    "DynamicResourceAllocation": _feature_gate(
+        34, "PodSpec.resourceClaims", "ResourceRequirements.claims"
+    ),
+    "EnvFiles": _feature_gate(35, "EnvVarSource.fileKeyRef"),
+    "GenericWorkload": _feature_gate(None, "PodSpec.schedulingGroup"),
+    "HPAConfigurableTolerance": _feature_gate(35, "autoscaling/v2/HPAScalingRules.tolerance"),
     "HPAScaleToZero": FeatureGate(37, values="minReplicas: 0"),
-    "HostnameOverride": _gate(35, "PodSpec.hostnameOverride"),
-    "ImageVolume": _gate(35, "Volume.image"),
-    "InPlacePodVerticalScaling": _gate(33, "Container.resizePolicy"),
-    "JobBackoffLimitPerIndex": _gate(
+    "HostnameOverride": _feature_gate(35, "PodSpec.hostnameOverride"),
+    "ImageVolume": _feature_gate(35, "Volume.image"),
+    "InPlacePodVerticalScaling": _feature_gate(33, "Container.resizePolicy"),
+    "JobBackoffLimitPerIndex": _feature_gate(
         29, "batch/v1/JobSpec.backoffLimitPerIndex", "batch/v1/JobSpec.maxFailedIndexes"
     ),
-    "JobManagedBy": _gate(32, "batch/v1/JobSpec.managedBy"),
-    "JobPodReplacementPolicy": _gate(29, "batch/v1/JobSpec.podReplacementPolicy"),
-    "JobSuccessPolicy": _gate(31, "batch/v1/JobSpec.successPolicy"),
-    "MatchLabelKeysInPodAffinity": _gate(
+    "JobManagedBy": _feature_gate(32, "batch/v1/JobSpec.managedBy"),
+    "JobPodReplacementPolicy": _feature_gate(29, "batch/v1/JobSpec.podReplacementPolicy"),
+    "JobSuccessPolicy": _feature_gate(31, "batch/v1/JobSpec.successPolicy"),
+    "MatchLabelKeysInPodAffinity": _feature_gate(
         31, "PodAffinityTerm.matchLabelKeys", "PodAffinityTerm.mismatchLabelKeys"
     ),
-    "MatchLabelKeysInPodTopologySpread": _gate(27, "TopologySpreadConstraint.matchLabelKeys"),
-    "MaxUnavailableStatefulSet": _gate(
+    "MatchLabelKeysInPodTopologySpread": _feature_gate(
+        27, "TopologySpreadConstraint.matchLabelKeys"
+    ),
+    "MaxUnavailableStatefulSet": _feature_gate(
         37, "apps/v1/RollingUpdateStatefulSetStrategy.maxUnavailable"
     ),
-    "MutableCSINodeAllocatableCount": _gate(35, f"{_DRIVER}.nodeAllocatableUpdatePeriodSeconds"),
-    "PodCertificateRequest": _gate(37, "VolumeProjection.podCertificate"),
-    "PodLevelResources": _gate(34, "PodSpec.resources"),
-    "PodLifecycleSleepAction": _gate(30, "LifecycleHandler.sleep"),
-    "PodSchedulingReadiness": _gate(27, "PodSpec.schedulingGates"),
-    "RecursiveReadOnlyMounts": _gate(31, "VolumeMount.recursiveReadOnly"),
+    "MutableCSINodeAllocatableCount": _feature_gate(
+        35, f"{_CSI_DRIVER_SPEC}.nodeAllocatableUpdatePeriodSeconds"
+    ),
+    "PodCertificateRequest": _feature_gate(37, "VolumeProjection.podCertificate"),
+    "PodLevelResources": _feature_gate(34, "PodSpec.resources"),
+    "PodLifecycleSleepAction": _feature_gate(30, "LifecycleHandler.sleep"),
+    "PodSchedulingReadiness": _feature_gate(27, "PodSpec.schedulingGates"),
+    "RecursiveReadOnlyMounts": _feature_gate(31, "VolumeMount.recursiveReadOnly"),
     "RelaxedServiceNameValidation": FeatureGate(36, values="Service names that start with a digit"),
-    "SELinuxChangePolicy": _gate(33, "PodSecurityContext.seLinuxChangePolicy"),
+    "SELinuxChangePolicy": _feature_gate(33, "PodSecurityContext.seLinuxChangePolicy"),
     "SELinuxMount": FeatureGate(37, values="seLinuxChangePolicy: MountOption"),
-    "ServiceTrafficDistribution": _gate(31, "ServiceSpec.trafficDistribution"),
+    "ServiceTrafficDistribution": _feature_gate(31, "ServiceSpec.trafficDistribution"),
     "StrictIPCIDRValidation": FeatureGate(36, values="only unambiguous IP addresses and CIDRs"),
-    "SupplementalGroupsPolicy": _gate(33, "PodSecurityContext.supplementalGroupsPolicy"),
+    "SupplementalGroupsPolicy": _feature_gate(33, "PodSecurityContext.supplementalGroupsPolicy"),
     "TaintTolerationComparisonOperators": FeatureGate(None, values="the operators Lt and Gt"),
-    "UserNamespacesSupport": _gate(33, "PodSpec.hostUsers"),
-    "VolumeAttributesClass": _gate(
+    "UserNamespacesSupport": _feature_gate(33, "PodSpec.hostUsers"),
+    "VolumeAttributesClass": _feature_gate(
         34,
         "PersistentVolumeClaimSpec.volumeAttributesClassName",
         "PersistentVolumeSpec.volumeAttributesClassName",
     ),
-    "VolumeLimitScaling": _gate(37, f"{_DRIVER}.preventPodSchedulingIfMissing"),
+    "VolumeLimitScaling": _feature_gate(37, f"{_CSI_DRIVER_SPEC}.preventPodSchedulingIfMissing"),
 }
 
-NOT_IMPLEMENTED = ("HPAScaleToZero", "TaintTolerationComparisonOperators")
+UNIMPLEMENTED_GATES = ("HPAScaleToZero", "TaintTolerationComparisonOperators")
 
-ON_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
+GATES_ENABLED_IN_MODEL = frozenset({"MaxUnavailableStatefulSet"})
 """Gates that the model has on unless they are turned off, whatever the release's default."""
 
 
@@ -138,7 +148,8 @@ def disabled_gates(
 ) -> frozenset[str]:
     """Return the gates that are off in the model of a release, after applying ``settings``."""
     defaults = {
-        gate: gate in ON_IN_MODEL or is_on_by_default(gate, release) for gate in FEATURE_GATES
+        gate: gate in GATES_ENABLED_IN_MODEL or is_on_by_default(gate, release)
+        for gate in FEATURE_GATES
     }
     return frozenset(gate for gate, is_on in (defaults | dict(settings or {})).items() if not is_on)
 
@@ -152,12 +163,12 @@ def parse_gate_settings(text: str) -> dict[str, bool]:
     for part in filter(None, map(str.strip, text.split(","))):
         gate, _, value = map(str.strip, part.partition("="))
         if gate not in FEATURE_GATES:
-            hint = nearest(gate, FEATURE_GATES)
+            hint = did_you_mean(gate, FEATURE_GATES)
             raise ValueError(f"{gate!r} is not a feature gate that guards a known field{hint}")
         if value.lower() not in ("true", "false"):
             raise ValueError(f"expected {gate}=true or {gate}=false")
         settings[gate] = value.lower() == "true"
-        if settings[gate] and gate in NOT_IMPLEMENTED:
+        if settings[gate] and gate in UNIMPLEMENTED_GATES:
             raise ValueError(f"{gate} cannot be turned on: the model does not implement it")
     return settings
 
@@ -174,8 +185,8 @@ def gated_fields(
 
     ``name`` is the struct of the data, whose types must have been checked.
     """
-    for key, (type, gate) in _guarded(name, disabled).items():
-        value, at = data.get(key), join(path, key)
+    for key, (type, gate) in _disabled_fields_of(name, disabled).items():
+        value, at = data.get(key), join_field_path(path, key)
         if value is None or value in ("", []):
             continue
         if gate:
@@ -185,31 +196,31 @@ def gated_fields(
                 yield from gated_fields(item or {}, type[2:], disabled, f"{at}[{number}]")
         elif type.startswith("{}"):
             for entry, item in value.items():
-                yield from gated_fields(item or {}, type[2:], disabled, join(at, entry))
+                yield from gated_fields(item or {}, type[2:], disabled, join_field_path(at, entry))
         else:
             yield from gated_fields(value, type, disabled, at)
 
 
 def is_disabled_field(name: str, key: str, disabled: frozenset[str]) -> bool:
     """Return whether a gate in ``disabled`` guards the field ``key`` of the struct ``name``."""
-    return bool(_guarded(name, disabled).get(key, ("", ""))[1])
+    return bool(_disabled_fields_of(name, disabled).get(key, ("", ""))[1])
 
 
-def gate_cause(path: str, gate: str) -> Cause:
+def disabled_gate_cause(path: str, gate: str) -> Cause:
     """Return the validation error for a field whose gate is off."""
     return Cause(path, FORBIDDEN, f"needs the feature gate {gate}, which is off")
 
 
 @cache
-def _guarded(name: str, disabled: frozenset[str]) -> Mapping[str, tuple[str, str]]:
+def _disabled_fields_of(name: str, disabled: frozenset[str]) -> Mapping[str, tuple[str, str]]:
     """Return (type, gate) for a struct's disabled fields, and (type, "") for their parents."""
     if name.startswith("apiextensions/"):  # recursive, and without gated fields
         return {}
     gates = {field: gate for gate in disabled for field in FEATURE_GATES[gate].fields}
     found = {}
-    for key, field in struct(name).items():
+    for key, field in struct_fields(name).items():
         gate, inner = gates.get(f"{name}.{key}", ""), field.type.lstrip("[]{}")
         is_parent = key != "status" and "/" in inner
-        if gate or (is_parent and _guarded(inner, disabled)):
+        if gate or (is_parent and _disabled_fields_of(inner, disabled)):
             found[key] = (field.type, gate)
     return found

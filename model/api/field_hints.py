@@ -13,16 +13,16 @@ from typing import Any, get_args, get_type_hints
 
 import attrs
 
-from wavetank.model.api.causes import nearest
-from wavetank.model.api.codec import layout
+from wavetank.model.api.causes import did_you_mean
+from wavetank.model.api.codec import field_codecs
 from wavetank.model.api.kind_names import built_in_kind_for
-from wavetank.model.api.kind_table import ROWS
+from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.queries import Queries
-from wavetank.model.api.schema.openapi import struct, struct_of
+from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
 from wavetank.model.frozen_map import FrozenMap
 
-_PARTS = ("metadata", "spec", "status", "plane", "group", "conditions")
+_NESTED_FIELDS_TO_SEARCH = ("metadata", "spec", "status", "plane", "group", "conditions")
 """Fields in which a misplaced attribute is looked for: ``pod.name`` is ``pod.metadata.name``."""
 
 _QUERY_SYNONYMS = {
@@ -47,33 +47,37 @@ def field_hint(obj: object, name: str) -> str:
     """Return a hint such as ``; did you mean 'node_name'?`` for a missing attribute, or ""."""
     if isinstance(obj, FrozenMap):
         keys = [key for key in obj if isinstance(key, str)]
-        key = next((key for key in keys if _folded(key) == _folded(name)), name)
+        key = next((key for key in keys if _normalize_name(key) == _normalize_name(name)), name)
         return f"; it is a mapping, so use [{key!r}] or .get({key!r})"
     if isinstance(obj, str) and name in ("metadata", "spec", "status"):
         return f"; {obj!r:.60} is a name; objects(kind) and get(kind, name) return objects"
     if not type(obj).__module__.startswith("wavetank.model.") or not attrs.has(type(obj)):
         return ""
     paths = _attribute_paths(obj)
-    if (meant := paths.get(_folded(name))) is not None:
+    if (meant := paths.get(_normalize_name(name))) is not None:
         return f"; did you mean {meant!r}?"
-    return _query_hint(obj, name) or _rest_hint(obj, name) or _near_miss(obj, name, paths)
+    return (
+        _query_hint(obj, name)
+        or _untyped_field_hint(obj, name)
+        or _misspelling_hint(obj, name, paths)
+    )
 
 
-def _folded(name: str) -> str:
+def _normalize_name(name: str) -> str:
     return name.replace("_", "").lower()
 
 
-def _attributes(obj: object) -> list[str]:
+def _public_attributes(obj: object) -> list[str]:
     return [name for name in dir(obj) if not name.startswith("_") and not name.isupper()]
 
 
 def _attribute_paths(obj: object) -> dict[str, str]:
     """Return the paths of the attributes of a value and its parts, by their folded names."""
-    paths = {_folded(name): name for name in _attributes(obj)}
-    for part in _PARTS:
+    paths = {_normalize_name(name): name for name in _public_attributes(obj)}
+    for part in _NESTED_FIELDS_TO_SEARCH:
         value = getattr(obj, part, None)
-        for name in _attributes(value) if attrs.has(type(value)) else ():
-            paths.setdefault(_folded(name), f"{part}.{name}")
+        for name in _public_attributes(value) if attrs.has(type(value)) else ():
+            paths.setdefault(_normalize_name(name), f"{part}.{name}")
     return paths
 
 
@@ -82,27 +86,29 @@ def _query_hint(obj: object, name: str) -> str:
         return ""
     if name in _QUERY_SYNONYMS:
         return f"; did you mean {_QUERY_SYNONYMS[name]!r}?"
-    kind = built_in_kind_for(_folded(re.sub("^(get|list)_", "", name)))
+    kind = built_in_kind_for(_normalize_name(re.sub("^(get|list)_", "", name)))
     return "" if kind is None else f"; use objects({kind}) or get({kind}, name)"
 
 
-def _rest_hint(obj: object, name: str) -> str:
+def _untyped_field_hint(obj: object, name: str) -> str:
     """Return a hint for a Kubernetes field that has no attribute, or ""."""
-    if isinstance(obj, ObjectMeta) and _folded(name) == "resourceversion":
+    if isinstance(obj, ObjectMeta) and _normalize_name(name) == "resourceversion":
         return "; objects do not carry it; a controller can use view.resource_version(obj)"
-    for part in ("", *_PARTS):
+    for part in ("", *_NESTED_FIELDS_TO_SEARCH):
         for key in _untyped_fields(getattr(obj, part, None) if part else obj):
-            if _folded(key) == _folded(name):
+            if _normalize_name(key) == _normalize_name(name):
                 rest = f"{part}.rest" if part else "rest"
                 return f"; the model keeps this field as JSON, so use .{rest}.get({key!r})"
     return ""
 
 
-def _near_miss(obj: object, name: str, paths: Mapping[str, str]) -> str:
+def _misspelling_hint(obj: object, name: str, paths: Mapping[str, str]) -> str:
     snake_case = re.sub("(?<=[a-z0-9])(?=[A-Z])", "_", name).lower()
     untyped = {key: f'rest.get("{key}")' for key in _untyped_fields(obj)}
     targets = untyped | {path.rpartition(".")[2]: path for path in paths.values()}
-    hint = re.sub(r"'(\w+)'", lambda found: repr(targets[found[1]]), nearest(snake_case, targets))
+    hint = re.sub(
+        r"'(\w+)'", lambda found: repr(targets[found[1]]), did_you_mean(snake_case, targets)
+    )
     fields = ", ".join(each.name for each in attrs.fields(type(obj)))  # type: ignore[arg-type]
     return hint or f"; its fields are: {fields}"
 
@@ -113,34 +119,34 @@ def _untyped_fields(obj: Any) -> list[str]:
     if not isinstance(rest, FrozenMap):
         return []
     cls: Any = type(obj)
-    name = _structs().get(cls)
-    typed = {slot.key for slot in layout(cls)} if name else set()
-    known = {*rest, *(struct(name) if name else ())}
+    name = _struct_names_by_class().get(cls)
+    typed = {slot.key for slot in field_codecs(cls)} if name else set()
+    known = {*rest, *(struct_fields(name) if name else ())}
     return sorted(known - typed - {"apiVersion", "kind"})
 
 
 @cache
-def _structs() -> dict[type[Any], str]:
+def _struct_names_by_class() -> dict[type[Any], str]:
     """Return the name of the OpenAPI struct that each API class represents."""
     found: dict[type[Any], str] = {}
     pending: list[tuple[Any, str | None]] = [
-        (row.cls, struct_of(row.api_version, row.kind)) for row in ROWS
+        (row.cls, struct_name_of(row.api_version, row.kind)) for row in KIND_TABLE
     ]
     while pending:
         cls, name = pending.pop()
         if name is None or "/" not in name or cls in found:
             continue
         found[cls] = name
-        hints, fields = get_type_hints(cls), struct(name)
-        for slot in layout(cls):
+        hints, fields = get_type_hints(cls), struct_fields(name)
+        for slot in field_codecs(cls):
             if slot.key in fields:
                 inner = fields[slot.key].type.lstrip("[]{}")
-                pending += [(each, inner) for each in _value_classes(hints[slot.name])]
+                pending += [(each, inner) for each in _attrs_classes_in(hints[slot.name])]
     return found
 
 
-def _value_classes(hint: Any) -> Iterator[type[Any]]:
+def _attrs_classes_in(hint: Any) -> Iterator[type[Any]]:
     if isinstance(hint, type) and attrs.has(hint) and hint.__name__ != "Unread":
         yield hint
     for argument in get_args(hint):
-        yield from _value_classes(argument)
+        yield from _attrs_classes_in(argument)

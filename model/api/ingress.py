@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.service import LoadBalancerStatus
 from wavetank.model.values import frozen
 
@@ -20,6 +20,6 @@ class Ingress:
     kind: ClassVar[str] = "Ingress"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
+    spec: UntypedStruct = UntypedStruct()
     status: LoadBalancerStatus = LoadBalancerStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

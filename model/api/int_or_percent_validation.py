@@ -9,31 +9,31 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.api.label_validation import not_negative
+from wavetank.model.api.label_validation import validate_non_negative
 
 Causes = Iterator[Cause]
 
 
-def is_none(value: int | str | None) -> bool:
+def is_zero_or_unset(value: int | str | None) -> bool:
     """Return whether the value is zero or unset, as an integer or as a percentage."""
-    return not (percent_of(value) if isinstance(value, str) else value)
+    return not (parse_percent(value) if isinstance(value, str) else value)
 
 
-def percent_of(value: int | str | None) -> int | None:
+def parse_percent(value: int | str | None) -> int | None:
     """Return the number before the ``%``, or None if the value is not a percentage."""
     if isinstance(value, str) and value.endswith("%") and value[:-1].isdecimal():
         return int(value[:-1]) if len(value) < 12 else 10**9
     return None
 
 
-def count_or_percent(value: int | str | None, path: str, most: int | None = None) -> Causes:
+def validate_int_or_percent(value: int | str | None, path: str, most: int | None = None) -> Causes:
     """Validate a non-negative integer, or a percentage of at most ``most``."""
     if value is None:
         return
     if isinstance(value, int):
-        yield from not_negative(value, path)
+        yield from validate_non_negative(value, path)
         return
-    percent = percent_of(value)
+    percent = parse_percent(value)
     if percent is None:
         text = repr(value) if len(value) < 60 else f"{value[:50]!r}..."
         what = f"expected a whole number or a percentage like '25%', found {text}"

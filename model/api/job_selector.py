@@ -18,14 +18,14 @@ from wavetank.model.frozen_map import FrozenMap
 _UID, _NAME = "controller-uid", "job-name"
 
 
-def with_own_selector(job: Job, prefixes: tuple[str, ...]) -> Job:
+def with_generated_selector(job: Job, prefixes: tuple[str, ...]) -> Job:
     """Add UID and name labels to the Job's pod template, and a selector on the UID.
 
     The labels are added once for each of ``prefixes``, and the selector uses the first prefix.
     Values that the user has set are kept.
     """
     if job.spec.rest.get("manualSelector") is True:
-        labelled: Job = as_read(job)
+        labelled: Job = default_job_labels(job)
         return labelled
     spec, generated = job.spec, {}
     for prefix in prefixes:
@@ -45,7 +45,7 @@ def with_own_selector(job: Job, prefixes: tuple[str, ...]) -> Job:
     return evolve(job, metadata=metadata, spec=spec)
 
 
-def as_read(obj: Any) -> Any:
+def default_job_labels(obj: Any) -> Any:
     """Apply decode-time defaulting: a Job without labels gets those of its pod template.
 
     ``SetDefaults_Job`` runs on every decode, of a client's request or of a stored object. A new
@@ -57,16 +57,16 @@ def as_read(obj: Any) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, labels=obj.spec.template.labels))
 
 
-def new_selector_is_good(job: Job) -> Iterator[Cause]:
+def validate_new_job_selector(job: Job) -> Iterator[Cause]:
     """Validate that a new Job's selector, generated or manual, matches its template's labels."""
-    yield from own_selector_is_good(job)
+    yield from validate_generated_selector(job)
     selector, labels = job.spec.selector, job.spec.template.labels
     if selector is not None and not matches(selector, labels):
         what = "`selector` does not match template `labels`"
         yield Cause("spec.template.metadata.labels", INVALID, what)
 
 
-def own_selector_is_good(job: Job, old: Job | None = None) -> Iterator[Cause]:
+def validate_generated_selector(job: Job, old: Job | None = None) -> Iterator[Cause]:
     """Validate that a Job's generated selector matches only the Job's own pods.
 
     On an update, ``old`` is the previous version of the Job.

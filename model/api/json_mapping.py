@@ -19,7 +19,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
-class Mark(Enum):
+class Sentinel(Enum):
     """Two sentinels that cannot occur in JSON.
 
     ``ABSENT``, in ``rest``: the JSON omitted a field that is encoded by default. ``DEFAULT``, in a
@@ -30,11 +30,11 @@ class Mark(Enum):
     DEFAULT = "default"
 
 
-ABSENT = Mark.ABSENT
+ABSENT = Sentinel.ABSENT
 
 
 @frozen
-class Fractional:
+class JsonFloat:
     """A non-integer JSON number, stored as text so that it never hashes or compares like an int.
 
     ``text``: the shortest representation, as Python prints the float.
@@ -43,33 +43,33 @@ class Fractional:
     text: str
 
 
-Json = Any
+FrozenJson = Any
 """A frozen JSON value: None, bool, int, str, Fractional, or a tuple or FrozenMap of these."""
 
-Rest = FrozenMap[str, Any]
+UntypedFields = FrozenMap[str, Any]
 """An object's uninterpreted JSON by field name, plus :data:`ABSENT` markers."""
 
-NOTHING: Rest = FrozenMap()
+NO_UNTYPED_FIELDS: UntypedFields = FrozenMap()
 
 
-def freeze(value: Any) -> Json:
+def freeze(value: Any) -> FrozenJson:
     """Convert JSON data (dicts and lists) to a frozen value."""
     if type(value) is str:
         return value
     if isinstance(value, dict):
         if not value:  # the common case in managedFields
-            return NOTHING
+            return NO_UNTYPED_FIELDS
         return FrozenMap.in_order(
             {k: each if type(each) is str else freeze(each) for k, each in sorted(value.items())}
         )
     if isinstance(value, list):
         return tuple(freeze(item) for item in value)
     if isinstance(value, float):
-        return Fractional(repr(value))
+        return JsonFloat(repr(value))
     return value
 
 
-def thaw(value: Json) -> Any:
+def thaw(value: FrozenJson) -> Any:
     """Convert a frozen value back to JSON data; the inverse of :func:`freeze`."""
     if type(value) is str:  # the common case, and the FrozenMap check is slow
         return value
@@ -77,17 +77,17 @@ def thaw(value: Json) -> Any:
         return {key: item if type(item) is str else thaw(item) for key, item in value.items()}
     if isinstance(value, tuple):
         return [thaw(item) for item in value]
-    if isinstance(value, Fractional):
+    if isinstance(value, JsonFloat):
         return float(value.text)
     return value
 
 
 @frozen
-class Wire:
+class JsonMapping:
     """The JSON mapping of one field.
 
     - ``key``: the JSON name, or "" for the attribute's name in camelCase.
-    - ``absent``: the value of an omitted field; ``Mark.DEFAULT`` for the attribute's default.
+    - ``absent``: the value of an omitted field; ``Sentinel.DEFAULT`` for the attribute's default.
     - ``written``: whether the field is encoded even when it equals ``absent``; if None, it is
       unless that value is empty.
     - ``filled``: whether the API server adds the field to an object that omits it.
@@ -95,46 +95,46 @@ class Wire:
     """
 
     key: str = ""
-    absent: Any = Mark.DEFAULT
+    absent: Any = Sentinel.DEFAULT
     written: bool | None = None
     filled: bool = True
     format: str = ""
 
 
-_PLAIN = Wire()
+_DEFAULT_JSON_MAPPING = JsonMapping()
 
 
-def wire(
+def json_field(
     default: Any = attrs.NOTHING,
     *,
     key: str = "",
-    absent: Any = Mark.DEFAULT,
+    absent: Any = Sentinel.DEFAULT,
     written: bool | None = None,
     filled: bool = True,
     format: str = "",
 ) -> Any:
-    """Declare an attrs field with a custom JSON mapping (:class:`Wire`)."""
-    how = Wire(key, absent, written, filled, format)
+    """Declare an attrs field with a custom JSON mapping (:class:`JsonMapping`)."""
+    how = JsonMapping(key, absent, written, filled, format)
     return attrs.field(default=default, metadata={"wire": how})
 
 
-def wire_of(attribute: attrs.Attribute[Any]) -> Wire:
+def json_mapping_of(attribute: attrs.Attribute[Any]) -> JsonMapping:
     """Return the field's JSON mapping."""
-    found: Wire = attribute.metadata.get("wire", _PLAIN)
+    found: JsonMapping = attribute.metadata.get("wire", _DEFAULT_JSON_MAPPING)
     return found
 
 
-def camel(name: str) -> str:
+def to_camel_case(name: str) -> str:
     """Return an attribute's JSON name: ``max_surge`` becomes ``maxSurge``."""
     first, *others = name.split("_")
     return first + "".join(word.capitalize() for word in others)
 
 
-def implied_by(value: Any) -> Mapping[str, Json]:
+def implied_defaults_of(value: Any) -> Mapping[str, FrozenJson]:
     """Return the class's ``IMPLIED``: API server defaults for fields without an attribute.
 
     A callable ``IMPLIED`` is called with the object (the pull policy depends on the image's tag).
     """
-    implied = getattr(type(value), "IMPLIED", NOTHING)
-    found: Mapping[str, Json] = implied(value) if callable(implied) else implied
+    implied = getattr(type(value), "IMPLIED", NO_UNTYPED_FIELDS)
+    found: Mapping[str, FrozenJson] = implied(value) if callable(implied) else implied
     return found

@@ -11,47 +11,47 @@ from collections.abc import Iterator
 from typing import Any
 
 
-def json_text(value: Any) -> str:
+def to_canonical_json(value: Any) -> str:
     """Serialize the value as canonical JSON."""
     return json.dumps(value, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
 
 
-def json_value(text: str) -> Any:
+def parse_json(text: str) -> Any:
     """Parse JSON text, or raise ``ValueError`` with a description of the problem."""
     try:
-        return json.loads(text, parse_constant=_no_constant)
+        return json.loads(text, parse_constant=_reject_json_constant)
     except RecursionError:
         raise ValueError("nested too deeply") from None
 
 
-class _Pairs(tuple[tuple[str, Any], ...]):
+class _ObjectPairs(tuple[tuple[str, Any], ...]):
     """A JSON object as (key, value) pairs in source order, including duplicate keys."""
 
 
-def repeated_keys(text: str) -> Iterator[str]:
+def duplicate_key_paths(text: str) -> Iterator[str]:
     """Yield the path of each duplicate key in JSON text, such as ``data.a``."""
-    yield from _repeated(json.loads(text, object_pairs_hook=_Pairs), "")
+    yield from _find_duplicate_keys(json.loads(text, object_pairs_hook=_ObjectPairs), "")
 
 
-def _repeated(value: Any, path: str) -> Iterator[str]:
-    if isinstance(value, _Pairs):
+def _find_duplicate_keys(value: Any, path: str) -> Iterator[str]:
+    if isinstance(value, _ObjectPairs):
         seen = set()
         for key, item in value:
             at = f"{path}.{key}" if path else key
             if key in seen:
                 yield at
             seen.add(key)
-            yield from _repeated(item, at)
+            yield from _find_duplicate_keys(item, at)
     elif isinstance(value, list):
         for number, item in enumerate(value):
-            yield from _repeated(item, f"{path}[{number}]")
+            yield from _find_duplicate_keys(item, f"{path}[{number}]")
 
 
-def _no_constant(text: str) -> Any:
+def _reject_json_constant(text: str) -> Any:
     raise ValueError(f"{text} is not valid JSON")
 
 
-def json_object(text: str) -> dict[str, Any] | None:
+def parse_json_object(text: str) -> dict[str, Any] | None:
     """Parse JSON text. Return None if it is malformed or not an object."""
     try:
         value = json.loads(text)

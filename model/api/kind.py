@@ -13,7 +13,7 @@ from attrs import field
 
 from wavetank.model.api import defaults, validation
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.structural.schema import Schema
+from wavetank.model.api.structural.schema import StructuralSchema
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
@@ -65,12 +65,12 @@ class Kind:
     gone: tuple[str, ...] = ()
     kind: str = ""
     singular: str = ""
-    defaults: defaults.Default = defaults.nothing_more
-    validate: validation.Rule = validation.nothing
-    validate_new: validation.Rule = validation.nothing
-    validate_name: validation.NameRule = validation.subdomain_name
-    validate_change: validation.ChangeRule = validation.no_change
-    validate_status: validation.ChangeRule = validation.no_change
+    defaults: defaults.Defaulter = defaults.set_constant_defaults
+    validate: validation.Validator = validation.accept_any_object
+    validate_new: validation.Validator = validation.accept_any_object
+    validate_name: validation.NameValidator = validation.subdomain_name
+    validate_change: validation.UpdateValidator = validation.accept_any_update
+    validate_status: validation.UpdateValidator = validation.accept_any_update
     immutable: tuple[str, ...] = ()
     node_of: Callable[[Any], str] | None = None
     grace: Callable[[Any], int | None] | None = None
@@ -82,7 +82,7 @@ class Kind:
     orphans: bool = False
     uncollected: bool = False
     counts_annotations: bool = False
-    schema: Schema | None = field(default=None, metadata={"digest": False})
+    schema: StructuralSchema | None = field(default=None, metadata={"digest": False})
 
     @property
     def api_version(self) -> str:
@@ -113,7 +113,7 @@ class Kind:
         return "status" in self.subresources
 
 
-def row(
+def define_kind(
     group: str,
     plural: str,
     cls: type[Any],

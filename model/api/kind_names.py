@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.model.api.causes import nearest
+from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.custom_resources import CustomKind, CustomResource
-from wavetank.model.api.kind_table import KINDS, ROWS
+from wavetank.model.api.kind_table import KIND_TABLE, KINDS
 
 AnyKind: TypeAlias = type[Any] | CustomKind | str
 """A kind, given as its class (``Pod``), as a :class:`CustomKind` or by name (``"Pod"``)."""
 
-BUILT_IN_NAMES: Mapping[Any, str] = {
-    spelling: row.kind for row in ROWS for spelling in (row.cls, row.kind, row.singular)
+BUILT_IN_KIND_NAMES: Mapping[Any, str] = {
+    spelling: row.kind for row in KIND_TABLE for spelling in (row.cls, row.kind, row.singular)
 }
 """The name of each built-in kind, by its class, its name and its name in lower case."""
 
@@ -29,7 +29,7 @@ def register_kinds(names: Iterable[str]) -> None:
     _registered.update(names)
 
 
-def is_registered(name: str) -> bool:
+def is_kind_registered(name: str) -> bool:
     """Return whether a custom controller watches the kind."""
     return name in _registered
 
@@ -37,7 +37,7 @@ def is_registered(name: str) -> bool:
 def kind_name(kind: AnyKind) -> str:
     """Return the kind's name. Raises :class:`QueryError` if the argument is not a kind."""
     if isinstance(kind, str):
-        return BUILT_IN_NAMES.get(kind, kind)
+        return BUILT_IN_KIND_NAMES.get(kind, kind)
     name = getattr(kind, "kind", None)
     if isinstance(kind, type | CustomKind) and isinstance(name, str):
         return name
@@ -46,14 +46,14 @@ def kind_name(kind: AnyKind) -> str:
     if isinstance(kind, type) and kind.__name__ == "Role":
         raise QueryError('Role is the role of a Raft node; the RBAC kind is RbacRole, or "Role"')
     found = f"the class {kind.__name__}" if isinstance(kind, type) else f"{kind!r:.60}"
-    hint = nearest(kind.__name__, KINDS) if isinstance(kind, type) else ""
+    hint = did_you_mean(kind.__name__, KINDS) if isinstance(kind, type) else ""
     raise QueryError(f'expected a kind such as Pod, "Pod" or a CustomKind, found {found}{hint}')
 
 
 def built_in_kind_for(resource: str) -> str | None:
     """Return the kind that kubectl means by a name such as ``pods`` or ``deploy.apps``, or None."""
     name, _, group = resource.lower().partition(".")
-    for row in ROWS:
+    for row in KIND_TABLE:
         if name in (row.singular, row.plural, *row.short_names) and group in ("", row.group):
             return row.kind
     return None
@@ -67,10 +67,10 @@ def suggest_kind(name: str, custom: Iterable[str] = ()) -> str:
     meant = short.get(written) or short.get(written.removesuffix("s")) or built_in_kind_for(name)
     if meant is not None:
         return f"; did you mean {meant!r}?"
-    return nearest(name, custom if "." in name else (*KINDS, *custom))
+    return did_you_mean(name, custom if "." in name else (*KINDS, *custom))
 
 
-def unknown_kind(name: str, custom: Iterable[str]) -> QueryError:
+def unknown_kind_error(name: str, custom: Iterable[str]) -> QueryError:
     """Return the error for a kind that is neither built in nor one of ``custom``."""
     custom = sorted({*custom, *_registered} - KINDS.keys())
     hint = suggest_kind(name, custom) or (

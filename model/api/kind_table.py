@@ -17,11 +17,11 @@ from wavetank.model.api import (
     service_validation,
     storage_validation,
     stored_kinds,
+    update_validation,
     validation,
     workload_validation,
 )
 from wavetank.model.api import pod as pods
-from wavetank.model.api import update_validation as change_rules
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.address import IPAddress
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -32,10 +32,10 @@ from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.event import Event
-from wavetank.model.api.event_validation import event
+from wavetank.model.api.event_validation import validate_legacy_event
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.kind import Kind as Kind
-from wavetank.model.api.kind import row
+from wavetank.model.api.kind import define_kind
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -44,17 +44,17 @@ from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
 from wavetank.model.api.service import EndpointSlice, Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from wavetank.model.api.stored_kind_table import CARRIED
-from wavetank.model.api.structural.crd_validation import definition
+from wavetank.model.api.stored_kind_table import STORE_ONLY_KINDS
+from wavetank.model.api.structural.crd_validation import validate_crd
 from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
-    webhooks,
+    validate_webhook_configuration,
 )
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 
-ROWS = (
-    row(
+KIND_TABLE = (
+    define_kind(
         "apps",
         "replicasets",
         ReplicaSet,
@@ -62,198 +62,198 @@ ROWS = (
         subresources="status scale",
         owners="Deployment",
         gone="apps/v1beta2 extensions/v1beta1",
-        defaults=defaults.workload,
-        validate=workload_validation.replica_set,
-        validate_status=workload_validation.replica_set_status,
+        defaults=defaults.set_workload_defaults,
+        validate=workload_validation.validate_replica_set,
+        validate_status=workload_validation.validate_replica_set_status,
         immutable="spec.selector",
         has_generation=True,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "apps",
         "deployments",
         Deployment,
         "deploy",
         subresources="status scale",
         gone="apps/v1beta1 apps/v1beta2 extensions/v1beta1",
-        defaults=defaults.deployment,
-        validate=workload_validation.deployment,
-        validate_status=workload_validation.deployment_status,
+        defaults=defaults.set_deployment_defaults,
+        validate=workload_validation.validate_deployment,
+        validate_status=workload_validation.validate_deployment_status,
         immutable="spec.selector",
         has_generation=True,
         acted_on=True,
         counts_annotations=True,
     ),
-    row(
+    define_kind(
         "apps",
         "statefulsets",
         StatefulSet,
         "sts",
         subresources="status scale",
         gone="apps/v1beta1 apps/v1beta2",
-        defaults=defaults.stateful_set,
-        validate=workload_validation.stateful_set,
-        validate_change=workload_validation.stateful_set_change,
+        defaults=defaults.set_stateful_set_defaults,
+        validate=workload_validation.validate_stateful_set,
+        validate_change=workload_validation.validate_stateful_set_update,
         has_generation=True,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "apps",
         "daemonsets",
         DaemonSet,
         "ds",
         gone="apps/v1beta2 extensions/v1beta1",
-        defaults=defaults.daemon_set,
-        validate=workload_validation.daemon_set,
+        defaults=defaults.set_daemon_set_defaults,
+        validate=workload_validation.validate_daemon_set,
         immutable="spec.selector",
         has_generation=True,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "apps",
         "controllerrevisions",
         ControllerRevision,
         subresources="",
         owners="StatefulSet DaemonSet",
         gone="apps/v1beta1 apps/v1beta2",
-        validate=workload_validation.controller_revision,
+        validate=workload_validation.validate_controller_revision,
         immutable="data",
         acted_on=True,
     ),
-    row(
+    define_kind(
         "",
         "pods",
         Pod,
         "po",
         subresources="status binding eviction ephemeralcontainers resize",
         owners="ReplicaSet StatefulSet DaemonSet Job",
-        defaults=defaults.pod,
-        validate=validation.pod,
-        validate_new=validation.new_pod,
-        validate_change=change_rules.pod_change,
-        validate_status=change_rules.pod_status_change,
-        node_of=pods.node_of,
-        grace=pods.grace_of,
+        defaults=defaults.set_pod_defaults,
+        validate=validation.validate_pod,
+        validate_new=validation.validate_pod_create,
+        validate_change=update_validation.validate_pod_update,
+        validate_status=update_validation.validate_pod_status_update,
+        node_of=pods.node_name_of,
+        grace=pods.deletion_grace_period_of,
         has_generation=True,
         acted_on=True,
         returns_deleted=True,
     ),
-    row(
+    define_kind(
         "",
         "nodes",
         Node,
         "no",
-        defaults=defaults.node,
-        validate=validation.node,
-        validate_change=change_rules.node_change,
+        defaults=defaults.set_node_defaults,
+        validate=validation.validate_node,
+        validate_change=update_validation.validate_node_update,
         node_of=lambda node: str(node.metadata.name),
         keeps_status=True,
         namespaced=False,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "",
         "namespaces",
         Namespace,
         "ns",
         subresources="status finalize",
-        defaults=defaults.namespace,
-        validate=validation.namespace,
+        defaults=defaults.set_namespace_defaults,
+        validate=validation.validate_namespace,
         validate_name=validation.label_name,
         namespaced=False,
         acted_on=True,
         returns_deleted=True,
     ),
-    row("", "serviceaccounts", ServiceAccount, "sa", subresources="", returns_deleted=True),
-    row(
+    define_kind("", "serviceaccounts", ServiceAccount, "sa", subresources="", returns_deleted=True),
+    define_kind(
         "",
         "services",
         Service,
         "svc",
-        defaults=defaults.service,
-        validate=service_validation.service,
-        validate_change=change_rules.service_change,
+        defaults=defaults.set_service_defaults,
+        validate=service_validation.validate_service,
+        validate_change=update_validation.validate_service_ips_update,
         made_by_update=True,
         returns_deleted=True,
         validate_name=validation.service_name,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "",
         "configmaps",
         ConfigMap,
         "cm",
         subresources="",
-        validate=validation.config,
-        validate_change=validation.config_change,
+        validate=validation.validate_config_data,
+        validate_change=validation.validate_config_data_update,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "",
         "secrets",
         Secret,
         subresources="",
-        defaults=defaults.secret,
-        validate=validation.secret,
-        validate_change=validation.config_change,
+        defaults=defaults.set_secret_defaults,
+        validate=validation.validate_secret,
+        validate_change=validation.validate_config_data_update,
         immutable="type",
         acted_on=True,
     ),
-    row(
+    define_kind(
         "",
         "persistentvolumes",
         PersistentVolume,
         "pv",
-        defaults=defaults.volume,
-        validate=storage_validation.volume,
-        validate_change=storage_validation.volume_change,
+        defaults=defaults.set_pv_defaults,
+        validate=storage_validation.validate_persistent_volume,
+        validate_change=storage_validation.validate_pv_update,
         namespaced=False,
         returns_deleted=True,
     ),
-    row(
+    define_kind(
         "",
         "persistentvolumeclaims",
         PersistentVolumeClaim,
         "pvc",
         owners="StatefulSet Pod",
-        validate=storage_validation.claim,
-        validate_change=storage_validation.claim_change,
+        validate=storage_validation.validate_pvc,
+        validate_change=storage_validation.validate_pvc_update,
         returns_deleted=True,
     ),
-    row(
+    define_kind(
         "",
         "resourcequotas",
         ResourceQuota,
         "quota",
-        validate=quota_validation.quota,
-        validate_change=quota_validation.quota_change,
+        validate=quota_validation.validate_resource_quota,
+        validate_change=quota_validation.validate_resource_quota_update,
         acted_on=True,
         returns_deleted=True,
     ),
-    row(
+    define_kind(
         "",
         "limitranges",
         LimitRange,
         "limits",
         subresources="",
-        defaults=defaults.limit_range,
-        validate=quota_validation.limit_range,
+        defaults=defaults.set_limit_range_defaults,
+        validate=quota_validation.validate_limit_range,
         acted_on=True,
         made_by_update=True,
     ),
-    row(
+    define_kind(
         "",
         "events",
         Event,
         "ev",
         subresources="",
         served="events.k8s.io/v1",
-        validate=event,
-        validate_name=validation.path_segment_name,
+        validate=validate_legacy_event,
+        validate_name=validation.path_segment_name_error,
         made_by_update=True,
         uncollected=True,
     ),
-    row(
+    define_kind(
         "discovery.k8s.io",
         "endpointslices",
         EndpointSlice,
@@ -261,35 +261,35 @@ ROWS = (
         owners="Service",
         gone="discovery.k8s.io/v1beta1",
         immutable="address_type",
-        validate=network_validation.endpoint_slice,
+        validate=network_validation.validate_endpoint_slice,
         has_generation=True,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "batch",
         "jobs",
         Job,
         owners="CronJob",
-        defaults=defaults.job,
-        validate=batch_validation.job,
-        validate_change=change_rules.job_change,
+        defaults=defaults.set_job_defaults,
+        validate=batch_validation.validate_job,
+        validate_change=update_validation.validate_job_update,
         has_generation=True,
         acted_on=True,
         orphans=True,
     ),
-    row(
+    define_kind(
         "batch",
         "cronjobs",
         CronJob,
         "cj",
         gone="batch/v1beta1",
-        defaults=defaults.cron_job,
-        validate=batch_validation.cron_job,
-        validate_name=validation.cron_job_name,
+        defaults=defaults.set_cron_job_defaults,
+        validate=batch_validation.validate_cron_job,
+        validate_name=validation.cron_job_name_error,
         has_generation=True,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "autoscaling",
         "horizontalpodautoscalers",
         HorizontalPodAutoscaler,
@@ -297,104 +297,104 @@ ROWS = (
         version="v2",
         served="autoscaling/v1",
         gone="autoscaling/v2beta1 autoscaling/v2beta2",
-        defaults=defaults.autoscaler,
-        validate=autoscaling_validation.autoscaler,
+        defaults=defaults.set_autoscaler_defaults,
+        validate=autoscaling_validation.validate_autoscaler,
         acted_on=True,
     ),
-    row(
+    define_kind(
         "policy",
         "poddisruptionbudgets",
         PodDisruptionBudget,
         "pdb",
         gone="policy/v1beta1",
-        validate=validation.disruption_budget,
-        validate_status=validation.disruption_budget_status,
-        validate_name=validation.path_segment_name,
+        validate=validation.validate_pdb,
+        validate_status=validation.validate_pdb_status,
+        validate_name=validation.path_segment_name_error,
         has_generation=True,
         acted_on=True,
         conditional=True,
     ),
-    row(
+    define_kind(
         "scheduling.k8s.io",
         "priorityclasses",
         PriorityClass,
         "pc",
         subresources="",
         gone="scheduling.k8s.io/v1alpha1 scheduling.k8s.io/v1beta1",
-        validate=quota_validation.priority_class,
-        validate_new=quota_validation.new_priority_class,
-        validate_change=quota_validation.priority_class_change,
+        validate=quota_validation.validate_priority_class,
+        validate_new=quota_validation.validate_priority_class_create,
+        validate_change=quota_validation.validate_priority_class_update,
         acted_on=True,
         namespaced=False,
         has_generation=True,
     ),
-    row(
+    define_kind(
         "storage.k8s.io",
         "storageclasses",
         StorageClass,
         "sc",
         subresources="",
         gone="storage.k8s.io/v1beta1",
-        validate=storage_validation.storage_class,
-        validate_change=storage_validation.storage_class_change,
+        validate=storage_validation.validate_storage_class,
+        validate_change=storage_validation.validate_storage_class_update,
         returns_deleted=True,
         namespaced=False,
     ),
-    row(
+    define_kind(
         "coordination.k8s.io",
         "leases",
         Lease,
         subresources="",
         gone="coordination.k8s.io/v1beta1",
-        validate=validation.lease,
+        validate=validation.validate_lease,
         acted_on=True,
         conditional=True,
         made_by_update=True,
     ),
-    row(
+    define_kind(
         "networking.k8s.io",
         "ingresses",
         Ingress,
         "ing",
         gone="extensions/v1beta1 networking.k8s.io/v1beta1",
-        validate=network_validation.ingress,
+        validate=network_validation.validate_ingress,
         has_generation=True,
     ),
-    row(
+    define_kind(
         "networking.k8s.io",
         "ipaddresses",
         IPAddress,
         "ip",
         subresources="",
-        validate=network_validation.ip_address,
-        validate_change=stored_kinds.stored_object_change,
-        validate_name=validation.address_name,
+        validate=network_validation.validate_ip_address_object,
+        validate_change=stored_kinds.validate_stored_kind_update,
+        validate_name=validation.ip_address_name_error,
         namespaced=False,
     ),
-    row(
+    define_kind(
         "apiextensions.k8s.io",
         "customresourcedefinitions",
         CustomResourceDefinition,
         "crd crds",
         gone="apiextensions.k8s.io/v1beta1",
-        defaults=defaults.definition,
-        validate=definition,
+        defaults=defaults.set_crd_defaults,
+        validate=validate_crd,
         immutable="spec.scope spec.names.kind",
         acted_on=True,
         namespaced=False,
         has_generation=True,
         conditional=True,
     ),
-    *CARRIED,
+    *STORE_ONLY_KINDS,
     *(
-        row(
+        define_kind(
             "admissionregistration.k8s.io",
             f"{cls.kind.lower()}s",
             cls,
             subresources="",
             gone="admissionregistration.k8s.io/v1beta1",
-            defaults=defaults.webhooks,
-            validate=webhooks,
+            defaults=defaults.set_webhook_defaults,
+            validate=validate_webhook_configuration,
             conditional=True,
             namespaced=False,
             has_generation=True,
@@ -403,5 +403,5 @@ ROWS = (
     ),
 )
 
-KINDS: Mapping[str, Kind] = {row.kind: row for row in ROWS}
+KINDS: Mapping[str, Kind] = {row.kind: row for row in KIND_TABLE}
 """The built-in kinds, by kind name."""

@@ -17,19 +17,19 @@ from functools import cache, lru_cache
 from wavetank.model.api import validation
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kind_table import KINDS, ROWS, Kind
+from wavetank.model.api.kind_table import KIND_TABLE, KINDS, Kind
 from wavetank.model.api.meta import KubeObject, OwnerReference, key_of
-from wavetank.model.api.structural.schema import schema_of
-from wavetank.model.identity_cache import Same
+from wavetank.model.api.structural.schema import build_structural_schema
+from wavetank.model.identity_cache import IdentityKey
 
-_BY_VERSION: Mapping[tuple[str, str], Kind] = {
+_KINDS_BY_GVK: Mapping[tuple[str, str], Kind] = {
     (api_version, row.kind): row
-    for row in ROWS
+    for row in KIND_TABLE
     for api_version in (row.api_version, *row.served, *row.gone)
 }
 
 
-def kind_named(name: str) -> Kind:
+def kind_by_name(name: str) -> Kind:
     """Return the :class:`Kind` with this name, or a default one for an undefined custom kind.
 
     The default corresponds to a minimal definition: namespaced, with a status subresource, and with
@@ -57,20 +57,20 @@ def find_kind(
 ) -> Kind | None:
     """Return the :class:`Kind` for an apiVersion (``apps/v1``) and kind, or None if unknown.
 
-    ``defined`` holds the custom kinds to search as well, as :func:`defined_kinds` returns them.
+    ``defined`` holds the custom kinds to search as well, as :func:`kinds_from_crd` returns them.
     """
-    row = _BY_VERSION.get((api_version, kind))
+    row = _KINDS_BY_GVK.get((api_version, kind))
     return row if row is not None or defined is None else defined.get((api_version, kind))
 
 
-def defined_kinds(definition: CustomResourceDefinition) -> Iterator[tuple[tuple[str, str], Kind]]:
+def kinds_from_crd(definition: CustomResourceDefinition) -> Iterator[tuple[tuple[str, str], Kind]]:
     """Yield ((apiVersion, kind), :class:`Kind`) for each served version of a definition."""
-    return iter(_defined(Same(definition)))
+    return iter(_cached_crd_kinds(IdentityKey(definition)))
 
 
 @lru_cache(maxsize=256)
-def _defined(
-    definition: Same[CustomResourceDefinition],
+def _cached_crd_kinds(
+    definition: IdentityKey[CustomResourceDefinition],
 ) -> tuple[tuple[tuple[str, str], Kind], ...]:
     """Build a definition's kinds once per object, because schemas are compared by identity."""
     spec = definition.it.spec
@@ -89,7 +89,7 @@ def _defined(
             singular=names.singular or names.kind.lower(),
             acted_on=True,
             conditional=True,
-            schema=schema_of(definition.it, version),
+            schema=build_structural_schema(definition.it, version),
         )
         for version in spec.versions
         if version.served
@@ -100,19 +100,19 @@ def _defined(
 def owner_of(obj: KubeObject) -> OwnerReference:
     """Return the controller owner reference that the object puts on its dependents."""
     metadata = obj.metadata
-    row = kind_named(obj.kind)
+    row = kind_by_name(obj.kind)
     return OwnerReference(row.kind, metadata.name, metadata.uid, api_version=row.api_version)
 
 
-def is_owner(kind: str) -> bool:
+def is_owner_kind(kind: str) -> bool:
     """Return whether objects of the kind own other objects."""
-    return any(kind in row.owners for row in ROWS)
+    return any(kind in row.owners for row in KIND_TABLE)
 
 
 @cache
 def store_prefix(kind: str) -> str:
     """Return the prefix of the storage keys of a kind's objects."""
-    row = kind_named(kind)
+    row = kind_by_name(kind)
     if row.cls is CustomResource and row.group:
         return f"/registry/{row.group}/{row.plural}/"
     return f"/registry/{row.plural}/"
@@ -128,28 +128,28 @@ def store_key_of(obj: KubeObject) -> str:
     return store_key(obj.kind, key_of(obj))
 
 
-def causes_of(obj: KubeObject) -> Iterator[Cause]:
+def validate_object(obj: KubeObject) -> Iterator[Cause]:
     """Yield the validation errors of a defaulted object."""
-    row = kind_named(obj.kind)
-    yield from validation.metadata_is_good(obj, row.validate_name)
+    row = kind_by_name(obj.kind)
+    yield from validation.validate_object_meta(obj, row.validate_name)
     yield from row.validate(obj)
 
 
-def causes_of_new(obj: KubeObject) -> Iterator[Cause]:
+def validate_object_create(obj: KubeObject) -> Iterator[Cause]:
     """Yield the validation errors of a defaulted object that is about to be created."""
-    yield from causes_of(obj)
-    yield from kind_named(obj.kind).validate_new(obj)
+    yield from validate_object(obj)
+    yield from kind_by_name(obj.kind).validate_new(obj)
 
 
-def causes_of_change(old: KubeObject, new: KubeObject) -> Iterator[Cause]:
+def validate_object_update(old: KubeObject, new: KubeObject) -> Iterator[Cause]:
     """Yield the validation errors of an update, including changes to immutable fields."""
-    yield from causes_of(new)
-    row = kind_named(old.kind)
+    yield from validate_object(new)
+    row = kind_by_name(old.kind)
     yield from row.validate_change(old, new)
-    yield from validation.unchanged(old, new, row.immutable)
+    yield from validation.validate_immutable_fields(old, new, row.immutable)
 
 
-def owners_kind(owner: OwnerReference) -> str:
+def owner_reference_kind(owner: OwnerReference) -> str:
     """Return the model's name for the kind in an owner reference."""
     group, slash, _ = owner.api_version.rpartition("/")
     if not slash or find_kind(owner.api_version, owner.kind) is not None:

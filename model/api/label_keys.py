@@ -17,7 +17,7 @@ from wavetank.model.api.selectors import LabelSelector, Requirement
 from wavetank.model.evolve import evolve
 
 
-def narrowed(
+def merge_label_keys(
     selector: LabelSelector | None, keys: Iterable[str], operator: str, labels: Mapping[str, str]
 ) -> LabelSelector | None:
     """Return the selector with a requirement added for the value in ``labels`` of each key.
@@ -33,7 +33,7 @@ def narrowed(
     return evolve(selector, match_expressions=(*selector.match_expressions, *more))
 
 
-def label_key_conflicts(pod: Pod) -> Iterator[Cause]:
+def validate_label_key_conflicts(pod: Pod) -> Iterator[Cause]:
     """Validate that no key of ``matchLabelKeys`` would be in a selector twice after the merge."""
     labels, affinity = pod.metadata.labels, pod.spec.affinity or Affinity()
     found = [
@@ -52,19 +52,21 @@ def label_key_conflicts(pod: Pod) -> Iterator[Cause]:
                 for term in (*terms.required, *(each.pod_affinity_term for each in terms.preferred))
             )
     for path, selector, keys in found:
-        merged = narrowed(selector, keys, "In", labels) or LabelSelector()
+        merged = merge_label_keys(selector, keys, "In", labels) or LabelSelector()
         used = [*merged.match_labels, *(each.key for each in merged.match_expressions)]
         for key in keys:
             if used.count(key) > 1:
                 yield Cause(path, INVALID, f"{key!r} is in both matchLabelKeys and labelSelector")
 
 
-def with_label_keys(pod: Pod) -> Pod:
+def with_label_keys_merged(pod: Pod) -> Pod:
     """Return the pod with its label keys merged. Without any, it keeps sharing its spec."""
     spec, labels = pod.spec, pod.metadata.labels
     affinity = spec.affinity and affinity_with_label_keys(spec.affinity, labels)
     spreads = tuple(
-        evolve(c, label_selector=narrowed(c.label_selector, c.match_label_keys, "In", labels))
+        evolve(
+            c, label_selector=merge_label_keys(c.label_selector, c.match_label_keys, "In", labels)
+        )
         for c in spec.topology_spread_constraints
     )
     if affinity == spec.affinity and spreads == spec.topology_spread_constraints:
@@ -78,7 +80,7 @@ def affinity_with_label_keys(affinity: Affinity, labels: Mapping[str, str]) -> A
     def merged(term: PodAffinityTerm) -> PodAffinityTerm:
         selector = term.label_selector
         for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
-            selector = narrowed(selector, term.rest.get(field) or (), operator, labels)
+            selector = merge_label_keys(selector, term.rest.get(field) or (), operator, labels)
         return evolve(term, label_selector=selector)
 
     def all_merged(terms: PodAffinity | None) -> PodAffinity | None:

@@ -9,46 +9,48 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.name_formats import not_a_label_value
-from wavetank.model.api.name_formats import not_a_qualified_name as not_a_key
+from wavetank.model.api.name_formats import label_value_error
+from wavetank.model.api.name_formats import qualified_name_error as not_a_key
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import LabelSelector, Requirement
 
 Causes = Iterator[Cause]
 
 
-def not_negative(value: int | None, path: str) -> Causes:
+def validate_non_negative(value: int | None, path: str) -> Causes:
     """Validate that a count or a number of seconds is not negative."""
     if value is not None and value < 0:
         yield Cause(path, INVALID, f"expected at least 0, found {value}")
 
 
-def is_supported(value: str, struct: str, field: str, path: str) -> Causes:
+def validate_schema_enum(value: str, struct: str, field: str, path: str) -> Causes:
     """Validate that the value is one of the schema's enum values for the struct's field."""
-    return among(value, openapi.struct(struct)[field].values, path)
+    return validate_one_of(value, openapi.struct_fields(struct)[field].values, path)
 
 
-def among(value: str | None, known: tuple[str, ...], path: str) -> Causes:
+def validate_one_of(value: str | None, known: tuple[str, ...], path: str) -> Causes:
     """Validate that the value is one of ``known``. None means unset and is accepted."""
     if value is not None and value not in known:
         yield Cause(path, NOT_SUPPORTED, f"expected one of {', '.join(known)}, found {value!r}")
 
 
-def named(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
+def validate_format(text: str | None, wrong: Callable[[str], str | None], path: str) -> Causes:
     """Validate a string with a format check from ``names``. None means unset and is accepted."""
     if isinstance(text, str) and (why := wrong(text)) is not None:
         yield Cause(path, INVALID, f"{text!r}: {why}")
 
 
-def needed(text: str, path: str, wrong: Callable[[str], str | None] | None = None) -> Causes:
+def validate_required(
+    text: str, path: str, wrong: Callable[[str], str | None] | None = None
+) -> Causes:
     """Validate that a required string is set and passes the optional format check."""
     if not text:
         yield Cause(path, REQUIRED, "the field is missing")
     elif wrong is not None:
-        yield from named(text, wrong, path)
+        yield from validate_format(text, wrong, path)
 
 
-def key_is_good(key: str, path: str) -> Causes:
+def validate_label_key(key: str, path: str) -> Causes:
     """Validate a label key."""
     if (why := not_a_key(key)) is not None:
         yield Cause(path, INVALID, f"{key!r}: {why}")
@@ -56,21 +58,23 @@ def key_is_good(key: str, path: str) -> Causes:
             yield Cause(path, INVALID, f"{key!r}: expected a name like 'app' or 'example.com/app'")
 
 
-def labels_are_good(labels: Mapping[str, str], path: str) -> Causes:
+def validate_labels(labels: Mapping[str, str], path: str) -> Causes:
     """Validate the keys and values of labels."""
     for key, value in labels.items():
-        yield from key_is_good(key, path)
-        if (why := not_a_label_value(value)) is not None:
+        yield from validate_label_key(key, path)
+        if (why := label_value_error(value)) is not None:
             yield Cause(path, INVALID, f"the label {key!r}, {value!r}: {why}")
 
 
-def selector_is_good(selector: LabelSelector, path: str) -> Causes:
+def validate_label_selector(selector: LabelSelector, path: str) -> Causes:
     """Validate a label selector."""
-    yield from labels_are_good(selector.match_labels, f"{path}.matchLabels")
-    yield from requirements_are_good(selector.match_expressions, f"{path}.matchExpressions")
+    yield from validate_labels(selector.match_labels, f"{path}.matchLabels")
+    yield from validate_selector_requirements(
+        selector.match_expressions, f"{path}.matchExpressions"
+    )
 
 
-def requirements_are_good(
+def validate_selector_requirements(
     given: Iterable[Requirement], path: str, *, numbers: bool = False
 ) -> Causes:
     """Validate selector requirements. ``numbers`` also allows the operators Gt and Lt."""
@@ -91,6 +95,6 @@ def requirements_are_good(
         else:
             what = f"{each.operator!r} is not a valid selector operator"
             yield Cause(f"{at}.operator", INVALID, what)
-        yield from key_is_good(each.key, f"{at}.key")
+        yield from validate_label_key(each.key, f"{at}.key")
         for place, value in enumerate(each.values if each.operator not in ("Gt", "Lt") else ()):
-            yield from named(value, not_a_label_value, f"{at}.values[{place}]")
+            yield from validate_format(value, label_value_error, f"{at}.values[{place}]")

@@ -13,7 +13,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Protocol
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import (
@@ -40,13 +40,13 @@ class OwnerReference:
     - ``rest``: as in every struct, the JSON that the model does not interpret.
     """
 
-    kind: str = wire(absent="")
-    name: ObjectName = wire(absent="")
-    uid: Uid = wire(absent=Uid(""))
-    controller: bool = wire(True, absent=False)
-    block_owner_deletion: bool = wire(True, absent=False)
-    api_version: str = wire("", written=True, filled=False)
-    rest: Rest = NOTHING
+    kind: str = json_field(absent="")
+    name: ObjectName = json_field(absent="")
+    uid: Uid = json_field(absent=Uid(""))
+    controller: bool = json_field(True, absent=False)
+    block_owner_deletion: bool = json_field(True, absent=False)
+    api_version: str = json_field("", written=True, filled=False)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -67,18 +67,18 @@ class ObjectMeta:
     """
 
     name: ObjectName = ""
-    namespace: Namespace = wire("default", absent="")
+    namespace: Namespace = json_field("default", absent="")
     uid: Uid = Uid("")
     generation: Generation = 0
     labels: FrozenMap[str, str] = FrozenMap()
     annotations: FrozenMap[str, str] = FrozenMap()
     owner_references: tuple[OwnerReference, ...] = ()
     finalizers: tuple[str, ...] = ()
-    deletion_timestamp: Moment | None = wire(None, format="time")
+    deletion_timestamp: Moment | None = json_field(None, format="time")
     deletion_grace_period_seconds: int | None = None
-    creation_timestamp: Stamp = wire(0, format="time")
+    creation_timestamp: Stamp = json_field(0, format="time")
     generate_name: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -91,12 +91,12 @@ class Condition:
     - ``reason``, ``message``: a machine-readable word and a human-readable sentence.
     """
 
-    type: str = wire(absent="")
-    status: str = wire("True", absent="")
-    last_transition_time: Since | None = wire(None, format="time")
+    type: str = json_field(absent="")
+    status: str = json_field("True", absent="")
+    last_transition_time: Since | None = json_field(None, format="time")
     reason: str = ""
     message: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def condition(conditions: Iterable[Condition], type: str) -> Condition | None:
@@ -121,10 +121,10 @@ def with_condition(
 
 
 @frozen
-class Unread:
+class UntypedStruct:
     """A struct that the model does not interpret. All its fields are in ``rest``."""
 
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 class KubeObject(Protocol):
@@ -140,7 +140,7 @@ class KubeObject(Protocol):
     def metadata(self) -> ObjectMeta: ...
 
     @property
-    def rest(self) -> Rest: ...
+    def rest(self) -> UntypedFields: ...
 
 
 def key_of(obj: KubeObject) -> str:
@@ -149,7 +149,7 @@ def key_of(obj: KubeObject) -> str:
     return f"{metadata.namespace}/{metadata.name}" if metadata.namespace else metadata.name
 
 
-def names_in_key(key: str) -> tuple[str, str]:
+def split_namespace_key(key: str) -> tuple[str, str]:
     """Split a key into (namespace, name). The namespace is "" for a cluster-scoped object."""
     namespace, _, name = key.rpartition("/")
     return namespace, name
@@ -163,7 +163,7 @@ def controller_of(obj: KubeObject) -> OwnerReference | None:
     return None
 
 
-def owned_by(objects: Iterator[KubeObject], uid: str) -> Iterator[KubeObject]:
+def objects_controlled_by(objects: Iterator[KubeObject], uid: str) -> Iterator[KubeObject]:
     """Yield the objects whose controller has this UID."""
     for obj in objects:
         owner = controller_of(obj)

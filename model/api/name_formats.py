@@ -11,20 +11,20 @@ import re
 from functools import lru_cache
 from ipaddress import ip_address, ip_network
 
-_LABEL = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
-_SUBDOMAIN = re.compile(rf"{_LABEL}(\.{_LABEL})*\Z")
-_DNS_LABEL = re.compile(rf"{_LABEL}\Z")
-_DNS_1035 = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
-_QUALIFIED = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
-_KEY = re.compile(r"[-._a-zA-Z0-9]+\Z")
-_PORT_NAME = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
+_DNS_LABEL_PATTERN = r"[a-z0-9]([-a-z0-9]*[a-z0-9])?"
+_DNS_SUBDOMAIN_RE = re.compile(rf"{_DNS_LABEL_PATTERN}(\.{_DNS_LABEL_PATTERN})*\Z")
+_DNS_LABEL_RE = re.compile(rf"{_DNS_LABEL_PATTERN}\Z")
+_DNS_1035_LABEL_RE = re.compile(r"[a-z]([-a-z0-9]*[a-z0-9])?\Z")
+_QUALIFIED_NAME_RE = re.compile(r"([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]\Z")
+_CONFIG_KEY_RE = re.compile(r"[-._a-zA-Z0-9]+\Z")
+_PORT_NAME_RE = re.compile(r"[a-z0-9]([-a-z0-9]*[a-z0-9])?\Z")
 
-_match_label = lru_cache(1024)(_DNS_LABEL.match)
-_match_subdomain = lru_cache(1024)(_SUBDOMAIN.match)
-_match_qualified = lru_cache(1024)(_QUALIFIED.match)
+_match_label = lru_cache(1024)(_DNS_LABEL_RE.match)
+_match_subdomain = lru_cache(1024)(_DNS_SUBDOMAIN_RE.match)
+_match_qualified = lru_cache(1024)(_QUALIFIED_NAME_RE.match)
 
 
-def not_a_subdomain(text: str, most: int = 253) -> str | None:
+def dns_subdomain_error(text: str, most: int = 253) -> str | None:
     """Check for a lowercase RFC 1123 subdomain, the format of most object names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
@@ -36,7 +36,7 @@ def not_a_subdomain(text: str, most: int = 253) -> str | None:
     )
 
 
-def not_a_label(text: str, most: int = 63) -> str | None:
+def dns_label_error(text: str, most: int = 63) -> str | None:
     """Check for a lowercase RFC 1123 label, the format of namespace and container names."""
     if len(text) > most:
         return f"must be no more than {most} characters"
@@ -48,11 +48,11 @@ def not_a_label(text: str, most: int = 63) -> str | None:
     )
 
 
-def not_a_1035_label(text: str) -> str | None:
+def dns_1035_label_error(text: str) -> str | None:
     """Check for an RFC 1035 label, which starts with a letter: the format of Service names."""
     if len(text) > 63:
         return "must be no more than 63 characters"
-    if _DNS_1035.match(text):
+    if _DNS_1035_LABEL_RE.match(text):
         return None
     return (
         "a DNS-1035 label must consist of lower case alphanumeric characters or '-', start with an "
@@ -60,11 +60,11 @@ def not_a_1035_label(text: str) -> str | None:
     )
 
 
-def not_a_qualified_name(text: str) -> str | None:
+def qualified_name_error(text: str) -> str | None:
     """Check a label or annotation key: ``name`` or ``example.com/name``."""
     prefix, slash, name = text.rpartition("/")
-    if slash and not_a_subdomain(prefix):
-        return f"prefix part {not_a_subdomain(prefix)}"
+    if slash and dns_subdomain_error(prefix):
+        return f"prefix part {dns_subdomain_error(prefix)}"
     if not name:
         return "name part must be non-empty"
     if len(name) > 63:
@@ -77,11 +77,11 @@ def not_a_qualified_name(text: str) -> str | None:
     )
 
 
-def not_a_label_value(text: str) -> str | None:
+def label_value_error(text: str) -> str | None:
     """Check a label value."""
     if len(text) > 63:
         return "must be no more than 63 characters"
-    if not text or _QUALIFIED.match(text):
+    if not text or _QUALIFIED_NAME_RE.match(text):
         return None
     return (
         "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or "
@@ -89,22 +89,22 @@ def not_a_label_value(text: str) -> str | None:
     )
 
 
-def not_a_config_key(text: str) -> str | None:
+def config_key_error(text: str) -> str | None:
     """Check a ConfigMap or Secret key."""
     if len(text) > 253:
         return "must be no more than 253 characters"
     if text in (".", "..") or text.startswith(".."):
         return "must not be '.' or start with '..'"
-    if _KEY.match(text):
+    if _CONFIG_KEY_RE.match(text):
         return None
     return "a valid config key must consist of alphanumeric characters, '-', '_' or '.'"
 
 
-def not_a_port_name(text: str) -> str | None:
+def port_name_error(text: str) -> str | None:
     """Check a container port name (an IANA service name)."""
     if len(text) > 15:
         return "must be no more than 15 characters"
-    if not _PORT_NAME.match(text) or "--" in text:
+    if not _PORT_NAME_RE.match(text) or "--" in text:
         return (
             "must contain only alpha-numeric characters (a-z, 0-9), and hyphens (-), and neither "
             "start nor end with one nor have two in a row"
@@ -112,14 +112,14 @@ def not_a_port_name(text: str) -> str | None:
     return None if re.search("[a-z]", text) else "must contain at least one letter (a-z)"
 
 
-def not_a_variable(text: str) -> str | None:
+def env_var_name_error(text: str) -> str | None:
     """Check an environment variable name. Since Kubernetes 1.32 most characters are allowed."""
     if text and all(" " <= each <= "~" and each != "=" for each in text):
         return None
     return "must consist only of printable ASCII characters other than '='"
 
 
-def not_an_address(text: str) -> str | None:
+def ip_address_error(text: str) -> str | None:
     """Check for an IPv4 or IPv6 address."""
     try:
         ip_address(text)
@@ -128,7 +128,7 @@ def not_an_address(text: str) -> str | None:
     return None
 
 
-def not_a_network(text: str) -> str | None:
+def cidr_error(text: str) -> str | None:
     """Check for a CIDR with a prefix length. Host bits may be set."""
     try:
         ip_network(text if "/" in text else "", strict=False)
@@ -137,7 +137,7 @@ def not_a_network(text: str) -> str | None:
     return None
 
 
-def not_a_path_inside(text: str) -> str | None:
+def relative_path_error(text: str) -> str | None:
     """Check for a relative path without ``..`` elements."""
     if text.startswith("/"):
         return "must be a relative path"

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.values import frozen
 
@@ -18,7 +18,7 @@ class NamespaceSpec:
     """The spec of a Namespace. ``finalizers`` must be empty before the namespace is removed."""
 
     finalizers: tuple[str, ...] = ("kubernetes",)
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -30,7 +30,7 @@ class NamespaceStatus:
 
     phase: str = "Active"
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -42,7 +42,7 @@ class Namespace:
     metadata: ObjectMeta
     spec: NamespaceSpec = NamespaceSpec()
     status: NamespaceStatus = NamespaceStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def phase(self) -> str:

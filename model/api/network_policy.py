@@ -1,7 +1,7 @@
 """NetworkPolicy and IngressClass types, with defaulting and validation.
 
-Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). ``services/network_policy.py`` enforces the
-policies.
+Models ``NetworkPolicy`` and ``IngressClass`` (networking/v1). ``services/network_policy.py``
+enforces the policies.
 """
 
 from __future__ import annotations
@@ -11,13 +11,17 @@ from ipaddress import IPv4Network, IPv6Network, ip_network
 from typing import ClassVar
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.codec import decode, filled
-from wavetank.model.api.json_mapping import NOTHING, Rest, thaw
-from wavetank.model.api.label_validation import among, needed, selector_is_good
-from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.name_formats import not_a_port_name, not_a_subdomain
+from wavetank.model.api.codec import decode, with_explicit_defaults
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
+from wavetank.model.api.label_validation import (
+    validate_label_selector,
+    validate_one_of,
+    validate_required,
+)
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.name_formats import dns_subdomain_error, port_name_error
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -32,8 +36,8 @@ class NetworkPolicy:
     kind: ClassVar[str] = "NetworkPolicy"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -43,50 +47,52 @@ class IngressClass:
     kind: ClassVar[str] = "IngressClass"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-_WAYS = (("ingress", "from"), ("egress", "to"))
+_DIRECTION_PEER_FIELDS = (("ingress", "from"), ("egress", "to"))
 
 
-def with_directions(obj: NetworkPolicy) -> NetworkPolicy:
+def set_network_policy_defaults(obj: NetworkPolicy) -> NetworkPolicy:
     """Default a NetworkPolicy. policyTypes is Ingress, plus Egress if there are egress rules."""
     spec = obj.spec.rest
     if not spec.get("policyTypes"):
         types = ("Ingress", "Egress") if spec.get("egress") else ("Ingress",)
         spec = spec.set("policyTypes", types)
-    for direction, _ in _WAYS:
-        rules = tuple(_with_protocols(each) for _, each in items_of(spec, direction))
+    for direction, _ in _DIRECTION_PEER_FIELDS:
+        rules = tuple(
+            _default_port_protocols(each) for _, each in enumerate_list_field(spec, direction)
+        )
         if rules and rules != spec[direction]:
             spec = spec.set(direction, rules)
     if "podSelector" not in spec:
         spec = spec.set("podSelector", FrozenMap())
-    done: NetworkPolicy = filled(evolve(obj, spec=evolve(obj.spec, rest=spec)))
+    done: NetworkPolicy = with_explicit_defaults(evolve(obj, spec=evolve(obj.spec, rest=spec)))
     return done
 
 
-def _with_protocols(rule: Rest) -> Rest:
+def _default_port_protocols(rule: UntypedFields) -> UntypedFields:
     ports = tuple(
         each if each.get("protocol") is not None else each.set("protocol", "TCP")
-        for _, each in items_of(rule, "ports")
+        for _, each in enumerate_list_field(rule, "ports")
     )
     return rule.set("ports", ports) if ports else rule
 
 
-def network_policy(obj: NetworkPolicy) -> Causes:
+def validate_network_policy(obj: NetworkPolicy) -> Causes:
     """Validate a NetworkPolicy."""
     spec = obj.spec.rest
-    yield from _selector(spec, "podSelector", "spec")
-    for direction, peers in _WAYS:
-        for number, rule in items_of(spec, direction):
+    yield from _validate_selector_field(spec, "podSelector", "spec")
+    for direction, peers in _DIRECTION_PEER_FIELDS:
+        for number, rule in enumerate_list_field(spec, direction):
             at = f"spec.{direction}[{number}]"
-            for place, port in items_of(rule, "ports"):
-                yield from _port(port, f"{at}.ports[{place}]")
-            for place, peer in items_of(rule, peers):
-                yield from _peer(peer, f"{at}.{peers}[{place}]")
+            for place, port in enumerate_list_field(rule, "ports"):
+                yield from _validate_policy_port(port, f"{at}.ports[{place}]")
+            for place, peer in enumerate_list_field(rule, peers):
+                yield from _validate_peer(peer, f"{at}.{peers}[{place}]")
     types = spec.get("policyTypes") or ()
-    if len(types) > len(_WAYS):
+    if len(types) > len(_DIRECTION_PEER_FIELDS):
         yield Cause("spec.policyTypes", INVALID, "may not specify more than two policyTypes")
         return
     for number, each in enumerate(types):
@@ -95,15 +101,17 @@ def network_policy(obj: NetworkPolicy) -> Causes:
             yield Cause(f"spec.policyTypes[{number}]", NOT_SUPPORTED, what)
 
 
-def _selector(parent: Rest, key: str, path: str) -> Causes:
-    yield from selector_is_good(decode(LabelSelector, thaw(within(parent, key))), f"{path}.{key}")
+def _validate_selector_field(parent: UntypedFields, key: str, path: str) -> Causes:
+    yield from validate_label_selector(
+        decode(LabelSelector, thaw(nested_object(parent, key))), f"{path}.{key}"
+    )
 
 
-def _port(entry: Rest, path: str) -> Causes:
+def _validate_policy_port(entry: UntypedFields, path: str) -> Causes:
     port, end_port = entry.get("port"), entry.get("endPort")
     if entry.get("protocol") not in (None, "TCP", "UDP", "SCTP"):
         yield Cause(f"{path}.protocol", NOT_SUPPORTED, "expected TCP, UDP or SCTP")
-    if isinstance(port, str) and (why := not_a_port_name(port)) is not None:
+    if isinstance(port, str) and (why := port_name_error(port)) is not None:
         yield Cause(f"{path}.port", INVALID, f"{port!r}: {why}")
     elif isinstance(port, int) and not 1 <= port <= 65535:
         yield Cause(f"{path}.port", INVALID, "must be between 1 and 65535, inclusive")
@@ -116,31 +124,31 @@ def _port(entry: Rest, path: str) -> Causes:
             yield Cause(f"{path}.endPort", INVALID, "must be between 1 and 65535, inclusive")
 
 
-def _peer(peer: Rest, path: str) -> Causes:
+def _validate_peer(peer: UntypedFields, path: str) -> Causes:
     """Validate a peer: a pod selector, a namespace selector, both, or an IP block."""
     given = [key for key in ("podSelector", "namespaceSelector") if peer.get(key) is not None]
     for key in given:
-        yield from _selector(peer, key, path)
+        yield from _validate_selector_field(peer, key, path)
     if peer.get("ipBlock") is None:
         if not given:
             yield Cause(path, REQUIRED, "must specify a peer")
         return
-    yield from _block(within(peer, "ipBlock"), f"{path}.ipBlock")
+    yield from _validate_ip_block(nested_object(peer, "ipBlock"), f"{path}.ipBlock")
     if given:
         yield Cause(path, FORBIDDEN, "may not specify both ipBlock and another peer")
 
 
-def _block(block: Rest, path: str) -> Causes:
-    text = text_of(block, "cidr")
+def _validate_ip_block(block: UntypedFields, path: str) -> Causes:
+    text = string_field(block, "cidr")
     if not text:
         yield Cause(f"{path}.cidr", REQUIRED, "the field is missing")
         return
-    whole = _network(text)
+    whole = _parse_cidr(text)
     if whole is None:
         yield Cause(f"{path}.cidr", INVALID, f"{text!r}: expected a CIDR like 10.9.8.0/24")
         return
     for number, each in enumerate(block.get("except") or ()):
-        part = _network(str(each))
+        part = _parse_cidr(str(each))
         if part is None:
             what = f"{each!r}: expected a CIDR like 10.9.8.0/24"
             yield Cause(f"{path}.except[{number}]", INVALID, what)
@@ -148,33 +156,35 @@ def _block(block: Rest, path: str) -> Causes:
             yield Cause(f"{path}.except[{number}]", INVALID, "must be a strict subset of `cidr`")
 
 
-def _network(text: str) -> IPv4Network | IPv6Network | None:
+def _parse_cidr(text: str) -> IPv4Network | IPv6Network | None:
     try:
         return ip_network(text, strict=False) if "/" in text else None
     except ValueError:
         return None
 
 
-def ingress_class(obj: IngressClass) -> Causes:
+def validate_ingress_class(obj: IngressClass) -> Causes:
     """Validate an IngressClass. Its controller must be a domain-prefixed path."""
-    controller = text_of(obj.spec.rest, "controller")
+    controller = string_field(obj.spec.rest, "controller")
     domain, slash, place = controller.partition("/")
     if not controller:
         yield Cause("spec.controller", REQUIRED, "the field is missing")
     elif len(controller) > 250:
         yield Cause("spec.controller", "FieldValueTooLong", "must have at most 250 bytes")
-    elif not slash or not place or not_a_subdomain(domain) is not None:
+    elif not slash or not place or dns_subdomain_error(domain) is not None:
         what = 'must be a domain-prefixed path (such as "acme.io/foo")'
         yield Cause("spec.controller", INVALID, what)
 
     parameters = obj.spec.rest.get("parameters")
     if parameters is not None:
         for key in ("kind", "name", *["namespace"] * (parameters.get("scope") == "Namespace")):
-            yield from needed(text_of(parameters, key), f"spec.parameters.{key}")
-        yield from among(parameters.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope")
+            yield from validate_required(string_field(parameters, key), f"spec.parameters.{key}")
+        yield from validate_one_of(
+            parameters.get("scope"), ("Cluster", "Namespace"), "spec.parameters.scope"
+        )
 
 
-def ingress_class_change(old: IngressClass, new: IngressClass) -> Causes:
+def validate_ingress_class_update(old: IngressClass, new: IngressClass) -> Causes:
     """Validate an IngressClass update: the controller is immutable."""
     if old.spec.rest.get("controller") != new.spec.rest.get("controller"):
         yield Cause("spec.controller", INVALID, "field is immutable")

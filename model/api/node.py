@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.selectors import Taint
 from wavetank.model.frozen_map import FrozenMap
@@ -30,7 +30,7 @@ class NodeSpec:
 
     unschedulable: bool = False
     taints: tuple[Taint, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -38,8 +38,8 @@ class ContainerImage:
     """An image present on a node: its ``names`` and ``size_bytes``."""
 
     names: tuple[str, ...] = ()
-    size_bytes: int = wire(0, absent=0)
-    rest: Rest = NOTHING
+    size_bytes: int = json_field(0, absent=0)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -52,11 +52,11 @@ class NodeStatus:
     - ``images``: the images that the node has pulled.
     """
 
-    allocatable: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
+    allocatable: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     conditions: tuple[Condition, ...] = ()
-    capacity: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
+    capacity: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     images: tuple[ContainerImage, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def ready(self) -> str:
@@ -74,4 +74,4 @@ class Node:
     metadata: ObjectMeta
     spec: NodeSpec = NodeSpec()
     status: NodeStatus = NodeStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -9,21 +9,23 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, nearest
+from wavetank.model.api.causes import INVALID, REQUIRED, TYPE_INVALID, did_you_mean
 from wavetank.model.api.codec import Undecodable, decode, encode
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_mapping import ABSENT, NOTHING, Rest
+from wavetank.model.api.json_mapping import ABSENT, NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.kind_table import KINDS, Kind
-from wavetank.model.api.kinds import find_kind, kind_named
+from wavetank.model.api.kinds import find_kind, kind_by_name
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.evolve import evolve
 
-Defined = Mapping[tuple[str, str], Kind]
+CustomKindTable = Mapping[tuple[str, str], Kind]
 
-_HEAD = ("apiVersion", "kind")
+_TYPE_META_FIELDS = ("apiVersion", "kind")
 
 
-def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False) -> Kind:
+def kind_from_type_meta(
+    data: Any, defined: CustomKindTable | None = None, *, undefined: bool = False
+) -> Kind:
     """Return the :class:`Kind` that the JSON data declares, or raise :class:`Undecodable`.
 
     With ``undefined``, a custom kind without a definition is also accepted if its group is a domain
@@ -33,8 +35,8 @@ def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False
         raise Undecodable("", TYPE_INVALID, "expected an object with apiVersion, kind and metadata")
     values: list[str] = []
     if undefined and data.get("apiVersion") == "" and isinstance(data.get("kind"), str):
-        return kind_named(data["kind"])
-    for key, example in zip(_HEAD, ("v1", "Deployment"), strict=True):
+        return kind_by_name(data["kind"])
+    for key, example in zip(_TYPE_META_FIELDS, ("v1", "Deployment"), strict=True):
         value = data.get(key)
         if not isinstance(value, str) or not value:
             raise Undecodable(
@@ -44,23 +46,23 @@ def row_of(data: Any, defined: Defined | None = None, *, undefined: bool = False
     api_version, kind = values
     row = find_kind(api_version, kind, defined)
     if row is None and undefined and "." in api_version.partition("/")[0]:
-        row = kind_named(f"{kind}.{api_version.partition('/')[0]}")
+        row = kind_by_name(f"{kind}.{api_version.partition('/')[0]}")
     if row is None:
-        raise Undecodable("kind", INVALID, _unknown(api_version, kind))
+        raise Undecodable("kind", INVALID, _unknown_kind_message(api_version, kind))
     return row
 
 
-def _unknown(api_version: str, kind: str) -> str:
+def _unknown_kind_message(api_version: str, kind: str) -> str:
     """Return the error message for an unknown kind, with a suggested correction."""
     known = KINDS.get(kind)
     if known is not None:
         return f"there is no {kind} in {api_version!r}; did you mean {known.api_version!r}?"
-    return f"unknown kind {kind!r} in {api_version!r}{nearest(kind, KINDS)}"
+    return f"unknown kind {kind!r} in {api_version!r}{did_you_mean(kind, KINDS)}"
 
 
 def decode_object(
     data: Any,
-    defined: Defined | None = None,
+    defined: CustomKindTable | None = None,
     row: Kind | None = None,
     *,
     undefined: bool = False,
@@ -68,13 +70,14 @@ def decode_object(
     """Decode an API object from JSON data, or raise :class:`Undecodable`.
 
     ``defined`` holds custom kinds by (apiVersion, kind). ``row`` gives the kind for data that does
-    not declare one, such as the items of a typed list. For ``undefined``, see :func:`row_of`.
+    not declare one, such as the items of a typed list. For ``undefined``, see
+    :func:`kind_from_type_meta`.
     """
     if row is None:
-        row = row_of(data, defined, undefined=undefined)
+        row = kind_from_type_meta(data, defined, undefined=undefined)
     elif not isinstance(data, dict):
         raise Undecodable("", TYPE_INVALID, "expected an object")
-    body = {key: value for key, value in data.items() if key not in _HEAD}
+    body = {key: value for key, value in data.items() if key not in _TYPE_META_FIELDS}
     api_version = data.get("apiVersion", ABSENT)
     if row.cls is CustomResource:
         body["customKind"] = row.kind
@@ -91,14 +94,14 @@ def decode_object(
 
 def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
     """Encode an API object as JSON data. With ``terse``, default values are omitted."""
-    row = kind_named(obj.kind)
+    row = kind_by_name(obj.kind)
     head: dict[str, Any] = {"apiVersion": row.api_version, "kind": row.kind}
     body = encode(obj, terse)
     if isinstance(obj, CustomResource):
         del body["customKind"]
         head["apiVersion"] = obj.api_version
         body.pop("apiVersion", None)
-    for key in _HEAD:
+    for key in _TYPE_META_FIELDS:
         override = obj.rest.get(key)
         if override is ABSENT:
             del head[key]
@@ -108,22 +111,22 @@ def encode_object(obj: KubeObject, *, terse: bool = False) -> dict[str, Any]:
     return head | body
 
 
-_SERVERS_OWN = ("resourceVersion", "selfLink")
+_UNSTORED_METADATA_FIELDS = ("resourceVersion", "selfLink")
 
 
-def as_stored(obj: Any) -> Any:
+def prepare_for_storage(obj: Any) -> Any:
     """Return the object as the API server stores it.
 
     The result is in the storage version, is defaulted, and has no resourceVersion or selfLink.
     """
-    rest = _without(obj.rest, _HEAD)
-    metadata_rest = _without(obj.metadata.rest, _SERVERS_OWN)
+    rest = _without_keys(obj.rest, _TYPE_META_FIELDS)
+    metadata_rest = _without_keys(obj.metadata.rest, _UNSTORED_METADATA_FIELDS)
     if rest is not obj.rest or metadata_rest is not obj.metadata.rest:
         obj = evolve(obj, rest=rest, metadata=evolve(obj.metadata, rest=metadata_rest))
-    return kind_named(obj.kind).defaults(obj)
+    return kind_by_name(obj.kind).defaults(obj)
 
 
-def _without(rest: Rest, keys: tuple[str, ...]) -> Rest:
+def _without_keys(rest: UntypedFields, keys: tuple[str, ...]) -> UntypedFields:
     for key in keys if rest else ():
         rest = rest.discard(key)
-    return rest if rest else NOTHING
+    return rest if rest else NO_UNTYPED_FIELDS

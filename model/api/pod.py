@@ -12,7 +12,7 @@ from typing import Any, ClassVar
 
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, with_condition
 from wavetank.model.api.selectors import LabelSelector, Toleration
 from wavetank.model.evolve import evolve
@@ -20,7 +20,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Address, Mark, NodeName
 from wavetank.model.values import frozen
 
-TERMINAL = ("Succeeded", "Failed")
+TERMINAL_PHASES = ("Succeeded", "Failed")
 """The terminal phases, which a pod never leaves."""
 
 
@@ -35,12 +35,12 @@ class ContainerPort:
     - ``host_ip``: the node address for the host port, or "" for all addresses.
     """
 
-    container_port: int = wire(absent=0)
+    container_port: int = json_field(absent=0)
     protocol: str = "TCP"
     name: str = ""
     host_port: int = 0
-    host_ip: str = wire("", key="hostIP")
-    rest: Rest = NOTHING
+    host_ip: str = json_field("", key="hostIP")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -58,33 +58,33 @@ class Probe:
     period_seconds: int = 10
     success_threshold: int = 1
     failure_threshold: int = 3
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
 class ResourceRequirements:
     """Reserved (``requests``) and maximum (``limits``) amounts by resource (millicores, bytes)."""
 
-    requests: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
-    limits: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
-    rest: Rest = NOTHING
+    requests: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
+    limits: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def _implied_by_image(container: Any) -> Mapping[str, Any]:
+def _container_defaults(container: Any) -> Mapping[str, Any]:
     """Return the defaults of every container. The image pull policy depends on the tag."""
     _, _, tag = container.image.rpartition("/")[2].partition(":")
     latest = "@" not in container.image and " " not in container.image and tag in ("", "latest")
-    return _IMPLIED_LATEST if latest else _IMPLIED_OTHER
+    return _LATEST_IMAGE_DEFAULTS if latest else _PINNED_IMAGE_DEFAULTS
 
 
-_IMPLIED_OTHER: FrozenMap[str, str] = FrozenMap(
+_PINNED_IMAGE_DEFAULTS: FrozenMap[str, str] = FrozenMap(
     {
         "imagePullPolicy": "IfNotPresent",
         "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "File",
     }
 )
-_IMPLIED_LATEST = _IMPLIED_OTHER.set("imagePullPolicy", "Always")
+_LATEST_IMAGE_DEFAULTS = _PINNED_IMAGE_DEFAULTS.set("imagePullPolicy", "Always")
 
 
 @frozen
@@ -101,16 +101,16 @@ class Container:
       applies: overriding it for one container is not modelled.
     """
 
-    IMPLIED: ClassVar[Any] = staticmethod(_implied_by_image)
+    IMPLIED: ClassVar[Any] = staticmethod(_container_defaults)
 
-    name: str = wire("main", absent="")
+    name: str = json_field("main", absent="")
     image: str = ""
     resources: ResourceRequirements = ResourceRequirements()
     ports: tuple[ContainerPort, ...] = ()
     readiness_probe: Probe | None = None
     liveness_probe: Probe | None = None
     restart_policy: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def requests(self) -> FrozenMap[str, int]:
@@ -145,14 +145,14 @@ class TopologySpreadConstraint:
     """
 
     topology_key: str = ""
-    max_skew: int = wire(1, absent=0)
-    when_unsatisfiable: str = wire("DoNotSchedule", absent="")
+    max_skew: int = json_field(1, absent=0)
+    when_unsatisfiable: str = json_field("DoNotSchedule", absent="")
     label_selector: LabelSelector | None = None
     min_domains: int | None = None
-    node_affinity_policy: str = wire("Honor", written=False)
-    node_taints_policy: str = wire("Ignore", written=False)
+    node_affinity_policy: str = json_field("Honor", written=False)
+    node_taints_policy: str = json_field("Ignore", written=False)
     match_label_keys: tuple[str, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -189,8 +189,8 @@ class PodSpec:
     scheduler_name: str = "default-scheduler"
     init_containers: tuple[Container, ...] = ()
     resources: ResourceRequirements | None = None
-    overhead: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
-    rest: Rest = NOTHING
+    overhead: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 READY = "Ready"
@@ -212,13 +212,13 @@ class PodStatus:
 
     phase: str = "Pending"
     conditions: tuple[Condition, ...] = ()
-    pod_ip: Address = wire("", key="podIP")
-    start_time: Mark | None = wire(None, format="time")
+    pod_ip: Address = json_field("", key="podIP")
+    start_time: Mark | None = json_field(None, format="time")
     container_statuses: tuple[ContainerStatus, ...] = ()
     init_container_statuses: tuple[ContainerStatus, ...] = ()
     reason: str = ""
     nominated_node_name: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def ready(self) -> bool:
@@ -238,7 +238,7 @@ class PodStatus:
         return max((each.restart_count for each in self.container_statuses), default=0)
 
 
-def with_ready(status: PodStatus, ready: bool, since: int | None) -> PodStatus:
+def with_ready_condition(status: PodStatus, ready: bool, since: int | None) -> PodStatus:
     """Return the status with its Ready condition set. ``since`` is on the kubelet's clock."""
     conditions = with_condition(status.conditions, READY, "True" if ready else "False", since)
     return status if conditions is status.conditions else evolve(status, conditions=conditions)
@@ -250,7 +250,7 @@ class PodTemplate:
 
     metadata: ObjectMeta = ObjectMeta(namespace="")
     spec: PodSpec = PodSpec()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def labels(self) -> FrozenMap[str, str]:
@@ -277,22 +277,22 @@ class Pod:
     metadata: ObjectMeta
     spec: PodSpec = PodSpec()
     status: PodStatus = PodStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def is_gated(pod: Pod) -> bool:
+def has_scheduling_gates(pod: Pod) -> bool:
     """Return whether ``schedulingGates`` prevent the pod from being scheduled."""
     return bool(pod.spec.rest and pod.spec.rest.get("schedulingGates"))
 
 
 def is_terminal(pod: Pod) -> bool:
     """Return whether the pod's phase is Succeeded or Failed."""
-    return pod.status.phase in TERMINAL
+    return pod.status.phase in TERMINAL_PHASES
 
 
 def is_active(pod: Pod) -> bool:
     """Return whether the pod counts as a replica: it is neither terminal nor being deleted."""
-    return pod.metadata.deletion_timestamp is None and pod.status.phase not in TERMINAL
+    return pod.metadata.deletion_timestamp is None and pod.status.phase not in TERMINAL_PHASES
 
 
 def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
@@ -305,19 +305,19 @@ def is_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
     )
 
 
-def available_in(pods: Iterable[Pod], min_ready_seconds: int, now: int) -> int | None:
+def seconds_until_available(pods: Iterable[Pod], min_ready_seconds: int, now: int) -> int | None:
     """Return the seconds until the next ready pod becomes available, or None if none is due."""
     since = (pod.status.ready_since or 0 for pod in pods if pod.status.ready)
     left = [each + min_ready_seconds - now for each in since] if min_ready_seconds else []
     return min((each for each in left if each > 0), default=None)
 
 
-def node_of(pod: Pod) -> str:
+def node_name_of(pod: Pod) -> str:
     """Return the name of the node that the pod is bound to, or "" if it is unbound."""
     return pod.spec.node_name
 
 
-def grace_of(pod: Pod) -> int | None:
+def deletion_grace_period_of(pod: Pod) -> int | None:
     """Return the pod's deletion grace period in seconds, or None if it is unbound or terminal."""
     if not pod.spec.node_name or is_terminal(pod):
         return None

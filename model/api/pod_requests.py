@@ -12,7 +12,7 @@ from wavetank.model.api.pod import PodSpec
 from wavetank.model.frozen_map import FrozenMap
 
 
-def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
+def effective_requests(spec: PodSpec) -> FrozenMap[str, int]:
     """Return the pod's effective requests, by resource.
 
     Each is the larger of two sums: all containers plus all sidecars, and any one init container
@@ -25,26 +25,26 @@ def requests_of(spec: PodSpec) -> FrozenMap[str, int]:
         return containers[0].requests
     running: dict[str, int] = {}
     for container in containers:
-        _add(running, container.requests)
+        _add_resources(running, container.requests)
     sidecars: dict[str, int] = {}
     init_peak: dict[str, int] = {}
     for container in spec.init_containers:
         at_once = dict(sidecars)
-        _add(at_once, container.requests)
+        _add_resources(at_once, container.requests)
         if container.restart_policy == "Always":
             sidecars = at_once
         for name, amount in at_once.items():
             init_peak[name] = max(init_peak.get(name, 0), amount)
-    _add(running, sidecars)
+    _add_resources(running, sidecars)
     total = {
         name: max(running.get(name, 0), init_peak.get(name, 0)) for name in {**running, **init_peak}
     }
     if spec.resources is not None:
         total.update(spec.resources.requests)
-    _add(total, spec.overhead)
+    _add_resources(total, spec.overhead)
     return FrozenMap(total)
 
 
-def _add(total: dict[str, int], more: Mapping[str, int]) -> None:
+def _add_resources(total: dict[str, int], more: Mapping[str, int]) -> None:
     for name, amount in more.items():
         total[name] = total.get(name, 0) + amount

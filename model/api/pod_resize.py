@@ -11,89 +11,100 @@ from collections.abc import Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
 from wavetank.model.api.defaults import qos_class
-from wavetank.model.api.json_mapping import NOTHING
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.resize_resources import allocated_spec, sizes_of, with_sizes
-from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.api.resize_resources import (
+    allocated_spec,
+    desired_resources,
+    with_allocated_resources,
+)
+from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
 
-_POLICY = "resizePolicy"
-_FIELDS = (("containers", "containers"), ("init_containers", "initContainers"))
+_RESIZE_POLICY_FIELD = "resizePolicy"
+_CONTAINER_LIST_FIELDS = (("containers", "containers"), ("init_containers", "initContainers"))
 
 
-def resized(pod: Pod, wanted: Pod) -> Pod:
+def apply_pod_resize(pod: Pod, wanted: Pod) -> Pod:
     """Return ``pod`` with only its resources and resize policies taken from ``wanted``.
 
     If the container names differ, return ``wanted`` unchanged, so that validation rejects it. The
     status gets the present resources, which the model's kubelet omits until a pod is resized.
     """
     old_spec, spec = pod.spec, wanted.spec
-    if _names(old_spec) != _names(spec):
+    if _container_names(old_spec) != _container_names(spec):
         return wanted
     status = pod.status
-    if status.container_statuses and sizes_of(spec) != sizes_of(old_spec):
-        status = with_sizes(status, spec, sizes_of(allocated_spec(pod)))
+    if status.container_statuses and desired_resources(spec) != desired_resources(old_spec):
+        status = with_allocated_resources(status, spec, desired_resources(allocated_spec(pod)))
     return evolve(
         pod,
         status=status,
         spec=evolve(
             old_spec,
             resources=spec.resources,
-            containers=tuple(map(_resized, old_spec.containers, spec.containers)),
-            init_containers=tuple(map(_resized, old_spec.init_containers, spec.init_containers)),
+            containers=tuple(map(_resize_container, old_spec.containers, spec.containers)),
+            init_containers=tuple(
+                map(_resize_container, old_spec.init_containers, spec.init_containers)
+            ),
         ),
     )
 
 
-def _names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
+def _container_names(spec: PodSpec) -> tuple[tuple[str, ...], ...]:
     groups = (spec.containers, spec.init_containers)
     return tuple(tuple(each.name for each in containers) for containers in groups)
 
 
-def _resized(container: Container, wanted: Container) -> Container:
-    rest, policy = container.rest.discard(_POLICY), wanted.rest.get(_POLICY)
+def _resize_container(container: Container, wanted: Container) -> Container:
+    rest, policy = (
+        container.rest.discard(_RESIZE_POLICY_FIELD),
+        wanted.rest.get(_RESIZE_POLICY_FIELD),
+    )
     if policy:
-        rest = rest.set(_POLICY, policy)
-    return evolve(container, resources=wanted.resources, rest=rest or NOTHING)
+        rest = rest.set(_RESIZE_POLICY_FIELD, policy)
+    return evolve(container, resources=wanted.resources, rest=rest or NO_UNTYPED_FIELDS)
 
 
-def resize_change(old: Pod, new: Pod) -> Causes:
+def validate_pod_resize(old: Pod, new: Pod) -> Causes:
     """Validate a pod resize."""
-    if text_of(within(old.spec.rest, "os"), "name") == "windows":
+    if string_field(nested_object(old.spec.rest, "os"), "name") == "windows":
         yield Cause("", FORBIDDEN, "windows pods cannot be resized")
         return
     old_spec, spec = old.spec, new.spec
     if qos_class(old_spec) != qos_class(spec):
         yield Cause("spec", INVALID, "Pod QOS Class may not change as a result of resizing")
     if old_spec.resources is not None or spec.resources is not None:
-        yield from _as_a_whole(old_spec.resources, spec.resources)
-    container_errors = tuple(_other_containers(old_spec, spec))
+        yield from _validate_pod_level_resize(old_spec.resources, spec.resources)
+    container_errors = tuple(_validate_same_containers(old_spec, spec))
     yield from container_errors
     if container_errors:
         return
-    for name, field in reversed(_FIELDS):
+    for name, field in reversed(_CONTAINER_LIST_FIELDS):
         pairs = zip(getattr(old_spec, name), getattr(spec, name), strict=True)
         for number, (before, after) in enumerate(pairs):
             if name == "containers" or before.restart_policy == "Always":
                 at = f"spec.{field}[{number}].resources"
-                yield from _taken_away(before.resources, after.resources, at, "resource")
+                yield from _forbid_resource_removal(
+                    before.resources, after.resources, at, "resource"
+                )
     for before, after in zip(old_spec.containers, spec.containers, strict=True):
-        if _changes_more(before, after):
+        if _changes_non_resizable_fields(before, after):
             yield Cause("spec", FORBIDDEN, "only cpu and memory resources are mutable")
     for before, after in zip(old_spec.init_containers, spec.init_containers, strict=True):
         if before.restart_policy != "Always":
             if before != after:
                 what = "resources for non-sidecar init containers are immutable"
                 yield Cause("spec", FORBIDDEN, what)
-        elif _changes_more(before, after):
+        elif _changes_non_resizable_fields(before, after):
             what = "only cpu and memory resources for sidecar containers are mutable"
             yield Cause("spec", FORBIDDEN, what)
 
 
-def _other_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
-    for name, field in _FIELDS:
+def _validate_same_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
+    for name, field in _CONTAINER_LIST_FIELDS:
         before, after = getattr(old_spec, name), getattr(spec, name)
         if len(before) != len(after):
             yield Cause(
@@ -106,20 +117,22 @@ def _other_containers(old_spec: PodSpec, spec: PodSpec) -> Causes:
                 yield Cause(f"spec.{field}[{number}].name", FORBIDDEN, what)
 
 
-def _as_a_whole(old: ResourceRequirements | None, new: ResourceRequirements | None) -> Causes:
+def _validate_pod_level_resize(
+    old: ResourceRequirements | None, new: ResourceRequirements | None
+) -> Causes:
     """Validate a resize of pod-level resources."""
     if new is None:
         yield Cause("spec.resources", FORBIDDEN, "pod-level resources cannot be removed")
         return
     before = old or ResourceRequirements()
     if old is not None:
-        yield from _taken_away(before, new, "spec.resources", "pod-level resource")
-    if _others(before) != _others(new):
+        yield from _forbid_resource_removal(before, new, "spec.resources", "pod-level resource")
+    if _non_resizable_resources(before) != _non_resizable_resources(new):
         what = "only cpu and memory resources are mutable at pod-level"
         yield Cause("spec", FORBIDDEN, what)
 
 
-def _taken_away(
+def _forbid_resource_removal(
     old: ResourceRequirements, new: ResourceRequirements, path: str, label: str
 ) -> Causes:
     for field in ("requests", "limits"):
@@ -127,7 +140,7 @@ def _taken_away(
             yield Cause(f"{path}.{field}", FORBIDDEN, f"{label} {field} cannot be removed")
 
 
-def _others(resources: ResourceRequirements) -> tuple[Mapping[str, int], ...]:
+def _non_resizable_resources(resources: ResourceRequirements) -> tuple[Mapping[str, int], ...]:
     """Return the requests and the limits of resources other than cpu and memory."""
     return tuple(
         {name: amount for name, amount in amounts.items() if name not in ("cpu", "memory")}
@@ -135,10 +148,10 @@ def _others(resources: ResourceRequirements) -> tuple[Mapping[str, int], ...]:
     )
 
 
-def _changes_more(old: Container, new: Container) -> bool:
+def _changes_non_resizable_fields(old: Container, new: Container) -> bool:
     """Return whether anything but cpu and memory changes, including the resize policy."""
     return (
-        _others(old.resources) != _others(new.resources)
+        _non_resizable_resources(old.resources) != _non_resizable_resources(new.resources)
         or bool(old.resources.rest.get("claims"))  # resource claims rule out a resize
-        or old.rest.get(_POLICY) != new.rest.get(_POLICY)
+        or old.rest.get(_RESIZE_POLICY_FIELD) != new.rest.get(_RESIZE_POLICY_FIELD)
     )

@@ -10,66 +10,74 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
-from wavetank.model.api.container_validation import container_is_good, resource_is_good
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good
-from wavetank.model.api.name_formats import not_a_label, not_a_qualified_name, not_a_subdomain
+from wavetank.model.api.container_validation import validate_container, validate_container_resource
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.label_validation import (
+    validate_label_key,
+    validate_labels,
+    validate_schema_enum,
+)
+from wavetank.model.api.name_formats import (
+    dns_label_error,
+    dns_subdomain_error,
+    qualified_name_error,
+)
 from wavetank.model.api.placement_validation import (
-    affinity_is_good,
-    spreads_are_good,
-    toleration_is_good,
+    validate_affinity,
+    validate_toleration,
+    validate_topology_spread,
 )
 from wavetank.model.api.pod import PodSpec, PodTemplate
-from wavetank.model.api.struct_validation import carried_is_good, struct_is_good
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.struct_validation import validate_struct, validate_untyped_fields
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
 Causes = Iterator[Cause]
 
 
-def template_is_good(template: PodTemplate, path: str, *, whole: bool = True) -> Causes:
-    """Validate a workload's pod template. For ``whole``, see :func:`pod_spec_is_good`."""
-    yield from labels_are_good(template.labels, f"{path}.labels")
+def validate_pod_template(template: PodTemplate, path: str, *, whole: bool = True) -> Causes:
+    """Validate a workload's pod template. For ``whole``, see :func:`validate_pod_spec`."""
+    yield from validate_labels(template.labels, f"{path}.labels")
     for key in template.annotations:
-        if (why := not_a_qualified_name(key.lower())) is not None:
+        if (why := qualified_name_error(key.lower())) is not None:
             yield Cause(f"{path}.annotations", INVALID, f"the annotation {key!r}: {why}")
     if template.spec.rest.get("ephemeralContainers"):
         what = "ephemeral containers not allowed in pod template"
         yield Cause(f"{path}.spec.ephemeralContainers", FORBIDDEN, what)
-    yield from pod_spec_is_good(template.spec, f"{path}.spec", whole=whole)
+    yield from validate_pod_spec(template.spec, f"{path}.spec", whole=whole)
 
 
-def pod_spec_is_good(spec: PodSpec, path: str, *, whole: bool = True) -> Causes:
+def validate_pod_spec(spec: PodSpec, path: str, *, whole: bool = True) -> Causes:
     """Validate a pod spec. ``whole`` means that no volumes will be added to it later."""
     if spec.rest:
-        yield from _carried(spec.rest, path)
-    yield from _containers(spec, path, whole=whole)
-    yield from is_supported(
+        yield from _validate_untyped_spec_fields(spec.rest, path)
+    yield from _validate_containers(spec, path, whole=whole)
+    yield from validate_schema_enum(
         spec.restart_policy, "core/v1/PodSpec", "restartPolicy", f"{path}.restartPolicy"
     )
-    yield from labels_are_good(spec.node_selector, f"{path}.nodeSelector")
+    yield from validate_labels(spec.node_selector, f"{path}.nodeSelector")
     if spec.affinity is not None:
-        yield from affinity_is_good(spec.affinity, f"{path}.affinity")
+        yield from validate_affinity(spec.affinity, f"{path}.affinity")
     if spec.topology_spread_constraints:
-        yield from spreads_are_good(
+        yield from validate_topology_spread(
             spec.topology_spread_constraints, f"{path}.topologySpreadConstraints"
         )
-    if spec.node_name and (why := not_a_subdomain(spec.node_name)) is not None:
+    if spec.node_name and (why := dns_subdomain_error(spec.node_name)) is not None:
         yield Cause(f"{path}.nodeName", INVALID, f"{spec.node_name!r}: {why}")
     for number, toleration in enumerate(spec.tolerations):
-        yield from toleration_is_good(toleration, f"{path}.tolerations[{number}]")
+        yield from validate_toleration(toleration, f"{path}.tolerations[{number}]")
     for name, amount in spec.overhead.items():
-        yield from resource_is_good(name, amount, f"{path}.overhead.limits[{name}]")
+        yield from validate_container_resource(name, amount, f"{path}.overhead.limits[{name}]")
 
 
-def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
+def _validate_containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
     if not spec.containers:
         yield Cause(f"{path}.containers", REQUIRED, "expected at least one container")
     volumes = None
     if whole:
         volumes = frozenset(
-            text_of(each, "name")
-            for _, each in items_of(spec.rest, "volumes")
-            if not any(struct_is_good(each, "core/v1/Volume", ""))
+            string_field(each, "name")
+            for _, each in enumerate_list_field(spec.rest, "volumes")
+            if not any(validate_struct(each, "core/v1/Volume", ""))
         )
     names: set[str] = set()
     for field, containers in (
@@ -78,29 +86,29 @@ def _containers(spec: PodSpec, path: str, *, whole: bool) -> Causes:
     ):
         for number, container in enumerate(containers):
             at = f"{path}.{field}[{number}]"
-            yield from container_is_good(container, volumes, at, first=field == "initContainers")
+            yield from validate_container(container, volumes, at, first=field == "initContainers")
             if container.name in names:
                 yield Cause(f"{at}.name", DUPLICATE, f"the name {container.name!r} is given twice")
             names.add(container.name)
     if any(container.ports for container in spec.containers):
-        yield from _host_ports(spec, f"{path}.containers")
+        yield from _validate_host_ports(spec, f"{path}.containers")
 
 
-def sleeps_fit(spec: PodSpec, path: str) -> Causes:
+def validate_sleep_actions(spec: PodSpec, path: str) -> Causes:
     """Validate that no lifecycle hook sleeps longer than the termination grace period."""
     for field, containers in (
         ("containers", spec.containers),
         ("initContainers", spec.init_containers),
     ):
         for number, container in enumerate(containers):
-            for hook in within(container.rest, "lifecycle"):
-                seconds = within(container.rest, "lifecycle", hook, "sleep").get("seconds")
+            for hook in nested_object(container.rest, "lifecycle"):
+                seconds = nested_object(container.rest, "lifecycle", hook, "sleep").get("seconds")
                 if seconds and not 0 <= seconds <= spec.termination_grace_period_seconds:
                     what = f"expected 0 to terminationGracePeriodSeconds, found {seconds}"
                     yield Cause(f"{path}.{field}[{number}].lifecycle.{hook}.sleep", INVALID, what)
 
 
-def _host_ports(spec: PodSpec, path: str) -> Causes:
+def _validate_host_ports(spec: PodSpec, path: str) -> Causes:
     """Validate that host ports are unique, and equal to the container port under hostNetwork."""
     seen: set[tuple[str, str, int]] = set()
     for position, container in enumerate(spec.containers):
@@ -117,30 +125,32 @@ def _host_ports(spec: PodSpec, path: str) -> Causes:
                 yield Cause(f"{at}.containerPort", INVALID, what)
 
 
-EPHEMERAL = "ephemeralContainers"
+EPHEMERAL_CONTAINERS_FIELD = "ephemeralContainers"
 """The pod spec field for ephemeral containers, which are validated like other containers."""
 
-_NAMES: dict[str, Callable[[str], str | None]] = {
-    "serviceAccountName": not_a_subdomain,
-    "hostname": not_a_label,
-    "subdomain": not_a_label,
-    "priorityClassName": not_a_subdomain,
-    "runtimeClassName": not_a_subdomain,
+_NAME_FIELD_FORMATS: dict[str, Callable[[str], str | None]] = {
+    "serviceAccountName": dns_subdomain_error,
+    "hostname": dns_label_error,
+    "subdomain": dns_label_error,
+    "priorityClassName": dns_subdomain_error,
+    "runtimeClassName": dns_subdomain_error,
 }
 
 
-def _carried(carried: Rest, path: str) -> Causes:
+def _validate_untyped_spec_fields(carried: UntypedFields, path: str) -> Causes:
     """Validate the uninterpreted fields of a pod spec."""
-    yield from carried_is_good(carried.discard(EPHEMERAL), "core/v1/PodSpec", path)
+    yield from validate_untyped_fields(
+        carried.discard(EPHEMERAL_CONTAINERS_FIELD), "core/v1/PodSpec", path
+    )
     seen: set[str] = set()
-    for number, volume in items_of(carried, "volumes"):
-        name = text_of(volume, "name")
+    for number, volume in enumerate_list_field(carried, "volumes"):
+        name = string_field(volume, "name")
         if name and name in seen:
             what = f"the name {name!r} is given twice"
             yield Cause(f"{path}.volumes[{number}].name", DUPLICATE, what)
         seen.add(name)
-    for key, check_format in _NAMES.items():
-        text = text_of(carried, key)
+    for key, check_format in _NAME_FIELD_FORMATS.items():
+        text = string_field(carried, key)
         if text and (why := check_format(text)) is not None:
             yield Cause(f"{path}.{key}", INVALID, f"{text!r}: {why}")
     deadline = carried.get("activeDeadlineSeconds")
@@ -153,22 +163,22 @@ def _carried(carried: Rest, path: str) -> Causes:
         if dns is None or not dns.get("nameservers"):
             what = "must provide at least one DNS nameserver when `dnsPolicy` is None"
             yield Cause(at, REQUIRED, what)
-    yield from _gates(carried, f"{path}.schedulingGates")
-    yield from _own_namespaces(carried, path)
+    yield from _validate_scheduling_gates(carried, f"{path}.schedulingGates")
+    yield from _validate_host_namespaces(carried, path)
 
 
-def _gates(carried: Rest, path: str) -> Causes:
+def _validate_scheduling_gates(carried: UntypedFields, path: str) -> Causes:
     """Validate a pod's scheduling gates."""
     gates: set[str] = set()
-    for number, gate in items_of(carried, "schedulingGates"):
-        name = text_of(gate, "name")
-        yield from key_is_good(name, f"{path}[{number}]")
+    for number, gate in enumerate_list_field(carried, "schedulingGates"):
+        name = string_field(gate, "name")
+        yield from validate_label_key(name, f"{path}[{number}]")
         if name in gates:
             yield Cause(f"{path}[{number}]", DUPLICATE, f"{name!r} is given twice")
         gates.add(name)
 
 
-def _own_namespaces(carried: Rest, path: str) -> Causes:
+def _validate_host_namespaces(carried: UntypedFields, path: str) -> Causes:
     """Reject host namespace settings that conflict with shareProcessNamespace or hostUsers."""
     if carried.get("shareProcessNamespace") is True and carried.get("hostPID") is True:
         what = "ShareProcessNamespace and HostPID cannot both be enabled"

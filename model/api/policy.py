@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.frozen_map import FrozenMap
@@ -28,7 +28,7 @@ class PodDisruptionBudgetSpec:
     selector: LabelSelector | None = None
     min_available: int | str | None = None
     max_unavailable: int | str | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -43,12 +43,12 @@ class PodDisruptionBudgetStatus:
     """
 
     observed_generation: Generation = 0
-    expected_pods: int = wire(0, written=True)
-    desired_healthy: int = wire(0, written=True)
-    current_healthy: int = wire(0, written=True)
-    disruptions_allowed: int = wire(0, written=True)
-    disrupted_pods: FrozenMap[str, Moment] = wire(FrozenMap(), format="times")
-    rest: Rest = NOTHING
+    expected_pods: int = json_field(0, written=True)
+    desired_healthy: int = json_field(0, written=True)
+    current_healthy: int = json_field(0, written=True)
+    disruptions_allowed: int = json_field(0, written=True)
+    disrupted_pods: FrozenMap[str, Moment] = json_field(FrozenMap(), format="times")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -60,4 +60,4 @@ class PodDisruptionBudget:
     metadata: ObjectMeta
     spec: PodDisruptionBudgetSpec = PodDisruptionBudgetSpec()
     status: PodDisruptionBudgetStatus = PodDisruptionBudgetStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -12,15 +12,26 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Any
 
-_FORM = re.compile(
+_QUANTITY_RE = re.compile(
     r"(?P<sign>[+-]?)(?P<number>\d+(\.\d*)?|\.\d+)"
     r"(?P<suffix>[numkMGTPE]|[KMGTPE]i|[eE][+-]?\d{1,2})?\Z"
 )
-_DECIMAL = {"n": -9, "u": -6, "m": -3, "": 0, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
-_BINARY = {"Ki": 1, "Mi": 2, "Gi": 3, "Ti": 4, "Pi": 5, "Ei": 6}
-_MOST = 2**63 - 1
-_DIGITS = 60
-_IN_BYTES = ("memory", "storage", "ephemeral-storage")
+_DECIMAL_SUFFIXES = {
+    "n": -9,
+    "u": -6,
+    "m": -3,
+    "": 0,
+    "k": 3,
+    "M": 6,
+    "G": 9,
+    "T": 12,
+    "P": 15,
+    "E": 18,
+}
+_BINARY_SUFFIXES = {"Ki": 1, "Mi": 2, "Gi": 3, "Ti": 4, "Pi": 5, "Ei": 6}
+_MAX_INT64 = 2**63 - 1
+_MAX_DIGITS = 60
+_BYTE_RESOURCES = ("memory", "storage", "ephemeral-storage")
 
 
 class NotAQuantity(ValueError):
@@ -33,43 +44,43 @@ def parse_quantity(text: str, units: int = 1) -> int:
 
     Raises :class:`NotAQuantity`.
     """
-    found = _FORM.match(text)
+    found = _QUANTITY_RE.match(text)
     if found is None:
-        text = text if len(text) <= _DIGITS else text[:_DIGITS] + "..."
+        text = text if len(text) <= _MAX_DIGITS else text[:_MAX_DIGITS] + "..."
         raise NotAQuantity(
             f"{text!r} is not a valid quantity; expected a value like 500m, 2, 1.5Gi or 100M"
         )
-    if len(found["number"]) > _DIGITS:
+    if len(found["number"]) > _MAX_DIGITS:
         raise NotAQuantity(
             f"the quantity is too long ({len(text)} characters); expected a value like 500m or 1Gi"
         )
     suffix = found["suffix"] or ""
-    if suffix in _BINARY:
-        scale = Fraction(1024 ** _BINARY[suffix])
-    elif suffix in _DECIMAL:
-        scale = Fraction(10) ** _DECIMAL[suffix]
+    if suffix in _BINARY_SUFFIXES:
+        scale = Fraction(1024 ** _BINARY_SUFFIXES[suffix])
+    elif suffix in _DECIMAL_SUFFIXES:
+        scale = Fraction(10) ** _DECIMAL_SUFFIXES[suffix]
     else:
         scale = Fraction(10) ** int(suffix[1:])
     number = found["number"]
     exact = Fraction(number if not number.startswith(".") else "0" + number) * scale
-    if exact > _MOST:
+    if exact > _MAX_INT64:
         raise NotAQuantity(f"{text!r} is larger than the largest quantity, 2^63 - 1")
     amount = exact * units
     whole = -(-amount.numerator // amount.denominator)
     return -whole if found["sign"] == "-" else whole
 
 
-def canonical(said: Any) -> Any:
+def canonical_quantity(said: Any) -> Any:
     """Return a quantity in canonical form: ``500m`` for 0.5, ``1536Mi`` for ``1.5Gi``.
 
     The canonical form is an integer with the largest possible suffix of the family that the input
     used. A value that is not a quantity is returned unchanged.
     """
-    return _canonical(said) if type(said) in (str, int, float) else said
+    return _canonicalize(said) if type(said) in (str, int, float) else said
 
 
 @lru_cache(maxsize=1024, typed=True)
-def _canonical(value: str | float) -> str | float:
+def _canonicalize(value: str | float) -> str | float:
     try:
         text = str(value)
         number, power = parse_quantity(text, 10**9), -9
@@ -81,7 +92,7 @@ def _canonical(value: str | float) -> str | float:
         number, power = number // 1000, power + 3
     if power and re.search(r"[eE][+-]?\d", text):
         return f"{number}e{power}"
-    return f"{number}{next(suffix for suffix, each in _DECIMAL.items() if each == power)}"
+    return f"{number}{next(suffix for suffix, each in _DECIMAL_SUFFIXES.items() if each == power)}"
 
 
 def format_cpu(millicores: int) -> str:
@@ -91,13 +102,13 @@ def format_cpu(millicores: int) -> str:
 
 def format_bytes(count: int) -> str:
     """Format bytes with the largest exact binary suffix: ``1536Mi``, ``2Gi``, ``1000``."""
-    for suffix, power in reversed(_BINARY.items()):
+    for suffix, power in reversed(_BINARY_SUFFIXES.items()):
         if count and count % 1024**power == 0:
             return f"{count // 1024**power}{suffix}"
     return str(count)
 
 
-def parse_amount(resource: str, text: str) -> int:
+def parse_resource_quantity(resource: str, text: str) -> int:
     """Parse a resource's quantity into millicores for cpu, otherwise whole units, rounded up.
 
     Raises :class:`NotAQuantity`.
@@ -105,10 +116,10 @@ def parse_amount(resource: str, text: str) -> int:
     return parse_quantity(text, 1000 if resource == "cpu" else 1)
 
 
-def format_amount(resource: str, amount: int) -> str:
+def format_resource_quantity(resource: str, amount: int) -> str:
     """Format a resource amount as a manifest would write it: ``500m``, ``2Gi``, ``110``."""
     if resource == "cpu":
         return format_cpu(amount)
-    if resource in _IN_BYTES or resource.startswith("hugepages-"):
+    if resource in _BYTE_RESOURCES or resource.startswith("hugepages-"):
         return format_bytes(amount)
     return str(amount)

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import chain
 from typing import Any, TypeVar, overload
 
-from wavetank.model.api.causes import nearest
+from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.custom_resources import CustomKind, CustomResource
 from wavetank.model.api.kind_names import AnyKind, QueryError, kind_name
 from wavetank.model.api.kind_table import KINDS
@@ -20,10 +20,10 @@ from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 
 Obj = TypeVar("Obj")
-Labels = Mapping[str, str] | LabelSelector
+LabelsOrSelector = Mapping[str, str] | LabelSelector
 
 WORKLOAD_DEPENDENTS = {
     "Deployment": "ReplicaSet",
@@ -73,7 +73,7 @@ class Queries:
         kind: type[Obj],
         namespace: str | None = None,
         *,
-        labels: Labels | None = None,
+        labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
     ) -> tuple[Obj, ...]: ...
     @overload
@@ -82,7 +82,7 @@ class Queries:
         kind: CustomKind,
         namespace: str | None = None,
         *,
-        labels: Labels | None = None,
+        labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
     ) -> tuple[CustomResource, ...]: ...
     @overload
@@ -91,7 +91,7 @@ class Queries:
         kind: str,
         namespace: str | None = None,
         *,
-        labels: Labels | None = None,
+        labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
     ) -> tuple[Any, ...]: ...
     def objects(
@@ -99,7 +99,7 @@ class Queries:
         kind: AnyKind,
         namespace: str | None = None,
         *,
-        labels: Labels | None = None,
+        labels: LabelsOrSelector | None = None,
         owner: KubeObject | None = None,
     ) -> tuple[Any, ...]:
         """Return the objects of a kind, including those that are being deleted.
@@ -115,11 +115,11 @@ class Queries:
             if not found:
                 self._check_namespace(kind_name(kind), namespace)
         if labels is not None:
-            selector = _selector(labels)
+            selector = _to_label_selector(labels)
             found = tuple([obj for obj in found if matches(selector, obj.metadata.labels)])
         if owner is not None:
             uid = self._owner_uid(kind_name(kind), owner)
-            found = _owned_by(found, {uid})
+            found = _dependents_of(found, {uid})
         return found
 
     @overload
@@ -166,7 +166,7 @@ class Queries:
             kinds = tuple(filter(self._can_list, WORKLOAD_DEPENDENTS)) or ("Deployment",)
         _check_is_workload(kinds[0])
         owner = self._resolve(workload, namespace, kinds)
-        return _owned_by(self._list(Pod), self._pod_owners(owner) if owner else set())
+        return _dependents_of(self._list(Pod), self._pod_owners(owner) if owner else set())
 
     def ready_pods(
         self,
@@ -182,7 +182,7 @@ class Queries:
     def pods_on_node(self, node: Node | str) -> tuple[Pod, ...]:
         """Return the pods bound to a node, given as an object or by name; unbound pods for ""."""
         if not isinstance(node, Node | str):
-            raise QueryError(f"expected a Node or its name, found {_describe(node)}")
+            raise QueryError(f"expected a Node or its name, found {_describe_argument(node)}")
         name = node if isinstance(node, str) else node.metadata.name
         pods = tuple([pod for pod in self._list(Pod) if pod.spec.node_name == name])
         if not pods and node and isinstance(node, str) and self._can_list(Node.kind):
@@ -193,20 +193,22 @@ class Queries:
         self, service: Service | str, namespace: str | None = None
     ) -> tuple[Endpoint, ...]:
         """Return the endpoints in a Service's EndpointSlices, ready or not, one for each pod."""
-        return _distinct(self._all_endpoints(service, namespace))
+        return _deduplicate_endpoints(self._all_endpoints(service, namespace))
 
     def ready_endpoints(
         self, service: Service | str, namespace: str | None = None
     ) -> tuple[Endpoint, ...]:
         """Return those of :meth:`endpoints` that are ready to receive requests."""
-        return _distinct(each for each in self._all_endpoints(service, namespace) if each.ready)
+        return _deduplicate_endpoints(
+            each for each in self._all_endpoints(service, namespace) if each.ready
+        )
 
     def _all_endpoints(self, service: Service | str, namespace: str | None) -> Sequence[Endpoint]:
         if not isinstance(service, Service | str):
-            raise QueryError(f"expected a Service or its name, found {_describe(service)}")
+            raise QueryError(f"expected a Service or its name, found {_describe_argument(service)}")
         found = self._resolve(service, namespace, (Service.kind,))
         slices: tuple[EndpointSlice, ...] = self._list(EndpointSlice)
-        return _by_service(slices).get(key_of(found), ()) if found else ()
+        return _endpoints_by_service(slices).get(key_of(found), ()) if found else ()
 
     def _resolve(
         self, given: KubeObject | str, namespace: str | None, kinds: tuple[str, ...]
@@ -222,13 +224,17 @@ class Queries:
             return self._lookup(found.kind, key_of(found))
         if self._configured() is None:
             return None
-        raise _unknown_object(name, kinds[0] if len(kinds) == 1 else "workload", self._known(kinds))
+        raise _unknown_object_error(
+            name, kinds[0] if len(kinds) == 1 else "workload", self._known(kinds)
+        )
 
     def _find(self, name: str, kinds: tuple[str, ...]) -> KubeObject | None:
         """Return the one of :meth:`_known` with this name or key. Raises if it is ambiguous."""
-        found = [obj for kind in kinds for obj in _by_name(self._list(kind)).get(name, ())]
-        found += [o for o in _by_name(self._configured() or ()).get(name, ()) if o.kind in kinds]
-        return _unique(name, found)
+        found = [obj for kind in kinds for obj in _index_by_name(self._list(kind)).get(name, ())]
+        found += [
+            o for o in _index_by_name(self._configured() or ()).get(name, ()) if o.kind in kinds
+        ]
+        return _unique_match(name, found)
 
     def _known(self, kinds: tuple[str, ...]) -> list[KubeObject]:
         """Return the objects of these kinds that exist or are in the configuration."""
@@ -254,7 +260,7 @@ class Queries:
             dependents = WORKLOAD_DEPENDENTS.get(owner.kind)
             kinds = (dependents,) if dependents else filter(self._can_list, WORKLOAD_DEPENDENTS)
             for kind in kinds if dependents != Pod.kind else ():
-                for obj in _owned_by(self._list(kind), {owner.metadata.uid}):
+                for obj in _dependents_of(self._list(kind), {owner.metadata.uid}):
                     if obj.metadata.uid not in uids:
                         uids.add(obj.metadata.uid)
                         pending.append(obj)
@@ -274,7 +280,9 @@ class Queries:
             )
             if namespace in known:
                 return
-        raise QueryError(f"unknown namespace {namespace!r:.100}{choices(namespace, known - {''})}")
+        raise QueryError(
+            f"unknown namespace {namespace!r:.100}{valid_names_hint(namespace, known - {''})}"
+        )
 
 
 class ClusterQueries(Queries):
@@ -309,7 +317,7 @@ class ClusterQueries(Queries):
 
         See :meth:`serving_pods`. An endpoint that refers to no pod is taken to answer.
         """
-        return _distinct(
+        return _deduplicate_endpoints(
             each
             for each in self._all_endpoints(service, namespace)
             if each.ready and self._answers_at(each)
@@ -327,26 +335,31 @@ class ClusterQueries(Queries):
 
 _SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
 
-MAX_CHOICES = 12
+MAX_SUGGESTED_NAMES = 12
 """Maximum number of valid names that an error lists."""
 
 
-def choices(name: str, known: Iterable[str]) -> str:
+def valid_names_hint(name: str, known: Iterable[str]) -> str:
     """Return the end of an error message: the valid names closest to ``name``, or all of them."""
     names = sorted({*known})
-    listed = ", ".join(names[:MAX_CHOICES]) + (", ..." if len(names) > MAX_CHOICES else "")
-    return nearest(str(name), names) or (f"; choose from: {listed}" if names else "; there is none")
+    listed = ", ".join(names[:MAX_SUGGESTED_NAMES]) + (
+        ", ..." if len(names) > MAX_SUGGESTED_NAMES else ""
+    )
+    return did_you_mean(str(name), names) or (
+        f"; choose from: {listed}" if names else "; there is none"
+    )
 
 
-def _unknown_object(name: str, what: str, known: Sequence[KubeObject]) -> QueryError:
+def _unknown_object_error(name: str, what: str, known: Sequence[KubeObject]) -> QueryError:
     names = [key_of(obj) if "/" in name else obj.metadata.name for obj in known]
     return QueryError(
-        f"no {what} {name!r:.100} in the cluster or its configuration{choices(name, names)} "
+        f"no {what} {name!r:.100} in the cluster or its "
+        f"configuration{valid_names_hint(name, names)} "
         "(if it is created later or only in some configurations, check for it with get() first)"
     )
 
 
-def _unique(name: str, candidates: Sequence[KubeObject]) -> KubeObject | None:
+def _unique_match(name: str, candidates: Sequence[KubeObject]) -> KubeObject | None:
     """Return the candidate that a name stands for, or None. Raises ``QueryError`` if ambiguous."""
     if len(candidates) > 1:
         candidates = [
@@ -354,7 +367,7 @@ def _unique(name: str, candidates: Sequence[KubeObject]) -> KubeObject | None:
         ] or candidates
         names = sorted({(obj.kind, key_of(obj)) for obj in candidates})
         if len(names) > 1:
-            listed = " and ".join(f"{kind} {key}" for kind, key in names[:MAX_CHOICES])
+            listed = " and ".join(f"{kind} {key}" for kind, key in names[:MAX_SUGGESTED_NAMES])
             argument = "namespace" if names[0][0] == names[-1][0] else "kind"
             raise QueryError(f"{name!r} matches {listed}; add {argument}=")
     return candidates[0] if candidates else None
@@ -373,7 +386,7 @@ def _is_cluster_scoped(kind: str) -> bool:
     return kind in KINDS and not KINDS[kind].namespaced
 
 
-def _describe(value: object) -> str:
+def _describe_argument(value: object) -> str:
     if value is None or isinstance(value, str):
         return f"{value!r:.60}"
     if isinstance(value, type):
@@ -383,7 +396,7 @@ def _describe(value: object) -> str:
 
 def _kind_of(obj: Any, expected: str) -> str:
     if isinstance(obj, type) or not (hasattr(obj, "kind") and hasattr(obj, "metadata")):
-        raise QueryError(f"expected {expected}, found {_describe(obj)}")
+        raise QueryError(f"expected {expected}, found {_describe_argument(obj)}")
     return str(obj.kind)
 
 
@@ -393,7 +406,7 @@ def _check_is_workload(kind: str) -> None:
         raise QueryError(f"{kind} is not a kind of workload{hint}")
 
 
-def _selector(labels: Any) -> LabelSelector:
+def _to_label_selector(labels: Any) -> LabelSelector:
     if isinstance(labels, LabelSelector):
         return labels
     if isinstance(labels, Mapping) and all(isinstance(each, str) for each in labels.values()):
@@ -404,8 +417,8 @@ def _selector(labels: Any) -> LabelSelector:
     )
 
 
-def _owned_by(objects: Sequence[Any], uids: set[str]) -> tuple[Any, ...]:
-    positions = _by_owner(objects)
+def _dependents_of(objects: Sequence[Any], uids: set[str]) -> tuple[Any, ...]:
+    positions = _index_by_owner(objects)
     return tuple([objects[i] for i in sorted({i for uid in uids for i in positions.get(uid, ())})])
 
 
@@ -413,8 +426,8 @@ def _owned_by(objects: Sequence[Any], uids: set[str]) -> tuple[Any, ...]:
 # these indexes valid.
 
 
-@recent(32)
-def _by_owner(objects: Sequence[Any]) -> dict[str, list[int]]:
+@memoize_recent_calls(32)
+def _index_by_owner(objects: Sequence[Any]) -> dict[str, list[int]]:
     """Return the positions of each owner's dependents, by the owner's UID."""
     index: dict[str, list[int]] = {}
     for position, obj in enumerate(objects):
@@ -423,8 +436,8 @@ def _by_owner(objects: Sequence[Any]) -> dict[str, list[int]]:
     return index
 
 
-@recent(64)
-def _by_name(objects: Sequence[KubeObject]) -> dict[str, list[KubeObject]]:
+@memoize_recent_calls(64)
+def _index_by_name(objects: Sequence[KubeObject]) -> dict[str, list[KubeObject]]:
     """Return the objects by name, and also by key."""
     index: dict[str, list[KubeObject]] = {}
     for obj in objects:
@@ -433,8 +446,8 @@ def _by_name(objects: Sequence[KubeObject]) -> dict[str, list[KubeObject]]:
     return index
 
 
-@recent(8)
-def _by_service(slices: Sequence[EndpointSlice]) -> dict[str, list[Endpoint]]:
+@memoize_recent_calls(8)
+def _endpoints_by_service(slices: Sequence[EndpointSlice]) -> dict[str, list[Endpoint]]:
     """Return the endpoints by the key of their Service."""
     index: dict[str, list[Endpoint]] = {}
     for each in slices:
@@ -443,7 +456,7 @@ def _by_service(slices: Sequence[EndpointSlice]) -> dict[str, list[Endpoint]]:
     return index
 
 
-def _distinct(endpoints: Iterable[Endpoint]) -> tuple[Endpoint, ...]:
+def _deduplicate_endpoints(endpoints: Iterable[Endpoint]) -> tuple[Endpoint, ...]:
     """Drop duplicates: a pod can be in several slices, for each address family or temporarily."""
     found: dict[tuple[str, ...], Endpoint] = {}
     for each in endpoints:

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
@@ -22,9 +22,9 @@ class ResourceQuota:
     kind: ClassVar[str] = "ResourceQuota"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -34,8 +34,8 @@ class LimitRange:
     kind: ClassVar[str] = "LimitRange"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -51,6 +51,6 @@ class PriorityClass:
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"preemptionPolicy": "PreemptLowerPriority"})
 
     metadata: ObjectMeta
-    value: int = wire(0, written=True)
+    value: int = json_field(0, written=True)
     global_default: bool = False
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

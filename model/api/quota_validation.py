@@ -9,22 +9,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.api.causes import DUPLICATE, FORBIDDEN, INVALID, REQUIRED, Cause
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.label_validation import among, key_is_good
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.label_validation import validate_label_key, validate_one_of
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.quota import LimitRange, PriorityClass, ResourceQuota
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
 Causes = Iterator[Cause]
 
-HIGHEST = 1_000_000_000
+MAX_USER_PRIORITY = 1_000_000_000
 """The highest priority that a user-defined class can have."""
 
-SYSTEM = ("system-cluster-critical", "system-node-critical")
+SYSTEM_PRIORITY_CLASSES = ("system-cluster-critical", "system-node-critical")
 """The built-in PriorityClasses that every cluster has."""
 
 
-def _milli(amounts: Rest, name: str) -> int | None:
+def _milli_value(amounts: UntypedFields, name: str) -> int | None:
     """Return an amount in thousandths, or None if it is missing or malformed."""
     try:
         return parse_quantity(str(amounts[name]), 1000) if name in amounts else None
@@ -32,53 +32,55 @@ def _milli(amounts: Rest, name: str) -> int | None:
         return None
 
 
-def quota(obj: ResourceQuota) -> Causes:
+def validate_resource_quota(obj: ResourceQuota) -> Causes:
     """Validate a ResourceQuota."""
-    hard = within(obj.spec.rest, "hard")
+    hard = nested_object(obj.spec.rest, "hard")
     for name in hard:
-        amount = _milli(hard, name) or 0
+        amount = _milli_value(hard, name) or 0
         if amount < 0:
             yield Cause(f"spec.hard[{name}]", INVALID, "must be greater than or equal to 0")
         elif amount % 1000 and (name == "pods" or name.startswith("count/")):
             yield Cause(f"spec.hard[{name}]", INVALID, "must be an integer")
 
     for scope in obj.spec.rest.get("scopes") or ():
-        if scope not in SCOPES:
-            yield Cause("spec.scopes", INVALID, f"expected one of {', '.join(SCOPES)}: {scope!r}")
+        if scope not in QUOTA_SCOPES:
+            yield Cause(
+                "spec.scopes", INVALID, f"expected one of {', '.join(QUOTA_SCOPES)}: {scope!r}"
+            )
 
 
-SCOPES = (
+QUOTA_SCOPES = (
     *("BestEffort", "NotBestEffort", "Terminating", "NotTerminating"),
     *("CrossNamespacePodAffinity", "PriorityClass", "VolumeAttributesClass"),
 )
 
 
-def quota_change(old: ResourceQuota, new: ResourceQuota) -> Causes:
+def validate_resource_quota_update(old: ResourceQuota, new: ResourceQuota) -> Causes:
     """Validate a ResourceQuota update: the scopes are immutable."""
     if set(old.spec.rest.get("scopes") or ()) != set(new.spec.rest.get("scopes") or ()):
         yield Cause("spec.scopes", INVALID, "field is immutable")
 
 
-def limit_range(obj: LimitRange) -> Causes:
+def validate_limit_range(obj: LimitRange) -> Causes:
     """Validate a LimitRange, including that min <= defaultRequest <= default <= max."""
     seen: set[str] = set()
-    for number, item in items_of(obj.spec.rest, "limits"):
-        at, type = f"spec.limits[{number}]", text_of(item, "type")
+    for number, item in enumerate_list_field(obj.spec.rest, "limits"):
+        at, type = f"spec.limits[{number}]", string_field(item, "type")
         if type in seen:
             yield Cause(f"{at}.type", DUPLICATE, f"{type!r} is given twice")
         seen.add(type)
-        yield from key_is_good(type, f"{at}.type")
+        yield from validate_label_key(type, f"{at}.type")
         if type and "/" not in type and type not in ("Pod", "Container", "PersistentVolumeClaim"):
             yield Cause(f"{at}.type", INVALID, "expected Pod, Container or PersistentVolumeClaim")
         if type == "PersistentVolumeClaim" and "storage" not in (
-            *within(item, "min"),
-            *within(item, "max"),
+            *nested_object(item, "min"),
+            *nested_object(item, "max"),
         ):
             yield Cause(f"{at}.limits", REQUIRED, "expected a min or a max of storage")
-        yield from _in_order(item, at)
+        yield from _validate_limit_order(item, at)
 
 
-_ORDER = (
+_LIMIT_ORDER_RULES = (
     ("min", "max", "min"),
     ("min", "defaultRequest", "defaultRequest"),
     ("defaultRequest", "max", "defaultRequest"),
@@ -89,42 +91,47 @@ _ORDER = (
 """Ordering rules as (lower field, higher field, field to report if the order is violated)."""
 
 
-def _in_order(item: Rest, path: str) -> Causes:
-    for less, more, blamed in _ORDER:
-        for name in within(item, less):
-            low, high = _milli(within(item, less), name), _milli(within(item, more), name)
+def _validate_limit_order(item: UntypedFields, path: str) -> Causes:
+    for less, more, blamed in _LIMIT_ORDER_RULES:
+        for name in nested_object(item, less):
+            low, high = (
+                _milli_value(nested_object(item, less), name),
+                _milli_value(nested_object(item, more), name),
+            )
             if low is not None and high is not None and low > high:
                 what = f"{less} value of {name} is greater than {more} value"
                 yield Cause(f"{path}.{blamed}[{name}]", INVALID, what)
     key = "maxLimitRequestRatio"
-    for name in within(item, key):
-        ratio, low, high = (_milli(within(item, each), name) for each in (key, "min", "max"))
+    for name in nested_object(item, key):
+        ratio, low, high = (
+            _milli_value(nested_object(item, each), name) for each in (key, "min", "max")
+        )
         if (ratio or 0) < 1000:
             yield Cause(f"{path}.{key}[{name}]", INVALID, "must be at least 1")
         if ratio and low and high is not None and ratio > 1000 * high // low:
             yield Cause(f"{path}.{key}[{name}]", INVALID, "must be at most max divided by min")
 
 
-def priority_class(obj: PriorityClass) -> Causes:
+def validate_priority_class(obj: PriorityClass) -> Causes:
     """Validate a PriorityClass."""
     name = obj.metadata.name
-    if name in SYSTEM:
+    if name in SYSTEM_PRIORITY_CLASSES:
         return
     if name.startswith("system-"):
         what = "priority class names with 'system-' prefix are reserved for system use only"
         yield Cause("metadata.name", FORBIDDEN, what)
-    if obj.value > HIGHEST:
-        what = f"maximum allowed value of a user defined priority is {HIGHEST}"
+    if obj.value > MAX_USER_PRIORITY:
+        what = f"maximum allowed value of a user defined priority is {MAX_USER_PRIORITY}"
         yield Cause("value", FORBIDDEN, what)
 
 
-def new_priority_class(obj: PriorityClass) -> Causes:
+def validate_priority_class_create(obj: PriorityClass) -> Causes:
     """Validate the preemptionPolicy of a new PriorityClass. It cannot change later."""
     policy = obj.rest.get("preemptionPolicy")
-    return among(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
+    return validate_one_of(policy, ("PreemptLowerPriority", "Never"), "preemptionPolicy")
 
 
-def priority_class_change(old: PriorityClass, new: PriorityClass) -> Causes:
+def validate_priority_class_update(old: PriorityClass, new: PriorityClass) -> Causes:
     """Validate a PriorityClass update: value and preemptionPolicy are immutable."""
     if old.value != new.value:
         yield Cause("value", FORBIDDEN, "may not be changed in an update")

@@ -10,21 +10,21 @@ from collections.abc import Iterator
 from typing import Any, ClassVar, TypeAlias
 
 from wavetank.model.api.causes import INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.codec import filled
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.codec import with_explicit_defaults
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.name_formats import not_a_subdomain
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.name_formats import dns_subdomain_error
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 Causes = Iterator[Cause]
 
-GROUP = "rbac.authorization.k8s.io"
+RBAC_GROUP = "rbac.authorization.k8s.io"
 
-MASTERS = "system:masters"
+MASTERS_GROUP = "system:masters"
 AUTHENTICATED, UNAUTHENTICATED = "system:authenticated", "system:unauthenticated"
-ANONYMOUS = "system:anonymous"
+ANONYMOUS_USER = "system:anonymous"
 
 
 @frozen
@@ -35,16 +35,16 @@ class User:
     groups: tuple[str, ...] = ()
 
 
-ADMINISTRATOR = User("wavetank", (MASTERS,))
+ADMINISTRATOR = User("wavetank", (MASTERS_GROUP,))
 """The user of a request that names none."""
 
 
-def account_user_name(namespace: str, name: str) -> str:
+def service_account_username(namespace: str, name: str) -> str:
     """Return the user name of a ServiceAccount."""
     return f"system:serviceaccount:{namespace}:{name}"
 
 
-def account_of(user_name: str) -> tuple[str, str] | None:
+def split_service_account_user(user_name: str) -> tuple[str, str] | None:
     """Return (namespace, name) if the user name is a ServiceAccount's, otherwise None."""
     match user_name.split(":"):
         case ["system", "serviceaccount", namespace, name] if namespace and name:
@@ -55,7 +55,7 @@ def account_of(user_name: str) -> tuple[str, str] | None:
 def service_account_user(namespace: str, name: str) -> User:
     """Return the user that a ServiceAccount's token authenticates as."""
     groups = ("system:serviceaccounts", f"system:serviceaccounts:{namespace}", AUTHENTICATED)
-    return User(account_user_name(namespace, name), groups)
+    return User(service_account_username(namespace, name), groups)
 
 
 @frozen
@@ -65,7 +65,7 @@ class Role:
     kind: ClassVar[str] = "Role"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 RbacRole: TypeAlias = Role
@@ -79,7 +79,7 @@ class ClusterRole:
     kind: ClassVar[str] = "ClusterRole"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -92,7 +92,7 @@ class RoleBinding:
     kind: ClassVar[str] = "RoleBinding"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -105,34 +105,34 @@ class ClusterRoleBinding:
     kind: ClassVar[str] = "ClusterRoleBinding"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 AnyRole: TypeAlias = Role | ClusterRole
-Binding: TypeAlias = RoleBinding | ClusterRoleBinding
+AnyRoleBinding: TypeAlias = RoleBinding | ClusterRoleBinding
 
 
-def bound(obj: Any) -> Any:
+def set_binding_defaults(obj: Any) -> Any:
     """Default the apiGroup of a binding's roleRef and User and Group subjects to the RBAC group."""
     rest = obj.rest
-    role = within(rest, "roleRef")
+    role = nested_object(rest, "roleRef")
     if not role.get("apiGroup"):
-        rest = rest.set("roleRef", role.set("apiGroup", GROUP))
-    subjects = tuple(each for _, each in items_of(rest, "subjects"))
+        rest = rest.set("roleRef", role.set("apiGroup", RBAC_GROUP))
+    subjects = tuple(each for _, each in enumerate_list_field(rest, "subjects"))
     defaulted = tuple(
-        each.set("apiGroup", GROUP)
+        each.set("apiGroup", RBAC_GROUP)
         if each.get("kind") in ("User", "Group") and not each.get("apiGroup")
         else each
         for each in subjects
     )
     if defaulted != subjects:
         rest = rest.set("subjects", defaulted)
-    return filled(obj if rest is obj.rest else evolve(obj, rest=rest))
+    return with_explicit_defaults(obj if rest is obj.rest else evolve(obj, rest=rest))
 
 
-def role(obj: AnyRole) -> Causes:
+def validate_role(obj: AnyRole) -> Causes:
     """Validate a Role or a ClusterRole."""
-    for number, rule in items_of(obj.rest, "rules"):
+    for number, rule in enumerate_list_field(obj.rest, "rules"):
         at = f"rules[{number}]"
         if not rule.get("verbs"):
             yield Cause(f"{at}.verbs", REQUIRED, "verbs must contain at least one value")
@@ -150,44 +150,47 @@ def role(obj: AnyRole) -> Causes:
                 yield Cause(f"{at}.{key}", REQUIRED, what)
 
 
-def binding(obj: Binding) -> Causes:
+def validate_role_binding(obj: AnyRoleBinding) -> Causes:
     """Validate a RoleBinding or a ClusterRoleBinding."""
-    role_ref, name = within(obj.rest, "roleRef"), text_of(within(obj.rest, "roleRef"), "name")
-    if text_of(role_ref, "apiGroup") != GROUP:
-        yield Cause("roleRef.apiGroup", NOT_SUPPORTED, f"expected {GROUP}")
+    role_ref, name = (
+        nested_object(obj.rest, "roleRef"),
+        string_field(nested_object(obj.rest, "roleRef"), "name"),
+    )
+    if string_field(role_ref, "apiGroup") != RBAC_GROUP:
+        yield Cause("roleRef.apiGroup", NOT_SUPPORTED, f"expected {RBAC_GROUP}")
     kinds = ("ClusterRole",) if isinstance(obj, ClusterRoleBinding) else ("Role", "ClusterRole")
-    if text_of(role_ref, "kind") not in kinds:
+    if string_field(role_ref, "kind") not in kinds:
         yield Cause("roleRef.kind", NOT_SUPPORTED, f"expected {' or '.join(kinds)}")
     if not name:
         yield Cause("roleRef.name", REQUIRED, "the field is missing")
     elif name in (".", "..") or "/" in name or "%" in name:
         yield Cause("roleRef.name", INVALID, "must not be '.' or '..', nor contain '/' or '%'")
-    for number, subject in items_of(obj.rest, "subjects"):
-        yield from _subject(subject, isinstance(obj, RoleBinding), f"subjects[{number}]")
+    for number, subject in enumerate_list_field(obj.rest, "subjects"):
+        yield from _validate_subject(subject, isinstance(obj, RoleBinding), f"subjects[{number}]")
 
 
-def _subject(subject: Rest, in_namespace: bool, path: str) -> Causes:
+def _validate_subject(subject: UntypedFields, in_namespace: bool, path: str) -> Causes:
     """Validate one subject of a binding."""
-    kind, name, group = (text_of(subject, key) for key in ("kind", "name", "apiGroup"))
+    kind, name, group = (string_field(subject, key) for key in ("kind", "name", "apiGroup"))
     if not name:
         yield Cause(f"{path}.name", REQUIRED, "the field is missing")
     if kind == "ServiceAccount":
-        if name and (why := not_a_subdomain(name)) is not None:
+        if name and (why := dns_subdomain_error(name)) is not None:
             yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
         if group:
             yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, "expected none")
-        if not in_namespace and not text_of(subject, "namespace"):
+        if not in_namespace and not string_field(subject, "namespace"):
             yield Cause(f"{path}.namespace", REQUIRED, "the field is missing")
     elif kind in ("User", "Group"):
         if not name:
             yield Cause(f"{path}.name", INVALID, f"{kind.lower()} name cannot be empty")
-        if group != GROUP:
-            yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, f"expected {GROUP}")
+        if group != RBAC_GROUP:
+            yield Cause(f"{path}.apiGroup", NOT_SUPPORTED, f"expected {RBAC_GROUP}")
     else:
         yield Cause(f"{path}.kind", NOT_SUPPORTED, "expected ServiceAccount, User or Group")
 
 
-def binding_change(old: Binding, new: Binding) -> Causes:
+def validate_role_binding_update(old: AnyRoleBinding, new: AnyRoleBinding) -> Causes:
     """Validate an update of a binding: roleRef is immutable."""
     if old.rest.get("roleRef") != new.rest.get("roleRef"):
         yield Cause("roleRef", INVALID, "cannot change roleRef")

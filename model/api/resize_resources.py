@@ -12,11 +12,16 @@ from contextlib import suppress
 from typing import TypeAlias
 
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import condition
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
-from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.quantity import (
+    NotAQuantity,
+    canonical_quantity,
+    format_resource_quantity,
+    parse_resource_quantity,
+)
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -28,43 +33,43 @@ DEFERRED, INFEASIBLE = "Deferred", "Infeasible"
 ACTUAL, ALLOCATED = "resources", "allocatedResources"
 """The fields of a pod's or a container's status that list its resources."""
 
-Sizes: TypeAlias = tuple[ResourceRequirements | None, ...]
+PodResources: TypeAlias = tuple[ResourceRequirements | None, ...]
 """The pod-level resources, then those of each init container and each container."""
 
 
-def sizes_of(spec: PodSpec) -> Sizes:
+def desired_resources(spec: PodSpec) -> PodResources:
     """Return the resources that the spec asks for."""
     return (spec.resources, *[each.resources for each in spec.init_containers + spec.containers])
 
 
-def counted_spec(pod: Pod) -> PodSpec:
+def effective_resource_spec(pod: Pod) -> PodSpec:
     """Return the spec with the resources that the scheduler and quotas count for the pod.
 
     Each is the largest of the desired, allocated and actual amount. The desired amount of an
     infeasible resize is left out, because it will never be allocated.
     """
-    if not _lists_resources(pod.status):
+    if not _status_has_resources(pod.status):
         return pod.spec
     pending = condition(pod.status.conditions, RESIZE_PENDING)
     if pending is not None and pending.reason == INFEASIBLE:
         return allocated_spec(pod)
-    return _combined(pod, with_desired=True)
+    return _spec_with_max_resources(pod, with_desired=True)
 
 
 def allocated_spec(pod: Pod) -> PodSpec:
     """Return the spec with the resources that the pod holds on its node, by its status."""
-    if not _lists_resources(pod.status):
+    if not _status_has_resources(pod.status):
         return pod.spec
-    return _combined(pod, with_desired=False)
+    return _spec_with_max_resources(pod, with_desired=False)
 
 
-def at_counted_size(pod: Pod) -> Pod:
-    """Return the pod with its :func:`counted_spec`, for code that reads only specs."""
-    spec = counted_spec(pod)
+def with_effective_resources(pod: Pod) -> Pod:
+    """Return the pod with its :func:`effective_resource_spec`, for code that reads only specs."""
+    spec = effective_resource_spec(pod)
     return pod if spec is pod.spec else evolve(pod, spec=spec)
 
 
-def with_sizes(status: PodStatus, spec: PodSpec, sizes: Sizes) -> PodStatus:
+def with_allocated_resources(status: PodStatus, spec: PodSpec, sizes: PodResources) -> PodStatus:
     """Return the status with ``sizes`` as the allocated and actual resources of ``spec``'s pod."""
     whole, *others = sizes
     if whole is None and spec.resources is not None:  # a resize adds pod-level resources
@@ -73,23 +78,25 @@ def with_sizes(status: PodStatus, spec: PodSpec, sizes: Sizes) -> PodStatus:
     by_name = dict(zip(names, others, strict=True))
 
     def listed(statuses: tuple[ContainerStatus, ...]) -> tuple[ContainerStatus, ...]:
-        return tuple(evolve(s, rest=_with_size(s.rest, by_name.get(s.name))) for s in statuses)
+        return tuple(
+            evolve(s, rest=_with_status_resources(s.rest, by_name.get(s.name))) for s in statuses
+        )
 
     return evolve(
         status,
         container_statuses=listed(status.container_statuses),
         init_container_statuses=listed(status.init_container_statuses),
-        rest=_with_size(status.rest, whole),
+        rest=_with_status_resources(status.rest, whole),
     )
 
 
-def _lists_resources(status: PodStatus) -> bool:
+def _status_has_resources(status: PodStatus) -> bool:
     # The kubelet lists the resources of all containers or of none.
     statuses = status.container_statuses
     return bool(statuses) and (ACTUAL in statuses[0].rest or ALLOCATED in statuses[0].rest)
 
 
-def _combined(pod: Pod, *, with_desired: bool) -> PodSpec:
+def _spec_with_max_resources(pod: Pod, *, with_desired: bool) -> PodSpec:
     """Return the spec with the largest of the amounts in the status, and perhaps the desired one.
 
     The desired amounts always count for a part whose status has no ``resources``.
@@ -97,12 +104,17 @@ def _combined(pod: Pod, *, with_desired: bool) -> PodSpec:
     spec, status = pod.spec, pod.status
     listed = {s.name: s.rest for s in status.init_container_statuses + status.container_statuses}
 
-    def size(desired: ResourceRequirements, rest: Rest) -> ResourceRequirements:
-        actual = within(rest, ACTUAL)
-        held = _largest(_parsed(within(actual, "requests")), _parsed(within(rest, ALLOCATED)))
+    def size(desired: ResourceRequirements, rest: UntypedFields) -> ResourceRequirements:
+        actual = nested_object(rest, ACTUAL)
+        held = _max_resources(
+            _parse_quantities(nested_object(actual, "requests")),
+            _parse_quantities(nested_object(rest, ALLOCATED)),
+        )
         least = desired if with_desired or ACTUAL not in rest else ResourceRequirements()
-        requests = FrozenMap(_largest(least.requests, held))
-        limits = FrozenMap(_largest(least.limits, _parsed(within(actual, "limits"))))
+        requests = FrozenMap(_max_resources(least.requests, held))
+        limits = FrozenMap(
+            _max_resources(least.limits, _parse_quantities(nested_object(actual, "limits")))
+        )
         return evolve(desired, requests=requests, limits=limits)
 
     def each_of(containers: tuple[Container, ...]) -> tuple[Container, ...]:
@@ -120,23 +132,28 @@ def _combined(pod: Pod, *, with_desired: bool) -> PodSpec:
     return spec if found == spec else found
 
 
-def _largest(one: Mapping[str, int], other: Mapping[str, int]) -> dict[str, int]:
+def _max_resources(one: Mapping[str, int], other: Mapping[str, int]) -> dict[str, int]:
     return {name: max(one.get(name, 0), other.get(name, 0)) for name in {**one, **other}}
 
 
-def _parsed(quantities: Rest) -> dict[str, int]:
+def _parse_quantities(quantities: UntypedFields) -> dict[str, int]:
     amounts = {}
     for name, text in quantities.items():
         with suppress(NotAQuantity):
-            amounts[name] = parse_amount(name, str(text))
+            amounts[name] = parse_resource_quantity(name, str(text))
     return amounts
 
 
-def _with_size(rest: Rest, size: ResourceRequirements | None) -> Rest:
+def _with_status_resources(rest: UntypedFields, size: ResourceRequirements | None) -> UntypedFields:
     if size is None:
         return rest
     fields = {
-        field: FrozenMap({name: canonical(format_amount(name, n)) for name, n in amounts.items()})
+        field: FrozenMap(
+            {
+                name: canonical_quantity(format_resource_quantity(name, n))
+                for name, n in amounts.items()
+            }
+        )
         for field, amounts in (("requests", size.requests), ("limits", size.limits))
         if amounts
     }

@@ -10,12 +10,12 @@ from collections.abc import Iterator
 from typing import ClassVar
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.api.container_validation import resource_is_good
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
-from wavetank.model.api.label_validation import labels_are_good
+from wavetank.model.api.container_validation import validate_container_resource
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
+from wavetank.model.api.label_validation import validate_labels
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.name_formats import not_a_label
-from wavetank.model.api.placement_validation import toleration_is_good
+from wavetank.model.api.name_formats import dns_label_error
+from wavetank.model.api.placement_validation import validate_toleration
 from wavetank.model.api.selectors import Toleration
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -25,8 +25,8 @@ from wavetank.model.values import frozen
 class Overhead:
     """The overhead of a runtime. ``pod_fixed``: the amount used per pod, by resource."""
 
-    pod_fixed: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
-    rest: Rest = NOTHING
+    pod_fixed: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -35,7 +35,7 @@ class Scheduling:
 
     node_selector: FrozenMap[str, str] = FrozenMap()
     tolerations: tuple[Toleration, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -51,19 +51,19 @@ class RuntimeClass:
     kind: ClassVar[str] = "RuntimeClass"
 
     metadata: ObjectMeta
-    handler: str = wire("", written=True)
+    handler: str = json_field("", written=True)
     overhead: Overhead | None = None
     scheduling: Scheduling | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def runtime_class(obj: RuntimeClass) -> Iterator[Cause]:
+def validate_runtime_class(obj: RuntimeClass) -> Iterator[Cause]:
     """Validate a RuntimeClass."""
-    if (why := not_a_label(obj.handler)) is not None:
+    if (why := dns_label_error(obj.handler)) is not None:
         yield Cause("handler", INVALID, f"{obj.handler!r}: {why}")
     for name, amount in () if obj.overhead is None else obj.overhead.pod_fixed.items():
-        yield from resource_is_good(name, amount, f"overhead.limits[{name}]")
+        yield from validate_container_resource(name, amount, f"overhead.limits[{name}]")
     if obj.scheduling is not None:
-        yield from labels_are_good(obj.scheduling.node_selector, "scheduling.nodeSelector")
+        yield from validate_labels(obj.scheduling.node_selector, "scheduling.nodeSelector")
         for number, each in enumerate(obj.scheduling.tolerations):
-            yield from toleration_is_good(each, f"scheduling.tolerations[{number}]")
+            yield from validate_toleration(each, f"scheduling.tolerations[{number}]")

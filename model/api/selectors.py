@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment, Seconds
 from wavetank.model.values import frozen
@@ -24,10 +24,10 @@ class Requirement:
     - ``values``: at least one for In and NotIn, one integer for Gt and Lt, otherwise none.
     """
 
-    key: str = wire(absent="")
-    operator: str = wire("In", absent="")
+    key: str = json_field(absent="")
+    operator: str = json_field("In", absent="")
     values: tuple[str, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -39,7 +39,7 @@ class LabelSelector:
 
     match_labels: FrozenMap[str, str] = FrozenMap()
     match_expressions: tuple[Requirement, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -48,7 +48,7 @@ class NodeSelectorTerm:
 
     match_expressions: tuple[Requirement, ...] = ()
     match_fields: tuple[Requirement, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -60,11 +60,11 @@ class Taint:
     - ``time_added``: when the taint was added, in seconds; None if unknown.
     """
 
-    key: str = wire(absent="")
+    key: str = json_field(absent="")
     value: str = ""
-    effect: str = wire("NoSchedule", absent="")
-    time_added: Moment | None = wire(None, format="time")
-    rest: Rest = NOTHING
+    effect: str = json_field("NoSchedule", absent="")
+    time_added: Moment | None = json_field(None, format="time")
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -79,27 +79,30 @@ class Toleration:
     """
 
     key: str = ""
-    operator: str = wire("Equal", absent="")
+    operator: str = json_field("Equal", absent="")
     value: str = ""
     effect: str = ""
     toleration_seconds: Seconds | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def _integer(text: str) -> int | None:
+def _parse_integer(text: str) -> int | None:
     digits = text[1:] if text[:1] == "-" else text
     return int(text) if digits.isdecimal() else None
 
 
-def _compares(requirement: Requirement, value: str) -> bool:
+def _matches_gt_or_lt(requirement: Requirement, value: str) -> bool:
     """Evaluate Gt or Lt. The result is false unless both operands are integers."""
-    left, right = _integer(value), _integer(requirement.values[0]) if requirement.values else None
+    left, right = (
+        _parse_integer(value),
+        _parse_integer(requirement.values[0]) if requirement.values else None,
+    )
     if left is None or right is None:
         return False
     return left > right if requirement.operator == "Gt" else left < right
 
 
-def satisfies(requirement: Requirement, labels: Mapping[str, str]) -> bool:
+def matches_requirement(requirement: Requirement, labels: Mapping[str, str]) -> bool:
     """Return whether the labels satisfy one requirement."""
     value = labels.get(requirement.key)
     match requirement.operator:
@@ -112,7 +115,7 @@ def satisfies(requirement: Requirement, labels: Mapping[str, str]) -> bool:
         case "DoesNotExist":
             return value is None
         case _:
-            return value is not None and _compares(requirement, value)
+            return value is not None and _matches_gt_or_lt(requirement, value)
 
 
 def matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
@@ -122,16 +125,18 @@ def matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
     for key, value in selector.match_labels.items():
         if labels.get(key) != value:
             return False
-    return all(satisfies(r, labels) for r in selector.match_expressions)
+    return all(matches_requirement(r, labels) for r in selector.match_expressions)
 
 
-def matches_term(term: NodeSelectorTerm, labels: Mapping[str, str], name: str) -> bool:
+def matches_node_selector_term(
+    term: NodeSelectorTerm, labels: Mapping[str, str], name: str
+) -> bool:
     """Return whether a node's name and labels match the term. An empty term matches nothing."""
     if not term.match_expressions and not term.match_fields:
         return False
     fields = {"metadata.name": name}
-    return all(satisfies(r, labels) for r in term.match_expressions) and all(
-        satisfies(r, fields) for r in term.match_fields
+    return all(matches_requirement(r, labels) for r in term.match_expressions) and all(
+        matches_requirement(r, fields) for r in term.match_fields
     )
 
 
@@ -148,7 +153,9 @@ def node_affinity_matches(
     """
     if any(labels.get(key) != value for key, value in node_selector.items()):
         return False
-    return required is None or any(matches_term(term, labels, name) for term in required)
+    return required is None or any(
+        matches_node_selector_term(term, labels, name) for term in required
+    )
 
 
 def tolerates(toleration: Toleration, taint: Taint) -> bool:
@@ -163,7 +170,7 @@ def tolerates(toleration: Toleration, taint: Taint) -> bool:
     return toleration.operator == "Exists" or toleration.value == taint.value
 
 
-def untolerated(
+def find_untolerated_taint(
     taints: Iterable[Taint],
     tolerations: tuple[Toleration, ...],
     effects: tuple[str, ...] = ("NoSchedule", "NoExecute"),

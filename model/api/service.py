@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Address, Namespace, NodeName, ObjectName, Uid
@@ -29,26 +29,26 @@ class ServicePort:
     - ``protocol``: TCP, UDP or SCTP.
     """
 
-    port: int = wire(absent=0)
+    port: int = json_field(absent=0)
     target_port: int | str = 0
     name: str = ""
     protocol: str = "TCP"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
-def _implied_by_type(spec: Any) -> Mapping[str, Any]:
+def _defaults_for_service_type(spec: Any) -> Mapping[str, Any]:
     """Return the API server's defaults for a Service of this type."""
-    found: Mapping[str, Any] = _IMPLIED.get(spec.type, _CLUSTER_IP)
+    found: Mapping[str, Any] = _DEFAULTS_BY_SERVICE_TYPE.get(spec.type, _CLUSTER_IP_DEFAULTS)
     return found
 
 
-_EXTERNAL_NAME: FrozenMap[str, Any] = FrozenMap({"sessionAffinity": "None"})
-_CLUSTER_IP = _EXTERNAL_NAME.set("internalTrafficPolicy", "Cluster")
-_NODE_PORT = _CLUSTER_IP.set("externalTrafficPolicy", "Cluster")
-_IMPLIED = {
-    "ExternalName": _EXTERNAL_NAME,
-    "NodePort": _NODE_PORT,
-    "LoadBalancer": _NODE_PORT.set("allocateLoadBalancerNodePorts", True),
+_EXTERNAL_NAME_DEFAULTS: FrozenMap[str, Any] = FrozenMap({"sessionAffinity": "None"})
+_CLUSTER_IP_DEFAULTS = _EXTERNAL_NAME_DEFAULTS.set("internalTrafficPolicy", "Cluster")
+_NODE_PORT_DEFAULTS = _CLUSTER_IP_DEFAULTS.set("externalTrafficPolicy", "Cluster")
+_DEFAULTS_BY_SERVICE_TYPE = {
+    "ExternalName": _EXTERNAL_NAME_DEFAULTS,
+    "NodePort": _NODE_PORT_DEFAULTS,
+    "LoadBalancer": _NODE_PORT_DEFAULTS.set("allocateLoadBalancerNodePorts", True),
 }
 
 
@@ -63,14 +63,14 @@ class ServiceSpec:
     - ``publish_not_ready_addresses``: treat all pods as ready, whatever their readiness.
     """
 
-    IMPLIED: ClassVar[Any] = staticmethod(_implied_by_type)
+    IMPLIED: ClassVar[Any] = staticmethod(_defaults_for_service_type)
 
     selector: FrozenMap[str, str] = FrozenMap()
     ports: tuple[ServicePort, ...] = ()
     type: str = "ClusterIP"
-    cluster_ip: str = wire("", key="clusterIP")
+    cluster_ip: str = json_field("", key="clusterIP")
     publish_not_ready_addresses: bool = False
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -79,7 +79,7 @@ class LoadBalancerStatus:
 
     IMPLIED: ClassVar[Mapping[str, Any]] = FrozenMap({"loadBalancer": FrozenMap()})
 
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -91,7 +91,7 @@ class Service:
     metadata: ObjectMeta
     spec: ServiceSpec = ServiceSpec()
     status: LoadBalancerStatus = LoadBalancerStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -103,10 +103,10 @@ class EndpointConditions:
     - ``terminating``: the pod is terminating.
     """
 
-    ready: bool = wire(True, filled=False)
-    serving: bool = wire(True, filled=False)
-    terminating: bool = wire(False, written=True, filled=False)
-    rest: Rest = NOTHING
+    ready: bool = json_field(True, filled=False)
+    serving: bool = json_field(True, filled=False)
+    terminating: bool = json_field(False, written=True, filled=False)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -117,7 +117,7 @@ class ObjectReference:
     namespace: Namespace = ""
     name: ObjectName = ""
     uid: Uid = Uid("")
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -131,10 +131,10 @@ class Endpoint:
     """
 
     addresses: tuple[Address, ...] = ()
-    conditions: EndpointConditions = wire(EndpointConditions(), filled=False)
+    conditions: EndpointConditions = json_field(EndpointConditions(), filled=False)
     target_ref: ObjectReference | None = None
     node_name: NodeName = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def pod(self) -> str:
@@ -154,10 +154,10 @@ class EndpointPort:
     A ``port`` of None means all ports.
     """
 
-    name: str = wire("", written=True)
+    name: str = json_field("", written=True)
     port: int | None = None
     protocol: str = "TCP"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -173,7 +173,7 @@ class EndpointSlice:
     kind: ClassVar[str] = "EndpointSlice"
 
     metadata: ObjectMeta
-    endpoints: tuple[Endpoint, ...] = wire((), written=True)
-    ports: tuple[EndpointPort, ...] = wire((), written=True)
-    address_type: str = wire("IPv4", absent="")
-    rest: Rest = NOTHING
+    endpoints: tuple[Endpoint, ...] = json_field((), written=True)
+    ports: tuple[EndpointPort, ...] = json_field((), written=True)
+    address_type: str = json_field("IPv4", absent="")
+    rest: UntypedFields = NO_UNTYPED_FIELDS

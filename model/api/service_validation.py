@@ -19,35 +19,40 @@ from wavetank.model.api.causes import (
     REQUIRED,
     Cause,
 )
-from wavetank.model.api.container_validation import port_is_good
-from wavetank.model.api.label_validation import is_supported, key_is_good, labels_are_good, named
+from wavetank.model.api.container_validation import validate_port_number
+from wavetank.model.api.label_validation import (
+    validate_format,
+    validate_label_key,
+    validate_labels,
+    validate_schema_enum,
+)
 from wavetank.model.api.name_formats import (
-    not_a_label,
-    not_a_network,
-    not_a_qualified_name,
-    not_a_subdomain,
-    not_an_address,
+    cidr_error,
+    dns_label_error,
+    dns_subdomain_error,
+    ip_address_error,
+    qualified_name_error,
 )
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.struct_validation import carried_is_good, port_or_name
+from wavetank.model.api.struct_validation import validate_port_num_or_name, validate_untyped_fields
 
 Causes = Iterator[Cause]
 
-FAMILIES = ("IPv4", "IPv6")
+IP_FAMILIES = ("IPv4", "IPv6")
 
 
-def addresses_of(spec: ServiceSpec) -> tuple[str, ...]:
+def cluster_ips_of(spec: ServiceSpec) -> tuple[str, ...]:
     """Return the Service's cluster IPs, the first of which is its ``clusterIP``."""
     addresses: tuple[str, ...] = spec.rest.get("clusterIPs") or ()
     return addresses or ((spec.cluster_ip,) if spec.cluster_ip else ())
 
 
-def family_of(address: str) -> str:
+def ip_family_of(address: str) -> str:
     """Return the IP family of an address: IPv4 or IPv6."""
     return "IPv6" if ":" in address else "IPv4"
 
 
-def service(obj: Service) -> Causes:
+def validate_service(obj: Service) -> Causes:
     """Validate a Service."""
     spec, carried = obj.spec, obj.spec.rest
     headless = spec.cluster_ip == "None"
@@ -56,27 +61,27 @@ def service(obj: Service) -> Causes:
     if headless and spec.type in ("NodePort", "LoadBalancer"):
         what = f"may not be set to 'None' for {spec.type} services"
         yield Cause("spec.clusterIPs[0]", INVALID, what)
-    yield from _ports(spec.ports)
-    yield from labels_are_good(spec.selector, "spec.selector")
-    yield from carried_is_good(carried, "core/v1/ServiceSpec", "spec")
+    yield from _validate_service_ports(spec.ports)
+    yield from validate_labels(spec.selector, "spec.selector")
+    yield from validate_untyped_fields(carried, "core/v1/ServiceSpec", "spec")
     if carried.get("sessionAffinityConfig") and carried.get("sessionAffinity") != "ClientIP":
         what = "must not be set when session affinity is None"
         yield Cause("spec.sessionAffinityConfig", FORBIDDEN, what)
     if spec.type == "ExternalName":
-        yield from _elsewhere(spec)
+        yield from _validate_external_name(spec)
     else:
-        yield from addresses_are_good(spec)
+        yield from validate_cluster_ips(spec)
     for number, address in enumerate(carried.get("externalIPs") or ()):
-        if (why := not_an_address(str(address))) is not None:
+        if (why := ip_address_error(str(address))) is not None:
             yield Cause(f"spec.externalIPs[{number}]", INVALID, f"{address!r}: {why}")
-        elif (why := special_use(str(address))) is not None:
+        elif (why := special_ip_error(str(address))) is not None:
             yield Cause(f"spec.externalIPs[{number}]", INVALID, f"{address!r}: may not be {why}")
-    yield from is_supported(spec.type, "core/v1/ServiceSpec", "type", "spec.type")
-    yield from _numbers(spec.ports, spec.type)
-    yield from _of_type(spec)
+    yield from validate_schema_enum(spec.type, "core/v1/ServiceSpec", "type", "spec.type")
+    yield from _validate_unique_ports(spec.ports, spec.type)
+    yield from _validate_type_specific_fields(spec)
 
 
-def special_use(text: str) -> str | None:
+def special_ip_error(text: str) -> str | None:
     """Describe the special-purpose range of an IP address; return None for an ordinary address."""
     address = ip_address(text)
     if address.is_unspecified:
@@ -92,26 +97,28 @@ def special_use(text: str) -> str | None:
 _NEAR_4, _NEAR_6 = ip_network("224.0.0.0/24"), ip_network("ff02::/16")
 
 
-def _ports(ports: tuple[ServicePort, ...]) -> Causes:
+def _validate_service_ports(ports: tuple[ServicePort, ...]) -> Causes:
     names: set[str] = set()
     for number, port in enumerate(ports):
         at = f"spec.ports[{number}]"
         if len(ports) > 1 and not port.name:
             yield Cause(f"{at}.name", REQUIRED, "required when the Service has more than one port")
-        if port.name and (why := not_a_label(port.name)) is not None:
+        if port.name and (why := dns_label_error(port.name)) is not None:
             yield Cause(f"{at}.name", INVALID, f"{port.name!r}: {why}")
         if port.name and port.name in names:
             yield Cause(f"{at}.name", DUPLICATE, f"the name {port.name!r} is given twice")
         names.add(port.name)
-        yield from port_is_good(port.port, f"{at}.port")
-        yield from is_supported(port.protocol, "core/v1/ServicePort", "protocol", f"{at}.protocol")
+        yield from validate_port_number(port.port, f"{at}.port")
+        yield from validate_schema_enum(
+            port.protocol, "core/v1/ServicePort", "protocol", f"{at}.protocol"
+        )
         if isinstance(port.rest.get("appProtocol"), str):
-            yield from key_is_good(port.rest["appProtocol"], f"{at}.appProtocol")
+            yield from validate_label_key(port.rest["appProtocol"], f"{at}.appProtocol")
         if port.target_port or not port.port:
-            yield from port_or_name(port.target_port, f"{at}.targetPort")
+            yield from validate_port_num_or_name(port.target_port, f"{at}.targetPort")
 
 
-def _numbers(ports: tuple[ServicePort, ...], type: str) -> Causes:
+def _validate_unique_ports(ports: tuple[ServicePort, ...], type: str) -> Causes:
     """Validate that ports and node ports are unique, and that ClusterIP has no node ports."""
     seen: set[tuple[str, int]] = set()
     node_ports: set[tuple[str, Any]] = set()
@@ -127,7 +134,7 @@ def _numbers(ports: tuple[ServicePort, ...], type: str) -> Causes:
         seen.add((port.protocol, port.port))
 
 
-def _elsewhere(spec: ServiceSpec) -> Causes:
+def _validate_external_name(spec: ServiceSpec) -> Causes:
     """Validate an ExternalName Service: it needs an externalName and cannot have cluster IPs."""
     for key in ("clusterIPs", "ipFamilies", "ipFamilyPolicy"):
         if spec.rest.get(key) or (key == "clusterIPs" and spec.cluster_ip):
@@ -136,15 +143,15 @@ def _elsewhere(spec: ServiceSpec) -> Causes:
     name = external_name.removesuffix(".") if isinstance(external_name, str) else ""
     if not name:
         yield Cause("spec.externalName", REQUIRED, "the field is missing")
-    elif (why := not_a_subdomain(name)) is not None:
+    elif (why := dns_subdomain_error(name)) is not None:
         yield Cause("spec.externalName", INVALID, f"{name!r}: {why}")
 
 
-def addresses_are_good(spec: ServiceSpec) -> Causes:
+def validate_cluster_ips(spec: ServiceSpec) -> Causes:
     """Validate the cluster IPs: at most one per IP family, matching ``ipFamilies``."""
     at, addresses, families = (
         "spec.clusterIPs",
-        addresses_of(spec),
+        cluster_ips_of(spec),
         spec.rest.get("ipFamilies") or (),
     )
     if spec.cluster_ip and addresses[0] != spec.cluster_ip:
@@ -152,7 +159,7 @@ def addresses_are_good(spec: ServiceSpec) -> Causes:
     elif addresses and not spec.cluster_ip:
         yield Cause(at, INVALID, "must be empty when `clusterIP` is not specified")
     for number, family in enumerate(families):
-        if family not in FAMILIES:
+        if family not in IP_FAMILIES:
             what = f"expected IPv4 or IPv6, found {family!r}"
             yield Cause(f"spec.ipFamilies[{number}]", NOT_SUPPORTED, what)
         if family in families[:number]:
@@ -162,7 +169,7 @@ def addresses_are_good(spec: ServiceSpec) -> Causes:
             yield Cause(at, INVALID, "'None' must be the first and only value")
         return
     malformed = [
-        number for number, each in enumerate(addresses) if not_an_address(each) is not None
+        number for number, each in enumerate(addresses) if ip_address_error(each) is not None
     ]
     for number in malformed:
         what = f"expected an IP address, 'None' or an empty string, found {addresses[number]!r}"
@@ -171,18 +178,18 @@ def addresses_are_good(spec: ServiceSpec) -> Causes:
         yield Cause(at, INVALID, "may only hold up to 2 values")
     if malformed:
         return
-    if len(addresses) > 1 and len(set(map(family_of, addresses))) < 2:
+    if len(addresses) > 1 and len(set(map(ip_family_of, addresses))) < 2:
         yield Cause(at, INVALID, "may specify no more than one IP for each IP family")
     for number, (address, family) in enumerate(zip(addresses, families, strict=False)):
-        if family in FAMILIES and family_of(address) != family:
+        if family in IP_FAMILIES and ip_family_of(address) != family:
             what = f"expected an {family} value as indicated by `ipFamilies[{number}]`"
             yield Cause(f"{at}[{number}]", INVALID, what)
 
 
-_NEARNESS = ("PreferClose", "PreferSameNode", "PreferSameZone")
+_TRAFFIC_DISTRIBUTIONS = ("PreferClose", "PreferSameNode", "PreferSameZone")
 
 
-def _of_type(spec: ServiceSpec) -> Causes:
+def _validate_type_specific_fields(spec: ServiceSpec) -> Causes:
     """Validate the fields that only some Service types may set."""
     carried, only = spec.rest, "may only be used when `type` is 'LoadBalancer'"
     if spec.type != "LoadBalancer":
@@ -195,13 +202,13 @@ def _of_type(spec: ServiceSpec) -> Causes:
     else:
         for number, network in enumerate(carried.get("loadBalancerSourceRanges") or ()):
             at = f"spec.LoadBalancerSourceRanges[{number}]"
-            yield from named(str(network).strip(), not_a_network, at)
+            yield from validate_format(str(network).strip(), cidr_error, at)
         name = carried.get("loadBalancerClass")
-        if name is not None and (why := not_a_qualified_name(str(name))) is not None:
+        if name is not None and (why := qualified_name_error(str(name))) is not None:
             yield Cause("spec.loadBalancerClass", INVALID, f"{name!r}: {why}")
     distribution = carried.get("trafficDistribution")
-    if distribution is not None and distribution not in _NEARNESS:
-        what = f"expected one of {', '.join(_NEARNESS)}, found {distribution!r}"
+    if distribution is not None and distribution not in _TRAFFIC_DISTRIBUTIONS:
+        what = f"expected one of {', '.join(_TRAFFIC_DISTRIBUTIONS)}, found {distribution!r}"
         yield Cause("spec.trafficDistribution", NOT_SUPPORTED, what)
     is_external = spec.type in ("NodePort", "LoadBalancer") or bool(carried.get("externalIPs"))
     if carried.get("externalTrafficPolicy") and not is_external:
@@ -215,7 +222,7 @@ def _of_type(spec: ServiceSpec) -> Causes:
         yield Cause("spec.healthCheckNodePort", INVALID, what)
 
 
-def service_change(old: Service, new: Service) -> Causes:
+def validate_service_update(old: Service, new: Service) -> Causes:
     """Validate a Service update: the primary IP is fixed, a secondary may be added or removed.
 
     Models ``validateLoadBalancerClassField``, ``validateUpgradeDowngradeClusterIPs`` and
@@ -234,10 +241,10 @@ def service_change(old: Service, new: Service) -> Causes:
         yield Cause("spec.healthCheckNodePort", FORBIDDEN, "field is immutable")
     if "ExternalName" in types:
         return
-    old_ips, new_ips = addresses_of(old.spec), addresses_of(new.spec)
+    old_ips, new_ips = cluster_ips_of(old.spec), cluster_ips_of(new.spec)
     if old_ips[:1] == new_ips[:1] == ("None",):
         return
-    if old_ips[:1] != ("None",) and new_ips and any(addresses_are_good(new.spec)):
+    if old_ips[:1] != ("None",) and new_ips and any(validate_cluster_ips(new.spec)):
         return  # the allocator rejects these IPs before they are compared
     if old_ips and not new_ips:
         yield Cause("spec.clusterIPs[0]", INVALID, "primary clusterIP can not be unset")

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
@@ -17,16 +17,16 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class PartitionedUpdate:
+class RollingUpdateStatefulSetStrategy:
     """The parameters of a StatefulSet's rolling update.
 
     ``partition``: only pods with at least this ordinal are replaced. ``max_unavailable``: how many
     are replaced at once; None means 1.
     """
 
-    partition: int = wire(0, written=True)
+    partition: int = json_field(0, written=True)
     max_unavailable: int | str | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -37,12 +37,12 @@ class StatefulSetUpdateStrategy:
     """
 
     type: str = "RollingUpdate"
-    rolling_update: PartitionedUpdate | None = None
-    rest: Rest = NOTHING
+    rolling_update: RollingUpdateStatefulSetStrategy | None = None
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class ClaimRetention:
+class ClaimRetentionPolicy:
     """The retention policy for a pod's PersistentVolumeClaims: Retain or Delete.
 
     ``when_deleted`` applies when the StatefulSet is deleted, ``when_scaled`` when it is scaled
@@ -51,15 +51,15 @@ class ClaimRetention:
 
     when_deleted: str = "Retain"
     when_scaled: str = "Retain"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class Ordinals:
+class StatefulSetOrdinals:
     """The numbering of a StatefulSet's pods. ``start`` is the ordinal of the first pod."""
 
-    start: int = wire(0, written=True)
-    rest: Rest = NOTHING
+    start: int = json_field(0, written=True)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -78,19 +78,19 @@ class StatefulSetSpec:
     """
 
     replicas: int = 1
-    selector: LabelSelector = wire(LabelSelector(), filled=False)
+    selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
-    service_name: str = wire("", written=True)
+    service_name: str = json_field("", written=True)
     pod_management_policy: str = "OrderedReady"
     update_strategy: StatefulSetUpdateStrategy = StatefulSetUpdateStrategy(
-        rolling_update=PartitionedUpdate()
+        rolling_update=RollingUpdateStatefulSetStrategy()
     )
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
     volume_claim_templates: Any = ()
-    persistent_volume_claim_retention_policy: ClaimRetention = ClaimRetention()
-    ordinals: Ordinals | None = None
-    rest: Rest = NOTHING
+    persistent_volume_claim_retention_policy: ClaimRetentionPolicy = ClaimRetentionPolicy()
+    ordinals: StatefulSetOrdinals | None = None
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def start(self) -> int:
@@ -110,17 +110,17 @@ class StatefulSetStatus:
     - ``conditions``: the controller sets none.
     """
 
-    replicas: int = wire(0, written=True)
+    replicas: int = json_field(0, written=True)
     ready_replicas: int = 0
     current_replicas: int = 0
     updated_replicas: int = 0
-    available_replicas: int = wire(0, written=True)
+    available_replicas: int = json_field(0, written=True)
     current_revision: str = ""
     update_revision: str = ""
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -132,4 +132,4 @@ class StatefulSet:
     metadata: ObjectMeta
     spec: StatefulSetSpec = StatefulSetSpec()
     status: StatefulSetStatus = StatefulSetStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

@@ -9,10 +9,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
@@ -25,7 +25,7 @@ class VolumeStatus:
     """
 
     phase: str = "Pending"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -39,9 +39,9 @@ class PersistentVolumeSpec:
         {"persistentVolumeReclaimPolicy": "Retain", "volumeMode": "Filesystem"}
     )
 
-    capacity: FrozenMap[str, int] = wire(FrozenMap(), format="quantities")
+    capacity: FrozenMap[str, int] = json_field(FrozenMap(), format="quantities")
     storage_class_name: str = ""
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -53,7 +53,7 @@ class PersistentVolume:
     metadata: ObjectMeta
     spec: PersistentVolumeSpec = PersistentVolumeSpec()
     status: VolumeStatus = VolumeStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -67,7 +67,7 @@ class PersistentVolumeClaimSpec:
 
     resources: ResourceRequirements = ResourceRequirements()
     storage_class_name: str | None = None
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -79,7 +79,7 @@ class PersistentVolumeClaim:
     metadata: ObjectMeta
     spec: PersistentVolumeClaimSpec = PersistentVolumeClaimSpec()
     status: VolumeStatus = VolumeStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -92,8 +92,8 @@ class StorageClass:
     )
 
     metadata: ObjectMeta
-    provisioner: str = wire("", written=True)
-    rest: Rest = NOTHING
+    provisioner: str = json_field("", written=True)
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -103,11 +103,16 @@ class CSINode:
     kind: ClassVar[str] = "CSINode"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 def attach_limits(node: CSINode) -> dict[str, int]:
     """Return the node's volume attachment limit by driver. Drivers without a limit are omitted."""
-    drivers = (each for _, each in items_of(within(node.rest, "spec"), "drivers"))
-    counts = ((text_of(each, "name"), within(each, "allocatable").get("count")) for each in drivers)
+    drivers = (
+        each for _, each in enumerate_list_field(nested_object(node.rest, "spec"), "drivers")
+    )
+    counts = (
+        (string_field(each, "name"), nested_object(each, "allocatable").get("count"))
+        for each in drivers
+    )
     return {name: count for name, count in counts if isinstance(count, int)}

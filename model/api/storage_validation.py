@@ -10,22 +10,22 @@ from collections.abc import Iterator
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.codec import Undecodable, decode, encode
-from wavetank.model.api.json_mapping import Rest, thaw
-from wavetank.model.api.name_formats import not_a_qualified_name, not_a_subdomain
+from wavetank.model.api.json_mapping import UntypedFields, thaw
+from wavetank.model.api.name_formats import dns_subdomain_error, qualified_name_error
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from wavetank.model.api.struct_validation import carried_is_good
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.struct_validation import validate_untyped_fields
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
 
 ACCESS_MODES = ("ReadWriteOnce", "ReadOnlyMany", "ReadWriteMany", "ReadWriteOncePod")
-_ATTRIBUTES = "volumeAttributesClassName"
+_ATTRIBUTES_CLASS_FIELD = "volumeAttributesClassName"
 
 
-def _access_modes(carried: Rest) -> Causes:
+def _validate_access_modes(carried: UntypedFields) -> Causes:
     modes = carried.get("accessModes")
     if not modes:
         yield Cause("spec.accessModes", REQUIRED, "at least 1 access mode is required")
@@ -38,28 +38,28 @@ def _access_modes(carried: Rest) -> Causes:
         yield Cause("spec.accessModes", FORBIDDEN, what)
 
 
-def _class_name(name: str | None) -> Causes:
-    if name and (why := not_a_subdomain(name)) is not None:
+def _validate_storage_class_name(name: str | None) -> Causes:
+    if name and (why := dns_subdomain_error(name)) is not None:
         yield Cause("spec.storageClassName", INVALID, f"{name!r}: {why}")
 
 
-def volume(obj: PersistentVolume) -> Causes:
+def validate_persistent_volume(obj: PersistentVolume) -> Causes:
     """Validate a PersistentVolume."""
     spec = obj.spec
-    yield from _access_modes(spec.rest)
+    yield from _validate_access_modes(spec.rest)
     if not spec.capacity:
         yield Cause("spec.capacity", REQUIRED, "must specify a size under the key 'storage'")
     if list(spec.capacity) != ["storage"]:
         yield Cause("spec.capacity", NOT_SUPPORTED, "must specify a size under the key 'storage'")
     elif spec.capacity["storage"] <= 0:
         yield Cause("spec.capacity[storage]", INVALID, "must be greater than zero")
-    yield from carried_is_good(spec.rest, "core/v1/PersistentVolumeSpec", "spec")
-    given = [field for field in _sources() if spec.rest.get(field) is not None]
+    yield from validate_untyped_fields(spec.rest, "core/v1/PersistentVolumeSpec", "spec")
+    given = [field for field in _volume_source_fields() if spec.rest.get(field) is not None]
     if not given:
         yield Cause("spec", REQUIRED, "must specify a volume type")
     for field in given[1:]:
         yield Cause(f"spec.{field}", FORBIDDEN, "may not specify more than 1 volume type")
-    yield from _class_name(spec.storage_class_name)
+    yield from _validate_storage_class_name(spec.storage_class_name)
     affinity = spec.rest.get("nodeAffinity")
     if affinity is None and "local" in given:
         yield Cause("spec.nodeAffinity", REQUIRED, "a local volume requires node affinity")
@@ -73,22 +73,26 @@ def volume(obj: PersistentVolume) -> Causes:
         )
 
 
-def _sources() -> Iterator[str]:
+def _volume_source_fields() -> Iterator[str]:
     """Yield the names of the volume source fields of a PersistentVolume's spec."""
-    for name, field in openapi.struct("core/v1/PersistentVolumeSpec").items():
+    for name, field in openapi.struct_fields("core/v1/PersistentVolumeSpec").items():
         if field.type.endswith("VolumeSource"):
             yield name
 
 
-def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
+def validate_pv_update(old: PersistentVolume, new: PersistentVolume) -> Causes:
     """Validate a PersistentVolume update: source, volumeMode and a set nodeAffinity are fixed.
 
     A CSI volume may still get its first controllerExpandSecretRef.
     """
-    allowed, csi, name = old.spec.rest, within(old.spec.rest, "csi"), "controllerExpandSecretRef"
-    if csi and not csi.get(name) and (secret := within(new.spec.rest, "csi", name)):
+    allowed, csi, name = (
+        old.spec.rest,
+        nested_object(old.spec.rest, "csi"),
+        "controllerExpandSecretRef",
+    )
+    if csi and not csi.get(name) and (secret := nested_object(new.spec.rest, "csi", name)):
         allowed = allowed.set("csi", csi.set(name, secret))
-    if any(allowed.get(field) != new.spec.rest.get(field) for field in _sources()):
+    if any(allowed.get(field) != new.spec.rest.get(field) for field in _volume_source_fields()):
         what = "spec.persistentvolumesource is immutable after creation"
         yield Cause("spec.persistentvolumesource", FORBIDDEN, what)
     if len({each.spec.rest.get("volumeMode", "Filesystem") for each in (old, new)}) > 1:
@@ -98,35 +102,38 @@ def volume_change(old: PersistentVolume, new: PersistentVolume) -> Causes:
         yield Cause("nodeAffinity", INVALID, "field is immutable")
 
 
-def claim_template(template: Rest, path: str) -> Causes:
+def validate_pvc_template(template: UntypedFields, path: str) -> Causes:
     """Validate a PersistentVolumeClaim template."""
     try:
         decoded = decode(
-            PersistentVolumeClaim, {"metadata": {}, "spec": thaw(within(template, "spec"))}
+            PersistentVolumeClaim, {"metadata": {}, "spec": thaw(nested_object(template, "spec"))}
         )
     except Undecodable as error:
         yield Cause(f"{path}.{error.path}", error.reason, error.message)
         return
-    for cause in claim(decoded):
+    for cause in validate_pvc(decoded):
         yield evolve(cause, field=f"{path}.{cause.field}")
 
 
-def claim(obj: PersistentVolumeClaim) -> Causes:
+def validate_pvc(obj: PersistentVolumeClaim) -> Causes:
     """Validate a PersistentVolumeClaim."""
-    yield from _access_modes(obj.spec.rest)
+    yield from _validate_access_modes(obj.spec.rest)
     requested = obj.spec.resources.requests.get("storage")
     if requested is None:
         yield Cause("spec.resources[storage]", REQUIRED, "the field is missing")
     elif requested <= 0:
         yield Cause("spec.resources[storage]", INVALID, "must be greater than zero")
-    yield from _class_name(obj.spec.storage_class_name)
+    yield from _validate_storage_class_name(obj.spec.storage_class_name)
     carried = obj.spec.rest
-    if within(carried, "dataSource").get("kind") not in ("PersistentVolumeClaim", "VolumeSnapshot"):
+    if nested_object(carried, "dataSource").get("kind") not in (
+        "PersistentVolumeClaim",
+        "VolumeSnapshot",
+    ):
         carried = carried.discard("dataSource")  # Kubernetes ignores other sources
-    yield from carried_is_good(carried, "core/v1/PersistentVolumeClaimSpec", "spec")
+    yield from validate_untyped_fields(carried, "core/v1/PersistentVolumeClaimSpec", "spec")
 
 
-def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:
+def validate_pvc_update(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Causes:
     """Validate a claim update: volumeName can be set once, and a bound claim can be modified."""
     allowed, new_spec = old.spec, new.spec
     before, after = (each.resources.requests.get("storage", 0) for each in (allowed, new_spec))
@@ -141,13 +148,19 @@ def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Caus
         allowed = evolve(
             allowed,
             resources=evolve(old.spec.resources, requests=new_spec.resources.requests),
-            rest=allowed.rest.discard(_ATTRIBUTES),
+            rest=allowed.rest.discard(_ATTRIBUTES_CLASS_FIELD),
         )
-        new_spec = evolve(new_spec, rest=new_spec.rest.discard(_ATTRIBUTES))
+        new_spec = evolve(new_spec, rest=new_spec.rest.discard(_ATTRIBUTES_CLASS_FIELD))
     status = encode(old.status)
-    is_cleared = old.spec.rest.get(_ATTRIBUTES) and not new.spec.rest.get(_ATTRIBUTES)
+    is_cleared = old.spec.rest.get(_ATTRIBUTES_CLASS_FIELD) and not new.spec.rest.get(
+        _ATTRIBUTES_CLASS_FIELD
+    )
     if is_cleared and "currentVolumeAttributesClassName" in status:
-        yield Cause(f"spec.{_ATTRIBUTES}", FORBIDDEN, "cannot be cleared once a class is applied")
+        yield Cause(
+            f"spec.{_ATTRIBUTES_CLASS_FIELD}",
+            FORBIDDEN,
+            "cannot be cleared once a class is applied",
+        )
     if allowed != new_spec:
         what = "spec is immutable after creation except resources.requests for bound claims"
         yield Cause("spec", FORBIDDEN, what)
@@ -159,16 +172,16 @@ def claim_change(old: PersistentVolumeClaim, new: PersistentVolumeClaim) -> Caus
         yield Cause("spec.resources.requests.storage", FORBIDDEN, what)
 
 
-def storage_class(obj: StorageClass) -> Causes:
+def validate_storage_class(obj: StorageClass) -> Causes:
     """Validate a StorageClass."""
     if not obj.provisioner:
         yield Cause("provisioner", REQUIRED, "the field is missing")
-    elif (why := not_a_qualified_name(obj.provisioner.lower())) is not None:
+    elif (why := qualified_name_error(obj.provisioner.lower())) is not None:
         yield Cause("provisioner", INVALID, f"{obj.provisioner!r}: {why}")
-    yield from carried_is_good(obj.rest, "storage/v1/StorageClass", "")
+    yield from validate_untyped_fields(obj.rest, "storage/v1/StorageClass", "")
 
 
-def storage_class_change(old: StorageClass, new: StorageClass) -> Causes:
+def validate_storage_class_update(old: StorageClass, new: StorageClass) -> Causes:
     """Validate a StorageClass update: its provisioning settings are immutable."""
     if old.rest.get("parameters") != new.rest.get("parameters"):
         yield Cause("parameters", FORBIDDEN, "updates to parameters are forbidden")

@@ -14,118 +14,126 @@ from wavetank.model.api import (
     devices,
     endpoints,
     network_policy,
+    rbac,
     runtime_class,
     stored_kinds,
     workload_validation,
 )
-from wavetank.model.api import rbac as access
-from wavetank.model.api.kind import Kind, row
+from wavetank.model.api.kind import Kind, define_kind
 from wavetank.model.api.storage import CSINode
-from wavetank.model.api.validation import Rule, nothing, path_segment_name
+from wavetank.model.api.validation import Validator, accept_any_object, path_segment_name_error
 from wavetank.model.api.workloads import ReplicationController
 
-_DEVICE_ROWS: tuple[tuple[str, Any, Rule], ...] = (
-    ("deviceclasses", devices.DeviceClass, nothing),
-    ("resourceclaims", devices.ResourceClaim, devices.claim_is_good),
-    ("resourceclaimtemplates", devices.ResourceClaimTemplate, devices.claim_is_good),
-    ("resourceslices", devices.ResourceSlice, devices.slice_is_good),
+_DRA_KIND_ENTRIES: tuple[tuple[str, Any, Validator], ...] = (
+    ("deviceclasses", devices.DeviceClass, accept_any_object),
+    ("resourceclaims", devices.ResourceClaim, devices.validate_resource_claim),
+    ("resourceclaimtemplates", devices.ResourceClaimTemplate, devices.validate_resource_claim),
+    ("resourceslices", devices.ResourceSlice, devices.validate_resource_slice),
 )
 
 
-def _stored(group: str, plural: str, cls: Any, short_names: str = "", **others: Any) -> Kind:
+def _stored_kind_entry(
+    group: str, plural: str, cls: Any, short_names: str = "", **others: Any
+) -> Kind:
     """Return the table entry of a kind in ``stored_kinds``."""
     settings: dict[str, Any] = {
         "subresources": "status" * ("status" in fields_dict(cls)),
         "defaults": stored_kinds.with_spec_defaults,
-        "validate": stored_kinds.stored_object,
-        "validate_change": stored_kinds.stored_object_change,
+        "validate": stored_kinds.validate_stored_kind,
+        "validate_change": stored_kinds.validate_stored_kind_update,
         "namespaced": cls.kind in stored_kinds.NAMESPACED_STORED_KINDS,
     }
-    return row(group and f"{group}.k8s.io", plural, cls, short_names, **settings | others)
+    return define_kind(group and f"{group}.k8s.io", plural, cls, short_names, **settings | others)
 
 
-_POLICY: dict[str, Any] = {"has_generation": True, "conditional": True}
-_STORAGE: dict[str, Any] = {"returns_deleted": True, "conditional": True}
+_POLICY_KIND_OPTIONS: dict[str, Any] = {"has_generation": True, "conditional": True}
+_STORAGE_KIND_OPTIONS: dict[str, Any] = {"returns_deleted": True, "conditional": True}
 
-_STORED = (
-    _stored(
+_STORED_KIND_ENTRIES = (
+    _stored_kind_entry(
         "",
         "podtemplates",
         stored_kinds.StoredPodTemplate,
         has_generation=True,
         returns_deleted=True,
     ),
-    _stored("storage", "csidrivers", stored_kinds.CSIDriver, **_STORAGE),
-    _stored("storage", "csistoragecapacities", stored_kinds.CSIStorageCapacity, conditional=True),
-    _stored("storage", "volumeattachments", stored_kinds.VolumeAttachment, **_STORAGE),
-    _stored(
+    _stored_kind_entry("storage", "csidrivers", stored_kinds.CSIDriver, **_STORAGE_KIND_OPTIONS),
+    _stored_kind_entry(
+        "storage", "csistoragecapacities", stored_kinds.CSIStorageCapacity, conditional=True
+    ),
+    _stored_kind_entry(
+        "storage", "volumeattachments", stored_kinds.VolumeAttachment, **_STORAGE_KIND_OPTIONS
+    ),
+    _stored_kind_entry(
         "storage",
         "volumeattributesclasses",
         stored_kinds.VolumeAttributesClass,
         "vac",
         returns_deleted=True,
     ),
-    _stored("networking", "servicecidrs", stored_kinds.ServiceCIDR),
-    _stored(
+    _stored_kind_entry("networking", "servicecidrs", stored_kinds.ServiceCIDR),
+    _stored_kind_entry(
         "certificates",
         "certificatesigningrequests",
         stored_kinds.CertificateSigningRequest,
         "csr",
         subresources="status approval",
-        validate_name=path_segment_name,
+        validate_name=path_segment_name_error,
     ),
-    _stored(
+    _stored_kind_entry(
         "admissionregistration",
         "validatingadmissionpolicies",
         stored_kinds.ValidatingAdmissionPolicy,
-        **_POLICY,
+        **_POLICY_KIND_OPTIONS,
     ),
-    _stored(
+    _stored_kind_entry(
         "admissionregistration",
         "validatingadmissionpolicybindings",
         stored_kinds.ValidatingAdmissionPolicyBinding,
-        **_POLICY,
+        **_POLICY_KIND_OPTIONS,
     ),
-    _stored(
+    _stored_kind_entry(
         "apiregistration",
         "apiservices",
         stored_kinds.APIService,
-        validate_name=path_segment_name,
+        validate_name=path_segment_name_error,
         conditional=True,
     ),
-    _stored("flowcontrol.apiserver", "flowschemas", stored_kinds.FlowSchema, **_POLICY),
-    _stored(
+    _stored_kind_entry(
+        "flowcontrol.apiserver", "flowschemas", stored_kinds.FlowSchema, **_POLICY_KIND_OPTIONS
+    ),
+    _stored_kind_entry(
         "flowcontrol.apiserver",
         "prioritylevelconfigurations",
         stored_kinds.PriorityLevelConfiguration,
-        **_POLICY,
+        **_POLICY_KIND_OPTIONS,
     ),
 )
 
-CARRIED = (
-    row(
+STORE_ONLY_KINDS = (
+    define_kind(
         "",
         "endpoints",
         endpoints.Endpoints,
         "ep",
         subresources="",
-        defaults=endpoints.with_protocols,
-        validate=endpoints.endpoints,
+        defaults=endpoints.set_endpoints_defaults,
+        validate=endpoints.validate_endpoints,
         made_by_update=True,
     ),
-    row(
+    define_kind(
         "",
         "replicationcontrollers",
         ReplicationController,
         "rc",
         subresources="status scale",
-        defaults=defaults.replication_controller,
-        validate=workload_validation.replication_controller,
-        validate_status=workload_validation.replica_set_status,
+        defaults=defaults.set_replication_controller_defaults,
+        validate=workload_validation.validate_replication_controller,
+        validate_status=workload_validation.validate_replica_set_status,
         has_generation=True,
         orphans=True,
     ),
-    row(
+    define_kind(
         "storage.k8s.io",
         "csinodes",
         CSINode,
@@ -135,13 +143,13 @@ CARRIED = (
         namespaced=False,
         conditional=True,
     ),
-    row(
+    define_kind(
         "node.k8s.io",
         "runtimeclasses",
         runtime_class.RuntimeClass,
         subresources="",
         gone="node.k8s.io/v1beta1",
-        validate=runtime_class.runtime_class,
+        validate=runtime_class.validate_runtime_class,
         immutable="handler",
         acted_on=True,
         namespaced=False,
@@ -149,76 +157,76 @@ CARRIED = (
         made_by_update=True,
     ),
     *(
-        row(
-            access.GROUP,
+        define_kind(
+            rbac.RBAC_GROUP,
             f"{cls.kind.lower()}s",
             cls,
             subresources="",
-            gone=f"{access.GROUP}/v1alpha1 {access.GROUP}/v1beta1",
-            validate=access.role,
-            validate_name=path_segment_name,
-            namespaced=cls is access.Role,
+            gone=f"{rbac.RBAC_GROUP}/v1alpha1 {rbac.RBAC_GROUP}/v1beta1",
+            validate=rbac.validate_role,
+            validate_name=path_segment_name_error,
+            namespaced=cls is rbac.Role,
             made_by_update=True,
         )
-        for cls in (access.Role, access.ClusterRole)
+        for cls in (rbac.Role, rbac.ClusterRole)
     ),
     *(
-        row(
-            access.GROUP,
+        define_kind(
+            rbac.RBAC_GROUP,
             f"{cls.kind.lower()}s",
             cls,
             subresources="",
-            gone=f"{access.GROUP}/v1alpha1 {access.GROUP}/v1beta1",
-            defaults=access.bound,
-            validate=access.binding,
-            validate_change=access.binding_change,
-            validate_name=path_segment_name,
-            namespaced=cls is access.RoleBinding,
+            gone=f"{rbac.RBAC_GROUP}/v1alpha1 {rbac.RBAC_GROUP}/v1beta1",
+            defaults=rbac.set_binding_defaults,
+            validate=rbac.validate_role_binding,
+            validate_change=rbac.validate_role_binding_update,
+            validate_name=path_segment_name_error,
+            namespaced=cls is rbac.RoleBinding,
             made_by_update=True,
         )
-        for cls in (access.RoleBinding, access.ClusterRoleBinding)
+        for cls in (rbac.RoleBinding, rbac.ClusterRoleBinding)
     ),
-    row(
+    define_kind(
         "networking.k8s.io",
         "networkpolicies",
         network_policy.NetworkPolicy,
         "netpol",
         subresources="",
         gone="extensions/v1beta1",
-        defaults=network_policy.with_directions,
-        validate=network_policy.network_policy,
+        defaults=network_policy.set_network_policy_defaults,
+        validate=network_policy.validate_network_policy,
         acted_on=True,
         has_generation=True,
     ),
-    row(
+    define_kind(
         "networking.k8s.io",
         "ingressclasses",
         network_policy.IngressClass,
         subresources="",
         gone="networking.k8s.io/v1beta1",
-        defaults=defaults.ingress_class,
-        validate=network_policy.ingress_class,
-        validate_change=network_policy.ingress_class_change,
+        defaults=defaults.set_ingress_class_defaults,
+        validate=network_policy.validate_ingress_class,
+        validate_change=network_policy.validate_ingress_class_update,
         namespaced=False,
         has_generation=True,
     ),
     *(
-        row(
-            devices.GROUP,
+        define_kind(
+            devices.DRA_GROUP,
             plural,
             cls,
             subresources="status" * (cls is devices.ResourceClaim),
-            defaults=devices.with_request_defaults,
+            defaults=devices.set_dra_defaults,
             validate=validate,
-            validate_change=stored_kinds.stored_object_change,
+            validate_change=stored_kinds.validate_stored_kind_update,
             immutable="spec" * (cls.kind in devices.CLAIM_KINDS),
             namespaced=cls.kind in devices.CLAIM_KINDS,
             has_generation=cls.kind not in devices.CLAIM_KINDS,
             acted_on=True,
             returns_deleted=True,
         )
-        for plural, cls, validate in _DEVICE_ROWS
+        for plural, cls, validate in _DRA_KIND_ENTRIES
     ),
-    *_STORED,
+    *_STORED_KIND_ENTRIES,
 )
 """One table entry per kind."""

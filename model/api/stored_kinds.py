@@ -12,10 +12,15 @@ from ipaddress import ip_network
 from typing import Any, ClassVar
 
 from wavetank.model.api.causes import INVALID, REQUIRED, Cause
-from wavetank.model.api.codec import filled
-from wavetank.model.api.json_mapping import NOTHING, Json, Rest
-from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.untyped_fields import completed, text_of, with_defaults, within
+from wavetank.model.api.codec import with_explicit_defaults
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, UntypedFields
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.untyped_fields import (
+    nested_object,
+    string_field,
+    with_missing_defaults,
+    with_struct_defaults,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
@@ -28,8 +33,8 @@ class CSIDriver:
     kind: ClassVar[str] = "CSIDriver"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -39,7 +44,7 @@ class CSIStorageCapacity:
     kind: ClassVar[str] = "CSIStorageCapacity"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -49,9 +54,9 @@ class VolumeAttachment:
     kind: ClassVar[str] = "VolumeAttachment"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread(FrozenMap({"attached": False}))
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct(FrozenMap({"attached": False}))
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -61,7 +66,7 @@ class VolumeAttributesClass:
     kind: ClassVar[str] = "VolumeAttributesClass"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -71,9 +76,9 @@ class ServiceCIDR:
     kind: ClassVar[str] = "ServiceCIDR"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -83,9 +88,9 @@ class CertificateSigningRequest:
     kind: ClassVar[str] = "CertificateSigningRequest"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -95,9 +100,9 @@ class ValidatingAdmissionPolicy:
     kind: ClassVar[str] = "ValidatingAdmissionPolicy"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -107,8 +112,8 @@ class ValidatingAdmissionPolicyBinding:
     kind: ClassVar[str] = "ValidatingAdmissionPolicyBinding"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -118,9 +123,9 @@ class APIService:
     kind: ClassVar[str] = "APIService"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -130,7 +135,7 @@ class StoredPodTemplate:
     kind: ClassVar[str] = "PodTemplate"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -142,9 +147,9 @@ class FlowSchema:
     kind: ClassVar[str] = "FlowSchema"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -154,14 +159,14 @@ class PriorityLevelConfiguration:
     kind: ClassVar[str] = "PriorityLevelConfiguration"
 
     metadata: ObjectMeta
-    spec: Unread = Unread()
-    status: Unread = Unread()
-    rest: Rest = NOTHING
+    spec: UntypedStruct = UntypedStruct()
+    status: UntypedStruct = UntypedStruct()
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 NAMESPACED_STORED_KINDS = (CSIStorageCapacity.kind, StoredPodTemplate.kind)
 
-_SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, Json]]] = {
+_SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, FrozenJson]]] = {
     CSIDriver.kind: (
         "storage",
         {
@@ -182,7 +187,7 @@ _SPEC_DEFAULTS: Mapping[str, tuple[str, Mapping[str, Json]]] = {
 }
 """For each kind whose spec has defaults: its group in the schema tables, and the top-level ones."""
 
-_REQUIRED: Mapping[str, tuple[str, ...]] = {
+_REQUIRED_FIELDS_BY_KIND: Mapping[str, tuple[str, ...]] = {
     CSIStorageCapacity.kind: ("storageClassName",),
     VolumeAttachment.kind: ("spec.attacher", "spec.source", "spec.nodeName"),
     VolumeAttributesClass.kind: ("driverName", "parameters"),
@@ -196,7 +201,7 @@ _REQUIRED: Mapping[str, tuple[str, ...]] = {
     PriorityLevelConfiguration.kind: ("spec.type",),
 }
 
-_IMMUTABLE: Mapping[str, tuple[str, ...]] = {
+_IMMUTABLE_FIELDS_BY_KIND: Mapping[str, tuple[str, ...]] = {
     CSIDriver.kind: ("spec.attachRequired", "spec.volumeLifecycleModes"),
     CSIStorageCapacity.kind: ("nodeTopology", "storageClassName"),
     "IPAddress": ("spec.parentRef",),
@@ -206,32 +211,38 @@ _IMMUTABLE: Mapping[str, tuple[str, ...]] = {
 }
 
 
-def _value_at(obj: Any, path: str) -> Json:
+def _value_at_path(obj: Any, path: str) -> FrozenJson:
     *parents, last = path.split(".")
     if parents[:1] == ["spec"]:
-        return within(obj.spec.rest, *parents[1:]).get(last)
-    return within(obj.rest, *parents).get(last)
+        return nested_object(obj.spec.rest, *parents[1:]).get(last)
+    return nested_object(obj.rest, *parents).get(last)
 
 
 def with_spec_defaults(obj: Any) -> Any:
     """Apply the defaults of the object's spec and of the structs inside it."""
-    if isinstance(obj, StoredPodTemplate) and (template := within(obj.rest, "template")):
-        template = completed(template, {"metadata": NOTHING})  # as it is served
+    if isinstance(obj, StoredPodTemplate) and (template := nested_object(obj.rest, "template")):
+        template = with_missing_defaults(
+            template, {"metadata": NO_UNTYPED_FIELDS}
+        )  # as it is served
         obj = evolve(obj, rest=obj.rest.set("template", template))
     if obj.kind not in _SPEC_DEFAULTS:
-        return filled(obj)
+        return with_explicit_defaults(obj)
     group, defaults = _SPEC_DEFAULTS[obj.kind]
-    rest = completed(with_defaults(obj.spec.rest, f"{group}/v1/{obj.kind}Spec"), defaults)
-    return filled(obj if rest == obj.spec.rest else evolve(obj, spec=Unread(rest)))
+    rest = with_missing_defaults(
+        with_struct_defaults(obj.spec.rest, f"{group}/v1/{obj.kind}Spec"), defaults
+    )
+    return with_explicit_defaults(
+        obj if rest == obj.spec.rest else evolve(obj, spec=UntypedStruct(rest))
+    )
 
 
-def stored_object(obj: Any) -> Iterator[Cause]:
+def validate_stored_kind(obj: Any) -> Iterator[Cause]:
     """Validate the required fields, an APIService's name and a ServiceCIDR's ranges."""
-    for path in _REQUIRED.get(obj.kind, ()):
-        if not _value_at(obj, path):
+    for path in _REQUIRED_FIELDS_BY_KIND.get(obj.kind, ()):
+        if not _value_at_path(obj, path):
             yield Cause(path, REQUIRED, "the field is missing")
     if isinstance(obj, APIService):
-        name = f"{text_of(obj.spec.rest, 'version')}.{text_of(obj.spec.rest, 'group')}"
+        name = f"{string_field(obj.spec.rest, 'version')}.{string_field(obj.spec.rest, 'group')}"
         if obj.metadata.name != name:
             yield Cause("metadata.name", INVALID, f'must be `spec.version+"."+spec.group`: {name}')
     if isinstance(obj, ServiceCIDR):
@@ -251,16 +262,18 @@ def _is_cidr(text: str) -> bool:
     return "/" in text
 
 
-def stored_object_change(old: Any, new: Any) -> Iterator[Cause]:
+def validate_stored_kind_update(old: Any, new: Any) -> Iterator[Cause]:
     """Reject changes to immutable fields."""
-    for path in _IMMUTABLE.get(old.kind, ()):
-        if _value_at(old, path) != _value_at(new, path):
+    for path in _IMMUTABLE_FIELDS_BY_KIND.get(old.kind, ()):
+        if _value_at_path(old, path) != _value_at_path(new, path):
             yield Cause(path, INVALID, "field is immutable")
     if isinstance(old, ServiceCIDR):
-        yield from _cidrs_change(*(_value_at(each, "spec.cidrs") or () for each in (old, new)))
+        yield from _validate_service_cidr_update(
+            *(_value_at_path(each, "spec.cidrs") or () for each in (old, new))
+        )
 
 
-def _cidrs_change(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Cause]:
+def _validate_service_cidr_update(old: tuple[str, ...], new: tuple[str, ...]) -> Iterator[Cause]:
     """Validate that a ServiceCIDR keeps its ranges. It may get one for the other IP family."""
     if len(new) < len(old):
         yield Cause("spec.cidrs", INVALID, "field is immutable")

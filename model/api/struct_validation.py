@@ -12,29 +12,40 @@ import re
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_SUPPORTED, REQUIRED, Cause, join
-from wavetank.model.api.json_mapping import ABSENT, Json, Rest
-from wavetank.model.api.label_validation import key_is_good, labels_are_good, requirements_are_good
+from wavetank.model.api.causes import (
+    FORBIDDEN,
+    INVALID,
+    NOT_SUPPORTED,
+    REQUIRED,
+    Cause,
+    join_field_path,
+)
+from wavetank.model.api.json_mapping import ABSENT, FrozenJson, UntypedFields
+from wavetank.model.api.label_validation import (
+    validate_label_key,
+    validate_labels,
+    validate_selector_requirements,
+)
 from wavetank.model.api.name_formats import (
-    not_a_config_key,
-    not_a_label,
-    not_a_path_inside,
-    not_a_port_name,
-    not_a_qualified_name,
-    not_a_subdomain,
-    not_a_variable,
-    not_an_address,
+    config_key_error,
+    dns_label_error,
+    dns_subdomain_error,
+    env_var_name_error,
+    ip_address_error,
+    port_name_error,
+    qualified_name_error,
+    relative_path_error,
 )
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.selectors import Requirement
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
 
 Causes = Iterator[Cause]
-StructRule: TypeAlias = Callable[[Rest, str], Causes]
+StructValidator: TypeAlias = Callable[[UntypedFields, str], Causes]
 
-MISSING = "the field is missing"
-_TOLD_OTHERWISE = (
+MISSING_FIELD_MESSAGE = "the field is missing"
+_SKIP_REQUIRED_CHECK = (
     "core/v1/ServiceAccountTokenProjection",
     "batch/v1/PodFailurePolicyOnExitCodesRequirement",
     "core/v1/PodSchedulingGate",
@@ -42,110 +53,114 @@ _TOLD_OTHERWISE = (
 )
 
 
-def carried_is_good(carried: Rest, struct: str, path: str) -> Causes:
+def validate_untyped_fields(carried: UntypedFields, struct: str, path: str) -> Causes:
     """Validate the uninterpreted fields of a ``struct`` object, including nested structs."""
-    fields = openapi.struct(struct)
+    fields = openapi.struct_fields(struct)
     for key, value in carried.items():
         field = fields.get(key)
         if field is None or value is None or value is ABSENT:
             continue
-        at = join(path, key)
+        at = join_field_path(path, key)
         if field.values and isinstance(value, str) and value not in field.values:
             yield Cause(at, NOT_SUPPORTED, f"expected one of {', '.join(field.values)}: {value!r}")
-        yield from _inside(value, field.type, at)
+        yield from _validate_nested_structs(value, field.type, at)
 
 
-def _inside(value: Json, type: str, path: str) -> Causes:
+def _validate_nested_structs(value: FrozenJson, type: str, path: str) -> Causes:
     if type.startswith("[]"):
         for number, item in enumerate(value if isinstance(value, tuple) else ()):
-            yield from _inside(item, type[2:], f"{path}[{number}]")
+            yield from _validate_nested_structs(item, type[2:], f"{path}[{number}]")
     elif "/" in type and not type.startswith("{}") and isinstance(value, FrozenMap):
-        yield from struct_is_good(value, type, path)
+        yield from validate_struct(value, type, path)
 
 
-def struct_is_good(value: Rest, struct: str, path: str) -> Causes:
+def validate_struct(value: UntypedFields, struct: str, path: str) -> Causes:
     """Validate one uninterpreted struct, recursively."""
     if struct.endswith("SelectorRequirement"):
         requirement = Requirement(
-            text_of(value, "key"), text_of(value, "operator"), value.get("values") or ()
+            string_field(value, "key"), string_field(value, "operator"), value.get("values") or ()
         )
-        causes = requirements_are_good((requirement,), "", numbers=struct.startswith("core"))
+        causes = validate_selector_requirements(
+            (requirement,), "", numbers=struct.startswith("core")
+        )
         for cause in causes:
             yield Cause(cause.field.replace("[0]", path, 1), cause.reason, cause.message)
         return
-    for key, field in openapi.struct(struct).items():
+    for key, field in openapi.struct_fields(struct).items():
         if (
             field.required
             and field.type == "string"
             and key != "value"
             and not value.get(key)
-            and struct not in _TOLD_OTHERWISE
+            and struct not in _SKIP_REQUIRED_CHECK
         ):
-            yield Cause(join(path, key), REQUIRED, MISSING)
-    rule = RULES.get(struct)
+            yield Cause(join_field_path(path, key), REQUIRED, MISSING_FIELD_MESSAGE)
+    rule = STRUCT_VALIDATORS.get(struct)
     if rule is not None:
         yield from rule(value, path)
-    yield from carried_is_good(value, struct, path)
+    yield from validate_untyped_fields(value, struct, path)
 
 
 # -- rules shared by several structs --------------------------------------------------------------
 
 
-def _named(key: str, wrong: Callable[[str], str | None], *, needed: bool = False) -> StructRule:
+def _format_validator(
+    key: str, wrong: Callable[[str], str | None], *, needed: bool = False
+) -> StructValidator:
     """Return a rule for a string field's format. With ``needed``, the field is always required."""
 
-    def rule(value: Rest, path: str) -> Causes:
-        text = text_of(value, key)
+    def rule(value: UntypedFields, path: str) -> Causes:
+        text = string_field(value, key)
         if not text:
             if needed:
-                yield Cause(join(path, key), REQUIRED, MISSING)
+                yield Cause(join_field_path(path, key), REQUIRED, MISSING_FIELD_MESSAGE)
         elif (why := wrong(text)) is not None:
-            yield Cause(join(path, key), INVALID, f"{text!r}: {why}")
+            yield Cause(join_field_path(path, key), INVALID, f"{text!r}: {why}")
 
     return rule
 
 
-def _between(least: int, most: int, *keys: str) -> StructRule:
+def _range_validator(least: int, most: int, *keys: str) -> StructValidator:
     """Return a rule that these integer fields, if set, are within inclusive bounds."""
 
-    def rule(value: Rest, path: str) -> Causes:
+    def rule(value: UntypedFields, path: str) -> Causes:
         for key in keys:
             number = value.get(key)
             if isinstance(number, int) and not least <= number <= most:
                 what = f"expected {least} to {most}, found {number}"
-                yield Cause(join(path, key), INVALID, what)
+                yield Cause(join_field_path(path, key), INVALID, what)
 
     return rule
 
 
-def _all(*rules: StructRule) -> StructRule:
-    def every(value: Rest, path: str) -> Causes:
+def _combine_validators(*rules: StructValidator) -> StructValidator:
+    def every(value: UntypedFields, path: str) -> Causes:
         for rule in rules:
             yield from rule(value, path)
 
     return every
 
 
-def port_or_name(port: Any, path: str) -> Causes:
+def validate_port_num_or_name(port: Any, path: str) -> Causes:
     """Validate a port given as a number or as the name of a container port."""
     if isinstance(port, str):
-        if (why := not_a_port_name(port)) is not None:
+        if (why := port_name_error(port)) is not None:
             yield Cause(path, INVALID, f"{port!r}: {why}")
     elif not 1 <= (port or 0) <= 65535:
         yield Cause(path, INVALID, f"expected a port between 1 and 65535, found {port}")
 
 
-def _with_port(value: Rest, path: str) -> Causes:
-    yield from port_or_name(value.get("port"), f"{path}.port")
+def _validate_port_field(value: UntypedFields, path: str) -> Causes:
+    yield from validate_port_num_or_name(value.get("port"), f"{path}.port")
 
 
-HANDLERS = ("exec", "httpGet", "tcpSocket", "grpc", "sleep")
+HANDLER_TYPES = ("exec", "httpGet", "tcpSocket", "grpc", "sleep")
 """The handler types of probes and lifecycle hooks."""
 
 
-def one_handler(value: Rest, path: str) -> Causes:
+def validate_single_handler(value: UntypedFields, path: str) -> Causes:
     """Validate that a probe or a lifecycle hook has exactly one handler."""
-    given = [key for key in HANDLERS if value.get(key) is not None]
+    given = [key for key in HANDLER_TYPES if value.get(key) is not None]
     if not given:
         yield Cause(path, REQUIRED, "must specify a handler type")
     for handler in given[1:]:
@@ -155,24 +170,28 @@ def one_handler(value: Rest, path: str) -> Causes:
 # -- rules for individual structs -----------------------------------------------------------------
 
 
-def _command(value: Rest, path: str) -> Causes:
+def _validate_exec_action(value: UntypedFields, path: str) -> Causes:
     if not value.get("command"):
-        yield Cause(f"{path}.command", REQUIRED, MISSING)
+        yield Cause(f"{path}.command", REQUIRED, MISSING_FIELD_MESSAGE)
 
 
-_BY_FIELD = ("name", "namespace", "uid")
-_IN_VARIABLES = (
-    *(f"metadata.{name}" for name in _BY_FIELD),
+_DOWNWARD_METADATA_FIELDS = ("name", "namespace", "uid")
+_ENV_DOWNWARD_PATHS = (
+    *(f"metadata.{name}" for name in _DOWNWARD_METADATA_FIELDS),
     *("spec.nodeName", "spec.serviceAccountName"),
     *("status.hostIP", "status.hostIPs", "status.podIP", "status.podIPs"),
 )
-_IN_FILES = (*(f"metadata.{name}" for name in _BY_FIELD), "metadata.labels", "metadata.annotations")
-_AMOUNTS = ("cpu", "memory", "ephemeral-storage")
+_VOLUME_DOWNWARD_PATHS = (
+    *(f"metadata.{name}" for name in _DOWNWARD_METADATA_FIELDS),
+    "metadata.labels",
+    "metadata.annotations",
+)
+_DOWNWARD_RESOURCES = ("cpu", "memory", "ephemeral-storage")
 
 
-def _field_of_pod(field_ref: Rest, known: tuple[str, ...], path: str) -> Causes:
+def _validate_field_ref(field_ref: UntypedFields, known: tuple[str, ...], path: str) -> Causes:
     """Validate a downward API fieldRef, which may also select one label or annotation by key."""
-    text = text_of(field_ref, "fieldPath")
+    text = string_field(field_ref, "fieldPath")
     name, bracket, key = text.partition("[")
     if not text:
         return
@@ -183,18 +202,20 @@ def _field_of_pod(field_ref: Rest, known: tuple[str, ...], path: str) -> Causes:
         key = key[1:-2]
         if name not in ("metadata.labels", "metadata.annotations"):
             yield Cause(path, INVALID, f"{name} does not support subscript")
-        elif (why := not_a_qualified_name(key.lower())) is not None:
+        elif (why := qualified_name_error(key.lower())) is not None:
             yield Cause(path, INVALID, f"{key!r}: {why}")
     elif text not in known:
-        supported = text in (*_IN_VARIABLES, *_IN_FILES)
+        supported = text in (*_ENV_DOWNWARD_PATHS, *_VOLUME_DOWNWARD_PATHS)
         what = f"expected one of {', '.join(known)}, found {text!r}"
         yield Cause(f"{path}.fieldPath", NOT_SUPPORTED if supported else INVALID, what)
 
 
-def _amount(selector: Rest, path: str) -> Causes:
-    resource = text_of(selector, "resource")
+def _validate_resource_field_ref(selector: UntypedFields, path: str) -> Causes:
+    resource = string_field(selector, "resource")
     kind, _, name = resource.partition(".")
-    is_known = kind in ("limits", "requests") and (name in _AMOUNTS or name[:10] == "hugepages-")
+    is_known = kind in ("limits", "requests") and (
+        name in _DOWNWARD_RESOURCES or name[:10] == "hugepages-"
+    )
     if resource and not is_known:
         yield Cause(
             f"{path}.resource",
@@ -203,69 +224,73 @@ def _amount(selector: Rest, path: str) -> Causes:
         )
 
 
-def _variable(value: Rest, path: str) -> Causes:
+def _validate_env_var(value: UntypedFields, path: str) -> Causes:
     """Validate an environment variable, which has either a value or exactly one value source."""
-    name, source = text_of(value, "name"), value.get("valueFrom")
-    if name and (why := not_a_variable(name)) is not None:
+    name, source = string_field(value, "name"), value.get("valueFrom")
+    if name and (why := env_var_name_error(name)) is not None:
         yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
     if not isinstance(source, FrozenMap):
         return
     at = f"{path}.valueFrom"
-    yield from _field_of_pod(within(source, "fieldRef"), _IN_VARIABLES, f"{at}.fieldRef")
+    yield from _validate_field_ref(
+        nested_object(source, "fieldRef"), _ENV_DOWNWARD_PATHS, f"{at}.fieldRef"
+    )
     if not source:
         what = "must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`..."
         yield Cause(at, INVALID, what)
-    elif text_of(value, "value"):
+    elif string_field(value, "value"):
         yield Cause(at, INVALID, "may not be specified when `value` is not empty")
     elif len(source) > 1:
         yield Cause(at, INVALID, "may not have more than one field specified at a time")
 
 
-def _variables_from(value: Rest, path: str) -> Causes:
+def _validate_env_from(value: UntypedFields, path: str) -> Causes:
     sources = sum(value.get(key) is not None for key in ("configMapRef", "secretRef"))
     if sources != 1:  # reported at the path of the list
         what = "expected one of: `configMapRef` or `secretRef`"
         yield Cause(path.rpartition("[")[0], INVALID, what)
 
 
-def _file_about_pod(value: Rest, path: str) -> Causes:
+def _validate_downward_api_file(value: UntypedFields, path: str) -> Causes:
     """Validate a downward API file (``validateDownwardAPIVolumeFile``).
 
     Like Kubernetes, this reports causes at the path of the volume source, not of the file.
     """
     path = path.rpartition(".items[")[0]
-    yield from _inside_volume(value, path)
+    yield from _validate_file_path_and_mode(value, path)
     if value.get("fieldRef") is None and value.get("resourceFieldRef") is None:
         yield Cause(path, REQUIRED, "one of fieldRef and resourceFieldRef is required")
-    yield from _field_of_pod(within(value, "fieldRef"), _IN_FILES, f"{path}.fieldRef")
+    yield from _validate_field_ref(
+        nested_object(value, "fieldRef"), _VOLUME_DOWNWARD_PATHS, f"{path}.fieldRef"
+    )
 
 
-def _inside_volume(value: Rest, path: str) -> Causes:
+def _validate_file_path_and_mode(value: UntypedFields, path: str) -> Causes:
     """Validate the path and the mode of a file in a volume."""
-    yield from _named("path", not_a_path_inside)(value, path)
-    yield from _between(0, 0o777, "mode")(value, path)
+    yield from _format_validator("path", relative_path_error)(value, path)
+    yield from _range_validator(0, 0o777, "mode")(value, path)
 
 
-_HOST_PATHS = ("DirectoryOrCreate", "Directory", "FileOrCreate", "File")
-_HOST_DEVICES = ("Socket", "CharDevice", "BlockDevice")
+_HOST_PATH_FILE_TYPES = ("DirectoryOrCreate", "Directory", "FileOrCreate", "File")
+_HOST_PATH_DEVICE_TYPES = ("Socket", "CharDevice", "BlockDevice")
 
 
-def _host_path(value: Rest, path: str) -> Causes:
-    if ".." in text_of(value, "path").split("/"):
+def _validate_host_path(value: UntypedFields, path: str) -> Causes:
+    if ".." in string_field(value, "path").split("/"):
         yield Cause(f"{path}.path", INVALID, "must not contain '..'")
-    type, known = text_of(value, "type"), (*_HOST_PATHS, *_HOST_DEVICES)
+    type, known = string_field(value, "type"), (*_HOST_PATH_FILE_TYPES, *_HOST_PATH_DEVICE_TYPES)
     if type and type not in known:
         yield Cause(f"{path}.type", NOT_SUPPORTED, f"expected one of {', '.join(known)}: {type!r}")
 
 
-def _nfs(value: Rest, path: str) -> Causes:
-    place = text_of(value, "path")
+def _validate_nfs_source(value: UntypedFields, path: str) -> Causes:
+    place = string_field(value, "path")
     if place and not place.startswith("/"):
         yield Cause(f"{path}.path", INVALID, "must be an absolute path")
 
 
-def _seccomp(value: Rest, path: str) -> Causes:
-    type, profile = text_of(value, "type"), value.get("localhostProfile")
+def _validate_seccomp_profile(value: UntypedFields, path: str) -> Causes:
+    type, profile = string_field(value, "type"), value.get("localhostProfile")
     known = ("Localhost", "RuntimeDefault", "Unconfined")
     if type and type not in known:
         yield Cause(f"{path}.type", NOT_SUPPORTED, f"expected one of {', '.join(known)}: {type!r}")
@@ -275,132 +300,155 @@ def _seccomp(value: Rest, path: str) -> Causes:
         yield Cause(f"{path}.localhostProfile", INVALID, "can only be set when type is Localhost")
 
 
-def _host_alias(value: Rest, path: str) -> Causes:
-    yield from _named("ip", not_an_address)(value, path)
+def _validate_host_alias(value: UntypedFields, path: str) -> Causes:
+    yield from _format_validator("ip", ip_address_error)(value, path)
     for name in value.get("hostnames") or ():
-        if (why := not_a_subdomain(str(name))) is not None:
+        if (why := dns_subdomain_error(str(name))) is not None:
             yield Cause(f"{path}.hostnames", INVALID, f"{name!r}: {why}")
 
 
-def _dns(value: Rest, path: str) -> Causes:
+def _validate_dns_config(value: UntypedFields, path: str) -> Causes:
     servers = value.get("nameservers") or ()
     if len(servers) > 3:
         yield Cause(f"{path}.nameservers", INVALID, "must not have more than 3 nameservers")
     for number, server in enumerate(servers):
-        if (why := not_an_address(str(server))) is not None:
+        if (why := ip_address_error(str(server))) is not None:
             yield Cause(f"{path}.nameservers[{number}]", INVALID, f"{server!r}: {why}")
     for number, option in enumerate(value.get("options") or ()):
-        if isinstance(option, FrozenMap) and not text_of(option, "name"):
+        if isinstance(option, FrozenMap) and not string_field(option, "name"):
             yield Cause(f"{path}.options[{number}]", REQUIRED, "must not be empty")
 
 
-def _allowed(value: Rest, path: str) -> Causes:
+def _validate_security_context(value: UntypedFields, path: str) -> Causes:
     """Validate a container's security context."""
-    yield from _IDS(value, path)
+    yield from _USER_GROUP_ID_VALIDATOR(value, path)
     if value.get("privileged") is True and value.get("allowPrivilegeEscalation") is False:
         what = "cannot set `allowPrivilegeEscalation` to false and `privileged` to true"
         yield Cause(path, INVALID, what)
 
 
-_OWNERS = 2**31 - 1
-_IDS = _between(0, _OWNERS, "runAsUser", "runAsGroup", "fsGroup")
+_MAX_USER_OR_GROUP_ID = 2**31 - 1
+_USER_GROUP_ID_VALIDATOR = _range_validator(
+    0, _MAX_USER_OR_GROUP_ID, "runAsUser", "runAsGroup", "fsGroup"
+)
 
 
-def _projected(value: Rest, path: str) -> Causes:
-    yield from _MODE(value, path)
-    for _, source in items_of(value, "sources"):
+def _validate_projected_volume(value: UntypedFields, path: str) -> Causes:
+    yield from _DEFAULT_MODE_VALIDATOR(value, path)
+    for _, source in enumerate_list_field(value, "sources"):
         token = source.get("serviceAccountToken")
         if token is not None and not token.get("path"):
-            yield Cause(join(path, "path"), REQUIRED, "a serviceAccountToken requires a path")
+            yield Cause(
+                join_field_path(path, "path"), REQUIRED, "a serviceAccountToken requires a path"
+            )
 
 
-_MODE = _between(0, 0o777, "defaultMode")
-_KEY = _named("key", not_a_config_key)
-_NAME = _named("name", lambda name: not_a_subdomain(re.sub("-$", "a", name)), needed=True)
+_DEFAULT_MODE_VALIDATOR = _range_validator(0, 0o777, "defaultMode")
+_CONFIG_KEY_VALIDATOR = _format_validator("key", config_key_error)
+_REFERENCE_NAME_VALIDATOR = _format_validator(
+    "name", lambda name: dns_subdomain_error(re.sub("-$", "a", name)), needed=True
+)
 
 
-def _groups(value: Rest, path: str) -> Causes:
+def _validate_supplemental_groups(value: UntypedFields, path: str) -> Causes:
     for number, group in enumerate(value.get("supplementalGroups") or ()):
-        if not 0 <= group <= _OWNERS:
-            yield Cause(f"{path}.supplementalGroups[{number}]", INVALID, f"expected 0 to {_OWNERS}")
+        if not 0 <= group <= _MAX_USER_OR_GROUP_ID:
+            yield Cause(
+                f"{path}.supplementalGroups[{number}]",
+                INVALID,
+                f"expected 0 to {_MAX_USER_OR_GROUP_ID}",
+            )
 
 
-def _key_of(value: Rest, path: str) -> Causes:
+def _validate_key_selector(value: UntypedFields, path: str) -> Causes:
     """Validate a reference to a key of a named ConfigMap or Secret."""
-    name = text_of(value, "name")
-    if (why := not_a_subdomain(name)) is not None:
+    name = string_field(value, "name")
+    if (why := dns_subdomain_error(name)) is not None:
         yield Cause(f"{path}.name", INVALID, f"{name!r}: {why}")
-    yield from _KEY(value, path)
+    yield from _CONFIG_KEY_VALIDATOR(value, path)
 
 
-def _volume(value: Rest, path: str) -> Causes:
-    yield from _named("name", not_a_label)(value, path)
+def _validate_volume(value: UntypedFields, path: str) -> Causes:
+    yield from _format_validator("name", dns_label_error)(value, path)
     for source in [key for key in value if key != "name"][1:]:
         yield Cause(f"{path}.{source}", FORBIDDEN, "may not specify more than 1 volume type")
 
 
-def _mount(value: Rest, path: str) -> Causes:
+def _validate_volume_mount(value: UntypedFields, path: str) -> Causes:
     list_path, parts = path.rpartition("[")[0], ("subPath", "subPathExpr")
-    given = [key for key in parts if text_of(value, key)]
+    given = [key for key in parts if string_field(value, key)]
     if len(given) > 1:
         what = "subPathExpr and subPath are mutually exclusive"
         yield Cause(f"{path}.subPathExpr", INVALID, what)
     for key in given:
-        yield from _named(key, not_a_path_inside)(value, list_path)
+        yield from _format_validator(key, relative_path_error)(value, list_path)
 
 
-def _startup(value: Rest, path: str) -> Causes:
+def _validate_untyped_probe(value: UntypedFields, path: str) -> Causes:
     """Validate a probe that the model stores uninterpreted, such as a startup probe."""
-    yield from one_handler(value, path)
-    yield from _between(0, _OWNERS, *_TIMES)(value, path)
+    yield from validate_single_handler(value, path)
+    yield from _range_validator(0, _MAX_USER_OR_GROUP_ID, *_PROBE_TIMING_FIELDS)(value, path)
     if value.get("successThreshold", 1) != 1:
         yield Cause(f"{path}.successThreshold", INVALID, "must be 1")
-    yield from _between(1, _OWNERS, "terminationGracePeriodSeconds")(value, path)
+    yield from _range_validator(1, _MAX_USER_OR_GROUP_ID, "terminationGracePeriodSeconds")(
+        value, path
+    )
 
 
-_TIMES = ("initialDelaySeconds", "timeoutSeconds", "periodSeconds", "failureThreshold")
+_PROBE_TIMING_FIELDS = (
+    "initialDelaySeconds",
+    "timeoutSeconds",
+    "periodSeconds",
+    "failureThreshold",
+)
 
 
-RULES: Mapping[str, StructRule] = {
-    "core/v1/Volume": _volume,
-    "core/v1/VolumeMount": _mount,
-    "core/v1/Probe": _startup,
-    "core/v1/EnvVar": _variable,
-    "core/v1/EnvFromSource": _variables_from,
-    "core/v1/ConfigMapKeySelector": _key_of,
-    "core/v1/SecretKeySelector": _key_of,
-    "core/v1/ConfigMapEnvSource": _NAME,
-    "core/v1/SecretEnvSource": _NAME,
-    "core/v1/ResourceFieldSelector": _amount,
-    "core/v1/ExecAction": _command,
-    "core/v1/HTTPGetAction": _with_port,
-    "core/v1/TCPSocketAction": _with_port,
-    "core/v1/GRPCAction": _with_port,
-    "core/v1/LifecycleHandler": one_handler,
-    "core/v1/ConfigMapVolumeSource": _all(_named("name", lambda _: None, needed=True), _MODE),
-    "core/v1/SecretVolumeSource": _all(_named("secretName", lambda _: None, needed=True), _MODE),
-    "core/v1/ProjectedVolumeSource": _projected,
-    "core/v1/DownwardAPIVolumeSource": _MODE,
-    "core/v1/DownwardAPIVolumeFile": _file_about_pod,
-    "core/v1/KeyToPath": _inside_volume,
-    "core/v1/ServiceAccountTokenProjection": _between(600, 2**32, "expirationSeconds"),
-    "core/v1/HostPathVolumeSource": _host_path,
-    "core/v1/NFSVolumeSource": _nfs,
-    "core/v1/SeccompProfile": _seccomp,
-    "core/v1/HostAlias": _host_alias,
-    "core/v1/PodDNSConfig": _dns,
-    "core/v1/SecurityContext": _allowed,
-    "core/v1/PodSecurityContext": _all(_IDS, _groups),
-    "core/v1/SecretProjection": _named("name", lambda _: None, needed=True),
-    "core/v1/ConfigMapProjection": _named("name", lambda _: None, needed=True),
-    "meta/v1/LabelSelector": lambda said, at: labels_are_good(
-        within(said, "matchLabels"), f"{at}.matchLabels"
+STRUCT_VALIDATORS: Mapping[str, StructValidator] = {
+    "core/v1/Volume": _validate_volume,
+    "core/v1/VolumeMount": _validate_volume_mount,
+    "core/v1/Probe": _validate_untyped_probe,
+    "core/v1/EnvVar": _validate_env_var,
+    "core/v1/EnvFromSource": _validate_env_from,
+    "core/v1/ConfigMapKeySelector": _validate_key_selector,
+    "core/v1/SecretKeySelector": _validate_key_selector,
+    "core/v1/ConfigMapEnvSource": _REFERENCE_NAME_VALIDATOR,
+    "core/v1/SecretEnvSource": _REFERENCE_NAME_VALIDATOR,
+    "core/v1/ResourceFieldSelector": _validate_resource_field_ref,
+    "core/v1/ExecAction": _validate_exec_action,
+    "core/v1/HTTPGetAction": _validate_port_field,
+    "core/v1/TCPSocketAction": _validate_port_field,
+    "core/v1/GRPCAction": _validate_port_field,
+    "core/v1/LifecycleHandler": validate_single_handler,
+    "core/v1/ConfigMapVolumeSource": _combine_validators(
+        _format_validator("name", lambda _: None, needed=True), _DEFAULT_MODE_VALIDATOR
     ),
-    "batch/v1/PodFailurePolicyOnPodConditionsPattern": lambda said, at: key_is_good(
-        text_of(said, "type"), f"{at}.type"
+    "core/v1/SecretVolumeSource": _combine_validators(
+        _format_validator("secretName", lambda _: None, needed=True), _DEFAULT_MODE_VALIDATOR
     ),
-    "core/v1/PodReadinessGate": _named("conditionType", not_a_qualified_name),
-    "core/v1/PodResourceClaim": _named("name", not_a_label),
-    "core/v1/ClientIPConfig": _between(1, 86400, "timeoutSeconds"),
+    "core/v1/ProjectedVolumeSource": _validate_projected_volume,
+    "core/v1/DownwardAPIVolumeSource": _DEFAULT_MODE_VALIDATOR,
+    "core/v1/DownwardAPIVolumeFile": _validate_downward_api_file,
+    "core/v1/KeyToPath": _validate_file_path_and_mode,
+    "core/v1/ServiceAccountTokenProjection": _range_validator(600, 2**32, "expirationSeconds"),
+    "core/v1/HostPathVolumeSource": _validate_host_path,
+    "core/v1/NFSVolumeSource": _validate_nfs_source,
+    "core/v1/SeccompProfile": _validate_seccomp_profile,
+    "core/v1/HostAlias": _validate_host_alias,
+    "core/v1/PodDNSConfig": _validate_dns_config,
+    "core/v1/SecurityContext": _validate_security_context,
+    "core/v1/PodSecurityContext": _combine_validators(
+        _USER_GROUP_ID_VALIDATOR, _validate_supplemental_groups
+    ),
+    "core/v1/SecretProjection": _format_validator("name", lambda _: None, needed=True),
+    "core/v1/ConfigMapProjection": _format_validator("name", lambda _: None, needed=True),
+    "meta/v1/LabelSelector": lambda said, at: validate_labels(
+        nested_object(said, "matchLabels"), f"{at}.matchLabels"
+    ),
+    "batch/v1/PodFailurePolicyOnPodConditionsPattern": lambda said, at: validate_label_key(
+        string_field(said, "type"), f"{at}.type"
+    ),
+    "core/v1/PodReadinessGate": _format_validator("conditionType", qualified_name_error),
+    "core/v1/PodResourceClaim": _format_validator("name", dns_label_error),
+    "core/v1/ClientIPConfig": _range_validator(1, 86400, "timeoutSeconds"),
 }
 """Validation rules by struct name, applied in addition to the schema's checks."""

@@ -8,24 +8,24 @@ from __future__ import annotations
 
 import re
 
-_FORM = re.compile(
+_RFC3339_RE = re.compile(
     r"(\d{4})-(\d\d)-(\d\d)[Tt](\d\d):(\d\d):(\d\d)(?:[.,]\d+)?(?:[Zz]|([+-])(\d\d):(\d\d))\Z"
 )
-_RECORDED = "<time>"
+_TIME_PLACEHOLDER = "<time>"
 """The placeholder in recordings for a timestamp that varies between runs. It parses as 0."""
 
 
 def parse_time(text: str) -> int | None:
     """Parse a timestamp into seconds since 1970-01-01T00:00:00Z, or return None if malformed."""
-    if text == _RECORDED:
+    if text == _TIME_PLACEHOLDER:
         return 0
-    found = _FORM.match(text)
+    found = _RFC3339_RE.match(text)
     if found is None:
         return None
     year, month, day, hour, minute, second = (int(part) for part in found.groups()[:6])
     if not (1 <= month <= 12 and 1 <= day <= 31 and hour <= 23 and minute <= 59 and second <= 60):
         return None
-    seconds = _days(year, month, day) * 86400 + hour * 3600 + minute * 60 + second
+    seconds = _days_since_epoch(year, month, day) * 86400 + hour * 3600 + minute * 60 + second
     if found[7] is None:
         return seconds
     offset = int(found[8]) * 3600 + int(found[9]) * 60
@@ -35,12 +35,12 @@ def parse_time(text: str) -> int | None:
 def format_time(seconds: int, *, micro: bool = False) -> str:
     """Format as ``2026-11-28T13:00:00Z``, or with ``micro`` as ``2026-11-28T13:00:00.000000Z``."""
     days, left = divmod(seconds, 86400)
-    year, month, day = _date(days)
+    year, month, day = _date_from_epoch_days(days)
     clock = f"{left // 3600:02}:{left % 3600 // 60:02}:{left % 60:02}"
     return f"{year:04}-{month:02}-{day:02}T{clock}{'.000000' if micro else ''}Z"
 
 
-def _days(year: int, month: int, day: int) -> int:
+def _days_since_epoch(year: int, month: int, day: int) -> int:
     """Return the days from 1970-01-01 to a Gregorian date. The formula starts years in March."""
     year -= month <= 2
     month = (month + 9) % 12
@@ -49,7 +49,7 @@ def _days(year: int, month: int, day: int) -> int:
     )
 
 
-def _date(days: int) -> tuple[int, int, int]:
+def _date_from_epoch_days(days: int) -> tuple[int, int, int]:
     """Return (year, month, day) for a number of days since 1970-01-01."""
     days += 719468
     era, day_of_era = divmod(days, 146097)

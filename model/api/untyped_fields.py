@@ -11,15 +11,15 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import lru_cache
 from typing import TypeAlias
 
-from wavetank.model.api.json_mapping import Json, Rest, thaw
-from wavetank.model.api.quantity import canonical
+from wavetank.model.api.json_mapping import FrozenJson, UntypedFields, thaw
+from wavetank.model.api.quantity import canonical_quantity
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
 
-_MODE: Rest = FrozenMap({"defaultMode": 0o644})
+_FILE_MODE_DEFAULTS: UntypedFields = FrozenMap({"defaultMode": 0o644})
 
 
-def items_of(carried: Rest, key: str) -> Iterator[tuple[int, Rest]]:
+def enumerate_list_field(carried: UntypedFields, key: str) -> Iterator[tuple[int, UntypedFields]]:
     """Yield (index, object) for each object in a list field; yield nothing if there is no list."""
     found = carried.get(key)
     for position, item in enumerate(found if isinstance(found, tuple) else ()):
@@ -27,7 +27,7 @@ def items_of(carried: Rest, key: str) -> Iterator[tuple[int, Rest]]:
             yield position, item
 
 
-def within(carried: Rest, *keys: str) -> Rest:
+def nested_object(carried: UntypedFields, *keys: str) -> UntypedFields:
     """Return the nested object at this path of keys, or an empty object if there is none."""
     for key in keys:
         found = carried.get(key)
@@ -37,70 +37,77 @@ def within(carried: Rest, *keys: str) -> Rest:
     return carried
 
 
-def text_of(carried: Rest, key: str) -> str:
+def string_field(carried: UntypedFields, key: str) -> str:
     """Return the value of a string field, or "" if there is none."""
     found = carried.get(key)
     return found if isinstance(found, str) else ""
 
 
-def completed(said: Rest, defaults: Mapping[str, Json]) -> Rest:
+def with_missing_defaults(said: UntypedFields, defaults: Mapping[str, FrozenJson]) -> UntypedFields:
     """Add defaults for the missing keys. Return the same object if no key is missing."""
     return said.update({key: value for key, value in defaults.items() if key not in said})
 
 
-def _volume(volume: Rest) -> Rest:
+def _set_volume_defaults(volume: UntypedFields) -> UntypedFields:
     """Default a volume without a source to emptyDir."""
     return volume if volume.discard("name") else volume.set("emptyDir", FrozenMap())
 
 
-def _limits(item: Rest) -> Rest:
+def _set_limit_item_defaults(item: UntypedFields) -> UntypedFields:
     """Default a Container LimitRangeItem: default from max, defaultRequest from default or min."""
     if item.get("type") != "Container":
         return item
     for field, sources in (("default", ("max",)), ("defaultRequest", ("default", "min"))):
         for source in sources:
-            amounts = completed(within(item, field), within(item, source))
+            amounts = with_missing_defaults(nested_object(item, field), nested_object(item, source))
             if amounts:
                 item = item.set(field, amounts)
     return item
 
 
-def _device_request(request: Rest) -> Rest:
+def _set_device_request_defaults(request: UntypedFields) -> UntypedFields:
     """Default a request for devices to an exact count of one."""
-    request = completed(request, {"allocationMode": "ExactCount"})
+    request = with_missing_defaults(request, {"allocationMode": "ExactCount"})
     is_uncounted = request["allocationMode"] == "ExactCount" and not request.get("count")
     return request.set("count", 1) if is_uncounted else request
 
 
-def _policy(type: str, value: int) -> Rest:
+def _scaling_policy(type: str, value: int) -> UntypedFields:
     return FrozenMap({"type": type, "value": value, "periodSeconds": 15})
 
 
-_UP: Rest = FrozenMap(
+_DEFAULT_SCALE_UP_RULES: UntypedFields = FrozenMap(
     {
-        "policies": (_policy("Pods", 4), _policy("Percent", 100)),
+        "policies": (_scaling_policy("Pods", 4), _scaling_policy("Percent", 100)),
         "selectPolicy": "Max",
         "stabilizationWindowSeconds": 0,
     }
 )
-_DOWN: Rest = FrozenMap({"policies": (_policy("Percent", 100),), "selectPolicy": "Max"})
+_DEFAULT_SCALE_DOWN_RULES: UntypedFields = FrozenMap(
+    {"policies": (_scaling_policy("Percent", 100),), "selectPolicy": "Max"}
+)
 
 
-def full_behavior(said: Rest) -> Rest:
+def set_hpa_behavior_defaults(said: UntypedFields) -> UntypedFields:
     """Fill in the default scaleUp and scaleDown rules of an autoscaler that sets ``behavior``."""
-    up, down = (within(said, field) for field in ("scaleUp", "scaleDown"))
-    return said.update({"scaleUp": completed(up, _UP), "scaleDown": completed(down, _DOWN)})
+    up, down = (nested_object(said, field) for field in ("scaleUp", "scaleDown"))
+    return said.update(
+        {
+            "scaleUp": with_missing_defaults(up, _DEFAULT_SCALE_UP_RULES),
+            "scaleDown": with_missing_defaults(down, _DEFAULT_SCALE_DOWN_RULES),
+        }
+    )
 
 
-def _debugging(container: Rest) -> Rest:
+def _default_ephemeral_container(container: UntypedFields) -> UntypedFields:
     """Give an ephemeral container the usual image pull and termination message defaults."""
-    _, _, tag = text_of(container, "image").rpartition("/")[2].partition(":")
-    latest = "@" not in text_of(container, "image") and tag in ("", "latest")
+    _, _, tag = string_field(container, "image").rpartition("/")[2].partition(":")
+    latest = "@" not in string_field(container, "image") and tag in ("", "latest")
     pull_policy = FrozenMap({"imagePullPolicy": "Always" if latest else "IfNotPresent"})
-    return completed(container, pull_policy.update(_ENDS))
+    return with_missing_defaults(container, pull_policy.update(_CONTAINER_DEFAULTS))
 
 
-_ENDS: Rest = FrozenMap(
+_CONTAINER_DEFAULTS: UntypedFields = FrozenMap(
     {
         "resources": FrozenMap(),
         "terminationMessagePath": "/dev/termination-log",
@@ -108,7 +115,7 @@ _ENDS: Rest = FrozenMap(
     }
 )
 
-_HOOK: Rest = FrozenMap(
+_WEBHOOK_DEFAULTS: UntypedFields = FrozenMap(
     {
         "failurePolicy": "Fail",
         "matchPolicy": "Equivalent",
@@ -118,15 +125,15 @@ _HOOK: Rest = FrozenMap(
     }
 )
 
-_Defaults: TypeAlias = Rest | Callable[[Rest], Rest]
+_Defaults: TypeAlias = UntypedFields | Callable[[UntypedFields], UntypedFields]
 
-DEFAULTS: Mapping[str, _Defaults] = {
-    "core/v1/Volume": _volume,
-    "core/v1/EphemeralContainer": _debugging,
-    "core/v1/ConfigMapVolumeSource": _MODE,
-    "core/v1/SecretVolumeSource": _MODE,
-    "core/v1/DownwardAPIVolumeSource": _MODE,
-    "core/v1/ProjectedVolumeSource": _MODE,
+STRUCT_DEFAULTS: Mapping[str, _Defaults] = {
+    "core/v1/Volume": _set_volume_defaults,
+    "core/v1/EphemeralContainer": _default_ephemeral_container,
+    "core/v1/ConfigMapVolumeSource": _FILE_MODE_DEFAULTS,
+    "core/v1/SecretVolumeSource": _FILE_MODE_DEFAULTS,
+    "core/v1/DownwardAPIVolumeSource": _FILE_MODE_DEFAULTS,
+    "core/v1/ProjectedVolumeSource": _FILE_MODE_DEFAULTS,
     "core/v1/ServiceAccountTokenProjection": FrozenMap({"expirationSeconds": 3600}),
     "core/v1/HostPathVolumeSource": FrozenMap({"type": ""}),
     "core/v1/ObjectFieldSelector": FrozenMap({"apiVersion": "v1"}),
@@ -148,60 +155,64 @@ DEFAULTS: Mapping[str, _Defaults] = {
             "status": FrozenMap({"phase": "Pending"}),
         }
     ),
-    "autoscaling/v2/HorizontalPodAutoscalerBehavior": full_behavior,
+    "autoscaling/v2/HorizontalPodAutoscalerBehavior": set_hpa_behavior_defaults,
     "core/v1/PersistentVolumeClaimStatus": FrozenMap({"phase": "Pending"}),
-    "core/v1/LoadBalancerIngress": lambda point: completed(
+    "core/v1/LoadBalancerIngress": lambda point: with_missing_defaults(
         point, {"ipMode": "VIP"} if "ip" in point else {}
     ),
     "networking/v1/IngressClassParametersReference": FrozenMap({"scope": "Cluster"}),
-    "core/v1/LimitRangeItem": _limits,
-    "resource/v1/ExactDeviceRequest": _device_request,
-    "resource/v1/DeviceSubRequest": _device_request,
+    "core/v1/LimitRangeItem": _set_limit_item_defaults,
+    "resource/v1/ExactDeviceRequest": _set_device_request_defaults,
+    "resource/v1/DeviceSubRequest": _set_device_request_defaults,
     "resource/v1/DeviceToleration": FrozenMap({"operator": "Equal"}),
     "flowcontrol/v1/LimitedPriorityLevelConfiguration": FrozenMap(
         {"lendablePercent": 0, "nominalConcurrencyShares": 30}
     ),
     "batch/v1/PodFailurePolicyOnPodConditionsPattern": FrozenMap({"status": "True"}),
-    "admissionregistration/v1/ValidatingWebhook": _HOOK,
-    "admissionregistration/v1/MutatingWebhook": _HOOK.set("reinvocationPolicy", "Never"),
+    "admissionregistration/v1/ValidatingWebhook": _WEBHOOK_DEFAULTS,
+    "admissionregistration/v1/MutatingWebhook": _WEBHOOK_DEFAULTS.set(
+        "reinvocationPolicy", "Never"
+    ),
     "admissionregistration/v1/RuleWithOperations": FrozenMap({"scope": "*"}),
     "admissionregistration/v1/ServiceReference": FrozenMap({"port": 443}),
     "admissionregistration/v1/NamedRuleWithOperations": FrozenMap({"scope": "*"}),
-    "admissionregistration/v1/MatchResources": _HOOK.discard("failurePolicy").discard(
+    "admissionregistration/v1/MatchResources": _WEBHOOK_DEFAULTS.discard("failurePolicy").discard(
         "timeoutSeconds"
     ),
     "apiregistration/v1/ServiceReference": FrozenMap({"port": 443}),
 }
 """Defaults by struct: the values of omitted fields, or a function that fills them in."""
 
-_NONE: Rest = FrozenMap()
+_NO_DEFAULTS: UntypedFields = FrozenMap()
 
 
 @lru_cache(maxsize=1024)
-def with_defaults(carried: Rest, struct: str) -> Rest:
+def with_struct_defaults(carried: UntypedFields, struct: str) -> UntypedFields:
     """Apply the defaults of nested structs to the uninterpreted fields of a ``struct`` object."""
-    fields = openapi.struct(struct)
+    fields = openapi.struct_fields(struct)
     for key, item in carried.items():
         if key in fields and (
             isinstance(item, FrozenMap | tuple) or fields[key].type == "quantity"
         ):
-            defaulted = _filled(item, fields[key].type)
+            defaulted = _apply_field_defaults(item, fields[key].type)
             if defaulted is not item:
                 carried = carried.set(key, defaulted)
     return carried
 
 
-def _filled(item: Json, type: str) -> Json:
+def _apply_field_defaults(item: FrozenJson, type: str) -> FrozenJson:
     if type == "quantity":
-        spelled = canonical(thaw(item))
+        spelled = canonical_quantity(thaw(item))
         return spelled if isinstance(spelled, str) and spelled != item else item
     if type == "{}quantity" and isinstance(item, FrozenMap):
-        amounts = FrozenMap({name: _filled(each, "quantity") for name, each in item.items()})
+        amounts = FrozenMap(
+            {name: _apply_field_defaults(each, "quantity") for name, each in item.items()}
+        )
         return item if amounts == item else amounts
     if type.startswith("[]"):
         if not isinstance(item, tuple):
             return item
-        items = tuple(_filled(each, type[2:]) for each in item)
+        items = tuple(_apply_field_defaults(each, type[2:]) for each in item)
         return item if all(a is b for a, b in zip(items, item, strict=True)) else items
     if "/" not in type or type.startswith("{}") or not isinstance(item, FrozenMap):
         return item
@@ -209,6 +220,6 @@ def _filled(item: Json, type: str) -> Json:
     for key, value in item.items():
         if value is None:
             fields = fields.discard(key)
-    fields = with_defaults(fields, type)
-    defaults = DEFAULTS.get(type, _NONE)
-    return defaults(fields) if callable(defaults) else completed(fields, defaults)
+    fields = with_struct_defaults(fields, type)
+    defaults = STRUCT_DEFAULTS.get(type, _NO_DEFAULTS)
+    return defaults(fields) if callable(defaults) else with_missing_defaults(fields, defaults)

@@ -15,17 +15,17 @@ from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.batch import Job
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import decode, encode
-from wavetank.model.api.job_selector import own_selector_is_good
-from wavetank.model.api.json_mapping import Rest, camel
+from wavetank.model.api.job_selector import validate_generated_selector
+from wavetank.model.api.json_mapping import UntypedFields, to_camel_case
 from wavetank.model.api.node import Node
-from wavetank.model.api.placement_validation import toleration_is_good
+from wavetank.model.api.placement_validation import validate_toleration
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.selectors import Toleration, matches
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 
 
-def node_change(old: Node, new: Node) -> Iterator[Cause]:
+def validate_node_update(old: Node, new: Node) -> Iterator[Cause]:
     """Validate a Node update: podCIDRs and providerID can be set once, and externalID is fixed."""
     for key in ("podCIDRs", "providerID"):
         if old.spec.rest.get(key) and old.spec.rest[key] != new.spec.rest.get(key):
@@ -34,16 +34,16 @@ def node_change(old: Node, new: Node) -> Iterator[Cause]:
         yield Cause("spec.externalID", FORBIDDEN, "may not be updated")
 
 
-def job_change(old: Job, new: Job) -> Iterator[Cause]:
+def validate_job_update(old: Job, new: Job) -> Iterator[Cause]:
     """Validate a Job update. The Job must have a selector that matches its template's labels."""
-    yield from own_selector_is_good(new, old)
-    yield from _selects(new)
-    yield from batch_validation.job(new)
-    yield from _selects(new)
-    yield from batch_validation.job_spec_change(old, new)
+    yield from validate_generated_selector(new, old)
+    yield from _validate_job_selector(new)
+    yield from batch_validation.validate_job(new)
+    yield from _validate_job_selector(new)
+    yield from batch_validation.validate_job_spec_update(old, new)
 
 
-def _selects(job: Job) -> Iterator[Cause]:
+def _validate_job_selector(job: Job) -> Iterator[Cause]:
     spec = job.spec
     if spec.selector is None:
         yield Cause("spec.selector", REQUIRED, "the field is missing")
@@ -52,15 +52,15 @@ def _selects(job: Job) -> Iterator[Cause]:
         yield Cause("spec.template.metadata.labels", INVALID, what)
 
 
-def service_change(old: Service, new: Service) -> Iterator[Cause]:
+def validate_service_ips_update(old: Service, new: Service) -> Iterator[Cause]:
     """Validate a Service update: clusterIP requires clusterIPs, and the primary IP stays."""
-    yield from service_validation.service_change(old, new)
+    yield from service_validation.validate_service_update(old, new)
     spec = new.spec
     if "clusterIPs" in old.spec.rest and spec.cluster_ip and not spec.rest.get("clusterIPs"):
         yield Cause("spec.clusterIPs", REQUIRED, "is to be given together with clusterIP")
 
 
-def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
+def validate_pod_update(old: Pod, new: Pod) -> Iterator[Cause]:
     """Validate a Pod update. Few spec fields are mutable, most in one direction only.
 
     An update may change images, correct a negative grace period, shorten the active deadline, add
@@ -71,16 +71,19 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
     for field in ("containers", "init_containers"):
         if len(getattr(old_spec, field)) != len(getattr(spec, field)):
             what = "pod updates may not add or remove containers"
-            yield Cause(f"spec.{camel(field)}", FORBIDDEN, what)
+            yield Cause(f"spec.{to_camel_case(field)}", FORBIDDEN, what)
             return
-    yield from _deadline(old_spec.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
-    if not all(any(_still(each, now) for now in spec.tolerations) for each in old_spec.tolerations):
+    yield from _validate_deadline_update(old_spec.rest.get(_DEADLINE), spec.rest.get(_DEADLINE))
+    if not all(
+        any(_same_toleration(each, now) for now in spec.tolerations)
+        for each in old_spec.tolerations
+    ):
         what = "existing toleration can not be modified except its tolerationSeconds"
         yield Cause("spec.tolerations", FORBIDDEN, what)
 
     elif spec.tolerations != old_spec.tolerations:
         for number, each in enumerate(spec.tolerations):
-            yield from toleration_is_good(each, f"spec.tolerations[{number}]")
+            yield from validate_toleration(each, f"spec.tolerations[{number}]")
     gates = old_spec.rest.get(_GATES) or ()
     for number, gate in enumerate(spec.rest.get(_GATES) or ()):
         if gate not in gates:
@@ -95,17 +98,17 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
         init_containers=_with_images(old_spec.init_containers, spec.init_containers),
         tolerations=spec.tolerations,
         termination_grace_period_seconds=grace,
-        rest=_but(old_spec.rest),
+        rest=_without_mutable_fields(old_spec.rest),
     )
     if gates:
-        yield from _narrowed(old_spec, spec)
+        yield from _validate_gated_pod_update(old_spec, spec)
         allowed = evolve(allowed, node_selector=spec.node_selector)
         before, after = (
             evolve(each.affinity or Affinity(), node_affinity=None) for each in (old_spec, spec)
         )
         if before == after:
             allowed = evolve(allowed, affinity=spec.affinity)
-    if allowed != evolve(spec, rest=_but(spec.rest)):
+    if allowed != evolve(spec, rest=_without_mutable_fields(spec.rest)):
         what = "pod updates may not change fields other than images, and may add tolerations"
         yield Cause("spec", FORBIDDEN, what)
 
@@ -113,7 +116,7 @@ def pod_change(old: Pod, new: Pod) -> Iterator[Cause]:
 _DEADLINE, _GATES = "activeDeadlineSeconds", "schedulingGates"
 
 
-def _narrowed(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
+def _validate_gated_pod_update(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
     """Validate that a gated pod's node selector and node affinity only become stricter."""
     if not old_spec.node_selector.items() <= new_spec.node_selector.items():
         yield Cause("spec.nodeSelector", INVALID, "labels may only be added")
@@ -129,20 +132,20 @@ def _narrowed(old_spec: PodSpec, new_spec: PodSpec) -> Iterator[Cause]:
             yield Cause(f"{at}[{number}]", INVALID, "requirements may only be added")
 
 
-def _but(rest: Rest) -> Rest:
+def _without_mutable_fields(rest: UntypedFields) -> UntypedFields:
     """Return a pod spec's uninterpreted fields without the mutable ones."""
     if _DEADLINE in rest or _GATES in rest:
         return rest.discard(_DEADLINE).discard(_GATES)
     return rest
 
 
-def _deadline(old: int | None, new: int | None) -> Iterator[Cause]:
+def _validate_deadline_update(old: int | None, new: int | None) -> Iterator[Cause]:
     if old is not None and (new is None or new > old):
         what = "must be less than or equal to previous value" if new else "must not be taken away"
         yield Cause(f"spec.{_DEADLINE}", INVALID, what)
 
 
-def _still(old: Toleration, new: Toleration) -> bool:
+def _same_toleration(old: Toleration, new: Toleration) -> bool:
     """Return whether two tolerations are equal apart from tolerationSeconds."""
     return evolve(old, toleration_seconds=new.toleration_seconds, rest=new.rest) == new
 
@@ -157,7 +160,7 @@ def _with_images(old: tuple[Container, ...], new: tuple[Container, ...]) -> tupl
     )
 
 
-def pod_status_change(old: Pod, new: Pod) -> Iterator[Cause]:
+def validate_pod_status_update(old: Pod, new: Pod) -> Iterator[Cause]:
     """Validate a Pod status update: finished containers stay terminated, and qosClass is fixed.
 
     Models ``ValidatePodStatusUpdate`` and ``ValidateContainerStateTransition``. Any phase

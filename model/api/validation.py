@@ -2,8 +2,8 @@
 
 Models ``pkg/apis/*/validation`` and ``ValidateObjectMeta``. By convention, validation runs after
 defaulting and after the object's types have been checked. Each function yields causes, which give
-the field, the reason and the expected value. The kind table names the ``Rule`` functions of each
-kind.
+the field, the reason and the expected value. The kind table names the ``Validator`` functions of
+each kind.
 """
 
 from __future__ import annotations
@@ -23,93 +23,95 @@ from wavetank.model.api.causes import (
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.ephemeral_containers import ephemeral_containers_are_good
-from wavetank.model.api.int_or_percent_validation import count_or_percent
-from wavetank.model.api.json_mapping import ABSENT, camel
-from wavetank.model.api.json_text import json_value
-from wavetank.model.api.label_keys import label_key_conflicts
+from wavetank.model.api.ephemeral_containers import validate_ephemeral_containers
+from wavetank.model.api.int_or_percent_validation import validate_int_or_percent
+from wavetank.model.api.json_mapping import ABSENT, to_camel_case
+from wavetank.model.api.json_text import parse_json
+from wavetank.model.api.label_keys import validate_label_key_conflicts
 from wavetank.model.api.label_validation import (
-    is_supported,
-    key_is_good,
-    labels_are_good,
-    named,
-    needed,
-    not_negative,
-    selector_is_good,
+    validate_format,
+    validate_label_key,
+    validate_label_selector,
+    validate_labels,
+    validate_non_negative,
+    validate_required,
+    validate_schema_enum,
 )
 from wavetank.model.api.meta import KubeObject, ObjectMeta, OwnerReference
 from wavetank.model.api.name_formats import (
-    not_a_config_key,
-    not_a_label,
-    not_a_label_value,
-    not_a_network,
-    not_a_qualified_name,
-    not_a_subdomain,
-    not_an_address,
+    cidr_error,
+    config_key_error,
+    dns_label_error,
+    dns_subdomain_error,
+    ip_address_error,
+    label_value_error,
+    qualified_name_error,
 )
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.pod_validation import EPHEMERAL, pod_spec_is_good
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.pod_validation import EPHEMERAL_CONTAINERS_FIELD, validate_pod_spec
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.api.struct_validation import carried_is_good
-from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.struct_validation import validate_untyped_fields
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 
 Causes = Iterator[Cause]
-Rule = Callable[[Any], Causes]
-NameRule = Callable[[str], str | None]
-ChangeRule = Callable[[Any, Any], Causes]
+Validator = Callable[[Any], Causes]
+NameValidator = Callable[[str], str | None]
+UpdateValidator = Callable[[Any, Any], Causes]
 
-ANNOTATIONS_MOST = 256 * 1024
+MAX_ANNOTATIONS_SIZE = 256 * 1024
 """The maximum total size of an object's annotations, in characters."""
 
 
-def metadata_is_good(obj: KubeObject, not_a_name: NameRule) -> Causes:
+def validate_object_meta(obj: KubeObject, not_a_name: NameValidator) -> Causes:
     """Validate an object's name, namespace, labels, annotations, owners and finalizers."""
     metadata = obj.metadata
     if not metadata.name and not metadata.generate_name:
         yield Cause("metadata.name", REQUIRED, "name or generateName is required")
-    yield from _name(metadata, not_a_name)
-    if metadata.namespace and (why := not_a_label(metadata.namespace)) is not None:
+    yield from _validate_object_name(metadata, not_a_name)
+    if metadata.namespace and (why := dns_label_error(metadata.namespace)) is not None:
         yield Cause("metadata.namespace", INVALID, f"{metadata.namespace!r}: {why}")
     if metadata.labels:
-        yield from _label_causes(metadata.labels)
+        yield from _validate_labels_cached(metadata.labels)
     if metadata.annotations:
-        yield from annotations_are_good(metadata.annotations)
+        yield from validate_annotations(metadata.annotations)
     if metadata.owner_references:
-        yield from _owners(metadata.owner_references)
+        yield from _validate_owner_references(metadata.owner_references)
     if not metadata.finalizers:
         return
     for number, finalizer in enumerate(metadata.finalizers):
-        yield from key_is_good(finalizer, "metadata.finalizers")
-        if is_built_in(obj) and obj.kind not in _TAKE_ANY_FINALIZER:
-            yield from named(finalizer, not_a_finalizer, f"metadata.finalizers[{number}]")
+        yield from validate_label_key(finalizer, "metadata.finalizers")
+        if is_built_in(obj) and obj.kind not in _KINDS_ALLOWING_ANY_FINALIZER:
+            yield from validate_format(
+                finalizer, finalizer_name_error, f"metadata.finalizers[{number}]"
+            )
     if {"orphan", "foregroundDeletion"} <= set(metadata.finalizers):
         what = "finalizer orphan and foregroundDeletion cannot be both set"
         yield Cause("metadata.finalizers", INVALID, what)
 
 
-@recent(256)
-def _label_causes(labels: Mapping[str, str]) -> tuple[Cause, ...]:
+@memoize_recent_calls(256)
+def _validate_labels_cached(labels: Mapping[str, str]) -> tuple[Cause, ...]:
     """Validate an object's labels. Most updates keep them, and pods share their template's."""
-    return tuple(labels_are_good(labels, "metadata.labels"))
+    return tuple(validate_labels(labels, "metadata.labels"))
 
 
-def annotations_are_good(annotations: Mapping[str, str]) -> Causes:
+def validate_annotations(annotations: Mapping[str, str]) -> Causes:
     """Validate the keys and the total size of annotations."""
     for key in annotations:
-        if (why := not_a_qualified_name(key.lower())) is not None:
+        if (why := qualified_name_error(key.lower())) is not None:
             yield Cause("metadata.annotations", INVALID, f"the annotation {key!r}: {why}")
-    if sum(len(k) + len(v) for k, v in annotations.items()) > ANNOTATIONS_MOST:
-        what = f"must have at most {ANNOTATIONS_MOST} bytes"
+    if sum(len(k) + len(v) for k, v in annotations.items()) > MAX_ANNOTATIONS_SIZE:
+        what = f"must have at most {MAX_ANNOTATIONS_SIZE} bytes"
         yield Cause("metadata.annotations", "FieldValueTooLong", what)
 
 
-_TAKE_ANY_FINALIZER = (
+_KINDS_ALLOWING_ANY_FINALIZER = (
     *("Event", "Lease", "PodDisruptionBudget", "RuntimeClass"),
     *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
     *("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"),
@@ -119,11 +121,11 @@ STANDARD_FINALIZERS = ("kubernetes", "orphan", "foregroundDeletion")
 """The finalizer names that need no domain prefix."""
 
 
-def not_a_finalizer(name: str) -> str | None:
+def finalizer_name_error(name: str) -> str | None:
     """Check a finalizer name on a built-in kind. Return an error message, or None if valid."""
     if "/" not in name and name not in STANDARD_FINALIZERS:
-        return not_a_qualified_name(name) or "is neither a standard finalizer nor fully qualified"
-    return not_a_qualified_name(name)
+        return qualified_name_error(name) or "is neither a standard finalizer nor fully qualified"
+    return qualified_name_error(name)
 
 
 def is_built_in(obj: KubeObject) -> bool:
@@ -131,7 +133,7 @@ def is_built_in(obj: KubeObject) -> bool:
     return not isinstance(obj, CustomResource)
 
 
-def _owners(owners: tuple[OwnerReference, ...]) -> Causes:
+def _validate_owner_references(owners: tuple[OwnerReference, ...]) -> Causes:
     """Validate that each owner reference is complete and at most one is a controller."""
     has_controller = False
     for number, owner in enumerate(owners):
@@ -149,7 +151,7 @@ def _owners(owners: tuple[OwnerReference, ...]) -> Causes:
         has_controller = has_controller or owner.controller
 
 
-def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
+def _validate_object_name(metadata: ObjectMeta, not_a_name: NameValidator) -> Causes:
     if metadata.name and (why := not_a_name(metadata.name)) is not None:
         yield Cause("metadata.name", INVALID, f"{metadata.name!r}: {why}")
     if metadata.generate_name and not (metadata.name and metadata.uid):
@@ -160,40 +162,40 @@ def _name(metadata: ObjectMeta, not_a_name: NameRule) -> Causes:
             yield Cause("metadata.generateName", INVALID, f"{prefix!r}: {why}")
 
 
-subdomain_name: NameRule = not_a_subdomain
-label_name: NameRule = not_a_label
-service_name: NameRule = not_a_label
+subdomain_name: NameValidator = dns_subdomain_error
+label_name: NameValidator = dns_label_error
+service_name: NameValidator = dns_label_error
 
 
-def path_segment_name(text: str) -> str | None:
+def path_segment_name_error(text: str) -> str | None:
     """Check that a name is a valid URL path segment, the only requirement for some kinds."""
     if text in (".", "..") or "/" in text or "%" in text:
         return "must be a valid URL path segment: not '.' or '..', and without '/' or '%'"
     return None
 
 
-def address_name(text: str) -> str | None:
+def ip_address_name_error(text: str) -> str | None:
     """Check the name of an IPAddress, which must be the IP address itself."""
-    return not_an_address(text)
+    return ip_address_error(text)
 
 
-def cron_job_name(text: str) -> str | None:
+def cron_job_name_error(text: str) -> str | None:
     """Check a CronJob's name, which must be short enough for its Jobs' time suffix."""
-    return not_a_subdomain(text, most=52)
+    return dns_subdomain_error(text, most=52)
 
 
 # -- the kinds ------------------------------------------------------------------------------------
 
 
-def pod(obj: Pod) -> Causes:
+def validate_pod(obj: Pod) -> Causes:
     """Validate a Pod."""
-    yield from pod_spec_is_good(obj.spec, "spec")
-    if obj.spec.rest.get(EPHEMERAL):
-        yield from ephemeral_containers_are_good(obj.spec, f"spec.{EPHEMERAL}")
-    for number, volume in items_of(obj.spec.rest, "volumes"):
-        if volume.get("image") is not None and not within(volume, "image").get("reference"):
+    yield from validate_pod_spec(obj.spec, "spec")
+    if obj.spec.rest.get(EPHEMERAL_CONTAINERS_FIELD):
+        yield from validate_ephemeral_containers(obj.spec, f"spec.{EPHEMERAL_CONTAINERS_FIELD}")
+    for number, volume in enumerate_list_field(obj.spec.rest, "volumes"):
+        if volume.get("image") is not None and not nested_object(volume, "image").get("reference"):
             yield Cause(f"spec.volumes[{number}].image.reference", REQUIRED, "the field is missing")
-    system = within(obj.spec.rest, "os").get("name")
+    system = nested_object(obj.spec.rest, "os").get("name")
     if system not in (None, "linux", "windows"):
         yield Cause("spec.os", NOT_SUPPORTED, f"expected linux or windows, found {system!r}")
     for number, container in enumerate(obj.spec.containers):
@@ -202,43 +204,43 @@ def pod(obj: Pod) -> Causes:
             yield Cause(f"spec.containers[{number}].image", INVALID, what)
 
 
-def new_pod(obj: Pod) -> Causes:
+def validate_pod_create(obj: Pod) -> Causes:
     """Validate a Pod on create. Its template may have passed, since these rules are not for it."""
     spec = obj.spec
     if spec.affinity is not None or spec.topology_spread_constraints:
-        yield from label_key_conflicts(obj)
+        yield from validate_label_key_conflicts(obj)
     if spec.resources is not None:
-        requested = requests_of(evolve(spec, resources=None, overhead=FrozenMap()))
+        requested = effective_requests(evolve(spec, resources=None, overhead=FrozenMap()))
         for name, limit in spec.resources.limits.items():
             if name not in spec.resources.requests and requested.get(name, 0) > limit:
                 what = f"the containers request more {name} than the pod's limit"
                 yield Cause("spec.resources.requests", INVALID, what)
-    if obj.spec.rest.get(EPHEMERAL):
-        yield Cause(f"spec.{EPHEMERAL}", FORBIDDEN, "cannot be set on create")
+    if obj.spec.rest.get(EPHEMERAL_CONTAINERS_FIELD):
+        yield Cause(f"spec.{EPHEMERAL_CONTAINERS_FIELD}", FORBIDDEN, "cannot be set on create")
     if obj.spec.node_name and obj.spec.rest.get("schedulingGates"):
         what = "cannot be set until all schedulingGates have been cleared"
         yield Cause("spec.nodeName", FORBIDDEN, what)
 
 
-def node(obj: Node) -> Causes:
+def validate_node(obj: Node) -> Causes:
     """Validate a Node."""
     taints = obj.spec.taints
     for number, taint in enumerate(taints):
-        yield from key_is_good(taint.key, f"spec.taints[{number}].key")
+        yield from validate_label_key(taint.key, f"spec.taints[{number}].key")
         if any((each.key, each.effect) == (taint.key, taint.effect) for each in taints[:number]):
             what = f"{taint.key} with {taint.effect} is given twice"
             yield Cause(f"spec.taints[{number}]", DUPLICATE, what)
-        if (why := not_a_label_value(taint.value)) is not None:
+        if (why := label_value_error(taint.value)) is not None:
             yield Cause(f"spec.taints[{number}].value", INVALID, f"{taint.value!r}: {why}")
         at = f"spec.taints[{number}].effect"
         yield from (
-            is_supported(taint.effect, "core/v1/Taint", "effect", at)
+            validate_schema_enum(taint.effect, "core/v1/Taint", "effect", at)
             if taint.effect
-            else needed("", at)
+            else validate_required("", at)
         )
     networks = obj.spec.rest.get("podCIDRs") or ()
     for number, network in enumerate(networks):
-        yield from named(network, not_a_network, f"spec.podCIDRs[{number}]")
+        yield from validate_format(network, cidr_error, f"spec.podCIDRs[{number}]")
     if len({":" in network for network in networks}) < len(networks):
         yield Cause("spec.podCIDRs", INVALID, "expected at most one CIDR for each IP family")
     for name, amount in obj.status.allocatable.items():
@@ -247,50 +249,50 @@ def node(obj: Node) -> Causes:
             yield Cause(f"status.allocatable.{name}", INVALID, what)
 
 
-def disruption_budget(obj: PodDisruptionBudget) -> Causes:
+def validate_pdb(obj: PodDisruptionBudget) -> Causes:
     """Validate a PodDisruptionBudget."""
     spec = obj.spec
     if spec.min_available is not None and spec.max_unavailable is not None:
         what = "minAvailable and maxUnavailable are both given; keep one of them"
         yield Cause("spec", INVALID, what)
-    yield from count_or_percent(spec.min_available, "spec.minAvailable", most=100)
-    yield from count_or_percent(spec.max_unavailable, "spec.maxUnavailable", most=100)
+    yield from validate_int_or_percent(spec.min_available, "spec.minAvailable", most=100)
+    yield from validate_int_or_percent(spec.max_unavailable, "spec.maxUnavailable", most=100)
     if spec.selector is not None:
-        yield from selector_is_good(spec.selector, "spec.selector")
-    yield from carried_is_good(spec.rest, "policy/v1/PodDisruptionBudgetSpec", "spec")
+        yield from validate_label_selector(spec.selector, "spec.selector")
+    yield from validate_untyped_fields(spec.rest, "policy/v1/PodDisruptionBudgetSpec", "spec")
 
 
-def disruption_budget_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> Causes:
+def validate_pdb_status(old: PodDisruptionBudget, new: PodDisruptionBudget) -> Causes:
     """Validate a PodDisruptionBudget's status: no count may be negative."""
     status = new.status
     for field in ("disruptions_allowed", "current_healthy", "desired_healthy", "expected_pods"):
-        yield from not_negative(getattr(status, field), f"status.{camel(field)}")
+        yield from validate_non_negative(getattr(status, field), f"status.{to_camel_case(field)}")
 
 
-def config(obj: ConfigMap | Secret) -> Causes:
+def validate_config_data(obj: ConfigMap | Secret) -> Causes:
     """Validate the keys and the data size of a ConfigMap or a Secret."""
     for key in obj.data:
-        if (why := not_a_config_key(key)) is not None:
+        if (why := config_key_error(key)) is not None:
             yield Cause(f"data[{key}]", INVALID, f"{key!r}: {why}")
-    binary_data = within(obj.rest, "binaryData")
+    binary_data = nested_object(obj.rest, "binaryData")
     for key in binary_data:
-        if (why := not_a_config_key(key)) is not None:
+        if (why := config_key_error(key)) is not None:
             yield Cause(f"binaryData[{key}]", INVALID, f"{key!r}: {why}")
         if key in obj.data:
             yield Cause(f"data[{key}]", INVALID, "duplicate of key present in binaryData")
     if (
         sum(len(str(each)) for part in (obj.data, binary_data) for each in part.values())
-        > DATA_MOST
+        > MAX_CONFIG_DATA_SIZE
     ):
         at = "data" if isinstance(obj, Secret) else ""
-        yield Cause(at, "FieldValueTooLong", f"must have at most {DATA_MOST} bytes")
+        yield Cause(at, "FieldValueTooLong", f"must have at most {MAX_CONFIG_DATA_SIZE} bytes")
 
 
-DATA_MOST = 1024 * 1024
+MAX_CONFIG_DATA_SIZE = 1024 * 1024
 """The maximum total size of a ConfigMap's or a Secret's data, in characters."""
 
 
-KEYS_OF_TYPE = {
+REQUIRED_KEYS_BY_SECRET_TYPE = {
     "kubernetes.io/tls": ("tls.crt", "tls.key"),
     "kubernetes.io/dockerconfigjson": (".dockerconfigjson",),
     "kubernetes.io/dockercfg": (".dockercfg",),
@@ -299,13 +301,13 @@ KEYS_OF_TYPE = {
 """The required data keys, by Secret type."""
 
 
-def secret(obj: Secret) -> Causes:
+def validate_secret(obj: Secret) -> Causes:
     """Validate a Secret."""
-    yield from config(obj)
-    for key in KEYS_OF_TYPE.get(obj.type, ()):
+    yield from validate_config_data(obj)
+    for key in REQUIRED_KEYS_BY_SECRET_TYPE.get(obj.type, ()):
         if key not in obj.data:
             yield Cause(f"data[{key}]", REQUIRED, "Required value")
-        elif key.startswith(".docker") and not _is_json_object(obj.data[key]):
+        elif key.startswith(".docker") and not _is_base64_json_object(obj.data[key]):
             yield Cause(f"data[{key}]", INVALID, "expected a JSON object")
     account = "kubernetes.io/service-account.name"
     is_token = obj.type == "kubernetes.io/service-account-token"
@@ -320,48 +322,48 @@ def secret(obj: Secret) -> Causes:
             )
 
 
-def _is_json_object(encoded: str) -> bool:
+def _is_base64_json_object(encoded: str) -> bool:
     """Return whether base64 data decodes to a JSON object."""
     try:
-        return isinstance(json_value(b64decode(encoded).decode()), dict)
+        return isinstance(parse_json(b64decode(encoded).decode()), dict)
     except ValueError:
         return False
 
 
-def namespace(obj: Namespace) -> Causes:
+def validate_namespace(obj: Namespace) -> Causes:
     """Validate a Namespace."""
     for name in obj.spec.finalizers:
-        if (why := not_a_finalizer(name)) is not None:
+        if (why := finalizer_name_error(name)) is not None:
             yield Cause("spec.finalizers", INVALID, f"{name!r}: {why}")
 
 
-def lease(obj: Lease) -> Causes:
+def validate_lease(obj: Lease) -> Causes:
     """Validate a Lease."""
     seconds = obj.spec.lease_duration_seconds
     if seconds is not None and seconds <= 0:
         yield Cause(
             "spec.leaseDurationSeconds", INVALID, f"must be greater than 0, found {seconds}"
         )
-    yield from not_negative(obj.spec.lease_transitions, "spec.leaseTransitions")
+    yield from validate_non_negative(obj.spec.lease_transitions, "spec.leaseTransitions")
 
 
-def nothing(obj: Any) -> Causes:
+def accept_any_object(obj: Any) -> Causes:
     """Accept any object. Used for kinds of which only the metadata is validated."""
     return iter(())
 
 
-def unchanged(old: Any, new: Any, paths: tuple[str, ...]) -> Causes:
+def validate_immutable_fields(old: Any, new: Any, paths: tuple[str, ...]) -> Causes:
     """Validate that the attributes at these paths (``spec.node_name``) have not changed."""
     for path in paths:
         before, after = old, new
         for name in path.split("."):
             before, after = getattr(before, name), getattr(after, name)
         if before != after:
-            field = ".".join(camel(name) for name in path.split("."))
+            field = ".".join(to_camel_case(name) for name in path.split("."))
             yield Cause(field, INVALID, "field is immutable")
 
 
-def config_change(old: ConfigMap | Secret, new: ConfigMap | Secret) -> Causes:
+def validate_config_data_update(old: ConfigMap | Secret, new: ConfigMap | Secret) -> Causes:
     """Validate that an update does not change a ConfigMap or Secret that is marked immutable."""
     if not old.immutable:
         return
@@ -373,6 +375,6 @@ def config_change(old: ConfigMap | Secret, new: ConfigMap | Secret) -> Causes:
         yield Cause("binaryData", FORBIDDEN, "field is immutable when `immutable` is set")
 
 
-def no_change(old: Any, new: Any) -> Causes:
+def accept_any_update(old: Any, new: Any) -> Causes:
     """Accept any update. Used for kinds that have no update rules beyond immutable fields."""
     return iter(())

@@ -9,69 +9,71 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from wavetank.model.api.json_mapping import Json, Rest
+from wavetank.model.api.json_mapping import FrozenJson, UntypedFields
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume
-from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
-EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
+EPHEMERAL_CLAIMS_ANNOTATION = "wavetank.dev/ephemeral-claims"
 """Annotation of a pod whose generic ephemeral volumes get claims. Elsewhere they are ignored."""
 
-NOT_ATTACHED = "wavetank.dev/not-attached"
+NO_ATTACH_ANNOTATION = "wavetank.dev/not-attached"
 """Annotation of a CSI volume, or its class, for its driver's ``attachRequired: false``."""
 
-_MOUNTED_SOURCES = frozenset({"nfs", "hostPath", "local", "cephfs", "glusterfs", "azureFile"})
+_NON_ATTACHABLE_SOURCES = frozenset(
+    {"nfs", "hostPath", "local", "cephfs", "glusterfs", "azureFile"}
+)
 
 
 def is_attachable(volume: PersistentVolume) -> bool:
     """Return whether the volume's plugin is an ``AttachableVolumePlugin`` (pkg/volume)."""
-    is_marked = NOT_ATTACHED in volume.metadata.annotations
-    return not is_marked and _MOUNTED_SOURCES.isdisjoint(volume.spec.rest)
+    is_marked = NO_ATTACH_ANNOTATION in volume.metadata.annotations
+    return not is_marked and _NON_ATTACHABLE_SOURCES.isdisjoint(volume.spec.rest)
 
 
-def claims_of(pod: Pod) -> Iterator[str]:
+def pod_claim_keys(pod: Pod) -> Iterator[str]:
     """Yield the keys of the PersistentVolumeClaims that the pod's volumes refer to."""
     for volume in (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ():
         source = volume.get("persistentVolumeClaim")
         if source:
             yield f"{pod.metadata.namespace}/{source.get('claimName')}"
-        elif "ephemeral" in volume and EPHEMERAL_CLAIMS in pod.metadata.annotations:
+        elif "ephemeral" in volume and EPHEMERAL_CLAIMS_ANNOTATION in pod.metadata.annotations:
             yield f"{key_of(pod)}-{volume.get('name')}"
 
 
-def ephemeral_claims(pod: Pod) -> Iterator[tuple[str, Rest]]:
+def ephemeral_claim_templates(pod: Pod) -> Iterator[tuple[str, UntypedFields]]:
     """Yield the key and the template of the claim for each generic ephemeral volume."""
-    if EPHEMERAL_CLAIMS in pod.metadata.annotations:
-        for _, volume in items_of(pod.spec.rest, "volumes"):
-            if template := within(volume, "ephemeral", "volumeClaimTemplate"):
+    if EPHEMERAL_CLAIMS_ANNOTATION in pod.metadata.annotations:
+        for _, volume in enumerate_list_field(pod.spec.rest, "volumes"):
+            if template := nested_object(volume, "ephemeral", "volumeClaimTemplate"):
                 yield f"{key_of(pod)}-{volume.get('name')}", template
 
 
-def attached_to(node: Node) -> tuple[str, ...]:
+def volumes_attached_to(node: Node) -> tuple[str, ...]:
     """Return the volumes that are attached to the node."""
     return tuple(each.get("name", "") for each in node.status.rest.get("volumesAttached") or ())
 
 
-def in_use_on(node: Node) -> tuple[str, ...]:
+def volumes_in_use_on(node: Node) -> tuple[str, ...]:
     """Return the volumes that the node's kubelet has mounted or is about to mount."""
     return tuple(node.status.rest.get("volumesInUse") or ())
 
 
-def with_attached(node: Node, volumes: Iterable[str]) -> Node:
+def with_volumes_attached(node: Node, volumes: Iterable[str]) -> Node:
     """Return the node with ``volumesAttached`` set to these volumes."""
     entries = tuple(FrozenMap({"name": name, "devicePath": ""}) for name in sorted(volumes))
-    return _with(node, "volumesAttached", entries)
+    return _with_status_field(node, "volumesAttached", entries)
 
 
-def with_in_use(node: Node, volumes: Iterable[str]) -> Node:
+def with_volumes_in_use(node: Node, volumes: Iterable[str]) -> Node:
     """Return the node with ``volumesInUse`` set to these volumes."""
-    return _with(node, "volumesInUse", tuple(sorted(volumes)))
+    return _with_status_field(node, "volumesInUse", tuple(sorted(volumes)))
 
 
-def _with(node: Node, field: str, value: Json) -> Node:
+def _with_status_field(node: Node, field: str, value: FrozenJson) -> Node:
     rest = node.status.rest.set(field, value) if value else node.status.rest.discard(field)
-    return evolve(node, status=evolve(node.status, rest=Rest(rest)))
+    return evolve(node, status=evolve(node.status, rest=UntypedFields(rest)))

@@ -11,11 +11,11 @@ from collections.abc import Iterator
 from typing import ClassVar, TypeAlias
 
 from wavetank.model.api.causes import DUPLICATE, INVALID, NOT_SUPPORTED, REQUIRED, Cause
-from wavetank.model.api.container_validation import port_is_good
-from wavetank.model.api.json_mapping import NOTHING, Rest
-from wavetank.model.api.label_validation import among, needed
+from wavetank.model.api.container_validation import validate_port_number
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
+from wavetank.model.api.label_validation import validate_one_of, validate_required
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.values import frozen
 
 
@@ -26,7 +26,7 @@ class MutatingWebhookConfiguration:
     kind: ClassVar[str] = "MutatingWebhookConfiguration"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -36,12 +36,12 @@ class ValidatingWebhookConfiguration:
     kind: ClassVar[str] = "ValidatingWebhookConfiguration"
 
     metadata: ObjectMeta
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 WebhookConfiguration: TypeAlias = MutatingWebhookConfiguration | ValidatingWebhookConfiguration
 
-_WORDS = {
+_ENUM_VALUES_BY_FIELD = {
     "failurePolicy": ("Fail", "Ignore"),
     "matchPolicy": ("Equivalent", "Exact"),
     "sideEffects": ("None", "NoneOnDryRun"),
@@ -49,11 +49,11 @@ _WORDS = {
 }
 
 
-def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
+def validate_webhook_configuration(obj: WebhookConfiguration) -> Iterator[Cause]:
     """Validate a webhook configuration."""
     seen: set[str] = set()
-    for number, hook in items_of(obj.rest, "webhooks"):
-        at, name = f"webhooks[{number}]", text_of(hook, "name")
+    for number, hook in enumerate_list_field(obj.rest, "webhooks"):
+        at, name = f"webhooks[{number}]", string_field(hook, "name")
         if name.count(".") < 2 or not all(name.split(".")):
             what = "should be a domain with at least three segments separated by dots"
             yield Cause(f"{at}.name", INVALID if name else REQUIRED, what)
@@ -64,7 +64,7 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
             yield Cause(
                 f"{at}.admissionReviewVersions", REQUIRED, "must specify one of v1, v1beta1"
             )
-        for field, allowed in _WORDS.items():
+        for field, allowed in _ENUM_VALUES_BY_FIELD.items():
             value = hook.get(field)
             if field == "sideEffects" and value is None:
                 yield Cause(f"{at}.{field}", REQUIRED, f"must specify one of {', '.join(allowed)}")
@@ -74,29 +74,29 @@ def webhooks(obj: WebhookConfiguration) -> Iterator[Cause]:
         if not isinstance(seconds, int) or not 1 <= seconds <= 30:
             what = "the timeout value must be between 1 and 30 seconds"
             yield Cause(f"{at}.timeoutSeconds", INVALID, what)
-        client = hook.get("clientConfig") or NOTHING
+        client = hook.get("clientConfig") or NO_UNTYPED_FIELDS
         if ("url" in client) == ("service" in client):
             yield Cause(f"{at}.clientConfig", REQUIRED, "exactly one of url or service is required")
         elif "service" in client:
-            yield from _service(client["service"], f"{at}.clientConfig.service")
-        yield from _reviews(
+            yield from _validate_service_reference(client["service"], f"{at}.clientConfig.service")
+        yield from _validate_review_versions(
             hook.get("admissionReviewVersions") or (), f"{at}.admissionReviewVersions"
         )
-        for place, rule in items_of(hook, "rules"):
-            yield from _rule(rule, f"{at}.rules[{place}]")
+        for place, rule in enumerate_list_field(hook, "rules"):
+            yield from _validate_webhook_rule(rule, f"{at}.rules[{place}]")
 
 
-def _service(service: Rest, path: str) -> Iterator[Cause]:
+def _validate_service_reference(service: UntypedFields, path: str) -> Iterator[Cause]:
     # Kubernetes swaps the two paths
     for key, reported in (("name", "namespace"), ("namespace", "name")):
-        if not text_of(service, key):
+        if not string_field(service, key):
             yield Cause(f"{path}.{reported}", REQUIRED, f"the service's {key} is missing")
-    yield from port_is_good(service.get("port", 443), f"{path}.port")
-    if text_of(service, "path")[:1] not in ("", "/"):
+    yield from validate_port_number(service.get("port", 443), f"{path}.port")
+    if string_field(service, "path")[:1] not in ("", "/"):
         yield Cause(f"{path}.path", INVALID, "must start with '/'")
 
 
-def _reviews(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
+def _validate_review_versions(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
     for number, version in enumerate(versions):
         if version in versions[:number] or not version.isalnum():
             yield Cause(f"{path}[{number}]", INVALID, f"duplicate version {version!r}")
@@ -104,7 +104,7 @@ def _reviews(versions: tuple[str, ...], path: str) -> Iterator[Cause]:
         yield Cause(path, INVALID, "must include v1 or v1beta1")
 
 
-def _rule(rule: Rest, path: str) -> Iterator[Cause]:
+def _validate_webhook_rule(rule: UntypedFields, path: str) -> Iterator[Cause]:
     """Validate a rule that selects the requests sent to a webhook."""
     for key in ("operations", "apiGroups", "apiVersions", "resources"):
         if not rule.get(key):
@@ -112,7 +112,7 @@ def _rule(rule: Rest, path: str) -> Iterator[Cause]:
         for number, each in enumerate(rule.get(key) or ()):
             at = f"{path}.{key}[{number}]"
             if key == "operations":
-                yield from among(each, ("*", "CONNECT", "CREATE", "DELETE", "UPDATE"), at)
+                yield from validate_one_of(each, ("*", "CONNECT", "CREATE", "DELETE", "UPDATE"), at)
             elif key != "apiGroups":
-                yield from needed(each, at)
-    yield from among(rule.get("scope"), ("*", "Cluster", "Namespaced"), f"{path}.scope")
+                yield from validate_required(each, at)
+    yield from validate_one_of(rule.get("scope"), ("*", "Cluster", "Namespaced"), f"{path}.scope")

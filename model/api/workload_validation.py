@@ -10,36 +10,41 @@ from typing import TypeAlias
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, NOT_FOUND, NOT_SUPPORTED, REQUIRED, Cause
 from wavetank.model.api.controller_revision import ControllerRevision
-from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
-from wavetank.model.api.int_or_percent_validation import count_or_percent, is_none
+from wavetank.model.api.daemon_set import DaemonSet, RollingUpdateDaemonSet
+from wavetank.model.api.int_or_percent_validation import is_zero_or_unset, validate_int_or_percent
 from wavetank.model.api.json_mapping import ABSENT
-from wavetank.model.api.label_validation import named, needed, not_negative, selector_is_good
-from wavetank.model.api.name_formats import not_a_label
+from wavetank.model.api.label_validation import (
+    validate_format,
+    validate_label_selector,
+    validate_non_negative,
+    validate_required,
+)
+from wavetank.model.api.name_formats import dns_label_error
 from wavetank.model.api.pod import PodTemplate
-from wavetank.model.api.pod_validation import template_is_good
+from wavetank.model.api.pod_validation import validate_pod_template
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
-from wavetank.model.api.storage_validation import claim_template
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.storage_validation import validate_pvc_template
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicationController
 from wavetank.model.evolve import evolve
 
 Causes = Iterator[Cause]
 Workload: TypeAlias = Deployment | ReplicaSet | StatefulSet | DaemonSet
 
-MISMATCH = "`selector` does not match template `labels`"
+SELECTOR_MISMATCH_MESSAGE = "`selector` does not match template `labels`"
 
 
-def _selects_its_template(obj: Workload) -> Causes:
+def _validate_workload_selector(obj: Workload) -> Causes:
     spec, at = obj.spec, "spec.selector"
     if spec.rest.get("selector") is ABSENT or (
         not spec.template.spec.containers and spec.selector == LabelSelector()
     ):
         if not isinstance(obj, DaemonSet):
             yield Cause(at, REQUIRED, "the field is missing")
-        yield Cause("spec.template.metadata.labels", INVALID, MISMATCH)
+        yield Cause("spec.template.metadata.labels", INVALID, SELECTOR_MISMATCH_MESSAGE)
         return
-    causes = tuple(selector_is_good(spec.selector, at))
+    causes = tuple(validate_label_selector(spec.selector, at))
     yield from causes
     if causes:
         if not isinstance(obj, DaemonSet):
@@ -47,10 +52,14 @@ def _selects_its_template(obj: Workload) -> Causes:
     elif not spec.selector.match_labels and not spec.selector.match_expressions:
         yield Cause(at, INVALID, "must select at least one label")
     elif not matches(spec.selector, spec.template.labels):
-        yield Cause("spec.template.metadata.labels", INVALID, _apart(spec.selector, spec.template))
+        yield Cause(
+            "spec.template.metadata.labels",
+            INVALID,
+            _selector_mismatch_message(spec.selector, spec.template),
+        )
 
 
-def _apart(selector: LabelSelector, template: PodTemplate) -> str:
+def _selector_mismatch_message(selector: LabelSelector, template: PodTemplate) -> str:
     """Return the error message for a selector that does not match the template's labels."""
     wanted = ", ".join(f"{key}={value}" for key, value in selector.match_labels.items())
     actual = ", ".join(f"{key}={value}" for key, value in template.labels.items())
@@ -60,18 +69,18 @@ def _apart(selector: LabelSelector, template: PodTemplate) -> str:
     )
 
 
-def _workload(obj: Workload) -> Causes:
-    yield from _selects_its_template(obj)
-    yield from _runs_for_ever(obj)
+def _validate_workload(obj: Workload) -> Causes:
+    yield from _validate_workload_selector(obj)
+    yield from _validate_long_running_template(obj)
 
 
-def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
+def _validate_long_running_template(obj: Workload | ReplicationController) -> Causes:
     template = obj.spec.template
     claims = isinstance(obj, StatefulSet)  # its pods get one more volume per claim template
     if claims and template.spec.rest:  # the controller overwrites these two
         rest = template.spec.rest.discard("hostname").discard("subdomain")
         template = evolve(template, spec=evolve(template.spec, rest=rest))
-    yield from template_is_good(template, "spec.template", whole=not claims)
+    yield from validate_pod_template(template, "spec.template", whole=not claims)
     policy = template.spec.restart_policy
     if policy != "Always":
         what = f"expected Always, found {policy!r}; use a Job for pods that run to completion"
@@ -81,43 +90,47 @@ def _runs_for_ever(obj: Workload | ReplicationController) -> Causes:
         yield Cause("spec.template.spec.activeDeadlineSeconds", FORBIDDEN, what)
 
 
-def replica_set(obj: ReplicaSet) -> Causes:
+def validate_replica_set(obj: ReplicaSet) -> Causes:
     """Validate a ReplicaSet."""
-    yield from not_negative(obj.spec.replicas, "spec.replicas")
-    yield from not_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
-    yield from _workload(obj)
+    yield from validate_non_negative(obj.spec.replicas, "spec.replicas")
+    yield from validate_non_negative(obj.spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from _validate_workload(obj)
 
 
-def replication_controller(obj: ReplicationController) -> Causes:
+def validate_replication_controller(obj: ReplicationController) -> Causes:
     """Validate a ReplicationController."""
     spec = obj.spec
-    yield from not_negative(spec.replicas, "spec.replicas")
-    yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative(spec.replicas, "spec.replicas")
+    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     if not spec.labels:
         yield Cause("spec.selector", REQUIRED, "must select at least one label")
     if spec.rest.get("template") is ABSENT or obj.rest.get("spec") is ABSENT:
         yield Cause("spec.template", REQUIRED, "the field is missing")
         return
     if not matches(spec.selector, spec.template.labels):
-        yield Cause("spec.template.metadata.labels", INVALID, _apart(spec.selector, spec.template))
-    yield from _runs_for_ever(obj)
+        yield Cause(
+            "spec.template.metadata.labels",
+            INVALID,
+            _selector_mismatch_message(spec.selector, spec.template),
+        )
+    yield from _validate_long_running_template(obj)
 
 
-def deployment(obj: Deployment) -> Causes:
+def validate_deployment(obj: Deployment) -> Causes:
     """Validate a Deployment."""
     spec = obj.spec
-    yield from not_negative(spec.replicas, "spec.replicas")
-    yield from _workload(obj)
-    yield from _strategy(obj)
-    yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
-    yield from not_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
-    yield from not_negative(spec.progress_deadline_seconds, "spec.progressDeadlineSeconds")
+    yield from validate_non_negative(spec.replicas, "spec.replicas")
+    yield from _validate_workload(obj)
+    yield from _validate_deployment_strategy(obj)
+    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
+    yield from validate_non_negative(spec.progress_deadline_seconds, "spec.progressDeadlineSeconds")
     if spec.progress_deadline_seconds <= spec.min_ready_seconds:
         what = f"must be greater than minReadySeconds, {spec.min_ready_seconds}"
         yield Cause("spec.progressDeadlineSeconds", INVALID, what)
 
 
-def _strategy(obj: Deployment) -> Causes:
+def _validate_deployment_strategy(obj: Deployment) -> Causes:
     strategy, path = obj.spec.strategy, "spec.strategy.rollingUpdate"
     if strategy.type == "Recreate":
         if strategy.rolling_update is not None:
@@ -129,9 +142,9 @@ def _strategy(obj: Deployment) -> Causes:
         yield Cause("spec.strategy", NOT_SUPPORTED, what)
         return
     surge, unavailable = strategy.max_surge, strategy.max_unavailable
-    yield from count_or_percent(unavailable, f"{path}.maxUnavailable", most=100)
-    yield from count_or_percent(surge, f"{path}.maxSurge")
-    if is_none(unavailable) and is_none(surge):
+    yield from validate_int_or_percent(unavailable, f"{path}.maxUnavailable", most=100)
+    yield from validate_int_or_percent(surge, f"{path}.maxSurge")
+    if is_zero_or_unset(unavailable) and is_zero_or_unset(surge):
         what = "may not be 0 when `maxSurge` is 0: no pod could ever be replaced"
         yield Cause(f"{path}.maxUnavailable", INVALID, what)
 
@@ -139,62 +152,64 @@ def _strategy(obj: Deployment) -> Causes:
 # -- StatefulSets ---------------------------------------------------------------------------------
 
 
-def stateful_set(obj: StatefulSet) -> Causes:
+def validate_stateful_set(obj: StatefulSet) -> Causes:
     """Validate a StatefulSet."""
     spec = obj.spec
     if spec.pod_management_policy not in ("OrderedReady", "Parallel"):
         what = f"must be 'OrderedReady' or 'Parallel', found {spec.pod_management_policy!r}"
         yield Cause("spec.podManagementPolicy", INVALID, what)
-    yield from _replaced_in_order(spec.update_strategy, "spec.updateStrategy")
+    yield from _validate_stateful_set_strategy(spec.update_strategy, "spec.updateStrategy")
     policy = spec.persistent_volume_claim_retention_policy
     for key, value in (("whenDeleted", policy.when_deleted), ("whenScaled", policy.when_scaled)):
         if value not in ("Retain", "Delete"):
             at = f"spec.persistentVolumeClaimRetentionPolicy.{key}"
             yield Cause(at, NOT_SUPPORTED, f"expected Retain or Delete, found {value!r}")
-    yield from not_negative(spec.replicas, "spec.replicas")
-    yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
-    yield from not_negative(spec.start, "spec.ordinals.start")
+    yield from validate_non_negative(spec.replicas, "spec.replicas")
+    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative(spec.start, "spec.ordinals.start")
     for number, each in enumerate(spec.volume_claim_templates):  # validated as pod volumes
         at, name = (
             f"spec.template.spec.volumes[{number}]",
-            text_of(within(each, "metadata"), "name"),
+            string_field(nested_object(each, "metadata"), "name"),
         )
-        yield from needed(name, f"{at}.name", not_a_label)
-        yield from needed(name, f"{at}.persistentVolumeClaim.claimName")
-    yield from _workload(obj)
+        yield from validate_required(name, f"{at}.name", dns_label_error)
+        yield from validate_required(name, f"{at}.persistentVolumeClaim.claimName")
+    yield from _validate_workload(obj)
 
 
-def new_stateful_set(obj: StatefulSet) -> Causes:
+def validate_stateful_set_create(obj: StatefulSet) -> Causes:
     """Apply the checks for new StatefulSets only; existing objects may predate them."""
     if "." in obj.metadata.name:
         yield Cause("metadata.name", INVALID, "must not contain dots")
     if 63 < len(obj.metadata.name) <= 253:
         yield Cause("metadata.name", INVALID, "must be no more than 63 characters")
-    yield from named(obj.spec.service_name or None, not_a_label, "spec.serviceName")
+    yield from validate_format(obj.spec.service_name or None, dns_label_error, "spec.serviceName")
     for number, each in enumerate(obj.spec.volume_claim_templates):
-        yield from claim_template(each, f"spec.volumeClaimTemplates[{number}]")
+        yield from validate_pvc_template(each, f"spec.volumeClaimTemplates[{number}]")
     pod = obj.spec.template.spec
-    volumes = [each.get("name") for _, each in items_of(pod.rest, "volumes")]
-    volumes += [within(each, "metadata").get("name") for each in obj.spec.volume_claim_templates]
+    volumes = [each.get("name") for _, each in enumerate_list_field(pod.rest, "volumes")]
+    volumes += [
+        nested_object(each, "metadata").get("name") for each in obj.spec.volume_claim_templates
+    ]
     for key, containers in (
         ("containers", pod.containers),
         ("initContainers", pod.init_containers),
     ):
         for number, container in enumerate(containers):
-            for place, mount in items_of(container.rest, "volumeMounts"):
-                if (name := text_of(mount, "name")) not in volumes:
+            for place, mount in enumerate_list_field(container.rest, "volumeMounts"):
+                if (name := string_field(mount, "name")) not in volumes:
                     at = f"spec.template.spec.{key}[{number}].volumeMounts[{place}].name"
                     yield Cause(at, NOT_FOUND, f"there is no volume or claim template {name!r}")
 
 
-def controller_revision(obj: ControllerRevision) -> Causes:
+def validate_controller_revision(obj: ControllerRevision) -> Causes:
     """Validate a ControllerRevision."""
-    yield from not_negative(obj.revision, "revision")
+    yield from validate_non_negative(obj.revision, "revision")
     if obj.data is None:
         yield Cause("data", REQUIRED, "the field is missing")
 
 
-def _replaced_in_order(strategy: StatefulSetUpdateStrategy, path: str) -> Causes:
+def _validate_stateful_set_strategy(strategy: StatefulSetUpdateStrategy, path: str) -> Causes:
     rolling = strategy.rolling_update
     if strategy.type not in ("RollingUpdate", "OnDelete"):
         yield Cause(
@@ -205,14 +220,14 @@ def _replaced_in_order(strategy: StatefulSetUpdateStrategy, path: str) -> Causes
         yield Cause(f"{path}.rollingUpdate", INVALID, what)
     if rolling is None:
         return
-    yield from not_negative(rolling.partition, f"{path}.rollingUpdate.partition")
+    yield from validate_non_negative(rolling.partition, f"{path}.rollingUpdate.partition")
     most = rolling.max_unavailable
-    yield from count_or_percent(most, f"{path}.rollingUpdate.maxUnavailable", most=100)
-    if most is not None and is_none(most):
+    yield from validate_int_or_percent(most, f"{path}.rollingUpdate.maxUnavailable", most=100)
+    if most is not None and is_zero_or_unset(most):
         yield Cause(f"{path}.rollingUpdate.maxUnavailable", INVALID, "cannot be 0")
 
 
-def _fixed(spec: StatefulSetSpec) -> StatefulSetSpec:
+def _immutable_spec_fields(spec: StatefulSetSpec) -> StatefulSetSpec:
     """Return only the immutable fields of a StatefulSet's spec."""
     return StatefulSetSpec(
         selector=spec.selector,
@@ -222,9 +237,9 @@ def _fixed(spec: StatefulSetSpec) -> StatefulSetSpec:
     )
 
 
-def stateful_set_change(old: StatefulSet, new: StatefulSet) -> Causes:
+def validate_stateful_set_update(old: StatefulSet, new: StatefulSet) -> Causes:
     """Validate a StatefulSet update: only a few spec fields are mutable."""
-    before, after = _fixed(old.spec), _fixed(new.spec)
+    before, after = _immutable_spec_fields(old.spec), _immutable_spec_fields(new.spec)
     if before != after:
         what = (
             "updates to statefulset spec for fields other than 'replicas', 'ordinals', 'template', "
@@ -237,38 +252,38 @@ def stateful_set_change(old: StatefulSet, new: StatefulSet) -> Causes:
 # -- DaemonSets -----------------------------------------------------------------------------------
 
 
-def daemon_set(obj: DaemonSet) -> Causes:
+def validate_daemon_set(obj: DaemonSet) -> Causes:
     """Validate a DaemonSet."""
-    yield from _workload(obj)
+    yield from _validate_workload(obj)
     spec, at = obj.spec, "spec.updateStrategy"
-    yield from not_negative(spec.min_ready_seconds, "spec.minReadySeconds")
+    yield from validate_non_negative(spec.min_ready_seconds, "spec.minReadySeconds")
     strategy = spec.update_strategy
     if strategy.type not in ("RollingUpdate", "OnDelete"):
         yield Cause(
             at, NOT_SUPPORTED, f"expected RollingUpdate or OnDelete, found {strategy.type!r}"
         )
     if strategy.type == "RollingUpdate" and strategy.rolling_update is not None:
-        yield from _node_by_node(strategy.rolling_update, f"{at}.rollingUpdate")
-    yield from not_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
+        yield from _validate_daemon_rolling_update(strategy.rolling_update, f"{at}.rollingUpdate")
+    yield from validate_non_negative(spec.revision_history_limit, "spec.revisionHistoryLimit")
 
 
-def _node_by_node(rolling: NodeByNode, at: str) -> Causes:
+def _validate_daemon_rolling_update(rolling: RollingUpdateDaemonSet, at: str) -> Causes:
     surge, unavailable = rolling.max_surge, rolling.max_unavailable
-    yield from count_or_percent(unavailable, f"{at}.maxUnavailable", most=100)
-    yield from count_or_percent(surge, f"{at}.maxSurge", most=100)
-    if is_none(unavailable) and is_none(surge):
+    yield from validate_int_or_percent(unavailable, f"{at}.maxUnavailable", most=100)
+    yield from validate_int_or_percent(surge, f"{at}.maxSurge", most=100)
+    if is_zero_or_unset(unavailable) and is_zero_or_unset(surge):
         yield Cause(f"{at}.maxUnavailable", REQUIRED, "cannot be 0 when maxSurge is 0")
-    elif not is_none(unavailable) and not is_none(surge):
+    elif not is_zero_or_unset(unavailable) and not is_zero_or_unset(surge):
         yield Cause(f"{at}.maxSurge", INVALID, "may not be set when maxUnavailable is non-zero")
 
 
 # -- status updates -------------------------------------------------------------------------------
 
 
-def replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
+def validate_replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
     """Validate a ReplicaSet's status: no count is negative or exceeds ``replicas``."""
     status = new.status
-    yield from _counts(
+    yield from _validate_replica_counts(
         status.replicas,
         fullyLabeledReplicas=getattr(status, "fully_labeled_replicas", 0),
         readyReplicas=status.ready_replicas,
@@ -276,11 +291,11 @@ def replica_set_status(old: ReplicaSet, new: ReplicaSet) -> Causes:
     )
 
 
-def deployment_status(old: Deployment, new: Deployment) -> Causes:
+def validate_deployment_status(old: Deployment, new: Deployment) -> Causes:
     """Validate a Deployment's status: the counts are consistent and collisionCount never falls."""
     status = new.status
-    yield from not_negative(status.unavailable_replicas, "status.unavailableReplicas")
-    yield from _counts(
+    yield from validate_non_negative(status.unavailable_replicas, "status.unavailableReplicas")
+    yield from _validate_replica_counts(
         status.replicas,
         updatedReplicas=status.updated_replicas,
         readyReplicas=status.ready_replicas,
@@ -290,10 +305,10 @@ def deployment_status(old: Deployment, new: Deployment) -> Causes:
         yield Cause("status.collisionCount", INVALID, "cannot be decremented")
 
 
-def _counts(replicas: int, **parts: int) -> Causes:
-    yield from not_negative(replicas, "status.replicas")
+def _validate_replica_counts(replicas: int, **parts: int) -> Causes:
+    yield from validate_non_negative(replicas, "status.replicas")
     for name, count in parts.items():
-        yield from not_negative(count, f"status.{name}")
+        yield from validate_non_negative(count, f"status.{name}")
         if count > replicas:
             yield Cause(f"status.{name}", INVALID, "cannot be greater than status.replicas")
     if parts["availableReplicas"] > parts["readyReplicas"]:

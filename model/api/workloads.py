@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import ClassVar
 
-from wavetank.model.api.json_mapping import NOTHING, Rest, wire
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, json_field
 from wavetank.model.api.meta import Condition, ObjectMeta, condition
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.selectors import LabelSelector
@@ -26,10 +26,10 @@ class ReplicaSetSpec:
     """
 
     replicas: int = 1
-    selector: LabelSelector = wire(LabelSelector(), filled=False)
+    selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
     min_ready_seconds: Steady = 0
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -42,13 +42,13 @@ class ReplicaSetStatus:
     - ``conditions``: only clients read them.
     """
 
-    replicas: int = wire(0, written=True)
+    replicas: int = json_field(0, written=True)
     ready_replicas: int = 0
     available_replicas: int = 0
     observed_generation: Generation = 0
     fully_labeled_replicas: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -60,7 +60,7 @@ class ReplicaSet:
     metadata: ObjectMeta
     spec: ReplicaSetSpec = ReplicaSetSpec()
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -72,10 +72,10 @@ class ReplicationControllerSpec:
     """
 
     replicas: int = 1
-    labels: FrozenMap[str, str] = wire(FrozenMap(), key="selector")
-    template: PodTemplate = wire(PodTemplate(), filled=False)
+    labels: FrozenMap[str, str] = json_field(FrozenMap(), key="selector")
+    template: PodTemplate = json_field(PodTemplate(), filled=False)
     min_ready_seconds: Steady = 0
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def selector(self) -> LabelSelector:
@@ -90,13 +90,13 @@ class ReplicationController:
     kind: ClassVar[str] = "ReplicationController"
 
     metadata: ObjectMeta
-    spec: ReplicationControllerSpec = wire(ReplicationControllerSpec(), filled=False)
+    spec: ReplicationControllerSpec = json_field(ReplicationControllerSpec(), filled=False)
     status: ReplicaSetStatus = ReplicaSetStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
-class RollingUpdate:
+class RollingUpdateDeployment:
     """The limits of a rolling update, relative to the desired replica count.
 
     ``max_surge``: additional pods allowed. ``max_unavailable``: unavailable pods allowed.
@@ -104,7 +104,7 @@ class RollingUpdate:
 
     max_surge: int | str = "25%"
     max_unavailable: int | str = "25%"
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -115,18 +115,18 @@ class DeploymentStrategy:
     """
 
     type: str = "RollingUpdate"
-    rolling_update: RollingUpdate | None = None
-    rest: Rest = NOTHING
+    rolling_update: RollingUpdateDeployment | None = None
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def max_surge(self) -> int | str:
         """The maximum number or percentage of pods above the desired replica count."""
-        return (self.rolling_update or RollingUpdate()).max_surge
+        return (self.rolling_update or RollingUpdateDeployment()).max_surge
 
     @property
     def max_unavailable(self) -> int | str:
         """The maximum number or percentage of unavailable pods."""
-        return (self.rolling_update or RollingUpdate()).max_unavailable
+        return (self.rolling_update or RollingUpdateDeployment()).max_unavailable
 
 
 @frozen
@@ -142,14 +142,14 @@ class DeploymentSpec:
     """
 
     replicas: int = 1
-    selector: LabelSelector = wire(LabelSelector(), filled=False)
+    selector: LabelSelector = json_field(LabelSelector(), filled=False)
     template: PodTemplate = PodTemplate()
     strategy: DeploymentStrategy = DeploymentStrategy()
     paused: bool = False
     min_ready_seconds: Steady = 0
     revision_history_limit: int = 10
     progress_deadline_seconds: int = 600
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
 
 @frozen
@@ -171,7 +171,7 @@ class DeploymentStatus:
     observed_generation: Generation = 0
     collision_count: int = 0
     conditions: tuple[Condition, ...] = ()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS
 
     @property
     def progressing(self) -> str:
@@ -189,4 +189,4 @@ class Deployment:
     metadata: ObjectMeta
     spec: DeploymentSpec = DeploymentSpec()
     status: DeploymentStatus = DeploymentStatus()
-    rest: Rest = NOTHING
+    rest: UntypedFields = NO_UNTYPED_FIELDS

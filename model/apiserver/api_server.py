@@ -8,19 +8,19 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.apiserver.effects import Ask
+from wavetank.model.apiserver.effects import HandlerEffect
 from wavetank.model.apiserver.requests import Request, Response
-from wavetank.model.apiserver.watch_cache import WatchCache, fill, receive
+from wavetank.model.apiserver.watch_cache import WatchCache, apply_etcd_event, init_watch_cache
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.program import Waiting
+from wavetank.model.program import SuspendedProgram
 from wavetank.model.semantic_types import MemberId, ProcessName
 from wavetank.model.values import frozen
 
 
 @frozen
-class Handling:
+class InFlightRequest:
     """An in-flight request.
 
     - ``request``: the client's request.
@@ -29,7 +29,7 @@ class Handling:
     """
 
     request: Request
-    waiting: Waiting[Ask, Any, Response]
+    waiting: SuspendedProgram[HandlerEffect, Any, Response]
     call: str = ""
 
 
@@ -46,17 +46,17 @@ class ApiServer:
 
     name: str
     cache: WatchCache | None = None
-    handling: FrozenMap[tuple[ProcessName, int], Handling] = FrozenMap()
+    handling: FrozenMap[tuple[ProcessName, int], InFlightRequest] = FrozenMap()
     member: MemberId = MemberId(0)
     listing: str = ""
 
 
 def start_api_server(server: ApiServer, store: Store) -> ApiServer:
     """Return the server started, with its watch cache filled from a full list of etcd."""
-    return evolve(server, cache=fill(store.revision, store.keys.values()))
+    return evolve(server, cache=init_watch_cache(store.revision, store.keys.values()))
 
 
-def has_missed_changes(cache: WatchCache, store: Store) -> bool:
+def is_watch_compacted(cache: WatchCache, store: Store) -> bool:
     """Return whether the cache's next revision was compacted, which cancels its etcd watch.
 
     A watch may start exactly at the compaction revision.
@@ -64,7 +64,7 @@ def has_missed_changes(cache: WatchCache, store: Store) -> bool:
     return cache.revision < store.compact_revision - 1
 
 
-def follow(server: ApiServer, store: Store, capacity: int) -> ApiServer:
+def advance_watch_cache(server: ApiServer, store: Store, capacity: int) -> ApiServer:
     """Deliver the events of etcd's next revision to the server's watch cache.
 
     If they have been compacted, the server relists, which forces all its watchers to relist.
@@ -72,12 +72,12 @@ def follow(server: ApiServer, store: Store, capacity: int) -> ApiServer:
     """
     cache = server.cache
     assert cache is not None
-    if has_missed_changes(cache, store):
+    if is_watch_compacted(cache, store):
         return start_api_server(server, store)
     events = store.events_after(cache.revision, cache.revision + 1)
     events = events or store.events_after(cache.revision)  # a revision may have no events
     for event in events:
         if event.revision != events[0].revision:
             break
-        cache = receive(cache, event, capacity)
+        cache = apply_etcd_event(cache, event, capacity)
     return evolve(server, cache=cache)

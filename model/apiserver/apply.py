@@ -12,37 +12,48 @@ from __future__ import annotations
 from itertools import groupby
 from typing import Any
 
-from wavetank.model.api.causes import UNKNOWN, Cause
+from wavetank.model.api.causes import UNKNOWN_FIELD, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.schema.merge_schema import Schema, Shape, shape_of
-from wavetank.model.api.structural.prune_and_default import undeclared
-from wavetank.model.apiserver.field_paths import NO_FIELDS, Fields, Path, in_order, text_of, tree_of
+from wavetank.model.api.schema.merge_schema import KindSchema, MergeType, merge_type_of
+from wavetank.model.api.structural.prune_and_default import undeclared_field_paths
+from wavetank.model.apiserver.field_paths import (
+    NO_FIELDS,
+    FieldPath,
+    FieldSet,
+    encode_fields_v1,
+    format_field_path,
+    sorted_field_paths,
+)
 from wavetank.model.apiserver.json_patch import check_depth
-from wavetank.model.apiserver.last_applied import KUBECTL, still_as_applied, with_last_applied
+from wavetank.model.apiserver.last_applied import (
+    KUBECTL_MANAGER,
+    unchanged_last_applied_fields,
+    with_last_applied,
+)
 from wavetank.model.apiserver.managed_fields import (
     APPLY,
-    UNOWNED,
+    UNOWNED_FIELDS,
     UPDATE,
-    Managed,
-    Owned,
-    Owner,
-    changes,
-    disowned,
-    managed_in,
-    owner_of,
-    updated,
-    with_managed,
-    without_reset,
+    ManagedFields,
+    ManagerId,
+    VersionedFieldSet,
+    build_manager_id,
+    decode_managed_fields,
+    diff_for_subresource,
+    remove_ownership,
+    update_managed_fields,
+    with_managed_fields,
+    without_reset_fields,
 )
 from wavetank.model.apiserver.patch import without_nulls
-from wavetank.model.apiserver.patch_errors import malformed, unexpected
+from wavetank.model.apiserver.patch_errors import internal_patch_error, malformed_patch_error
 from wavetank.model.apiserver.structured_merge import (
-    fields_of,
-    indistinct,
-    merged,
-    with_named,
-    without,
+    list_key_errors,
+    merge_applied,
+    remove_fields,
+    to_field_set,
+    with_enclosing_fields,
 )
 from wavetank.model.values import frozen
 
@@ -51,13 +62,13 @@ BEFORE_FIRST_APPLY = "before-first-apply"
 
 
 @frozen
-class Conflicts:
+class ApplyConflicts:
     """A rejected apply: it would change fields that other managers own.
 
     ``fields`` holds the conflicting (owner, path) pairs, in order.
     """
 
-    fields: tuple[tuple[Owner, Path], ...]
+    fields: tuple[tuple[ManagerId, FieldPath], ...]
 
     code = 409
     reason = "Conflict"
@@ -66,7 +77,11 @@ class Conflicts:
     def causes(self) -> tuple[Cause, ...]:
         """Return one cause per conflicting field."""
         return tuple(
-            Cause(text_of(path), "FieldManagerConflict", f"conflict with {_named(owner)}")
+            Cause(
+                format_field_path(path),
+                "FieldManagerConflict",
+                f"conflict with {_describe_manager(owner)}",
+            )
             for owner, path in self.fields
         )
 
@@ -75,15 +90,18 @@ class Conflicts:
         """Return the error message, in the API server's wording."""
         if len(self.fields) == 1:
             ((owner, path),) = self.fields
-            return f"Apply failed with 1 conflict: conflict with {_named(owner)}: {text_of(path)}"
+            return (
+                f"Apply failed with 1 conflict: conflict with "
+                f"{_describe_manager(owner)}: {format_field_path(path)}"
+            )
         lines = []
         for owner, fields in groupby(self.fields, key=lambda each: each[0]):
-            lines.append(f"conflicts with {_named(owner)}:")
-            lines.extend(f"- {text_of(path)}" for _, path in fields)
+            lines.append(f"conflicts with {_describe_manager(owner)}:")
+            lines.extend(f"- {format_field_path(path)}" for _, path in fields)
         return f"Apply failed with {len(self.fields)} conflicts: " + "\n".join(lines)
 
 
-def _named(owner: Owner) -> str:
+def _describe_manager(owner: ManagerId) -> str:
     name = f'"{owner.manager}"'
     if owner.subresource:
         name += f' with subresource "{owner.subresource}"'
@@ -95,12 +113,12 @@ def apply(
     applied: dict[str, Any],
     manager: str,
     force: bool,
-    schema: Schema,
+    schema: KindSchema,
     now: str,
     subresource: str = "",
     *,
     resets: bool = True,
-) -> dict[str, Any] | Conflicts:
+) -> dict[str, Any] | ApplyConflicts:
     """Apply a manager's configuration; return the object with ``managedFields``, or the conflicts.
 
     - ``live``: the stored object, or None if it does not exist.
@@ -111,119 +129,137 @@ def apply(
     ``Unpatchable`` if the configuration is malformed.
     """
     part = subresource if resets else None
-    undecodable = _check(live, applied, schema)
-    result = _apply(live, applied, manager, force, schema, now, part)
-    if isinstance(result, Conflicts):
+    undecodable = _check_applied_config(live, applied, schema)
+    result = _apply_configuration(live, applied, manager, force, schema, now, part)
+    if isinstance(result, ApplyConflicts):
         return result
     if undecodable:
-        raise unexpected(f"failed to convert new object: {undecodable}")
-    return with_last_applied(result, applied) if manager == KUBECTL else result
+        raise internal_patch_error(f"failed to convert new object: {undecodable}")
+    return with_last_applied(result, applied) if manager == KUBECTL_MANAGER else result
 
 
-def _apply(
+def _apply_configuration(
     live: dict[str, Any] | None,
     applied: dict[str, Any],
     manager: str,
     force: bool,
-    schema: Schema,
+    schema: KindSchema,
     now: str,
     subresource: str | None,
-) -> dict[str, Any] | Conflicts:
-    shape = shape_of(schema)
-    managed = _managed_before(live, schema, now, subresource or "")
-    owner = owner_of(applied, APPLY, manager, subresource or "")
+) -> dict[str, Any] | ApplyConflicts:
+    shape = merge_type_of(schema)
+    managed = _managed_fields_before_apply(live, schema, now, subresource or "")
+    owner = build_manager_id(applied, APPLY, manager, subresource or "")
     before = managed.get(owner)
     last_fields = NO_FIELDS if before is None else before.fields
-    applied_fields = without_reset(fields_of(applied, shape), subresource, schema)
+    applied_fields = without_reset_fields(to_field_set(applied, shape), subresource, schema)
     version = str(applied.get("apiVersion", ""))
-    managed[owner] = Owned(applied_fields, version, now)
-    new = applied if live is None else merged(_bare(live), applied, shape)
-    new = _pruned(new, last_fields, managed, shape)
-    comparison = changes(live, new, schema, subresource)
-    client_applied = still_as_applied(live or {}, schema) if manager == KUBECTL else NO_FIELDS
-    conflicts = _conflicts(managed, comparison.written - client_applied, owner)
+    managed[owner] = VersionedFieldSet(applied_fields, version, now)
+    new = applied if live is None else merge_applied(_without_managed_fields(live), applied, shape)
+    new = _prune_unowned_fields(new, last_fields, managed, shape)
+    comparison = diff_for_subresource(live, new, schema, subresource)
+    client_applied = (
+        unchanged_last_applied_fields(live or {}, schema)
+        if manager == KUBECTL_MANAGER
+        else NO_FIELDS
+    )
+    conflicts = _find_conflicts(managed, comparison.written - client_applied, owner)
     if conflicts and not force:
-        return Conflicts(conflicts)
-    managed = disowned(managed, comparison.written | comparison.removed)
-    if live is not None and same_json(_bare(live), new):
+        return ApplyConflicts(conflicts)
+    managed = remove_ownership(managed, comparison.written | comparison.removed)
+    if live is not None and same_json(_without_managed_fields(live), new):
         now = "" if before is None else before.time
-    managed[owner] = Owned(applied_fields - UNOWNED, version, now)
+    managed[owner] = VersionedFieldSet(applied_fields - UNOWNED_FIELDS, version, now)
     if not managed[owner].fields:
         del managed[owner]
-    return with_managed(new, managed)
+    return with_managed_fields(new, managed)
 
 
-def _check(live: dict[str, Any] | None, applied: dict[str, Any], schema: Schema) -> str:
+def _check_applied_config(
+    live: dict[str, Any] | None, applied: dict[str, Any], schema: KindSchema
+) -> str:
     """Raise for a malformed configuration. Return any error that only affects decoding, or ""."""
     if not isinstance(applied, dict):
-        raise malformed("expected an object")
+        raise malformed_patch_error("expected an object")
     check_depth(applied)
     stripped = without_nulls(applied)
     metadata = stripped.get("metadata", {})
     if isinstance(metadata, dict) and "managedFields" in metadata:
-        raise malformed("metadata.managedFields must be nil")
+        raise malformed_patch_error("metadata.managedFields must be nil")
     version = applied.get("apiVersion")
     if not version or not applied.get("kind"):
-        raise malformed("invalid object type: expected apiVersion and kind")
+        raise malformed_patch_error("invalid object type: expected apiVersion and kind")
     if live is not None and version != live.get("apiVersion"):
-        raise malformed(
+        raise malformed_patch_error(
             "Incorrect version specified in apply patch. "
             f"Specified patch version: {version}, expected: {live.get('apiVersion')}"
         )
     if isinstance(schema, str):
-        causes = openapi.check(stripped, schema, strict=False)
+        causes = openapi.validate_against_openapi(stripped, schema, strict=False)
     else:
-        causes = openapi.check(metadata, "meta/v1/ObjectMeta", "metadata", strict=False)
-        for path in undeclared(applied, schema or {}):
+        causes = openapi.validate_against_openapi(
+            metadata, "meta/v1/ObjectMeta", "metadata", strict=False
+        )
+        for path in undeclared_field_paths(applied, schema or {}):
             message = f".{path}: field not declared in schema"
-            raise unexpected(f"failed to create typed patch object: {message}")
+            raise internal_patch_error(f"failed to create typed patch object: {message}")
     undecodable = ""
     for cause in causes:
-        if cause.message.startswith(openapi.NO_BASE64):
+        if cause.message.startswith(openapi.INVALID_BASE64_MESSAGE):
             undecodable = f".{cause.field}: {cause.message}"
             continue
-        message = "field not declared in schema" if cause.reason == UNKNOWN else cause.message
-        raise unexpected(f"failed to create typed patch object: .{cause.field}: {message}")
-    for problem in indistinct(applied, shape_of(schema)):
-        raise unexpected(f"failed to create typed patch object: {problem}")
+        message = "field not declared in schema" if cause.reason == UNKNOWN_FIELD else cause.message
+        raise internal_patch_error(
+            f"failed to create typed patch object: .{cause.field}: {message}"
+        )
+    for problem in list_key_errors(applied, merge_type_of(schema)):
+        raise internal_patch_error(f"failed to create typed patch object: {problem}")
     return undecodable
 
 
-def _managed_before(
-    live: dict[str, Any] | None, schema: Schema, now: str, subresource: str
-) -> Managed:
-    managed = managed_in(live or {})
+def _managed_fields_before_apply(
+    live: dict[str, Any] | None, schema: KindSchema, now: str, subresource: str
+) -> ManagedFields:
+    managed = decode_managed_fields(live or {})
     if live is None or managed:
         return managed
-    owner = owner_of(live, UPDATE, BEFORE_FIRST_APPLY, subresource)
-    return updated(None, live, {}, owner, schema, now)
+    owner = build_manager_id(live, UPDATE, BEFORE_FIRST_APPLY, subresource)
+    return update_managed_fields(None, live, {}, owner, schema, now)
 
 
-def _pruned(new: Any, last: Fields, managed: Managed, shape: Shape) -> Any:
+def _prune_unowned_fields(
+    new: Any, last: FieldSet, managed: ManagedFields, shape: MergeType
+) -> Any:
     """Remove the fields that the manager previously owned and that no manager owns now."""
-    owned = frozenset[Path]().union(*(each.fields for each in managed.values()))
+    owned = frozenset[FieldPath]().union(*(each.fields for each in managed.values()))
     if last <= owned:
         return new
     last, owned, present = (
-        with_named(each, shape) for each in (last, owned, fields_of(new, shape))
+        with_enclosing_fields(each, shape) for each in (last, owned, to_field_set(new, shape))
     )
-    remaining = without(new, tree_of(last), shape)
-    remaining = without(
-        new, tree_of(present - with_named(fields_of(remaining, shape), shape) - owned), shape
+    remaining = remove_fields(new, encode_fields_v1(last), shape)
+    remaining = remove_fields(
+        new,
+        encode_fields_v1(
+            present - with_enclosing_fields(to_field_set(remaining, shape), shape) - owned
+        ),
+        shape,
     )
-    removed = (present - with_named(fields_of(remaining, shape), shape)) & last
-    return without(new, tree_of(removed), shape)
+    removed = (present - with_enclosing_fields(to_field_set(remaining, shape), shape)) & last
+    return remove_fields(new, encode_fields_v1(removed), shape)
 
 
-def _conflicts(managed: Managed, written: Fields, applier: Owner) -> tuple[tuple[Owner, Path], ...]:
+def _find_conflicts(
+    managed: ManagedFields, written: FieldSet, applier: ManagerId
+) -> tuple[tuple[ManagerId, FieldPath], ...]:
     return tuple(
         (owner, path)
         for owner in sorted(managed, key=lambda each: (each.manager, each))
         if owner != applier
-        for path in in_order(managed[owner].fields & written)
+        for path in sorted_field_paths(managed[owner].fields & written)
     )
 
 
-def _bare(obj: dict[str, Any]) -> dict[str, Any]:
+def _without_managed_fields(obj: dict[str, Any]) -> dict[str, Any]:
     """Return the object without ``managedFields``."""
-    return with_managed(obj, {})
+    return with_managed_fields(obj, {})

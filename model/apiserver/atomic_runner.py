@@ -10,110 +10,129 @@ from __future__ import annotations
 from typing import Any, TypeAlias
 
 from wavetank.model.apiserver.effects import (
-    AllFromCache,
-    Ask,
-    AskOfItself,
-    FromCache,
-    NewName,
-    NewUid,
-    SomeFromCache,
+    GenerateName,
+    GenerateUid,
+    GetFromCache,
+    GetWatchCache,
+    HandlerEffect,
+    ListFromCache,
+    LocalEffect,
 )
 from wavetank.model.apiserver.requests import Request, Response
-from wavetank.model.apiserver.server import begun
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache, fill
+from wavetank.model.apiserver.server import start_handler
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCache, init_watch_cache
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.program import ANSWERED_AT_ONCE, Finished, Waiting, resume
+from wavetank.model.program import (
+    IMMEDIATE_REQUEST_TYPES,
+    FinishedProgram,
+    SuspendedProgram,
+    resume_program,
+)
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
-Running: TypeAlias = Waiting[Ask, Any, Any] | Finished[Any]
+HandlerState: TypeAlias = SuspendedProgram[HandlerEffect, Any, Any] | FinishedProgram[Any]
 """A handler that is waiting for a result or has returned its response."""
 
-ANSWERED_AT_ONCE.update((AllFromCache, FromCache, NewName, NewUid, SomeFromCache))
+IMMEDIATE_REQUEST_TYPES.update(
+    (GetWatchCache, GetFromCache, GenerateName, GenerateUid, ListFromCache)
+)
 
 
 @frozen
-class Handled:
+class HandlerProgress:
     """The progress of a handler.
 
     ``running`` is the handler's state, and ``mint`` the UID and name generator after its steps so
     far.
     """
 
-    running: Running
-    mint: Mint
+    running: HandlerState
+    mint: IdGenerator
 
 
-def ask_itself(handled: Handled, cache: WatchCache) -> Handled:
+def run_local_effects(handled: HandlerProgress, cache: WatchCache) -> HandlerProgress:
     """Advance the handler for as long as its own server can complete its operations locally."""
     running, mint = handled.running, handled.mint
-    while isinstance(running, Waiting) and type(running.asked) in ANSWERED_AT_ONCE:
+    while isinstance(running, SuspendedProgram) and type(running.asked) in IMMEDIATE_REQUEST_TYPES:
         match running.asked:
-            case FromCache(kind, key):
-                running = resume(running, cache.objects.get(kind, NO_OBJECTS).get(key))
-            case SomeFromCache(kind, namespace):
-                running = resume(running, cache.some(kind, namespace))
-            case AllFromCache():
-                running = resume(running, cache)
-            case NewUid():
+            case GetFromCache(kind, key):
+                running = resume_program(running, cache.objects.get(kind, NO_OBJECTS).get(key))
+            case ListFromCache(kind, namespace):
+                running = resume_program(running, cache.some(kind, namespace))
+            case GetWatchCache():
+                running = resume_program(running, cache)
+            case GenerateUid():
                 uid, mint = mint.uid()
-                running = resume(running, uid)
-            case NewName(prefix):
-                name, mint = mint.name(_unlike_ordinals(prefix, cache))
-                running = resume(running, name)
+                running = resume_program(running, uid)
+            case GenerateName(prefix):
+                name, mint = mint.name(_avoid_ordinal_collision(prefix, cache))
+                running = resume_program(running, name)
             case _:
                 break
-    return handled if running is handled.running else Handled(running, mint)
+    return handled if running is handled.running else HandlerProgress(running, mint)
 
 
-def to_next_write(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Handled]:
+def run_through_next_write(
+    store: Store, cache: WatchCache, handled: HandlerProgress
+) -> tuple[Store, HandlerProgress]:
     """Advance the handler until it has written to the store or finished."""
-    handled = ask_itself(handled, cache)
-    while isinstance(handled.running, Waiting):
+    handled = run_local_effects(handled, cache)
+    while isinstance(handled.running, SuspendedProgram):
         operation = handled.running.asked
-        assert not isinstance(operation, AskOfItself)
+        assert not isinstance(operation, LocalEffect)
         after, result = store.do(operation)
-        handled = ask_itself(Handled(resume(handled.running, result), handled.mint), cache)
+        handled = run_local_effects(
+            HandlerProgress(resume_program(handled.running, result), handled.mint), cache
+        )
         if after is not store:
             return after, handled
     return store, handled
 
 
-def before_next_write(store: Store, cache: WatchCache, handled: Handled) -> Handled:
+def run_until_next_write(
+    store: Store, cache: WatchCache, handled: HandlerProgress
+) -> HandlerProgress:
     """Advance the handler until its pending operation would change the store, or it finishes."""
-    handled = ask_itself(handled, cache)
-    while isinstance(handled.running, Waiting):
+    handled = run_local_effects(handled, cache)
+    while isinstance(handled.running, SuspendedProgram):
         operation = handled.running.asked
-        assert not isinstance(operation, AskOfItself)
+        assert not isinstance(operation, LocalEffect)
         after, result = store.do(operation)
         if after is not store:
             break
-        handled = ask_itself(Handled(resume(handled.running, result), handled.mint), cache)
+        handled = run_local_effects(
+            HandlerProgress(resume_program(handled.running, result), handled.mint), cache
+        )
     return handled
 
 
-def to_the_end(store: Store, cache: WatchCache, handled: Handled) -> tuple[Store, Mint, Any]:
+def run_to_completion(
+    store: Store, cache: WatchCache, handled: HandlerProgress
+) -> tuple[Store, IdGenerator, Any]:
     """Run the handler to its response, with no interleaving between its writes."""
-    while not isinstance(handled.running, Finished):
-        store, handled = to_next_write(store, cache, handled)
+    while not isinstance(handled.running, FinishedProgram):
+        store, handled = run_through_next_write(store, cache, handled)
     return store, handled.mint, handled.running.result
 
 
-def handle(
-    store: Store, mint: Mint, request: Request, now: Moment, cache: WatchCache | None = None
-) -> tuple[Store, Mint, Response]:
+def handle_atomically(
+    store: Store, mint: IdGenerator, request: Request, now: Moment, cache: WatchCache | None = None
+) -> tuple[Store, IdGenerator, Response]:
     """Handle a whole request without interleaving, on a server with the given watch cache.
 
     If ``cache`` is None, the cache is up to date. Intended for tests and for creating the objects
     of the initial state.
     """
     if cache is None:
-        cache = fill(store.revision, store.keys.values())
-    return to_the_end(store, cache, Handled(begun(request, now, cache), mint))
+        cache = init_watch_cache(store.revision, store.keys.values())
+    return run_to_completion(
+        store, cache, HandlerProgress(start_handler(request, now, cache), mint)
+    )
 
 
-def _unlike_ordinals(prefix: str, cache: WatchCache) -> str:
+def _avoid_ordinal_collision(prefix: str, cache: WatchCache) -> str:
     """Adjust a name prefix so that counter-based names cannot collide with StatefulSet pod names.
 
     The random names of a real API server never collide with them.

@@ -10,59 +10,61 @@ from collections.abc import Iterator, Sequence
 from urllib.parse import unquote
 
 from wavetank.model.api.rbac import (
-    ANONYMOUS,
+    ANONYMOUS_USER,
     AUTHENTICATED,
     UNAUTHENTICATED,
     User,
-    account_of,
     service_account_user,
+    split_service_account_user,
 )
-from wavetank.model.api.untyped_fields import text_of
-from wavetank.model.apiserver.effects import Part
-from wavetank.model.apiserver.options import flag_in, query_of
-from wavetank.model.apiserver.rbac import Access, Policy, cached_policy
-from wavetank.model.apiserver.rendering import HttpResponse, failure
-from wavetank.model.apiserver.requests import Told
-from wavetank.model.apiserver.routes import Place, Route, take_apart
+from wavetank.model.api.untyped_fields import string_field
+from wavetank.model.apiserver.effects import Subroutine
+from wavetank.model.apiserver.options import bool_query_param, parse_query
+from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy, cached_rbac_policy
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
+from wavetank.model.apiserver.requests import VerbatimErrorResponse
+from wavetank.model.apiserver.routes import ApiPath, Route, parse_api_path
 
-_VERBS = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update"}
+_VERBS_BY_METHOD = {"GET": "get", "HEAD": "get", "POST": "create", "PUT": "update"}
 
 
-def access_of(method: str, path: str, query: str = "") -> Access:
+def request_attributes(method: str, path: str, query: str = "") -> AccessAttributes:
     """Return the attributes of an HTTP request."""
-    place = take_apart(path)
+    place = parse_api_path(path)
     if place is None:
-        return Access(method.lower(), path=unquote(path))
-    verb, options = _VERBS.get(method, method.lower()), query_of(query)
+        return AccessAttributes(method.lower(), path=unquote(path))
+    verb, options = _VERBS_BY_METHOD.get(method, method.lower()), parse_query(query)
     if place.parts[0] == "watch" and len(place.parts) > 1:
-        verb, place = "watch", Place(place.group, place.version, place.parts[1:])
+        verb, place = "watch", ApiPath(place.group, place.version, place.parts[1:])
     namespace = place.parts[1] if place.parts[0] == "namespaces" and place.parts[1:] else ""
     plural, name, subresource, *_ = (*place.within, "", "")
     if not name and verb == "get":
-        verb = "watch" if flag_in(options, "watch") else "list"
+        verb = "watch" if bool_query_param(options, "watch") else "list"
         for term in options.get("fieldSelector", "").split(","):
             if term.startswith("metadata.name="):
                 name = term.removeprefix("metadata.name=").removeprefix("=")
     elif not name and verb == "delete":
         verb = "deletecollection"
     resource = f"{plural}/{subresource}".removesuffix("/")
-    return Access(verb, place.group, resource, namespace, unquote(name))
+    return AccessAttributes(verb, place.group, resource, namespace, unquote(name))
 
 
-def denial(policy: Policy, user: User, access: Access) -> HttpResponse | None:
+def check_authorization(
+    policy: RbacPolicy, user: User, access: AccessAttributes
+) -> HttpResponse | None:
     """Return the 403 response if the user may not do this, otherwise None."""
     allowed, reason = policy.authorize(user, access)
     if allowed:
         return None
     cannot, why = f'User "{user.name}" cannot {access.verb}', f": {reason}" if reason else ""
     if access.path:
-        return failure(403, f'forbidden: {cannot} path "{access.path}"{why}', "Forbidden")
+        return failure_response(403, f'forbidden: {cannot} path "{access.path}"{why}', "Forbidden")
     plural, group = access.resource.partition("/")[0], access.group
     target = f"{plural}.{group}".removesuffix(".") + (f' "{access.name}"' if access.name else "")
     scope = f'in the namespace "{access.namespace}"' if access.namespace else "at the cluster scope"
     what = f'resource "{access.resource}" in API group "{group}" {scope}'
     details = {"name": access.name, "group": group, "kind": plural}
-    return failure(
+    return failure_response(
         403,
         f"{target} is forbidden: {cannot} {what}{why}",
         "Forbidden",
@@ -70,32 +72,36 @@ def denial(policy: Policy, user: User, access: Access) -> HttpResponse | None:
     )
 
 
-def creation_denial(user: User, route: Route) -> Part:
+def check_create_permission(user: User, route: Route) -> Subroutine:
     """Return the 403 for a PUT or an apply that would create an object without ``create``, or None.
 
     Models ``withAuthorization`` (handlers/update.go), which runs once the object is valid.
     """
     resource = f"{route.row.plural}/{route.subresource}".removesuffix("/")
-    access = Access("create", route.group, resource, route.namespace, route.name)
-    response = denial((yield from cached_policy()), user, access)
-    return None if response is None else Told(403, "Forbidden", text_of(response.body, "message"))
+    access = AccessAttributes("create", route.group, resource, route.namespace, route.name)
+    response = check_authorization((yield from cached_rbac_policy()), user, access)
+    return (
+        None
+        if response is None
+        else VerbatimErrorResponse(403, "Forbidden", string_field(response.body, "message"))
+    )
 
 
-def impersonated(name: str, groups: Sequence[str] = ()) -> User:
+def impersonated_user(name: str, groups: Sequence[str] = ()) -> User:
     """Return the user that the ``Impersonate-User`` and ``Impersonate-Group`` headers name."""
-    account = account_of(name)
+    account = split_service_account_user(name)
     if account is not None and not groups:
         return service_account_user(*account)
-    implied = UNAUTHENTICATED if name == ANONYMOUS else AUTHENTICATED
+    implied = UNAUTHENTICATED if name == ANONYMOUS_USER else AUTHENTICATED
     is_stated = implied in groups or UNAUTHENTICATED in groups
     return User(name, tuple(groups) if is_stated else (*groups, implied))
 
 
-def needed_to_impersonate(name: str, groups: Sequence[str] = ()) -> Iterator[Access]:
+def impersonation_permissions(name: str, groups: Sequence[str] = ()) -> Iterator[AccessAttributes]:
     """Yield the accesses that a user must have to act as another one."""
-    account = account_of(name)
+    account = split_service_account_user(name)
     if account is None:
-        yield Access("impersonate", resource="users", name=name)
+        yield AccessAttributes("impersonate", resource="users", name=name)
     else:
-        yield Access("impersonate", "", "serviceaccounts", *account)
-    yield from (Access("impersonate", resource="groups", name=each) for each in groups)
+        yield AccessAttributes("impersonate", "", "serviceaccounts", *account)
+    yield from (AccessAttributes("impersonate", resource="groups", name=each) for each in groups)

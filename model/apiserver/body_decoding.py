@@ -1,8 +1,8 @@
 """Request body decoding: JSON text to data, and data to an object of the requested kind.
 
 Models the decoding in apimachinery's serializers, and ``fieldValidation``. An undecodable body
-raises :class:`Unreadable`, which the server turns into an error response. As in the real API
-server, unknown fields are dropped, and reported according to ``fieldValidation``.
+raises :class:`Unreadable`, which the server turns into an error response. As in the real
+API server, unknown fields are dropped, and reported according to ``fieldValidation``.
 """
 
 from __future__ import annotations
@@ -11,29 +11,29 @@ from collections.abc import Callable, Iterator
 from functools import partial
 from typing import Any
 
-from wavetank.model.api.causes import UNKNOWN
+from wavetank.model.api.causes import UNKNOWN_FIELD
 from wavetank.model.api.codec import Undecodable, same_json
-from wavetank.model.api.conversion import to_kept
+from wavetank.model.api.conversion import convert_to_storage_version
 from wavetank.model.api.feature_gates import (
     DISABLED_BY_DEFAULT,
-    gate_cause,
+    disabled_gate_cause,
     gated_fields,
     is_disabled_field,
 )
-from wavetank.model.api.json_text import json_value, repeated_keys
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.json_text import duplicate_key_paths, parse_json
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.object_codec import decode_object, encode_object
-from wavetank.model.api.quantity import canonical
-from wavetank.model.api.schema.always_serialized import unset
-from wavetank.model.api.schema.omitempty import is_written
-from wavetank.model.api.schema.openapi import check, struct
+from wavetank.model.api.quantity import canonical_quantity
+from wavetank.model.api.schema.always_serialized import always_serialized_fields
+from wavetank.model.api.schema.omitempty import is_serialized
+from wavetank.model.api.schema.openapi import struct_fields, validate_against_openapi
 from wavetank.model.api.structural import prune_and_default as schemas
-from wavetank.model.apiserver.custom_resources import struct_of_row
+from wavetank.model.apiserver.custom_resources import struct_name_of_kind
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.wire_format import as_kept
+from wavetank.model.apiserver.wire_format import to_stored_form
 from wavetank.model.evolve import evolve
 
-MOST = 3 * 1024 * 1024
+MAX_REQUEST_BODY_SIZE = 3 * 1024 * 1024
 """Maximum size of a request body, in characters (the real limit is 3 MiB)."""
 
 
@@ -45,25 +45,26 @@ class Unreadable(ValueError):
         self.code = code
 
 
-def parse(text: str) -> Any:
+def parse_json_body(text: str) -> Any:
     """Parse JSON text. Raises :class:`Unreadable`."""
-    if len(text) > MOST:
-        raise Unreadable(f"Request entity too large: limit is {MOST}", 413)
+    if len(text) > MAX_REQUEST_BODY_SIZE:
+        raise Unreadable(f"Request entity too large: limit is {MAX_REQUEST_BODY_SIZE}", 413)
     try:
-        return json_value(text)
+        return parse_json(text)
     except ValueError as error:
         raise Unreadable(f"the request body is not valid JSON: {error}") from None
 
 
-def read_object(
+def decode_request_object(
     data: Any,
     route: Route,
     unknown: str = "Warn",
     text: str = "",
     disabled: frozenset[str] = DISABLED_BY_DEFAULT,
 ) -> tuple[Any, tuple[str, ...]]:
-    """Decode the object in the data; return it and any warnings. Raises :class:`Unreadable`.
+    """Decode the object in the data; return it and any warnings.
 
+    Raises :class:`Unreadable`.
     ``unknown`` is the handling of unknown fields: Ignore, Warn or Strict. ``text`` is the raw body;
     if given, duplicate fields are reported too. Fields of the ``disabled`` feature gates are
     dropped, as in Kubernetes. Unlike there, each also gets a warning.
@@ -85,30 +86,35 @@ def read_object(
     warnings: list[str] = []
     dropped: list[str] = []
     if text:
-        warnings += [f'duplicate field "{path}"' for path in repeated_keys(text)]
+        warnings += [f'duplicate field "{path}"' for path in duplicate_key_paths(text)]
     unfit = f'{row.kind} in version "{row.version}" cannot be handled as a {row.kind}'
-    name = struct_of_row(row, route.api_version)
+    name = struct_name_of_kind(row, route.api_version)
     unknown_paths: tuple[str, ...] = ()
     if row.schema is not None:
-        data["metadata"], unknown_paths = as_struct(data["metadata"], _METADATA, unfit, "metadata")
-        data, pruned = schemas.read(data, row.schema)
+        data["metadata"], unknown_paths = prune_to_struct(
+            data["metadata"], _OBJECT_META_STRUCT, unfit, "metadata"
+        )
+        data, pruned = schemas.prune_and_default_object(data, row.schema)
         unknown_paths += pruned
     elif name is not None:
-        data, unknown_paths = as_struct(data, name, unfit)
-        if causes := [gate_cause(*each) for each in gated_fields(data, name, disabled)]:
+        data, unknown_paths = prune_to_struct(data, name, unfit)
+        if causes := [disabled_gate_cause(*each) for each in gated_fields(data, name, disabled)]:
             dropped += [f'field "{each.field}" {each.message}' for each in causes]
-            data = _walk(data, name, partial(_enabled, disabled))
+            data = _filter_struct_fields(data, name, partial(_enabled_fields, disabled))
     warnings += [f'unknown field "{path}"' for path in unknown_paths]
     if warnings and unknown == "Strict":
         raise Unreadable(f"strict decoding error: {', '.join(warnings)}")
     try:
-        obj = decode_object(to_kept(data, row.api_version), row=row)
+        obj = decode_object(convert_to_storage_version(data, row.api_version), row=row)
     except Undecodable as error:
         raise Unreadable(f"{unfit}: {error}") from None
-    return as_kept(with_distinct_owners(obj)), (*(warnings if unknown == "Warn" else ()), *dropped)
+    return to_stored_form(deduplicate_owner_references(obj)), (
+        *(warnings if unknown == "Warn" else ()),
+        *dropped,
+    )
 
 
-def with_distinct_owners(obj: Any) -> Any:
+def deduplicate_owner_references(obj: Any) -> Any:
     """Return the object without repeated owner references."""
     owners = tuple(dict.fromkeys(obj.metadata.owner_references))
     if owners == obj.metadata.owner_references:
@@ -116,82 +122,90 @@ def with_distinct_owners(obj: Any) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, owner_references=owners))
 
 
-def as_decoded(data: Any, name: str) -> Any:
+def normalize_zero_values(data: Any, name: str) -> Any:
     """Return the data as Go's decoder leaves it: a null is a zero value, and those are omitted."""
-    return _walk(data, name, _said)
+    return _filter_struct_fields(data, name, _serialized_fields)
 
 
 def without_gated_fields(obj: Any, disabled: frozenset[str]) -> Any:
     """Return an object without the fields of the ``disabled`` feature gates."""
-    name = struct_of_row(kind_named(obj.kind)) if hasattr(obj, "spec") else None
+    name = struct_name_of_kind(kind_by_name(obj.kind)) if hasattr(obj, "spec") else None
     if name is None or not any(gated_fields(data := encode_object(obj), name, disabled)):
         return obj
-    return decode_object(_walk(data, name, partial(_enabled, disabled)))
+    return decode_object(_filter_struct_fields(data, name, partial(_enabled_fields, disabled)))
 
 
-def as_struct(data: Any, name: str, unfit: str, path: str = "") -> tuple[Any, tuple[str, ...]]:
+def prune_to_struct(
+    data: Any, name: str, unfit: str, path: str = ""
+) -> tuple[Any, tuple[str, ...]]:
     """Return the data pruned to the named struct, and the paths of the unknown fields.
 
     Raises :class:`Unreadable` with a message that starts with ``unfit``.
     """
-    data, unknown_paths = as_decoded(data, name), []
-    for cause in check(data, name, path, strict=False):
-        if cause.reason != UNKNOWN:
+    data, unknown_paths = normalize_zero_values(data, name), []
+    for cause in validate_against_openapi(data, name, path, strict=False):
+        if cause.reason != UNKNOWN_FIELD:
             raise Unreadable(f"{unfit}: {cause.field}: {cause.message}")
         unknown_paths.append(cause.field)
-    return _walk(data, name, _known) if unknown_paths else data, tuple(unknown_paths)
+    return _filter_struct_fields(data, name, _known_fields) if unknown_paths else data, tuple(
+        unknown_paths
+    )
 
 
-_METADATA = "meta/v1/ObjectMeta"
-_FOR_NULL = {"string": "", "byte": "", "quantity": "0"}
+_OBJECT_META_STRUCT = "meta/v1/ObjectMeta"
+_ZERO_VALUE_FOR_NULL = {"string": "", "byte": "", "quantity": "0"}
 """The value that null decodes to in a list or map, by element type."""
 
-Fields = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
+FieldFilter = Callable[[dict[str, Any], str], Iterator[tuple[str, Any]]]
 
 
-def _walk(data: Any, type: str, fields: Fields) -> Any:
+def _filter_struct_fields(data: Any, type: str, fields: FieldFilter) -> Any:
     """Return the data with each struct reduced to the fields that ``fields`` yields."""
     inner = type[2:]
     if type.startswith("[]"):
-        return [_walk(item, inner, fields) for item in data] if isinstance(data, list) else data
+        return (
+            [_filter_struct_fields(item, inner, fields) for item in data]
+            if isinstance(data, list)
+            else data
+        )
     if data is None:
-        return {} if "/" in type else _FOR_NULL.get(type)
+        return {} if "/" in type else _ZERO_VALUE_FOR_NULL.get(type)
     if not isinstance(data, dict):
         if type == "quantity":
-            return canonical(data.strip() if isinstance(data, str) else data)
+            return canonical_quantity(data.strip() if isinstance(data, str) else data)
         return data
     if type.startswith("{}"):
-        return {key: _walk(item, inner, fields) for key, item in data.items()}
+        return {key: _filter_struct_fields(item, inner, fields) for key, item in data.items()}
     if "/" not in type:
         return data
-    known = struct(type)
+    known = struct_fields(type)
     return {
-        key: _walk(value, known[key].type, fields) if key in known else value
+        key: _filter_struct_fields(value, known[key].type, fields) if key in known else value
         for key, value in fields(data, type)
     }
 
 
-def _said(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
+def _serialized_fields(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
     """Yield the fields that Kubernetes would also serialize, and the unknown fields."""
-    known, unset_values = struct(name), unset(name)
+    known, unset_values = struct_fields(name), always_serialized_fields(name)
     for key, value in data.items():
         field = known.get(key)
         if key in unset_values and same_json(None if value == [] else value, unset_values[key]):
             continue
         if (key, value) == ("managedFields", []):  # clears managedFields, like [{}]
             yield key, [{}]
-        elif field is None or is_written(value, name, key, field):
+        elif field is None or is_serialized(value, name, key, field):
             yield key, value
 
 
-def _enabled(
+def _enabled_fields(
     disabled: frozenset[str], data: dict[str, Any], name: str
 ) -> Iterator[tuple[str, Any]]:
     """Yield the fields that none of the disabled feature gates guards."""
     return (item for item in data.items() if not is_disabled_field(name, item[0], disabled))
 
 
-def _known(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
+def _known_fields(data: dict[str, Any], name: str) -> Iterator[tuple[str, Any]]:
     """Yield the fields that the struct defines."""
-    known = struct(name)
+    known = struct_fields(name)
     return ((key, value) for key, value in data.items() if key in known)

@@ -12,73 +12,83 @@ from __future__ import annotations
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kinds import store_key
-from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.lifecycle import definition_of
-from wavetank.model.apiserver.admission.recorded_replies import Recorded
-from wavetank.model.apiserver.admission.simulated_webhooks import Unanswered, behaviour_in
-from wavetank.model.apiserver.admission.webhook_requests import address_of, why_unanswered
-from wavetank.model.apiserver.custom_resources import stored_version
-from wavetank.model.apiserver.effects import Part, read
-from wavetank.model.apiserver.listing import Listed, listed
+from wavetank.model.apiserver.admission.lifecycle import cached_crd_of
+from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies
+from wavetank.model.apiserver.admission.simulated_webhooks import (
+    NoResponse,
+    webhook_from_annotations,
+)
+from wavetank.model.apiserver.admission.webhook_requests import call_failure_message, webhook_url
+from wavetank.model.apiserver.custom_resources import storage_version_of
+from wavetank.model.apiserver.effects import Subroutine, etcd_get
+from wavetank.model.apiserver.listing import ListResult, fetch_list
 from wavetank.model.apiserver.options import ListOptions
-from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.frozen_map import FrozenMap
 
-_SECONDS = 30
+_WEBHOOK_TIMEOUT_SECONDS = 30
 """The API server's timeout for a conversion webhook call, in seconds."""
 
 
-def unconverted(route: Route, method: str, admission: Admission) -> Part:
+def check_conversion(route: Route, method: str, admission: Admission) -> Subroutine:
     """Return an error response if the request needs a conversion that fails, otherwise None."""
     row = route.row
-    definition = (yield from definition_of(row)) if row.cls is CustomResource else None
+    definition = (yield from cached_crd_of(row)) if row.cls is CustomResource else None
     if definition is None:
         return None
-    why = why_unconverted(definition, row.version, admission)
-    if why is None or not (yield from _is_any(route, method)):
+    why = conversion_error(definition, row.version, admission)
+    if why is None or not (yield from _has_object_to_convert(route, method)):
         return None
-    stored = f"{row.group}/{stored_version(definition)}, Kind={row.kind}"
-    return failure(500, f"conversion webhook for {stored} failed: {why}")
+    stored = f"{row.group}/{storage_version_of(definition)}, Kind={row.kind}"
+    return failure_response(500, f"conversion webhook for {stored} failed: {why}")
 
 
-def with_conversion(handler: Part, route: Route, admission: Admission) -> Part:
+def run_with_conversion(handler: Subroutine, route: Route, admission: Admission) -> Subroutine:
     """Run a handler, with a real conversion webhook between it and the store if there is one."""
     recorded = admission.others
-    if isinstance(recorded, Recorded) and route.row.cls is CustomResource:
+    if isinstance(recorded, RecordedReplies) and route.row.cls is CustomResource:
         # Imported on demand: only external clients have real webhooks.
-        from wavetank.model.apiserver.real_conversion import has_real_webhook, through_webhook
+        from wavetank.model.apiserver.real_conversion import (
+            has_real_conversion_webhook,
+            run_with_conversion_webhook,
+        )
 
-        definition = yield from definition_of(route.row)
-        if definition is not None and has_real_webhook(definition):
-            handler = through_webhook(handler, definition, route.row, recorded)
+        definition = yield from cached_crd_of(route.row)
+        if definition is not None and has_real_conversion_webhook(definition):
+            handler = run_with_conversion_webhook(handler, definition, route.row, recorded)
     return (yield from handler)
 
 
-def why_unconverted(
+def conversion_error(
     definition: CustomResourceDefinition, version: str, admission: Admission
 ) -> str | None:
     """Return the reason why objects cannot be converted to this version, or None if they can."""
-    conversion = within(definition.spec.rest, "conversion")
-    if version == stored_version(definition) or text_of(conversion, "strategy") != "Webhook":
+    conversion = nested_object(definition.spec.rest, "conversion")
+    if (
+        version == storage_version_of(definition)
+        or string_field(conversion, "strategy") != "Webhook"
+    ):
         return None
-    annotated = behaviour_in(definition.metadata.annotations, "conversion")
+    annotated = webhook_from_annotations(definition.metadata.annotations, "conversion")
     webhook = annotated or admission.webhooks.get(definition.metadata.name, admission.others)
     result = webhook.answer(FrozenMap())
-    if isinstance(result, Unanswered):
-        if result.after is None or result.after >= _SECONDS:
-            address = address_of(within(conversion, "webhook"))
-            return f'Post "{address}?timeout={_SECONDS}s": {why_unanswered(result)}'
+    if isinstance(result, NoResponse):
+        if result.after is None or result.after >= _WEBHOOK_TIMEOUT_SECONDS:
+            address = webhook_url(nested_object(conversion, "webhook"))
+            url = f"{address}?timeout={_WEBHOOK_TIMEOUT_SECONDS}s"
+            return f'Post "{url}": {call_failure_message(result)}'
         result = result.late
     return None if result.allowed else result.message
 
 
-def _is_any(route: Route, method: str) -> Part:
+def _has_object_to_convert(route: Route, method: str) -> Subroutine:
     """Return whether the request involves an object to convert, either sent or stored."""
     if method == "POST":
         return True
     if route.name:
-        return (yield from read(store_key(route.row.name, route.key))) is not None
-    found: Listed | HttpResponse = yield from listed(route, ListOptions())
-    return isinstance(found, Listed) and bool(found.found)
+        return (yield from etcd_get(store_key(route.row.name, route.key))) is not None
+    found: ListResult | HttpResponse = yield from fetch_list(route, ListOptions())
+    return isinstance(found, ListResult) and bool(found.found)

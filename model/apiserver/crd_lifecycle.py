@@ -1,59 +1,68 @@
 """CustomResourceDefinition lifecycle: establishing a CRD and finalizing its deletion.
 
-Models the ``status``, ``establish`` and ``finalizer`` controllers that run inside the API server
-(apiextensions-apiserver/pkg/controller). Here they act immediately. Deleting a CRD deletes all its
-custom resources, and the CRD is removed after the last of them. Not modelled: name conflicts
-between CRDs, and the other conditions.
+Models the ``status``, ``establish_crd`` and ``finalizer`` controllers that run inside the API
+server (apiextensions-apiserver/pkg/controller). Here they act immediately. Deleting a CRD deletes
+all its custom resources, and the CRD is removed after the last of them. Not modelled: name
+conflicts between CRDs, and the other conditions.
 """
 
 from __future__ import annotations
 
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import Json
-from wavetank.model.api.kinds import defined_kinds, store_prefix
-from wavetank.model.api.meta import Unread, key_of
+from wavetank.model.api.json_mapping import FrozenJson
+from wavetank.model.api.kinds import kinds_from_crd, store_prefix
+from wavetank.model.api.meta import UntypedStruct, key_of
 from wavetank.model.api.times import format_time
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.apiserver.admission.chain import weighed_deletion
-from wavetank.model.apiserver.admission.lifecycle import ending_definition
-from wavetank.model.apiserver.deletion import delete, deleted, precondition_failed
-from wavetank.model.apiserver.effects import Handler, Part, read_all
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.apiserver.admission.chain import admit_deletion
+from wavetank.model.apiserver.admission.lifecycle import terminating_crd_of
+from wavetank.model.apiserver.deletion import (
+    delete_precondition_error,
+    handle_delete,
+    prepare_deletion,
+)
+from wavetank.model.apiserver.effects import Handler, Subroutine, etcd_get_prefix
 from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.requests import Delete, Response
-from wavetank.model.apiserver.transaction import Prepared, put_over, remove
+from wavetank.model.apiserver.transaction import PreparedTxn, prepare_delete_txn, prepare_update_txn
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment
 
-CLEANUP = "customresourcecleanup.apiextensions.k8s.io"
+CRD_CLEANUP_FINALIZER = "customresourcecleanup.apiextensions.k8s.io"
 """The finalizer that keeps a CRD until its custom resources are deleted."""
 
-_CONDITIONS = (
+_ESTABLISHED_CONDITIONS = (
     ("NamesAccepted", "NoConflicts", "no conflicts found"),
     ("Established", "InitialNamesAccepted", "the initial names have been accepted"),
 )
 
 
-_ENDING = (
+_INSTANCE_DELETION_PENDING = (
     "InstanceDeletionPending",
     "CustomResourceDefinition marked for deletion; CustomResource deletion will begin soon",
 )
-_EMPTYING = ("InstanceDeletionInProgress", "CustomResource deletion is in progress")
-_EMPTIED = ("InstanceDeletionCompleted", "removed all instances", "False")
+_INSTANCE_DELETION_IN_PROGRESS = (
+    "InstanceDeletionInProgress",
+    "CustomResource deletion is in progress",
+)
+_INSTANCE_DELETION_COMPLETED = ("InstanceDeletionCompleted", "removed all instances", "False")
 """The successive reasons and messages of the Terminating condition."""
 
 
-def established(definition: CustomResourceDefinition, now: Moment) -> CustomResourceDefinition:
+def with_established_status(
+    definition: CustomResourceDefinition, now: Moment
+) -> CustomResourceDefinition:
     """Return the CRD with the NamesAccepted and Established conditions and its accepted names."""
-    for condition in _CONDITIONS:
-        definition = _saying(definition, now, *condition)
-    return served_as_defined(definition)
+    for condition in _ESTABLISHED_CONDITIONS:
+        definition = _with_crd_condition(definition, now, *condition)
+    return with_status_from_spec(definition)
 
 
-def _saying(
+def _with_crd_condition(
     definition: CustomResourceDefinition,
     now: Moment,
     type: str,
@@ -64,40 +73,42 @@ def _saying(
     """Return the CRD with this condition last, replacing any of the same type."""
     condition = {"type": type, "status": status, "reason": reason, "message": message}
     rest = definition.status.rest
-    others = (each for _, each in items_of(rest, "conditions") if each.get("type") != type)
+    others = (
+        each for _, each in enumerate_list_field(rest, "conditions") if each.get("type") != type
+    )
     last = FrozenMap(condition | {"lastTransitionTime": format_time(now)})
-    return evolve(definition, status=Unread(rest.set("conditions", (*others, last))))
+    return evolve(definition, status=UntypedStruct(rest.set("conditions", (*others, last))))
 
 
-def unaccepted(definition: CustomResourceDefinition) -> CustomResourceDefinition:
+def without_accepted_names(definition: CustomResourceDefinition) -> CustomResourceDefinition:
     """Return the CRD as in the create response, before its names have been accepted."""
-    status = served_as_defined(definition).status
+    status = with_status_from_spec(definition).status
     no_names = FrozenMap({"kind": "", "plural": ""})
-    return evolve(definition, status=Unread(status.rest.set("acceptedNames", no_names)))
+    return evolve(definition, status=UntypedStruct(status.rest.set("acceptedNames", no_names)))
 
 
-def establish(name: str, now: Moment, terms: Terms) -> Handler:
+def establish_crd(name: str, now: Moment, terms: HandlerOptions) -> Handler:
     """Write the status that establishes a new CRD. Clients watch for this update."""
     return guaranteed_update(
         CustomResourceDefinition.kind,
         name,
-        lambda found: put_over(found, established(found.value, now)),
+        lambda found: prepare_update_txn(found, with_established_status(found.value, now)),
         terms,
     )
 
 
-def served_as_defined(definition: CustomResourceDefinition) -> CustomResourceDefinition:
+def with_status_from_spec(definition: CustomResourceDefinition) -> CustomResourceDefinition:
     """Return the CRD with ``acceptedNames`` and ``storedVersions`` updated from its spec."""
     status = definition.status.rest
     stored = [each.name for each in definition.spec.versions if each.storage]
     versions = dict.fromkeys((*status.get("storedVersions", ()), *stored))
-    updates = {"acceptedNames": _names(definition), "storedVersions": tuple(versions)}
+    updates = {"acceptedNames": _accepted_names(definition), "storedVersions": tuple(versions)}
     return evolve(definition, status=evolve(definition.status, rest=status.update(updates)))
 
 
-def _names(definition: CustomResourceDefinition) -> Json:
+def _accepted_names(definition: CustomResourceDefinition) -> FrozenJson:
     names = definition.spec.names
-    accepted: dict[str, Json] = {
+    accepted: dict[str, FrozenJson] = {
         "kind": names.kind,
         "listKind": names.rest.get("listKind"),
         "plural": names.plural,
@@ -111,59 +122,66 @@ def _names(definition: CustomResourceDefinition) -> Json:
 # -- deletion -----------------------------------------------------------------------------------
 
 
-def delete_definition(request: Delete, now: Moment, terms: Terms) -> Handler:
+def delete_crd(request: Delete, now: Moment, terms: HandlerOptions) -> Handler:
     """Delete a CRD: mark it as terminating, delete its custom resources, then remove it."""
 
-    def marked(found: KeyValue) -> Prepared | Response:
+    def marked(found: KeyValue) -> PreparedTxn | Response:
         metadata = found.value.metadata
-        if why := precondition_failed(found, request):
+        if why := delete_precondition_error(found, request):
             return conflict(request.kind, request.key, why)
         if metadata.deletion_timestamp is not None:
-            return deleted(found, request, now, terms)
-        finalizers = tuple(dict.fromkeys((*metadata.finalizers, CLEANUP)))
+            return prepare_deletion(found, request, now, terms)
+        finalizers = tuple(dict.fromkeys((*metadata.finalizers, CRD_CLEANUP_FINALIZER)))
         metadata = evolve(metadata, deletion_timestamp=now, finalizers=finalizers)
-        ending = _saying(found.value, now, "Terminating", *_ENDING)
-        return put_over(found, evolve(ending, metadata=metadata))
+        ending = _with_crd_condition(found.value, now, "Terminating", *_INSTANCE_DELETION_PENDING)
+        return prepare_update_txn(found, evolve(ending, metadata=metadata))
 
-    def emptying(found: KeyValue) -> Prepared:
-        return put_over(found, _saying(found.value, now, "Terminating", *_EMPTYING))
+    def emptying(found: KeyValue) -> PreparedTxn:
+        return prepare_update_txn(
+            found,
+            _with_crd_condition(found.value, now, "Terminating", *_INSTANCE_DELETION_IN_PROGRESS),
+        )
 
     response = yield from guaranteed_update(
         request.kind,
         request.key,
-        lambda found: weighed_deletion(found, marked(found), terms),
+        lambda found: admit_deletion(found, marked(found), terms),
         terms,
     )
     # This is the first delete request.
     if response.ok and response.obj.metadata.deletion_grace_period_seconds is None:
         yield from guaranteed_update(request.kind, request.key, emptying, terms)
-        for kv in (yield from _objects_of(response.obj)):
-            yield from delete(Delete(kv.value.kind, key_of(kv.value)), now, terms)
-        yield from _finish(response.obj, terms)
+        for kv in (yield from _list_custom_resources(response.obj)):
+            yield from handle_delete(Delete(kv.value.kind, key_of(kv.value)), now, terms)
+        yield from _remove_cleanup_finalizer(response.obj, terms)
     return response
 
 
-def _objects_of(definition: CustomResourceDefinition) -> Part:
+def _list_custom_resources(definition: CustomResourceDefinition) -> Subroutine:
     """Read the CRD's custom resources from etcd; none are found if no version is served."""
-    for _, row in defined_kinds(definition):
-        return (yield from read_all(store_prefix(row.name)))
+    for _, row in kinds_from_crd(definition):
+        return (yield from etcd_get_prefix(store_prefix(row.name)))
     return ()
 
 
-def _finish(definition: CustomResourceDefinition, terms: Terms) -> Part:
+def _remove_cleanup_finalizer(
+    definition: CustomResourceDefinition, terms: HandlerOptions
+) -> Subroutine:
     """Drop the cleanup finalizer of an empty CRD, and remove the CRD if it has no other."""
 
-    def decide(found: KeyValue) -> Prepared:
-        emptied = _saying(found.value, terms.now, "Terminating", *_EMPTIED)
-        left = tuple(each for each in emptied.metadata.finalizers if each != CLEANUP)
+    def decide(found: KeyValue) -> PreparedTxn:
+        emptied = _with_crd_condition(
+            found.value, terms.now, "Terminating", *_INSTANCE_DELETION_COMPLETED
+        )
+        left = tuple(each for each in emptied.metadata.finalizers if each != CRD_CLEANUP_FINALIZER)
         freed = evolve(emptied, metadata=evolve(emptied.metadata, finalizers=left))
-        return put_over(found, freed) if left else remove(found, freed)
+        return prepare_update_txn(found, freed) if left else prepare_delete_txn(found, freed)
 
-    if not (yield from _objects_of(definition)):
+    if not (yield from _list_custom_resources(definition)):
         yield from guaranteed_update(definition.kind, key_of(definition), decide, terms)
 
 
-def after_the_last(terms: Terms) -> Part:
+def finalize_crd_if_empty(terms: HandlerOptions) -> Subroutine:
     """After a custom resource is removed, finalize its CRD if that is terminating and now empty."""
-    if (definition := (yield from ending_definition(terms.row))) is not None:
-        yield from _finish(definition, terms)
+    if (definition := (yield from terminating_crd_of(terms.row))) is not None:
+        yield from _remove_cleanup_finalizer(definition, terms)

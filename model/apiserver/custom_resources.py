@@ -1,89 +1,103 @@
 """Pruning, defaulting and validation of custom resources according to their CRD.
 
 Models ``customresource/strategy.go`` of apiextensions-apiserver. The CRD's kind and schema come
-with the request (``Terms.row``); without them the object is accepted unchanged.
+with the request (``HandlerOptions.row``); without them the object is accepted unchanged.
 """
 
 from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.causes import INVALID, Cause, words
+from wavetank.model.api.causes import INVALID, Cause, describe_json_value
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import ABSENT, freeze
 from wavetank.model.api.kind import Kind
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.object_codec import decode_object, encode_object
-from wavetank.model.api.schema.merge_schema import Schema as MergeSchema
-from wavetank.model.api.schema.openapi import struct_of
-from wavetank.model.api.structural.cel_validation import NOWHERE, broken, unlooked
-from wavetank.model.api.structural.prune_and_default import completed_as, read
-from wavetank.model.api.structural.schema import PRESERVES, Schema
-from wavetank.model.api.structural.value_validation import BLOCKING, check
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.apiserver.effects import Part, SomeFromCache
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.api.schema.merge_schema import KindSchema as MergeSchema
+from wavetank.model.api.schema.openapi import struct_name_of
+from wavetank.model.api.structural.cel_validation import (
+    ROOT_FIELD_PATH,
+    unsupported_cel_rules,
+    validate_cel_rules,
+)
+from wavetank.model.api.structural.prune_and_default import (
+    apply_schema_defaults,
+    prune_and_default_object,
+)
+from wavetank.model.api.structural.schema import X_PRESERVE_UNKNOWN_FIELDS, StructuralSchema
+from wavetank.model.api.structural.value_validation import (
+    CEL_BLOCKING_REASONS,
+    validate_against_schema,
+)
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.effects import ListFromCache, Subroutine
+from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.evolve import evolve
 
-NOT_CHECKED = (
+RULES_NOT_CHECKED_MESSAGE = (
     "some validation rules were not checked because the object was invalid; correct the existing "
     "errors to complete validation"
 )
 
 
-def struct_of_row(row: Kind, api_version: str = "") -> str | None:
+def struct_name_of_kind(row: Kind, api_version: str = "") -> str | None:
     """Return the name of the kind's struct in the published schema, or None for a custom kind."""
     return (
         None
         if row.cls is CustomResource
-        else struct_of(api_version, row.kind) or struct_of(row.api_version, row.kind)
+        else struct_name_of(api_version, row.kind) or struct_name_of(row.api_version, row.kind)
     )
 
 
-def merged_by(row: Kind, api_version: str = "") -> MergeSchema:
+def merge_schema_of(row: Kind, api_version: str = "") -> MergeSchema:
     """Return the schema by which server-side apply merges objects of this kind."""
     schema = row.schema
     if schema is None or not schema.root:
-        return struct_of_row(row, api_version)
-    return {**schema.root, PRESERVES: True} if schema.keeps_all else schema.root
+        return struct_name_of_kind(row, api_version)
+    return {**schema.root, X_PRESERVE_UNKNOWN_FIELDS: True} if schema.keeps_all else schema.root
 
 
-def row_of_kind(kind: str) -> Part:
+def find_custom_kind(kind: str) -> Subroutine:
     """Return the :class:`Kind` that a cached CRD defines under this internal kind name, or None."""
-    definitions: tuple[CustomResourceDefinition, ...] = yield SomeFromCache(
+    definitions: tuple[CustomResourceDefinition, ...] = yield ListFromCache(
         CustomResourceDefinition.kind
     )
     found = None
     for definition in definitions:
-        for _, row in defined_kinds(definition):
-            if row.name == kind and (found is None or row.version == stored_version(definition)):
+        for _, row in kinds_from_crd(definition):
+            if row.name == kind and (
+                found is None or row.version == storage_version_of(definition)
+            ):
                 found = row
     return found
 
 
-def stored_version(definition: CustomResourceDefinition) -> str:
+def storage_version_of(definition: CustomResourceDefinition) -> str:
     """Return the CRD's storage version."""
     return next((each.name for each in definition.spec.versions if each.storage), "")
 
 
-def as_defined(obj: CustomResource, row: Kind) -> CustomResource:
+def prune_and_default_resource(obj: CustomResource, row: Kind) -> CustomResource:
     """Return the object pruned and defaulted according to its kind's schema."""
     if row.schema is None:
         return obj
-    data, _ = read(encode_object(obj), row.schema)
+    data, _ = prune_and_default_object(encode_object(obj), row.schema)
     decoded: CustomResource = decode_object({**data, "apiVersion": row.api_version}, row=row)
     return evolve(decoded, api_version=obj.api_version)
 
 
-def as_in_storage(obj: Any, terms: Terms) -> Any:
+def apply_storage_schema(obj: Any, terms: HandlerOptions) -> Any:
     """Return a custom resource pruned and defaulted by the schema of the storage version."""
     row = terms.row
     if row is None or row.schema is None:
         return obj
-    return as_defined(obj, evolve(row, schema=row.schema.stored))
+    return prune_and_default_resource(obj, evolve(row, schema=row.schema.stored))
 
 
-def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> tuple[Cause, ...]:
+def validate_custom_resource(
+    obj: Any, old: Any, terms: HandlerOptions, *, status: bool = False
+) -> tuple[Cause, ...]:
     """Validate a custom resource against its schema and return the errors.
 
     ``old`` is None on create. ``status`` is true if only the status is written.
@@ -92,37 +106,45 @@ def custom_causes(obj: Any, old: Any, terms: Terms, *, status: bool = False) -> 
     if schema is None:
         return ()
     data = encode_object(obj)
-    old_data: Any = ABSENT if old is None else read(encode_object(old), schema)[0]
+    old_data: Any = (
+        ABSENT if old is None else prune_and_default_object(encode_object(old), schema)[0]
+    )
     if status:
         part = {"status": data["status"]} if "status" in data else {}
-        found = check(part, {**schema.root, "required": ()}, "", old_data)
+        found = validate_against_schema(part, {**schema.root, "required": ()}, "", old_data)
     else:
-        found = check(data, schema.root, "", old_data)
+        found = validate_against_schema(data, schema.root, "", old_data)
     causes = tuple(found)
     for key in ("specReplicasPath", "statusReplicasPath") if schema.scale else ():
         *parents, name = schema.scale[key].removeprefix(".").split(".")
-        count = within(freeze(data), *parents).get(name, 0)
+        count = nested_object(freeze(data), *parents).get(name, 0)
         if type(count) is not int or count < 0:
             causes = (*causes, Cause(schema.scale[key], INVALID, "expected a non-negative number"))
     if not schema.has_rules:
         return causes
-    if any(cause.reason in BLOCKING for cause in causes):
-        return (*causes, Cause(NOWHERE, INVALID, NOT_CHECKED))
+    if any(cause.reason in CEL_BLOCKING_REASONS for cause in causes):
+        return (*causes, Cause(ROOT_FIELD_PATH, INVALID, RULES_NOT_CHECKED_MESSAGE))
     if terms.admission.rules is None:
         return causes
-    return (*causes, *broken(data, schema.root, terms.admission.rules, "", old_data))
+    return (*causes, *validate_cel_rules(data, schema.root, terms.admission.rules, "", old_data))
 
 
-def applied_nulls(data: Any, schema: Schema, subresource: str) -> tuple[Cause, ...]:
+def validate_applied_nulls(
+    data: Any, schema: StructuralSchema, subresource: str
+) -> tuple[Cause, ...]:
     """Return errors for nulls that the schema forbids; server-side apply does not prune them."""
-    found = check(completed_as(data, schema.root, keeps_nulls=True), schema.root, "", ABSENT)
-    nulls = (each for each in found if each.message.endswith(f": {words(None)}"))
+    found = validate_against_schema(
+        apply_schema_defaults(data, schema.root, keeps_nulls=True), schema.root, "", ABSENT
+    )
+    nulls = (each for each in found if each.message.endswith(f": {describe_json_value(None)}"))
     return tuple(each for each in nulls if each.field.startswith("status") == bool(subresource))
 
 
-def not_looked_at(schema: Schema | None, terms: Terms) -> tuple[str, ...]:
+def unsupported_rule_warnings(
+    schema: StructuralSchema | None, terms: HandlerOptions
+) -> tuple[str, ...]:
     """Return warnings for the schema's validation rules that the simulator cannot evaluate."""
     if schema is None or not schema.has_rules:
         return ()
-    rules = dict.fromkeys(unlooked(schema.root, terms.admission.rules))
+    rules = dict.fromkeys(unsupported_cel_rules(schema.root, terms.admission.rules))
     return tuple(f"x-kubernetes-validations: rule not evaluated: {rule}" for rule in rules)

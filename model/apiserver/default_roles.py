@@ -18,11 +18,11 @@ from functools import cache
 from typing import Any
 
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, names_in_key
-from wavetank.model.api.rbac import GROUP, ClusterRole, ClusterRoleBinding, Role, RoleBinding
+from wavetank.model.api.meta import ObjectMeta, split_namespace_key
+from wavetank.model.api.rbac import RBAC_GROUP, ClusterRole, ClusterRoleBinding, Role, RoleBinding
 from wavetank.model.frozen_map import FrozenMap
 
-_VERBS = {
+_VERB_ABBREVIATIONS = {
     "g": "get",
     "l": "list",
     "w": "watch",
@@ -33,38 +33,42 @@ _VERBS = {
     "D": "deletecollection",
 }
 _SUBJECT_KINDS = {"user": "User", "group": "Group", "account": "ServiceAccount"}
-_AGGREGATE_TO = f"{GROUP}/aggregate-to-"
+_AGGREGATE_LABEL_PREFIX = f"{RBAC_GROUP}/aggregate-to-"
 
 
 @cache
-def default_objects() -> tuple[Any, ...]:
+def default_rbac_objects() -> tuple[Any, ...]:
     """Return the default ClusterRoles and Roles, and their bindings."""
     objects: list[Any] = []
-    for entry in re.split(r"\n(?! )", _TABLE.strip()):
+    for entry in re.split(r"\n(?! )", _DEFAULT_ROLES_TABLE.strip()):
         key, *lines = entry.splitlines()
-        namespace, name = names_in_key(key)
+        namespace, name = split_namespace_key(key)
         labels: dict[str, str] = {}
         fields: dict[str, Any] = {"rules": []}
         for first, *others in map(str.split, lines):
             if first == "bind":
-                objects.append(_binding(namespace, name, *others))
+                objects.append(_build_role_binding(namespace, name, *others))
             elif first == "into":
-                labels[_AGGREGATE_TO + others[0]] = "true"
+                labels[_AGGREGATE_LABEL_PREFIX + others[0]] = "true"
             elif first == "aggregated":
-                selector = {"matchLabels": {_AGGREGATE_TO + name: "true"}}
+                selector = {"matchLabels": {_AGGREGATE_LABEL_PREFIX + name: "true"}}
                 fields["aggregationRule"] = {"clusterRoleSelectors": [selector]}
             else:
-                fields["rules"].append(_rule(first, *others))
+                fields["rules"].append(_build_policy_rule(first, *others))
         meta = ObjectMeta(name, namespace, labels=FrozenMap(labels))
         objects.append((Role if namespace else ClusterRole)(meta, freeze(fields)))
     return tuple(objects)
 
 
-def _rule(verbs: str, groups: str, resources: str, names: str = "") -> dict[str, list[str]]:
+def _build_policy_rule(
+    verbs: str, groups: str, resources: str, names: str = ""
+) -> dict[str, list[str]]:
     spelled = [
         verb
         for word in verbs.split(",")
-        for verb in ([_VERBS[each] for each in word[1:-1]] if word[0] == "[" else [word])
+        for verb in (
+            [_VERB_ABBREVIATIONS[each] for each in word[1:-1]] if word[0] == "[" else [word]
+        )
     ]
     if groups == "url":
         return {"verbs": spelled, "nonResourceURLs": resources.split(",")}
@@ -73,7 +77,7 @@ def _rule(verbs: str, groups: str, resources: str, names: str = "") -> dict[str,
     return rule | ({"resourceNames": names.split(",")} if names else {})
 
 
-def _binding(namespace: str, role: str, name: str, *subjects: str) -> Any:
+def _build_role_binding(namespace: str, role: str, name: str, *subjects: str) -> Any:
     fields = {
         "roleRef": {"kind": Role.kind if namespace else ClusterRole.kind, "name": role},
         "subjects": [
@@ -85,7 +89,7 @@ def _binding(namespace: str, role: str, name: str, *subjects: str) -> Any:
     return (RoleBinding if namespace else ClusterRoleBinding)(meta, freeze(fields))
 
 
-_TABLE = """
+_DEFAULT_ROLES_TABLE = """
 admin
  aggregated
 cluster-admin

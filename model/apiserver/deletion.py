@@ -9,103 +9,108 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.job_selector import as_read
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.job_selector import default_job_labels
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.admission.chain import weighed_deletion
+from wavetank.model.apiserver.admission.chain import admit_deletion
 from wavetank.model.apiserver.effects import Handler
 from wavetank.model.apiserver.errors import conflict
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
-from wavetank.model.apiserver.requests import Delete, Removed, Response
-from wavetank.model.apiserver.service_allocation import give_back
-from wavetank.model.apiserver.transaction import Prepared, put_over, remove
-from wavetank.model.apiserver.updates import is_stale, may_be_removed
+from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
+from wavetank.model.apiserver.requests import Delete, RemovedResponse, Response
+from wavetank.model.apiserver.service_allocation import release_ips_and_ports
+from wavetank.model.apiserver.transaction import PreparedTxn, prepare_delete_txn, prepare_update_txn
+from wavetank.model.apiserver.updates import has_stale_resource_version, is_ready_for_removal
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Moment
 
-FOREGROUND = "foregroundDeletion"
-ORPHAN = "orphan"
-VERSION_IS_LOST = "the version in the precondition is compared with none"
+FOREGROUND_FINALIZER = "foregroundDeletion"
+ORPHAN_FINALIZER = "orphan"
+LOST_VERSION_CONFLICT_MESSAGE = "the version in the precondition is compared with none"
 """Conflict message for a conditional deletion that removes the last finalizer.
 
 Upstream loses the version to compare with the resourceVersion precondition, and rejects the request
 (``Store.Delete``, where ``out`` is still empty).
 """
-_FINALIZER_OF: dict[str | None, str] = {"Foreground": FOREGROUND, "Orphan": ORPHAN}
+_FINALIZER_BY_PROPAGATION: dict[str | None, str] = {
+    "Foreground": FOREGROUND_FINALIZER,
+    "Orphan": ORPHAN_FINALIZER,
+}
 
 
-def delete(request: Delete, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
+def handle_delete(
+    request: Delete, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> Handler:
     """Delete the object, or mark it for deletion."""
     kind, key = request.kind, request.key
     response: Response = yield from guaranteed_update(
         kind,
         key,
-        lambda found: weighed_deletion(found, deleted(found, request, now, terms), terms),
+        lambda found: admit_deletion(found, prepare_deletion(found, request, now, terms), terms),
         terms,
     )
     if not response.ok or not terms.in_full or terms.dry_run:
         return response
-    is_gone = isinstance(response, Removed)
+    is_gone = isinstance(response, RemovedResponse)
     is_free = is_gone or terms.release.looks_at_services_first
     if isinstance(response.obj, Service) and is_free:
-        yield from give_back(response.obj, terms)
-    if is_gone or not may_be_removed(response.obj.metadata):
+        yield from release_ips_and_ports(response.obj, terms)
+    if is_gone or not is_ready_for_removal(response.obj.metadata):
         return response
     removal: Response = yield from guaranteed_update(
-        kind, key, lambda found: remove(found, found.value), terms
+        kind, key, lambda found: prepare_delete_txn(found, found.value), terms
     )
-    return removal if removal.ok else Removed(obj=response.obj)
+    return removal if removal.ok else RemovedResponse(obj=response.obj)
 
 
-def deleted(
-    found: KeyValue, request: Delete, now: Moment, terms: Terms = IN_WORLDS
-) -> Prepared | Response:
+def prepare_deletion(
+    found: KeyValue, request: Delete, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> PreparedTxn | Response:
     """Return the transaction that deletes the object or marks it for deletion, or a response."""
-    why = precondition_failed(found, request)
+    why = delete_precondition_error(found, request)
     if why is not None:
         return conflict(request.kind, request.key, why)
-    obj = as_read(found.value)
-    grace = grace_of(obj, request)
+    obj = default_job_labels(found.value)
+    grace = grace_period_for_delete(obj, request)
     if grace is None:
         return Response(obj=obj, resource_version=found.mod_revision)
-    finalizers = finalizers_left(obj, request)
+    finalizers = finalizers_after_delete(obj, request)
     is_first = obj.metadata.deletion_grace_period_seconds != 0
-    is_marked_first = terms.in_full and _is_given_time(obj) and is_first
+    is_marked_first = terms.in_full and _supports_graceful_deletion(obj) and is_first
     if grace == 0 and not finalizers and not is_marked_first:
         if obj.metadata.finalizers and request.resource_version is not None and terms.in_full:
-            return conflict(request.kind, request.key, VERSION_IS_LOST)
-        return remove(found, obj)
-    marked = _marked(obj.metadata, finalizers, grace, now)
+            return conflict(request.kind, request.key, LOST_VERSION_CONFLICT_MESSAGE)
+        return prepare_delete_txn(found, obj)
+    marked = _mark_for_deletion(obj.metadata, finalizers, grace, now)
     if marked == obj.metadata:
         return Response(obj=obj, resource_version=found.mod_revision)
-    return put_over(found, evolve(obj, metadata=marked))
+    return prepare_update_txn(found, evolve(obj, metadata=marked))
 
 
-def precondition_failed(found: KeyValue, request: Delete) -> str | None:
+def delete_precondition_error(found: KeyValue, request: Delete) -> str | None:
     """Return the reason why the UID or resourceVersion precondition fails, or None."""
     uid = found.value.metadata.uid
     if request.uid is not None and request.uid != uid:
         return f"its uid is {uid}, not {request.uid}"
-    if is_stale(found, request.resource_version):
+    if has_stale_resource_version(found, request.resource_version):
         return f"it is at version {found.mod_revision}, not {request.resource_version}"
     return None
 
 
-def _is_given_time(obj: Any) -> bool:
+def _supports_graceful_deletion(obj: Any) -> bool:
     """Return whether the kind supports graceful deletion, as pods do."""
-    return kind_named(obj.kind).grace is not None
+    return kind_by_name(obj.kind).grace is not None
 
 
-def grace_of(obj: Any, request: Delete) -> int | None:
+def grace_period_for_delete(obj: Any, request: Delete) -> int | None:
     """Return the grace period in seconds; it is 0 except for pods that a node may be running.
 
     Return None if the object is already terminating and the request does not shorten its grace
     period.
     """
-    row = kind_named(obj.kind)
+    row = kind_by_name(obj.kind)
     wanted, before = request.grace_period_seconds, obj.metadata.deletion_grace_period_seconds
     if row.grace is None:
         return 0
@@ -119,25 +124,29 @@ def grace_of(obj: Any, request: Delete) -> int | None:
     return (1 if own < 0 else own) if wanted is None else wanted
 
 
-def finalizers_left(obj: Any, request: Delete) -> tuple[str, ...]:
+def finalizers_after_delete(obj: Any, request: Delete) -> tuple[str, ...]:
     """Return the object's finalizers after the delete request.
 
     The propagation policy comes from the request, else from an existing finalizer, else from the
     kind's default.
     """
     existing: tuple[str, ...] = obj.metadata.finalizers
-    row = kind_named(obj.kind)
+    row = kind_by_name(obj.kind)
     if row.uncollected:
         return existing
-    wanted = _FINALIZER_OF.get(request.propagation)
+    wanted = _FINALIZER_BY_PROPAGATION.get(request.propagation)
     if request.propagation is None:
-        own = [name for name in existing if name in (ORPHAN, FOREGROUND)]
-        wanted = own[0] if own else ORPHAN if row.orphans else None
-    kept = tuple(name for name in existing if name not in (FOREGROUND, ORPHAN) or name == wanted)
+        own = [name for name in existing if name in (ORPHAN_FINALIZER, FOREGROUND_FINALIZER)]
+        wanted = own[0] if own else ORPHAN_FINALIZER if row.orphans else None
+    kept = tuple(
+        name
+        for name in existing
+        if name not in (FOREGROUND_FINALIZER, ORPHAN_FINALIZER) or name == wanted
+    )
     return kept if wanted is None or wanted in kept else (*kept, wanted)
 
 
-def _marked(
+def _mark_for_deletion(
     metadata: ObjectMeta, finalizers: tuple[str, ...], grace: int, now: Moment
 ) -> ObjectMeta:
     """Mark the metadata for deletion; a later request can only shorten the grace period."""

@@ -8,7 +8,7 @@ from wavetank.model.semantic_types import Words
 from wavetank.model.values import frozen
 
 
-class Policy(Enum):
+class DenialReason(Enum):
     """The admission rule that a request violates."""
 
     OTHER = auto()
@@ -21,9 +21,9 @@ class Policy(Enum):
 
 
 @frozen
-class Denial:
+class AdmissionDenial:
     """The plugin's message (``why``), its ``policy``, and the resources or object it ``names``."""
 
     why: Words
-    policy: Policy = Policy.OTHER
+    policy: DenialReason = DenialReason.OTHER
     names: tuple[str, ...] = ()

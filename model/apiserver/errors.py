@@ -6,7 +6,7 @@ Models ``apimachinery/pkg/api/errors``: the status codes and reasons that client
 from __future__ import annotations
 
 from wavetank.model.api.causes import Cause
-from wavetank.model.apiserver.denial import Denial, Policy
+from wavetank.model.apiserver.denial import AdmissionDenial, DenialReason
 from wavetank.model.apiserver.requests import Response
 
 
@@ -27,10 +27,12 @@ def not_found(kind: str, key: str) -> Response:
 
 
 def forbidden(
-    kind: str, key: str, why: str, policy: Policy = Policy.OTHER, *names: str
+    kind: str, key: str, why: str, policy: DenialReason = DenialReason.OTHER, *names: str
 ) -> Response:
     """Return 403 Forbidden: admission rejected the request."""
-    return Response(403, "Forbidden", f"{kind} {key}: {why}", denial=Denial(why, policy, names))
+    return Response(
+        403, "Forbidden", f"{kind} {key}: {why}", denial=AdmissionDenial(why, policy, names)
+    )
 
 
 def namespace_terminating(kind: str, name: str, namespace: str) -> Response:
@@ -38,7 +40,11 @@ def namespace_terminating(kind: str, name: str, namespace: str) -> Response:
     why = f"unable to create new content in namespace {namespace} because it is being terminated"
     cause = Cause("metadata.namespace", "NamespaceTerminating", why)
     return Response(
-        403, "Forbidden", f"{kind} {namespace}/{name}: {why}", causes=(cause,), denial=Denial(why)
+        403,
+        "Forbidden",
+        f"{kind} {namespace}/{name}: {why}",
+        causes=(cause,),
+        denial=AdmissionDenial(why),
     )
 
 

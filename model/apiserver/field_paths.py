@@ -11,57 +11,57 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Any, TypeAlias
 
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 
-Path: TypeAlias = tuple[str, ...]
-Fields: TypeAlias = frozenset[Path]
-Tree: TypeAlias = "dict[str, Tree]"
+FieldPath: TypeAlias = tuple[str, ...]
+FieldSet: TypeAlias = frozenset[FieldPath]
+FieldsV1Tree: TypeAlias = "dict[str, FieldsV1Tree]"
 
-NO_FIELDS: Fields = frozenset()
-MEMBER = "."
+NO_FIELDS: FieldSet = frozenset()
+MEMBER_MARKER = "."
 
 
-def tree_of(fields: Iterable[Path]) -> Tree:
+def encode_fields_v1(fields: Iterable[FieldPath]) -> FieldsV1Tree:
     """Encode a field set as a ``fieldsV1`` tree."""
-    root: Tree = {}
+    root: FieldsV1Tree = {}
     for path in sorted(fields):
         node = root
         for element in path:
             node = node.setdefault(element, {})
-        node[MEMBER] = {}
-    return _pruned(root)
+        node[MEMBER_MARKER] = {}
+    return _drop_leaf_markers(root)
 
 
-def _pruned(node: Tree) -> Tree:
+def _drop_leaf_markers(node: FieldsV1Tree) -> FieldsV1Tree:
     """Drop the ``.`` marker from nodes that have no other children."""
     return {
-        element: {} if inside.keys() == {MEMBER} else _pruned(inside)
+        element: {} if inside.keys() == {MEMBER_MARKER} else _drop_leaf_markers(inside)
         for element, inside in sorted(node.items())
     }
 
 
-def is_tree(said: Any) -> bool:
+def is_fields_v1(said: Any) -> bool:
     """Return whether JSON data has the form of a ``fieldsV1`` tree."""
     return isinstance(said, dict) and all(
-        (element == MEMBER or element[1:2] == ":") and is_tree(inside)
+        (element == MEMBER_MARKER or element[1:2] == ":") and is_fields_v1(inside)
         for element, inside in said.items()
     )
 
 
-def fields_in(tree: Tree) -> Fields:
+def decode_fields_v1(tree: FieldsV1Tree) -> FieldSet:
     """Decode a ``fieldsV1`` tree into a field set, ignoring elements of unknown type."""
-    return frozenset(_paths(tree, ()))
+    return frozenset(_paths_in_tree(tree, ()))
 
 
-def _paths(tree: Tree, path: Path) -> Iterator[Path]:
+def _paths_in_tree(tree: FieldsV1Tree, path: FieldPath) -> Iterator[FieldPath]:
     for element, inside in tree.items():
-        if element == MEMBER:
+        if element == MEMBER_MARKER:
             yield path
         elif element.startswith(("f:", "k:", "v:", "i:")):
-            yield from _paths(inside or {MEMBER: {}}, (*path, element))
+            yield from _paths_in_tree(inside or {MEMBER_MARKER: {}}, (*path, element))
 
 
-def in_order(fields: Fields) -> list[Path]:
+def sorted_field_paths(fields: FieldSet) -> list[FieldPath]:
     """Return the fields in reporting order: at each level, leaves come before nested fields."""
     return sorted(fields, key=lambda path: (path[:-1], path))
 
@@ -69,28 +69,28 @@ def in_order(fields: Fields) -> list[Path]:
 # -- elements -------------------------------------------------------------------------------------
 
 
-def element_of_value(value: Any) -> str:
+def value_path_element(value: Any) -> str:
     """Return the path element for a value in a set."""
-    return f"v:{json_text(value)}"
+    return f"v:{to_canonical_json(value)}"
 
 
-def element_of_keys(keys: dict[str, Any]) -> str:
+def key_path_element(keys: dict[str, Any]) -> str:
     """Return the path element for a list item with these key fields."""
-    return f"k:{json_text(keys)}"
+    return f"k:{to_canonical_json(keys)}"
 
 
-_KEY = re.compile(r'"((?:[^"\\]|\\.)*)":("(?:[^"\\]|\\.)*"|[^,}]*)')
+_KEY_VALUE_RE = re.compile(r'"((?:[^"\\]|\\.)*)":("(?:[^"\\]|\\.)*"|[^,}]*)')
 
 
-def text_of(path: Path) -> str:
+def format_field_path(path: FieldPath) -> str:
     """Format a path as in conflict messages: ``.spec.containers[name="web"].image``."""
-    return "".join(map(_element_text, path))
+    return "".join(map(_format_path_element, path))
 
 
-def _element_text(element: str) -> str:
+def _format_path_element(element: str) -> str:
     kind, _, name = element.partition(":")
     if kind == "f":
         return f".{name}"
     if kind == "k":
-        return "[" + ",".join(f"{key}={value}" for key, value in _KEY.findall(name)) + "]"
+        return "[" + ",".join(f"{key}={value}" for key, value in _KEY_VALUE_RE.findall(name)) + "]"
     return f"[={name}]" if kind == "v" else f"[{name}]"

@@ -1,20 +1,21 @@
 """Per-request handling options, such as the Kubernetes release, dry run and admission.
 
 The defaults are for the simulated controllers and users, which read fewer fields than real clients
-do. The same handlers serve both; :class:`Terms` describes what they skip for simulated clients.
+do. The same handlers serve both; :class:`HandlerOptions` describes what they skip for simulated
+clients.
 """
 
 from __future__ import annotations
 
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.rbac import User
-from wavetank.model.apiserver.admission.config import UNGOVERNED, Admission
-from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.admission.config import LIFECYCLE_ONLY_ADMISSION, Admission
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
 from wavetank.model.values import frozen
 
 
 @frozen
-class Terms:
+class HandlerOptions:
     """The options under which a request is handled.
 
     - ``release``: the Kubernetes release to emulate.
@@ -30,11 +31,11 @@ class Terms:
     - ``manager``: the field manager of a typed status update, or "" not to track it.
     """
 
-    release: Release = CURRENT
+    release: Release = CURRENT_RELEASE
     dry_run: bool = False
     in_full: bool = False
     whole: bool = False
-    admission: Admission = UNGOVERNED
+    admission: Admission = LIFECYCLE_ONLY_ADMISSION
     row: Kind | None = None
     api_version: str = ""
     now: int = 0
@@ -42,5 +43,5 @@ class Terms:
     manager: str = ""
 
 
-IN_WORLDS = Terms()
+SIMULATED_CLIENT_OPTIONS = HandlerOptions()
 """The terms for simulated clients."""

@@ -1,10 +1,10 @@
 """HTTP layer of the API server: dispatches a request to its handler and returns the response.
 
-Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve` is a program, like
-:func:`~wavetank.model.apiserver.server.handler`, and runs the same handlers. Every request error
-becomes a Status with a code and reason, never an exception. Watches are long-running and are
-handled in ``watching``. The code that owns the connection builds discovery documents, tables and
-OpenAPI from the same kinds and from these responses.
+Models ``apiserver/pkg/endpoints`` (installer.go, handlers). :func:`serve_http` is a program, like
+:func:`~wavetank.model.apiserver.server.handle_basic_request`, and runs the same handlers. Every
+request error becomes a Status with a code and reason, never an exception. Watches are long-running
+and are handled in ``watching``. The code that owns the connection builds discovery documents,
+tables and OpenAPI from the same kinds and from these responses.
 """
 
 from __future__ import annotations
@@ -15,31 +15,42 @@ from functools import partial
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_table import Kind
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.rbac import User
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.apply_handler import apply_object
 from wavetank.model.apiserver.body_decoding import Unreadable
-from wavetank.model.apiserver.conversion_webhooks import unconverted, with_conversion
-from wavetank.model.apiserver.effects import Ask, FromCache, Part
-from wavetank.model.apiserver.options import Refused, check_write_options, flag_in, query_of
-from wavetank.model.apiserver.patch import APPLY_PATCH, patch_types
+from wavetank.model.apiserver.conversion_webhooks import check_conversion, run_with_conversion
+from wavetank.model.apiserver.effects import GetFromCache, HandlerEffect, Subroutine
+from wavetank.model.apiserver.options import (
+    Refused,
+    bool_query_param,
+    check_write_options,
+    parse_query,
+)
+from wavetank.model.apiserver.patch import APPLY_PATCH, accepted_patch_types
 from wavetank.model.apiserver.patch_errors import Unpatchable, unsupported_media_type
-from wavetank.model.apiserver.pod_subresources import PARTS
-from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.pod_subresources import POD_SUBRESOURCE_STRATEGIES
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
 from wavetank.model.apiserver.rendering import HttpResponse as HttpResponse
-from wavetank.model.apiserver.rendering import failure, refusal
+from wavetank.model.apiserver.rendering import failure_response, render_error_response
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.routes import Place, Route, route_of, served_rows, take_apart
+from wavetank.model.apiserver.routes import (
+    ApiPath,
+    Route,
+    parse_api_path,
+    resolve_route,
+    served_kinds,
+)
 from wavetank.model.apiserver.subresources import (
     bind_pod,
     evict_pod,
     get_scale,
-    path_of_binding,
-    write_scale,
+    legacy_binding_path,
+    update_scale,
 )
 from wavetank.model.apiserver.verbs import (
-    Call,
+    RoutedRequest,
     create_object,
     delete_collection,
     delete_object,
@@ -54,7 +65,7 @@ from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
-ON_BY_DEFAULT = Admission()
+DEFAULT_ADMISSION = Admission()
 """The default admission configuration."""
 
 
@@ -85,149 +96,153 @@ class HttpRequest:
 
 
 @program
-def serve(
+def serve_http(
     request: HttpRequest,
     now: Moment,
-    release: Release = CURRENT,
-    admission: Admission = ON_BY_DEFAULT,
-) -> Program[Ask, object, HttpResponse]:
+    release: Release = CURRENT_RELEASE,
+    admission: Admission = DEFAULT_ADMISSION,
+) -> Program[HandlerEffect, object, HttpResponse]:
     """Handle an HTTP request and return the response.
 
     ``now`` is the server's clock in seconds, and ``admission`` its admission configuration.
     """
     try:
-        forbidden: HttpResponse | None = yield from unauthorized(request)
+        forbidden: HttpResponse | None = yield from authorize_request(request)
         if forbidden is not None:
             return forbidden
-        response: HttpResponse = yield from _served(request, now, release, admission)
+        response: HttpResponse = yield from _dispatch_request(request, now, release, admission)
     except Unreadable as error:
-        return failure(error.code, str(error))
+        return failure_response(error.code, str(error))
     except Refused as error:
         return error.answer
     except Unpatchable as error:
-        return failure(error.code, error.message, error.reason, causes=error.causes)
+        return failure_response(error.code, error.message, error.reason, causes=error.causes)
     return response
 
 
-def unauthorized(request: HttpRequest) -> Part:
+def authorize_request(request: HttpRequest) -> Subroutine:
     """Return the 403 response if RBAC does not allow the request, otherwise None."""
     if request.user is None:
         return None
     # Imported on demand: most clients are administrators.
-    from wavetank.model.apiserver.authorization import access_of, denial
-    from wavetank.model.apiserver.rbac import cached_policy
+    from wavetank.model.apiserver.authorization import check_authorization, request_attributes
+    from wavetank.model.apiserver.rbac import cached_rbac_policy
 
-    access = access_of(request.method, request.path, request.query)
-    return denial((yield from cached_policy()), request.user, access)
+    access = request_attributes(request.method, request.path, request.query)
+    return check_authorization((yield from cached_rbac_policy()), request.user, access)
 
 
 def is_watch(request: HttpRequest) -> bool:
     """Return whether the request opens a watch. Only collections can be watched."""
-    if request.method != "GET" or not flag_in(query_of(request.query), "watch"):
+    if request.method != "GET" or not bool_query_param(parse_query(request.query), "watch"):
         return False
-    place = take_apart(request.path)
+    place = parse_api_path(request.path)
     return place is not None and len(place.within) == 1
 
 
-Verb = Callable[[Call], Part]
+VerbHandler = Callable[[RoutedRequest], Subroutine]
 
-_OF_OBJECTS: Mapping[str, Verb] = {
+_OBJECT_HANDLERS: Mapping[str, VerbHandler] = {
     "GET": get_object,
     "PUT": replace_object,
     "PATCH": patch_object,
     "DELETE": delete_object,
 }
-_OF_COLLECTIONS: Mapping[str, Verb] = {
+_COLLECTION_HANDLERS: Mapping[str, VerbHandler] = {
     "GET": list_objects,
     "POST": create_object,
     "DELETE": delete_collection,
 }
-_OF_PARTS: Mapping[str, Verb] = {
+_COMMON_SUBRESOURCE_HANDLERS: Mapping[str, VerbHandler] = {
     "GET": get_object,
     "PUT": replace_object,
     "PATCH": patch_object,
 }
-_OF_SUBRESOURCES: Mapping[str, Mapping[str, Verb]] = {
-    "status": _OF_PARTS,
-    **dict.fromkeys(PARTS, _OF_PARTS),
-    "scale": {"GET": get_scale, "PUT": write_scale, "PATCH": write_scale},
+_HANDLERS_BY_SUBRESOURCE: Mapping[str, Mapping[str, VerbHandler]] = {
+    "status": _COMMON_SUBRESOURCE_HANDLERS,
+    **dict.fromkeys(POD_SUBRESOURCE_STRATEGIES, _COMMON_SUBRESOURCE_HANDLERS),
+    "scale": {"GET": get_scale, "PUT": update_scale, "PATCH": update_scale},
     "binding": {"POST": bind_pod},
     "eviction": {"POST": evict_pod},
     "finalize": {"PUT": replace_object},
 }
 
 
-_BINDINGS = re.compile("/api/v1/namespaces/[^/]+/bindings")
-_NOT_ALLOWED = failure(405, "the server does not allow this method on the requested resource")
+_LEGACY_BINDINGS_PATH_RE = re.compile("/api/v1/namespaces/[^/]+/bindings")
+_METHOD_NOT_ALLOWED = failure_response(
+    405, "the server does not allow this method on the requested resource"
+)
 
 
-def _served(request: HttpRequest, now: Moment, release: Release, admission: Admission) -> Part:
-    if is_old_binding := _BINDINGS.fullmatch(request.path):
+def _dispatch_request(
+    request: HttpRequest, now: Moment, release: Release, admission: Admission
+) -> Subroutine:
+    if is_old_binding := _LEGACY_BINDINGS_PATH_RE.fullmatch(request.path):
         if request.method != "POST":
-            return _NOT_ALLOWED
-        request = evolve(request, path=path_of_binding(request.path, request.body))
+            return _METHOD_NOT_ALLOWED
+        request = evolve(request, path=legacy_binding_path(request.path, request.body))
     route = yield from find_route(request.path, release)
     if route is None:
         parent = yield from find_route(request.path.rpartition("/")[0], release)
         if parent is not None and parent.row.cls is CustomResource:  # the subresource is unknown
-            return refusal(parent, Response(404, "NotFound"))
-        return failure(404, "the server could not find the requested resource")
-    verb = _verb(request.method, route, release)
+            return render_error_response(parent, Response(404, "NotFound"))
+        return failure_response(404, "the server could not find the requested resource")
+    verb = _find_verb_handler(request.method, route, release)
     media_type = request.content_type.partition(";")[0].strip()
     if verb is patch_object and media_type == APPLY_PATCH:
         verb = apply_object
     if is_old_binding:
         verb = partial(bind_pod, of_any_uid=True)
     if verb is None:
-        return _NOT_ALLOWED
+        return _METHOD_NOT_ALLOWED
     if request.method == "PATCH":
-        accepted = patch_types(is_custom=route.row.cls is CustomResource)
+        accepted = accepted_patch_types(is_custom=route.row.cls is CustomResource)
         if media_type not in accepted:
             raise unsupported_media_type(accepted)
     elif request.body and media_type not in ("application/json", ""):
         raise unsupported_media_type(("application/json",))
-    query = FrozenMap(query_of(request.query))
+    query = FrozenMap(parse_query(request.query))
     if request.method in ("POST", "PUT", "PATCH"):
         check_write_options(request.method, query, applies=media_type == APPLY_PATCH)
     manager = query.get("fieldManager") or request.user_agent.partition("/")[0] or "unknown"
     content_type = request.content_type
-    call = Call(
+    call = RoutedRequest(
         route, query, request.body, content_type, now, release, manager, admission, request.user
     )
-    rejection: HttpResponse | None = yield from unconverted(route, request.method, admission)
-    return rejection or (yield from with_conversion(verb(call), route, admission))
+    rejection: HttpResponse | None = yield from check_conversion(route, request.method, admission)
+    return rejection or (yield from run_with_conversion(verb(call), route, admission))
 
 
-def _verb(method: str, route: Route, release: Release) -> Verb | None:
+def _find_verb_handler(method: str, route: Route, release: Release) -> VerbHandler | None:
     """Return the handler for this method and route, or None if the method is not allowed."""
     if route.subresource:
-        return _OF_SUBRESOURCES.get(route.subresource, {}).get(method)
+        return _HANDLERS_BY_SUBRESOURCE.get(route.subresource, {}).get(method)
     if route.name:
-        return _OF_OBJECTS.get(method)
+        return _OBJECT_HANDLERS.get(method)
     if method != "GET" and route.row.namespaced and not route.namespace:
         return None
     if method == "DELETE" and route.row.kind in ("Namespace", *release.deleted_one_by_one):
         return None
-    return _OF_COLLECTIONS.get(method)
+    return _COLLECTION_HANDLERS.get(method)
 
 
-def find_route(path: str, release: Release) -> Part:
+def find_route(path: str, release: Release) -> Subroutine:
     """Resolve a path to a :class:`Route`, or None. Custom kinds come from the watch cache."""
-    place = take_apart(path)
+    place = parse_api_path(path)
     if place is None:
         return None
-    row: Kind | None = served_rows(release).get((place.api_version, place.plural))
+    row: Kind | None = served_kinds(release).get((place.api_version, place.plural))
     if row is None:
-        row = yield from _custom_row(place)
-    route = None if row is None else route_of(place, row)
+        row = yield from _custom_kind_for_path(place)
+    route = None if row is None else resolve_route(place, row)
     return None if route is None or route.subresource in release.lacks else route
 
 
-def _custom_row(place: Place) -> Part:
+def _custom_kind_for_path(place: ApiPath) -> Subroutine:
     """Return the custom :class:`Kind` that a path refers to, from its CRD, or None."""
     name = f"{place.plural}.{place.group}"
-    found = yield FromCache(CustomResourceDefinition.kind, name)
+    found = yield GetFromCache(CustomResourceDefinition.kind, name)
     if found is None:
         return None
-    rows = (row for _, row in defined_kinds(found.obj) if row.version == place.version)
+    rows = (row for _, row in kinds_from_crd(found.obj) if row.version == place.version)
     return next(rows, None)

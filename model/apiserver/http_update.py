@@ -1,8 +1,8 @@
 """Update logic for HTTP PUT and PATCH, which submit a whole object even for a status update.
 
 Models ``Store.Update`` with ``UpdatedObject`` (apiserver/pkg/registry/generic/registry) and the
-``PrepareForUpdate`` of each kind's strategy. A :data:`Make` callback computes the new object from
-the stored one, again on every retry. ``change`` validates the result.
+``PrepareForUpdate`` of each kind's strategy. A :data:`DesiredObjectFunc` callback computes the new
+object from the stored one, again on every retry. ``change`` validates the result.
 """
 
 from __future__ import annotations
@@ -12,44 +12,50 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.label_validation import named
+from wavetank.model.api.kinds import kind_by_name
+from wavetank.model.api.label_validation import validate_format
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.service import Service
-from wavetank.model.api.validation import not_a_finalizer
-from wavetank.model.apiserver.admission.chain import weighed
-from wavetank.model.apiserver.crd_lifecycle import after_the_last, served_as_defined
-from wavetank.model.apiserver.effects import Handler, Part
+from wavetank.model.api.validation import finalizer_name_error
+from wavetank.model.apiserver.admission.chain import admit_update
+from wavetank.model.apiserver.crd_lifecycle import finalize_crd_if_empty, with_status_from_spec
+from wavetank.model.apiserver.effects import Handler, Subroutine
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.kubelet_fields import without_derived
-from wavetank.model.apiserver.pod_subresources import PARTS, with_part
-from wavetank.model.apiserver.rendering import object_data
-from wavetank.model.apiserver.requests import Removed, Response
-from wavetank.model.apiserver.service_allocation import give_back, give_to
-from wavetank.model.apiserver.services import with_kept_addresses, without_needless
-from wavetank.model.apiserver.transaction import Prepared
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.kubelet_fields import without_derived_fields
+from wavetank.model.apiserver.pod_subresources import (
+    POD_SUBRESOURCE_STRATEGIES,
+    prepare_subresource_update,
+)
+from wavetank.model.apiserver.rendering import render_object
+from wavetank.model.apiserver.requests import RemovedResponse, Response
+from wavetank.model.apiserver.service_allocation import (
+    allocate_ips_and_ports,
+    release_ips_and_ports,
+)
+from wavetank.model.apiserver.services import drop_type_dependent_fields, patch_allocated_values
+from wavetank.model.apiserver.transaction import PreparedTxn
 from wavetank.model.apiserver.updates import (
-    replaced,
-    with_servers_metadata,
-    with_servers_part,
-    with_status,
+    prepare_validated_status,
+    prepare_validated_update,
+    with_server_managed_fields,
+    with_server_managed_metadata,
     with_stored_finalizers,
 )
-from wavetank.model.apiserver.wire_format import as_kept
+from wavetank.model.apiserver.wire_format import to_stored_form
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
-MODIFIED = (
+OBJECT_MODIFIED_MESSAGE = (
     "the object has been modified; please apply your changes to the latest version and try again"
 )
 
 
 @frozen
-class Wanted:
+class DesiredObject:
     """The desired result of an update.
 
     - ``obj``: the complete new object, with defaults applied.
@@ -62,94 +68,114 @@ class Wanted:
     uid: str = ""
 
 
-Make: TypeAlias = "Callable[[KeyValue], Wanted | Response]"
+DesiredObjectFunc: TypeAlias = "Callable[[KeyValue], DesiredObject | Response]"
 """A callback that computes the desired object from the stored one, or returns an error response."""
 
 
-def rewrite(kind: str, key: str, make: Make, terms: Terms, subresource: str = "") -> Handler:
+def handle_http_update(
+    kind: str, key: str, make: DesiredObjectFunc, terms: HandlerOptions, subresource: str = ""
+) -> Handler:
     """Update the object to the result of ``make``, or only a ``subresource`` such as ``status``."""
 
-    def decide(found: KeyValue) -> Part:
+    def decide(found: KeyValue) -> Subroutine:
         wanted = make(found)
         if isinstance(wanted, Response):
             return wanted
         if kind == Service.kind and not subresource and terms.in_full:
-            return (yield from _service_rewritten(found, wanted, terms))
+            return (yield from _update_service(found, wanted, terms))
 
-        def of(obj: Any) -> Prepared | Response:
-            return _unexpected(found, wanted) or _rewritten(found, obj, terms, subresource)
+        def of(obj: Any) -> PreparedTxn | Response:
+            return _check_preconditions(found, wanted) or _prepare_update_txn(
+                found, obj, terms, subresource
+            )
 
-        return (yield from weighed(found, wanted.obj, of, terms, subresource))
+        return (yield from admit_update(found, wanted.obj, of, terms, subresource))
 
     response = yield from guaranteed_update(kind, key, decide, terms)
-    if isinstance(response, Removed):
-        yield from after_the_last(terms)
+    if isinstance(response, RemovedResponse):
+        yield from finalize_crd_if_empty(terms)
         if kind == Service.kind and not terms.release.looks_at_services_first:
-            yield from give_back(response.obj, terms)
+            yield from release_ips_and_ports(response.obj, terms)
     return response
 
 
-def _unexpected(found: KeyValue, wanted: Wanted) -> Response | None:
+def _check_preconditions(found: KeyValue, wanted: DesiredObject) -> Response | None:
     """Return an error response if the UID or resourceVersion precondition fails, otherwise None."""
     stored = found.value
     kind, key = stored.kind, key_of(stored)
     if wanted.uid and wanted.uid != stored.metadata.uid:
         return conflict(kind, key, f"its uid is {stored.metadata.uid}, not {wanted.uid}")
-    if not wanted.version and kind_named(kind).conditional:
-        return invalid(kind, key, (NO_VERSION,))
+    if not wanted.version and kind_by_name(kind).conditional:
+        return invalid(kind, key, (MISSING_VERSION_CAUSE,))
     if wanted.version and wanted.version != found.mod_revision:
-        return conflict(kind, key, MODIFIED)
+        return conflict(kind, key, OBJECT_MODIFIED_MESSAGE)
     return None
 
 
-def _rewritten(found: KeyValue, obj: Any, terms: Terms, subresource: str) -> Prepared | Response:
+def _prepare_update_txn(
+    found: KeyValue, obj: Any, terms: HandlerOptions, subresource: str
+) -> PreparedTxn | Response:
     """Return the transaction that updates the object or its subresource, or a response."""
     stored = found.value
     if subresource == "finalize":
         names = enumerate(obj.spec.finalizers)
         causes = [
-            c for n, name in names for c in named(name, not_a_finalizer, f"spec.finalizers[{n}]")
+            c
+            for n, name in names
+            for c in validate_format(name, finalizer_name_error, f"spec.finalizers[{n}]")
         ]
         if causes:
             return invalid(stored.kind, key_of(stored), tuple(causes))
-        return replaced(found, with_servers_part(stored, obj, terms), terms)
+        return prepare_validated_update(
+            found, with_server_managed_fields(stored, obj, terms), terms
+        )
     if subresource == "status":
         if terms.in_full and stored.kind in ("Pod", "Node"):
-            shown = as_kept(as_stored(decode_object(object_data(stored, 0, "v1", terms.release))))
-            obj = evolve(obj, status=without_derived(obj.status, stored.status, shown.status))
-        return with_status(found, status_part(stored, obj), terms)
-    if subresource in PARTS:
-        return with_part(found, obj, subresource, terms)
-    return replaced(found, _prepared(stored, obj, terms), terms)
+            shown = to_stored_form(
+                prepare_for_storage(decode_object(render_object(stored, 0, "v1", terms.release)))
+            )
+            obj = evolve(
+                obj, status=without_derived_fields(obj.status, stored.status, shown.status)
+            )
+        return prepare_validated_status(found, merge_status_update(stored, obj), terms)
+    if subresource in POD_SUBRESOURCE_STRATEGIES:
+        return prepare_subresource_update(found, obj, subresource, terms)
+    return prepare_validated_update(found, _prepare_for_update(stored, obj, terms), terms)
 
 
-NO_VERSION = Cause("metadata.resourceVersion", INVALID, "must be specified for an update")
+MISSING_VERSION_CAUSE = Cause(
+    "metadata.resourceVersion", INVALID, "must be specified for an update"
+)
 
 
-def _prepared(stored: Any, obj: Any, terms: Terms) -> Any:
+def _prepare_for_update(stored: Any, obj: Any, terms: HandlerOptions) -> Any:
     obj = with_stored_finalizers(stored, obj)
     if isinstance(stored, CustomResource):  # the API version is not part of the change
         obj = evolve(obj, api_version=stored.api_version)
     if stored.kind == "CertificateSigningRequest":  # a change is ignored, not rejected
         obj = evolve(obj, spec=stored.spec)
-    changed = with_servers_part(stored, obj, terms)
+    changed = with_server_managed_fields(stored, obj, terms)
     if isinstance(stored, Service):
-        return without_needless(stored, changed)
+        return drop_type_dependent_fields(stored, changed)
     if isinstance(stored, CustomResourceDefinition) and terms.in_full:
-        return served_as_defined(changed)
+        return with_status_from_spec(changed)
     return changed
 
 
-def _service_refused(found: KeyValue, wanted: Wanted, terms: Terms) -> Response | None:
+def _prevalidate_service_update(
+    found: KeyValue, wanted: DesiredObject, terms: HandlerOptions
+) -> Response | None:
     """Validate a Service update as older releases do, before they check its resourceVersion."""
-    result = replaced(found, _prepared(found.value, wanted.obj, terms), terms)
+    result = prepare_validated_update(
+        found, _prepare_for_update(found.value, wanted.obj, terms), terms
+    )
     causes = result.causes if isinstance(result, Response) else ()
     if not wanted.version:
-        causes = (NO_VERSION, NO_VERSION, *causes)
+        causes = (MISSING_VERSION_CAUSE, MISSING_VERSION_CAUSE, *causes)
     return invalid(Service.kind, key_of(found.value), causes) if causes else None
 
 
-def status_part(stored: Any, obj: Any) -> Any:
+def merge_status_update(stored: Any, obj: Any) -> Any:
     """Return the stored object with the new status and the metadata that a status update may set.
 
     A status update of a custom resource does not change metadata
@@ -167,7 +193,7 @@ def status_part(stored: Any, obj: Any) -> Any:
             rest=rest,
             metadata=evolve(stored.metadata, rest=about),
         )
-    changed = with_servers_metadata(
+    changed = with_server_managed_metadata(
         stored, evolve(stored, status=obj.status, metadata=obj.metadata)
     )
     old = stored.metadata
@@ -183,27 +209,35 @@ def status_part(stored: Any, obj: Any) -> Any:
     return changed
 
 
-def _service_rewritten(found: KeyValue, wanted: Wanted, terms: Terms) -> Part:
+def _update_service(found: KeyValue, wanted: DesiredObject, terms: HandlerOptions) -> Subroutine:
     """Update a Service: allocate before validation, and release before the write.
 
     An attempt whose transaction fails therefore leaks its allocations (``beginUpdate``).
     """
     stored = given = found.value
 
-    def of(obj: Service) -> Part:
+    def of(obj: Service) -> Subroutine:
         nonlocal given
-        obj = with_kept_addresses(stored, with_servers_metadata(stored, obj), terms.release)
+        obj = patch_allocated_values(
+            stored, with_server_managed_metadata(stored, obj), terms.release
+        )
         is_early = terms.release.looks_at_services_first
-        rejection = _service_refused(found, evolve(wanted, obj=obj), terms) if is_early else None
-        result = rejection or _unexpected(found, wanted) or (yield from give_to(obj, stored, terms))
+        rejection = (
+            _prevalidate_service_update(found, evolve(wanted, obj=obj), terms) if is_early else None
+        )
+        result = (
+            rejection
+            or _check_preconditions(found, wanted)
+            or (yield from allocate_ips_and_ports(obj, stored, terms))
+        )
         if isinstance(result, Response):
             return result
         given = result
-        return replaced(found, _prepared(stored, given, terms), terms)
+        return prepare_validated_update(found, _prepare_for_update(stored, given, terms), terms)
 
-    decided = yield from weighed(found, wanted.obj, of, terms)
-    if isinstance(decided, Prepared):
-        yield from give_back(stored, terms, decided.obj)
+    decided = yield from admit_update(found, wanted.obj, of, terms)
+    if isinstance(decided, PreparedTxn):
+        yield from release_ips_and_ports(stored, terms, decided.obj)
     else:
-        yield from give_back(given, terms, stored)
+        yield from release_ips_and_ports(given, terms, stored)
     return decided

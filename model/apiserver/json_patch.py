@@ -11,86 +11,96 @@ import re
 from collections.abc import Callable, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.model.api.causes import words
+from wavetank.model.api.causes import describe_json_value
 from wavetank.model.api.codec import same_json
-from wavetank.model.api.json_text import json_text
-from wavetank.model.apiserver.patch_errors import inapplicable, malformed, too_large
+from wavetank.model.api.json_text import to_canonical_json
+from wavetank.model.apiserver.patch_errors import (
+    inapplicable_patch_error,
+    malformed_patch_error,
+    patch_too_large_error,
+)
 
-OPERATIONS_LIMIT = 10_000
+MAX_PATCH_OPERATIONS = 10_000
 """Maximum number of operations in a patch."""
 
-COPIED_LIMIT = 3 * 1024 * 1024
+MAX_COPIED_BYTES = 3 * 1024 * 1024
 """Maximum number of bytes of JSON that a patch's ``copy`` operations may add."""
 
-DEPTH_LIMIT = 100
+MAX_NESTING_DEPTH = 100
 """Maximum nesting depth of objects and lists in the result."""
 
 Json: TypeAlias = Any
-Container: TypeAlias = "dict[str, Json] | list[Json]"
+JsonContainer: TypeAlias = "dict[str, Json] | list[Json]"
 
 
-def json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
+def apply_json_patch(data: dict[str, Json], operations: Json) -> dict[str, Json]:
     """Return the object with the operations applied in order. Raises ``Unpatchable``."""
     if operations is None:
         operations = []
     if not isinstance(operations, list):
-        raise malformed(f"expected a list of operations, found {words(operations)}")
-    operations = list(map(_decoded, operations))
-    if len(operations) > OPERATIONS_LIMIT:
-        message = f"The allowed maximum operations in a JSON patch is {OPERATIONS_LIMIT}"
-        raise too_large(f"{message}, got {len(operations)}")
-    patched: dict[str, Json] = copied(data)
+        raise malformed_patch_error(
+            f"expected a list of operations, found {describe_json_value(operations)}"
+        )
+    operations = list(map(_decode_operation, operations))
+    if len(operations) > MAX_PATCH_OPERATIONS:
+        message = f"The allowed maximum operations in a JSON patch is {MAX_PATCH_OPERATIONS}"
+        raise patch_too_large_error(f"{message}, got {len(operations)}")
+    patched: dict[str, Json] = deep_copy_json(data)
     try:
-        _operate(patched, operations)
+        _apply_operations(patched, operations)
     except RecursionError:
-        raise inapplicable("the patch nests the object too deeply") from None
+        raise inapplicable_patch_error("the patch nests the object too deeply") from None
     check_depth(patched)
     return patched
 
 
-def _decoded(operation: Json) -> dict[str, Json]:
+def _decode_operation(operation: Json) -> dict[str, Json]:
     """Return the operation with ``op``, ``path`` and ``from`` as strings; null counts as unset."""
     if not isinstance(operation, dict | None):
-        raise malformed(f"expected an operation, found {words(operation)}")
+        raise malformed_patch_error(
+            f"expected an operation, found {describe_json_value(operation)}"
+        )
     fields = {key: value for key, value in (operation or {}).items() if value is not None}
     for key in ("op", "path", "from"):
         if not isinstance(fields.setdefault(key, ""), str):
-            raise malformed(f"expected a string for {key}, found {words(fields[key])}")
+            raise malformed_patch_error(
+                f"expected a string for {key}, found {describe_json_value(fields[key])}"
+            )
     return fields
 
 
-def _operate(document: dict[str, Json], operations: list[dict[str, Json]]) -> None:
+def _apply_operations(document: dict[str, Json], operations: list[dict[str, Json]]) -> None:
     copies = 0
     for operation in operations:
         name, whole = operation["op"], operation.get("value")
         if name == "replace" and not operation["path"] and isinstance(whole, dict):
             document.clear()
-            document.update(copied(whole))
+            document.update(deep_copy_json(whole))
             continue
-        act = _OPERATIONS.get(name)
+        act = _OPERATION_HANDLERS.get(name)
         if act is None:
-            raise inapplicable(f"unknown patch operation {words(name)}")
+            raise inapplicable_patch_error(f"unknown patch operation {describe_json_value(name)}")
         added = act(document, operation)
         copies += added or 0
-        if copies > COPIED_LIMIT:
-            raise inapplicable(
-                f"copy operations add {copies} bytes; the limit is {COPIED_LIMIT} bytes"
+        if copies > MAX_COPIED_BYTES:
+            raise inapplicable_patch_error(
+                f"copy operations add {copies} bytes; the limit is {MAX_COPIED_BYTES} bytes"
             )
 
 
-def copied(value: Json) -> Json:
+def deep_copy_json(value: Json) -> Json:
     """Return a deep copy of a JSON value."""
     if isinstance(value, dict):
-        return {key: copied(item) for key, item in value.items()}
+        return {key: deep_copy_json(item) for key, item in value.items()}
     if isinstance(value, list):
-        return [copied(item) for item in value]
+        return [deep_copy_json(item) for item in value]
     return value
 
 
 def check_depth(value: Json) -> None:
-    """Raise ``Unpatchable`` if the value is nested more deeply than ``DEPTH_LIMIT``."""
+    """Raise ``Unpatchable`` if the value is nested more deeply than ``MAX_NESTING_DEPTH``."""
     inside = [value]
-    for _ in range(DEPTH_LIMIT + 1):
+    for _ in range(MAX_NESTING_DEPTH + 1):
         inside = [
             item
             for each in inside
@@ -98,103 +108,117 @@ def check_depth(value: Json) -> None:
             for item in (each.values() if isinstance(each, dict) else each)
         ]
     if inside:
-        raise malformed(f"the value is nested more than {DEPTH_LIMIT} levels deep")
+        raise malformed_patch_error(
+            f"the value is nested more than {MAX_NESTING_DEPTH} levels deep"
+        )
 
 
 # -- operations, which modify a private copy of the document --------------------------------------
 
 
-def _add(document: Container, operation: Mapping[str, Json]) -> None:
-    _put(*_place(document, operation, "path"), copied(operation.get("value")))
+def _apply_add(document: JsonContainer, operation: Mapping[str, Json]) -> None:
+    _insert_child(
+        *_resolve_pointer(document, operation, "path"), deep_copy_json(operation.get("value"))
+    )
 
 
-def _remove(document: Container, operation: Mapping[str, Json]) -> None:
-    _take(*_place(document, operation, "path"))
+def _apply_remove(document: JsonContainer, operation: Mapping[str, Json]) -> None:
+    _pop_child(*_resolve_pointer(document, operation, "path"))
 
 
-def _replace(document: Container, operation: Mapping[str, Json]) -> None:
-    container, key = _place(document, operation, "path")
-    value = copied(operation.get("value"))
+def _apply_replace(document: JsonContainer, operation: Mapping[str, Json]) -> None:
+    container, key = _resolve_pointer(document, operation, "path")
+    value = deep_copy_json(operation.get("value"))
     if isinstance(container, dict):
         container[key] = value
     else:
-        container[_index(container, key)] = value
+        container[_parse_list_index(container, key)] = value
 
 
-def _move(document: Container, operation: Mapping[str, Json]) -> None:
-    value = _take(*_place(document, operation, "from"))
-    _put(*_place(document, operation, "path"), value)
+def _apply_move(document: JsonContainer, operation: Mapping[str, Json]) -> None:
+    value = _pop_child(*_resolve_pointer(document, operation, "from"))
+    _insert_child(*_resolve_pointer(document, operation, "path"), value)
 
 
-def _copy(document: Container, operation: Mapping[str, Json]) -> int:
-    value = _look(*_place(document, operation, "from"))
-    _put(*_place(document, operation, "path"), copied(value))
-    return len(json_text(value).encode("utf-8", "surrogatepass"))
+def _apply_copy(document: JsonContainer, operation: Mapping[str, Json]) -> int:
+    value = _get_child(*_resolve_pointer(document, operation, "from"))
+    _insert_child(*_resolve_pointer(document, operation, "path"), deep_copy_json(value))
+    return len(to_canonical_json(value).encode("utf-8", "surrogatepass"))
 
 
-def _test(document: Container, operation: Mapping[str, Json]) -> None:
-    found = _look(*_place(document, operation, "path"))
+def _apply_test(document: JsonContainer, operation: Mapping[str, Json]) -> None:
+    found = _get_child(*_resolve_pointer(document, operation, "path"))
     if not same_json(found, operation.get("value")):
-        raise inapplicable(f"testing value {operation['path']} failed: found {words(found)}")
+        raise inapplicable_patch_error(
+            f"testing value {operation['path']} failed: found {describe_json_value(found)}"
+        )
 
 
-_OPERATIONS: Mapping[str, Callable[[Container, Mapping[str, Json]], int | None]] = {
-    "add": _add,
-    "remove": _remove,
-    "replace": _replace,
-    "move": _move,
-    "copy": _copy,
-    "test": _test,
+_OPERATION_HANDLERS: Mapping[str, Callable[[JsonContainer, Mapping[str, Json]], int | None]] = {
+    "add": _apply_add,
+    "remove": _apply_remove,
+    "replace": _apply_replace,
+    "move": _apply_move,
+    "copy": _apply_copy,
+    "test": _apply_test,
 }
 
 
 # -- locations: a container and a key in it -------------------------------------------------------
 
 
-def _place(document: Container, operation: Mapping[str, Json], which: str) -> tuple[Container, str]:
+def _resolve_pointer(
+    document: JsonContainer, operation: Mapping[str, Json], which: str
+) -> tuple[JsonContainer, str]:
     """Resolve the JSON pointer (RFC 6901) in ``operation[which]``; its last key need not exist."""
     pointer = operation[which]
     _, *keys = (part.replace("~1", "/").replace("~0", "~") for part in pointer.split("/"))
     if not keys:
-        raise inapplicable(f"expected a pointer like /metadata/labels, found {words(pointer)}")
+        raise inapplicable_patch_error(
+            f"expected a pointer like /metadata/labels, found {describe_json_value(pointer)}"
+        )
     for key in keys[:-1]:
-        inside = _look(document, key)
+        inside = _get_child(document, key)
         if not isinstance(inside, dict | list):
-            raise inapplicable(f"doc is missing path: {pointer}")
+            raise inapplicable_patch_error(f"doc is missing path: {pointer}")
         document = inside
     return document, keys[-1]
 
 
-def _look(container: Container, key: str) -> Json:
+def _get_child(container: JsonContainer, key: str) -> Json:
     if isinstance(container, dict):
         return container.get(key)
-    return container[_index(container, key)]
+    return container[_parse_list_index(container, key)]
 
 
-def _put(container: Container, key: str, value: Json) -> None:
+def _insert_child(container: JsonContainer, key: str, value: Json) -> None:
     if isinstance(container, dict):
         container[key] = value
     elif key == "-":
         container.append(value)
     else:
-        container.insert(_index(container, key, room=1), value)
+        container.insert(_parse_list_index(container, key, room=1), value)
 
 
-def _take(container: Container, key: str) -> Json:
+def _pop_child(container: JsonContainer, key: str) -> Json:
     if isinstance(container, list):
-        return container.pop(_index(container, key))
+        return container.pop(_parse_list_index(container, key))
     if key not in container:
-        raise inapplicable(f"Unable to remove nonexistent key: {words(key)}")
+        raise inapplicable_patch_error(
+            f"Unable to remove nonexistent key: {describe_json_value(key)}"
+        )
     return container.pop(key)
 
 
-_INDEX = re.compile(r"[+-]?[0-9]{1,18}\Z")
+_LIST_INDEX_RE = re.compile(r"[+-]?[0-9]{1,18}\Z")
 
 
-def _index(items: list[Json], key: str, room: int = 0) -> int:
+def _parse_list_index(items: list[Json], key: str, room: int = 0) -> int:
     """Parse a key as an index into a list that has ``room`` extra positions at its end."""
     places = len(items) + room
-    index = int(key) if _INDEX.match(key) else places
+    index = int(key) if _LIST_INDEX_RE.match(key) else places
     if not -places <= index < places:
-        raise inapplicable(f"Unable to access invalid index: {words(key)}")
+        raise inapplicable_patch_error(
+            f"Unable to access invalid index: {describe_json_value(key)}"
+        )
     return index % places

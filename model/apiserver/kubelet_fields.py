@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.evolve import evolve
 
-ENDED = ("Succeeded", "Failed")
+TERMINAL_PHASES = ("Succeeded", "Failed")
 
 _NODE_INFO = {
     "architecture": "amd64",
@@ -31,23 +31,23 @@ _NODE_INFO = {
 }
 
 
-def complete(data: dict[str, Any]) -> None:
+def add_derived_fields(data: dict[str, Any]) -> None:
     """Add the derived fields, in place, to the JSON of a kubelet-managed pod, node or Lease."""
     status = data.get("status") or {}
     if data["kind"] == "Pod" and status.get("startTime") and status.get("containerStatuses"):
-        _complete_pod(data["spec"], status)
+        _add_derived_pod_status(data["spec"], status)
     elif data["kind"] == "Node" and any(
-        c.get("type") == "Ready" for c in _of(status, "conditions")
+        c.get("type") == "Ready" for c in _status_list(status, "conditions")
     ):
         status.setdefault("capacity", status.get("allocatable", {}))
         status.setdefault("nodeInfo", _NODE_INFO)
         hostname = {"type": "Hostname", "address": data["metadata"]["name"]}
         status.setdefault("addresses", [hostname])
     elif data["kind"] == "Lease":
-        _complete_lease(data["metadata"], data.get("spec") or {})
+        _add_lease_times(data["metadata"], data.get("spec") or {})
 
 
-def without_derived(status: Any, kept: Any, shown: Any) -> Any:
+def without_derived_fields(status: Any, kept: Any, shown: Any) -> Any:
     """Return the ``status`` that a client has written, less the derived parts that it sent back.
 
     ``kept`` is the stored status of the pod or node, and ``shown`` the one that clients read.
@@ -77,41 +77,53 @@ def without_derived(status: Any, kept: Any, shown: Any) -> Any:
     return evolve(status, conditions=tuple(conditions), **unchanged)
 
 
-def _complete_lease(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
+def _add_lease_times(metadata: Mapping[str, Any], spec: dict[str, Any]) -> None:
     """Date a node's Lease that was never renewed from its creation.
 
     The real node lifecycle controller ignores every renewal of a Lease that it first saw without
     ``renewTime``.
     """
     holder = spec.get("holderIdentity")
-    if metadata.get("namespace") == NODE_LEASES and holder and holder == metadata.get("name"):
+    if (
+        metadata.get("namespace") == NODE_LEASE_NAMESPACE
+        and holder
+        and holder == metadata.get("name")
+    ):
         created = parse_time(metadata.get("creationTimestamp") or "") or 0
         spec.setdefault("renewTime", format_time(created, micro=True))
 
 
-def _of(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:
+def _status_list(status: Mapping[str, Any], key: str) -> Iterable[dict[str, Any]]:
     found: Iterable[dict[str, Any]] = status.get(key) or ()
     return found
 
 
-def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
-    inits, mains = _of(status, "initContainerStatuses"), status["containerStatuses"]
+def _add_derived_pod_status(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
+    inits, mains = _status_list(status, "initContainerStatuses"), status["containerStatuses"]
     for each in (*inits, *mains):
         each.setdefault("started", "running" in each.get("state", {}))
     since, phase = status["startTime"], status.get("phase")
-    reported = {each.get("type"): each for each in _of(status, "conditions")}
-    ready = _condition("Ready", False, since) | reported.get("Ready", {})
-    sidecars = {each["name"] for each in _of(spec, "initContainers") if "restartPolicy" in each}
+    reported = {each.get("type"): each for each in _status_list(status, "conditions")}
+    ready = _build_condition("Ready", False, since) | reported.get("Ready", {})
+    sidecars = {
+        each["name"] for each in _status_list(spec, "initContainers") if "restartPolicy" in each
+    }
     served = (*(each for each in inits if each["name"] in sidecars), *mains)
-    unready_reason = _because(_NOT_READY, "unready", [each for each in served if not each["ready"]])
+    unready_reason = _false_condition_details(
+        _NOT_READY, "unready", [each for each in served if not each["ready"]]
+    )
     incomplete = [
         each for each in inits if not each["started" if each["name"] in sidecars else "ready"]
     ]
     has_run = any(each.get("lastState") or "waiting" not in each.get("state", {}) for each in mains)
     uninitialized_reason = (
-        {} if has_run else _because("ContainersNotInitialized", "incomplete", incomplete)
+        {}
+        if has_run
+        else _false_condition_details("ContainersNotInitialized", "incomplete", incomplete)
     )
-    initialized = _condition("Initialized", not uninitialized_reason, since) | uninitialized_reason
+    initialized = (
+        _build_condition("Initialized", not uninitialized_reason, since) | uninitialized_reason
+    )
     terminations = (each.get("state", {}).get("terminated", {}) for each in (*inits, *mains))
     has_failed = phase == "Failed" and any(
         e.get("exitCode") and e.get("finishedAt") for e in terminations
@@ -126,12 +138,16 @@ def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
     if ready["status"] == "False":
         ready = (unready_reason or ({"reason": _GATED} if "readinessGates" in spec else {})) | ready
     derived = [
-        _condition("PodReadyToStartContainers", "podIP" in status and phase not in ENDED, since),
+        _build_condition(
+            "PodReadyToStartContainers", "podIP" in status and phase not in TERMINAL_PHASES, since
+        ),
         initialized,
         ready,
-        _condition("ContainersReady", not unready_reason, ready["lastTransitionTime"] or since)
+        _build_condition(
+            "ContainersReady", not unready_reason, ready["lastTransitionTime"] or since
+        )
         | unready_reason,
-        reported.get("PodScheduled", _condition("PodScheduled", True, since)),
+        reported.get("PodScheduled", _build_condition("PodScheduled", True, since)),
     ]
     names = {each["type"] for each in derived}
     status["conditions"] = [
@@ -143,12 +159,12 @@ def _complete_pod(spec: Mapping[str, Any], status: dict[str, Any]) -> None:
 _NOT_READY, _GATED = "ContainersNotReady", "ReadinessGatesNotReady"
 
 
-def _because(reason: str, word: str, containers: list[Any]) -> dict[str, str]:
+def _false_condition_details(reason: str, word: str, containers: list[Any]) -> dict[str, str]:
     """Return the reason and message of a condition that these containers make false; {} if none."""
     message = f"containers with {word} status: [{' '.join(each['name'] for each in containers)}]"
     return {"reason": reason, "message": message} if containers else {}
 
 
-def _condition(type: str, is_true: bool, since: str) -> dict[str, Any]:
+def _build_condition(type: str, is_true: bool, since: str) -> dict[str, Any]:
     times = {"lastProbeTime": None, "lastTransitionTime": since}
     return {"type": type, "status": "True" if is_true else "False", **times}

@@ -11,51 +11,53 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.schema.merge_schema import Schema, shape_of
-from wavetank.model.apiserver.field_paths import NO_FIELDS, Fields
-from wavetank.model.apiserver.structured_merge import compare, fields_of
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
+from wavetank.model.api.schema.merge_schema import KindSchema, merge_type_of
+from wavetank.model.apiserver.field_paths import NO_FIELDS, FieldSet
+from wavetank.model.apiserver.structured_merge import diff_fields, to_field_set
 
-KUBECTL = "kubectl"
-ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
+KUBECTL_MANAGER = "kubectl"
+LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
 
-LONGEST = 256 * 1024
+MAX_ANNOTATIONS_BYTES = 256 * 1024
 """Maximum total size of an object's annotations, in bytes; a larger configuration is dropped."""
 
-_AS_IN_GO = {ord(each): f"\\u{ord(each):04x}" for each in "<>&"}
+_GO_JSON_ESCAPES = {ord(each): f"\\u{ord(each):04x}" for each in "<>&"}
 
 
-def still_as_applied(live: dict[str, Any], schema: Schema) -> Fields:
+def unchanged_last_applied_fields(live: dict[str, Any], schema: KindSchema) -> FieldSet:
     """Return the fields set by kubectl's client-side apply that have not changed since."""
-    configuration = json_object(_annotation(live))
+    configuration = parse_json_object(_get_last_applied(live))
     if configuration is None or configuration.get("apiVersion") != live.get("apiVersion"):
         return NO_FIELDS
-    shape = shape_of(schema)
-    since = compare(configuration, live, shape)
-    return fields_of(configuration, shape) - since.written - since.removed
+    shape = merge_type_of(schema)
+    since = diff_fields(configuration, live, shape)
+    return to_field_set(configuration, shape) - since.written - since.removed
 
 
 def with_last_applied(obj: dict[str, Any], applied: dict[str, Any]) -> dict[str, Any]:
     """Return the object with its last-applied annotation updated, if it has one."""
-    if not _annotation(obj):
+    if not _get_last_applied(obj):
         return obj
     annotations = dict(obj["metadata"]["annotations"])
-    text = json_text(_without_annotation(applied)).translate(_AS_IN_GO) + "\n"
-    annotations[ANNOTATION] = text
+    text = to_canonical_json(_without_last_applied(applied)).translate(_GO_JSON_ESCAPES) + "\n"
+    annotations[LAST_APPLIED_ANNOTATION] = text
     texts = (str(text) for pair in annotations.items() for text in pair)
-    if sum(len(text.encode("utf-8", "surrogatepass")) for text in texts) > LONGEST:
-        del annotations[ANNOTATION]
+    if sum(len(text.encode("utf-8", "surrogatepass")) for text in texts) > MAX_ANNOTATIONS_BYTES:
+        del annotations[LAST_APPLIED_ANNOTATION]
     return {**obj, "metadata": {**obj["metadata"], "annotations": annotations}}
 
 
-def _annotation(obj: dict[str, Any]) -> str:
+def _get_last_applied(obj: dict[str, Any]) -> str:
     annotations = (obj.get("metadata") or {}).get("annotations") or {}
-    return str(annotations.get(ANNOTATION) or "")
+    return str(annotations.get(LAST_APPLIED_ANNOTATION) or "")
 
 
-def _without_annotation(applied: dict[str, Any]) -> dict[str, Any]:
-    if not _annotation(applied):
+def _without_last_applied(applied: dict[str, Any]) -> dict[str, Any]:
+    if not _get_last_applied(applied):
         return applied
     metadata = applied["metadata"]
-    annotations = {key: each for key, each in metadata["annotations"].items() if key != ANNOTATION}
+    annotations = {
+        key: each for key, each in metadata["annotations"].items() if key != LAST_APPLIED_ANNOTATION
+    }
     return {**applied, "metadata": {**metadata, "annotations": annotations}}

@@ -1,8 +1,9 @@
 """Parsing and validation of list, write and delete options.
 
 Models ``ListOptions``, ``CreateOptions`` and related types (apimachinery/pkg/apis/meta/v1) and
-their validation. A bad option raises :class:`~wavetank.model.apiserver.body_decoding.Unreadable` or
-:class:`Refused`, which the server turns into an error response.
+their validation. A bad option raises
+:class:`~wavetank.model.apiserver.body_decoding.Unreadable` or :class:`Refused`,
+which the server turns into an error response.
 """
 
 from __future__ import annotations
@@ -22,19 +23,19 @@ from wavetank.model.api.causes import (
 )
 from wavetank.model.apiserver.body_decoding import Unreadable
 from wavetank.model.apiserver.query_selectors import (
-    EVERYTHING,
+    MATCH_EVERYTHING,
     BadSelector,
-    Selecting,
-    parse_fields,
-    parse_labels,
+    SelectionPredicate,
+    parse_field_selector,
+    parse_label_selector,
 )
-from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.rendering import failure_response
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.semantic_types import Uid
 from wavetank.model.values import frozen
 
 EXACT, NOT_OLDER = "Exact", "NotOlderThan"
-_MATCHES = ("", EXACT, NOT_OLDER)
+_RESOURCE_VERSION_MATCHES = ("", EXACT, NOT_OLDER)
 
 
 class Refused(ValueError):
@@ -46,10 +47,10 @@ class Refused(ValueError):
     def __init__(self, kind: str, *causes: Cause) -> None:
         super().__init__(f"{kind} is invalid")
         details = {"group": "meta.k8s.io", "kind": kind}
-        self.answer = failure(422, str(self), "Invalid", details, causes)
+        self.answer = failure_response(422, str(self), "Invalid", details, causes)
 
 
-def query_of(text: str) -> Mapping[str, str]:
+def parse_query(text: str) -> Mapping[str, str]:
     """Parse a query string. If a parameter is repeated, the first value wins."""
     parameters: dict[str, str] = {}
     for key, value in parse_qsl(text, keep_blank_values=True):
@@ -57,8 +58,11 @@ def query_of(text: str) -> Mapping[str, str]:
     return parameters
 
 
-def number_in(query: Mapping[str, str], key: str) -> int | None:
-    """Return an integer query parameter, or None if it is absent. Raises :class:`Unreadable`."""
+def int_query_param(query: Mapping[str, str], key: str) -> int | None:
+    """Return an integer query parameter, or None if it is absent.
+
+    Raises :class:`Unreadable`.
+    """
     text = query.get(key)
     if text is None:
         return None
@@ -67,30 +71,31 @@ def number_in(query: Mapping[str, str], key: str) -> int | None:
     return int(text)
 
 
-def flag_in(query: Mapping[str, str], key: str) -> bool:
+def bool_query_param(query: Mapping[str, str], key: str) -> bool:
     """Return a boolean query parameter. Any value other than "false" and "0" is true."""
     return query.get(key, "false").lower() not in ("false", "0")
 
 
-def version_of(text: Any, field: str, code: int = 400) -> int:
-    """Parse a resourceVersion; return 0 if it is unset. Raises :class:`Unreadable` with ``code``.
+def parse_resource_version(text: Any, field: str, code: int = 400) -> int:
+    """Parse a resourceVersion; return 0 if it is unset.
 
+    Raises :class:`Unreadable` with ``code``.
     Only a list responds to a non-numeric resourceVersion with 400; all other verbs respond with
     500.
     """
     if text in (None, ""):
         return 0
-    if not is_version(text):
+    if not is_valid_resource_version(text):
         raise Unreadable(f"{field}: invalid resource version {str(text)[:40]!r}", code)
     return int(text)
 
 
-def is_version(text: Any) -> bool:
+def is_valid_resource_version(text: Any) -> bool:
     """Return whether the value is a well-formed resourceVersion."""
     return isinstance(text, str) and bool(re.fullmatch("[0-9]{1,20}", text)) and int(text) < 2**64
 
 
-_OF_NOTHING = -1
+_UNMATCHABLE_VERSION = -1
 """A version that matches no object; stands for a malformed resourceVersion in a precondition."""
 
 
@@ -105,46 +110,52 @@ class ListOptions:
     - ``match``: Exact or NotOlderThan.
     """
 
-    selecting: Selecting = EVERYTHING
+    selecting: SelectionPredicate = MATCH_EVERYTHING
     limit: int = 0
     start: str = ""
     version: int | None = None
     match: str = NOT_OLDER
 
 
-def selecting_in(query: Mapping[str, str], route: Route) -> Selecting:
+def parse_query_selectors(query: Mapping[str, str], route: Route) -> SelectionPredicate:
     """Parse the selectors in the query of a list or watch. Raises :class:`Unreadable`."""
     for key in ("limit", "timeoutSeconds"):
-        number_in(query, key)
+        int_query_param(query, key)
     try:
-        labels = parse_labels(query.get("labelSelector", ""))
-        return Selecting(labels, parse_fields(query.get("fieldSelector", ""), route))
+        labels = parse_label_selector(query.get("labelSelector", ""))
+        return SelectionPredicate(
+            labels, parse_field_selector(query.get("fieldSelector", ""), route)
+        )
     except BadSelector as error:
         raise Unreadable(str(error)) from None
 
 
-def _refuse(kind: str, checks: Mapping[Cause, object]) -> None:
+def _raise_if_invalid(kind: str, checks: Mapping[Cause, object]) -> None:
     """Raise :class:`Refused` with the causes that map to a true value, if there are any."""
     if any(checks.values()):
         raise Refused(kind, *(cause for cause, applies in checks.items() if applies))
 
 
 _MATCH, _INITIAL = "resourceVersionMatch", "sendInitialEvents"
-_WITH_TOKEN = Cause(_MATCH, FORBIDDEN, "may not be set together with continue")
+_MATCH_WITH_CONTINUE_CAUSE = Cause(_MATCH, FORBIDDEN, "may not be set together with continue")
 
 
-def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
-    """Parse the options of a list. Raises :class:`Unreadable` or :class:`Refused`."""
-    selecting = selecting_in(query, route)
-    limit = max(number_in(query, "limit") or 0, 0)
+def parse_list_options(query: Mapping[str, str], route: Route) -> ListOptions:
+    """Parse the options of a list.
+
+    Raises :class:`Unreadable` or :class:`Refused`.
+    """
+    selecting = parse_query_selectors(query, route)
+    limit = max(int_query_param(query, "limit") or 0, 0)
     version_text, match, token = (
         query.get(key, "") for key in ("resourceVersion", _MATCH, "continue")
     )
     checks = {
-        _WITH_TOKEN: match and token,
+        _MATCH_WITH_CONTINUE_CAUSE: match and token,
         Cause(_MATCH, FORBIDDEN, "may not be set without resourceVersion"): match
         and not version_text,
-        Cause(_MATCH, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match not in _MATCHES,
+        Cause(_MATCH, NOT_SUPPORTED, f"expected {EXACT} or {NOT_OLDER}"): match
+        not in _RESOURCE_VERSION_MATCHES,
         Cause(_MATCH, FORBIDDEN, "may not be Exact when resourceVersion is 0"): (
             match,
             version_text,
@@ -152,19 +163,19 @@ def list_options(query: Mapping[str, str], route: Route) -> ListOptions:
         == (EXACT, "0"),
         Cause(_INITIAL, FORBIDDEN, "may only be set for a watch"): _INITIAL in query,
     }
-    _refuse("ListOptions", checks)
-    version = version_of(version_text, "resourceVersion") if version_text else None
+    _raise_if_invalid("ListOptions", checks)
+    version = parse_resource_version(version_text, "resourceVersion") if version_text else None
     if token:
         if version:
             raise Unreadable("specifying resource version is not allowed when using continue")
-        revision, start = _from_token(token)
+        revision, start = _decode_continue_token(token)
         return ListOptions(selecting, limit, start, revision, EXACT)
     if version == 0:
         limit = 0
     return ListOptions(selecting, limit, "", version, match or (EXACT if limit else NOT_OLDER))
 
 
-def wants_initial_events(query: Mapping[str, str]) -> bool | None:
+def parse_send_initial_events(query: Mapping[str, str]) -> bool | None:
     """Return a watch's ``sendInitialEvents`` option, or None if it is unset.
 
     Raises :class:`Refused`.
@@ -176,18 +187,18 @@ def wants_initial_events(query: Mapping[str, str]) -> bool | None:
         Cause(_MATCH, FORBIDDEN, f"must be {NOT_OLDER} when {_INITIAL} is set"): is_set
         and match != NOT_OLDER,
         Cause(_MATCH, NOT_SUPPORTED, f"expected {NOT_OLDER}"): match not in ("", NOT_OLDER),
-        _WITH_TOKEN: match and query.get("continue"),
+        _MATCH_WITH_CONTINUE_CAUSE: match and query.get("continue"),
     }
-    _refuse("ListOptions", checks)
-    return flag_in(query, _INITIAL) if is_set else None
+    _raise_if_invalid("ListOptions", checks)
+    return bool_query_param(query, _INITIAL) if is_set else None
 
 
-def token_of(revision: int, start: str) -> str:
+def encode_continue_token(revision: int, start: str) -> str:
     """Return the continue token that resumes a list at ``revision``, after the key ``start``."""
     return f"{revision}.{start.encode().hex()}"
 
 
-def _from_token(token: str) -> tuple[int, str]:
+def _decode_continue_token(token: str) -> tuple[int, str]:
     revision, _, start = token.partition(".")
     try:
         return int(revision), bytes.fromhex(start).decode()
@@ -195,11 +206,11 @@ def _from_token(token: str) -> tuple[int, str]:
         raise Unreadable("continue key is not valid") from None
 
 
-_POLICIES = ("Background", "Foreground", "Orphan")
+_PROPAGATION_POLICIES = ("Background", "Foreground", "Orphan")
 
 
-_OPTIONS_OF = {"POST": "CreateOptions", "PUT": "UpdateOptions", "PATCH": "PatchOptions"}
-_LONGEST_MANAGER = 128
+_OPTIONS_KIND_BY_METHOD = {"POST": "CreateOptions", "PUT": "UpdateOptions", "PATCH": "PatchOptions"}
+_MAX_FIELD_MANAGER_LENGTH = 128
 
 
 def check_write_options(method: str, query: Mapping[str, str], *, applies: bool) -> None:
@@ -214,22 +225,22 @@ def check_write_options(method: str, query: Mapping[str, str], *, applies: bool)
         causes.append(Cause("force", FORBIDDEN, "may not be specified for non-apply patch"))
     if applies and not manager:
         causes.append(Cause("fieldManager", REQUIRED, "is required for apply patch"))
-    if len(manager.encode()) > _LONGEST_MANAGER:
-        message = f"may not be more than {_LONGEST_MANAGER} bytes"
+    if len(manager.encode()) > _MAX_FIELD_MANAGER_LENGTH:
+        message = f"may not be more than {_MAX_FIELD_MANAGER_LENGTH} bytes"
         causes.append(Cause("fieldManager", TOO_LONG, message))
     if not manager.isprintable():
         causes.append(Cause("fieldManager", INVALID, "should only contain printable characters"))
     if query.get("dryRun", "All") != "All":
-        causes.append(_NO_DRY_RUN)
+        causes.append(_INVALID_DRY_RUN_CAUSE)
     validation = query.get("fieldValidation", "")
     if validation not in ("", "Ignore", "Warn", "Strict"):
         message = f"expected Ignore, Warn or Strict, found {validation[:40]!r}"
         causes.append(Cause("fieldValidation", NOT_SUPPORTED, message))
     if causes:
-        raise Refused(_OPTIONS_OF[method], *causes)
+        raise Refused(_OPTIONS_KIND_BY_METHOD[method], *causes)
 
 
-_NO_DRY_RUN = Cause("dryRun", NOT_SUPPORTED, "expected All")
+_INVALID_DRY_RUN_CAUSE = Cause("dryRun", NOT_SUPPORTED, "expected All")
 
 
 @frozen
@@ -252,37 +263,50 @@ class DeleteOptions:
     cascades: bool
 
 
-def delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
-    """Parse delete options from the body, else the query. Raises ``Unreadable`` or ``Refused``."""
+def parse_delete_options(query: Mapping[str, str], body: Any) -> DeleteOptions:
+    """Parse delete options from the body, else the query.
+
+    Raises ``Unreadable`` or ``Refused``.
+    """
     if body is None:
         body = {"propagationPolicy": query.get("propagationPolicy"), "preconditions": dict(query)}
-        body["gracePeriodSeconds"] = number_in(query, "gracePeriodSeconds")
+        body["gracePeriodSeconds"] = int_query_param(query, "gracePeriodSeconds")
         if "dryRun" in query:
             body["dryRun"] = [query["dryRun"]]
         if "orphanDependents" in query:
-            body["orphanDependents"] = flag_in(query, "orphanDependents")
+            body["orphanDependents"] = bool_query_param(query, "orphanDependents")
     if not isinstance(body, dict) or body.get("kind", "DeleteOptions") != "DeleteOptions":
         raise Unreadable("expected DeleteOptions", 500)
-    grace, policy = _field(body, "gracePeriodSeconds", int), _field(body, "propagationPolicy", str)
-    orphan, dry_run = _field(body, "orphanDependents", bool), _field(body, "dryRun", list) or ()
-    preconditions = _field(body, "preconditions", dict) or {}
-    uid, version = _field(preconditions, "uid", str), _field(preconditions, "resourceVersion", str)
-    at, known = "propagationPolicy", ", ".join(_POLICIES)
+    grace, policy = (
+        _typed_field_value(body, "gracePeriodSeconds", int),
+        _typed_field_value(body, "propagationPolicy", str),
+    )
+    orphan, dry_run = (
+        _typed_field_value(body, "orphanDependents", bool),
+        _typed_field_value(body, "dryRun", list) or (),
+    )
+    preconditions = _typed_field_value(body, "preconditions", dict) or {}
+    uid, version = (
+        _typed_field_value(preconditions, "uid", str),
+        _typed_field_value(preconditions, "resourceVersion", str),
+    )
+    at, known = "propagationPolicy", ", ".join(_PROPAGATION_POLICIES)
     checks = {
         Cause(at, INVALID, "may not be set together with orphanDependents"): None
         not in (orphan, policy),
-        Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy not in (None, *_POLICIES),
-        _NO_DRY_RUN: any(each != "All" for each in dry_run),
+        Cause(at, NOT_SUPPORTED, f"expected one of {known}"): policy
+        not in (None, *_PROPAGATION_POLICIES),
+        _INVALID_DRY_RUN_CAUSE: any(each != "All" for each in dry_run),
     }
-    _refuse("DeleteOptions", checks)
+    _raise_if_invalid("DeleteOptions", checks)
     if orphan is not None:
         policy = "Orphan" if orphan else "Background"
     if version is not None:
-        version = int(version) if is_version(version) else _OF_NOTHING
+        version = int(version) if is_valid_resource_version(version) else _UNMATCHABLE_VERSION
     return DeleteOptions(grace, policy, uid, version, bool(dry_run), orphan is False)
 
 
-def _field(data: dict[str, Any], key: str, expected: type) -> Any:
+def _typed_field_value(data: dict[str, Any], key: str, expected: type) -> Any:
     """Return a field's value, or None if it is unset. A value of the wrong type is a 500 error."""
     value = data.get(key)
     if value is not None and type(value) is not expected:

@@ -24,23 +24,23 @@ class Unpatchable(ValueError):
         self.code, self.reason, self.message, self.causes = code, reason, message or why, causes
 
 
-def malformed(why: str) -> Unpatchable:
+def malformed_patch_error(why: str) -> Unpatchable:
     """Return the 400 error for a body that is not a valid patch of its type."""
     return Unpatchable(400, "BadRequest", why)
 
 
-def inapplicable(why: str) -> Unpatchable:
+def inapplicable_patch_error(why: str) -> Unpatchable:
     """Return the 422 error for a well-formed patch that does not apply to the object."""
     message = "the server rejected our request due to an error in our request"
     return Unpatchable(422, "Invalid", why, message)
 
 
-def unexpected(why: str) -> Unpatchable:
+def internal_patch_error(why: str) -> Unpatchable:
     """Return the 500 error for a library error that Kubernetes passes to the client unchanged."""
     return Unpatchable(500, "", why)
 
 
-def too_large(why: str) -> Unpatchable:
+def patch_too_large_error(why: str) -> Unpatchable:
     """Return the 413 error for a patch that exceeds a size limit."""
     return Unpatchable(413, "RequestEntityTooLarge", why)
 

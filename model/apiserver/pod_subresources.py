@@ -11,27 +11,27 @@ from collections.abc import Callable, Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, Cause
 from wavetank.model.api.ephemeral_containers import (
-    MIRROR,
-    ephemeral_containers_change,
+    MIRROR_POD_ANNOTATION,
+    validate_ephemeral_containers_update,
     with_ephemeral_containers,
 )
-from wavetank.model.api.kinds import causes_of
+from wavetank.model.api.kinds import validate_object
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.pod_resize import resize_change, resized
+from wavetank.model.api.pod_resize import apply_pod_resize, validate_pod_resize
 from wavetank.model.apiserver.errors import invalid
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.strict_validation import asked_of_clients
-from wavetank.model.apiserver.transaction import Prepared, put_over
-from wavetank.model.apiserver.updates import metadata_refused, with_servers_part
+from wavetank.model.apiserver.strict_validation import validate_external_write
+from wavetank.model.apiserver.transaction import PreparedTxn, prepare_update_txn
+from wavetank.model.apiserver.updates import validate_metadata_update, with_server_managed_fields
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 
 @frozen
-class Part:
+class SubresourceStrategy:
     """The update strategy of a pod subresource.
 
     - ``taken(pod, wanted)``: returns the pod with only the subresource's fields changed.
@@ -44,44 +44,48 @@ class Part:
     not_mirrored: str
 
 
-PARTS: Mapping[str, Part] = {
-    "ephemeralcontainers": Part(
+POD_SUBRESOURCE_STRATEGIES: Mapping[str, SubresourceStrategy] = {
+    "ephemeralcontainers": SubresourceStrategy(
         with_ephemeral_containers,
-        ephemeral_containers_change,
+        validate_ephemeral_containers_update,
         "static pods do not support ephemeral containers",
     ),
-    "resize": Part(resized, resize_change, "static pods cannot be resized"),
+    "resize": SubresourceStrategy(
+        apply_pod_resize, validate_pod_resize, "static pods cannot be resized"
+    ),
 }
 """Update strategies by subresource name."""
 
 
-def with_part(found: KeyValue, wanted: Pod, subresource: str, terms: Terms) -> Prepared | Response:
+def prepare_subresource_update(
+    found: KeyValue, wanted: Pod, subresource: str, terms: HandlerOptions
+) -> PreparedTxn | Response:
     """Return the transaction that updates the pod through the subresource, or a response."""
     pod: Pod = found.value
-    part = PARTS[subresource]
+    part = POD_SUBRESOURCE_STRATEGIES[subresource]
     changed = part.taken(pod, wanted)
     if changed is not wanted:
-        changed = evolve(changed, metadata=_with_managers_of(pod, wanted))
+        changed = evolve(changed, metadata=_with_managed_fields_of(pod, wanted))
     # A first resize adds the present resources to the status.
-    changed = evolve(with_servers_part(pod, changed, terms), status=changed.status)
+    changed = evolve(with_server_managed_fields(pod, changed, terms), status=changed.status)
     causes = (
-        *metadata_refused(pod, changed),
-        *causes_of(changed),
+        *validate_metadata_update(pod, changed),
+        *validate_object(changed),
         *part.refused(pod, changed),
     )
     if terms.api_version and not causes:
         gates = terms.admission.disabled_gates
-        causes = tuple(asked_of_clients(pod, changed, terms.api_version, gates))
-    if MIRROR in pod.metadata.annotations:
+        causes = tuple(validate_external_write(pod, changed, terms.api_version, gates))
+    if MIRROR_POD_ANNOTATION in pod.metadata.annotations:
         causes = (Cause("[]", FORBIDDEN, part.not_mirrored),)
     if causes:
         return invalid(Pod.kind, key_of(pod), causes)
     if changed == pod:
         return Response(obj=pod, resource_version=found.mod_revision)
-    return put_over(found, changed)
+    return prepare_update_txn(found, changed)
 
 
-def _with_managers_of(pod: Pod, wanted: Pod) -> ObjectMeta:
+def _with_managed_fields_of(pod: Pod, wanted: Pod) -> ObjectMeta:
     """Return the pod's metadata with the ``managedFields`` of ``wanted``."""
     rest = pod.metadata.rest.discard("managedFields")
     managers = wanted.metadata.rest.get("managedFields")

@@ -11,28 +11,28 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.rbac import (
-    MASTERS,
+    MASTERS_GROUP,
     AnyRole,
-    Binding,
+    AnyRoleBinding,
     ClusterRole,
     ClusterRoleBinding,
     Role,
     RoleBinding,
     User,
-    account_user_name,
+    service_account_username,
 )
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.default_roles import default_objects
-from wavetank.model.apiserver.effects import Part, SomeFromCache
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.default_roles import default_rbac_objects
+from wavetank.model.apiserver.effects import ListFromCache, Subroutine
 
 RBAC_KINDS = (ClusterRoleBinding.kind, RoleBinding.kind, ClusterRole.kind, Role.kind)
 
 
-class Access(NamedTuple):
+class AccessAttributes(NamedTuple):
     """What a request does: a ``verb`` on a resource or, if ``path`` is set, on that URL.
 
     ``resource`` includes the subresource (``pods/log``). ``namespace`` is "" at cluster scope, and
@@ -47,14 +47,14 @@ class Access(NamedTuple):
     path: str = ""
 
 
-class Decision(NamedTuple):
+class AuthorizationDecision(NamedTuple):
     """Whether an access is ``allowed``. ``reason`` names the binding, or the missing roles."""
 
     allowed: bool
     reason: str = ""
 
 
-def allows(rule: Rest, access: Access) -> bool:
+def rule_allows(rule: UntypedFields, access: AccessAttributes) -> bool:
     """Return whether a PolicyRule covers the access."""
 
     def has(field: str, *words: str) -> bool:
@@ -75,101 +75,109 @@ def allows(rule: Rest, access: Access) -> bool:
     )
 
 
-class Policy:
+class RbacPolicy:
     """The roles and bindings among ``objects``, on top of the default ones."""
 
     def __init__(self, objects: Iterable[Any]) -> None:
         self._by_kind: Mapping[str, dict[str, Any]] = {kind: {} for kind in RBAC_KINDS}
-        for obj in (*default_objects(), *objects):
+        for obj in (*default_rbac_objects(), *objects):
             if obj.kind in self._by_kind:
                 self._by_kind[obj.kind][key_of(obj)] = obj
 
-    def role_of(self, binding: Binding) -> AnyRole | None:
+    def role_of(self, binding: AnyRoleBinding) -> AnyRole | None:
         """Return the role that a binding refers to, or None if it does not exist."""
-        kind, name = role_ref(binding)
+        kind, name = role_ref_of(binding)
         key = f"{binding.metadata.namespace}/{name}" if kind == Role.kind else name
         return self._by_kind[Role.kind if kind == Role.kind else ClusterRole.kind].get(key)
 
-    def rules_of(self, role: AnyRole) -> Iterator[Rest]:
+    def rules_of(self, role: AnyRole) -> Iterator[UntypedFields]:
         """Yield the rules of a role. An aggregated one has those of the roles that it selects."""
         pending, seen = [role], {role.metadata.name}
         while pending:
             role = pending.pop()
-            selectors = list(_selectors_of(role))
+            selectors = list(_aggregation_selectors(role))
             if not selectors:
-                yield from (rule for _, rule in items_of(role.rest, "rules"))
+                yield from (rule for _, rule in enumerate_list_field(role.rest, "rules"))
             for name, other in self._by_kind[ClusterRole.kind].items() if selectors else ():
                 if name not in seen and any(matches(s, other.metadata.labels) for s in selectors):
                     seen.add(name)
                     pending.append(other)
 
-    def bindings_of(self, user: User, namespace: str) -> Iterator[tuple[Binding, Rest]]:
+    def bindings_of(
+        self, user: User, namespace: str
+    ) -> Iterator[tuple[AnyRoleBinding, UntypedFields]]:
         """Yield (binding, subject) for the bindings that apply to the user in a namespace."""
         for kind in (ClusterRoleBinding.kind, RoleBinding.kind):
             for binding in self._by_kind[kind].values():
                 if binding.metadata.namespace in ("", namespace):
-                    subjects = (each for _, each in items_of(binding.rest, "subjects"))
-                    subject = next((s for s in subjects if _is_user(s, binding, user)), None)
+                    subjects = (each for _, each in enumerate_list_field(binding.rest, "subjects"))
+                    subject = next(
+                        (s for s in subjects if _subject_matches_user(s, binding, user)), None
+                    )
                     if subject is not None:
                         yield binding, subject
 
-    def rules_for(self, user: User, namespace: str) -> list[Rest]:
+    def rules_for(self, user: User, namespace: str) -> list[UntypedFields]:
         """Return all rules that the user has in a namespace, or at cluster scope for ""."""
         roles = (self.role_of(binding) for binding, _ in self.bindings_of(user, namespace))
         return [rule for role in roles if role is not None for rule in self.rules_of(role)]
 
-    def authorize(self, user: User, access: Access) -> Decision:
+    def authorize(self, user: User, access: AccessAttributes) -> AuthorizationDecision:
         """Decide on an access. Members of ``system:masters`` may do everything."""
-        if MASTERS in user.groups:
-            return Decision(True)
+        if MASTERS_GROUP in user.groups:
+            return AuthorizationDecision(True)
         errors: dict[str, None] = {}
         for binding, subject in self.bindings_of(user, access.namespace):
             role = self.role_of(binding)
             if role is None:
-                kind, name = role_ref(binding)
+                kind, name = role_ref_of(binding)
                 errors[f'{kind.lower()}.rbac.authorization.k8s.io "{name}" not found'] = None
-            elif any(allows(rule, access) for rule in self.rules_of(role)):
-                return Decision(True, f"RBAC: allowed by {_describe_grant(binding, subject)}")
+            elif any(rule_allows(rule, access) for rule in self.rules_of(role)):
+                return AuthorizationDecision(
+                    True, f"RBAC: allowed by {_describe_grant(binding, subject)}"
+                )
         listed = f"[{', '.join(errors)}]" if len(errors) > 1 else "".join(errors)
-        return Decision(False, f"RBAC: {listed}" if errors else "")
+        return AuthorizationDecision(False, f"RBAC: {listed}" if errors else "")
 
 
-def cached_policy() -> Part:
-    """Return the :class:`Policy` in the API server's watch cache."""
+def cached_rbac_policy() -> Subroutine:
+    """Return the :class:`RbacPolicy` in the API server's watch cache."""
     objects: list[Any] = []
     for kind in RBAC_KINDS:
-        objects += yield SomeFromCache(kind)
-    return Policy(objects)
+        objects += yield ListFromCache(kind)
+    return RbacPolicy(objects)
 
 
-def role_ref(binding: Binding) -> tuple[str, str]:
+def role_ref_of(binding: AnyRoleBinding) -> tuple[str, str]:
     """Return the kind and name of the role that a binding refers to."""
-    reference = within(binding.rest, "roleRef")
-    return text_of(reference, "kind"), text_of(reference, "name")
+    reference = nested_object(binding.rest, "roleRef")
+    return string_field(reference, "kind"), string_field(reference, "name")
 
 
-def namespace_of_subject(subject: Rest, binding: Binding) -> str:
+def namespace_of_subject(subject: UntypedFields, binding: AnyRoleBinding) -> str:
     """Return the namespace of a ServiceAccount subject, which defaults to the binding's."""
-    return text_of(subject, "namespace") or binding.metadata.namespace
+    return string_field(subject, "namespace") or binding.metadata.namespace
 
 
-def _is_user(subject: Rest, binding: Binding, user: User) -> bool:
-    kind, name = text_of(subject, "kind"), text_of(subject, "name")
+def _subject_matches_user(subject: UntypedFields, binding: AnyRoleBinding, user: User) -> bool:
+    kind, name = string_field(subject, "kind"), string_field(subject, "name")
     if kind == "ServiceAccount":
-        return user.name == account_user_name(namespace_of_subject(subject, binding), name)
+        return user.name == service_account_username(namespace_of_subject(subject, binding), name)
     return name in user.groups if kind == "Group" else name == user.name
 
 
-def _selectors_of(role: AnyRole) -> Iterator[LabelSelector | None]:
-    for _, each in items_of(within(role.rest, "aggregationRule"), "clusterRoleSelectors"):
+def _aggregation_selectors(role: AnyRole) -> Iterator[LabelSelector | None]:
+    for _, each in enumerate_list_field(
+        nested_object(role.rest, "aggregationRule"), "clusterRoleSelectors"
+    ):
         try:
             yield decode(LabelSelector, thaw(each))
         except Undecodable:
             yield None
 
 
-def _describe_grant(binding: Binding, subject: Rest) -> str:
-    meta, (kind, role), who = binding.metadata, role_ref(binding), text_of(subject, "name")
+def _describe_grant(binding: AnyRoleBinding, subject: UntypedFields) -> str:
+    meta, (kind, role), who = binding.metadata, role_ref_of(binding), string_field(subject, "name")
     if subject.get("kind") == "ServiceAccount":
         who += f"/{namespace_of_subject(subject, binding)}"
     name = f"{meta.name}/{meta.namespace}".removesuffix("/")

@@ -70,7 +70,7 @@ class Release:
     untold: tuple[tuple[str, ...], ...] = ()
 
 
-CURRENT = Release()
+CURRENT_RELEASE = Release()
 
 V1_20 = Release(
     "1.20",
@@ -86,7 +86,7 @@ V1_20 = Release(
     marks_evicted=False,
     keeps_ip_addresses=False,
     warns=False,
-    validated_twice=(*CURRENT.validated_twice, "ReplicaSet"),
+    validated_twice=(*CURRENT_RELEASE.validated_twice, "ReplicaSet"),
     numbers_owners=False,
     tells_removal=False,
     compares_with_nothing=True,
@@ -110,4 +110,4 @@ V1_20 = Release(
 V1_34 = Release("1.34", numbers_owners=False, clears_nominations=False)
 """Kubernetes 1.34."""
 
-RELEASES = {release.name: release for release in (CURRENT, V1_34, V1_20)}
+RELEASES = {release.name: release for release in (CURRENT_RELEASE, V1_34, V1_20)}

@@ -12,26 +12,26 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.api.conversion import told_in
+from wavetank.model.api.conversion import convert_to_served_version
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.job_selector import as_read
-from wavetank.model.api.json_mapping import NOTHING, Json, freeze
+from wavetank.model.api.job_selector import default_job_labels
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, FrozenJson, freeze
 from wavetank.model.api.node import Node
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
-from wavetank.model.api.structural.prune_and_default import as_told
-from wavetank.model.api.structural.schema import Schema
-from wavetank.model.apiserver.ip_families import with_families_on_read
-from wavetank.model.apiserver.kubelet_fields import complete
+from wavetank.model.api.structural.prune_and_default import prepare_for_response
+from wavetank.model.api.structural.schema import StructuralSchema
+from wavetank.model.apiserver.ip_families import default_service_on_read
+from wavetank.model.apiserver.kubelet_fields import add_derived_fields
 from wavetank.model.apiserver.release import Release
-from wavetank.model.apiserver.requests import Response, Told
+from wavetank.model.apiserver.requests import Response, VerbatimErrorResponse
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.wire_format import spell_out
+from wavetank.model.apiserver.wire_format import expand_to_wire_format
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.values import frozen
 
 
@@ -40,13 +40,13 @@ class HttpResponse:
     """An HTTP response.
 
     - ``code``: the status code.
-    - ``body``: frozen JSON, or None; :func:`~wavetank.model.api.json_mapping.thaw` converts it to JSON
-      data.
+    - ``body``: frozen JSON, or None; :func:`~wavetank.model.api.json_mapping.thaw` converts it to
+      JSON data.
     - ``headers``: headers in addition to the standard ones.
     """
 
     code: int = 200
-    body: Json = None
+    body: FrozenJson = None
     headers: FrozenMap[str, str] = FrozenMap()
 
     @property
@@ -55,37 +55,37 @@ class HttpResponse:
         return self.code < 400
 
 
-def object_json(
+def render_frozen_object(
     obj: Any,
     resource_version: int,
     api_version: str,
     release: Release,
-    schema: Schema | None = None,
+    schema: StructuralSchema | None = None,
     *,
     item: bool = False,
-) -> Json:
+) -> FrozenJson:
     """Return the object as frozen JSON. Results are cached by object identity."""
-    return _told(Same(obj), resource_version, api_version, release, schema, item)
+    return _render_cached(IdentityKey(obj), resource_version, api_version, release, schema, item)
 
 
 @lru_cache(maxsize=4096)
-def _told(
-    obj: Same[Any],
+def _render_cached(
+    obj: IdentityKey[Any],
     version: int,
     api_version: str,
     release: Release,
-    schema: Schema | None,
+    schema: StructuralSchema | None,
     item: bool,
-) -> Json:
-    return freeze(object_data(obj.it, version, api_version, release, schema, item=item))
+) -> FrozenJson:
+    return freeze(render_object(obj.it, version, api_version, release, schema, item=item))
 
 
-def object_data(
+def render_object(
     obj: Any,
     resource_version: int,
     api_version: str,
     release: Release,
-    schema: Schema | None = None,
+    schema: StructuralSchema | None = None,
     *,
     item: bool = False,
 ) -> dict[str, Any]:
@@ -94,21 +94,21 @@ def object_data(
     ``schema`` is the schema of a custom kind, whose defaults are applied on every read.
     """
     if isinstance(obj, Service) and release.says_ip_families:
-        obj = with_families_on_read(obj)
-    data = encode_object(as_read(obj))
+        obj = default_service_on_read(obj)
+    data = encode_object(default_job_labels(obj))
     is_custom = isinstance(obj, CustomResource)
     if schema is not None:
-        data = as_told(data, schema)
+        data = prepare_for_response(data, schema)
     if isinstance(obj, Lease | Node | Pod):
-        complete(data)
+        add_derived_fields(data)
     metadata = data["metadata"]
     if resource_version:
         metadata["resourceVersion"] = str(resource_version)
     if obj.kind == "Namespace" and not obj.spec.finalizers:
         data["spec"] = {}
-    data = told_in(data, api_version)
+    data = convert_to_served_version(data, api_version)
     if not is_custom:
-        spell_out(data, obj, release)
+        expand_to_wire_format(data, obj, release)
     if item and not is_custom:
         del data["apiVersion"], data["kind"]
     return data
@@ -116,7 +116,7 @@ def object_data(
 
 # -- Statuses -----------------------------------------------------------------------------------
 
-_NAMES = {
+_REASONS_BY_STATUS_CODE = {
     400: "BadRequest",
     404: "NotFound",
     405: "MethodNotAllowed",
@@ -129,7 +129,7 @@ _NAMES = {
 }
 
 
-def failure(
+def failure_response(
     code: int,
     message: str,
     reason: str | None = None,
@@ -152,17 +152,17 @@ def failure(
         "metadata": {},
         "status": "Failure",
         "message": message,
-        "reason": _NAMES.get(code, "") if reason is None else reason,
+        "reason": _REASONS_BY_STATUS_CODE.get(code, "") if reason is None else reason,
         "details": all_details,
         "code": code,
     }
-    headers = NOTHING
+    headers = NO_UNTYPED_FIELDS
     if "retryAfterSeconds" in all_details:
         headers = FrozenMap({"Retry-After": str(all_details["retryAfterSeconds"])})
     return HttpResponse(code, freeze({k: v for k, v in status.items() if v != ""}), headers)
 
 
-def success(code: int, details: Mapping[str, Any] | None = None) -> HttpResponse:
+def success_response(code: int, details: Mapping[str, Any] | None = None) -> HttpResponse:
     """Return a response with a Success Status and no object."""
     status: dict[str, Any] = {"kind": "Status", "apiVersion": "v1", "metadata": {}}
     status["status"] = "Success"
@@ -171,23 +171,25 @@ def success(code: int, details: Mapping[str, Any] | None = None) -> HttpResponse
     )
 
 
-def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpResponse:
+def render_error_response(
+    route: Route, response: Response, *, of_kind: bool = False
+) -> HttpResponse:
     """Render an error response as a Status. With ``of_kind``, it names the kind, not the resource.
 
     Validation errors always name the kind, unless they come from the storage layer.
     """
     group, reason = route.group, response.reason
-    if not reason or isinstance(response, Told):
-        return failure(response.code, response.message, reason, causes=response.causes)
+    if not reason or isinstance(response, VerbatimErrorResponse):
+        return failure_response(response.code, response.message, reason, causes=response.causes)
     is_from_store = [cause.field for cause in response.causes] == ["metadata.resourceVersion"]
     of_kind = of_kind or (reason == "Invalid" and not is_from_store)
     subject = route.row.kind if of_kind else route.resource
-    name = route.name or _name_in(response).removeprefix(f"{route.namespace}/")
+    name = route.name or _object_key_in_error(response).removeprefix(f"{route.namespace}/")
     if subject == "Event":
         group = ""
     details: dict[str, Any] = {"name": name, "group": group, "kind": subject}
     qualified = f'{subject}{"." if group else ""}{group} "{name}"'
-    why = _why(response)
+    why = _error_explanation(response)
     message = {
         "NotFound": f"{qualified} not found",
         "AlreadyExists": f"{qualified} already exists",
@@ -198,10 +200,10 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     if response.message.startswith("object is being deleted"):
         message = f"object is being deleted: {message}"
     if reason == "TooManyRequests":
-        return _later(response, why)
+        return _render_blocked_eviction(response, why)
     if any(cause.reason == "FieldManagerConflict" for cause in response.causes):
-        return failure(409, response.message, reason, causes=response.causes)
-    return failure(
+        return failure_response(409, response.message, reason, causes=response.causes)
+    return failure_response(
         response.code,
         message,
         reason,
@@ -210,7 +212,7 @@ def refusal(route: Route, response: Response, *, of_kind: bool = False) -> HttpR
     )
 
 
-_BEGINS = {
+_CAUSE_MESSAGE_PREFIXES = {
     "FieldValueInvalid": "Invalid value",
     "FieldValueRequired": "Required value",
     "FieldValueForbidden": "Forbidden",
@@ -220,9 +222,9 @@ _BEGINS = {
 }
 
 
-def as_named(cause: Cause, route: Route, release: Release) -> Cause:
+def to_upstream_cause(cause: Cause, route: Route, release: Release) -> Cause:
     """Return the cause with the message prefix and field path that Kubernetes clients match on."""
-    field, prefix = cause.field, _BEGINS.get(cause.reason, "")
+    field, prefix = cause.field, _CAUSE_MESSAGE_PREFIXES.get(cause.reason, "")
     if not cause.message.startswith(prefix):
         cause = evolve(cause, message=f"{prefix}: {cause.message}")
     if field.startswith("spec.taints"):
@@ -234,21 +236,21 @@ def as_named(cause: Cause, route: Route, release: Release) -> Cause:
     return cause
 
 
-def _later(response: Response, why: str) -> HttpResponse:
+def _render_blocked_eviction(response: Response, why: str) -> HttpResponse:
     """Render a 429 for a blocked eviction, with Retry-After if the budget is not processed yet."""
     details = {"retryAfterSeconds": 10} if "not been processed" in why else {}
     message = "Cannot evict pod as it would violate the pod's disruption budget."
     causes = (Cause("", "DisruptionBudget", why),)
-    return failure(response.code, message, response.reason, details, causes)
+    return failure_response(response.code, message, response.reason, details, causes)
 
 
-def _name_in(response: Response) -> str:
+def _object_key_in_error(response: Response) -> str:
     """Extract the object's key from an error message such as ``Pod default/web-1: why``."""
     remainder = response.message.removeprefix("object is being deleted: ").partition(" ")[2]
     return remainder.partition(" ")[0].rstrip(":")
 
 
-def _why(response: Response) -> str:
+def _error_explanation(response: Response) -> str:
     """Return the error's explanation, without the kind and key."""
     if response.reason == "Invalid":
         return ", ".join(f"{cause.field}: {cause.message}" for cause in response.causes)

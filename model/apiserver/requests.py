@@ -13,10 +13,10 @@ from typing import Any, ClassVar
 from attrs import field
 
 from wavetank.model.api.causes import Cause
-from wavetank.model.api.json_mapping import Json, thaw
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_mapping import FrozenJson, thaw
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import key_of
-from wavetank.model.apiserver.denial import Denial
+from wavetank.model.apiserver.denial import AdmissionDenial
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import NodeName, ObjectKey, Revision, Uid, Words
 from wavetank.model.stored_names import stored_name
@@ -74,7 +74,7 @@ class Patch:
 
     kind: str
     key: ObjectKey
-    body: Json
+    body: FrozenJson
     type: str = "merge"
     subresource: str = ""
     manager: str = "kubectl-patch"
@@ -188,7 +188,7 @@ class Response:
     obj: Any = None
     resource_version: Revision = 0
     causes: tuple[Cause, ...] = ()
-    denial: Denial | None = field(default=None, eq=False, repr=False)
+    denial: AdmissionDenial | None = field(default=None, eq=False, repr=False)
 
     @property
     def ok(self) -> bool:
@@ -197,16 +197,16 @@ class Response:
 
 
 @frozen
-class Removed(Response):
+class RemovedResponse(Response):
     """The response to a request that removed the object; distinguished under ``Terms.in_full``."""
 
 
 @frozen
-class Told(Response):
+class VerbatimErrorResponse(Response):
     """An error response whose ``message`` is already complete and reaches the client verbatim."""
 
 
-def target_of(request: Request) -> tuple[str, str]:
+def request_target(request: Request) -> tuple[str, str]:
     """Return the (kind, key) of the request's target. The key of a create may end in ``/``."""
     match request:
         case Create() | Update() | UpdateStatus():
@@ -217,14 +217,14 @@ def target_of(request: Request) -> tuple[str, str]:
             return request.kind, request.key
 
 
-def describe(request: Any) -> str:
+def describe_request(request: Any) -> str:
     """Describe a request by verb, kind and key, such as ``update Deployment default/web``.
 
     Any other value is described as ``send <value>``.
     """
     if not isinstance(request, Request):
         return f"send {request}"
-    kind, key = target_of(request)
+    kind, key = request_target(request)
     verb = {"UpdateStatus": "update the status of"}.get(
         stored_name(type(request)), stored_name(type(request)).lower()
     )
@@ -238,38 +238,38 @@ def describe(request: Any) -> str:
     return f"{verb} {kind} {key}{bound}".rstrip()
 
 
-def patched_fields(body: Json, type: str) -> str:
+def describe_patch(body: FrozenJson, type: str) -> str:
     """Describe the fields that a patch changes, such as ``sets spec.replicas=2``."""
     if type == "json":
-        return ", ".join(map(_json_operation, body)) or "changes nothing"
-    changes = ", ".join(_merged_fields(body, "", "applies" if type == "apply" else "sets"))
+        return ", ".join(map(_describe_json_patch_op, body)) or "changes nothing"
+    changes = ", ".join(_describe_merge_patch(body, "", "applies" if type == "apply" else "sets"))
     return changes or ("releases its applied fields" if type == "apply" else "changes nothing")
 
 
-def _json_operation(operation: Json) -> str:
+def _describe_json_patch_op(operation: FrozenJson) -> str:
     if not isinstance(operation, FrozenMap):
-        return _short(operation)
+        return _truncated_json(operation)
     verb, path = str(operation.get("op")), str(operation.get("path")).strip("/").replace("/", ".")
     verb = {"add": "adds", "replace": "sets", "copy": "copies to", "move": "moves to"}.get(
         verb, f"{verb}s"
     )
-    value = f"={_short(operation['value'])}" if "value" in operation else ""
+    value = f"={_truncated_json(operation['value'])}" if "value" in operation else ""
     return f"{verb} {path.replace('~1', '/').replace('~0', '~')}{value}"
 
 
-def _merged_fields(body: Json, at: str, verb: str) -> Iterator[str]:
+def _describe_merge_patch(body: FrozenJson, at: str, verb: str) -> Iterator[str]:
     for key, value in body.items():
         directive, _, name = key.partition("/")
         if directive == "$deleteFromPrimitiveList":
-            yield f"removes {_short(value)} from {at}{name}"
+            yield f"removes {_truncated_json(value)} from {at}{name}"
         elif value is None:
             yield f"removes {at}{key}"
         elif isinstance(value, FrozenMap) and value:
-            yield from _merged_fields(value, f"{at}{key}.", verb)
+            yield from _describe_merge_patch(value, f"{at}{key}.", verb)
         else:
-            yield f"{verb} {at}{key}={_short(value)}"
+            yield f"{verb} {at}{key}={_truncated_json(value)}"
 
 
-def _short(value: Json, limit: int = 80) -> str:
-    text = json_text(thaw(value))
+def _truncated_json(value: FrozenJson, limit: int = 80) -> str:
+    text = to_canonical_json(thaw(value))
     return text if len(text) <= limit else f"{text[: limit - 3]}..."

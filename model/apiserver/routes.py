@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache
 
-from wavetank.model.api.kind_table import ROWS, Kind
+from wavetank.model.api.kind_table import KIND_TABLE, Kind
 from wavetank.model.apiserver.release import Release
 from wavetank.model.values import frozen
 
-_WHOLE = ("", "status", "resize", "ephemeralcontainers", "finalize")
+_WHOLE_OBJECT_SUBRESOURCES = ("", "status", "resize", "ephemeralcontainers", "finalize")
 """Subresources that are read and written as the whole object."""
 
 
@@ -50,11 +50,15 @@ class Route:
     def resource(self) -> str:
         """Return the resource (``pods``, ``pods/binding``); status counts as the object."""
         plural = self.row.plural
-        return f"{plural}/{self.subresource}" if self.subresource not in _WHOLE else plural
+        return (
+            f"{plural}/{self.subresource}"
+            if self.subresource not in _WHOLE_OBJECT_SUBRESOURCES
+            else plural
+        )
 
 
 @frozen
-class Place:
+class ApiPath:
     """A parsed API path: the ``group``, the ``version`` and the remaining segments (``parts``)."""
 
     group: str
@@ -70,7 +74,9 @@ class Place:
     def within(self) -> tuple[str, ...]:
         """Return the segments after the namespace: the plural, an optional name and subresource."""
         parts = self.parts
-        is_inside = len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in _OF_NAMESPACES
+        is_inside = (
+            len(parts) > 2 and parts[0] == "namespaces" and parts[2] not in _NAMESPACE_SUBRESOURCES
+        )
         return parts[2:] if is_inside else parts
 
     @property
@@ -79,31 +85,33 @@ class Place:
         return self.within[0]
 
 
-_OF_NAMESPACES = ("status", "finalize")
+_NAMESPACE_SUBRESOURCES = ("status", "finalize")
 
 
-def take_apart(path: str) -> Place | None:
-    """Parse a path into a :class:`Place`; return None if it is not a resource path."""
+def parse_api_path(path: str) -> ApiPath | None:
+    """Parse a path into a :class:`ApiPath`; return None if it is not a resource path."""
     parts = [part for part in path.split("/") if part]
     if len(parts) >= 3 and parts[0] == "api":
-        return Place("", parts[1], tuple(parts[2:]))
+        return ApiPath("", parts[1], tuple(parts[2:]))
     if len(parts) >= 4 and parts[0] == "apis":
-        return Place(parts[1], parts[2], tuple(parts[3:]))
+        return ApiPath(parts[1], parts[2], tuple(parts[3:]))
     return None
 
 
 @cache
-def served_rows(release: Release) -> Mapping[tuple[str, str], Kind]:
+def served_kinds(release: Release) -> Mapping[tuple[str, str], Kind]:
     """Return the built-in kinds that a release serves, by (apiVersion, plural)."""
     found = {
-        (version, row.plural): row for row in ROWS for version in (row.api_version, *row.served)
+        (version, row.plural): row
+        for row in KIND_TABLE
+        for version in (row.api_version, *row.served)
     }
     if release.serves_old_versions:
-        found.update(((version, row.plural), row) for row in ROWS for version in row.gone)
+        found.update(((version, row.plural), row) for row in KIND_TABLE for version in row.gone)
     return found
 
 
-def route_of(place: Place, row: Kind) -> Route | None:
+def resolve_route(place: ApiPath, row: Kind) -> Route | None:
     """Return the route to a resource of this kind, or None if the path does not fit the kind."""
     parts = place.within
     namespace = "" if parts == place.parts else place.parts[1]

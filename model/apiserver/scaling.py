@@ -10,19 +10,24 @@ from typing import Any
 
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.structural.schema import Schema
+from wavetank.model.api.structural.schema import StructuralSchema
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.field_paths import Path
-from wavetank.model.apiserver.managed_fields import Owned, disowned, managed_in, with_managed
+from wavetank.model.apiserver.field_paths import FieldPath
+from wavetank.model.apiserver.managed_fields import (
+    VersionedFieldSet,
+    decode_managed_fields,
+    remove_ownership,
+    with_managed_fields,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-_SIGNS = {"In": "in", "NotIn": "notin"}
+_SET_OPERATORS = {"In": "in", "NotIn": "notin"}
 
 
 @frozen
-class Scaled:
+class ScaleState:
     """The scale of an object.
 
     - ``wanted``: the desired number of replicas, or None if it is unset.
@@ -35,40 +40,41 @@ class Scaled:
     selector: str
 
 
-def selector_text(selector: LabelSelector | None) -> str:
+def format_selector(selector: LabelSelector | None) -> str:
     """Format a label selector in string syntax: ``app=web,tier in (a,b)``."""
     if selector is None:
         return ""
     parts = [(key, f"{key}={value}") for key, value in selector.match_labels.items()]
     for each in selector.match_expressions:
-        if each.operator in _SIGNS:
-            text = f"{each.key} {_SIGNS[each.operator]} ({','.join(sorted(each.values))})"
+        if each.operator in _SET_OPERATORS:
+            text = f"{each.key} {_SET_OPERATORS[each.operator]} ({','.join(sorted(each.values))})"
         else:
             text = each.key if each.operator == "Exists" else f"!{each.key}"
         parts.append((each.key, text))
     return ",".join(text for _, text in sorted(parts))
 
 
-def scaled(obj: Any, schema: Schema | None) -> Scaled:
+def scale_state_of(obj: Any, schema: StructuralSchema | None) -> ScaleState:
     """Return the object's scale. ``schema`` is the schema of a custom kind."""
     if not isinstance(obj, CustomResource):
         replicas = obj.status.replicas
-        return Scaled(obj.spec.replicas, replicas, selector_text(obj.spec.selector))
+        return ScaleState(obj.spec.replicas, replicas, format_selector(obj.spec.selector))
     paths = {} if schema is None else schema.scale
     wanted, replicas, selector = (
-        _at(obj, paths.get(name, "")) for name in (SPEC, "statusReplicasPath", "labelSelectorPath")
+        _value_at_path(obj, paths.get(name, ""))
+        for name in (SPEC_REPLICAS_PATH, "statusReplicasPath", "labelSelectorPath")
     )
-    return Scaled(
+    return ScaleState(
         wanted if type(wanted) is int else None,
         replicas if type(replicas) is int else 0,
         selector if isinstance(selector, str) else "",
     )
 
 
-SPEC = "specReplicasPath"
+SPEC_REPLICAS_PATH = "specReplicasPath"
 
 
-def _at(obj: CustomResource, path: str) -> Any:
+def _value_at_path(obj: CustomResource, path: str) -> Any:
     """Return the value at a path such as ``.spec.replicas``, or None if it is absent."""
     first, *names = path.removeprefix(".").split(".")
     found = getattr(obj, first) if first in ("spec", "status") else None
@@ -77,25 +83,27 @@ def _at(obj: CustomResource, path: str) -> Any:
     return found
 
 
-def with_replicas(obj: Any, replicas: int, schema: Schema | None) -> Any:
+def with_replicas(obj: Any, replicas: int, schema: StructuralSchema | None) -> Any:
     """Return the object with its desired replica count set."""
     if not isinstance(obj, CustomResource):
         return evolve(obj, spec=evolve(obj.spec, replicas=replicas))
-    path = "" if schema is None else schema.scale.get(SPEC, "")
+    path = "" if schema is None else schema.scale.get(SPEC_REPLICAS_PATH, "")
     first, *names = path.removeprefix(".").split(".")
-    return evolve(obj, spec=_put(obj.spec, names, replicas)) if first == "spec" else obj
+    return evolve(obj, spec=_set_at_path(obj.spec, names, replicas)) if first == "spec" else obj
 
 
-def _put(value: Any, names: list[str], replicas: int) -> Any:
+def _set_at_path(value: Any, names: list[str], replicas: int) -> Any:
     if not names:
         return replicas
     inside = value if isinstance(value, FrozenMap) else FrozenMap()
-    return inside.set(names[0], _put(inside.get(names[0]), names[1:], replicas))
+    return inside.set(names[0], _set_at_path(inside.get(names[0]), names[1:], replicas))
 
 
-def scale_data(obj: Any, resource_version: int, schema: Schema | None = None) -> dict[str, Any]:
+def scale_json(
+    obj: Any, resource_version: int, schema: StructuralSchema | None = None
+) -> dict[str, Any]:
     """Return the object's Scale (autoscaling/v1) as JSON data."""
-    object_meta, scale = obj.metadata, scaled(obj, schema)
+    object_meta, scale = obj.metadata, scale_state_of(obj, schema)
     metadata = {
         "name": object_meta.name,
         "namespace": object_meta.namespace,
@@ -115,34 +123,41 @@ def scale_data(obj: Any, resource_version: int, schema: Schema | None = None) ->
 
 # -- ownership of the replicas field (managedfields/scalehandler.go) ------------------------------
 
-_IN_SCALE = ("f:spec", "f:replicas")
+_SCALE_REPLICAS_PATH = ("f:spec", "f:replicas")
 
 
-def _in_object(schema: Schema | None) -> Path:
+def _object_replicas_path(schema: StructuralSchema | None) -> FieldPath:
     if schema is None:
-        return _IN_SCALE
-    return tuple(f"f:{name}" for name in schema.scale.get(SPEC, "").split(".")[1:])
+        return _SCALE_REPLICAS_PATH
+    return tuple(f"f:{name}" for name in schema.scale.get(SPEC_REPLICAS_PATH, "").split(".")[1:])
 
 
-def owners_of_scale(
-    scale: dict[str, Any], live: dict[str, Any], schema: Schema | None
+def with_scale_managed_fields(
+    scale: dict[str, Any], live: dict[str, Any], schema: StructuralSchema | None
 ) -> dict[str, Any]:
     """Return the Scale with those managers of the live object that own the replicas field."""
-    owned, path = Owned(frozenset({_IN_SCALE}), scale["apiVersion"], ""), _in_object(schema)
-    managed = managed_in(live)
-    return with_managed(scale, {owner: owned for owner in managed if path in managed[owner].fields})
+    owned, path = (
+        VersionedFieldSet(frozenset({_SCALE_REPLICAS_PATH}), scale["apiVersion"], ""),
+        _object_replicas_path(schema),
+    )
+    managed = decode_managed_fields(live)
+    return with_managed_fields(
+        scale, {owner: owned for owner in managed if path in managed[owner].fields}
+    )
 
 
-def owners_after_scale(scale: dict[str, Any], live: dict[str, Any], schema: Schema | None) -> Any:
+def merge_scale_managed_fields(
+    scale: dict[str, Any], live: dict[str, Any], schema: StructuralSchema | None
+) -> Any:
     """Return the live object's ``managedFields`` merged with the Scale's, keeping their times.
 
     An Update under the Scale's API version is a distinct owner, so it gets a second entry.
     """
-    replicas, version = frozenset({_in_object(schema)}), live["apiVersion"]
-    before = managed_in(live)
-    managed = disowned(before, replicas)
-    for owner, owned in managed_in(scale).items():
-        if _IN_SCALE in owned.fields:
-            previous = before.get(owner, Owned(replicas, version, ""))
+    replicas, version = frozenset({_object_replicas_path(schema)}), live["apiVersion"]
+    before = decode_managed_fields(live)
+    managed = remove_ownership(before, replicas)
+    for owner, owned in decode_managed_fields(scale).items():
+        if _SCALE_REPLICAS_PATH in owned.fields:
+            previous = before.get(owner, VersionedFieldSet(replicas, version, ""))
             managed[owner] = evolve(previous, fields=previous.fields | replicas)
-    return with_managed(live, managed)["metadata"].get("managedFields")
+    return with_managed_fields(live, managed)["metadata"].get("managedFields")

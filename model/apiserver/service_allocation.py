@@ -11,31 +11,36 @@ from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.service_validation import (
-    addresses_of,
-    family_of,
+    cluster_ips_of,
+    ip_family_of,
 )
-from wavetank.model.apiserver.effects import Part
+from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.apiserver.errors import invalid
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, saying, with_families
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.ip_families import (
+    FAMILIES_AT,
+    IPS,
+    init_ip_families,
+    with_untyped_field,
+)
 from wavetank.model.apiserver.range_allocator import (
-    ADDRESSES,
-    NETWORKS,
-    NODE_PORTS,
-    PORTS,
-    Holder,
-    address_at,
-    is_taken,
-    number_of,
-    put_back,
-    take,
+    IP_RANGE_NAMES,
+    NODE_PORT_RANGE,
+    NODE_PORT_RANGE_NAME,
+    SERVICE_CIDRS,
+    IpAddressParent,
+    allocate_from_range,
+    ip_to_offset,
+    is_allocated,
+    offset_to_ip,
+    release_to_range,
 )
 from wavetank.model.apiserver.release import Release
-from wavetank.model.apiserver.requests import Response, Told
+from wavetank.model.apiserver.requests import Response, VerbatimErrorResponse
 from wavetank.model.evolve import evolve
 
 
-def has_address(spec: ServiceSpec) -> bool:
+def needs_cluster_ip(spec: ServiceSpec) -> bool:
     """Return whether the Service type uses ``clusterIP``; true for headless Services too."""
     return spec.type != "ExternalName"
 
@@ -45,195 +50,220 @@ def has_node_ports(spec: ServiceSpec) -> bool:
     return spec.type in ("NodePort", "LoadBalancer")
 
 
-def node_port(port: ServicePort) -> int:
+def node_port_of(port: ServicePort) -> int:
     """Return the port's ``nodePort``, or 0 if it has none."""
     number: int = port.rest.get("nodePort", 0)
     return number
 
 
-def health_check_port(spec: ServiceSpec) -> int:
+def health_check_node_port(spec: ServiceSpec) -> int:
     """Return the ``healthCheckNodePort`` (probed by load balancers), or 0 if there is none."""
     number: int = spec.rest.get("healthCheckNodePort", 0)
     return number
 
 
-def node_ports(spec: ServiceSpec) -> tuple[int, ...]:
+def allocated_node_ports(spec: ServiceSpec) -> tuple[int, ...]:
     """Return all node ports that the Service holds, including its health check port."""
     if not has_node_ports(spec):
         return ()
-    checked = (health_check_port(spec),) if is_health_checked(spec) else ()
-    return tuple(filter(None, (*map(node_port, spec.ports), *checked)))
+    checked = (health_check_node_port(spec),) if needs_health_check(spec) else ()
+    return tuple(filter(None, (*map(node_port_of, spec.ports), *checked)))
 
 
-def _named_ports(spec: ServiceSpec) -> set[int]:
+def _specified_node_ports(spec: ServiceSpec) -> set[int]:
     """Return the node ports in the spec. An update treats them as allocated, whatever the type."""
-    return set(filter(None, map(node_port, spec.ports)))
+    return set(filter(None, map(node_port_of, spec.ports)))
 
 
-def _own(service: Service | None) -> tuple[str, ...]:
+def _allocated_cluster_ips(service: Service | None) -> tuple[str, ...]:
     """Return the cluster IPs allocated to the Service."""
-    if service is None or not has_address(service.spec):
+    if service is None or not needs_cluster_ip(service.spec):
         return ()
-    return tuple(each for each in addresses_of(service.spec) if each != "None")
+    return tuple(each for each in cluster_ips_of(service.spec) if each != "None")
 
 
-def _holder(service: Service, family: str, release: Release) -> Holder | None:
+def _ip_address_parent(service: Service, family: str, release: Release) -> IpAddressParent | None:
     metadata = service.metadata
-    holder = Holder(family, metadata.namespace, metadata.name, metadata.creation_timestamp)
+    holder = IpAddressParent(family, metadata.namespace, metadata.name, metadata.creation_timestamp)
     return holder if release.keeps_ip_addresses else None
 
 
-def give_to(service: Service, before: Service | None, terms: Terms) -> Part:
+def allocate_ips_and_ports(
+    service: Service, before: Service | None, terms: HandlerOptions
+) -> Subroutine:
     """Allocate the Service's cluster IPs and node ports; return it, or an error response.
 
     ``before`` is the stored Service, or None on create. Its allocations are not repeated. The rest
     of the Service has not been validated yet.
     """
-    if has_address(service.spec):
-        given = yield from _with_addresses(service, before, terms)
+    if needs_cluster_ip(service.spec):
+        given = yield from _allocate_cluster_ips(service, before, terms)
         if isinstance(given, Response):
             return given
         service = given
     if not has_node_ports(service.spec):
         return service
     fresh: list[int] = []
-    given = yield from _with_ports(service, before, fresh, terms)
+    given = yield from _allocate_node_ports(service, before, fresh, terms)
     if isinstance(given, Response):
-        yield from _give_back(service, before, fresh, terms)
+        yield from _release_allocations(service, before, fresh, terms)
     return given
 
 
-def _with_addresses(service: Service, before: Service | None, terms: Terms) -> Part:
+def _allocate_cluster_ips(
+    service: Service, before: Service | None, terms: HandlerOptions
+) -> Subroutine:
     """Allocate one cluster IP per family. If the second fails, the first leaks, as upstream."""
-    spec, own = service.spec, _own(before)
+    spec, own = service.spec, _allocated_cluster_ips(before)
     if terms.release.says_ip_families:
-        settled = with_families(spec, ServiceSpec() if before is None else before.spec)
+        settled = init_ip_families(spec, ServiceSpec() if before is None else before.spec)
         if isinstance(settled, tuple):
             return invalid(service.kind, key_of(service), settled)
         spec = settled
-    addresses = list(addresses_of(spec))
+    addresses = list(cluster_ips_of(spec))
     is_headless = "None" in (spec.cluster_ip, before and before.spec.cluster_ip)
     families = () if is_headless else spec.rest.get(FAMILIES_AT, ("IPv4",))
     for index in range(len(own), len(families)):
         family, requested = families[index], "".join(addresses[index : index + 1])
-        number = yield from _address_taken(service, family, requested, terms)
+        number = yield from _allocate_cluster_ip(service, family, requested, terms)
         if number is None:
-            message = f"failed to allocate {requested}: it is taken, or not in {NETWORKS[family]}"
+            message = (
+                f"failed to allocate {requested}: it is taken, or not in {SERVICE_CIDRS[family]}"
+            )
             if not requested:
-                return _internal("failed to allocate a serviceIP: range is full")
+                return _internal_error("failed to allocate a serviceIP: range is full")
             return invalid(service.kind, key_of(service), (Cause(f"spec.{IPS}", INVALID, message),))
-        addresses[index : index + 1] = [address_at(number, family)]
+        addresses[index : index + 1] = [offset_to_ip(number, family)]
     spec = evolve(spec, cluster_ip=addresses[0])
-    return evolve(service, spec=saying(spec, IPS, tuple(addresses)))
+    return evolve(service, spec=with_untyped_field(spec, IPS, tuple(addresses)))
 
 
-def _address_taken(service: Service, family: str, requested: str, terms: Terms) -> Part:
+def _allocate_cluster_ip(
+    service: Service, family: str, requested: str, terms: HandlerOptions
+) -> Subroutine:
     """Allocate the given address (any for "") and return its offset, or None if unavailable."""
-    number = number_of(requested, family)
+    number = ip_to_offset(requested, family)
     if requested and number is None:
         return None
     if terms.dry_run:
         return number or 0
     if not service.metadata.name:  # an IPAddress cannot refer to an unnamed Service
         return None
-    return (yield from take(ADDRESSES[family], number, _holder(service, family, terms.release)))
+    return (
+        yield from allocate_from_range(
+            IP_RANGE_NAMES[family], number, _ip_address_parent(service, family, terms.release)
+        )
+    )
 
 
-def _with_ports(service: Service, before: Service | None, fresh: list[int], terms: Terms) -> Part:
+def _allocate_node_ports(
+    service: Service, before: Service | None, fresh: list[int], terms: HandlerOptions
+) -> Subroutine:
     """Allocate the Service's node ports, appending each new allocation to ``fresh``.
 
     On create, ports that differ only in protocol share one node port.
     """
     spec, ports = service.spec, list(service.spec.ports)
-    own = () if before is None else _named_ports(before.spec)
+    own = () if before is None else _specified_node_ports(before.spec)
     shared: dict[int, int] = {}
     for index, port in enumerate(spec.ports):
-        number = node_port(port)
-        if not number and not wants_node_ports(spec):
+        number = node_port_of(port)
+        if not number and not should_allocate_node_ports(spec):
             continue
         if before is None:
-            alike = (node_port(each) for each in ports if each.port == port.port)
+            alike = (node_port_of(each) for each in ports if each.port == port.port)
             number = number or next(filter(None, alike), 0)
         if number not in ((shared.get(port.port),) if before is None else (*own, *fresh)):
             message = (
-                f"{number} is already allocated, or not in {NODE_PORTS[0]} to {NODE_PORTS[-1]}"
+                f"{number} is already allocated, or not in "
+                f"{NODE_PORT_RANGE[0]} to {NODE_PORT_RANGE[-1]}"
             )
-            number = yield from _port_taken(number, fresh, terms)
+            number = yield from _allocate_node_port(number, fresh, terms)
             if number is None:
                 cause = Cause(f"spec.ports[{index}].nodePort", INVALID, message)
                 return invalid(service.kind, key_of(service), (cause,))
         if (port.protocol, number) in (
-            (each.protocol, node_port(each)) for each in ports[:index]
+            (each.protocol, node_port_of(each)) for each in ports[:index]
         ) and before:
             return Response(500, "", f"duplicate nodePort: {{{port.protocol} {number}}}")
         shared.setdefault(port.port, number)
         ports[index] = evolve(port, rest=port.rest.set("nodePort", number))
     spec = evolve(spec, ports=tuple(ports))
-    if is_health_checked(spec) and not (before and is_health_checked(before.spec)):
-        number = yield from _port_taken(health_check_port(spec), fresh, terms)
+    if needs_health_check(spec) and not (before and needs_health_check(before.spec)):
+        number = yield from _allocate_node_port(health_check_node_port(spec), fresh, terms)
         if number is None:
-            return _internal(f"failed to allocate HealthCheck NodePort {health_check_port(spec)}")
-        spec = saying(spec, "healthCheckNodePort", number)
+            return _internal_error(
+                f"failed to allocate HealthCheck NodePort {health_check_node_port(spec)}"
+            )
+        spec = with_untyped_field(spec, "healthCheckNodePort", number)
     return evolve(service, spec=spec)
 
 
-def _port_taken(requested: int, fresh: list[int], terms: Terms) -> Part:
+def _allocate_node_port(requested: int, fresh: list[int], terms: HandlerOptions) -> Subroutine:
     """Allocate the given node port (any for 0) and return it, or None if it is unavailable.
 
     A dry run generates consecutive port numbers beyond the end of the range.
     """
     number = None
     if terms.dry_run:
-        if requested not in fresh and not (yield from is_taken(PORTS, requested)):
-            number = requested or max(fresh[-1] if fresh else NODE_PORTS.stop, 0) + 1
-    elif not requested or requested in NODE_PORTS:
-        number = yield from take(PORTS, requested or None)
+        if requested not in fresh and not (
+            yield from is_allocated(NODE_PORT_RANGE_NAME, requested)
+        ):
+            number = requested or max(fresh[-1] if fresh else NODE_PORT_RANGE.stop, 0) + 1
+    elif not requested or requested in NODE_PORT_RANGE:
+        number = yield from allocate_from_range(NODE_PORT_RANGE_NAME, requested or None)
     if number is not None:
         fresh.append(number)
     return number
 
 
-def _internal(why: str) -> Response:
-    return Told(
+def _internal_error(why: str) -> Response:
+    return VerbatimErrorResponse(
         500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
     )
 
 
-def wants_node_ports(spec: ServiceSpec) -> bool:
+def should_allocate_node_ports(spec: ServiceSpec) -> bool:
     """Return whether node ports are allocated for ports that do not specify one."""
     if spec.type == "LoadBalancer":
         return spec.rest.get("allocateLoadBalancerNodePorts") is not False
     return spec.type == "NodePort"
 
 
-def is_health_checked(spec: ServiceSpec) -> bool:
+def needs_health_check(spec: ServiceSpec) -> bool:
     """Return whether load balancers probe each node for local endpoints of the Service."""
     return spec.type == "LoadBalancer" and spec.rest.get("externalTrafficPolicy") == "Local"
 
 
-def give_back(service: Service, terms: Terms, after: Service | None = None) -> Part:
+def release_ips_and_ports(
+    service: Service, terms: HandlerOptions, after: Service | None = None
+) -> Subroutine:
     """Release the Service's allocations, except those that its next version, ``after``, keeps.
 
     Immutable allocations are matched by position, not by value: a different value in that position
     was never allocated.
     """
-    ports = set(node_ports(service.spec))
+    ports = set(allocated_node_ports(service.spec))
     if after is not None:
-        ports -= {*node_ports(after.spec), *_named_ports(after.spec)}
-        if is_health_checked(after.spec) and is_health_checked(service.spec):
-            ports.discard(health_check_port(service.spec))
-    yield from _give_back(service, after, sorted(ports), terms)
+        ports -= {*allocated_node_ports(after.spec), *_specified_node_ports(after.spec)}
+        if needs_health_check(after.spec) and needs_health_check(service.spec):
+            ports.discard(health_check_node_port(service.spec))
+    yield from _release_allocations(service, after, sorted(ports), terms)
 
 
-def _give_back(service: Service, after: Service | None, ports: list[int], terms: Terms) -> Part:
+def _release_allocations(
+    service: Service, after: Service | None, ports: list[int], terms: HandlerOptions
+) -> Subroutine:
     """Release ``ports``, and the cluster IPs beyond the number that ``after`` has."""
     if terms.dry_run:
         return
-    kept = addresses_of(after.spec) if after else ()
-    for address in _own(service)[len(kept) :]:
-        family = family_of(address)
-        number = number_of(address, family)
+    kept = cluster_ips_of(after.spec) if after else ()
+    for address in _allocated_cluster_ips(service)[len(kept) :]:
+        family = ip_family_of(address)
+        number = ip_to_offset(address, family)
         if number is not None:
-            yield from put_back(ADDRESSES[family], number, _holder(service, family, terms.release))
+            yield from release_to_range(
+                IP_RANGE_NAMES[family], number, _ip_address_parent(service, family, terms.release)
+            )
     for number in ports:
-        yield from put_back(PORTS, number)
+        yield from release_to_range(NODE_PORT_RANGE_NAME, number)

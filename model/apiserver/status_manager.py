@@ -5,13 +5,13 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.custom_resources import merged_by
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.custom_resources import merge_schema_of
+from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.managed_fields import APPLY, track_update
-from wavetank.model.apiserver.rendering import object_data
+from wavetank.model.apiserver.rendering import render_object
 from wavetank.model.evolve import evolve
 
 
@@ -26,13 +26,15 @@ def tracks_status(obj: Any) -> bool:
     return bool(entries)
 
 
-def with_status_manager(stored: Any, changed: Any, terms: Terms) -> Any:
+def with_status_manager(stored: Any, changed: Any, terms: HandlerOptions) -> Any:
     """Return ``changed`` with ``terms.manager`` owning the status fields that it has changed."""
     if stored == changed or not tracks_status(stored):
         return changed
-    row = terms.row or kind_named(stored.kind)
-    live, new = (object_data(e, 0, row.api_version, terms.release) for e in (stored, changed))
-    after = track_update(live, new, terms.manager, merged_by(row), format_time(terms.now), "status")
+    row = terms.row or kind_by_name(stored.kind)
+    live, new = (render_object(e, 0, row.api_version, terms.release) for e in (stored, changed))
+    after = track_update(
+        live, new, terms.manager, merge_schema_of(row), format_time(terms.now), "status"
+    )
     managed = after["metadata"].get("managedFields")
     rest = changed.metadata.rest.discard("managedFields")
     rest = rest.set("managedFields", freeze(managed)) if managed else rest

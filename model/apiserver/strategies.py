@@ -10,21 +10,21 @@ import re
 from typing import Any
 
 from wavetank.model.api.times import format_time
-from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 TEMPLATE_GENERATION = "deprecated.daemonset.template.generation"
-_PHASE_SINCE = "lastPhaseTransitionTime"
+_PHASE_TRANSITION_TIME = "lastPhaseTransitionTime"
 
 
-def prepared_for_create(obj: Any, now: int) -> Any:
+def apply_create_strategy(obj: Any, now: int) -> Any:
     """Return the object prepared for creation. ``now`` is the server's clock, in seconds."""
     obj = _with_secrets_by_name(obj)
     if obj.kind == "DaemonSet":
         return _with_template_generation(obj, max(_template_generation(obj), 1))
     if obj.kind == "PersistentVolume":
-        return _in_phase_since(obj, format_time(now))
+        return _with_phase_transition_time(obj, format_time(now))
     if obj.kind == "Namespace" and "kubernetes" not in obj.spec.finalizers:
         return evolve(obj, spec=evolve(obj.spec, finalizers=(*obj.spec.finalizers, "kubernetes")))
     if obj.kind == "Pod" and obj.spec.termination_grace_period_seconds < 0:
@@ -35,7 +35,7 @@ def prepared_for_create(obj: Any, now: int) -> Any:
     return obj
 
 
-def prepared_for_update(stored: Any, obj: Any) -> Any:
+def apply_update_strategy(stored: Any, obj: Any) -> Any:
     """Return the object prepared for an update of ``stored``."""
     obj = _with_secrets_by_name(obj)
     if obj.kind != "DaemonSet" or not _template_generation(stored):
@@ -44,21 +44,24 @@ def prepared_for_update(stored: Any, obj: Any) -> Any:
     return _with_template_generation(obj, _template_generation(stored) + is_new)
 
 
-def prepared_for_status(stored: Any, obj: Any, now: int) -> Any:
+def apply_status_strategy(stored: Any, obj: Any, now: int) -> Any:
     """Return the object prepared for a status update of ``stored``."""
     if obj.kind != "PersistentVolume":
-        return prepared_for_update(stored, obj)
-    old_time, new_time = stored.status.rest.get(_PHASE_SINCE), obj.status.rest.get(_PHASE_SINCE)
+        return apply_update_strategy(stored, obj)
+    old_time, new_time = (
+        stored.status.rest.get(_PHASE_TRANSITION_TIME),
+        obj.status.rest.get(_PHASE_TRANSITION_TIME),
+    )
     if obj.status.phase != stored.status.phase and new_time in (None, old_time):
-        return _in_phase_since(obj, format_time(now))
-    return _in_phase_since(obj, old_time) if old_time and not new_time else obj
+        return _with_phase_transition_time(obj, format_time(now))
+    return _with_phase_transition_time(obj, old_time) if old_time and not new_time else obj
 
 
 def _with_secrets_by_name(obj: Any) -> Any:
     """Reduce a ServiceAccount's secret references to their names."""
     if obj.kind != "ServiceAccount" or "secrets" not in obj.rest:
         return obj
-    names = (text_of(each, "name") for _, each in items_of(obj.rest, "secrets"))
+    names = (string_field(each, "name") for _, each in enumerate_list_field(obj.rest, "secrets"))
     secrets = tuple(FrozenMap({"name": name} if name else {}) for name in names)
     return evolve(obj, rest=obj.rest.set("secrets", secrets))
 
@@ -74,5 +77,7 @@ def _template_generation(obj: Any) -> int:
     return int(text) if re.fullmatch("[0-9]{1,19}", text) else 0
 
 
-def _in_phase_since(obj: Any, time: str) -> Any:
-    return evolve(obj, status=evolve(obj.status, rest=obj.status.rest.set(_PHASE_SINCE, time)))
+def _with_phase_transition_time(obj: Any, time: str) -> Any:
+    return evolve(
+        obj, status=evolve(obj.status, rest=obj.status.rest.set(_PHASE_TRANSITION_TIME, time))
+    )

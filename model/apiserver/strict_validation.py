@@ -10,53 +10,57 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.causes import INVALID, Cause
-from wavetank.model.api.client_rules.apply_constraints import field_causes
+from wavetank.model.api.client_rules.apply_constraints import validate_field_constraints
 from wavetank.model.api.codec import encode
-from wavetank.model.api.event_validation import STRICT, strictly
+from wavetank.model.api.event_validation import STRICT_EVENT_API_VERSION, validate_event
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
-from wavetank.model.api.job_selector import new_selector_is_good, with_own_selector
-from wavetank.model.api.kinds import causes_of_new
-from wavetank.model.api.label_validation import among
-from wavetank.model.api.pod_validation import sleeps_fit
+from wavetank.model.api.job_selector import validate_new_job_selector, with_generated_selector
+from wavetank.model.api.kinds import validate_object_create
+from wavetank.model.api.label_validation import validate_one_of
+from wavetank.model.api.pod_validation import validate_sleep_actions
 from wavetank.model.api.time_zones import ZONES
-from wavetank.model.api.workload_validation import new_stateful_set
-from wavetank.model.apiserver.release import CURRENT
+from wavetank.model.api.workload_validation import validate_stateful_set_create
+from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.evolve import evolve
 
 
-def causes_of_sent(
+def validate_new_object(
     obj: Any, api_version: str, disabled: frozenset[str] = DISABLED_BY_DEFAULT
 ) -> Iterator[Cause]:
     """Yield all validation errors of a new object; ``api_version`` is "" for simulated clients."""
-    yield from causes_of_new(obj)
+    yield from validate_object_create(obj)
     if api_version:
-        yield from asked_of_clients(None, obj, api_version, disabled)
+        yield from validate_external_write(None, obj, api_version, disabled)
 
 
-def causes_of_manifest(obj: Any, api_version: str, disabled: frozenset[str]) -> Iterator[Cause]:
-    """Yield the errors of :func:`causes_of_sent`, and those of giving it a UID and node ports."""
-    yield from causes_of_sent(obj, api_version, disabled)
+def validate_manifest_object(
+    obj: Any, api_version: str, disabled: frozenset[str]
+) -> Iterator[Cause]:
+    """Yield the errors of ``validate_new_object``, and those of giving it a UID and node ports."""
+    yield from validate_new_object(obj, api_version, disabled)
     if obj.kind == "Job":
         job = evolve(obj, metadata=evolve(obj.metadata, uid="the UID of the new Job"))
-        yield from new_selector_is_good(with_own_selector(job, CURRENT.job_labels))
+        yield from validate_new_job_selector(
+            with_generated_selector(job, CURRENT_RELEASE.job_labels)
+        )
     for number, port in enumerate(obj.spec.ports if obj.kind == "Service" else ()):
         if not 0 <= (node_port := port.rest.get("nodePort") or 0) <= 65535:
             what = f"expected 1 to 65535, found {node_port}"  # whatever the cluster's range is
             yield Cause(f"spec.ports[{number}].nodePort", INVALID, what)
 
 
-def asked_of_clients(
+def validate_external_write(
     old: Any, new: Any, api_version: str, disabled: frozenset[str] = DISABLED_BY_DEFAULT
 ) -> Iterator[Cause]:
     """Yield the extra validation errors for external clients. ``old`` is None on create.
 
     ``disabled`` has the feature gates that are off. An update may keep a value that is invalid.
     """
-    if causes := tuple(field_causes(new, disabled)):
-        tolerated = () if old is None else tuple(field_causes(old, disabled))
+    if causes := tuple(validate_field_constraints(new, disabled)):
+        tolerated = () if old is None else tuple(validate_field_constraints(old, disabled))
         yield from (each for each in causes if each not in tolerated)
-    if api_version == STRICT:
-        yield from strictly(old, new)
+    if api_version == STRICT_EVENT_API_VERSION:
+        yield from validate_event(old, new)
     if new.kind == "HorizontalPodAutoscaler":
         target = new.spec.scale_target_ref
         is_new = old is None or old.spec.scale_target_ref != target
@@ -70,13 +74,15 @@ def asked_of_clients(
             message = "must match the annotation kubernetes.io/ingress.class if both are set"
             yield Cause("spec.ingressClassName", INVALID, message)
     if new.kind == "StatefulSet" and old is None:
-        yield from new_stateful_set(new)
-    elif new.kind == "StatefulSet" and not any(new_stateful_set(old)):
-        yield from (c for c in new_stateful_set(new) if c.field.startswith("spec.template."))
+        yield from validate_stateful_set_create(new)
+    elif new.kind == "StatefulSet" and not any(validate_stateful_set_create(old)):
+        yield from (
+            c for c in validate_stateful_set_create(new) if c.field.startswith("spec.template.")
+        )
     if new.kind == "CSINode" and old is not None:
-        yield from _drivers_change(old, new)
+        yield from _validate_csi_node_update(old, new)
     if hasattr(new, "spec") and (old is None or old.spec != new.spec):
-        yield from _of_spec(new)
+        yield from _validate_workload_spec(new)
     if new.kind == "CustomResourceDefinition" and old is not None:
         names = [each.name for each in new.spec.versions]
         for number, name in enumerate(old.status.rest.get("storedVersions", ())):
@@ -89,7 +95,7 @@ def asked_of_clients(
             yield Cause(at, INVALID, "expected an API version like v1 or apps/v1")
 
 
-def _drivers_change(old: Any, new: Any) -> Iterator[Cause]:
+def _validate_csi_node_update(old: Any, new: Any) -> Iterator[Cause]:
     """Validate that the drivers that stay in a CSINode keep their node ID and topology keys."""
     before = {each.get("name"): each for each in encode(old).get("spec", {}).get("drivers") or ()}
     for driver in encode(new).get("spec", {}).get("drivers") or ():
@@ -98,13 +104,15 @@ def _drivers_change(old: Any, new: Any) -> Iterator[Cause]:
             yield Cause("spec.drivers", INVALID, "field is immutable")
 
 
-def _of_spec(new: Any) -> Iterator[Cause]:
+def _validate_workload_spec(new: Any) -> Iterator[Cause]:
     if new.kind == "Pod":
-        yield from sleeps_fit(new.spec, "spec")
+        yield from validate_sleep_actions(new.spec, "spec")
     elif hasattr(new.spec, "template"):
-        yield from sleeps_fit(new.spec.template.spec, "spec.template.spec")
+        yield from validate_sleep_actions(new.spec.template.spec, "spec.template.spec")
     if new.kind == "Job" and new.spec.pod_failure_policy is not None:
-        yield from among(new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy")
+        yield from validate_one_of(
+            new.spec.pod_replacement_policy, ("Failed",), "spec.podReplacementPolicy"
+        )
     if new.kind == "CronJob":
         zone = encode(new.spec).get("timeZone")
         if zone and zone not in ("Local", *ZONES.split()):

@@ -10,8 +10,8 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.kinds import store_key_of
-from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
-from wavetank.model.apiserver.requests import Removed, Response
+from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
+from wavetank.model.apiserver.requests import RemovedResponse, Response
 from wavetank.model.etcd.requests import (
     Compare,
     DeleteRange,
@@ -27,7 +27,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Mint:
+class IdGenerator:
     """The API server's generator of unique UIDs and names.
 
     ``uids`` counts the UIDs issued, and ``names`` counts the names issued for each prefix.
@@ -36,21 +36,21 @@ class Mint:
     uids: Count = 0
     names: FrozenMap[str, Count] = FrozenMap()
 
-    def uid(self) -> tuple[str, Mint]:
+    def uid(self) -> tuple[str, IdGenerator]:
         """Return a new UID and the updated generator."""
-        return f"uid-{self.uids + 1:04}", Mint(self.uids + 1, self.names)
+        return f"uid-{self.uids + 1:04}", IdGenerator(self.uids + 1, self.names)
 
-    def name(self, prefix: str) -> tuple[str, Mint]:
+    def name(self, prefix: str) -> tuple[str, IdGenerator]:
         """Return a new name and the updated generator.
 
         Real names end in five random characters; these end in a counter.
         """
         count = self.names.get(prefix, 0) + 1
-        return f"{prefix}{count}", Mint(self.uids, self.names.set(prefix, count))
+        return f"{prefix}{count}", IdGenerator(self.uids, self.names.set(prefix, count))
 
 
 @frozen
-class Prepared:
+class PreparedTxn:
     """A transaction that is ready to run, and its effect if its compares succeed.
 
     - ``verb``: "created", "updated" or "deleted" (the key is removed).
@@ -65,34 +65,40 @@ class Prepared:
     by_update: bool = False
 
 
-def put_new(obj: Any) -> Prepared:
+def prepare_create_txn(obj: Any) -> PreparedTxn:
     """Return the transaction that creates ``obj`` if its key does not exist."""
     key = store_key_of(obj)
-    return Prepared("created", obj, _if_still(key, 0, Put(key, obj)))
+    return PreparedTxn("created", obj, _compare_and_swap_txn(key, 0, Put(key, obj)))
 
 
-def put_over(found: KeyValue, obj: Any) -> Prepared:
+def prepare_update_txn(found: KeyValue, obj: Any) -> PreparedTxn:
     """Return the transaction that replaces ``found`` with ``obj`` if it has not changed."""
     key = found.key
-    return Prepared("updated", obj, _if_still(key, found.mod_revision, Put(key, obj)))
+    return PreparedTxn(
+        "updated", obj, _compare_and_swap_txn(key, found.mod_revision, Put(key, obj))
+    )
 
 
-def remove(found: KeyValue, obj: Any, *, by_update: bool = False) -> Prepared:
+def prepare_delete_txn(found: KeyValue, obj: Any, *, by_update: bool = False) -> PreparedTxn:
     """Return the transaction that deletes ``found`` if unchanged; ``obj`` is its last state."""
     key = found.key
-    return Prepared("deleted", obj, _if_still(key, found.mod_revision, DeleteRange(key)), by_update)
+    return PreparedTxn(
+        "deleted", obj, _compare_and_swap_txn(key, found.mod_revision, DeleteRange(key)), by_update
+    )
 
 
 @lru_cache(1024)
-def _read(key: str) -> tuple[Range]:
+def _read_key_ops(key: str) -> tuple[Range]:
     return (Range(key),)
 
 
-def _if_still(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
-    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), _read(key))
+def _compare_and_swap_txn(key: str, mod_revision: int, write: Put | DeleteRange) -> Txn:
+    return Txn((Compare(key, "mod_revision", mod_revision),), (write,), _read_key_ops(key))
 
 
-def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> Response:
+def txn_success_response(
+    prepared: PreparedTxn, result: TxnReply, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> Response:
     """Return the response for a successful transaction.
 
     A removed object carries the resourceVersion of the removal or, if an update removed it, its
@@ -101,6 +107,6 @@ def respond(prepared: Prepared, result: TxnReply, terms: Terms = IN_WORLDS) -> R
     if prepared.verb == "deleted" and terms.in_full:
         is_last = prepared.by_update or not terms.release.tells_removal
         version = prepared.txn.compares[0].value if is_last else result.revision
-        return Removed(obj=prepared.obj, resource_version=version)
+        return RemovedResponse(obj=prepared.obj, resource_version=version)
     code = 201 if prepared.verb == "created" else 200
     return Response(code, obj=prepared.obj, resource_version=result.revision)

@@ -18,88 +18,96 @@ import attrs
 from wavetank.model.api.codec import without_stale_spellings
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind import Kind
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.body_decoding import Unreadable, read_object
-from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom_resources import merged_by, struct_of_row
+from wavetank.model.apiserver.apply import ApplyConflicts, apply
+from wavetank.model.apiserver.body_decoding import Unreadable, decode_request_object
+from wavetank.model.apiserver.creation import handle_create
+from wavetank.model.apiserver.custom_resources import merge_schema_of, struct_name_of_kind
 from wavetank.model.apiserver.effects import Handler
-from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
-from wavetank.model.apiserver.http_update import Wanted, rewrite
+from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
+from wavetank.model.apiserver.http_update import DesiredObject, handle_http_update
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.options import Refused
 from wavetank.model.apiserver.patch import (
     JSON_PATCH,
     MERGE_PATCH,
     STRATEGIC_MERGE_PATCH,
-    patched,
-    patched_to_nonsense,
+    apply_patch_by_type,
+    invalid_patch_result_error,
 )
 from wavetank.model.apiserver.patch_errors import Unpatchable
 from wavetank.model.apiserver.requests import Create, Patch, Response
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.scaling import scale_data, with_replicas
-from wavetank.model.apiserver.subresources import body_of, part
-from wavetank.model.apiserver.verbs import as_addressed, said_version, to_store
+from wavetank.model.apiserver.scaling import scale_json, with_replicas
+from wavetank.model.apiserver.subresources import nested_object, validate_subresource_body
+from wavetank.model.apiserver.verbs import (
+    check_name_and_namespace,
+    default_client_object,
+    resource_version_in_body,
+)
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.semantic_types import Moment
 
 _MEDIA_TYPES = {"merge": MERGE_PATCH, "strategic": STRATEGIC_MERGE_PATCH, "json": JSON_PATCH}
-_SCALE = "autoscaling/v1/Scale"
+_SCALE_TYPE = "autoscaling/v1/Scale"
 _MISSING = object()
 
 
-def patch(request: Patch, now: Moment, terms: Terms = IN_WORLDS) -> Handler:
+def handle_patch(
+    request: Patch, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> Handler:
     """Patch the object or its subresource. A server-side apply creates a missing object."""
-    route = _route(request, terms.row)
+    route = _route_for_patch(request, terms.row)
     if request.subresource not in ("", *route.row.subresources):
         return Response(404, "NotFound", f"{request.kind} has no {request.subresource} subresource")
     subresource = "" if request.subresource == "scale" else request.subresource
 
-    def make(found: KeyValue) -> Wanted:
-        return _wanted(request, route, found, now)
+    def make(found: KeyValue) -> DesiredObject:
+        return _patch_stored_object(request, route, found, now)
 
     try:
-        response: Response = yield from rewrite(request.kind, request.key, make, terms, subresource)
+        response: Response = yield from handle_http_update(
+            request.kind, request.key, make, terms, subresource
+        )
         if response.code != 404 or request.type != "apply" or request.subresource:
             return response
-        new = _decoded(_patched(request, route, None, now), route)
+        new = _decode_patched_object(_apply_patch_to_json(request, route, None, now), route)
     except Unreadable as error:
         return Response(error.code, "BadRequest", str(error))
     except Refused as error:
         return Response(error.answer.code, "", error.answer.body["message"])
     except Unpatchable as error:
         return Response(error.code, error.reason, error.message, causes=error.causes)
-    response = yield from create(Create(new), now, terms)
+    response = yield from handle_create(Create(new), now, terms)
     if response.reason == "AlreadyExists":  # another request has created it meanwhile
-        return (yield from patch(request, now, terms))
+        return (yield from handle_patch(request, now, terms))
     return response
 
 
-def changes_nothing(request: Patch, stored: Any) -> bool:
+def is_noop_patch(request: Patch, stored: Any) -> bool:
     """Return whether the patch is well-formed and leaves the object's JSON as it is."""
-    return _changes_nothing(request, Same(stored))
+    return _is_noop_patch(request, IdentityKey(stored))
 
 
 @lru_cache(maxsize=2048)
-def _changes_nothing(request: Patch, stored: Same[Any]) -> bool:
-    route = _route(request, None)
+def _is_noop_patch(request: Patch, stored: IdentityKey[Any]) -> bool:
+    route = _route_for_patch(request, None)
     if request.subresource not in ("", *route.row.subresources):
         return False
-    before = _document(request, route, stored.it, 0)
+    before = _patch_target_json(request, route, stored.it, 0)
     try:
-        after = _patched(request, route, before, 0)
+        after = _apply_patch_to_json(request, route, before, 0)
     except Unpatchable:
         return False
-    return _comparable(after) == _comparable(before)
+    return _normalize_for_comparison(after) == _normalize_for_comparison(before)
 
 
-def _comparable(data: Any) -> object:
+def _normalize_for_comparison(data: Any) -> object:
     """Drop ``managedFields``, and the metadata's empty values, which decode like absent ones."""
     metadata = data.get("metadata") if isinstance(data, dict) else None
     if not isinstance(metadata, dict):
@@ -108,66 +116,74 @@ def _comparable(data: Any) -> object:
     return data | {"metadata": kept}
 
 
-def _route(request: Patch, custom: Kind | None) -> Route:
-    row = custom or kind_named(request.kind)
+def _route_for_patch(request: Patch, custom: Kind | None) -> Route:
+    row = custom or kind_by_name(request.kind)
     namespace, _, name = request.key.rpartition("/")
     return Route(row, row.api_version, namespace, name, request.subresource)
 
 
-def _document(request: Patch, route: Route, stored: Any, version: int) -> dict[str, Any]:
+def _patch_target_json(request: Patch, route: Route, stored: Any, version: int) -> dict[str, Any]:
     """Return the JSON to which the patch applies: the object, or its Scale."""
     if request.subresource == "scale":
-        return scale_data(stored, version, route.row.schema)
+        return scale_json(stored, version, route.row.schema)
     data = encode_object(stored)
     data.update(apiVersion=route.api_version, kind=route.row.kind)
     data["metadata"]["resourceVersion"] = str(version)
     return data
 
 
-def _patched(
+def _apply_patch_to_json(
     request: Patch, route: Route, before: dict[str, Any] | None, now: Moment
 ) -> dict[str, Any]:
     """Return the patched JSON. ``before`` is None only for an apply. Raises ``Unpatchable``."""
     body, is_scale = thaw(request.body), request.subresource == "scale"
     if request.type != "apply":
         assert before is not None
-        struct = _SCALE if is_scale else struct_of_row(route.row)
-        return patched(before, body, _MEDIA_TYPES[request.type], struct)
-    schema = _SCALE if is_scale else merged_by(route.row)
+        struct = _SCALE_TYPE if is_scale else struct_name_of_kind(route.row)
+        return apply_patch_by_type(before, body, _MEDIA_TYPES[request.type], struct)
+    schema = _SCALE_TYPE if is_scale else merge_schema_of(route.row)
     after = apply(before, body, request.manager, True, schema, format_time(now), route.subresource)
-    assert not isinstance(after, Conflicts)
+    assert not isinstance(after, ApplyConflicts)
     return after
 
 
-def _wanted(request: Patch, route: Route, found: KeyValue, now: Moment) -> Wanted:
+def _patch_stored_object(
+    request: Patch, route: Route, found: KeyValue, now: Moment
+) -> DesiredObject:
     """Return the result of patching the stored object. Raises on a malformed patch."""
     stored = found.value
-    before = _document(request, route, stored, found.mod_revision)
-    after = _patched(request, route, before, now)
+    before = _patch_target_json(request, route, stored, found.mod_revision)
+    after = _apply_patch_to_json(request, route, before, now)
     if request.subresource == "scale":
-        replicas = part(body_of(after, "Scale", route), "spec").get("replicas") or 0
+        replicas = (
+            nested_object(validate_subresource_body(after, "Scale", route), "spec").get("replicas")
+            or 0
+        )
         if type(replicas) is not int:
-            raise patched_to_nonsense("spec.replicas: expected a whole number")
+            raise invalid_patch_result_error("spec.replicas: expected a whole number")
         scaled = with_replicas(stored, replicas, route.row.schema)
-        return Wanted(scaled, said_version(after) or found.mod_revision)
-    obj = _decoded(after, route)
+        return DesiredObject(scaled, resource_version_in_body(after) or found.mod_revision)
+    obj = _decode_patched_object(after, route)
     if request.type != "apply" and "managedFields" in stored.metadata.rest:
-        schema, time = merged_by(route.row), format_time(now)
-        new = _document(request, route, obj, found.mod_revision)
+        schema, time = merge_schema_of(route.row), format_time(now)
+        new = _patch_target_json(request, route, obj, found.mod_revision)
         tracked = track_update(before, new, request.manager, schema, time, route.subresource)
-        obj = _decoded(tracked, route)
-    return Wanted(_rebased(stored, _decoded(before, route), obj), said_version(after))
+        obj = _decode_patched_object(tracked, route)
+    return DesiredObject(
+        _restore_unpatched_fields(stored, _decode_patched_object(before, route), obj),
+        resource_version_in_body(after),
+    )
 
 
-def _decoded(data: dict[str, Any], route: Route) -> Any:
+def _decode_patched_object(data: dict[str, Any], route: Route) -> Any:
     try:
-        obj, _ = read_object(data, route)
+        obj, _ = decode_request_object(data, route)
     except Unreadable as error:
-        raise patched_to_nonsense(str(error)) from None
-    return to_store(as_addressed(obj, route))
+        raise invalid_patch_result_error(str(error)) from None
+    return default_client_object(check_name_and_namespace(obj, route))
 
 
-def _rebased(stored: Any, unpatched: Any, new: Any) -> Any:
+def _restore_unpatched_fields(stored: Any, unpatched: Any, new: Any) -> Any:
     """Return ``new`` with each part that the patch left alone taken from ``stored``.
 
     ``unpatched`` is ``stored`` after encoding and decoding. That round trip can change how an
@@ -178,10 +194,16 @@ def _rebased(stored: Any, unpatched: Any, new: Any) -> Any:
     versions = (stored, unpatched, new)
     if all(isinstance(each, FrozenMap) for each in versions):
         keys = sorted({*stored, *new})
-        items = {key: _rebased(*(each.get(key, _MISSING) for each in versions)) for key in keys}
+        items = {
+            key: _restore_unpatched_fields(*(each.get(key, _MISSING) for each in versions))
+            for key in keys
+        }
         return FrozenMap({key: value for key, value in items.items() if value is not _MISSING})
     if not attrs.has(type(new)) or not type(stored) is type(unpatched) is type(new):
         return new
     names = (each.name for each in attrs.fields(type(new)) if each.init)
-    merged = evolve(new, **{n: _rebased(*(getattr(each, n) for each in versions)) for n in names})
+    merged = evolve(
+        new,
+        **{n: _restore_unpatched_fields(*(getattr(each, n) for each in versions)) for n in names},
+    )
     return without_stale_spellings(merged)

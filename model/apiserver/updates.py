@@ -13,73 +13,84 @@ from typing import Any
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.kinds import causes_of_change, kind_named
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.kinds import kind_by_name, validate_object_update
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, key_of
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.object_codec import as_stored
-from wavetank.model.api.pod import Pod, is_gated
-from wavetank.model.api.status_validation import status_refused
-from wavetank.model.api.validation import metadata_is_good
-from wavetank.model.apiserver.admission.chain import weighed
-from wavetank.model.apiserver.custom_resources import as_in_storage, custom_causes
-from wavetank.model.apiserver.effects import Handler, Part
+from wavetank.model.api.object_codec import prepare_for_storage
+from wavetank.model.api.pod import Pod, has_scheduling_gates
+from wavetank.model.api.status_validation import validate_status_update
+from wavetank.model.api.validation import validate_object_meta
+from wavetank.model.apiserver.admission.chain import admit_update
+from wavetank.model.apiserver.custom_resources import apply_storage_schema, validate_custom_resource
+from wavetank.model.apiserver.effects import Handler, Subroutine
 from wavetank.model.apiserver.errors import conflict, invalid
 from wavetank.model.apiserver.guaranteed_update import guaranteed_update
-from wavetank.model.apiserver.handler_options import IN_WORLDS, Terms
-from wavetank.model.apiserver.managed_fields import same_but_for_times
+from wavetank.model.apiserver.handler_options import SIMULATED_CLIENT_OPTIONS, HandlerOptions
+from wavetank.model.apiserver.managed_fields import equal_ignoring_timestamps
 from wavetank.model.apiserver.requests import Bind, Response, Update, UpdateStatus
-from wavetank.model.apiserver.strategies import prepared_for_status, prepared_for_update
-from wavetank.model.apiserver.strict_validation import asked_of_clients
-from wavetank.model.apiserver.transaction import Prepared, put_over, remove
+from wavetank.model.apiserver.strategies import apply_status_strategy, apply_update_strategy
+from wavetank.model.apiserver.strict_validation import validate_external_write
+from wavetank.model.apiserver.transaction import PreparedTxn, prepare_delete_txn, prepare_update_txn
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Moment
 
 
-def update(request: Update, terms: Terms = IN_WORLDS) -> Handler:
+def handle_update(request: Update, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS) -> Handler:
     """Update the object's spec and metadata."""
-    obj = as_stored(request.obj)
+    obj = prepare_for_storage(request.obj)
     version = request.resource_version
 
-    def decide(found: KeyValue) -> Prepared | Response | Part:
-        if terms is IN_WORLDS:
-            return updated(found, obj, version)
-        return weighed(found, obj, lambda mutated: updated(found, mutated, version, terms), terms)
+    def decide(found: KeyValue) -> PreparedTxn | Response | Subroutine:
+        if terms is SIMULATED_CLIENT_OPTIONS:
+            return prepare_update(found, obj, version)
+        return admit_update(
+            found, obj, lambda mutated: prepare_update(found, mutated, version, terms), terms
+        )
 
     return guaranteed_update(obj.kind, key_of(obj), decide)
 
 
-def update_status(request: UpdateStatus, terms: Terms = IN_WORLDS) -> Handler:
+def handle_status_update(
+    request: UpdateStatus, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> Handler:
     """Update the object's status."""
     obj = request.obj
 
-    def decide(found: KeyValue) -> Prepared | Response | Part:
-        if terms is IN_WORLDS:
-            return status_updated(found, request)
+    def decide(found: KeyValue) -> PreparedTxn | Response | Subroutine:
+        if terms is SIMULATED_CLIENT_OPTIONS:
+            return prepare_status_update(found, request)
 
-        def written(mutated: Any) -> Prepared | Response:
-            return status_updated(found, evolve(request, obj=mutated), terms)
+        def written(mutated: Any) -> PreparedTxn | Response:
+            return prepare_status_update(found, evolve(request, obj=mutated), terms)
 
-        return weighed(found, obj, written, terms, "status")
+        return admit_update(found, obj, written, terms, "status")
 
     return guaranteed_update(obj.kind, key_of(obj), decide)
 
 
-def bind(request: Bind, now: Moment) -> Handler:
+def handle_binding(request: Bind, now: Moment) -> Handler:
     """Bind a pod to a node. Only the pod is checked."""
-    return guaranteed_update(Pod.kind, request.key, lambda found: bound(found, request, now))
+    return guaranteed_update(
+        Pod.kind, request.key, lambda found: prepare_binding(found, request, now)
+    )
 
 
-def updated(
-    found: KeyValue, obj: Any, resource_version: int | None, terms: Terms = IN_WORLDS
-) -> Prepared | Response:
+def prepare_update(
+    found: KeyValue,
+    obj: Any,
+    resource_version: int | None,
+    terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS,
+) -> PreparedTxn | Response:
     """Return the transaction that updates the object's spec and metadata, or a response."""
-    why = why_not_expected(found, obj.metadata.uid, resource_version)
+    why = update_precondition_error(found, obj.metadata.uid, resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
     obj = with_stored_finalizers(found.value, obj)
-    return replaced(found, with_servers_part(found.value, obj, terms), terms)
+    return prepare_validated_update(
+        found, with_server_managed_fields(found.value, obj, terms), terms
+    )
 
 
 def with_stored_finalizers(stored: Any, obj: Any) -> Any:
@@ -87,42 +98,50 @@ def with_stored_finalizers(stored: Any, obj: Any) -> Any:
     return evolve(obj, spec=stored.spec) if isinstance(stored, Namespace) else obj
 
 
-def replaced(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
+def prepare_validated_update(
+    found: KeyValue, changed: Any, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> PreparedTxn | Response:
     """Validate the update to ``changed``; return the transaction that writes it, or a response."""
     stored, gates = found.value, terms.admission.disabled_gates
     causes = (
-        *metadata_refused(stored, changed),
-        *causes_of_change(stored, changed),
-        *custom_causes(changed, stored, terms),
-        *(asked_of_clients(stored, changed, terms.api_version, gates) if terms.api_version else ()),
+        *validate_metadata_update(stored, changed),
+        *validate_object_update(stored, changed),
+        *validate_custom_resource(changed, stored, terms),
+        *(
+            validate_external_write(stored, changed, terms.api_version, gates)
+            if terms.api_version
+            else ()
+        ),
     )
     if causes:
-        looks = (stored.kind not in _LOOKED_AT_ONCE) + (stored.kind not in _NOT_AS_NEW)
+        looks = (stored.kind not in _KINDS_VALIDATED_ONCE) + (
+            stored.kind not in _KINDS_SKIPPING_CREATE_CHECKS
+        )
         if stored.kind in terms.release.validated_twice:
-            causes, looks = (*causes, *kind_named(stored.kind).validate(changed)), looks + 1
-        causes = _as_often(causes, 1 if terms.row else looks)
+            causes, looks = (*causes, *kind_by_name(stored.kind).validate(changed)), looks + 1
+        causes = _repeat_causes(causes, 1 if terms.row else looks)
         return invalid(stored.kind, key_of(stored), causes)
-    return _written(found, changed, terms)
+    return _prepare_write(found, changed, terms)
 
 
-def _written(found: KeyValue, changed: Any, terms: Terms) -> Prepared | Response:
+def _prepare_write(found: KeyValue, changed: Any, terms: HandlerOptions) -> PreparedTxn | Response:
     """Return the transaction that writes a valid object, or a response if the update is a no-op."""
     stored = found.value
     if terms.in_full:
-        changed = as_in_storage(changed, terms)
-    if changed == stored or (terms.in_full and same_but_for_times(stored, changed)):
+        changed = apply_storage_schema(changed, terms)
+    if changed == stored or (terms.in_full and equal_ignoring_timestamps(stored, changed)):
         return Response(obj=stored, resource_version=found.mod_revision)
-    if may_be_removed(changed.metadata) and not is_held(changed):
-        return remove(found, changed, by_update=True)
-    return put_over(found, changed)
+    if is_ready_for_removal(changed.metadata) and not has_namespace_finalizers(changed):
+        return prepare_delete_txn(found, changed, by_update=True)
+    return prepare_update_txn(found, changed)
 
 
-def status_updated(
-    found: KeyValue, request: UpdateStatus, terms: Terms = IN_WORLDS
-) -> Prepared | Response:
+def prepare_status_update(
+    found: KeyValue, request: UpdateStatus, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> PreparedTxn | Response:
     """Return the transaction that updates the object's status, or a response."""
     obj = request.obj
-    why = why_not_expected(found, obj.metadata.uid, request.resource_version)
+    why = update_precondition_error(found, obj.metadata.uid, request.resource_version)
     if why is not None:
         return conflict(obj.kind, key_of(obj), why)
     changed = evolve(found.value, status=obj.status)
@@ -131,15 +150,17 @@ def status_updated(
         from wavetank.model.apiserver.status_manager import with_status_manager
 
         changed = with_status_manager(found.value, changed, terms)
-    return with_status(found, changed, terms)
+    return prepare_validated_status(found, changed, terms)
 
 
-def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prepared | Response:
+def prepare_validated_status(
+    found: KeyValue, changed: Any, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> PreparedTxn | Response:
     """Validate the status update; return the transaction that writes it, or a response."""
     stored = found.value
     guards = terms.release.guards_statuses
     if terms.in_full:
-        changed = prepared_for_status(stored, changed, terms.now)
+        changed = apply_status_strategy(stored, changed, terms.now)
     if (
         guards
         and stored.kind == "Pod"
@@ -150,28 +171,30 @@ def with_status(found: KeyValue, changed: Any, terms: Terms = IN_WORLDS) -> Prep
         changed = evolve(changed, status=evolve(changed.status, rest=rest))
     if stored == changed:
         return Response(obj=stored, resource_version=found.mod_revision)
-    row = kind_named(stored.kind)
+    row = kind_by_name(stored.kind)
     metadata_causes = (
-        () if changed.metadata is stored.metadata else metadata_is_good(changed, row.validate_name)
+        ()
+        if changed.metadata is stored.metadata
+        else validate_object_meta(changed, row.validate_name)
     )
     causes = (
-        *_as_often(tuple(metadata_causes), stored.kind not in _STATUS_LOOKED_AT_ONCE),
-        *metadata_refused(stored, changed, status=True),
-        *(status_refused(stored, changed, of_jobs=guards) if terms.in_full else ()),
+        *_repeat_causes(tuple(metadata_causes), stored.kind not in _STATUS_KINDS_VALIDATED_ONCE),
+        *validate_metadata_update(stored, changed, status=True),
+        *(validate_status_update(stored, changed, of_jobs=guards) if terms.in_full else ()),
         *row.validate_status(stored, changed),
-        *custom_causes(changed, stored, terms, status=True),
+        *validate_custom_resource(changed, stored, terms, status=True),
     )
     if causes:
         return invalid(stored.kind, key_of(stored), causes)
-    return _written(found, changed, terms)
+    return _prepare_write(found, changed, terms)
 
 
-def bound(
-    found: KeyValue, request: Bind, now: Moment, terms: Terms = IN_WORLDS
-) -> Prepared | Response:
+def prepare_binding(
+    found: KeyValue, request: Bind, now: Moment, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> PreparedTxn | Response:
     """Return the transaction that binds a pod to its node, or a conflict."""
     pod: Pod = found.value
-    why = binding_refused(pod, request.uid)
+    why = binding_error(pod, request.uid)
     if why is not None:
         return conflict(Pod.kind, request.key, why)
     pod = evolve(pod, spec=evolve(pod.spec, node_name=request.node_name))
@@ -184,83 +207,94 @@ def bound(
         conditions = tuple(
             c for c in status.conditions if (c.type, c.status) != ("PodScheduled", "False")
         )
-    return put_over(found, evolve(pod, status=evolve(status, conditions=conditions)))
+    return prepare_update_txn(found, evolve(pod, status=evolve(status, conditions=conditions)))
 
 
-def with_pod_condition(conditions: tuple[Condition, ...], told: Condition) -> tuple[Condition, ...]:
+def with_pod_condition(conditions: tuple[Condition, ...], new: Condition) -> tuple[Condition, ...]:
     """Set a condition by type, keeping the transition time if its status is unchanged."""
-    existing = condition(conditions, told.type)
+    existing = condition(conditions, new.type)
     if existing is None:
-        return (*conditions, told)
-    if existing.status == told.status:
-        told = evolve(told, last_transition_time=existing.last_transition_time)
-    return tuple(told if each is existing else each for each in conditions)
+        return (*conditions, new)
+    if existing.status == new.status:
+        new = evolve(new, last_transition_time=existing.last_transition_time)
+    return tuple(new if each is existing else each for each in conditions)
 
 
-def binding_refused(pod: Pod, uid: str | None) -> str | None:
+def binding_error(pod: Pod, uid: str | None) -> str | None:
     """Return the reason why the pod cannot be bound, or None if it can."""
     if uid is not None and uid != pod.metadata.uid:
         return f"its uid is {pod.metadata.uid}, not {uid}"
     if pod.metadata.deletion_timestamp is not None:
         return "it is being deleted"
-    if is_gated(pod):
+    if has_scheduling_gates(pod):
         return "it has schedulingGates"
     if pod.spec.node_name:
         return f"it is already assigned to node {pod.spec.node_name}"
     return None
 
 
-def is_stale(found: KeyValue, resource_version: int | None) -> bool:
+def has_stale_resource_version(found: KeyValue, resource_version: int | None) -> bool:
     """Return whether the request is based on a resourceVersion other than the stored one."""
     return resource_version is not None and resource_version != found.mod_revision
 
 
-def why_not_expected(found: KeyValue, uid: str, resource_version: int | None) -> str | None:
+def update_precondition_error(
+    found: KeyValue, uid: str, resource_version: int | None
+) -> str | None:
     """Return the reason why the UID or resourceVersion precondition fails, or None."""
     if uid and uid != found.value.metadata.uid:
         return f"its uid is {found.value.metadata.uid}, not {uid}"
-    if is_stale(found, resource_version):
+    if has_stale_resource_version(found, resource_version):
         return f"it has been modified (at {found.mod_revision}, not {resource_version})"
     return None
 
 
-def metadata_refused(old: Any, new: Any, *, status: bool = False) -> Iterator[Cause]:
+def validate_metadata_update(old: Any, new: Any, *, status: bool = False) -> Iterator[Cause]:
     """Yield the validation errors of a metadata change; ``status`` is true for a status update.
 
     The real API server validates metadata twice, once generically and again in the validation of
     most kinds, and reports each cause twice. The model does the same.
     """
     stored, wanted = old.metadata, new.metadata
-    found = (*finalizers_refused(stored, wanted), *_identity_refused(stored, wanted))
+    found = (
+        *validate_no_new_finalizers(stored, wanted),
+        *_validate_immutable_metadata(stored, wanted),
+    )
     yield from found
-    if old.kind not in (_STATUS_LOOKED_AT_ONCE if status else _LOOKED_AT_ONCE):
+    if old.kind not in (_STATUS_KINDS_VALIDATED_ONCE if status else _KINDS_VALIDATED_ONCE):
         yield from found
 
 
-def _as_often(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
+def _repeat_causes(causes: tuple[Cause, ...], looks: int) -> tuple[Cause, ...]:
     """Repeat each cause as upstream does for a kind that validates metadata ``looks`` times."""
     repeated: list[Cause] = []
     for each in causes:
         times = looks if each.field.startswith("metadata.finalizers[") else 1
-        repeated += [each] * (2 + looks if each.field.startswith(_LOOKED_AT_AGAIN) else times)
+        repeated += [each] * (
+            2 + looks if each.field.startswith(_REVALIDATED_METADATA_FIELDS) else times
+        )
     return tuple(repeated)
 
 
-_NOT_AS_NEW = (
+_KINDS_SKIPPING_CREATE_CHECKS = (
     *("CronJob", "DaemonSet", "Deployment", "Event", "HorizontalPodAutoscaler", "Lease"),
     *("NetworkPolicy", "Node", "PodDisruptionBudget", "PriorityClass", "ReplicaSet"),
     *("ReplicationController", "ResourceQuota", "Service", "StatefulSet"),
 )
 """Kinds whose update validation does not also run the create validation of the metadata."""
-_LOOKED_AT_AGAIN = ("metadata.labels", "metadata.annotations", "metadata.ownerReferences")
-_STATUS_LOOKED_AT_ONCE = ("CronJob", "PodDisruptionBudget")
-_LOOKED_AT_ONCE = (
+_REVALIDATED_METADATA_FIELDS = (
+    "metadata.labels",
+    "metadata.annotations",
+    "metadata.ownerReferences",
+)
+_STATUS_KINDS_VALIDATED_ONCE = ("CronJob", "PodDisruptionBudget")
+_KINDS_VALIDATED_ONCE = (
     *("Event", "LimitRange", "PersistentVolume", "PodDisruptionBudget"),
     *("EndpointSlice", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
 
 
-def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
+def validate_no_new_finalizers(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
     """Yield an error if a finalizer is added to an object that is being deleted."""
     if stored.deletion_timestamp is None:
         return
@@ -270,7 +304,7 @@ def finalizers_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause
         yield Cause("metadata.finalizers", FORBIDDEN, message)
 
 
-def _identity_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
+def _validate_immutable_metadata(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]:
     """Yield an error for each change to the immutable identity and deletion fields."""
     for field, old, new in (
         ("name", stored.name, wanted.name),
@@ -287,7 +321,7 @@ def _identity_refused(stored: ObjectMeta, wanted: ObjectMeta) -> Iterator[Cause]
             yield Cause(f"metadata.{field}", INVALID, "field is immutable")
 
 
-def with_servers_metadata(stored: Any, obj: Any) -> Any:
+def with_server_managed_metadata(stored: Any, obj: Any) -> Any:
     """Return ``obj`` with server-managed metadata, and omitted values, taken from ``stored``."""
     old, sent = stored.metadata, obj.metadata
     grace = sent.deletion_grace_period_seconds
@@ -306,20 +340,22 @@ def with_servers_metadata(stored: Any, obj: Any) -> Any:
     return evolve(obj, metadata=metadata)
 
 
-def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
+def with_server_managed_fields(
+    stored: Any, obj: Any, terms: HandlerOptions = SIMULATED_CLIENT_OPTIONS
+) -> Any:
     """Return ``obj`` with the server-managed parts: status, identity, generation and deletion."""
     old: ObjectMeta = stored.metadata
-    row = kind_named(stored.kind)
+    row = kind_by_name(stored.kind)
     has_status_subresource = row.has_status and not terms.whole
     changed = evolve(obj, status=stored.status) if has_status_subresource else obj
     if has_status_subresource and isinstance(obj, CustomResource):
-        changed = evolve(changed, rest=_with_status_of(stored.rest, obj.rest))
-    changed = with_servers_metadata(stored, changed)
+        changed = evolve(changed, rest=_rest_with_stored_status(stored.rest, obj.rest))
+    changed = with_server_managed_metadata(stored, changed)
     same = evolve(changed, metadata=old) == stored
     if same and terms.in_full and row.counts_annotations:
         same = changed.metadata.annotations == old.annotations
     if terms.in_full:
-        changed = prepared_for_update(stored, changed)
+        changed = apply_update_strategy(stored, changed)
         if stored.kind == "EndpointSlice":
             same = same and changed.metadata.labels == old.labels
         same = same or stored.kind == "PriorityClass" or not row.has_generation
@@ -328,12 +364,12 @@ def with_servers_part(stored: Any, obj: Any, terms: Terms = IN_WORLDS) -> Any:
     return evolve(changed, metadata=evolve(changed.metadata, generation=old.generation + 1))
 
 
-def _with_status_of(stored: Rest, sent: Rest) -> Rest:
+def _rest_with_stored_status(stored: UntypedFields, sent: UntypedFields) -> UntypedFields:
     """Return a custom resource's other fields, which hold its status if that is empty."""
     return sent.set("status", stored["status"]) if "status" in stored else sent.discard("status")
 
 
-def may_be_removed(metadata: ObjectMeta) -> bool:
+def is_ready_for_removal(metadata: ObjectMeta) -> bool:
     """Return whether deletion was requested and no finalizer or grace period remains."""
     return (
         metadata.deletion_timestamp is not None
@@ -342,6 +378,6 @@ def may_be_removed(metadata: ObjectMeta) -> bool:
     )
 
 
-def is_held(obj: Any) -> bool:
+def has_namespace_finalizers(obj: Any) -> bool:
     """Return whether the object is a namespace that still has ``spec.finalizers``."""
     return isinstance(obj, Namespace) and bool(obj.spec.finalizers)

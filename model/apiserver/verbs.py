@@ -9,48 +9,60 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.job_selector import as_read
-from wavetank.model.api.json_mapping import Json, freeze, thaw
+from wavetank.model.api.job_selector import default_job_labels
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.rbac import User
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, About
+from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, AdmissionAttributes
 from wavetank.model.apiserver.admission.chain import admission_warnings
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.body_decoding import Unreadable, parse, read_object
-from wavetank.model.apiserver.crd_lifecycle import delete_definition
-from wavetank.model.apiserver.creation import create
-from wavetank.model.apiserver.custom_resources import merged_by, not_looked_at, struct_of_row
-from wavetank.model.apiserver.deletion import VERSION_IS_LOST, delete
-from wavetank.model.apiserver.effects import AllFromCache, FromCache, Part, read
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.http_update import Make, Wanted, rewrite
+from wavetank.model.apiserver.body_decoding import (
+    Unreadable,
+    decode_request_object,
+    parse_json_body,
+)
+from wavetank.model.apiserver.crd_lifecycle import delete_crd
+from wavetank.model.apiserver.creation import handle_create
+from wavetank.model.apiserver.custom_resources import (
+    merge_schema_of,
+    struct_name_of_kind,
+    unsupported_rule_warnings,
+)
+from wavetank.model.apiserver.deletion import LOST_VERSION_CONFLICT_MESSAGE, handle_delete
+from wavetank.model.apiserver.effects import GetFromCache, GetWatchCache, Subroutine, etcd_get
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.http_update import (
+    DesiredObject,
+    DesiredObjectFunc,
+    handle_http_update,
+)
 from wavetank.model.apiserver.ip_families import FAMILIES_AT, IPS, POLICY
-from wavetank.model.apiserver.listing import list_data, listed, too_new
+from wavetank.model.apiserver.listing import check_version_not_too_large, fetch_list, render_list
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.namespaces import delete_namespace
 from wavetank.model.apiserver.options import (
     DeleteOptions,
-    delete_options,
-    is_version,
-    list_options,
-    version_of,
+    is_valid_resource_version,
+    parse_delete_options,
+    parse_list_options,
+    parse_resource_version,
 )
-from wavetank.model.apiserver.patch import patched, patched_to_nonsense
+from wavetank.model.apiserver.patch import apply_patch_by_type, invalid_patch_result_error
 from wavetank.model.apiserver.release import Release
 from wavetank.model.apiserver.rendering import (
     HttpResponse,
-    as_named,
-    failure,
-    object_data,
-    object_json,
-    refusal,
-    success,
+    failure_response,
+    render_error_response,
+    render_frozen_object,
+    render_object,
+    success_response,
+    to_upstream_cause,
 )
-from wavetank.model.apiserver.requests import Create, Delete, Removed, Response
+from wavetank.model.apiserver.requests import Create, Delete, RemovedResponse, Response
 from wavetank.model.apiserver.routes import Route
 from wavetank.model.apiserver.strategies import TEMPLATE_GENERATION
 from wavetank.model.apiserver.warnings import warnings_on_create, warnings_on_update
@@ -63,7 +75,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Call:
+class RoutedRequest:
     """A routed HTTP request.
 
     - ``route``, ``query``: the target and the query parameters.
@@ -85,11 +97,11 @@ class Call:
     user: User | None = None
 
     @property
-    def terms(self) -> Terms:
-        """Return the :class:`Terms` for handling this request."""
+    def terms(self) -> HandlerOptions:
+        """Return the :class:`HandlerOptions` for handling this request."""
         row = self.route.row
         is_custom = row.cls is CustomResource
-        return Terms(
+        return HandlerOptions(
             self.release,
             bool(self.query.get("dryRun")),
             in_full=True,
@@ -107,18 +119,20 @@ class Call:
         return self.query.get("fieldValidation") or "Warn"
 
     def read(self, data: Any, text: str = "") -> tuple[Any, tuple[str, ...]]:
-        """Decode an object of the request's kind; see :func:`read_object`."""
-        return read_object(data, self.route, self.unknown, text, self.admission.disabled_gates)
+        """Decode an object of the request's kind; see :func:`decode_request_object`."""
+        return decode_request_object(
+            data, self.route, self.unknown, text, self.admission.disabled_gates
+        )
 
 
-def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
+def update_managed_fields(call: RoutedRequest, obj: Any, found: KeyValue | None = None) -> Any:
     """Return the object with updated ``managedFields``; ``found`` is None on create."""
     version, release = call.route.api_version, call.release
     live = None
     if found is not None:
-        live = data_found(found, call)
+        live = stored_object_json(found, call)
     subresource = call.route.subresource if release.tracks_subresources else ""
-    new = object_data(obj, 0, version, release)
+    new = render_object(obj, 0, version, release)
     if obj.kind == Namespace.kind and obj.spec.finalizers == ("kubernetes",):  # set by the server
         new["spec"] = {} if live is None else live["spec"]
     for key in (FAMILIES_AT, POLICY, IPS) if obj.kind == "Service" else ():
@@ -132,24 +146,24 @@ def tracked(call: Call, obj: Any, found: KeyValue | None = None) -> Any:
         live,
         new,
         call.manager,
-        merged_by(call.route.row, version),
+        merge_schema_of(call.route.row, version),
         format_time(call.now),
         subresource,
         resets=release.tracks_subresources and not call.terms.whole,
     )
-    return with_managers(obj, freeze(after["metadata"].get("managedFields")))
+    return with_managed_fields(obj, freeze(after["metadata"].get("managedFields")))
 
 
-def data_found(found: KeyValue, call: Call) -> dict[str, Any]:
+def stored_object_json(found: KeyValue, call: RoutedRequest) -> dict[str, Any]:
     """Return the stored object as JSON data, as this client would read it."""
     route, release = call.route, call.release
     version, schema = found.mod_revision, route.row.schema
-    rendered = object_json(found.value, version, route.api_version, release, schema)
+    rendered = render_frozen_object(found.value, version, route.api_version, release, schema)
     data: dict[str, Any] = thaw(rendered)
     return data
 
 
-def with_managers(obj: Any, managed: Json) -> Any:
+def with_managed_fields(obj: Any, managed: FrozenJson) -> Any:
     """Return the object with these ``managedFields``; None removes them."""
     rest = obj.metadata.rest.discard("managedFields")
     if managed:
@@ -157,169 +171,198 @@ def with_managers(obj: Any, managed: Json) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, rest=rest))
 
 
-def answered(call: Call, response: Response, warnings: tuple[str, ...] = ()) -> HttpResponse:
+def render_http_response(
+    call: RoutedRequest, response: Response, warnings: tuple[str, ...] = ()
+) -> HttpResponse:
     """Render a response as HTTP: the object with its warnings, or an error Status."""
     if not response.ok:
-        causes = tuple(as_named(each, call.route, call.release) for each in response.causes)
-        return refusal(call.route, evolve(response, causes=causes))
+        causes = tuple(
+            to_upstream_cause(each, call.route, call.release) for each in response.causes
+        )
+        return render_error_response(call.route, evolve(response, causes=causes))
     row, version = call.route.row, call.route.api_version
-    body = object_json(response.obj, response.resource_version, version, call.release, row.schema)
+    body = render_frozen_object(
+        response.obj, response.resource_version, version, call.release, row.schema
+    )
     if response.code == 201 and call.release.warns:
         warnings = (*warnings, *warnings_on_create(body))
     if call.body:
-        warnings = (*warnings, *not_looked_at(row.schema, call.terms))
+        warnings = (*warnings, *unsupported_rule_warnings(row.schema, call.terms))
     texts = (each.encode("unicode_escape").decode().replace('"', '\\"') for each in warnings)
     headers = {"Warning": ", ".join(f'299 - "{each}"' for each in texts)} if warnings else {}
     return HttpResponse(response.code, body, FrozenMap(headers))
 
 
-def get_object(call: Call) -> Part:
+def get_object(call: RoutedRequest) -> Subroutine:
     """Handle a GET of one object: from etcd, or from the cache if a resourceVersion is given."""
     route, version = call.route, call.query.get("resourceVersion", "")
     kind = route.row.name
     if version:
-        cache: WatchCache = yield AllFromCache()
-        error = too_new(version_of(version, "resourceVersion", 500), cache.revision)
+        cache: WatchCache = yield GetWatchCache()
+        error = check_version_not_too_large(
+            parse_resource_version(version, "resourceVersion", 500), cache.revision
+        )
         if error is not None:
             return error
         cached = cache.objects.get(kind, NO_OBJECTS).get(route.key)
         if cached is None:
-            return refusal(route, Response(404, "NotFound"))
-        return answered(call, Response(200, "", "", cached.obj, cached.resource_version))
-    found = yield from read(store_key(kind, route.key))
+            return render_error_response(route, Response(404, "NotFound"))
+        return render_http_response(
+            call, Response(200, "", "", cached.obj, cached.resource_version)
+        )
+    found = yield from etcd_get(store_key(kind, route.key))
     if found is None:
-        return refusal(route, Response(404, "NotFound"))
-    return answered(call, Response(200, "", "", found.value, found.mod_revision))
+        return render_error_response(route, Response(404, "NotFound"))
+    return render_http_response(call, Response(200, "", "", found.value, found.mod_revision))
 
 
-def list_objects(call: Call) -> Part:
+def list_objects(call: RoutedRequest) -> Subroutine:
     """Handle a GET of a collection."""
-    found = yield from listed(call.route, list_options(call.query, call.route))
+    found = yield from fetch_list(call.route, parse_list_options(call.query, call.route))
     if isinstance(found, HttpResponse):
         return found
-    return HttpResponse(200, freeze(list_data(call.route, found, call.release)))
+    return HttpResponse(200, freeze(render_list(call.route, found, call.release)))
 
 
-def create_object(call: Call) -> Part:
+def create_object(call: RoutedRequest) -> Subroutine:
     """Handle a POST to a collection."""
-    data = parse(call.body)
+    data = parse_json_body(call.body)
     obj, warnings = call.read(data, call.body)
-    obj = in_namespace(obj, call.route)
-    missing = yield from no_namespace(call.route.namespace)
+    obj = ensure_request_namespace(obj, call.route)
+    missing = yield from check_namespace_exists(call.route.namespace)
     if missing is not None:
         return missing
-    request = Create(tracked(call, to_store(call.route.row.new(obj), is_new=True)))
+    request = Create(
+        update_managed_fields(call, default_client_object(call.route.row.new(obj), is_new=True))
+    )
     sent_version: Any = (data.get("metadata") or {}).get("resourceVersion")
-    version = int(sent_version) if is_version(sent_version) else 0  # a malformed version is ignored
-    return (yield from created(call, request, version, warnings))
+    version = (
+        int(sent_version) if is_valid_resource_version(sent_version) else 0
+    )  # a malformed version is ignored
+    return (yield from create_and_respond(call, request, version, warnings))
 
 
-def created(call: Call, request: Create, version: int = 0, warnings: tuple[str, ...] = ()) -> Part:
+def create_and_respond(
+    call: RoutedRequest, request: Create, version: int = 0, warnings: tuple[str, ...] = ()
+) -> Subroutine:
     """Create the object, and render the response with the warnings of admission."""
     denied = None
     if call.user is not None and call.route.name:  # a POST has no name, and is authorized already
         # Imported on demand: most clients are administrators.
-        from wavetank.model.apiserver.authorization import creation_denial
+        from wavetank.model.apiserver.authorization import check_create_permission
 
-        denied = yield from creation_denial(call.user, call.route)
-    response = yield from create(request, call.now, call.terms, version, denied)
+        denied = yield from check_create_permission(call.user, call.route)
+    response = yield from handle_create(request, call.now, call.terms, version, denied)
     if response.ok:
-        warnings += yield from admission_warnings(About(CREATE, response.obj), call.terms)
-    return answered(call, response, warnings)
+        warnings += yield from admission_warnings(
+            AdmissionAttributes(CREATE, response.obj), call.terms
+        )
+    return render_http_response(call, response, warnings)
 
 
-OTHER_NAMESPACE = (
+NAMESPACE_MISMATCH_MESSAGE = (
     "the namespace of the provided object does not match the namespace sent on the request"
 )
 
 
-def in_namespace(obj: Any, route: Route) -> Any:
-    """Return the object in the path's namespace. Raises :class:`Unreadable` on a mismatch."""
+def ensure_request_namespace(obj: Any, route: Route) -> Any:
+    """Return the object in the path's namespace.
+
+    Raises :class:`Unreadable` on a mismatch.
+    """
     namespace = obj.metadata.namespace
     if namespace not in ("", route.namespace) and route.row.namespaced:
-        raise Unreadable(OTHER_NAMESPACE)
+        raise Unreadable(NAMESPACE_MISMATCH_MESSAGE)
     return evolve(obj, metadata=evolve(obj.metadata, namespace=route.namespace))
 
 
-def as_addressed(obj: Any, route: Route) -> Any:
+def check_name_and_namespace(obj: Any, route: Route) -> Any:
     """Check the object's name against the path (``checkName``), then set the path's namespace."""
     if obj.metadata.name != route.name:
         raise Unreadable(
             f"the name of the object ({obj.metadata.name}) does not match the name on the URL "
             f"({route.name})"
         )
-    return in_namespace(obj, route)
+    return ensure_request_namespace(obj, route)
 
 
-_ALWAYS_THERE = ("default", "kube-system", "kube-public", "kube-node-lease")
+_SYSTEM_NAMESPACES = ("default", "kube-system", "kube-public", "kube-node-lease")
 
 
-def no_namespace(namespace: str) -> Part:
+def check_namespace_exists(namespace: str) -> Subroutine:
     """Return a 404 response if the namespace does not exist, otherwise None."""
-    if not namespace or namespace in _ALWAYS_THERE:
+    if not namespace or namespace in _SYSTEM_NAMESPACES:
         return None
-    cached = yield FromCache(Namespace.kind, namespace)
-    if cached is None and (yield from read(store_key(Namespace.kind, namespace))) is None:
+    cached = yield GetFromCache(Namespace.kind, namespace)
+    if cached is None and (yield from etcd_get(store_key(Namespace.kind, namespace))) is None:
         details = {"name": namespace, "kind": "namespaces"}
-        return failure(404, f'namespaces "{namespace}" not found', details=details)
+        return failure_response(404, f'namespaces "{namespace}" not found', details=details)
     return None
 
 
-def said_version(data: Any) -> int:
+def resource_version_in_body(data: Any) -> int:
     """Return the resourceVersion in an object's data, or 0. Raises :class:`Unreadable`."""
     text = data["metadata"].get("resourceVersion")
-    return version_of(text, "metadata.resourceVersion", 500)
+    return parse_resource_version(text, "metadata.resourceVersion", 500)
 
 
 # -- updates ------------------------------------------------------------------------------------
 
 
-def to_store(obj: Any, *, is_new: bool = False) -> Any:
+def default_client_object(obj: Any, *, is_new: bool = False) -> Any:
     """Return an object sent by a client, with defaults applied."""
-    sent = as_stored(obj if is_new else as_read(obj))
+    sent = prepare_for_storage(obj if is_new else default_job_labels(obj))
     if obj.kind == "Pod" and "qosClass" not in obj.status.rest:  # set only on create
         return evolve(sent, status=evolve(sent.status, rest=sent.status.rest.discard("qosClass")))
     return sent
 
 
-def rewrite_object(call: Call, make: Make) -> Part:
+def update_target_object(call: RoutedRequest, make: DesiredObjectFunc) -> Subroutine:
     """Update the request's target; return the response and the warnings about the result."""
     route, stored = call.route, []
 
-    def made(found: KeyValue) -> Wanted | Response:
+    def made(found: KeyValue) -> DesiredObject | Response:
         stored.append(found.value)
         return make(found)
 
-    result = yield from rewrite(route.row.name, route.key, made, call.terms, route.subresource)
+    result = yield from handle_http_update(
+        route.row.name, route.key, made, call.terms, route.subresource
+    )
     if not result.ok or not call.release.warns:
         return result, ()
-    about = About(UPDATE, result.obj, stored[-1], route.subresource)
+    about = AdmissionAttributes(UPDATE, result.obj, stored[-1], route.subresource)
     warnings = yield from admission_warnings(about, call.terms)
     if any(each.metadata.generation == result.obj.metadata.generation for each in stored):
         return result, warnings
-    rendered = object_json(result.obj, result.resource_version, route.api_version, call.release)
+    rendered = render_frozen_object(
+        result.obj, result.resource_version, route.api_version, call.release
+    )
     return result, (*warnings, *warnings_on_update(rendered))
 
 
-def replace_object(call: Call) -> Part:
+def replace_object(call: RoutedRequest) -> Subroutine:
     """Handle a PUT of an object or its status. Some kinds allow create on update."""
-    route, data = call.route, parse(call.body)
+    route, data = call.route, parse_json_body(call.body)
     obj, warnings = call.read(data, call.body)
-    obj = as_addressed(obj, route)
-    sent = to_store(obj)
+    obj = check_name_and_namespace(obj, route)
+    sent = default_client_object(obj)
     if route.subresource == "finalize" and not (data.get("spec") or {}).get("finalizers"):
         sent = evolve(sent, spec=evolve(sent.spec, finalizers=()))
 
-    def make(found: KeyValue) -> Wanted:
-        return Wanted(tracked(call, sent, found), said_version(data), sent.metadata.uid)
+    def make(found: KeyValue) -> DesiredObject:
+        return DesiredObject(
+            update_managed_fields(call, sent, found),
+            resource_version_in_body(data),
+            sent.metadata.uid,
+        )
 
-    response, more = yield from rewrite_object(call, make)
+    response, more = yield from update_target_object(call, make)
     if response.code == 404:
-        return (yield from _replace_nothing(call, obj))
-    return answered(call, response, (*warnings, *more))
+        return (yield from _replace_missing_object(call, obj))
+    return render_http_response(call, response, (*warnings, *more))
 
 
-def _replace_nothing(call: Call, obj: KubeObject) -> Part:
+def _replace_missing_object(call: RoutedRequest, obj: KubeObject) -> Subroutine:
     """Handle a PUT of an object that does not exist."""
     route = call.route
     early = route.row.kind == "Service" and call.release.looks_at_services_first
@@ -327,39 +370,45 @@ def _replace_nothing(call: Call, obj: KubeObject) -> Part:
     is_compared = route.row.made_by_update or call.release.compares_with_nothing
     if obj.metadata.uid and is_compared and not early:
         why = f"it is not there, with uid {obj.metadata.uid} or any other"
-        return refusal(route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {why}"))
+        return render_error_response(
+            route, Response(409, "Conflict", f"{route.row.kind} {route.key}: {why}")
+        )
     if early or not route.row.made_by_update:
-        return refusal(route, Response(404, "NotFound"))
-    missing = yield from no_namespace(route.namespace)
+        return render_error_response(route, Response(404, "NotFound"))
+    missing = yield from check_namespace_exists(route.namespace)
     if missing is not None:
         return missing
-    new = tracked(call, as_stored(route.row.new(obj)))
-    return (yield from created(call, Create(new)))
+    new = update_managed_fields(call, prepare_for_storage(route.row.new(obj)))
+    return (yield from create_and_respond(call, Create(new)))
 
 
-def patch_object(call: Call) -> Part:
+def patch_object(call: RoutedRequest) -> Subroutine:
     """Handle a PATCH of an object or its status."""
-    route, patch = call.route, parse(call.body)
+    route, patch = call.route, parse_json_body(call.body)
     row = route.row
     warnings: list[str] = []
 
-    def make(found: KeyValue) -> Wanted | Response:
-        before = data_found(found, call)
-        after = patched(before, patch, call.content_type, struct_of_row(row, route.api_version))
+    def make(found: KeyValue) -> DesiredObject | Response:
+        before = stored_object_json(found, call)
+        after = apply_patch_by_type(
+            before, patch, call.content_type, struct_name_of_kind(row, route.api_version)
+        )
         if call.release.leaves_nulls and "strategic" in call.content_type:
-            after = _with_nulls(before, after, patch)
+            after = _restore_patch_nulls(before, after, patch)
         try:
             obj, warnings[:] = call.read(after, call.body)
         except Unreadable as error:
-            raise patched_to_nonsense(str(error)) from None
-        sent = tracked(call, to_store(as_addressed(obj, route)), found)
-        return Wanted(sent, said_version(after))
+            raise invalid_patch_result_error(str(error)) from None
+        sent = update_managed_fields(
+            call, default_client_object(check_name_and_namespace(obj, route)), found
+        )
+        return DesiredObject(sent, resource_version_in_body(after))
 
-    response, more = yield from rewrite_object(call, make)
-    return answered(call, response, (*warnings, *more))
+    response, more = yield from update_target_object(call, make)
+    return render_http_response(call, response, (*warnings, *more))
 
 
-def _with_nulls(before: Any, after: Any, patch: Any) -> Any:
+def _restore_patch_nulls(before: Any, after: Any, patch: Any) -> Any:
     """Restore the nulls in newly added values, which older releases keep.
 
     A null label becomes a label with an empty value.
@@ -371,20 +420,20 @@ def _with_nulls(before: Any, after: Any, patch: Any) -> Any:
         if isinstance(value, dict) and not key.startswith("$"):
             old = before.get(key)
             existed = isinstance(old, dict)
-            out[key] = _with_nulls(old, after.get(key), value) if existed else value
+            out[key] = _restore_patch_nulls(old, after.get(key), value) if existed else value
     return out
 
 
 # -- deletions ----------------------------------------------------------------------------------
 
 
-def delete_object(call: Call) -> Part:
+def delete_object(call: RoutedRequest) -> Subroutine:
     """Handle a DELETE of an object."""
-    options = delete_options(call.query, parse(call.body) if call.body else None)
-    return (yield from _deleted(call, call.route, options))
+    options = parse_delete_options(call.query, parse_json_body(call.body) if call.body else None)
+    return (yield from _delete_with_options(call, call.route, options))
 
 
-def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
+def _delete_with_options(call: RoutedRequest, route: Route, options: DeleteOptions) -> Subroutine:
     kind, row = route.row.name, route.row
     request = Delete(
         kind, route.key, options.uid, options.version, options.grace, options.propagation
@@ -393,36 +442,38 @@ def _deleted(call: Call, route: Route, options: DeleteOptions) -> Part:
     if kind == Namespace.kind:
         response = yield from delete_namespace(request, call.now, terms)
     elif kind == CustomResourceDefinition.kind:
-        response = yield from delete_definition(request, call.now, terms)
+        response = yield from delete_crd(request, call.now, terms)
     else:
-        response = yield from delete(request, call.now, terms)
+        response = yield from handle_delete(request, call.now, terms)
     if not response.ok:
-        is_early = response.reason == "Conflict" and VERSION_IS_LOST not in response.message
-        return refusal(
+        is_early = (
+            response.reason == "Conflict" and LOST_VERSION_CONFLICT_MESSAGE not in response.message
+        )
+        return render_error_response(
             route,
             response,
             of_kind=is_early and kind not in (CustomResourceDefinition.kind, Namespace.kind),
         )
     is_service = kind == "Service" and call.release.looks_at_services_first
-    if is_service or (isinstance(response, Removed) and not row.returns_deleted):
+    if is_service or (isinstance(response, RemovedResponse) and not row.returns_deleted):
         details = {"name": route.name, "group": route.group, "kind": row.plural}
         details["uid"] = response.obj.metadata.uid
-        return success(200, {key: value for key, value in details.items() if value})
-    is_accepted = options.cascades and not isinstance(response, Removed)
-    return answered(call, evolve(response, code=202) if is_accepted else response)
+        return success_response(200, {key: value for key, value in details.items() if value})
+    is_accepted = options.cascades and not isinstance(response, RemovedResponse)
+    return render_http_response(call, evolve(response, code=202) if is_accepted else response)
 
 
-def delete_collection(call: Call) -> Part:
+def delete_collection(call: RoutedRequest) -> Subroutine:
     """Handle a DELETE of a collection: delete the objects one by one, each in its current state."""
-    options = delete_options(call.query, parse(call.body) if call.body else None)
+    options = parse_delete_options(call.query, parse_json_body(call.body) if call.body else None)
     route = call.route
-    found = yield from listed(route, list_options(call.query, route))
+    found = yield from fetch_list(route, parse_list_options(call.query, route))
     if isinstance(found, HttpResponse):
         return found
     for kv in found.found:
         metadata = kv.value.metadata
         item_route = evolve(route, name=metadata.name)
-        response = yield from _deleted(call, item_route, options)
+        response = yield from _delete_with_options(call, item_route, options)
         if not response.ok and response.code != 404:
             return response
         if call.release.shares_grace and response.ok:
@@ -430,4 +481,4 @@ def delete_collection(call: Call) -> Part:
             if before is None or (before and options.grace is None):
                 given = response.body["metadata"].get("deletionGracePeriodSeconds")
                 options = evolve(options, grace=given)
-    return HttpResponse(200, freeze(list_data(route, found, call.release)))
+    return HttpResponse(200, freeze(render_list(route, found, call.release)))

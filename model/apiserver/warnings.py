@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.name_formats import not_a_label
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.name_formats import dns_label_error
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
-_TEMPLATES = {
+_POD_TEMPLATE_PATHS = {
     "Pod": (),
     "CronJob": ("spec", "jobTemplate", "spec", "template"),
     **dict.fromkeys(
@@ -23,67 +23,71 @@ _TEMPLATES = {
 """The path of the pod template in each kind."""
 
 
-def warnings_on_create(obj: Rest) -> Iterator[str]:
+def warnings_on_create(obj: UntypedFields) -> Iterator[str]:
     """Yield the warnings for a new object, given as JSON."""
-    path = _TEMPLATES.get(obj.get("kind", ""))
+    path = _POD_TEMPLATE_PATHS.get(obj.get("kind", ""))
     if path is None:
         return
-    if obj["kind"] != "DaemonSet" and (why := not_a_label(obj["metadata"]["name"])):
+    if obj["kind"] != "DaemonSet" and (why := dns_label_error(obj["metadata"]["name"])):
         yield f"metadata.name: is used in pod hostnames, so it should be a DNS label: {why}"
-    yield from _of_template(obj, path)
+    yield from _pod_template_warnings(obj, path)
 
 
-def warnings_on_update(obj: Rest) -> Iterator[str]:
+def warnings_on_update(obj: UntypedFields) -> Iterator[str]:
     """Yield the warnings for a workload whose generation has changed."""
-    if path := _TEMPLATES.get(obj["kind"]):
-        yield from _of_template(obj, path)
+    if path := _POD_TEMPLATE_PATHS.get(obj["kind"]):
+        yield from _pod_template_warnings(obj, path)
 
 
-_OLD_LABELS = (
+_DEPRECATED_NODE_LABELS = (
     *("beta.kubernetes.io/arch", "beta.kubernetes.io/os", "beta.kubernetes.io/instance-type"),
     *("failure-domain.beta.kubernetes.io/region", "failure-domain.beta.kubernetes.io/zone"),
     "node-role.kubernetes.io/master",
 )
-_NONE = "a missing labelSelector matches no pods"
+_NULL_SELECTOR_WARNING = "a missing labelSelector matches no pods"
 
 
-def _of_template(obj: Rest, path: tuple[str, ...]) -> Iterator[str]:
-    spec, at = within(obj, *path, "spec"), ".".join((*path, "spec"))
+def _pod_template_warnings(obj: UntypedFields, path: tuple[str, ...]) -> Iterator[str]:
+    spec, at = nested_object(obj, *path, "spec"), ".".join((*path, "spec"))
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         yield f"{at}.terminationGracePeriodSeconds: must be >= 0; a negative value is treated as 1"
-    for label in within(spec, "nodeSelector"):
-        if label in _OLD_LABELS:
+    for label in nested_object(spec, "nodeSelector"):
+        if label in _DEPRECATED_NODE_LABELS:
             yield f"{at}.nodeSelector[{label}]: the label is deprecated"
     for field, key in (("imagePullSecrets", "name"), ("hostAliases", "ip")):
-        texts = [text_of(each, key) for _, each in items_of(spec, field)]
+        texts = [string_field(each, key) for _, each in enumerate_list_field(spec, field)]
         for number, text in enumerate(texts):
             if not text or text in texts[:number]:
                 yield f"{at}.{field}[{number}].{key}: is {'a duplicate' if text else 'empty'}"
-    for number, each in items_of(spec, "topologySpreadConstraints"):
+    for number, each in enumerate_list_field(spec, "topologySpreadConstraints"):
         if "labelSelector" not in each:
-            yield f"{at}.topologySpreadConstraints[{number}].labelSelector: {_NONE}"
+            yield (
+                f"{at}.topologySpreadConstraints[{number}].labelSelector: {_NULL_SELECTOR_WARNING}"
+            )
     for name in ("podAffinity", "podAntiAffinity"):
         for key, *inner in (("required",), ("preferred", "podAffinityTerm")):
             key += "DuringSchedulingIgnoredDuringExecution"
-            for number, each in items_of(within(spec, "affinity", name), key):
-                if "labelSelector" not in within(each, *inner):
+            for number, each in enumerate_list_field(nested_object(spec, "affinity", name), key):
+                if "labelSelector" not in nested_object(each, *inner):
                     term = ".".join((at, "affinity", name, f"{key}[{number}]", *inner))
-                    yield f"{term}.labelSelector: {_NONE}"
+                    yield f"{term}.labelSelector: {_NULL_SELECTOR_WARNING}"
     for key in ("initContainers", "containers"):
-        for number, each in items_of(spec, key):
-            yield from _fractions(within(each, "resources"), f"{at}.{key}[{number}].resources")
-            yield from _hidden(each.get("env", ()), f"{at}.{key}[{number}].env")
+        for number, each in enumerate_list_field(spec, key):
+            yield from _fractional_byte_warnings(
+                nested_object(each, "resources"), f"{at}.{key}[{number}].resources"
+            )
+            yield from _shadowed_env_warnings(each.get("env", ()), f"{at}.{key}[{number}].env")
 
 
-def _fractions(resources: Rest, at: str) -> Iterator[str]:
+def _fractional_byte_warnings(resources: UntypedFields, at: str) -> Iterator[str]:
     """Warn about fractional byte quantities, such as ``100m`` instead of ``100M``."""
     for field in ("limits", "requests"):
         for name in ("memory", "ephemeral-storage"):
-            if text_of(within(resources, field), name).endswith("m"):
+            if string_field(nested_object(resources, field), name).endswith("m"):
                 yield f"{at}.{field}[{name}]: expected a whole number of bytes"
 
 
-def _hidden(env: Sequence[Rest], at: str) -> Iterator[str]:
+def _shadowed_env_warnings(env: Sequence[UntypedFields], at: str) -> Iterator[str]:
     """Warn about environment variables that shadow an earlier definition without extending it."""
     seen = set()
     for number, each in enumerate(env):

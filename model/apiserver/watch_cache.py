@@ -19,8 +19,8 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.api.config import ROOT_CA
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.config import ROOT_CA_CONFIG_MAP
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.etcd.mvcc import Event
@@ -31,7 +31,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Cached:
+class CachedObject:
     """A cached object, ``obj``, and the revision at which it was received, ``resource_version``."""
 
     obj: Any
@@ -39,7 +39,7 @@ class Cached:
 
 
 @frozen
-class Change:
+class WatchCacheEvent:
     """One watch event.
 
     - ``deleted``: whether the object was deleted.
@@ -58,24 +58,24 @@ class Change:
 
 
 @frozen
-class Window:
+class EventWindow:
     """The latest changes of one stream.
 
     ``changes`` is sorted by resourceVersion. ``dropped`` is the resourceVersion of the newest
     change that is no longer in the window, and is lower than that of the first change.
     """
 
-    changes: tuple[Change, ...] = ()
+    changes: tuple[WatchCacheEvent, ...] = ()
     dropped: Revision = 0
 
-    def after(self, position: int) -> Change | None:
+    def after(self, position: int) -> WatchCacheEvent | None:
         """Return the first change after this position, or None if there is none yet."""
         changes = self.changes
         if not changes or changes[-1].resource_version <= position:
             return None
         return changes[bisect_right(changes, position, key=_version)]
 
-    def changes_after(self, position: int) -> tuple[Change, ...]:
+    def changes_after(self, position: int) -> tuple[WatchCacheEvent, ...]:
         """Return the changes that a watcher at this position has yet to receive."""
         return self.changes[bisect_right(self.changes, position, key=_version) :]
 
@@ -87,26 +87,28 @@ class Window:
 _version = attrgetter("resource_version")
 
 
-NO_OBJECTS: FrozenMap[str, Cached] = FrozenMap()
+NO_OBJECTS: FrozenMap[str, CachedObject] = FrozenMap()
 
-EVERYTHING = "*"
+ALL_KINDS_STREAM = "*"
 """The stream of all kinds, including custom ones, with keys such as ``Pod default/web-1``.
 
 It is assembled on demand from the windows of the individual kinds.
 """
 
 
-def kind_and_key(stream: str, key: str) -> tuple[str, ObjectKey]:
+def split_stream_key(stream: str, key: str) -> tuple[str, ObjectKey]:
     """Return the kind and object key that a key of this stream refers to."""
-    if stream != EVERYTHING:
+    if stream != ALL_KINDS_STREAM:
         return stream.partition("@")[0], key
     kind, _, key = key.partition(" ")
     return kind, key
 
 
-def _in_everything(change: Change) -> Change:
+def _to_all_kinds_event(change: WatchCacheEvent) -> WatchCacheEvent:
     key = f"{change.obj.kind} {change.key}"
-    return Change(change.deleted, key, change.obj, change.resource_version, change.previous)
+    return WatchCacheEvent(
+        change.deleted, key, change.obj, change.resource_version, change.previous
+    )
 
 
 @frozen
@@ -121,27 +123,27 @@ class WatchCache:
 
     revision: Revision = 0
     since: Revision = 0
-    objects: FrozenMap[str, FrozenMap[ObjectKey, Cached]] = FrozenMap()
-    windows: FrozenMap[str, Window] = FrozenMap()
+    objects: FrozenMap[str, FrozenMap[ObjectKey, CachedObject]] = FrozenMap()
+    windows: FrozenMap[str, EventWindow] = FrozenMap()
 
     def is_too_old(self, stream: str, position: int) -> bool:
         """Return whether a watch of the stream cannot resume from this position (410 Gone)."""
-        if stream == EVERYTHING:
+        if stream == ALL_KINDS_STREAM:
             return position < max((self.since, *(each.dropped for each in self._of_kinds())))
         window = self.windows.get(stream)
         return position < (self.since if window is None else window.dropped)
 
-    def next_change(self, stream: str, position: int) -> Change | None:
+    def next_change(self, stream: str, position: int) -> WatchCacheEvent | None:
         """Return the stream's next change after this position; None if caught up or too old."""
-        if stream == EVERYTHING:
+        if stream == ALL_KINDS_STREAM:
             if position >= self.revision:
                 return None
             found = [each.after(position) for each in self._of_kinds()]
             changes = [change for change in found if change is not None]
             if not changes or self.is_too_old(stream, position):
                 return None
-            return _in_everything(min(changes, key=_version))
-        window: Window | None = self.windows.get(stream)
+            return _to_all_kinds_event(min(changes, key=_version))
+        window: EventWindow | None = self.windows.get(stream)
         if window is None or position < window.dropped:
             return None
         recent = window.changes
@@ -153,32 +155,32 @@ class WatchCache:
 
     def behind(self, stream: str, position: int) -> int:
         """Return the number of changes that a watcher at this position has yet to receive."""
-        if stream == EVERYTHING:
+        if stream == ALL_KINDS_STREAM:
             return sum(each.count_after(position) for each in self._of_kinds())
-        window: Window | None = self.windows.get(stream)
+        window: EventWindow | None = self.windows.get(stream)
         return 0 if window is None else window.count_after(position)
 
-    def pending(self, stream: str, position: int) -> tuple[Change, ...]:
+    def pending(self, stream: str, position: int) -> tuple[WatchCacheEvent, ...]:
         """Return the changes that a watcher at this position has yet to receive, in order."""
-        if stream == EVERYTHING:
+        if stream == ALL_KINDS_STREAM:
             found = [change for each in self._of_kinds() for change in each.changes_after(position)]
-            return tuple(_in_everything(change) for change in sorted(found, key=_version))
-        window: Window | None = self.windows.get(stream)
+            return tuple(_to_all_kinds_event(change) for change in sorted(found, key=_version))
+        window: EventWindow | None = self.windows.get(stream)
         return () if window is None else window.changes_after(position)
 
-    def _of_kinds(self) -> Iterator[Window]:
+    def _of_kinds(self) -> Iterator[EventWindow]:
         """Return the per-kind windows, skipping the per-node ones, which repeat their changes."""
         return (window for stream, window in self.windows.items() if "@" not in stream)
 
     def some(self, kind: str, namespace: str = "") -> tuple[Any, ...]:
         """Return the objects of a kind in one namespace, or in all for "", sorted by key."""
-        objects: FrozenMap[str, Cached] = self.objects.get(kind, NO_OBJECTS)
+        objects: FrozenMap[str, CachedObject] = self.objects.get(kind, NO_OBJECTS)
         start = f"{namespace}/" if namespace else ""
         return tuple([each.obj for key, each in objects.items() if key.startswith(start)])
 
-    def list(self, stream: str) -> FrozenMap[str, Cached]:
+    def list(self, stream: str) -> FrozenMap[str, CachedObject]:
         """Return the cached objects of the stream."""
-        if stream == EVERYTHING:
+        if stream == ALL_KINDS_STREAM:
             return FrozenMap(
                 {
                     f"{kind} {key}": each
@@ -187,56 +189,62 @@ class WatchCache:
                 }
             )
         kind, _, node = stream.partition("@")
-        objects: FrozenMap[str, Cached] = self.objects.get(kind, NO_OBJECTS)
+        objects: FrozenMap[str, CachedObject] = self.objects.get(kind, NO_OBJECTS)
         if not node:
             return objects
         if kind == Node.kind:
             found = objects.get(node)
             return NO_OBJECTS if found is None else FrozenMap({node: found})
         return FrozenMap(
-            {key: each for key, each in objects.items() if stream in streams_of(each.obj)}
+            {key: each for key, each in objects.items() if stream in streams_for_object(each.obj)}
         )
 
 
-def fill(revision: int, keys: Iterable[KeyValue]) -> WatchCache:
+def init_watch_cache(revision: int, keys: Iterable[KeyValue]) -> WatchCache:
     """Return a new cache, initialized from a full list of etcd at this revision."""
-    by_kind: dict[str, dict[str, Cached]] = {}
+    by_kind: dict[str, dict[str, CachedObject]] = {}
     for kv in keys:
         obj = kv.value
-        by_kind.setdefault(obj.kind, {})[key_of(obj)] = Cached(obj, kv.mod_revision)
+        by_kind.setdefault(obj.kind, {})[key_of(obj)] = CachedObject(obj, kv.mod_revision)
     objects = FrozenMap({kind: FrozenMap(found) for kind, found in by_kind.items()})
     return WatchCache(revision, revision, objects)
 
 
-def receive(cache: WatchCache, event: Event, capacity: int) -> WatchCache:
+def apply_etcd_event(cache: WatchCache, event: Event, capacity: int) -> WatchCache:
     """Apply one etcd event to the cache. A window holds at most ``capacity`` changes."""
     obj = event.current.value
     key, version = key_of(obj), event.revision
     deleted = event.kind == "delete"
-    of_kind: FrozenMap[str, Cached] = cache.objects.get(obj.kind, NO_OBJECTS)
-    before: Cached | None = of_kind.get(key)
-    of_kind = of_kind.discard(key) if deleted else of_kind.set(key, Cached(obj, version))
-    change = Change(deleted, key, obj, version, None if before is None else before.obj)
+    of_kind: FrozenMap[str, CachedObject] = cache.objects.get(obj.kind, NO_OBJECTS)
+    before: CachedObject | None = of_kind.get(key)
+    of_kind = of_kind.discard(key) if deleted else of_kind.set(key, CachedObject(obj, version))
+    change = WatchCacheEvent(deleted, key, obj, version, None if before is None else before.obj)
     windows = cache.windows
-    for stream in streams_of(obj):
-        windows = windows.set(stream, _with(windows.get(stream), cache.since, change, capacity))
+    for stream in streams_for_object(obj):
+        windows = windows.set(
+            stream, _append_to_window(windows.get(stream), cache.since, change, capacity)
+        )
     return WatchCache(version, cache.since, cache.objects.set(obj.kind, of_kind), windows)
 
 
-def _with(window: Window | None, since: int, change: Change, capacity: int) -> Window:
+def _append_to_window(
+    window: EventWindow | None, since: int, change: WatchCacheEvent, capacity: int
+) -> EventWindow:
     if window is None:
-        return Window((change,), since)
+        return EventWindow((change,), since)
     changes = window.changes
     if len(changes) < capacity:
-        return Window((*changes, change), window.dropped)
-    return Window((*changes[1:], change), changes[0].resource_version)
+        return EventWindow((*changes, change), window.dropped)
+    return EventWindow((*changes[1:], change), changes[0].resource_version)
 
 
-def streams_of(obj: Any) -> tuple[str, ...]:
+def streams_for_object(obj: Any) -> tuple[str, ...]:
     """Return the streams on which an object's changes appear."""
     kind: str = obj.kind
-    if kind == "ConfigMap" and obj.metadata.name == ROOT_CA:  # its publisher watches it by name
-        return kind, f"{kind}@{ROOT_CA}"
-    node_of = kind_named(kind).node_of
+    if (
+        kind == "ConfigMap" and obj.metadata.name == ROOT_CA_CONFIG_MAP
+    ):  # its publisher watches it by name
+        return kind, f"{kind}@{ROOT_CA_CONFIG_MAP}"
+    node_of = kind_by_name(kind).node_of
     node = "" if node_of is None else node_of(obj)
     return (kind, f"{kind}@{node}") if node else (kind,)

@@ -11,27 +11,32 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import Json, freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.recorded_replies import Recorded
+from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies
 from wavetank.model.apiserver.body_decoding import Unreadable
-from wavetank.model.apiserver.conversion_webhooks import why_unconverted
-from wavetank.model.apiserver.effects import FromCache, Part
-from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, find_route
-from wavetank.model.apiserver.listing import too_new
+from wavetank.model.apiserver.conversion_webhooks import conversion_error
+from wavetank.model.apiserver.effects import GetFromCache, Subroutine
+from wavetank.model.apiserver.http import DEFAULT_ADMISSION, HttpRequest, find_route
+from wavetank.model.apiserver.listing import check_version_not_too_large
 from wavetank.model.apiserver.options import (
     Refused,
-    flag_in,
-    query_of,
-    selecting_in,
-    version_of,
-    wants_initial_events,
+    bool_query_param,
+    parse_query,
+    parse_query_selectors,
+    parse_resource_version,
+    parse_send_initial_events,
 )
-from wavetank.model.apiserver.query_selectors import Selecting
-from wavetank.model.apiserver.release import CURRENT, Release
-from wavetank.model.apiserver.rendering import HttpResponse, failure, object_json
+from wavetank.model.apiserver.query_selectors import SelectionPredicate
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response, render_frozen_object
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Change, WatchCache, Window
+from wavetank.model.apiserver.watch_cache import (
+    NO_OBJECTS,
+    EventWindow,
+    WatchCache,
+    WatchCacheEvent,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
@@ -49,7 +54,7 @@ class WatchEvent:
     """
 
     type: str
-    object: Json
+    object: FrozenJson
 
 
 @frozen
@@ -66,7 +71,7 @@ class Watch:
     """
 
     route: Route
-    selecting: Selecting
+    selecting: SelectionPredicate
     position: Revision
     release: Release
     begins: bool
@@ -78,45 +83,47 @@ class Watch:
 def open_watch(
     request: HttpRequest,
     cache: WatchCache,
-    release: Release = CURRENT,
-    admission: Admission = ON_BY_DEFAULT,
+    release: Release = CURRENT_RELEASE,
+    admission: Admission = DEFAULT_ADMISSION,
 ) -> Watch | HttpResponse:
     """Open a watch on a server with this cache; return it, or an error response.
 
     ``admission`` sets the behaviour of conversion webhooks that no annotation configures.
     """
-    route = _at_once(find_route(request.path, release), cache)
+    route = _run_against_cache(find_route(request.path, release), cache)
     if route is None:
-        return failure(404, "the server could not find the requested resource")
-    query = query_of(request.query)
+        return failure_response(404, "the server could not find the requested resource")
+    query = parse_query(request.query)
     try:
-        selecting = selecting_in(query, route)
-        version = version_of(query.get("resourceVersion", ""), "resourceVersion", 500)
-        wanted = wants_initial_events(query)
+        selecting = parse_query_selectors(query, route)
+        version = parse_resource_version(query.get("resourceVersion", ""), "resourceVersion", 500)
+        wanted = parse_send_initial_events(query)
     except Unreadable as error:
-        return failure(error.code, str(error))
+        return failure_response(error.code, str(error))
     except Refused as error:
         return error.answer
     begins = version == 0 if wanted is None else wanted
-    if cache.objects.get(route.row.name) and _is_unconverted(route, cache, admission):
-        return failure(429, REINITIALIZING, "TooManyRequests", {"retryAfterSeconds": 1})
-    bookmarks = flag_in(query, "allowWatchBookmarks")
+    if cache.objects.get(route.row.name) and _is_conversion_failing(route, cache, admission):
+        return failure_response(
+            429, REINITIALIZING_MESSAGE, "TooManyRequests", {"retryAfterSeconds": 1}
+        )
+    bookmarks = bool_query_param(query, "allowWatchBookmarks")
     return Watch(route, selecting, version or cache.revision, release, begins, bookmarks, admission)
 
 
-REINITIALIZING = "storage is (re)initializing"
+REINITIALIZING_MESSAGE = "storage is (re)initializing"
 """The error message for a watch whose cache cannot be initialized."""
 
 
-def _is_unconverted(route: Route, cache: WatchCache, admission: Admission) -> bool:
+def _is_conversion_failing(route: Route, cache: WatchCache, admission: Admission) -> bool:
     """Return whether conversion to the route's API version fails."""
     row = route.row
     definitions = cache.objects.get(CustomResourceDefinition.kind, NO_OBJECTS)
     found = definitions.get(f"{row.plural}.{row.group}")
-    return found is not None and why_unconverted(found.obj, row.version, admission) is not None
+    return found is not None and conversion_error(found.obj, row.version, admission) is not None
 
 
-def _at_once(part: Part, cache: WatchCache) -> Any:
+def _run_against_cache(part: Subroutine, cache: WatchCache) -> Any:
     """Run a handler subroutine that reads only from the watch cache, and return its result."""
     result = None
     while True:
@@ -124,7 +131,7 @@ def _at_once(part: Part, cache: WatchCache) -> Any:
             operation = part.send(result)
         except StopIteration as end:
             return end.value
-        assert isinstance(operation, FromCache)
+        assert isinstance(operation, GetFromCache)
         result = cache.objects.get(operation.kind, NO_OBJECTS).get(operation.key)
 
 
@@ -135,43 +142,43 @@ def next_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEven
     """
     if watch.is_over:
         return watch, ()
-    advanced, events = _what_is_there(watch, cache)
-    if events and _is_unconverted(watch.route, cache, watch.admission):
+    advanced, events = _initial_events(watch, cache)
+    if events and _is_conversion_failing(watch.route, cache, watch.admission):
         return evolve(watch, is_over=True), ()
     return advanced, events
 
 
-def _what_is_there(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
+def _initial_events(watch: Watch, cache: WatchCache) -> tuple[Watch, tuple[WatchEvent, ...]]:
     kind = watch.route.row.name
     if watch.begins:
-        if error := too_new(watch.position, cache.revision):
-            return _ended(watch, error)
+        if error := check_version_not_too_large(watch.position, cache.revision):
+            return _terminate_watch(watch, error)
         events = [
-            _event(watch, "ADDED", each.obj, each.resource_version)
+            _render_watch_event(watch, "ADDED", each.obj, each.resource_version)
             for each in cache.objects.get(kind, NO_OBJECTS).values()
-            if _takes(watch, each.obj)
+            if _matches_watch(watch, each.obj)
         ]
         if watch.bookmarks:
-            events.append(bookmark(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
+            events.append(bookmark_event(watch, cache.revision, {INITIAL_EVENTS_END: "true"}))
         return evolve(watch, begins=False, position=cache.revision), tuple(events)
-    if cache.is_too_old(kind, watch.position) or _is_before_its_kind(watch, cache):
+    if cache.is_too_old(kind, watch.position) or _predates_crd(watch, cache):
         message = f"too old resource version: {watch.position} ({cache.revision})"
-        return _ended(watch, failure(410, message))
-    window: Window = cache.windows.get(kind, Window())
+        return _terminate_watch(watch, failure_response(410, message))
+    window: EventWindow = cache.windows.get(kind, EventWindow())
     found = tuple(
         event
         for change in window.changes_after(watch.position)
-        if (event := _as_seen(watch, change)) is not None
+        if (event := _convert_to_watch_event(watch, change)) is not None
     )
     position = max(watch.position, cache.revision)
     return (watch if position == watch.position else evolve(watch, position=position)), found
 
 
-def _ended(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
+def _terminate_watch(watch: Watch, error: HttpResponse) -> tuple[Watch, tuple[WatchEvent, ...]]:
     return evolve(watch, is_over=True), (WatchEvent("ERROR", error.body),)
 
 
-def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
+def _predates_crd(watch: Watch, cache: WatchCache) -> bool:
     """Return whether the position predates the CRD, with which a custom kind's cache starts."""
     row, window = watch.route.row, cache.windows.get(CustomResourceDefinition.kind)
     return window is not None and any(
@@ -180,7 +187,9 @@ def _is_before_its_kind(watch: Watch, cache: WatchCache) -> bool:
     )
 
 
-def bookmark(watch: Watch, revision: int, annotations: dict[str, str] | None = None) -> WatchEvent:
+def bookmark_event(
+    watch: Watch, revision: int, annotations: dict[str, str] | None = None
+) -> WatchEvent:
     """Return a BOOKMARK event: the client has received everything up to this resourceVersion."""
     metadata: dict[str, Any] = {"resourceVersion": str(revision)}
     if annotations:
@@ -189,7 +198,7 @@ def bookmark(watch: Watch, revision: int, annotations: dict[str, str] | None = N
     return WatchEvent("BOOKMARK", freeze(head | {"metadata": metadata}))
 
 
-def _takes(watch: Watch, obj: Any) -> bool:
+def _matches_watch(watch: Watch, obj: Any) -> bool:
     """Return whether the object matches the watch's namespace and selectors."""
     route, metadata = watch.route, obj.metadata
     if route.namespace and metadata.namespace != route.namespace:
@@ -197,20 +206,24 @@ def _takes(watch: Watch, obj: Any) -> bool:
     return watch.selecting.takes(obj)
 
 
-def _as_seen(watch: Watch, change: Change) -> WatchEvent | None:
+def _convert_to_watch_event(watch: Watch, change: WatchCacheEvent) -> WatchEvent | None:
     """Return the event that this watch gets for a change, or None if it is filtered out."""
     before = change.obj if change.deleted else change.previous
-    matched = before is not None and _takes(watch, before)
-    matches = not change.deleted and _takes(watch, change.obj)
+    matched = before is not None and _matches_watch(watch, before)
+    matches = not change.deleted and _matches_watch(watch, change.obj)
     if not matched and not matches:
         return None
     event_type = ("MODIFIED" if matched else "ADDED") if matches else "DELETED"
-    return _event(watch, event_type, change.obj if matches else before, change.resource_version)
+    return _render_watch_event(
+        watch, event_type, change.obj if matches else before, change.resource_version
+    )
 
 
-def _event(watch: Watch, type: str, obj: Any, version: int) -> WatchEvent:
+def _render_watch_event(watch: Watch, type: str, obj: Any, version: int) -> WatchEvent:
     route = watch.route
-    if isinstance(watch.admission.others, Recorded):  # the connection's owner converts it
-        return WatchEvent(type, object_json(obj, version, obj.api_version, watch.release))
-    rendered = object_json(obj, version, route.api_version, watch.release, route.row.schema)
+    if isinstance(watch.admission.others, RecordedReplies):  # the connection's owner converts it
+        return WatchEvent(type, render_frozen_object(obj, version, obj.api_version, watch.release))
+    rendered = render_frozen_object(
+        obj, version, route.api_version, watch.release, route.row.schema
+    )
     return WatchEvent(type, rendered)

@@ -1,8 +1,8 @@
 """Differences between an object's stored form in the model and a real API server's JSON.
 
 Models the JSON encoding of k8s.io/api, and the conversions in ``pkg/apis/core/v1`` that keep two
-fields in sync. :func:`as_kept` removes what :func:`spell_out` adds, so writing back an object
-unchanged is a no-op. JSON data is modified in place.
+fields in sync. :func:`to_stored_form` removes what :func:`expand_to_wire_format` adds, so writing
+back an object unchanged is a no-op. JSON data is modified in place.
 """
 
 from __future__ import annotations
@@ -15,53 +15,57 @@ from wavetank.model.api.batch import CronJob, JobSpec
 from wavetank.model.api.codec import encode
 from wavetank.model.api.json_mapping import ABSENT
 from wavetank.model.api.pod import PodStatus
-from wavetank.model.api.schema.always_serialized import unset
-from wavetank.model.api.schema.openapi import struct, struct_of
-from wavetank.model.apiserver.json_patch import copied
+from wavetank.model.api.schema.always_serialized import always_serialized_fields
+from wavetank.model.api.schema.openapi import struct_fields, struct_name_of
+from wavetank.model.apiserver.json_patch import deep_copy_json
 from wavetank.model.apiserver.release import Release
 from wavetank.model.evolve import evolve
 
-_METADATA = "meta/v1/ObjectMeta"
-_OF_JOBS = ("backoffLimit", "completionMode", "podReplacementPolicy", "suspend")
+_OBJECT_META_TYPE = "meta/v1/ObjectMeta"
+_JOB_ONLY_DEFAULTS = ("backoffLimit", "completionMode", "podReplacementPolicy", "suspend")
 """Fields that are defaulted in a Job but not in a CronJob's job template."""
 
 
-def spell_out(data: dict[str, Any], obj: Any, release: Release) -> None:
+def expand_to_wire_format(data: dict[str, Any], obj: Any, release: Release) -> None:
     """Modify the JSON data of a built-in object to match the output of a real API server."""
-    name = struct_of(data["apiVersion"], data["kind"])
+    name = struct_name_of(data["apiVersion"], data["kind"])
     if name is not None:
-        _say_unset(data, name, release.writes_no_creation_time)
+        _fill_zero_values(data, name, release.writes_no_creation_time)
     if obj.kind == "Job":
         data["spec"].setdefault("manualSelector", False)
     elif obj.kind == "Pod" and data["status"].get("podIP"):
         data["status"].setdefault("podIPs", [{"ip": data["status"]["podIP"]}])
     elif isinstance(obj, CronJob):
         job_spec, defaults = data["spec"]["jobTemplate"]["spec"], encode(JobSpec())
-        for key in _OF_JOBS:
+        for key in _JOB_ONLY_DEFAULTS:
             if key not in obj.spec.job_template.spec.rest and job_spec.get(key) == defaults[key]:
                 del job_spec[key]
     for kind, *path in release.untold:
         if kind == obj.kind:
-            _leave_out(data, path)
+            _remove_field(data, path)
 
 
-def as_kept(obj: Any) -> Any:
-    """Return a freshly decoded object without the fields that :func:`spell_out` adds."""
+def to_stored_form(obj: Any) -> Any:
+    """Return a freshly decoded object without the fields that ``expand_to_wire_format`` adds."""
     if obj.kind == "Job" and obj.spec.rest.get("manualSelector") is False:
         rest = obj.spec.rest.discard("manualSelector")
         return evolve(obj, spec=evolve(obj.spec, rest=rest))
     if obj.kind == "Pod" and "podIPs" in obj.status.rest:
-        return evolve(obj, status=_with_first_address(obj.status))
+        return evolve(obj, status=_sync_pod_ips(obj.status))
     if not isinstance(obj, CronJob):
         return obj
     template = obj.spec.job_template
     spec, encoded, defaults = template.spec, encode(template.spec), encode(JobSpec())
-    spelled = {key: defaults[key] for key in _OF_JOBS if encoded.get(key, ABSENT) == defaults[key]}
+    spelled = {
+        key: defaults[key]
+        for key in _JOB_ONLY_DEFAULTS
+        if encoded.get(key, ABSENT) == defaults[key]
+    }
     template = evolve(template, spec=evolve(spec, rest=spec.rest.update(spelled)))
     return evolve(obj, spec=evolve(obj.spec, job_template=template))
 
 
-def _with_first_address(status: PodStatus) -> PodStatus:
+def _sync_pod_ips(status: PodStatus) -> PodStatus:
     """Sync ``podIP``, which wins, with ``podIPs``; keep the list only if it adds information."""
     first, *more = (each.get("ip", "") for each in status.rest["podIPs"])
     if (first and not more) or status.pod_ip not in ("", first):
@@ -69,37 +73,39 @@ def _with_first_address(status: PodStatus) -> PodStatus:
     return evolve(status, pod_ip=status.pod_ip or first)
 
 
-def _leave_out(data: dict[str, Any], path: list[str]) -> None:
+def _remove_field(data: dict[str, Any], path: list[str]) -> None:
     """Remove a field, and any parents that become empty."""
     key, *below = path
     if below and key in data:
-        _leave_out(data[key], below)
+        _remove_field(data[key], below)
     if not below or data.get(key) == {}:
         data.pop(key, None)
 
 
 @cache
-def _inside(name: str) -> Mapping[str, str]:
+def _nested_struct_fields(name: str) -> Mapping[str, str]:
     """Return the struct's fields that may contain unset values, each with its struct type."""
-    found = {key: field.type.removeprefix("[]") for key, field in struct(name).items()}
+    found = {key: field.type.removeprefix("[]") for key, field in struct_fields(name).items()}
     return {
         key: inner
         for key, inner in found.items()
         if "/" in inner and not inner.startswith("{}") and not inner.endswith("JSONSchemaProps")
-        if inner == _METADATA or unset(inner) or _inside(inner)
+        if inner == _OBJECT_META_TYPE
+        or always_serialized_fields(inner)
+        or _nested_struct_fields(inner)
     }
 
 
-def _say_unset(data: Any, name: str, says_no_creation: bool) -> None:
+def _fill_zero_values(data: Any, name: str, says_no_creation: bool) -> None:
     for each in data if isinstance(data, list) else [data]:
-        for key, empty in unset(name).items():
+        for key, empty in always_serialized_fields(name).items():
             if not each.get(key):
-                each[key] = copied(empty)
-        if name == _METADATA and says_no_creation:
+                each[key] = deep_copy_json(empty)
+        if name == _OBJECT_META_TYPE and says_no_creation:
             each.setdefault("creationTimestamp", None)
         if "serviceAccountName" in each:
             each["serviceAccount"] = each["serviceAccountName"]
-        for key, inner in _inside(name).items():
-            found = each.setdefault(key, {}) if inner == _METADATA else each.get(key)
+        for key, inner in _nested_struct_fields(name).items():
+            found = each.setdefault(key, {}) if inner == _OBJECT_META_TYPE else each.get(key)
             if found is not None:
-                _say_unset(found, inner, says_no_creation)
+                _fill_zero_values(found, inner, says_no_creation)

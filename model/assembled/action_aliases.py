@@ -2,11 +2,10 @@
 
 from typing import TypeAlias
 
-from wavetank.model.cluster import failures
-from wavetank.model.cluster import process_actions as work
+from wavetank.model.cluster import failures, process_actions
 from wavetank.model.raft.group import crashes
 
 CrashProcess: TypeAlias = failures.Crash
-RestartProcess: TypeAlias = work.Restart
+RestartProcess: TypeAlias = process_actions.Restart
 CrashMember: TypeAlias = crashes.Crash
 RestartMember: TypeAlias = crashes.Restart

@@ -4,38 +4,44 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterator
 
-from wavetank.model.assembled.raft import calm_raft
-from wavetank.model.etcd.actions import RULES, chores
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.client_actions import GiveUp, oldest_call
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
-from wavetank.model.etcd.compound_actions import STORIES
+from wavetank.model.assembled.raft import raft_recovery_round
+from wavetank.model.etcd.actions import ETCD_RULES, background_actions
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.client_actions import GiveUp, oldest_pending_call
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transition, start_etcd
+from wavetank.model.etcd.compound_actions import COMPOUND_ACTIONS
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action, Component, Model, Row, Schedule, Transition
-from wavetank.model.raft.group.canonical_form import form_of
+from wavetank.model.raft.group.canonical_form import group_canonical_form
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.rules import CONSENSUS_RULES
-from wavetank.model.raft.group.storage_actions import COMPACT
-from wavetank.model.raft.group.symmetry import of_members
-from wavetank.model.raft.group.transport import REPORT_SNAPSHOT, REPORT_UNREACHABLE
+from wavetank.model.raft.group.storage_actions import COMPACT_LOG_RULE
+from wavetank.model.raft.group.symmetry import member_symmetry
+from wavetank.model.raft.group.transport import REPORT_SNAPSHOT_RULE, REPORT_UNREACHABLE_RULE
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.node import Node, Role
 from wavetank.model.renaming import Symmetry
 
-OF_THE_TRANSPORT = (REPORT_UNREACHABLE, REPORT_SNAPSHOT)
+TRANSPORT_RULES = (REPORT_UNREACHABLE_RULE, REPORT_SNAPSHOT_RULE)
 
 
-def _group(world: EtcdState) -> RaftGroup:
-    return world.group
+def _get_raft_group(state: EtcdState) -> RaftGroup:
+    return state.group
 
 
-def _with_group(world: EtcdState, moved: Transition[RaftGroup]) -> Transition[EtcdState]:
-    return react(world, moved)
+def _apply_group_transition(
+    state: EtcdState, moved: Transition[RaftGroup]
+) -> Transition[EtcdState]:
+    return apply_raft_transition(state, moved)
 
 
-def _lifted(row: Row[RaftGroup]) -> Row[EtcdState]:
-    return row.lift(_group) if isinstance(row, Schedule) else row.lift(_group, _with_group)
+def _lift_raft_rule(row: Row[RaftGroup]) -> Row[EtcdState]:
+    return (
+        row.lift(_get_raft_group)
+        if isinstance(row, Schedule)
+        else row.lift(_get_raft_group, _apply_group_transition)
+    )
 
 
 def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
@@ -45,88 +51,95 @@ def lifted_raft_rules() -> tuple[Row[EtcdState], ...]:
     key-value history.
     """
     return (
-        *map(_lifted, (*CONSENSUS_RULES, *OF_THE_TRANSPORT)),
-        COMPACT.lift(_group, _with_group, prefix="raft"),
+        *map(_lift_raft_rule, (*CONSENSUS_RULES, *TRANSPORT_RULES)),
+        COMPACT_LOG_RULE.lift(_get_raft_group, _apply_group_transition, prefix="raft"),
     )
 
 
-def calm_etcd(world: EtcdState) -> tuple[Action, ...]:
+def etcd_recovery_round(state: EtcdState) -> tuple[Action, ...]:
     """Return one fair round: a Raft round, backend commits, then delivery of all watch events.
 
     A client whose watch died with its server reopens it on the first server. A client whose request
     can no longer get a response gives up.
     """
-    actions: list[Action] = list(calm_raft(world.group))
-    actions.extend(chores(world))
-    for name, client in world.clients.items():
+    actions: list[Action] = list(raft_recovery_round(state.group))
+    actions.extend(background_actions(state))
+    for name, client in state.clients.items():
         for watch_id, watch in client.watches.items():
-            if watch.server and not world.is_open(name, watch_id):
-                actions.append(OpenWatch(name, world.group.ids[0], watch.prefix, watch_id))
+            if watch.server and not state.is_open(name, watch_id):
+                actions.append(OpenWatch(name, state.group.ids[0], watch.prefix, watch_id))
             actions.append(FillStream(name, watch_id))
-            most = world.config.stream_capacity + 1
+            most = state.config.stream_capacity + 1
             actions.extend(ReceiveWatch(name, watch_id) for _ in range(most))
-        oldest = oldest_call(client)
-        if oldest is not None and not _may_be_answered(world, oldest):
+        oldest = oldest_pending_call(client)
+        if oldest is not None and not _may_get_response(state, oldest):
             actions.append(GiveUp(name))
     return tuple(actions)
 
 
-def _may_be_answered(world: EtcdState, call: Call) -> bool:
+def _may_get_response(state: EtcdState, call: InFlightCall) -> bool:
     """Return whether a response is still possible: a server awaits it and Raft has not lost it."""
-    group = world.group
+    group = state.group
     members = newest_configuration(group).members()
-    servers = [server for server_id, server in world.servers() if server_id in members]
+    servers = [server for server_id, server in state.servers() if server_id in members]
     waiting = [server.applied for server in servers if call.id in server.writes]
     if waiting:  # a server does not apply the entries in a snapshot that it installs
         return any(
             entry.data == call and (not entry.index or entry.index > min(waiting))
-            for entry in _entries(group)
+            for entry in _all_log_entries(group)
         )
     if any(call.id in server.reads for server in servers):
         return (
             any(call.id in server.ready for server in servers)
             or any(message.context == call.id for _, _, message in group.network.in_flight())
-            or any(_is_asked(node, call.id) for node in _nodes(group) if node.role is Role.LEADER)
+            or any(
+                _has_pending_read(node, call.id)
+                for node in _running_raft_nodes(group)
+                if node.role is Role.LEADER
+            )
         )
     return False
 
 
-def _nodes(group: RaftGroup) -> list[Node]:
+def _running_raft_nodes(group: RaftGroup) -> list[Node]:
     """Return the Raft nodes of the running members. The state of a removed member is irrelevant."""
     nodes = map(group.node, newest_configuration(group).members())
     return [node for node in nodes if node is not None]
 
 
-def _entries(group: RaftGroup) -> Iterator[Entry]:
+def _all_log_entries(group: RaftGroup) -> Iterator[Entry]:
     """Yield the entries in all logs and in-flight messages, including proposals."""
-    for node in _nodes(group):
+    for node in _running_raft_nodes(group):
         yield from node.log.entries
     for _, _, message in group.network.in_flight():
         yield from message.entries
 
 
-def _is_asked(node: Node, context: str) -> bool:
+def _has_pending_read(node: Node, context: str) -> bool:
     pending = any(read.context == context for read in node.pending_reads)
     return pending or any(message.context == context for message in node.postponed_reads)
 
 
-def etcd_shape(world: EtcdState) -> Hashable:
+def etcd_canonical_form(state: EtcdState) -> Hashable:
     """Return the state that determines future fair rounds: the group, its servers, the clients."""
-    return (form_of(world.group), world.clients)
+    return (group_canonical_form(state.group), state.clients)
 
 
 ETCD: Model[EtcdState] = Model(
     name="etcd",
     config=EtcdConfig,
     start=start_etcd,
-    rules=(*RULES, *lifted_raft_rules(), *STORIES),
+    rules=(*ETCD_RULES, *lifted_raft_rules(), *COMPOUND_ACTIONS),
     components=(
-        Component("raft", _group),
-        Component("etcd", lambda world: world),
-        Component("watch", lambda world: world),
-        Component("lease", lambda world: world),
+        Component("raft", _get_raft_group),
+        Component("etcd", lambda state: state),
+        Component("watch", lambda state: state),
+        Component("lease", lambda state: state),
     ),
-    recovery=calm_etcd,
-    shape=etcd_shape,
-    symmetries=(of_members(_group), Symmetry("clients", str, lambda start: start.clients)),
+    recovery=etcd_recovery_round,
+    shape=etcd_canonical_form,
+    symmetries=(
+        member_symmetry(_get_raft_group),
+        Symmetry("clients", str, lambda start: start.clients),
+    ),
 )

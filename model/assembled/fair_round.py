@@ -9,9 +9,9 @@ from wavetank.model.interface import Model
 W = TypeVar("W")
 
 
-def fair_round(layer: Model[W], world: W) -> W:
+def run_fair_round(model: Model[W], state: W) -> W:
     """Return the state after one round of the model's fair schedule."""
-    for action in layer.calm(world):
-        if layer.why_not(world, action) is None:
-            world = layer.step(world, action).world
-    return world
+    for action in model.recovery(state):
+        if model.why_not(state, action) is None:
+            state = model.step(state, action).state
+    return state

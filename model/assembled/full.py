@@ -10,34 +10,49 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from wavetank.model.assembled.fair_round import fair_round
-from wavetank.model.assembled.full_form import form_of
+from wavetank.model.assembled.fair_round import run_fair_round
+from wavetank.model.assembled.full_form import full_canonical_form
 from wavetank.model.assembled.full_state import (
     FullConfig,
     FullState,
-    start_full,
-    with_etcd,
-    with_group,
-    with_plane,
+    initial_full_state,
+    lift_cluster_transition,
+    lift_etcd_transition,
+    lift_raft_transition,
 )
-from wavetank.model.assembled.kube import STOCK, cast_of
-from wavetank.model.assembled.raft import calm_raft
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, build_controller_registry
+from wavetank.model.assembled.raft import raft_recovery_round
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.canonical_form import go_on_alike
+from wavetank.model.cluster.canonical_form import behave_identically
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.programs import OfProgram, Programs, name_of, request_of
-from wavetank.model.cluster.recovery import calm_round
-from wavetank.model.cluster.replicated_etcd import WATCH, connect, hang_up, time_out
-from wavetank.model.cluster.rules import plane_rules
+from wavetank.model.cluster.programs import (
+    OfProgram,
+    ProgramSelector,
+    describe_request,
+    program_name_of,
+)
+from wavetank.model.cluster.recovery import recovery_round
+from wavetank.model.cluster.replicated_etcd import (
+    ETCD_WATCH_ID,
+    cancel_unawaited_calls,
+    connect_to_etcd_member,
+    time_out_handler,
+)
+from wavetank.model.cluster.rules import control_plane_rules
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.symmetry import SYMMETRIES
-from wavetank.model.etcd.actions import SERVER_RULES, chores
+from wavetank.model.etcd.actions import SERVER_RULES, background_actions
 from wavetank.model.etcd.cluster import EtcdState
-from wavetank.model.etcd.quiescence import REPLICATE, REPLICATE_AROUND, Replicate, is_quiet
+from wavetank.model.etcd.quiescence import (
+    REPLICATE_SCHEDULE,
+    STALLED_APPLY_SCHEDULE,
+    Replicate,
+    is_quiescent,
+)
 from wavetank.model.etcd.raft_adapter import newest_configuration
-from wavetank.model.etcd.snapshot_actions import HEAL_LATE
-from wavetank.model.etcd.watch_actions import FILL_RULE, PROGRESS_RULE
+from wavetank.model.etcd.snapshot_actions import LATE_HEAL_SCHEDULE
+from wavetank.model.etcd.watch_actions import FILL_STREAM_RULE, PROGRESS_RULE
 from wavetank.model.interface import (
     Action,
     Component,
@@ -49,18 +64,18 @@ from wavetank.model.interface import (
     Transition,
 )
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.clocks import TIME_OUT
-from wavetank.model.raft.group.crashes import CRASH
+from wavetank.model.raft.group.clocks import ELECTION_TIMEOUT_RULE
+from wavetank.model.raft.group.crashes import CRASH_RULE
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.storage_actions import COMPACT
-from wavetank.model.raft.group.symmetry import of_members
-from wavetank.model.raft.group.transport import REPORT_SNAPSHOT
+from wavetank.model.raft.group.storage_actions import COMPACT_LOG_RULE
+from wavetank.model.raft.group.symmetry import member_symmetry
+from wavetank.model.raft.group.transport import REPORT_SNAPSHOT_RULE
 from wavetank.model.semantic_types import MemberId, Moment, ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[FullState]
+FullTransition = Transition[FullState]
 
-WRITES_MOST = 24
+MAX_CATCH_UP_WRITES = 24
 """The maximum number of writes in one :class:`WorkOff`."""
 
 
@@ -98,7 +113,7 @@ class TimeOutWrite(OfProgram):
     """
 
     def sentence(self) -> str:
-        return f"{request_of(self.process, self.key)} times out with an unknown outcome"
+        return f"{describe_request(self.process, self.key)} times out with an unknown outcome"
 
 
 @frozen
@@ -128,7 +143,7 @@ class Reboot(Action):
         return f"etcd member {self.member} loses power, restarts from disk and catches up"
 
 
-RAFT_WEIGHTS = {
+RAFT_ACTION_WEIGHTS = {
     raft.TimeOut: 1,
     raft.Deliver: 8,
     raft.Sync: 4,
@@ -139,74 +154,84 @@ RAFT_WEIGHTS = {
 }
 
 
-def _group(world: FullState) -> RaftGroup:
-    return world.etcd.group
+def _get_raft_group(state: FullState) -> RaftGroup:
+    return state.etcd.group
 
 
-def _etcd(world: FullState) -> EtcdState:
-    return world.etcd
+def _get_etcd_state(state: FullState) -> EtcdState:
+    return state.etcd
 
 
-def _plane(world: FullState) -> ControlPlane:
-    return world.plane
+def _get_control_plane(state: FullState) -> ControlPlane:
+    return state.plane
 
 
 def etcd_rules() -> Iterator[Row[FullState]]:
     """Yield the rules of the Raft group, the etcd servers and their watches."""
-    for rule in (*raft.CONSENSUS_RULES, COMPACT, REPORT_SNAPSHOT):
-        weight = RAFT_WEIGHTS.get(rule.action, 1)
+    for rule in (*raft.CONSENSUS_RULES, COMPACT_LOG_RULE, REPORT_SNAPSHOT_RULE):
+        weight = RAFT_ACTION_WEIGHTS.get(rule.action, 1)
         if isinstance(rule, Schedule):
-            yield rule.lift(_group, weight=weight, prefix="raft")
+            yield rule.lift(_get_raft_group, weight=weight, prefix="raft")
         else:
-            yield rule.lift(_group, with_group, weight=weight, prefix="raft")
-    for served in (*SERVER_RULES, FILL_RULE, PROGRESS_RULE):
-        yield served.lift(_etcd, with_etcd)
-    yield REPLICATE.lift(_etcd, weight=12)
-    yield HEAL_LATE.lift(_etcd)
-    yield REPLICATE_AROUND.lift(_etcd)
+            yield rule.lift(_get_raft_group, lift_raft_transition, weight=weight, prefix="raft")
+    for served in (*SERVER_RULES, FILL_STREAM_RULE, PROGRESS_RULE):
+        yield served.lift(_get_etcd_state, lift_etcd_transition)
+    yield REPLICATE_SCHEDULE.lift(_get_etcd_state, weight=12)
+    yield LATE_HEAL_SCHEDULE.lift(_get_etcd_state)
+    yield STALLED_APPLY_SCHEDULE.lift(_get_etcd_state)
 
 
-def _plane_moved(world: FullState, moved: Transition[ControlPlane]) -> Moved:
+def _apply_control_plane_step(state: FullState, moved: Transition[ControlPlane]) -> FullTransition:
     """Apply a control plane step, and abandon etcd requests that are no longer being handled."""
-    before, after = world.plane, moved.world
+    before, after = state.plane, moved.state
     if after.servers is before.servers and after.etcd is before.etcd:
-        return with_plane(world, moved)
-    return with_plane(world, hang_up(moved.world, moved.observed))
+        return lift_cluster_transition(state, moved)
+    return lift_cluster_transition(state, cancel_unawaited_calls(moved.state, moved.observed))
 
 
-def _lifted(row: Row[ControlPlane]) -> Row[FullState]:
-    return row.lift(_plane) if isinstance(row, Schedule) else row.lift(_plane, _plane_moved)
+def _lift_control_plane_rule(row: Row[ControlPlane]) -> Row[FullState]:
+    return (
+        row.lift(_get_control_plane)
+        if isinstance(row, Schedule)
+        else row.lift(_get_control_plane, _apply_control_plane_step)
+    )
 
 
-def _worked_off(catch_up: Row[ControlPlane], world: FullState, action: WorkOff) -> Steps[FullState]:
+def _catch_up_and_commit(
+    catch_up: Row[ControlPlane], state: FullState, action: WorkOff
+) -> Steps[FullState]:
     """Alternate between running the process up to its next write and replicating that write."""
     name = action.process
-    for _ in range(WRITES_MOST):
-        if catch_up.why_not(world.plane, CatchUp(name)) is not None:
+    for _ in range(MAX_CATCH_UP_WRITES):
+        if catch_up.why_not(state.plane, CatchUp(name)) is not None:
             return
-        world = yield CatchUp(name)
-        process = world.plane.processes[name]
-        if any(waits_for_etcd(world.plane, name, number) for number in process.running):
-            if not is_quiet(world.etcd):
-                world = yield Replicate()
+        state = yield CatchUp(name)
+        process = state.plane.processes[name]
+        if any(waits_for_etcd(state.plane, name, number) for number in process.running):
+            if not is_quiescent(state.etcd):
+                state = yield Replicate()
         elif not process.unsent():
             return
 
 
-def _elected_first(world: FullState, action: ElectFirst) -> Steps[FullState]:
+def _elect_first_leader(state: FullState, action: ElectFirst) -> Steps[FullState]:
     """Fire the member's election timer, then replicate until etcd is idle."""
-    world = yield raft.TimeOut(action.member)
-    if not is_quiet(world.etcd):
+    state = yield raft.TimeOut(action.member)
+    if not is_quiescent(state.etcd):
         yield Replicate()
 
 
-def _rebooted(world: FullState, action: Reboot) -> Steps[FullState]:
-    node, campaign = world.etcd.group.node(action.member), raft.TimeOut(action.member)
+def _reboot_etcd_member(state: FullState, action: Reboot) -> Steps[FullState]:
+    node, campaign = state.etcd.group.node(action.member), raft.TimeOut(action.member)
     yield raft.Crash(action.member, "nothing")
-    world = yield raft.Restart(action.member)
-    if node and node.leader == node.id and TIME_OUT.why_not(world.etcd.group, campaign) is None:
-        world = yield campaign
-    if not is_quiet(world.etcd):
+    state = yield raft.Restart(action.member)
+    if (
+        node
+        and node.leader == node.id
+        and ELECTION_TIMEOUT_RULE.why_not(state.etcd.group, campaign) is None
+    ):
+        state = yield campaign
+    if not is_quiescent(state.etcd):
         yield Replicate()
 
 
@@ -218,119 +243,124 @@ def waits_for_etcd(plane: ControlPlane, process: ProcessName, number: int) -> bo
     return running.sent and running.answer is None
 
 
-def _abandoned(plane: ControlPlane, process: ProcessName) -> tuple[int, ...]:
+def _abandoned_request_numbers(plane: ControlPlane, process: ProcessName) -> tuple[int, ...]:
     """Return the numbers of the process's abandoned requests that its API server still handles."""
     running = plane.processes[process].running
     handled = plane.server_of(process).handling
     return tuple(number for name, number in handled if name == process and number not in running)
 
 
-def _why_not_wait(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
+def _why_not_time_out_write(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     waits = waits_for_etcd(plane, process, number)
     return None if waits else f"{process} has no request pending in etcd"
 
 
-OF_ETCD = Programs(
-    _why_not_wait,
+PROGRAMS_AWAITING_ETCD = ProgramSelector(
+    _why_not_time_out_write,
     "the process has no request pending in etcd",
-    lambda plane, process: (*plane.processes[process].running, *_abandoned(plane, process)),
+    lambda plane, process: (
+        *plane.processes[process].running,
+        *_abandoned_request_numbers(plane, process),
+    ),
 )
 """The programs that are waiting for etcd, and the requests that programs have abandoned."""
 
 
-def own_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
+def full_model_rules(catch_up: Row[ControlPlane]) -> tuple[Row[FullState], ...]:
     """Return the rules that are specific to this model."""
 
-    def processes(world: FullState) -> tuple[tuple[str, ...]]:
-        return (world.plane.names,)
+    def processes(state: FullState) -> tuple[tuple[str, ...]]:
+        return (state.plane.names,)
 
-    def timed_out(world: FullState, action: TimeOutWrite) -> Moved:
-        number = OF_ETCD.number(world.plane, action)
+    def timed_out(state: FullState, action: TimeOutWrite) -> FullTransition:
+        number = PROGRAMS_AWAITING_ETCD.number(state.plane, action)
         assert number is not None
-        return with_plane(world, time_out(world.plane, action.process, number))
+        return lift_cluster_transition(state, time_out_handler(state.plane, action.process, number))
 
-    there = OF_ETCD.candidates(TimeOutWrite)
+    there = PROGRAMS_AWAITING_ETCD.candidates(TimeOutWrite)
 
-    def why_not_elect(world: FullState, action: ElectFirst) -> str | None:
-        group = world.etcd.group
+    def why_not_elect(state: FullState, action: ElectFirst) -> str | None:
+        group = state.etcd.group
         if group.network.queues or any(m.disk.written.term for m in group.members.values()):
             return "an election has already started"
-        return TIME_OUT.why_not(group, raft.TimeOut(action.member))
+        return ELECTION_TIMEOUT_RULE.why_not(group, raft.TimeOut(action.member))
 
-    def why_not_connect(world: FullState, action: ConnectApiServer) -> str | None:
-        if world.etcd.server(action.member) is None:
+    def why_not_connect(state: FullState, action: ConnectApiServer) -> str | None:
+        if state.etcd.server(action.member) is None:
             return f"member {action.member} is down"
-        server = world.plane.servers[action.server]
-        watches = server.cache is None or world.etcd.is_open(action.server, WATCH)
+        server = state.plane.servers[action.server]
+        watches = server.cache is None or state.etcd.is_open(action.server, ETCD_WATCH_ID)
         there = watches and action.member == server.member
         return f"the API server is already connected to member {action.member}" if there else None
 
     return (
         Schedule(
             ElectFirst,
-            _elected_first,
-            lambda world: (world.etcd.group.ids,),
+            _elect_first_leader,
+            lambda state: (state.etcd.group.ids,),
             why_not_elect,
             weight=24,
         ),
         Schedule(
             WorkOff,
-            lambda world, action: _worked_off(catch_up, world, action),
+            lambda state, action: _catch_up_and_commit(catch_up, state, action),
             processes,
-            lambda world, action: catch_up.why_not(world.plane, CatchUp(action.process)),
+            lambda state, action: catch_up.why_not(state.plane, CatchUp(action.process)),
             weight=24,
         ),
         Schedule(
             Reboot,
-            _rebooted,
-            lambda world: (world.etcd.group.ids,),
-            lambda world, it: CRASH.why_not(world.etcd.group, raft.Crash(it.member, "nothing")),
+            _reboot_etcd_member,
+            lambda state: (state.etcd.group.ids,),
+            lambda state, it: CRASH_RULE.why_not(
+                state.etcd.group, raft.Crash(it.member, "nothing")
+            ),
             weight=8,
-            allowed=lambda world: world.config.reboots,
+            allowed=lambda state: state.config.reboots,
         ),
         Rule(
             TimeOutWrite,
             timed_out,
-            lambda world: OF_ETCD.domains(world.plane),
-            lambda world, action: OF_ETCD.refuse(world.plane, action),
+            lambda state: PROGRAMS_AWAITING_ETCD.domains(state.plane),
+            lambda state, action: PROGRAMS_AWAITING_ETCD.refuse(state.plane, action),
             weight=2,
-            candidates=lambda world: there(world.plane),
+            candidates=lambda state: there(state.plane),
         ),
         Rule(
             ConnectApiServer,
-            lambda world, action: with_plane(
-                world, connect(world.plane, action.server, action.member)
+            lambda state, action: lift_cluster_transition(
+                state, connect_to_etcd_member(state.plane, action.server, action.member)
             ),
-            lambda world: (tuple(world.plane.servers), world.etcd.group.ids),
+            lambda state: (tuple(state.plane.servers), state.etcd.group.ids),
             why_not_connect,
             weight=2,
         ),
     )
 
 
-def calm_full(world: FullState) -> tuple[Action, ...]:
+def full_recovery_round(state: FullState) -> tuple[Action, ...]:
     """Return one fair round: etcd's, timeouts of lost writes, then the control plane's.
 
     The control plane's writes go through etcd one at a time.
     """
-    etcd_actions: list[Action] = list(calm_raft(world.etcd.group))
-    etcd_actions.extend(chores(world.etcd))
+    etcd_actions: list[Action] = list(raft_recovery_round(state.etcd.group))
+    etcd_actions.extend(background_actions(state.etcd))
     waiting = [
-        TimeOutWrite(name, name_of(world.plane, name, number))
-        for name in world.plane.processes
-        for number in OF_ETCD.numbers(world.plane, name)
-        if waits_for_etcd(world.plane, name, number)
+        TimeOutWrite(name, program_name_of(state.plane, name, number))
+        for name in state.plane.processes
+        for number in PROGRAMS_AWAITING_ETCD.numbers(state.plane, name)
+        if waits_for_etcd(state.plane, name, number)
     ]
     plane_actions = (
         WorkOff(action.process) if isinstance(action, CatchUp) else action
-        for action in calm_round(world.plane)
+        for action in recovery_round(state.plane)
     )
-    voters = newest_configuration(world.etcd.group).voters
+    voters = newest_configuration(state.etcd.group).voters
     connecting = [
         ConnectApiServer(each.name, each.member if each.member in voters else voters[0])
-        for each in world.plane.servers.values()
+        for each in state.plane.servers.values()
     ]
-    restarting = [RestartServer(name) for name in world.plane.servers]
+    restarting = [RestartServer(name) for name in state.plane.servers]
     return (
         ElectFirst(MemberId(1)),
         *etcd_actions,
@@ -343,9 +373,9 @@ def calm_full(world: FullState) -> tuple[Action, ...]:
     )
 
 
-def full_layer(
+def full_model(
     extra: Iterable[Controller] = (),
-    stock: Iterable[Controller] = STOCK,
+    stock: Iterable[Controller] = DEFAULT_CONTROLLERS,
     *,
     more: Iterable[Row[ControlPlane]] = (),
     begins: Moment = 0,
@@ -355,37 +385,40 @@ def full_layer(
     ``more``: additional control plane rules. ``begins``: the initial clock time. Raises
     ``ValueError`` if two controllers have the same name.
     """
-    cast = cast_of(stock, extra)
-    rules = (*plane_rules(cast), *more)
+    cast = build_controller_registry(stock, extra)
+    rules = (*control_plane_rules(cast), *more)
     catch_up = next(rule for rule in rules if rule.action is CatchUp)
 
     def start(config: FullConfig) -> FullState:
-        world = start_full(cast, config, begins)
+        state = initial_full_state(cast, config, begins)
         for _ in range(config.kube.warm_up):
-            world = fair_round(layer, world)
-        return world
+            state = run_fair_round(model, state)
+        return state
 
-    layer = Model(
+    model = Model(
         name="full",
         config=FullConfig,
         start=start,
         rules=(
-            *own_rules(catch_up),
-            *(_lifted(row) for row in rules),
+            *full_model_rules(catch_up),
+            *(_lift_control_plane_rule(row) for row in rules),
             *etcd_rules(),
         ),
         components=(
-            Component("raft", _group),
-            Component("etcd", _etcd),
-            Component("kube", _plane),
-            Component("full", lambda world: world),
+            Component("raft", _get_raft_group),
+            Component("etcd", _get_etcd_state),
+            Component("kube", _get_control_plane),
+            Component("full", lambda state: state),
         ),
-        recovery=calm_full,
-        shape=form_of,
-        alike=lambda one, two: go_on_alike(one.plane, two.plane),
-        symmetries=(of_members(_group), *(each.lift(_plane) for each in SYMMETRIES)),
+        recovery=full_recovery_round,
+        shape=full_canonical_form,
+        alike=lambda one, two: behave_identically(one.plane, two.plane),
+        symmetries=(
+            member_symmetry(_get_raft_group),
+            *(each.lift(_get_control_plane) for each in SYMMETRIES),
+        ),
     )
-    return layer
+    return model
 
 
-FULL: Model[FullState] = full_layer()
+FULL: Model[FullState] = full_model()

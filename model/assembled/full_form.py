@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.assembled.full_state import FullWorld
-from wavetank.model.canonical import Form, canonical, counted_from
+from wavetank.model.assembled.full_state import FullState
+from wavetank.model.canonical import CanonicalForm, canonicalize, offset_normalizer
 from wavetank.model.cluster import canonical_form as of_plane
-from wavetank.model.cluster.cluster import Sent
+from wavetank.model.cluster.cluster import InFlightTxn
 from wavetank.model.etcd.backend import Backend
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.server import Server
@@ -24,61 +24,63 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class _Between:
+class _EtcdLinkState:
     """The control plane's view of its etcd.
 
     ``applied``: the applied log index. ``sent``: the requests that no server has applied yet.
     """
 
     applied: Index
-    sent: FrozenMap[str, Sent]
+    sent: FrozenMap[str, InFlightTxn]
 
 
-def form_of(world: FullWorld) -> Form:
+def full_canonical_form(state: FullState) -> CanonicalForm:
     """Return the canonical form of the parts of the state that determine future fair rounds."""
-    group, plane = world.etcd.group, world.plane
-    turn = of_group.lowest_living_term(group) % len(group.ids)
+    group, plane = state.etcd.group, state.plane
+    turn = of_group.lowest_active_term(group) % len(group.ids)
     treatments = {
-        **of_group.treatments_of(group),
-        **of_plane.treatments_of(plane),
-        Revision: counted_from(lowest_living_revision(world)),
+        **of_group.normalizers_for(group),
+        **of_plane.normalizers_for(plane),
+        Revision: offset_normalizer(lowest_store_revision(state)),
     }
-    members = {i: _member(each) for i, each in of_group.without_the_past(group).members.items()}
+    members = {
+        i: _trim_member_history(each) for i, each in of_group.trim_dead_state(group).members.items()
+    }
     parts = (
         turn,
         FrozenMap(members),
         group.network,
-        world.etcd.clients,
-        _Between(Index(plane.applied), plane.sent),
-        of_plane.without_the_past(plane),
+        state.etcd.clients,
+        _EtcdLinkState(Index(plane.applied), plane.sent),
+        of_plane.relevant_state_fields(plane),
     )
-    return canonical(parts, treatments)
+    return canonicalize(parts, treatments)
 
 
-def lowest_living_revision(world: FullWorld) -> int:
+def lowest_store_revision(state: FullState) -> int:
     """Return the lowest current revision of any store, from which that store will catch up.
 
     Below this revision only the order of revisions matters, as in the control plane alone.
     """
-    stores = [world.plane.store]
-    for member in world.etcd.group.members.values():
+    stores = [state.plane.store]
+    for member in state.etcd.group.members.values():
         held = member.saved if member.memory is None else member.memory.state
         assert isinstance(held, (Backend, Server))
         stores.append(held.store)
     return min(store.revision for store in stores)
 
 
-def _member(member: Member) -> Any:
+def _trim_member_history(member: Member) -> Any:
     """Return the member with its stores' history trimmed to the events that watches still need."""
     saved, memory = member.saved, member.memory
     assert isinstance(saved, Backend)
-    saved = evolve(saved, store=_since(saved.store, saved.store.revision))
+    saved = evolve(saved, store=_with_history_after(saved.store, saved.store.revision))
     if memory is not None:
         server: Server = memory.state
         sent = min((watch.sent for watch in server.watches.values()), default=server.store.revision)
-        memory = evolve(memory, state=evolve(server, store=_since(server.store, sent)))
+        memory = evolve(memory, state=evolve(server, store=_with_history_after(server.store, sent)))
     return evolve(member, saved=saved, memory=memory)
 
 
-def _since(store: Store, revision: int) -> Store:
+def _with_history_after(store: Store, revision: int) -> Store:
     return evolve(store, history=type(store.history)(store.events_after(revision)))

@@ -13,19 +13,24 @@ from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast
-from wavetank.model.cluster.initial_state import start_plane
-from wavetank.model.cluster.replicated_etcd import WATCH, connect_all, etcd_moved, etcd_of
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, react, start_etcd
+from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.initial_state import initial_control_plane
+from wavetank.model.cluster.replicated_etcd import (
+    ETCD_WATCH_ID,
+    apply_etcd_transition,
+    connect_api_servers,
+    replicated_etcd_of,
+)
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState, apply_raft_transition, start_etcd
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
-from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig, RaftGroup
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG, RaftConfig, RaftGroup
 from wavetank.model.semantic_types import MemberId, Moment
 from wavetank.model.values import frozen
 
-Moved = Transition["FullWorld"]
+FullTransition = Transition["FullState"]
 
 
 @frozen
@@ -45,7 +50,7 @@ class FullConfig:
 
     kube: KubeConfig = KubeConfig()
     raft: RaftConfig = evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         terms=4,
         entries_max=8,
         faults=FrozenMap({"crash": 1, "cut": 1, "drop": 2, "duplicate": 1, "reorder": 1}),
@@ -58,7 +63,7 @@ class FullConfig:
 
 
 @frozen
-class FullWorld(ClusterQueries):
+class FullState(ClusterQueries):
     """The state of the control plane and of the replicated etcd beneath it.
 
     ``config``: the configuration of both. ``plane``: the control plane, which contains its etcd.
@@ -70,7 +75,7 @@ class FullWorld(ClusterQueries):
     @property
     def etcd(self) -> EtcdState:
         """The state of the underlying etcd."""
-        return etcd_of(self.plane)
+        return replicated_etcd_of(self.plane)
 
     def _short_repr(self) -> str:
         return f"<FullState of {self.plane!r}>"
@@ -109,40 +114,38 @@ class FullWorld(ClusterQueries):
         return self.plane.controller_leader(controller)
 
 
-def start_full(cast: Cast, config: FullConfig, begins: Moment = 0) -> FullWorld:
+def initial_full_state(
+    cast: ControllerRegistry, config: FullConfig, begins: Moment = 0
+) -> FullState:
     """Return the initial state: all processes run, and etcd has the objects but no leader yet.
 
     Every member stores the configured objects. ``begins`` is the initial clock time. Raises
     ``ValueError`` if the API server rejects an object.
     """
-    plane = start_plane(cast, config.kube, begins)
+    plane = initial_control_plane(cast, config.kube, begins)
     etcd_config = EtcdConfig(
         clients=0,
         requests=0,
         watches=0,
-        watch_ids=(WATCH,),
+        watch_ids=(ETCD_WATCH_ID,),
         stream_capacity=config.stream_capacity,
         raft=config.raft,
         servers=ServerConfig(works_behind=config.works_behind, slow_applies=config.slow_applies),
         operator=config.operator,
     )
-    return FullWorld(config, connect_all(plane, start_etcd(etcd_config, plane.store)))
+    return FullState(config, connect_api_servers(plane, start_etcd(etcd_config, plane.store)))
 
 
-def with_plane(world: FullWorld, moved: Transition[ControlPlane]) -> Moved:
+def lift_cluster_transition(state: FullState, moved: Transition[ControlPlane]) -> FullTransition:
     """Apply a control plane transition to the full state."""
-    return Transition(FullWorld(world.config, moved.world), moved.observed)
+    return Transition(FullState(state.config, moved.state), moved.observed)
 
 
-def with_etcd(world: FullWorld, moved: Transition[EtcdState]) -> Moved:
+def lift_etcd_transition(state: FullState, moved: Transition[EtcdState]) -> FullTransition:
     """Apply an etcd transition to the full state, delivering its responses to the API servers."""
-    return with_plane(world, etcd_moved(world.plane, moved))
+    return lift_cluster_transition(state, apply_etcd_transition(state.plane, moved))
 
 
-def with_group(world: FullWorld, moved: Transition[RaftGroup]) -> Moved:
+def lift_raft_transition(state: FullState, moved: Transition[RaftGroup]) -> FullTransition:
     """Apply a transition of etcd's Raft group to the full state."""
-    return with_etcd(world, react(world.etcd, moved))
-
-
-FullState = FullWorld
-"""The public name of ``FullWorld``."""
+    return lift_etcd_transition(state, apply_raft_transition(state.etcd, moved))

@@ -8,19 +8,19 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.assembled.kube import STOCK, kube_layer
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, kube_model
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.connections import connection_rules
-from wavetank.model.cluster.recovery import calm_round
-from wavetank.model.cluster.service_calls import call_rule, has_policies
-from wavetank.model.cluster.traffic import everybody_asks, traffic_rules
+from wavetank.model.cluster.recovery import recovery_round
+from wavetank.model.cluster.service_calls import has_policies_and_services, service_call_rule
+from wavetank.model.cluster.traffic import traffic_round_actions, traffic_rules
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Component, Model
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
-from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX, kube_proxy
 from wavetank.model.values import frozen
 
 
@@ -34,31 +34,40 @@ class NetworkConfig(KubeConfig):
     warm_up: int = 4
 
 
-NETWORK_STOCK: tuple[Controller, ...] = (*STOCK, CLUSTER_DNS, INGRESS_CONTROLLER)
+NETWORK_CONTROLLERS: tuple[Controller, ...] = (
+    *DEFAULT_CONTROLLERS,
+    CLUSTER_DNS,
+    INGRESS_CONTROLLER,
+)
 """The stock controllers, plus cluster DNS and the Ingress controller."""
 
 
-def _calm(plane: ControlPlane) -> tuple[Action, ...]:
+def _network_recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, after which every client sends a request to every target."""
-    return (*calm_round(plane), *everybody_asks(plane))
+    return (*recovery_round(plane), *traffic_round_actions(plane))
 
 
-def network_layer(
-    extra: Iterable[Controller] = (), stock: Iterable[Controller] = NETWORK_STOCK
+def network_model(
+    extra: Iterable[Controller] = (), stock: Iterable[Controller] = NETWORK_CONTROLLERS
 ) -> Model[ControlPlane]:
     """Build the ``network`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
     Raises ``ValueError`` if two controllers have the same name.
     """
-    layer = kube_layer(extra, stock, on_nodes={KUBE_PROXY: kube_proxy})
+    model = kube_model(extra, stock, on_nodes={KUBE_PROXY_PREFIX: kube_proxy})
     return evolve(
-        layer,
+        model,
         name="network",
         config=NetworkConfig,
-        rules=(*layer.rules, *traffic_rules(), *connection_rules(), call_rule(has_policies)),
-        components=(*layer.components, Component("network", lambda plane: plane)),
-        recovery=_calm,
+        rules=(
+            *model.rules,
+            *traffic_rules(),
+            *connection_rules(),
+            service_call_rule(has_policies_and_services),
+        ),
+        components=(*model.components, Component("network", lambda plane: plane)),
+        recovery=_network_recovery_round,
     )
 
 
-NETWORK: Model[ControlPlane] = network_layer()
+NETWORK: Model[ControlPlane] = network_model()

@@ -11,31 +11,31 @@ from collections.abc import Iterable
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.assembled.kube import kube_layer
-from wavetank.model.assembled.served import SERVED_STOCK
+from wavetank.model.assembled.kube import kube_model
+from wavetank.model.assembled.served import SERVED_CONTROLLERS
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import FinishContainer
-from wavetank.model.cluster.recovery import calm_round
-from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
+from wavetank.model.cluster.recovery import recovery_round
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Component, Model
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 
 
-def _calm_round(plane: ControlPlane) -> tuple[Action, ...]:
+def _operations_recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
     hanging = {
         FinishContainer(key_of(pod))
         for pod in plane.objects(Pod.kind)
-        if pod.metadata.annotations.get(EXIT_CODES) == HANGS
+        if pod.metadata.annotations.get(EXIT_CODES_ANNOTATION) == NEVER_EXITS
     }
-    actions = calm_round(plane)
+    actions = recovery_round(plane)
     return tuple(each for each in actions if each not in hanging) if hanging else actions
 
 
-def operations_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
+def operations_model(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
     """Build the ``operations`` model with the stock controllers and ``extra`` ones.
 
     The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
@@ -44,20 +44,22 @@ def operations_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
     ``ValueError`` if two controllers have the same name.
     """
     # Run the quota controller first: quotas are in force before the manifests are applied.
-    layer = kube_layer(extra, sorted(SERVED_STOCK, key=lambda each: each is not RESOURCE_QUOTA))
+    model = kube_model(
+        extra, sorted(SERVED_CONTROLLERS, key=lambda each: each is not RESOURCE_QUOTA_CONTROLLER)
+    )
 
-    @once
+    @memoize_last_call
     def start(config: KubeConfig) -> ControlPlane:
-        return layer.start(config)
+        return model.start(config)
 
     return evolve(
-        layer,
+        model,
         name="operations",
         start=start,
         shape=lambda plane: plane.clock,
-        recovery=_calm_round,
+        recovery=_operations_recovery_round,
         components=(Component("operations", lambda plane: plane),),
     )
 
 
-OPERATIONS: Model[ControlPlane] = operations_layer()
+OPERATIONS_MODEL: Model[ControlPlane] = operations_model()

@@ -9,11 +9,11 @@ and members crash with unsynced writes.
 from __future__ import annotations
 
 from wavetank.model.interface import Action, Component, Model
-from wavetank.model.raft.group.canonical_form import form_of
-from wavetank.model.raft.group.compound_actions import STORIES
+from wavetank.model.raft.group.canonical_form import group_canonical_form
+from wavetank.model.raft.group.compound_actions import COMPOUND_ACTIONS
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup, start_group
 from wavetank.model.raft.group.rules import (
-    RULES,
+    RAFT_RULES,
     Apply,
     Deliver,
     Heal,
@@ -23,13 +23,13 @@ from wavetank.model.raft.group.rules import (
     Sync,
     Tick,
 )
-from wavetank.model.raft.group.symmetry import of_members
+from wavetank.model.raft.group.symmetry import member_symmetry
 
-WRITES_A_ROUND = 4
+DISK_WRITES_PER_ROUND = 4
 """The number of writes that an asynchronous disk completes, one at a time, in a fair round."""
 
 
-def calm_raft(group: RaftGroup) -> tuple[Action, ...]:
+def raft_recovery_round(group: RaftGroup) -> tuple[Action, ...]:
     """Return one fair round: heal, restart, tick each clock once, then deliver all messages.
 
     Members sync before and after the deliveries, so that a round covers a request and its response.
@@ -38,7 +38,7 @@ def calm_raft(group: RaftGroup) -> tuple[Action, ...]:
     links = tuple((source, target) for source in ids for target in ids if source != target)
     arrivals = [Deliver(*link) for _ in range(group.network.capacity) for link in links]
     asynchronous = group.config.async_storage_writes
-    writes = WRITES_A_ROUND if asynchronous else 1
+    writes = DISK_WRITES_PER_ROUND if asynchronous else 1
     disk_steps = [step for i in ids for step in (*(Sync(i),) * writes, HearDisk(i))]
     return (
         Heal(),
@@ -56,10 +56,10 @@ RAFT: Model[RaftGroup] = Model(
     name="raft",
     config=RaftConfig,
     start=start_group,
-    rules=(*RULES, *STORIES),
+    rules=(*RAFT_RULES, *COMPOUND_ACTIONS),
     components=(Component("raft", lambda group: group),),
-    recovery=calm_raft,
-    shape=form_of,
+    recovery=raft_recovery_round,
+    shape=group_canonical_form,
     parts=("members.*", "network", "faults", "used"),
-    symmetries=(of_members(lambda group: group),),
+    symmetries=(member_symmetry(lambda group: group),),
 )

@@ -11,39 +11,51 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.complete_cluster import complete_admission
-from wavetank.model.apiserver.http import ON_BY_DEFAULT
-from wavetank.model.assembled.kube import STOCK, kube_layer
+from wavetank.model.apiserver.complete_cluster import complete_cluster_admission
+from wavetank.model.apiserver.http import DEFAULT_ADMISSION
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, kube_model
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.clients import OUTSIDE, client_rules
+from wavetank.model.cluster.clients import EXTERNAL_CLIENTS_CONTROLLER, client_rules
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import operator_rules
-from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS
-from wavetank.model.controllers.deployment import DEPLOYMENT_IN_FULL
-from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL, OTHER_COLLECTORS
-from wavetank.model.controllers.persistent_volume import BINDER
+from wavetank.model.controllers.core_endpoints import CORE_ENDPOINTS_CONTROLLER
+from wavetank.model.controllers.deployment import FULL_DEPLOYMENT_CONTROLLER
+from wavetank.model.controllers.garbage_collector import (
+    ALL_KINDS_GARBAGE_COLLECTOR,
+    OPTIONAL_GARBAGE_COLLECTORS,
+)
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.controllers.pod_gc import POD_GARBAGE_COLLECTOR
-from wavetank.model.controllers.replica_set import REPLICA_SET_IN_FULL, REPLICATION
-from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
-from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
-from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
+from wavetank.model.controllers.replica_set import FULL_REPLICA_SET_CONTROLLER, REPLICATION_MANAGER
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
+from wavetank.model.controllers.volume_protection import (
+    PV_PROTECTION_CONTROLLER,
+    PVC_PROTECTION_CONTROLLER,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Component, Model
-from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
+from wavetank.model.scheduler.scheduler import FULL_STATUS_SCHEDULER
 
-BEGINS = 1_767_225_600
+INITIAL_CLOCK_TIME = 1_767_225_600
 """The initial clock time of a served cluster: 2026-01-01T00:00:00Z."""
 
 
-_IN_FULL = {each.name: each for each in (DEPLOYMENT_IN_FULL, COLLECTOR_OF_ALL)}
+_FULL_STATUS_CONTROLLERS = {
+    each.name: each for each in (FULL_DEPLOYMENT_CONTROLLER, ALL_KINDS_GARBAGE_COLLECTOR)
+}
 
-SERVED_STOCK: tuple[Controller, ...] = (
-    *(_IN_FULL.get(each.name, each) for each in STOCK if each not in OTHER_COLLECTORS),
-    RESOURCE_QUOTA,
+SERVED_CONTROLLERS: tuple[Controller, ...] = (
+    *(
+        _FULL_STATUS_CONTROLLERS.get(each.name, each)
+        for each in DEFAULT_CONTROLLERS
+        if each not in OPTIONAL_GARBAGE_COLLECTORS
+    ),
+    RESOURCE_QUOTA_CONTROLLER,
     POD_GARBAGE_COLLECTOR,
-    BINDER,
-    CLAIM_PROTECTION,
-    VOLUME_PROTECTION,
+    PV_CONTROLLER,
+    PVC_PROTECTION_CONTROLLER,
+    PV_PROTECTION_CONTROLLER,
 )
 """The controllers of a served cluster.
 
@@ -52,13 +64,15 @@ all kinds and all deletion propagation policies.
 """
 
 
-_TELL_MORE = {each.name: each for each in (SCHEDULER_IN_FULL, REPLICA_SET_IN_FULL)}
+_CLIENT_FACING_VARIANTS = {
+    each.name: each for each in (FULL_STATUS_SCHEDULER, FULL_REPLICA_SET_CONTROLLER)
+}
 
-FOR_CLIENTS = (
-    *(_TELL_MORE.get(each.name, each) for each in SERVED_STOCK),
-    CORE_ENDPOINTS,
-    REPLICATION,
-    SERVICE_ACCOUNTS,
+CLIENT_FACING_CONTROLLERS = (
+    *(_CLIENT_FACING_VARIANTS.get(each.name, each) for each in SERVED_CONTROLLERS),
+    CORE_ENDPOINTS_CONTROLLER,
+    REPLICATION_MANAGER,
+    SERVICE_ACCOUNT_CONTROLLER,
 )
 """The served controllers, plus features that only external clients use.
 
@@ -70,24 +84,24 @@ def with_admission(plane: ControlPlane, admission: Admission) -> ControlPlane:
     """Return an initial state with its own admission configuration, if its cluster is complete."""
     if not plane.config.complete:
         return plane
-    return evolve(plane, admission=complete_admission(admission, plane.config))
+    return evolve(plane, admission=complete_cluster_admission(admission, plane.config))
 
 
-def served_layer(
+def served_model(
     extra: Iterable[Controller] = (),
-    stock: Iterable[Controller] = FOR_CLIENTS,
-    admission: Admission = ON_BY_DEFAULT,
+    stock: Iterable[Controller] = CLIENT_FACING_CONTROLLERS,
+    admission: Admission = DEFAULT_ADMISSION,
 ) -> Model[ControlPlane]:
     """Build the ``served`` model with ``stock`` controllers and ``extra`` ones, such as a user's.
 
     ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers
     have the same name.
     """
-    layer = kube_layer((*extra, OUTSIDE), stock, begins=BEGINS)
+    model = kube_model((*extra, EXTERNAL_CLIENTS_CONTROLLER), stock, begins=INITIAL_CLOCK_TIME)
     return evolve(
-        layer,
+        model,
         name="served",
-        start=lambda config: with_admission(layer.start(config), admission),
-        rules=(*layer.rules, *client_rules(admission), *operator_rules()),
-        components=(*layer.components, Component("served", lambda plane: plane)),
+        start=lambda config: with_admission(model.start(config), admission),
+        rules=(*model.rules, *client_rules(admission), *operator_rules()),
+        components=(*model.components, Component("served", lambda plane: plane)),
     )

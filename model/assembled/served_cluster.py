@@ -1,8 +1,8 @@
 """The configuration of a complete cluster: what any real one has, whatever its initial objects.
 
 ``wavetank serve``, the operator hunts and the conformance harness all build their cluster with
-:func:`complete_cluster`. Objects that only clients read are listed by :func:`bootstrap_objects`,
-so that a server can store them when they are first requested.
+:func:`complete_cluster_config`. Objects that only clients read are listed by
+:func:`bootstrap_objects`, so that a server can store them when they are first requested.
 """
 
 from __future__ import annotations
@@ -15,27 +15,27 @@ from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node
-from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
+from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.rbac import ClusterRole
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.api.storage import StorageClass
-from wavetank.model.api.untyped_fields import completed
-from wavetank.model.api.volume_binding import DEFAULT_CLASS
-from wavetank.model.apiserver.admission.pod_volumes import with_ephemeral_claims
+from wavetank.model.api.untyped_fields import with_missing_defaults
+from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION
+from wavetank.model.apiserver.admission.pod_volumes import mark_ephemeral_claims
 from wavetank.model.apiserver.admission.priority import SYSTEM_PRIORITIES
 from wavetank.model.apiserver.body_decoding import without_gated_fields
-from wavetank.model.apiserver.complete_cluster import gates_turned_off
-from wavetank.model.apiserver.range_allocator import address_at
-from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS as ONLY_FOR_CLIENTS
-from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.apiserver.complete_cluster import disabled_feature_gates
+from wavetank.model.apiserver.range_allocator import offset_to_ip
+from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS as HTTP_CLIENT_CONTROLLERS
+from wavetank.model.client.flags import PDB_CONDITIONS_FLAG
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.attach_detach import ATTACH_DETACH
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR
+from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
+from wavetank.model.controllers.endpoint_mirroring import SKIP_MIRROR_LABEL
 from wavetank.model.controllers.role_aggregation import with_aggregated_rules
-from wavetank.model.controllers.root_ca import root_ca_map
+from wavetank.model.controllers.root_ca import root_ca_config_map
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import SchedulerConfig
@@ -44,23 +44,27 @@ SYSTEM_NAMESPACES = ("default", "kube-node-lease", "kube-public", "kube-system")
 """The namespaces that every cluster has."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
-    ObjectMeta("wavetank", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    ObjectMeta("wavetank", "", annotations=FrozenMap({DEFAULT_CLASS_ANNOTATION: "true"})),
     "wavetank.dev/simulated",
 )
 
 
-COMPLETING_CONTROLLERS = (ATTACH_DETACH, CORDON_TAINT, *ONLY_FOR_CLIENTS)
+COMPLETE_CLUSTER_CONTROLLERS = (
+    ATTACH_DETACH_CONTROLLER,
+    CORDON_TAINT_CONTROLLER,
+    *HTTP_CLIENT_CONTROLLERS,
+)
 """The optional controllers that a complete cluster runs."""
 
-WATCH_WINDOW = 500
+WATCH_CACHE_CAPACITY = 500
 """Changes per kind that the API server keeps. A rollout may write hundreds between deliveries."""
 
-_PLATFORM = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
+_PLATFORM_LABELS = {"kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64"}
 _API_SERVER_ADDRESS = "192.0.2.1"
 """The address in the Endpoints of the ``kubernetes`` Service. It is reserved for documentation."""
 
 
-def complete_cluster(
+def complete_cluster_config(
     config: KubeConfig,
     feature_gates: Mapping[str, bool] = FrozenMap(),
     *,
@@ -76,18 +80,18 @@ def complete_cluster(
     if config.complete:
         return config
     config = with_namespaces(config)
-    off = gates_turned_off(feature_gates, config.release)
+    off = disabled_feature_gates(feature_gates, config.release)
     given = [without_gated_fields(each, off) for each in config.objects]
-    given = [with_ephemeral_claims(each) if isinstance(each, Pod) else each for each in given]
+    given = [mark_ephemeral_claims(each) if isinstance(each, Pod) else each for each in given]
     namespaces = [each for each in given if isinstance(each, Namespace)]
     present = {(each.kind, key_of(each)) for each in given}
     built_in = _built_in_objects(config, namespaces, storage_class=storage_class)
-    added = () if config.controllers else (each.name for each in COMPLETING_CONTROLLERS)
+    added = () if config.controllers else (each.name for each in COMPLETE_CLUSTER_CONTROLLERS)
     return evolve(
         config,
         complete=True,
         feature_gates=FrozenMap(feature_gates),
-        nodes=tuple(_as_registered(node, n) for n, node in enumerate(config.nodes)),
+        nodes=tuple(_as_registered_node(node, n) for n, node in enumerate(config.nodes)),
         objects=(
             *namespaces,
             *(each for each in built_in if (each.kind, key_of(each)) not in present),
@@ -95,8 +99,8 @@ def complete_cluster(
         ),
         extra_controllers=tuple(dict.fromkeys((*config.extra_controllers, *added))),
         schedulers=config.schedulers or (SchedulerConfig(),),
-        flags=config.flags.set(BUDGET_CONDITIONS, 1),
-        watch_window=max(config.watch_window, WATCH_WINDOW),
+        flags=config.flags.set(PDB_CONDITIONS_FLAG, 1),
+        watch_window=max(config.watch_window, WATCH_CACHE_CAPACITY),
         counts_devices=True,
     )
 
@@ -110,14 +114,18 @@ def with_namespaces(config: KubeConfig) -> KubeConfig:
     return evolve(config, objects=(*added, *config.objects))
 
 
-def _as_registered(node: Node, number: int) -> Node:
+def _as_registered_node(node: Node, number: int) -> Node:
     """Return the node with the labels and addresses that its kubelet would register."""
     name, status = node.metadata.name, node.status
-    labels = completed(node.metadata.labels, {**_PLATFORM, "kubernetes.io/hostname": name})
-    labels = completed(labels, {f"beta.{key}": labels[key] for key in _PLATFORM})
+    labels = with_missing_defaults(
+        node.metadata.labels, {**_PLATFORM_LABELS, "kubernetes.io/hostname": name}
+    )
+    labels = with_missing_defaults(labels, {f"beta.{key}": labels[key] for key in _PLATFORM_LABELS})
     address = f"172.18.{(number + 2) // 256}.{(number + 2) % 256}"
     addresses = [{"type": "InternalIP", "address": address}, {"type": "Hostname", "address": name}]
-    status = evolve(status, rest=completed(status.rest, {"addresses": freeze(addresses)}))
+    status = evolve(
+        status, rest=with_missing_defaults(status.rest, {"addresses": freeze(addresses)})
+    )
     return evolve(node, metadata=evolve(node.metadata, labels=labels), status=status)
 
 
@@ -126,10 +134,12 @@ def _built_in_objects(
 ) -> Iterator[KubeObject]:
     for namespace in namespaces:
         yield ServiceAccount(ObjectMeta("default", namespace.metadata.name))
-        yield root_ca_map(namespace.metadata.name, config.root_ca)
-    yield from (as_stored(decode_object(each)) for each in _kubernetes_service())
+        yield root_ca_config_map(namespace.metadata.name, config.root_ca)
+    yield from (prepare_for_storage(decode_object(each)) for each in _kubernetes_service())
     classes = (each for each in config.objects if isinstance(each, StorageClass))
-    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
+    has_default = any(
+        each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
+    )
     if storage_class and not has_default:
         yield DEFAULT_STORAGE_CLASS
 
@@ -141,7 +151,7 @@ def _kubernetes_service() -> Iterator[dict[str, Any]]:
         metadata = {"name": "kubernetes", "namespace": "default", "labels": labels}
         return {"apiVersion": api_version, "kind": kind, "metadata": metadata}
 
-    address, port = address_at(1, "IPv4"), {"name": "https", "port": 6443, "protocol": "TCP"}
+    address, port = offset_to_ip(1, "IPv4"), {"name": "https", "port": 6443, "protocol": "TCP"}
     yield named("v1", "Service", {"component": "apiserver", "provider": "kubernetes"}) | {
         "spec": {
             "clusterIP": address,
@@ -151,7 +161,7 @@ def _kubernetes_service() -> Iterator[dict[str, Any]]:
             "ports": [port | {"port": 443, "targetPort": 6443}],
         }
     }
-    yield named("v1", "Endpoints", {SKIP_MIRROR: "true"}) | {
+    yield named("v1", "Endpoints", {SKIP_MIRROR_LABEL: "true"}) | {
         "subsets": [{"addresses": [{"ip": _API_SERVER_ADDRESS}], "ports": [port]}]
     }
     yield named("discovery.k8s.io/v1", "EndpointSlice", {SERVICE_NAME_LABEL: "kubernetes"}) | {
@@ -171,9 +181,9 @@ def bootstrap_objects(kind: str) -> Iterator[dict[str, Any]]:
             head = {"apiVersion": "scheduling.k8s.io/v1", "kind": kind}
             yield head | {"metadata": {"name": name}, "value": value}
         return
-    from wavetank.model.apiserver.default_roles import default_objects  # slow to load
+    from wavetank.model.apiserver.default_roles import default_rbac_objects  # slow to load
 
-    for obj in default_objects():
+    for obj in default_rbac_objects():
         if obj.kind == kind:
             data = encode_object(
                 with_aggregated_rules(obj, ()) if kind == ClusterRole.kind else obj

@@ -8,30 +8,39 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.http import ON_BY_DEFAULT
-from wavetank.model.assembled.full import full_layer
-from wavetank.model.assembled.full_state import FullConfig, FullWorld
-from wavetank.model.assembled.served import BEGINS, FOR_CLIENTS, with_admission
+from wavetank.model.apiserver.http import DEFAULT_ADMISSION
+from wavetank.model.assembled.full import full_model
+from wavetank.model.assembled.full_state import FullConfig, FullState
+from wavetank.model.assembled.served import (
+    CLIENT_FACING_CONTROLLERS,
+    INITIAL_CLOCK_TIME,
+    with_admission,
+)
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.clients import OUTSIDE, client_rules
+from wavetank.model.cluster.clients import EXTERNAL_CLIENTS_CONTROLLER, client_rules
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Model
 
 
-def served_full_layer(
+def served_full_model(
     extra: Iterable[Controller] = (),
-    stock: Iterable[Controller] = FOR_CLIENTS,
-    admission: Admission = ON_BY_DEFAULT,
-) -> Model[FullWorld]:
+    stock: Iterable[Controller] = CLIENT_FACING_CONTROLLERS,
+    admission: Admission = DEFAULT_ADMISSION,
+) -> Model[FullState]:
     """Build the ``served-full`` model with the ``stock`` controllers and ``extra`` ones.
 
     ``admission``: the admission control for client writes. Raises ``ValueError`` if two controllers
     have the same name.
     """
-    layer = full_layer((*extra, OUTSIDE), stock, more=client_rules(admission), begins=BEGINS)
+    model = full_model(
+        (*extra, EXTERNAL_CLIENTS_CONTROLLER),
+        stock,
+        more=client_rules(admission),
+        begins=INITIAL_CLOCK_TIME,
+    )
 
-    def start(config: FullConfig) -> FullWorld:
-        world = layer.start(config)
-        return evolve(world, plane=with_admission(world.plane, admission))
+    def start(config: FullConfig) -> FullState:
+        state = model.start(config)
+        return evolve(state, plane=with_admission(state.plane, admission))
 
-    return evolve(layer, name="served-full", start=start)
+    return evolve(model, name="served-full", start=start)

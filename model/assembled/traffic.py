@@ -9,32 +9,32 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.assembled.kube import kube_layer
-from wavetank.model.assembled.served import SERVED_STOCK
+from wavetank.model.assembled.kube import kube_model
+from wavetank.model.assembled.served import SERVED_CONTROLLERS
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.recovery import happenings
-from wavetank.model.cluster.service_calls import call_rule
-from wavetank.model.cluster.traffic import Ask, asked_for, traffic_rules
-from wavetank.model.controllers.endpoint_slices import ENDPOINTS
+from wavetank.model.cluster.recovery import spontaneous_container_actions
+from wavetank.model.cluster.service_calls import service_call_rule
+from wavetank.model.cluster.traffic import Ask, service_addresses, traffic_rules
+from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Component, Model
 from wavetank.model.services.cluster_dns import CLUSTER_DNS
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
-from wavetank.model.services.proxy import KUBE_PROXY, kube_proxy
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX, kube_proxy
 
-LATE = (KUBE_PROXY, CLUSTER_DNS.name)
+LAGGING_PROCESS_PREFIXES = (KUBE_PROXY_PREFIX, CLUSTER_DNS.name)
 """The name prefixes of the processes that are the last to see endpoint changes."""
 
 
-PODS_ASKED = 4
+REQUESTS_PER_TARGET = 4
 """Requests per target in each batch: enough to reach every pod in a cluster this small."""
 
 
-def _asks(plane: ControlPlane) -> tuple[Action, ...]:
+def _service_request_actions(plane: ControlPlane) -> tuple[Action, ...]:
     """Return requests to every Service (not to single pods), sent from two nodes.
 
     Two nodes are used because each sees endpoint changes independently.
@@ -42,43 +42,50 @@ def _asks(plane: ControlPlane) -> tuple[Action, ...]:
     return tuple(
         Ask(node, to, nth)
         for node in plane.nodes[:2]
-        for to in asked_for(plane)
+        for to in service_addresses(plane)
         if to.count(".") == 1
-        for nth in range(PODS_ASKED)
+        for nth in range(REQUESTS_PER_TARGET)
     )
 
 
-def _calm(plane: ControlPlane) -> tuple[Action, ...]:
+def _traffic_recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return a ten-second round that runs the control plane to completion.
 
     Requests are sent both before and after the nodes see the resulting endpoint changes.
     """
-    quick = tuple(CatchUp(name) for name in plane.names if not name.startswith(LATE))
-    late = tuple(CatchUp(name) for name in plane.names if name.startswith(LATE))
-    late = (CatchUp(ENDPOINTS.name), *late)  # also remove newly terminating endpoints
-    requests, containers = _asks(plane), happenings(plane)
+    quick = tuple(
+        CatchUp(name) for name in plane.names if not name.startswith(LAGGING_PROCESS_PREFIXES)
+    )
+    late = tuple(CatchUp(name) for name in plane.names if name.startswith(LAGGING_PROCESS_PREFIXES))
+    late = (
+        CatchUp(ENDPOINT_SLICE_CONTROLLER.name),
+        *late,
+    )  # also remove newly terminating endpoints
+    requests, containers = _service_request_actions(plane), spontaneous_container_actions(plane)
     work = (*quick, *containers, *quick, *containers)
     return (PassTime(10), *work, *requests, *late, *requests)
 
 
-def traffic_layer(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
+def traffic_model(extra: Iterable[Controller] = ()) -> Model[ControlPlane]:
     """Build the ``traffic`` model with the controllers of a served cluster and ``extra`` ones.
 
     The initial state is the result of ``config.warm_up`` fair rounds, computed once for all trials.
     Raises ``ValueError`` if two controllers have the same name.
     """
-    layer = kube_layer(
-        extra, (*SERVED_STOCK, CLUSTER_DNS, INGRESS_CONTROLLER), on_nodes={KUBE_PROXY: kube_proxy}
+    model = kube_model(
+        extra,
+        (*SERVED_CONTROLLERS, CLUSTER_DNS, INGRESS_CONTROLLER),
+        on_nodes={KUBE_PROXY_PREFIX: kube_proxy},
     )
     return evolve(
-        layer,
+        model,
         name="traffic",
-        start=once(layer.start),
-        rules=(*layer.rules, *traffic_rules(), call_rule()),
+        start=memoize_last_call(model.start),
+        rules=(*model.rules, *traffic_rules(), service_call_rule()),
         shape=lambda plane: plane.clock,
         components=(Component("traffic", lambda plane: plane),),
-        recovery=_calm,
+        recovery=_traffic_recovery_round,
     )
 
 
-TRAFFIC: Model[ControlPlane] = traffic_layer()
+TRAFFIC_MODEL: Model[ControlPlane] = traffic_model()

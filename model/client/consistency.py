@@ -19,49 +19,51 @@ from wavetank.model.apiserver.requests import (
     Response,
     Update,
     UpdateStatus,
-    target_of,
+    request_target,
 )
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Revision
 
-Versions = FrozenMap[str, Revision]
+VersionsByKind = FrozenMap[str, Revision]
 """The last resourceVersion written, by kind."""
 
-Written = FrozenMap[Hashable, Versions]
+TrackedWrites = FrozenMap[Hashable, VersionsByKind]
 """The writes to wait for, by work queue key."""
 
-NOTHING_WRITTEN: Written = FrozenMap()
+NO_TRACKED_WRITES: TrackedWrites = FrozenMap()
 
 
-OF_MAKERS = (Create, UpdateStatus)
+POD_CREATOR_WRITES = (Create, UpdateStatus)
 """The request types that pod-creating controllers wait for."""
 
 ALL_WRITES = (Create, Update, UpdateStatus, Delete)
 """All request types that write a single object."""
 
 
-def with_answer(
-    written: Written,
+def record_write(
+    written: TrackedWrites,
     key: Hashable,
     kinds: Sequence[str],
     request: Request,
     response: Response,
     whole: bool = False,
-) -> Written:
+) -> TrackedWrites:
     """Record a successful write (``WroteAt``), unless the process has no informer for its kind.
 
     With ``whole``, record all writes, not only those that pod-creating controllers wait for.
     """
-    if not response.ok or not isinstance(request, ALL_WRITES if whole else OF_MAKERS):
+    if not response.ok or not isinstance(request, ALL_WRITES if whole else POD_CREATOR_WRITES):
         return written
-    kind, _ = target_of(request)
+    kind, _ = request_target(request)
     if kind not in kinds:
         return written
     versions = written.get(key, FrozenMap())
     return written.set(key, versions.set(kind, response.resource_version))
 
 
-def not_shown(written: Written, key: Hashable, kinds: Sequence[str], synced: Sequence[int]) -> str:
+def describe_unobserved_write(
+    written: TrackedWrites, key: Hashable, kinds: Sequence[str], synced: Sequence[int]
+) -> str:
     """Describe a write that the informers do not show yet (``EnsureReady``), or return "".
 
     ``synced`` holds the resourceVersion that the informer of each of ``kinds`` has reached.

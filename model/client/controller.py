@@ -27,7 +27,7 @@ from typing import Any, TypeAlias
 from attrs import Factory, field
 
 from wavetank.model.api.custom_resources import CustomKind
-from wavetank.model.api.kinds import owners_kind
+from wavetank.model.api.kinds import owner_reference_kind
 from wavetank.model.api.meta import KubeObject, controller_of
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
@@ -63,19 +63,19 @@ def key_of_event(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
     return (event.key,)
 
 
-def _remembers_nothing(memory: Any, event: WatchEvent) -> Any:
+def _leave_memory_unchanged(memory: Any, event: WatchEvent) -> Any:
     return memory
 
 
-def _kinds(controller: Any) -> tuple[str, ...]:
+def _watched_kinds(controller: Any) -> tuple[str, ...]:
     return tuple(stream.partition("@")[0] for stream in controller.watches)
 
 
-KindOfObjects: TypeAlias = type[Any] | CustomKind | str
+KindLike: TypeAlias = type[Any] | CustomKind | str
 """A kind, given as its class (``Pod``), as a custom kind or by name."""
 
 
-def name_of(kind: KindOfObjects) -> str:
+def kind_name_of(kind: KindLike) -> str:
     """Return the kind's name, as in the ``kind`` attribute of its objects."""
     name: str = kind if isinstance(kind, str) else kind.kind
     return name
@@ -112,7 +112,7 @@ class Controller:
     keys: Callable[[View, WatchEvent], tuple[Hashable, ...]] = field(default=key_of_event, eq=False)
     start: Hashable = None
     first_keys: tuple[Hashable, ...] = ()
-    observe: Callable[[Any, WatchEvent], Any] = field(default=_remembers_nothing, eq=False)
+    observe: Callable[[Any, WatchEvent], Any] = field(default=_leave_memory_unchanged, eq=False)
     workers: int = 1
     node: NodeName = ""
     reads_its_writes: bool = False
@@ -128,24 +128,24 @@ class Controller:
     )
     configured: Callable[[Any], Hashable] | None = field(default=None, eq=False)
     kinds: tuple[str, ...] = field(
-        init=False, repr=False, eq=False, default=Factory(_kinds, takes_self=True)
+        init=False, repr=False, eq=False, default=Factory(_watched_kinds, takes_self=True)
     )
 
 
-def owner_key(kind: str, event: WatchEvent) -> tuple[str, ...]:
+def owner_keys_for_event(kind: str, event: WatchEvent) -> tuple[str, ...]:
     """Return the keys of the object's current and previous controller owners of ``kind``."""
     keys = []
     for obj in (event.obj, event.old):
-        key = None if obj is None else key_of_owner(kind, obj)
+        key = None if obj is None else controller_owner_key(kind, obj)
         if key is not None:
             keys.append(key)
     return tuple(dict.fromkeys(keys))
 
 
-def key_of_owner(kind: str, obj: KubeObject) -> str | None:
+def controller_owner_key(kind: str, obj: KubeObject) -> str | None:
     """Return the key of the controller owner of ``obj`` if it is of ``kind``, otherwise None."""
     owner = controller_of(obj)
-    if owner is None or not kind.startswith(owner.kind) or owners_kind(owner) != kind:
+    if owner is None or not kind.startswith(owner.kind) or owner_reference_kind(owner) != kind:
         return None
     namespace = obj.metadata.namespace
     return f"{namespace}/{owner.name}" if namespace else owner.name
@@ -153,12 +153,12 @@ def key_of_owner(kind: str, obj: KubeObject) -> str | None:
 
 def controller(
     name: str,
-    for_kind: KindOfObjects,
+    for_kind: KindLike,
     reconcile: Callable[[View, Any], Reconciling],
     *,
-    owns: tuple[KindOfObjects, ...] = (),
-    watches: tuple[KindOfObjects, ...] = (),
-    depends_on: tuple[KindOfObjects, ...] = (),
+    owns: tuple[KindLike, ...] = (),
+    watches: tuple[KindLike, ...] = (),
+    depends_on: tuple[KindLike, ...] = (),
 ) -> Controller:
     """Build a controller from one generator function, ``reconcile(view, key)``.
 
@@ -167,11 +167,11 @@ def controller(
     further kinds that it reads but that trigger no reconcile. A change to a kind in ``depends_on``
     triggers a reconcile of all its objects.
 
-    Raises :class:`wavetank.model.program.NoProgram`, with file and line, if ``reconcile`` is not a
-    valid program.
+    Raises :class:`wavetank.model.program.NoProgram`, with file and line, if ``reconcile``
+    is not a valid program.
     """
-    reconciled, owned = name_of(for_kind), tuple(map(name_of, owns))
-    needed = tuple(map(name_of, depends_on))
+    reconciled, owned = kind_name_of(for_kind), tuple(map(kind_name_of, owns))
+    needed = tuple(map(kind_name_of, depends_on))
 
     def keys(view: View, event: WatchEvent) -> tuple[Hashable, ...]:
         if event.kind == reconciled:
@@ -179,9 +179,9 @@ def controller(
         cached = view.cache(reconciled).objects
         if event.kind in needed:
             return tuple(cached)
-        owners = owner_key(reconciled, event) if event.kind in owned else ()
+        owners = owner_keys_for_event(reconciled, event) if event.kind in owned else ()
         # The key of a cluster-scoped owner does not include its dependent's namespace.
         return tuple(name if (name := key.rpartition("/")[2]) in cached else key for key in owners)
 
-    kinds = tuple(dict.fromkeys((reconciled, *owned, *needed, *map(name_of, watches))))
+    kinds = tuple(dict.fromkeys((reconciled, *owned, *needed, *map(kind_name_of, watches))))
     return Controller(ProcessName(name), kinds, program(reconcile), keys, reconciles=reconciled)

@@ -13,7 +13,7 @@ from typing import Any, TypeAlias
 from attrs import field
 
 from wavetank.model.apiserver.requests import Request, Response
-from wavetank.model.client.election_state import Candidacy
+from wavetank.model.client.election_state import ElectionState
 from wavetank.model.digest import digest
 from wavetank.model.interface import Observation
 from wavetank.model.machines.commands import MachineCommand
@@ -39,15 +39,15 @@ class Look:
 
 
 @frozen
-class Elapsed:
+class ReadMonotonicClock:
     """A read of the monotonic clock: seconds since the simulation began, without clock jumps."""
 
 
 @frozen
-class Stand:
+class SetElectionState:
     """A write that sets the process's leader election state to ``candidacy``."""
 
-    candidacy: Candidacy
+    candidacy: ElectionState
 
 
 @frozen
@@ -66,14 +66,23 @@ class Enqueue:
 
 
 @frozen
-class Tell:
+class EmitObservation:
     """A request to emit ``observation``, an externally visible event."""
 
     observation: Observation
 
 
-Ask: TypeAlias = (
-    Request | Recall | Remember | Look | Elapsed | Stand | Spawn | Enqueue | Tell | MachineCommand
+Effect: TypeAlias = (
+    Request
+    | Recall
+    | Remember
+    | Look
+    | ReadMonotonicClock
+    | SetElectionState
+    | Spawn
+    | Enqueue
+    | EmitObservation
+    | MachineCommand
 )
 """Everything that a program can yield: to the API server, its own process or its machine."""
 
@@ -96,7 +105,7 @@ class Reconciled:
     is_muted: bool = field(default=False, repr=False, kw_only=True, metadata={"digest": False})
 
 
-Reconciling: TypeAlias = Program[Ask, Any, Reconciled | None]
+Reconciling: TypeAlias = Program[Effect, Any, Reconciled | None]
 """The return type of ``reconcile(view, key)``.
 
 A reconcile may return None; its key is then requeued if its last response was an error.
@@ -108,17 +117,17 @@ def try_again(note: str = "") -> Reconciled:
     return Reconciled(requeue_after=0, note=note, is_rate_limited=True)
 
 
-def again_after(answer: Response) -> Reconciled:
+def requeue_after_error(answer: Response) -> Reconciled:
     """Return the result of a reconcile that failed with this error response."""
     return try_again(f"{answer.reason}: {answer.message}")
 
 
-def has_failed(answer: Response) -> bool:
+def is_error_except_not_found(answer: Response) -> bool:
     """Return whether the response is an error other than 404 NotFound."""
     return not answer.ok and answer.code != 404
 
 
-def is_value(memory: Any) -> bool:
+def is_deeply_immutable(memory: Any) -> bool:
     """Return whether the memory is a deeply immutable value."""
     try:
         hash(memory)
@@ -128,7 +137,7 @@ def is_value(memory: Any) -> bool:
     return True
 
 
-def is_result(result: Any) -> bool:
+def is_valid_reconcile_result(result: Any) -> bool:
     """Return whether a program's return value is a well-formed :class:`Reconciled`."""
     if not isinstance(result, Reconciled) or not isinstance(result.note, str):
         return False

@@ -24,17 +24,17 @@ RENEW_DEADLINE = 10
 RETRY_PERIOD = 2
 """Seconds between attempts. (Real candidates add jitter and wait up to 2.2 times as long.)"""
 
-ELECTION = "leader election"
+LEADER_ELECTION_KEY = "leader election"
 """The key under which the election programs run, outside the work queue."""
 
-LEADER_LEASES = "kube-system"
+LEADER_LEASE_NAMESPACE = "kube-system"
 """The namespace of the leader election Leases."""
 
-NOBODY = LeaseSpec(lease_duration_seconds=None)
+EMPTY_LEASE_RECORD = LeaseSpec(lease_duration_seconds=None)
 
 
 @frozen
-class Candidacy:
+class ElectionState:
     """The leader election state of one process.
 
     - ``component``: the component whose leader is elected, and the name of the Lease.
@@ -49,7 +49,7 @@ class Candidacy:
     component: ProcessName
     name: ProcessName
     life: int = 1
-    record: LeaseSpec = NOBODY
+    record: LeaseSpec = EMPTY_LEASE_RECORD
     resource_version: Revision = 0
     observed: Moment = 0
     again: Moment = 0
@@ -72,24 +72,24 @@ class Candidacy:
         return self.observed - self.tried
 
 
-def started_again(candidacy: Candidacy) -> Candidacy:
+def reset_after_restart(candidacy: ElectionState) -> ElectionState:
     """Return the election state after a restart: nothing observed, and a new identity.
 
     The process therefore does not resume a Lease that it held before the restart.
     """
-    return Candidacy(candidacy.component, candidacy.name, candidacy.life + 1)
+    return ElectionState(candidacy.component, candidacy.name, candidacy.life + 1)
 
 
-def having_seen(
-    candidacy: Candidacy, record: LeaseSpec, resource_version: int, now: int
-) -> Candidacy:
+def with_observed_record(
+    candidacy: ElectionState, record: LeaseSpec, resource_version: int, now: int
+) -> ElectionState:
     """Record a read of the Lease. Only a changed record resets the observation time."""
     if record == candidacy.record:
         return evolve(candidacy, resource_version=resource_version)
     return evolve(candidacy, record=record, resource_version=resource_version, observed=now)
 
 
-def may_take(candidacy: Candidacy, silent_for: int) -> bool:
+def can_acquire_lease(candidacy: ElectionState, silent_for: int) -> bool:
     """Return whether the Lease, as last observed, is unheld, held by this process or expired.
 
     ``silent_for`` is the number of seconds since the Lease was last seen to change.
@@ -100,7 +100,7 @@ def may_take(candidacy: Candidacy, silent_for: int) -> bool:
     return silent_for >= (record.lease_duration_seconds or 0)
 
 
-def claimed(candidacy: Candidacy, wall_clock: int) -> LeaseSpec:
+def acquire_or_renew_record(candidacy: ElectionState, wall_clock: int) -> LeaseSpec:
     """Return the Lease record to write: a renewal if the process holds it, else an acquisition.
 
     Two renewals within one second still differ, as real ones do through their microseconds.
@@ -118,7 +118,7 @@ def claimed(candidacy: Candidacy, wall_clock: int) -> LeaseSpec:
     )
 
 
-def released(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
+def lease_release_record(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
     """Return the record that releases the Lease (``ReleaseOnCancel``): no holder, 1 s duration."""
     return evolve(
         record,
@@ -129,9 +129,9 @@ def released(record: LeaseSpec, wall_clock: int) -> LeaseSpec:
     )
 
 
-def having_written(
-    candidacy: Candidacy, record: LeaseSpec, resource_version: int, tried: int, now: int
-) -> Candidacy:
+def with_written_record(
+    candidacy: ElectionState, record: LeaseSpec, resource_version: int, tried: int, now: int
+) -> ElectionState:
     """Record a successful write of the Lease, which makes the process the leader.
 
     A process that was already the leader waits :data:`RETRY_PERIOD` before its next round of

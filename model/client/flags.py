@@ -10,31 +10,31 @@ from typing import Any
 
 from wavetank.model.frozen_map import FrozenMap
 
-FULL_STATUS = "full-workload-status"
+FULL_STATUS_FLAG = "full-workload-status"
 """A flag of the model only. With 1, Deployments and ReplicaSets also get the conditions and
 annotations that only clients read, as they always do in the ``served`` model. Claims get their
 default class and the annotation ``bind-completed``, which a real scheduler needs.
 """
 
-BUDGET_CONDITIONS = "budget-conditions"
+PDB_CONDITIONS_FLAG = "budget-conditions"
 """A flag of the model only. With 1, PodDisruptionBudgets get the condition DisruptionAllowed."""
 
-CRON_JOB_LOOKUP = "cronjob-finds-existing-job"
+CRON_JOB_LOOKUP_FLAG = "cronjob-finds-existing-job"
 """A flag of the model only. With 1, the CronJob controller has the fix of 1.37 for anomaly T22."""
 
-NO_TAINT_RETRY = "cordon-taint-skips-retry"
+NO_TAINT_RETRY_FLAG = "cordon-taint-skips-retry"
 """A flag of the model only. With 1, a failed update of the cordon taint is dropped (H20)."""
 
-COUNTED_DELETIONS = "daemonset-counts-deletions"
+COUNTED_DELETIONS_FLAG = "daemonset-counts-deletions"
 """A flag of the model only. With 1, any terminating pod meets a DaemonSet's expectation (D22)."""
 
-FLAGS: FrozenMap[str, int] = FrozenMap(
+FLAG_DEFAULTS: FrozenMap[str, int] = FrozenMap(
     {
-        BUDGET_CONDITIONS: 0,
-        CRON_JOB_LOOKUP: 0,
-        FULL_STATUS: 0,
-        NO_TAINT_RETRY: 0,
-        COUNTED_DELETIONS: 0,
+        PDB_CONDITIONS_FLAG: 0,
+        CRON_JOB_LOOKUP_FLAG: 0,
+        FULL_STATUS_FLAG: 0,
+        NO_TAINT_RETRY_FLAG: 0,
+        COUNTED_DELETIONS_FLAG: 0,
         "large-cluster-size-threshold": 50,
         "max-endpoints-per-slice": 100,
         "node-monitor-grace-period": 50,
@@ -43,16 +43,16 @@ FLAGS: FrozenMap[str, int] = FrozenMap(
 )
 """The default value of each flag. Periods are in seconds."""
 
-MODEL_FLAGS = frozenset(name for name, default in FLAGS.items() if not default)
+MODEL_ONLY_FLAGS = frozenset(name for name, default in FLAG_DEFAULTS.items() if not default)
 """The switches of the model only, which are off by default. A real program would reject them."""
 
 
-def are_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
+def validate_flags(config: Any, attribute: Any, flags: FrozenMap[str, int]) -> None:
     """Validate a field of flags. Raises ``ValueError`` for an unknown or non-positive flag."""
     for name, value in flags.items():
-        if name not in FLAGS:
+        if name not in FLAG_DEFAULTS:
             raise ValueError(
-                f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAGS)}"
+                f"{attribute.name}: unknown flag {name!r}; choose from: {', '.join(FLAG_DEFAULTS)}"
             )
         if value < 1:
             raise ValueError(f"{attribute.name}: {name} must be at least 1, found {value}")

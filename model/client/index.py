@@ -15,7 +15,7 @@ from attrs import field
 
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import ObjectKey
 from wavetank.model.values import frozen
@@ -23,26 +23,27 @@ from wavetank.model.values import frozen
 Index = FrozenMap[str, tuple[str, ...]]
 """A map from an indexed value to the sorted keys of the objects that have it."""
 
-ORPHANS = ""
+ORPHAN_INDEX_KEY = ""
 """The owner UID under which objects of adoptable kinds without a controller are indexed."""
 
-_TAKEN_IN = frozenset({"Pod", "ReplicaSet", "ControllerRevision"})
+_ADOPTABLE_KINDS = frozenset({"Pod", "ReplicaSet", "ControllerRevision"})
 
-_GOES_WITH = "PersistentVolumeClaim"
+_KIND_INDEXED_BY_SOLE_OWNER = "PersistentVolumeClaim"
 """The kind that is indexed under its single owner even if that owner is not its controller."""
 
-_SELECTS = "PodDisruptionBudget"
+_KIND_INDEXED_BY_SELECTOR = "PodDisruptionBudget"
 """The kind that is indexed by its selector."""
 
-_DERIVED: Any = {"digest": False}
+_EXCLUDE_FROM_DIGEST: Any = {"digest": False}
 
 
 @frozen(eq=False)
-class Cache(Mapping[str, Cached]):
+class InformerCache(Mapping[str, CachedObject]):
     """An informer's cached objects of one kind, by key. They may be stale.
 
     - ``objects``: all the objects.
-    - ``owners``: the index by controller UID; :data:`ORPHANS` for objects without a controller.
+    - ``owners``: the index by controller UID; :data:`ORPHAN_INDEX_KEY` for objects without a
+      controller.
     - ``nodes``: the index by node name; "" for unbound pods.
     - ``others``: the index by the UIDs of owners other than the controller.
     - ``labels``: the index by label (``default/app=web``), for the requested labels only.
@@ -50,20 +51,20 @@ class Cache(Mapping[str, Cached]):
       ``default/`` if it requires none.
     """
 
-    objects: FrozenMap[ObjectKey, Cached] = FrozenMap()
-    owners: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
-    nodes: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
-    others: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
-    labels: Index | None = field(default=None, repr=False, metadata=_DERIVED)
-    selectors: Index = field(default=FrozenMap(), repr=False, metadata=_DERIVED)
+    objects: FrozenMap[ObjectKey, CachedObject] = FrozenMap()
+    owners: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    nodes: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    others: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    labels: Index | None = field(default=None, repr=False, metadata=_EXCLUDE_FROM_DIGEST)
+    selectors: Index = field(default=FrozenMap(), repr=False, metadata=_EXCLUDE_FROM_DIGEST)
 
     @classmethod
-    def of(cls, objects: FrozenMap[ObjectKey, Cached]) -> Cache:
+    def of(cls, objects: FrozenMap[ObjectKey, CachedObject]) -> InformerCache:
         """Build a cache and its indexes from these objects."""
         found: tuple[dict[str, list[str]], ...] = ({}, {}, {}, {})
         for key, cached in objects.items():
-            manager, node, others = _places(cached)
-            places = (manager,), (node,), others, (_required_label(cached),)
+            manager, node, others = _index_values(cached)
+            places = (manager,), (node,), others, (_selector_index_value(cached),)
             for index, values in zip(found, places, strict=True):
                 for value in values:
                     if value is not None:
@@ -73,29 +74,37 @@ class Cache(Mapping[str, Cached]):
         )
         return cls(objects, owners, nodes, other_owners, None, selectors)
 
-    def of_node(self, node: str) -> Cache:
+    def of_node(self, node: str) -> InformerCache:
         """Return a cache of only the pods bound to this node."""
-        return Cache.of(FrozenMap({key: self.objects[key] for key in self.nodes.get(node, ())}))
+        return InformerCache.of(
+            FrozenMap({key: self.objects[key] for key in self.nodes.get(node, ())})
+        )
 
-    def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> Cache:
+    def indexed_for(self, selectors: Iterable[tuple[str, LabelSelector | None]]) -> InformerCache:
         """Return the cache with a label index for these (namespace, selector) pairs."""
         found: dict[str, list[str]] = {
             label: []
             for namespace, selector in selectors
-            for label in _labels(namespace, selector.match_labels if selector else {})
+            for label in _label_index_values(namespace, selector.match_labels if selector else {})
         }
         for key, cached in self.objects.items() if found else ():
-            for label in _labels_of(cached):
+            for label in _object_label_index_values(cached):
                 if label in found:
                     found[label].append(key)
         labels = FrozenMap({label: tuple(keys) for label, keys in found.items()})
-        return Cache(self.objects, self.owners, self.nodes, self.others, labels, self.selectors)
+        return InformerCache(
+            self.objects, self.owners, self.nodes, self.others, labels, self.selectors
+        )
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Any]:
         """Return the objects in the namespace that match the selector, sorted by key."""
         among, index = self.in_namespace(namespace), self.labels
         if index is not None and selector is not None:
-            known = [index[e] for e in _labels(namespace, selector.match_labels) if e in index]
+            known = [
+                index[e]
+                for e in _label_index_values(namespace, selector.match_labels)
+                if e in index
+            ]
             known.sort(key=len)
             among = self._found(known[0]) if known else among
         return [obj for obj in among if matches(selector, obj.metadata.labels)]
@@ -105,47 +114,51 @@ class Cache(Mapping[str, Cached]):
         index, objects = self.selectors, self.objects
         return [
             key
-            for label in ((f"{namespace}/", *_labels(namespace, labels)) if index else ())
+            for label in (
+                (f"{namespace}/", *_label_index_values(namespace, labels)) if index else ()
+            )
             for key in index.get(label, ())
             if matches(objects[key].obj.spec.selector, labels)
         ]
 
-    def set(self, key: str, cached: Cached) -> Cache:
+    def set(self, key: str, cached: CachedObject) -> InformerCache:
         """Return the cache with the object added or replaced."""
         old = self.objects.get(key)
         return self._with(self.objects.set(key, cached), key, old, cached)
 
-    def discard(self, key: str) -> Cache:
+    def discard(self, key: str) -> InformerCache:
         """Return the cache without this key, or ``self`` if the key is absent."""
         old = self.objects.get(key)
         return self if old is None else self._with(self.objects.discard(key), key, old, None)
 
     def _with(
         self,
-        objects: FrozenMap[ObjectKey, Cached],
+        objects: FrozenMap[ObjectKey, CachedObject],
         key: str,
-        old: Cached | None,
-        new: Cached | None,
-    ) -> Cache:
+        old: CachedObject | None,
+        new: CachedObject | None,
+    ) -> InformerCache:
         owners, nodes, others, selectors = self.owners, self.nodes, self.others, self.selectors
-        if not _has_same_places(old, new):
-            old_values, new_values = _places(old), _places(new)
-            owners = _moved(owners, key, old_values[0], new_values[0])
-            nodes = _moved(nodes, key, old_values[1], new_values[1])
-            selectors = _moved(selectors, key, _required_label(old), _required_label(new))
+        if not _has_same_index_values(old, new):
+            old_values, new_values = _index_values(old), _index_values(new)
+            owners = _move_index_key(owners, key, old_values[0], new_values[0])
+            nodes = _move_index_key(nodes, key, old_values[1], new_values[1])
+            selectors = _move_index_key(
+                selectors, key, _selector_index_value(old), _selector_index_value(new)
+            )
             if old_values[2] != new_values[2]:
                 for uid in old_values[2]:
-                    others = _moved(others, key, uid, None)
+                    others = _move_index_key(others, key, uid, None)
                 for uid in new_values[2]:
-                    others = _moved(others, key, None, uid)
-        labels = self.labels and _relabelled(self.labels, key, old, new)
-        return Cache(objects, owners, nodes, others, labels, selectors)
+                    others = _move_index_key(others, key, None, uid)
+        labels = self.labels and _update_label_index(self.labels, key, old, new)
+        return InformerCache(objects, owners, nodes, others, labels, selectors)
 
     def managed_by(self, uid: str) -> Iterator[Any]:
         """Iterate over the objects whose controller has this UID, in key order."""
         return self._found(self.owners.get(uid, ()))
 
-    def owned_by(self, uid: str) -> Iterator[Cached]:
+    def owned_by(self, uid: str) -> Iterator[CachedObject]:
         """Iterate over the objects with an owner reference to this UID, controller or not."""
         objects = self.objects
         managed = self.owners.get(uid, ())
@@ -164,17 +177,17 @@ class Cache(Mapping[str, Cached]):
         objects = self.objects
         return (objects[key].obj for key in keys)
 
-    def __getitem__(self, key: str) -> Cached:
+    def __getitem__(self, key: str) -> CachedObject:
         return self.objects[key]
 
     def __iter__(self) -> Iterator[str]:
         return iter(self.objects)
 
-    def items(self) -> ItemsView[str, Cached]:
+    def items(self) -> ItemsView[str, CachedObject]:
         """Return the (key, cached object) pairs, in key order."""
         return self.objects.items()
 
-    def values(self) -> ValuesView[Cached]:
+    def values(self) -> ValuesView[CachedObject]:
         """Return the cached objects, in key order."""
         return self.objects.values()
 
@@ -189,7 +202,7 @@ class Cache(Mapping[str, Cached]):
         return len(self.objects)
 
     def __eq__(self, other: object) -> bool:
-        if isinstance(other, Cache):
+        if isinstance(other, InformerCache):
             return self.objects == other.objects
         return NotImplemented
 
@@ -197,7 +210,7 @@ class Cache(Mapping[str, Cached]):
         return hash(self.objects)
 
 
-def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, ...]]:
+def _index_values(cached: CachedObject | None) -> tuple[str | None, str | None, tuple[str, ...]]:
     """Return an object's index values: (owner UID, node name, UIDs of its other owners).
 
     The first two are None if they do not apply. An unbound pod has the node name "".
@@ -210,9 +223,9 @@ def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, .
     manager: str | None = None
     if owner is not None:
         manager = owner.uid
-    elif obj.kind in _TAKEN_IN:
-        manager = ORPHANS
-    elif obj.kind == _GOES_WITH and obj.metadata.owner_references:
+    elif obj.kind in _ADOPTABLE_KINDS:
+        manager = ORPHAN_INDEX_KEY
+    elif obj.kind == _KIND_INDEXED_BY_SOLE_OWNER and obj.metadata.owner_references:
         manager = obj.metadata.owner_references[0].uid
     named, others = obj.metadata.owner_references, ()
     if len(named) > 1 or (named and owner is None):
@@ -220,18 +233,25 @@ def _places(cached: Cached | None) -> tuple[str | None, str | None, tuple[str, .
     return manager, getattr(spec, "node_name", None), others
 
 
-def _required_label(cached: Cached | None) -> str | None:
+def _selector_index_value(cached: CachedObject | None) -> str | None:
     """Return a PodDisruptionBudget's value in the selector index, or None for other objects.
 
     It is the last required label, which by convention is ``app.kubernetes.io/name``.
     """
-    if cached is None or cached.obj.kind != _SELECTS or cached.obj.spec.selector is None:
+    if (
+        cached is None
+        or cached.obj.kind != _KIND_INDEXED_BY_SELECTOR
+        or cached.obj.spec.selector is None
+    ):
         return None
     namespace = cached.obj.metadata.namespace
-    return max(_labels(namespace, cached.obj.spec.selector.match_labels), default=f"{namespace}/")
+    return max(
+        _label_index_values(namespace, cached.obj.spec.selector.match_labels),
+        default=f"{namespace}/",
+    )
 
 
-def _has_same_places(old: Cached | None, new: Cached | None) -> bool:
+def _has_same_index_values(old: CachedObject | None, new: CachedObject | None) -> bool:
     """Return whether an update certainly leaves the object's index values unchanged."""
     if old is None or new is None:
         return False
@@ -240,41 +260,48 @@ def _has_same_places(old: Cached | None, new: Cached | None) -> bool:
         return False
     was, now = getattr(one, "spec", None), getattr(other, "spec", None)
     return was is now or (
-        one.kind != _SELECTS and getattr(was, "node_name", None) == getattr(now, "node_name", None)
+        one.kind != _KIND_INDEXED_BY_SELECTOR
+        and getattr(was, "node_name", None) == getattr(now, "node_name", None)
     )
 
 
-def _labels(namespace: str, labels: Mapping[str, str]) -> list[str]:
+def _label_index_values(namespace: str, labels: Mapping[str, str]) -> list[str]:
     return [f"{namespace}/{key}={value}" for key, value in labels.items()]
 
 
-def _labels_of(cached: Cached | None) -> list[str]:
-    return _labels(cached.obj.metadata.namespace, cached.obj.metadata.labels) if cached else []
+def _object_label_index_values(cached: CachedObject | None) -> list[str]:
+    return (
+        _label_index_values(cached.obj.metadata.namespace, cached.obj.metadata.labels)
+        if cached
+        else []
+    )
 
 
-def _relabelled(index: Index, key: str, old: Cached | None, new: Cached | None) -> Index:
+def _update_label_index(
+    index: Index, key: str, old: CachedObject | None, new: CachedObject | None
+) -> Index:
     """Update the label index for a changed object. A label with no objects left stays indexed."""
-    old_labels, new_labels = _labels_of(old), _labels_of(new)
+    old_labels, new_labels = _object_label_index_values(old), _object_label_index_values(new)
     for label in new_labels:
         if label not in old_labels and label in index:
-            index = _moved(index, key, None, label)
+            index = _move_index_key(index, key, None, label)
     for label in old_labels:
         if label not in new_labels and label in index:
-            index = index.set(label, _without(index[label], key))
+            index = index.set(label, _without_key(index[label], key))
     return index
 
 
-def _without(keys: tuple[str, ...], key: str) -> tuple[str, ...]:
+def _without_key(keys: tuple[str, ...], key: str) -> tuple[str, ...]:
     at = bisect_left(keys, key)
     return keys[:at] + keys[at + 1 :]
 
 
-def _moved(index: Index, key: str, old: str | None, new: str | None) -> Index:
+def _move_index_key(index: Index, key: str, old: str | None, new: str | None) -> Index:
     """Return the index with the key moved from its old value to its new one."""
     if old == new:
         return index
     if old is not None:
-        remaining = _without(index[old], key)
+        remaining = _without_key(index[old], key)
         index = index.set(old, remaining) if remaining else index.discard(old)
     if new is not None:
         keys = index.get(new, ())

@@ -1,8 +1,8 @@
 """Leader election programs: acquire, renew and release the Lease.
 
-Models ``tryAcquireOrRenew``, ``renew`` and ``release`` (client-go tools/leaderelection). Each write
-carries the resourceVersion that it is based on, so one of two concurrent attempts is rejected. Time
-may pass between any two requests, so the clock is read after each response.
+Models ``tryAcquireOrRenew``, ``renew`` and ``release_lease`` (client-go tools/leaderelection). Each
+write carries the resourceVersion that it is based on, so one of two concurrent attempts is
+rejected. Time may pass between any two requests, so the clock is read after each response.
 """
 
 from __future__ import annotations
@@ -12,17 +12,24 @@ from typing import Any
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Create, Get, Response, Update
-from wavetank.model.client.effects import Ask, Elapsed, Look, Reconciled, Reconciling, Stand
+from wavetank.model.client.effects import (
+    Effect,
+    Look,
+    ReadMonotonicClock,
+    Reconciled,
+    Reconciling,
+    SetElectionState,
+)
 from wavetank.model.client.election_state import (
-    LEADER_LEASES,
-    NOBODY,
+    EMPTY_LEASE_RECORD,
+    LEADER_LEASE_NAMESPACE,
     RETRY_PERIOD,
-    Candidacy,
-    claimed,
-    having_seen,
-    having_written,
-    may_take,
-    released,
+    ElectionState,
+    acquire_or_renew_record,
+    can_acquire_lease,
+    lease_release_record,
+    with_observed_record,
+    with_written_record,
 )
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
@@ -30,72 +37,80 @@ from wavetank.model.program import Program, program
 
 
 @program
-def campaign(candidacy: Candidacy) -> Reconciling:
+def campaign(candidacy: ElectionState) -> Reconciling:
     """Make one election attempt. A new leader renews immediately, as its renew loop starts."""
     was_leader = candidacy.leads
     candidacy = yield from try_acquire_or_renew(candidacy)
     if candidacy.leads and not was_leader:
-        yield Stand(candidacy)
+        yield SetElectionState(candidacy)
         candidacy = yield from try_acquire_or_renew(candidacy)
-    now: int = yield Elapsed()
-    yield Stand(evolve(candidacy, again=now + RETRY_PERIOD))
+    now: int = yield ReadMonotonicClock()
+    yield SetElectionState(evolve(candidacy, again=now + RETRY_PERIOD))
     if candidacy.leads:
         return Reconciled(note="holds the Lease")
     holder = candidacy.record.holder_identity
     return Reconciled(note=f"the Lease is held by {holder}" if holder else "no leader is known")
 
 
-def try_acquire_or_renew(candidacy: Candidacy) -> Program[Ask, Any, Candidacy]:
+def try_acquire_or_renew(candidacy: ElectionState) -> Program[Effect, Any, ElectionState]:
     """Try once to acquire or renew the Lease; return the new election state.
 
     A failed attempt does not extend the process's leadership.
     """
-    tried: int = yield Elapsed()
+    tried: int = yield ReadMonotonicClock()
     view: View = yield Look()
     if candidacy.record.holder_identity == candidacy.identity:  # fast path: probably unchanged
-        renewed: Response = yield change(candidacy, claimed(candidacy, view.now))
+        renewed: Response = yield lease_update_request(
+            candidacy, acquire_or_renew_record(candidacy, view.now)
+        )
         if renewed.ok:
-            return (yield from _succeeded(candidacy, renewed, tried))
-    found: Response = yield Get(Lease.kind, f"{LEADER_LEASES}/{candidacy.component}")
+            return (yield from _record_lease_write(candidacy, renewed, tried))
+    found: Response = yield Get(Lease.kind, f"{LEADER_LEASE_NAMESPACE}/{candidacy.component}")
     if found.ok:
-        now: int = yield Elapsed()
-        candidacy = having_seen(candidacy, found.obj.spec, found.resource_version, now)
-        if not may_take(candidacy, (yield from silence(candidacy))):
+        now: int = yield ReadMonotonicClock()
+        candidacy = with_observed_record(candidacy, found.obj.spec, found.resource_version, now)
+        if not can_acquire_lease(candidacy, (yield from seconds_since_lease_change(candidacy))):
             return candidacy
-        written: Response = yield change(candidacy, claimed(candidacy, view.now))
+        written: Response = yield lease_update_request(
+            candidacy, acquire_or_renew_record(candidacy, view.now)
+        )
     elif found.code == 404:
-        candidacy = evolve(candidacy, record=NOBODY, resource_version=0)
-        written = yield Create(lease_of(candidacy, claimed(candidacy, view.now)))
+        candidacy = evolve(candidacy, record=EMPTY_LEASE_RECORD, resource_version=0)
+        written = yield Create(build_lease(candidacy, acquire_or_renew_record(candidacy, view.now)))
     else:
         return candidacy
-    return (yield from _succeeded(candidacy, written, tried)) if written.ok else candidacy
+    return (yield from _record_lease_write(candidacy, written, tried)) if written.ok else candidacy
 
 
-def silence(candidacy: Candidacy) -> Program[Ask, Any, int]:
+def seconds_since_lease_change(candidacy: ElectionState) -> Program[Effect, Any, int]:
     """Return the number of seconds since the process last saw the Lease change."""
-    now: int = yield Elapsed()
+    now: int = yield ReadMonotonicClock()
     return now - candidacy.observed
 
 
-def _succeeded(candidacy: Candidacy, written: Response, tried: int) -> Program[Ask, Any, Candidacy]:
-    now: int = yield Elapsed()
+def _record_lease_write(
+    candidacy: ElectionState, written: Response, tried: int
+) -> Program[Effect, Any, ElectionState]:
+    now: int = yield ReadMonotonicClock()
     version = written.resource_version
-    return having_written(candidacy, written.obj.spec, version, tried, now)
+    return with_written_record(candidacy, written.obj.spec, version, tried, now)
 
 
-def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
+def lease_update_request(candidacy: ElectionState, record: LeaseSpec) -> Update:
     """Return an update of the Lease that fails if it has been written since it was last read."""
-    return Update(lease_of(candidacy, record), candidacy.resource_version)
+    return Update(build_lease(candidacy, record), candidacy.resource_version)
 
 
-def lease_of(candidacy: Candidacy, record: LeaseSpec) -> Lease:
+def build_lease(candidacy: ElectionState, record: LeaseSpec) -> Lease:
     """Return the component's Lease with this record."""
-    return Lease(ObjectMeta(name=candidacy.component, namespace=LEADER_LEASES), record)
+    return Lease(ObjectMeta(name=candidacy.component, namespace=LEADER_LEASE_NAMESPACE), record)
 
 
 @program
-def release(candidacy: Candidacy) -> Reconciling:
+def release_lease(candidacy: ElectionState) -> Reconciling:
     """Release the Lease by clearing its holder; the last request of a leader that shuts down."""
     view: View = yield Look()
-    response: Response = yield change(candidacy, released(candidacy.record, view.now))
+    response: Response = yield lease_update_request(
+        candidacy, lease_release_record(candidacy.record, view.now)
+    )
     return Reconciled(note="released the Lease" if response.ok else "did not release the Lease")

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.election_state import started_again
+from wavetank.model.client.election_state import reset_after_restart
 from wavetank.model.client.process import Process, enqueue
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
 
-def notice(
+def run_event_handlers(
     controller: Controller, process: Process, view: View, events: Iterable[WatchEvent]
 ) -> Process:
     """Run the event handlers: update the memory for each event and enqueue the affected keys."""
@@ -29,7 +29,7 @@ def notice(
     return evolve(process, memory=memory, queue=queue)
 
 
-def due(process: Process, now: int) -> Process:
+def enqueue_due_keys(process: Process, now: int) -> Process:
     """Enqueue the delayed keys that are due on the process's clock, unless they are muted."""
     later = process.later
     if not later or later[0][0] > now:
@@ -40,12 +40,12 @@ def due(process: Process, now: int) -> Process:
     return evolve(process, queue=queue, later=later[len(keys) :], muted=muted)
 
 
-def crashed(controller: Controller, process: Process) -> Process:
+def reset_after_crash(controller: Controller, process: Process) -> Process:
     """Return the process after a crash, which loses its queue, running programs and memory."""
-    candidacy = process.candidacy and started_again(process.candidacy)
+    candidacy = process.candidacy and reset_after_restart(process.candidacy)
     return Process(process.name, controller.start, up=False, skew=process.skew, candidacy=candidacy)
 
 
-def started(controller: Controller, process: Process) -> Process:
+def restart_process(controller: Controller, process: Process) -> Process:
     """Return the process restarted, with the controller's initial keys enqueued."""
     return evolve(process, up=True, queue=enqueue(process.queue, controller.first_keys))

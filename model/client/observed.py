@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.apiserver.requests import Request, Response, describe
+from wavetank.model.apiserver.requests import Request, Response, describe_request
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.view import View
 from wavetank.model.interface import Observation
@@ -74,7 +74,7 @@ class Asked(Observation):
     memory: Any = field(eq=False, repr=False)
 
     def sentence(self) -> str:
-        return f"{self.process} requests: {describe(self.request)}"
+        return f"{self.process} requests: {describe_request(self.request)}"
 
 
 @frozen
@@ -87,7 +87,7 @@ class Answered(Observation):
 
     def sentence(self) -> str:
         outcome = "OK" if self.response.ok else f"{self.response.code} {self.response.reason}"
-        return f"{self.process} receives {outcome} for: {describe(self.request)}"
+        return f"{self.process} receives {outcome} for: {describe_request(self.request)}"
 
 
 @frozen

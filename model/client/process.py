@@ -1,10 +1,11 @@
 """Controller workers: take a key from the work queue and run its reconcile program.
 
 Models a controller's workers on client-go's work queue. A process is a value, and each function
-here is one of its steps; it sees only the inputs in :class:`Around`. Local operations (reading
-memory or caches) complete immediately. An API request suspends the program: the caller takes it
-from :attr:`Running.request`, passes it to an API server (``sent``) and delivers the response
-(:func:`hear`). A finished program's result determines when its key is requeued.
+here is one of its steps; it sees only the inputs in :class:`ProcessEnvironment`. Local operations
+(reading memory or caches) complete immediately. An API request suspends the program: the caller
+takes it from :attr:`Running.request`, passes it to an API server (``sent``) and delivers the
+response (:func:`resume_with_response`). A finished program's result determines when its key is
+requeued.
 """
 
 from __future__ import annotations
@@ -22,75 +23,87 @@ from wavetank.model.apiserver.requests import (
     UpdateStatus,
 )
 from wavetank.model.client.consistency import (
-    NOTHING_WRITTEN,
-    Written,
-    not_shown,
-    with_answer,
+    NO_TRACKED_WRITES,
+    TrackedWrites,
+    describe_unobserved_write,
+    record_write,
 )
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.effects import (
-    Elapsed,
+    EmitObservation,
     Enqueue,
     Look,
+    ReadMonotonicClock,
     Recall,
     Reconciled,
     Remember,
+    SetElectionState,
     Spawn,
-    Stand,
-    Tell,
-    is_result,
-    is_value,
+    is_deeply_immutable,
+    is_valid_reconcile_result,
     try_again,
 )
-from wavetank.model.client.election_state import ELECTION, Candidacy
+from wavetank.model.client.election_state import LEADER_ELECTION_KEY, ElectionState
 from wavetank.model.client.observed import Answered, Asked, OfElection, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
-from wavetank.model.machines.commands import Inspect, MachineCommand, perform
+from wavetank.model.machines.commands import InspectMachine, MachineCommand, execute_command
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import (
-    ANSWERED_AT_ONCE,
-    Finished,
+    IMMEDIATE_REQUEST_TYPES,
+    FinishedProgram,
     NoProgram,
-    Waiting,
-    begin,
-    place_of,
-    place_of_start,
-    resume,
+    SuspendedProgram,
+    definition_location,
+    resume_program,
+    start_program,
+    suspension_location,
 )
 from wavetank.model.semantic_types import Moment, ProcessName, Revision
 from wavetank.model.values import frozen
 
-ASKED_MOST = 10_000
+MAX_LOCAL_EFFECTS = 10_000
 """Maximum number of consecutive local operations before a program counts as non-terminating."""
 
-SKIPPED_FOR = 1
+STALE_CACHE_RETRY_SECONDS = 1
 """Seconds until a key is retried if the caches do not show its writes yet.
 
 The real backoff starts at milliseconds. An event that shows the writes requeues the key at once.
 """
 
-REQUESTS = frozenset(get_args(Request))
+API_REQUEST_TYPES = frozenset(get_args(Request))
 """All API request types."""
 
-ANSWERED_AT_ONCE.update((Elapsed, Enqueue, Inspect, Look, Recall, Remember, Spawn, Stand, Tell))
+IMMEDIATE_REQUEST_TYPES.update(
+    (
+        ReadMonotonicClock,
+        Enqueue,
+        InspectMachine,
+        Look,
+        Recall,
+        Remember,
+        Spawn,
+        SetElectionState,
+        EmitObservation,
+    )
+)
 
 _MACHINE_COMMANDS = frozenset(get_args(MachineCommand))
 
-_ABOUT_AN_OBJECT = (Create, Update, UpdateStatus)
+_REQUESTS_WITH_OBJECT = (Create, Update, UpdateStatus)
 
-_OURS = "wavetank.model."
+_BUILTIN_MODULE_PREFIX = "wavetank.model."
 """Module prefix of the built-in programs, which are type-checked to store only frozen memory."""
 
-_DONE = Reconciled()
+_EMPTY_RESULT = Reconciled()
 
-Step = Waiting[Any, Any, Reconciled | None] | Finished[Reconciled | None]
+ProgramStep = SuspendedProgram[Any, Any, Reconciled | None] | FinishedProgram[Reconciled | None]
 
 
 @frozen
-class Running:
+class RunningProgram:
     """A program that is waiting for an API response.
 
     - ``key``: the work queue key that it runs for.
@@ -101,7 +114,7 @@ class Running:
     """
 
     key: Hashable
-    waiting: Waiting[Any, Any, Reconciled | None]
+    waiting: SuspendedProgram[Any, Any, Reconciled | None]
     beside: bool = False
     sent: bool = False
     answer: Response | None = None
@@ -140,9 +153,9 @@ class Process:
     skew: int = 0
     queue: tuple[Hashable, ...] = ()
     later: tuple[tuple[Moment, Hashable], ...] = ()
-    running: FrozenMap[int, Running] = FrozenMap()
-    written: Written = NOTHING_WRITTEN
-    candidacy: Candidacy | None = None
+    running: FrozenMap[int, RunningProgram] = FrozenMap()
+    written: TrackedWrites = NO_TRACKED_WRITES
+    candidacy: ElectionState | None = None
     muted: frozenset[Hashable] = field(default=frozenset(), metadata={"digest": False})
 
     def works_on(self, key: Hashable) -> bool:
@@ -155,7 +168,7 @@ class Process:
 
 
 @frozen
-class Around:
+class ProcessEnvironment:
     """The environment of a process during one step.
 
     - ``view``: its informer caches.
@@ -171,7 +184,7 @@ class Around:
 
 
 @frozen
-class Stepped:
+class ProcessStepResult:
     """The result of a step: the new ``process`` and ``machine``, and what was ``observed``."""
 
     process: Process
@@ -179,7 +192,7 @@ class Stepped:
     observed: tuple[Observation, ...]
 
 
-def free_keys(process: Process) -> tuple[Hashable, ...]:
+def idle_queued_keys(process: Process) -> tuple[Hashable, ...]:
     """Return the queued keys that no worker is reconciling, oldest first."""
     if not process.running:
         return process.queue
@@ -203,7 +216,7 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     busy = sum(not each.beside for each in process.running.values())
     if busy >= controller.workers:
         return "all workers are waiting for API responses"
-    free = free_keys(process)
+    free = idle_queued_keys(process)
     if name:
         return (
             None
@@ -213,12 +226,14 @@ def why_not_reconcile(controller: Controller, process: Process, name: str = "") 
     return None if free else "that key is already being reconciled"
 
 
-def reconcile(controller: Controller, process: Process, around: Around, name: str = "") -> Stepped:
+def reconcile_queued_key(
+    controller: Controller, process: Process, around: ProcessEnvironment, name: str = ""
+) -> ProcessStepResult:
     """Dequeue the named key and run its reconcile until it sends a request or finishes.
 
     An empty name means the oldest key that is not being reconciled.
     """
-    free = free_keys(process)
+    free = idle_queued_keys(process)
     key = free[0]
     if name and str(key) != name:
         key = next(key for key in free if str(key) == name)
@@ -228,48 +243,52 @@ def reconcile(controller: Controller, process: Process, around: Around, name: st
     queue = process.queue[:place] + process.queue[place + 1 :]
     process = evolve(process, queue=queue)
     if around.synced is not None and key in process.written:
-        missing = not_shown(process.written, key, around.view.kinds, around.synced)
+        missing = describe_unobserved_write(process.written, key, around.view.kinds, around.synced)
         if missing:
-            late = Reconciled(SKIPPED_FOR, f"skipped because {missing}")
-            process, ran = _finish(process, key, late, around.view.now)
-            return Stepped(process, around.machine, (ran,))
+            late = Reconciled(STALE_CACHE_RETRY_SECONDS, f"skipped because {missing}")
+            process, ran = _finish_program(process, key, late, around.view.now)
+            return ProcessStepResult(process, around.machine, (ran,))
         process = evolve(process, written=process.written.discard(key))
     began = ReconcileBegan(process.name, key, around.view, process.memory)
-    return spawn(process, around, key, controller.reconcile, (around.view, key), (began,))
+    return spawn_program(process, around, key, controller.reconcile, (around.view, key), (began,))
 
 
-def spawn(
+def spawn_program(
     process: Process,
-    around: Around,
+    around: ProcessEnvironment,
     key: Hashable,
     function: Any,
     arguments: tuple[Any, ...],
     observed: tuple[Observation, ...] = (),
     *,
     beside: bool = False,
-) -> Stepped:
+) -> ProcessStepResult:
     """Start a program in the process, on behalf of this key."""
     name = f"{function.__module__}:{function.__qualname__}"
-    return _run(process, around, key, name, begin(function, *arguments), observed, beside=beside)
+    return _run_program(
+        process, around, key, name, start_program(function, *arguments), observed, beside=beside
+    )
 
 
-def changed(process: Process, number: int, **changes: Any) -> Process:
+def with_program_fields(process: Process, number: int, **changes: Any) -> Process:
     """Return the process with fields of one running program changed, such as ``sent``."""
     running = evolve(process.running[number], **changes)
     return evolve(process, running=process.running.set(number, running))
 
 
-def hear(process: Process, around: Around, number: int, response: Response) -> Stepped:
+def resume_with_response(
+    process: Process, around: ProcessEnvironment, number: int, response: Response
+) -> ProcessStepResult:
     """Deliver a response to a program and run it until its next request or its end."""
     running = process.running[number]
-    step: Step = resume(running.waiting, response)
+    step: ProgramStep = resume_program(running.waiting, response)
     seen = (Answered(process.name, running.waiting.asked, response),)
     written = process.written
     if around.synced is not None:
         kinds, asked = around.view.kinds, running.waiting.asked
-        written = with_answer(written, running.key, kinds, asked, response, around.tracks)
+        written = record_write(written, running.key, kinds, asked, response, around.tracks)
     process = evolve(process, running=process.running.discard(number), written=written)
-    return _run(
+    return _run_program(
         process,
         around,
         running.key,
@@ -283,65 +302,72 @@ def hear(process: Process, around: Around, number: int, response: Response) -> S
     )
 
 
-def _run(
+def _run_program(
     process: Process,
-    around: Around,
+    around: ProcessEnvironment,
     key: Hashable,
     name: str,
-    step: Step,
+    step: ProgramStep,
     observed: Iterable[Observation],
     *,
     beside: bool,
     number: int | None = None,
     nth: int | None = None,
     response: Response | None = None,
-) -> Stepped:
+) -> ProcessStepResult:
     """Run a program until it sends a request or finishes, then start the programs it spawned."""
     events = list(observed)
     machine, view = around.machine, around.view
     spawned: list[Spawn] = []
     count = 0
-    while isinstance(step, Waiting):
+    while isinstance(step, SuspendedProgram):
         ask = step.asked
-        if type(ask) in REQUESTS:
-            if isinstance(ask, _ABOUT_AN_OBJECT) and not hasattr(ask.obj, "metadata"):
+        if type(ask) in API_REQUEST_TYPES:
+            if isinstance(ask, _REQUESTS_WITH_OBJECT) and not hasattr(ask.obj, "metadata"):
                 raise NoProgram(
-                    f"{place_of(step)}: yields {ask!r:.80}, whose argument is not an API object; "
+                    f"{suspension_location(step)}: yields "
+                    f"{ask!r:.80}, whose argument is not an API object; "
                     "write, for example, Create(ConfigMap(ObjectMeta(name=...)))"
                 )
-            looked = _looked_at(step, view)
+            looked = _view_of_program(step, view)
             first = number is None
             events.append(Asked(process.name, key, ask, first, looked, process.memory))
-            which = _free_nth(process, key) if nth is None else nth
-            process = _waits(process, number, Running(key, step, beside, nth=which))
+            which = _next_program_ordinal(process, key) if nth is None else nth
+            process = _add_waiting_program(
+                process, number, RunningProgram(key, step, beside, nth=which)
+            )
             break
         reply: Any = None
         match ask:
             case _ if type(ask) in _MACHINE_COMMANDS:
                 if machine is None:
                     raise NoProgram(
-                        f"{place_of(step)}: yields a machine command, but {process.name} does not "
+                        f"{suspension_location(step)}: yields a "
+                        f"machine command, but {process.name} does not "
                         "run on a node"
                     )
-                machine, happened = perform(machine, ask)
+                machine, happened = execute_command(machine, ask)
                 events.extend(happened)
-                reply = machine if isinstance(ask, Inspect) else None
+                reply = machine if isinstance(ask, InspectMachine) else None
             case Recall():
                 reply = process.memory
             case Remember(memory):
-                if not step.program.startswith(_OURS) and not is_value(memory):
+                if not step.program.startswith(_BUILTIN_MODULE_PREFIX) and not is_deeply_immutable(
+                    memory
+                ):
                     raise NoProgram(
-                        f"{place_of(step)}: cannot store {memory!r:.60} with Remember; use an "
+                        f"{suspension_location(step)}: cannot "
+                        f"store {memory!r:.60} with Remember; use an "
                         "immutable value such as a tuple or a FrozenMap"
                     )
                 process = evolve(process, memory=memory)
             case Look():
                 reply = view
-            case Elapsed():
+            case ReadMonotonicClock():
                 reply = view.now - process.skew
-            case Stand(candidacy):
+            case SetElectionState(candidacy):
                 process = evolve(process, candidacy=candidacy)
-            case Tell(observation):
+            case EmitObservation(observation):
                 events.append(observation)
             case Enqueue(keys):
                 process = evolve(process, queue=enqueue(process.queue, keys))
@@ -349,35 +375,38 @@ def _run(
                 spawned.append(ask)
             case _:
                 raise NoProgram(
-                    f"{place_of(step)}: yields {ask!r}, which is not a request; a reconcile must "
+                    f"{suspension_location(step)}: yields {ask!r}, "
+                    f"which is not a request; a reconcile must "
                     "yield Create(...), Update(...), Delete(...) or Get(...)"
                 )
         count += 1
-        if count > ASKED_MOST:
+        if count > MAX_LOCAL_EFFECTS:
             raise NoProgram(
-                f"{place_of(step)}: yields more than {ASKED_MOST:,} times without an API request; "
+                f"{suspension_location(step)}: yields more than "
+                f"{MAX_LOCAL_EFFECTS:,} times without an API request; "
                 "check for an infinite loop"
             )
-        step = resume(step, reply)
+        step = resume_program(step, reply)
     else:
         result = step.result
         if result is None and response is not None and not response.ok:
             result = try_again(f"{response.reason}: {response.message}")
-        elif result is not None and not is_result(result):
+        elif result is not None and not is_valid_reconcile_result(result):
             raise NoProgram(
-                f"{place_of_start(name)}: {name.partition(':')[2]} returns {result!r}; expected "
+                f"{definition_location(name)}: "
+                f"{name.partition(':')[2]} returns {result!r}; expected "
                 "None or a Reconciled whose requeue_after is an int (seconds) and whose note is "
                 "a str"
             )
-        process, ran = _finish(process, key, result, view.now)
+        process, ran = _finish_program(process, key, result, view.now)
         events.append(ran)
-    stepped = Stepped(
-        process, machine, tuple(map(OfElection, events) if key == ELECTION else events)
+    stepped = ProcessStepResult(
+        process, machine, tuple(map(OfElection, events) if key == LEADER_ELECTION_KEY else events)
     )
     for each in spawned:
-        stepped = spawn(
+        stepped = spawn_program(
             stepped.process,
-            Around(view, stepped.machine),
+            ProcessEnvironment(view, stepped.machine),
             key,
             each.program,
             each.arguments,
@@ -387,7 +416,7 @@ def _run(
     return stepped
 
 
-def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:
+def _view_of_program(step: SuspendedProgram[Any, Any, Any], view: View) -> View:
     """Return the view that the program was started with, or else the current one."""
     for argument in step.arguments[:1]:
         if isinstance(argument, View):
@@ -395,7 +424,7 @@ def _looked_at(step: Waiting[Any, Any, Any], view: View) -> View:
     return view
 
 
-def _free_nth(process: Process, key: Hashable) -> int:
+def _next_program_ordinal(process: Process, key: Hashable) -> int:
     """Return the lowest number not used by a running program for this key."""
     if not process.running:
         return 1
@@ -403,7 +432,7 @@ def _free_nth(process: Process, key: Hashable) -> int:
     return next(n for n in range(1, len(taken) + 2) if n not in taken)
 
 
-def _waits(process: Process, number: int | None, running: Running) -> Process:
+def _add_waiting_program(process: Process, number: int | None, running: RunningProgram) -> Process:
     """Add a waiting program to the process, under its existing number or the lowest free one."""
     if number is None:
         number = 0
@@ -412,11 +441,11 @@ def _waits(process: Process, number: int | None, running: Running) -> Process:
     return evolve(process, running=process.running.set(number, running))
 
 
-def _finish(
+def _finish_program(
     process: Process, key: Hashable, result: Reconciled | None, now: int
 ) -> tuple[Process, ReconcileRan]:
     """Finish a program and requeue its key as its result specifies."""
-    result = result or _DONE
+    result = result or _EMPTY_RESULT
     again = result.requeue_after
     requeue = None if result.is_muted else again
     ran = ReconcileRan(process.name, key, result.note, requeue, result.is_rate_limited)
@@ -427,11 +456,11 @@ def _finish(
     if again <= 0:
         return evolve(process, queue=enqueue(process.queue, (key,))), ran
     rest = (each for each in process.later if each[1] != key)
-    later = sorted((*rest, (now + again, key)), key=_when)
+    later = sorted((*rest, (now + again, key)), key=_timer_sort_key)
     return evolve(process, later=tuple(later)), ran
 
 
-def _when(due: tuple[int, Hashable]) -> tuple[int, str]:
+def _timer_sort_key(due: tuple[int, Hashable]) -> tuple[int, str]:
     return due[0], str(due[1])
 
 

@@ -17,17 +17,17 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.api.queries import Queries, qualified_key
 from wavetank.model.apiserver.requests import Delete, Update, UpdateStatus
-from wavetank.model.client.flags import FLAGS
-from wavetank.model.client.index import Cache
+from wavetank.model.client.flags import FLAG_DEFAULTS
+from wavetank.model.client.index import InformerCache
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
 Obj = TypeVar("Obj")
-NOTHING = Cache()
+EMPTY_CACHE = InformerCache()
 
 
-def _deprecated(what: str) -> None:
+def _warn_deprecated(what: str) -> None:
     message = f"{what} is deprecated; use View.get(kind, key)"
     warnings.warn(message, DeprecationWarning, stacklevel=3)
 
@@ -42,15 +42,15 @@ class View(Queries):
     """
 
     kinds: tuple[str, ...] = ()
-    caches: tuple[Cache, ...] = ()
+    caches: tuple[InformerCache, ...] = ()
     now: Moment = 0
     flags: FrozenMap[str, int] = field(default=FrozenMap(), repr=False, metadata={"digest": False})
 
     def flag(self, name: str) -> int:
         """Return the value of a command-line flag, or its default if it is not set."""
-        return self.flags.get(name, FLAGS[name])
+        return self.flags.get(name, FLAG_DEFAULTS[name])
 
-    def cache(self, kind: AnyKind) -> Cache:
+    def cache(self, kind: AnyKind) -> InformerCache:
         """Return the cache of a kind. Raises ``QueryError`` if the kind is not watched."""
         try:
             return self.caches[self.kinds.index(kind if type(kind) is str else kind.kind)]  # type: ignore[union-attr]
@@ -90,7 +90,7 @@ class View(Queries):
         As with client-go's listers, a name without a namespace finds only a cluster-scoped object.
         """
         if name is not None:
-            _deprecated("View.get(kind, namespace, name)")
+            _warn_deprecated("View.get(kind, namespace, name)")
             key = f"{key}/{name}" if key else name
         elif namespace:
             key = qualified_key(key, namespace)
@@ -99,7 +99,7 @@ class View(Queries):
 
     def by_key(self, kind: str, key: str) -> Any:
         """Deprecated alias of :meth:`get`."""
-        _deprecated("View.by_key")
+        _warn_deprecated("View.by_key")
         return self.get(kind, key)
 
     @overload

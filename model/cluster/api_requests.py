@@ -9,29 +9,29 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.model.api.json_mapping import Json, freeze, thaw
-from wavetank.model.api.json_text import json_text
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
+from wavetank.model.api.json_text import to_canonical_json
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.apiserver.admission.config import (
-    DEFAULT,
-    EPHEMERAL_CLAIMS,
-    RULE_COMPILATION,
+    CEL_COMPILATION_PLUGIN,
+    DEFAULT_ENABLED_PLUGINS,
+    EPHEMERAL_CLAIMS_PLUGIN,
     Admission,
 )
-from wavetank.model.apiserver.api_server import follow
-from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
-from wavetank.model.apiserver.release import CURRENT
+from wavetank.model.apiserver.api_server import advance_watch_cache
+from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
+from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.commit import moved_on
+from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.edits import ApiRequest
-from wavetank.model.cluster.users import is_permitted
-from wavetank.model.domains import OpenDomain
+from wavetank.model.cluster.users import is_operation_permitted
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation, Rule, Transition
-from wavetank.model.program import begin
+from wavetank.model.program import start_program
 from wavetank.model.values import frozen
 
-_ADMISSION = Admission((*DEFAULT, EPHEMERAL_CLAIMS, RULE_COMPILATION))
+_ADMISSION = Admission((*DEFAULT_ENABLED_PLUGINS, EPHEMERAL_CLAIMS_PLUGIN, CEL_COMPILATION_PLUGIN))
 
 MEDIA_TYPES = {
     "": "application/json",
@@ -69,39 +69,41 @@ class Exchanged(Observation):
 
     sent: ApiRequest
     code: int
-    body: Json
-    old: Json
-    new: Json
+    body: FrozenJson
+    old: FrozenJson
+    new: FrozenJson
     warnings: str = ""
 
     def sentence(self) -> str:
         return f"{self.sent.method} {self.sent.url} returned {self.code}"
 
 
-def _with_current_cache(plane: ControlPlane) -> ControlPlane:
+def _with_synced_watch_cache(plane: ControlPlane) -> ControlPlane:
     server = plane.server_of(KUBECTL)
     while server.cache is not None and server.cache.revision < plane.store.revision:
-        server = follow(server, plane.store, plane.config.watch_window)
+        server = advance_watch_cache(server, plane.store, plane.config.watch_window)
     return plane if server is plane.server_of(KUBECTL) else plane.with_api_server(server)
 
 
-def _send(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
+def _send_http_request(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
     from wavetank.model.apiserver import http, watching  # slow to import
 
     def handle(plane: ControlPlane, request: http.HttpRequest) -> tuple[Any, Any, Any]:
         assert cache is not None
-        handler = begin(http.serve, request, plane.clock, CURRENT, _ADMISSION)
-        return to_the_end(plane.store, cache, Handled(handler, plane.mint))
+        handler = start_program(http.serve_http, request, plane.clock, CURRENT_RELEASE, _ADMISSION)
+        return run_to_completion(plane.store, cache, HandlerProgress(handler, plane.mint))
 
-    def read(plane: ControlPlane) -> Json:
+    def read(plane: ControlPlane) -> FrozenJson:
         response = handle(plane, http.HttpRequest("GET", sent.target))[2]
         return response.body if response.ok else None
 
-    plane = _with_current_cache(evolve(plane, wishes=plane.wishes - 1))
+    plane = _with_synced_watch_cache(
+        evolve(plane, user_operations_left=plane.user_operations_left - 1)
+    )
     sent, cache = plane.config.requests[action.request], plane.server_of(KUBECTL).cache
     assert cache is not None
     old = read(plane)
-    body = json_text(thaw(old)) if sent.method == "PUT" and not sent.body else sent.body
+    body = to_canonical_json(thaw(old)) if sent.method == "PUT" and not sent.body else sent.body
     path = sent.url.partition("?")[0]
     request = http.HttpRequest(
         sent.method, path, sent.query, MEDIA_TYPES[sent.type], body=body, user_agent="kubectl"
@@ -114,10 +116,10 @@ def _send(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
         stream = freeze([{"type": each.type, "object": each.object} for each in events])
         return Transition(plane, (Exchanged(sent, 200, stream, old, old),))
     if sent.query.endswith("&continue="):
-        token = within(handle(plane, request)[2].body, "metadata").get("continue", "")
+        token = nested_object(handle(plane, request)[2].body, "metadata").get("continue", "")
         request = evolve(request, query=sent.query + token)
     store, mint, response = handle(plane, request)
-    plane, writes = moved_on(evolve(plane, mint=mint), store, KUBECTL, request)
+    plane, writes = commit_store_write(evolve(plane, mint=mint), store, KUBECTL, request)
     exchange = Exchanged(
         sent,
         response.code,
@@ -126,12 +128,12 @@ def _send(plane: ControlPlane, action: SendRequest) -> Transition[ControlPlane]:
         read(plane) if writes else old,
         response.headers.get("Warning", ""),
     )
-    return Transition(_with_current_cache(plane), (*writes, exchange))
+    return Transition(_with_synced_watch_cache(plane), (*writes, exchange))
 
 
-def _why_not(plane: ControlPlane, action: SendRequest) -> str | None:
+def _why_not_send_request(plane: ControlPlane, action: SendRequest) -> str | None:
     requests = plane.config.requests
-    if plane.wishes <= 0:
+    if plane.user_operations_left <= 0:
         return "no user operations are left in this run"
     if not 0 <= action.request < len(requests):
         return "the configuration has no such request"
@@ -140,9 +142,9 @@ def _why_not(plane: ControlPlane, action: SendRequest) -> str | None:
     return "the API server is down" if plane.server_of(KUBECTL).cache is None else None
 
 
-def _domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+def _request_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
     requests = plane.config.requests
-    return range(len(requests)), OpenDomain(lambda index: (requests[index].summary(),))
+    return range(len(requests)), UnboundedDomain(lambda index: (requests[index].summary(),))
 
 
 def configured_requests(plane: ControlPlane) -> Iterator[Action]:
@@ -150,10 +152,19 @@ def configured_requests(plane: ControlPlane) -> Iterator[Action]:
     return (SendRequest(at, each.summary()) for at, each in enumerate(plane.config.requests))
 
 
-def _is_allowed(plane: ControlPlane) -> bool:
-    return bool(plane.config.requests) and plane.etcd is None and is_permitted(plane, SendRequest)
+def _are_requests_enabled(plane: ControlPlane) -> bool:
+    return (
+        bool(plane.config.requests)
+        and plane.etcd is None
+        and is_operation_permitted(plane, SendRequest)
+    )
 
 
 REQUEST_RULE = Rule(
-    SendRequest, _send, _domains, _why_not, candidates=configured_requests, allowed=_is_allowed
+    SendRequest,
+    _send_http_request,
+    _request_domains,
+    _why_not_send_request,
+    candidates=configured_requests,
+    allowed=_are_requests_enabled,
 )

@@ -5,9 +5,9 @@ its age, capped at the longest time that any process waits. etcd's history matte
 that are behind, and the list of past pods only to users.
 
 Two states with the same form behave identically as long as no object is created, which
-:func:`go_on_alike` checks. Otherwise they can occasionally diverge: a generated name ends in a
-number (``web-9`` sorts after ``web-10``), and pod ages are compared in powers of two when choosing
-pods to delete.
+:func:`behave_identically` checks. Otherwise they can occasionally diverge: a generated name ends in
+a number (``web-9`` sorts after ``web-10``), and pod ages are compared in powers of two when
+choosing pods to delete.
 """
 
 from __future__ import annotations
@@ -18,20 +18,20 @@ from typing import Any
 
 import attrs
 
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import Change, Window
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import EventWindow, WatchCacheEvent
 from wavetank.model.canonical import (
-    Form,
-    Treatment,
-    by_occurrence,
-    canonical,
-    counted_from,
-    in_order,
-    left_out,
-    values_of,
+    CanonicalForm,
+    Normalizer,
+    canonicalize,
+    distinct_values_of_type,
+    ignore_values,
+    number_by_occurrence,
+    number_by_rank,
+    offset_normalizer,
 )
 from wavetank.model.cluster.cluster import ControlPlane, Informer
-from wavetank.model.controllers.autoscaling.replicas import WINDOW
+from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -51,12 +51,12 @@ from wavetank.model.semantic_types import (
     Words,
 )
 
-LONGEST_WAIT = 310
+MAX_RELEVANT_AGE_SECONDS = 310
 """Age in seconds beyond which no controller distinguishes timestamps, unless an object sets a
 longer time. Expectations and unschedulable pods wait for 300.
 """
 
-DECIDES_NOTHING = (
+EXCLUDED_FIELDS = (
     "config",
     "admission",
     "mint",
@@ -75,12 +75,12 @@ relative. The ``full`` model adds the relevant state of a replicated etcd.
 """
 
 
-def form_of(plane: ControlPlane) -> Form:
+def cluster_canonical_form(plane: ControlPlane) -> CanonicalForm:
     """Return the canonical form of the control plane."""
-    return canonical(without_the_past(plane), treatments_of(plane))
+    return canonicalize(relevant_state_fields(plane), normalizers_for(plane))
 
 
-def outline_of(plane: ControlPlane) -> Hashable:
+def cluster_form_outline(plane: ControlPlane) -> Hashable:
     """Return a few features that the canonical form determines, mainly the times until timers."""
     clock = plane.clock
     return len(plane.store.keys), *(
@@ -89,37 +89,44 @@ def outline_of(plane: ControlPlane) -> Hashable:
     )
 
 
-def treatments_of(plane: ControlPlane) -> dict[Any, Treatment]:
+def normalizers_for(plane: ControlPlane) -> dict[Any, Normalizer]:
     """Return how the canonical form normalizes each type of value in the control plane."""
-    waited = max((LONGEST_WAIT, *values_of(plane.store.keys, Seconds)))
-    steady = max((0, *values_of(plane.store.keys, Steady)))
+    waited = max((MAX_RELEVANT_AGE_SECONDS, *distinct_values_of_type(plane.store.keys, Seconds)))
+    steady = max((0, *distinct_values_of_type(plane.store.keys, Steady)))
     if plane.objects("HorizontalPodAutoscaler"):
-        steady = max(steady, WINDOW)  # the autoscaler ignores a pod that has just become ready
+        steady = max(
+            steady, CPU_SAMPLE_WINDOW
+        )  # the autoscaler ignores a pod that has just become ready
     return {
-        Revision: in_order,
-        Version: left_out,
-        Generation: in_order,
-        Stamp: in_order,
-        Moment: counted_from(plane.clock - waited, zero_is_none=False),
-        Since: _known_since(plane.clock - steady),
-        Mark: by_occurrence,
-        Unread: left_out,
-        Words: left_out,
-        Address: by_occurrence,
-        str: without_serials(plane.mint),
+        Revision: number_by_rank,
+        Version: ignore_values,
+        Generation: number_by_rank,
+        Stamp: number_by_rank,
+        Moment: offset_normalizer(plane.clock - waited, zero_is_none=False),
+        Since: _nonzero_offset_normalizer(plane.clock - steady),
+        Mark: number_by_occurrence,
+        Unread: ignore_values,
+        Words: ignore_values,
+        Address: number_by_occurrence,
+        str: generated_id_normalizer(plane.mint),
     }
 
 
-def without_the_past(plane: ControlPlane) -> tuple[Any, ...]:
+def relevant_state_fields(plane: ControlPlane) -> tuple[Any, ...]:
     """Return the fields of the control plane that determine fair rounds, reduced to what
     matters.
     """
-    plane = evolve(plane, store=_store(plane), servers=_servers(plane), informers=_informers(plane))
+    plane = evolve(
+        plane,
+        store=_trimmed_store(plane),
+        servers=_trimmed_api_servers(plane),
+        informers=_normalized_informers(plane),
+    )
     fields = attrs.fields(ControlPlane)
-    return tuple(getattr(plane, f.name) for f in fields if f.name not in DECIDES_NOTHING)
+    return tuple(getattr(plane, f.name) for f in fields if f.name not in EXCLUDED_FIELDS)
 
 
-def _store(plane: ControlPlane) -> Store:
+def _trimmed_store(plane: ControlPlane) -> Store:
     """Return the store with only the history that some API server has yet to receive."""
     caches = [server.cache for server in plane.servers.values()]
     read = min((cache.revision for cache in caches if cache is not None), default=0)
@@ -129,7 +136,7 @@ def _store(plane: ControlPlane) -> Store:
     return evolve(store, history=type(store.history)(store.events_after(read)))
 
 
-def _servers(plane: ControlPlane) -> Any:
+def _trimmed_api_servers(plane: ControlPlane) -> Any:
     """Return the API servers with their windows reduced to events that a watcher has not received.
 
     Whether a watcher has fallen out of its window is recorded with the watcher.
@@ -143,7 +150,7 @@ def _servers(plane: ControlPlane) -> Any:
         }
         server = evolve(server, handling=FrozenMap(handling), listing="l" if server.listing else "")
         if cache is not None:
-            pending: dict[str, tuple[Change, ...]] = {}
+            pending: dict[str, tuple[WatchCacheEvent, ...]] = {}
             for stream, watching in plane.informers.items():
                 for process, informer in watching.items():
                     is_served = plane.connections[process] == name
@@ -151,16 +158,18 @@ def _servers(plane: ControlPlane) -> Any:
                         continue
                     changes = cache.pending(stream, informer.position)
                     pending[stream] = max(pending.get(stream, ()), changes, key=len)
-            windows = FrozenMap({stream: Window(changes) for stream, changes in pending.items()})
+            windows = FrozenMap(
+                {stream: EventWindow(changes) for stream, changes in pending.items()}
+            )
             server = evolve(server, cache=evolve(cache, since=0, windows=windows))
         servers[name] = server
     return FrozenMap(servers)
 
 
-def _informers(plane: ControlPlane) -> Any:
+def _normalized_informers(plane: ControlPlane) -> Any:
     """Return the informers, with each caught-up one moved to its API server's resourceVersion."""
 
-    def told(informer: Informer, process: ProcessName, stream: str) -> Informer:
+    def canonical_informer(informer: Informer, process: ProcessName, stream: str) -> Informer:
         cache = plane.cache_for(process)
         watches = plane.is_watching(process, stream)
         position = informer.position
@@ -170,13 +179,15 @@ def _informers(plane: ControlPlane) -> Any:
 
     return FrozenMap(
         {
-            stream: FrozenMap({name: told(each, name, stream) for name, each in watching.items()})
+            stream: FrozenMap(
+                {name: canonical_informer(each, name, stream) for name, each in watching.items()}
+            )
             for stream, watching in plane.informers.items()
         }
     )
 
 
-def go_on_alike(one: ControlPlane, two: ControlPlane) -> bool:
+def behave_identically(one: ControlPlane, two: ControlPlane) -> bool:
     """Return whether two states with the same form are certain to behave identically.
 
     ``one`` must be a predecessor of ``two`` in the same run.
@@ -184,11 +195,11 @@ def go_on_alike(one: ControlPlane, two: ControlPlane) -> bool:
     return one.mint == two.mint
 
 
-def _known_since(base: int) -> Treatment:
+def _nonzero_offset_normalizer(base: int) -> Normalizer:
     """Return a treatment that counts from ``base`` but keeps 0, which also means unknown,
     distinct.
     """
-    counted = counted_from(base, zero_is_none=False)
+    counted = offset_normalizer(base, zero_is_none=False)
 
     def treat(values: Sequence[Any]) -> Mapping[Any, Hashable]:
         offsets = counted(values)
@@ -197,7 +208,7 @@ def _known_since(base: int) -> Treatment:
     return treat
 
 
-def without_serials(mint: Mint) -> Treatment:
+def generated_id_normalizer(mint: IdGenerator) -> Normalizer:
     """Return a treatment for strings that replaces UIDs and generated names by their rank."""
     prefixes = "|".join(sorted(map(re.escape, ("uid-", *mint.names)), key=len, reverse=True))
     serial = re.compile(rf"(?<![^/ ])({prefixes})(\d+)(?![^/ ])")

@@ -20,54 +20,72 @@ from attrs import field
 
 from wavetank.model.api.rbac import User
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.admission.recorded_replies import Recorded, WebhookReply
-from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
-from wavetank.model.apiserver.effects import Part
-from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, is_watch, serve, unauthorized
+from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies, WebhookReply
+from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
+from wavetank.model.apiserver.effects import Subroutine
+from wavetank.model.apiserver.http import (
+    DEFAULT_ADMISSION,
+    HttpRequest,
+    authorize_request,
+    is_watch,
+    serve_http,
+)
 from wavetank.model.apiserver.release import RELEASES, Release
-from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.apiserver.watch_cache import WatchCache
-from wavetank.model.apiserver.watching import Watch, WatchEvent, bookmark, next_events, open_watch
+from wavetank.model.apiserver.watching import (
+    Watch,
+    WatchEvent,
+    bookmark_event,
+    next_events,
+    open_watch,
+)
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import Look, Reconciled, Reconciling, Tell
-from wavetank.model.client.process import Running
+from wavetank.model.client.effects import EmitObservation, Look, Reconciled, Reconciling
+from wavetank.model.client.process import RunningProgram
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
-from wavetank.model.cluster.commit import moved_on
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
+from wavetank.model.cluster.commit import commit_store_write
 from wavetank.model.cluster.processes import with_process
-from wavetank.model.cluster.request_handling import GONE
-from wavetank.model.cluster.webhook_trials import tried
+from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE
+from wavetank.model.cluster.webhook_trials import find_next_webhook_call
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Observation, Rule, Transition
-from wavetank.model.program import Program, begin, program
+from wavetank.model.program import Program, program, start_program
 from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
 
-_SOON = {"retryAfterSeconds": 1}
-FAULTS: Mapping[str, HttpResponse] = {
-    "unavailable": failure(503, "the server is unable to handle the request now", None, _SOON),
-    "throttled": failure(429, "too many requests, please try again later", None, _SOON),
-    "conflict": failure(409, "the object has been modified; apply your changes to the latest one"),
-    "expired": failure(410, "the resourceVersion is too old"),
-    "lost": failure(504, "the request did not complete in time; it may have taken effect"),
+_RETRY_AFTER_DETAILS = {"retryAfterSeconds": 1}
+FAULT_RESPONSES: Mapping[str, HttpResponse] = {
+    "unavailable": failure_response(
+        503, "the server is unable to handle the request now", None, _RETRY_AFTER_DETAILS
+    ),
+    "throttled": failure_response(
+        429, "too many requests, please try again later", None, _RETRY_AFTER_DETAILS
+    ),
+    "conflict": failure_response(
+        409, "the object has been modified; apply your changes to the latest one"
+    ),
+    "expired": failure_response(410, "the resourceVersion is too old"),
+    "lost": failure_response(504, "the request did not complete in time; it may have taken effect"),
 }
 """The error response for each request fault. A ``lost`` request still takes effect."""
 
-SLOW = "slow"
+SLOW_RESPONSE_FAULT = "slow"
 """Fault name: the request succeeds, but its response is delayed."""
 
 
-UNSTREAMED = "unstreamed"
+NO_INITIAL_EVENTS_FAULT = "unstreamed"
 """Fault name: a proxy drops ``sendInitialEvents``, so no bookmark ends the initial events."""
 
-_SHOWN_REPLIES = 4
+_MAX_WEBHOOK_REPLIES_SHOWN = 4
 
-TRIAL = "trial"
+WEBHOOK_TRIAL = "trial"
 """In place of a fault: the request has no effect, and only finds the next real webhook to call."""
 
 
@@ -79,7 +97,8 @@ class Call(Action):
     - ``method``, ``path``: the HTTP method, and the path including the query string.
     - ``accept``, ``content_type``: the values of those HTTP headers.
     - ``body``: the request body as text.
-    - ``fault``: the fault to inject: a key of :data:`FAULTS`, :data:`SLOW`, :data:`UNSTREAMED`, or
+    - ``fault``: the fault to inject: a key of :data:`FAULT_RESPONSES`, :data:`SLOW_RESPONSE_FAULT`,
+      :data:`NO_INITIAL_EVENTS_FAULT`, or
       "" for none.
     - ``server``: the API server that receives it; "" for the one that clients are connected to.
     - ``user``: the user that RBAC authorizes the request for, or None for an administrator.
@@ -100,16 +119,18 @@ class Call(Action):
     def sentence(self) -> str:
         to = f" to {self.server}" if self.server else ""
         to += f" as {self.user.name}" if self.user else ""
-        wrong = f" (injected fault: {self.fault})" if self.fault in FAULTS else ""
-        late = " (response delayed)" if self.fault == SLOW else ""
-        hooks = "".join(f"; {each.sentence()}" for each in (self.webhooks or ())[:_SHOWN_REPLIES])
+        wrong = f" (injected fault: {self.fault})" if self.fault in FAULT_RESPONSES else ""
+        late = " (response delayed)" if self.fault == SLOW_RESPONSE_FAULT else ""
+        hooks = "".join(
+            f"; {each.sentence()}" for each in (self.webhooks or ())[:_MAX_WEBHOOK_REPLIES_SHOWN]
+        )
         return f"{self.client} sends {self.method} {self.path}{to}{wrong}{late}{hooks}"
 
     @property
     def request(self) -> HttpRequest:
         """The request as the API server sees it. The field manager defaults to the client name."""
         path, _, query = self.path.partition("?")
-        if self.fault == UNSTREAMED:
+        if self.fault == NO_INITIAL_EVENTS_FAULT:
             dropped = ("sendInitialEvents=", "resourceVersionMatch=", "allowWatchBookmarks=")
             query = "&".join(each for each in query.split("&") if not each.startswith(dropped))
         is_named = "fieldManager=" in query or "apply-patch" in self.content_type
@@ -184,7 +205,7 @@ class WatchOpened(Observation):
 
 
 @frozen
-class Delivered(Observation):
+class WatchEventsDelivered(Observation):
     """A client received ``events`` on its ``watch``."""
 
     watch: str
@@ -198,7 +219,7 @@ class Delivered(Observation):
 
 
 @frozen
-class OpenWatch:
+class ClientWatch:
     """An external client's open watch.
 
     - ``request``: the request that opened it.
@@ -214,36 +235,38 @@ class OpenWatch:
 
 
 @program
-def _look_on(view: View, key: str) -> Reconciling:
+def _noop_client_reconcile(view: View, key: str) -> Reconciling:
     """Do nothing: external clients act on their own, and this process's queue is always empty."""
     yield Look()
     return Reconciled()
 
 
-OUTSIDE = Controller(CLIENTS, (), _look_on, start=FrozenMap())
+EXTERNAL_CLIENTS_CONTROLLER = Controller(
+    CLIENTS_PROCESS, (), _noop_client_reconcile, start=FrozenMap()
+)
 """The controller that represents the external clients' process in a ``Cast``."""
 
 
-def watches_of(plane: ControlPlane) -> FrozenMap[str, OpenWatch]:
+def open_client_watches(plane: ControlPlane) -> FrozenMap[str, ClientWatch]:
     """Return the open watches of external clients, by name."""
-    watches: FrozenMap[str, OpenWatch] = plane.processes[CLIENTS].memory
+    watches: FrozenMap[str, ClientWatch] = plane.processes[CLIENTS_PROCESS].memory
     return watches
 
 
-def release_of(plane: ControlPlane) -> Release:
+def emulated_release(plane: ControlPlane) -> Release:
     """Return the Kubernetes release that the API servers emulate for external clients."""
     return RELEASES[plane.config.release]
 
 
-def _cache(plane: ControlPlane, server: str) -> WatchCache | None:
+def _server_watch_cache(plane: ControlPlane, server: str) -> WatchCache | None:
     """Return an API server's watch cache, or None if it is down. "" means the clients' server."""
-    return plane.servers[server].cache if server else plane.cache_for(CLIENTS)
+    return plane.servers[server].cache if server else plane.cache_for(CLIENTS_PROCESS)
 
 
-def has_events(plane: ControlPlane, name: str) -> bool:
+def has_pending_watch_events(plane: ControlPlane, name: str) -> bool:
     """Return whether the watch has anything to deliver, including its termination."""
-    opened = watches_of(plane)[name]
-    cache, watch = _cache(plane, opened.server), opened.watch
+    opened = open_client_watches(plane)[name]
+    cache, watch = _server_watch_cache(plane, opened.server), opened.watch
     if cache is None or watch.is_over:
         return False
     if watch.begins or watch.position >= cache.revision:
@@ -252,161 +275,212 @@ def has_events(plane: ControlPlane, name: str) -> bool:
     return bool(events) or further.is_over
 
 
-def _with_watches(plane: ControlPlane, watches: FrozenMap[str, OpenWatch]) -> ControlPlane:
-    return with_process(plane, evolve(plane.processes[CLIENTS], memory=watches))
+def _with_watches(plane: ControlPlane, watches: FrozenMap[str, ClientWatch]) -> ControlPlane:
+    return with_process(plane, evolve(plane.processes[CLIENTS_PROCESS], memory=watches))
 
 
-def _called(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
+def _handle_client_request(
+    plane: ControlPlane, action: Call, admission: Admission
+) -> ClusterTransition:
     """Handle a client's request: execute it atomically, send it to etcd, or open its watch."""
-    request, cache = action.request, _cache(plane, action.server)
+    request, cache = action.request, _server_watch_cache(plane, action.server)
     if cache is None:
-        return Transition(plane, (Responded(request, failure(503, GONE.message, GONE.reason)),))
+        return Transition(
+            plane,
+            (
+                Responded(
+                    request,
+                    failure_response(
+                        503, SERVER_DOWN_RESPONSE.message, SERVER_DOWN_RESPONSE.reason
+                    ),
+                ),
+            ),
+        )
     if action.webhooks is not None:
         sent = (request.path, action.path.partition("?")[2], request.body)
-        recorded = Recorded(action.webhooks, action.fault == TRIAL, *sent)
+        recorded = RecordedReplies(action.webhooks, action.fault == WEBHOOK_TRIAL, *sent)
         admission = evolve(admission, others=recorded)
-    if action.fault == TRIAL:
-        trial = begin(serve, request, plane.clock, release_of(plane), admission)
-        return Transition(plane, tried(plane.store, cache, Handled(trial, plane.mint)))
-    if action.fault not in ("", "lost", SLOW, UNSTREAMED):
-        return Transition(plane, (Responded(request, FAULTS[action.fault]),))
+    if action.fault == WEBHOOK_TRIAL:
+        trial = start_program(serve_http, request, plane.clock, emulated_release(plane), admission)
+        return Transition(
+            plane, find_next_webhook_call(plane.store, cache, HandlerProgress(trial, plane.mint))
+        )
+    if action.fault not in ("", "lost", SLOW_RESPONSE_FAULT, NO_INITIAL_EVENTS_FAULT):
+        return Transition(plane, (Responded(request, FAULT_RESPONSES[action.fault]),))
     if is_watch(request):
-        authorizing = Handled(begin(_authorizing, request), plane.mint)
-        forbidden = to_the_end(plane.store, cache, authorizing)[2]
-        watch = forbidden or open_watch(request, cache, release_of(plane), admission)
-        return _opened(plane, action, watch)
+        authorizing = HandlerProgress(start_program(_authorize_watch, request), plane.mint)
+        forbidden = run_to_completion(plane.store, cache, authorizing)[2]
+        watch = forbidden or open_watch(request, cache, emulated_release(plane), admission)
+        return _register_watch(plane, action, watch)
     if plane.etcd is not None:
-        return _sent(plane, action, admission)
-    begun = Handled(begin(serve, request, plane.clock, release_of(plane), admission), plane.mint)
-    store, mint, response = to_the_end(plane.store, cache, begun)
-    plane, seen = moved_on(plane, store, action.client, request)
+        return _start_replicated_request(plane, action, admission)
+    begun = HandlerProgress(
+        start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
+        plane.mint,
+    )
+    store, mint, response = run_to_completion(plane.store, cache, begun)
+    plane, seen = commit_store_write(plane, store, action.client, request)
     if mint is not plane.mint:
         plane = evolve(plane, mint=mint)
-    delivered = FAULTS.get(action.fault, response)
+    delivered = FAULT_RESPONSES.get(action.fault, response)
     return Transition(plane, (*seen, Responded(request, delivered)))
 
 
 @program
-def _authorizing(request: HttpRequest) -> Part:
+def _authorize_watch(request: HttpRequest) -> Subroutine:
     """Return the 403 response for a watch that RBAC does not allow, otherwise None."""
-    return (yield from unauthorized(request))
+    return (yield from authorize_request(request))
 
 
 @program
-def _asking(request: HttpRequest, fault: str) -> Program[HttpRequest, Any, Reconciled]:
+def _await_client_response(
+    request: HttpRequest, fault: str
+) -> Program[HttpRequest, Any, Reconciled]:
     """Wait for the response to a client's request. If ``fault`` has an error, report that
     instead.
     """
     answer: HttpResponse | Response = yield request
     if isinstance(answer, Response):
         if answer.message.startswith("etcdserver:"):  # etcd errors are passed on without a reason
-            answer = failure(500, answer.message, "")
+            answer = failure_response(500, answer.message, "")
         else:
-            answer = failure(answer.code, answer.message, answer.reason)
-    yield Tell(Responded(request, FAULTS.get(fault, answer)))  # type: ignore[misc]
+            answer = failure_response(answer.code, answer.message, answer.reason)
+    yield EmitObservation(Responded(request, FAULT_RESPONSES.get(fault, answer)))  # type: ignore[misc]
     return Reconciled()
 
 
-def _sent(plane: ControlPlane, action: Call, admission: Admission) -> Moved:
+def _start_replicated_request(
+    plane: ControlPlane, action: Call, admission: Admission
+) -> ClusterTransition:
     """Start a request against a replicated etcd, leaving the client waiting for the response."""
-    from wavetank.model.cluster.replicated_etcd import ask_etcd
+    from wavetank.model.cluster.replicated_etcd import send_etcd_request
 
-    process, request = plane.processes[CLIENTS], action.request
+    process, request = plane.processes[CLIENTS_PROCESS], action.request
     number = next(n for n in count() if n not in process.running)
-    waiting: Any = begin(_asking, request, action.fault)
-    running = Running(f"{action.client} {number}", waiting, beside=True)
+    waiting: Any = start_program(_await_client_response, request, action.fault)
+    running = RunningProgram(f"{action.client} {number}", waiting, beside=True)
     process = evolve(process, running=process.running.set(number, running))
-    begun = Handled(begin(serve, request, plane.clock, release_of(plane), admission), plane.mint)
-    return ask_etcd(with_process(plane, process), CLIENTS, number, begun)
+    begun = HandlerProgress(
+        start_program(serve_http, request, plane.clock, emulated_release(plane), admission),
+        plane.mint,
+    )
+    return send_etcd_request(with_process(plane, process), CLIENTS_PROCESS, number, begun)
 
 
-def _opened(plane: ControlPlane, action: Call, watch: Watch | HttpResponse) -> Moved:
+def _register_watch(
+    plane: ControlPlane, action: Call, watch: Watch | HttpResponse
+) -> ClusterTransition:
     if isinstance(watch, HttpResponse):
         return Transition(plane, (Responded(action.request, watch),))
-    watches = watches_of(plane)
+    watches = open_client_watches(plane)
     names = (f"{action.client} #{number}" for number in count(1))
     name = next(name for name in names if name not in watches)
-    opened = OpenWatch(action.request, watch.position, watch, action.server)
+    opened = ClientWatch(action.request, watch.position, watch, action.server)
     return Transition(_with_watches(plane, watches.set(name, opened)), (WatchOpened(name),))
 
 
-def _why_not_call(plane: ControlPlane, action: Call) -> str | None:
-    if action.fault not in ("", SLOW, UNSTREAMED, TRIAL, *FAULTS):
-        return f"unknown fault; choose from: {', '.join((*FAULTS, SLOW, UNSTREAMED))}"
+def _why_not_client_request(plane: ControlPlane, action: Call) -> str | None:
+    if action.fault not in (
+        "",
+        SLOW_RESPONSE_FAULT,
+        NO_INITIAL_EVENTS_FAULT,
+        WEBHOOK_TRIAL,
+        *FAULT_RESPONSES,
+    ):
+        return (
+            f"unknown fault; choose from: "
+            f"{', '.join((*FAULT_RESPONSES, SLOW_RESPONSE_FAULT, NO_INITIAL_EVENTS_FAULT))}"
+        )
     if action.server not in ("", *plane.servers):
         return f"unknown API server; choose from: {', '.join(plane.servers)}"
     return None
 
 
-def _why_not(plane: ControlPlane, action: OfWatch) -> str | None:
-    return None if action.watch in watches_of(plane) else "the watch does not exist"
+def _why_not_use_watch(plane: ControlPlane, action: OfWatch) -> str | None:
+    return None if action.watch in open_client_watches(plane) else "the watch does not exist"
 
 
 def _why_not_deliver(plane: ControlPlane, action: Deliver) -> str | None:
-    why = _why_not(plane, action)
+    why = _why_not_use_watch(plane, action)
     if why is not None:
         return why
-    return None if has_events(plane, action.watch) else "the watch has no pending events"
+    return (
+        None if has_pending_watch_events(plane, action.watch) else "the watch has no pending events"
+    )
 
 
-def _deliver(plane: ControlPlane, action: Deliver) -> Moved:
-    opened = watches_of(plane)[action.watch]
-    cache = _cache(plane, opened.server)
+def _deliver_watch_events(plane: ControlPlane, action: Deliver) -> ClusterTransition:
+    opened = open_client_watches(plane)[action.watch]
+    cache = _server_watch_cache(plane, opened.server)
     assert cache is not None
     watch, events = next_events(opened.watch, cache)
     if action.twice:
         events = tuple(each for event in events for each in (event, event))
-    return Transition(_gone_on(plane, action.watch, watch), (Delivered(action.watch, events),))
+    return Transition(
+        _with_advanced_watch(plane, action.watch, watch),
+        (WatchEventsDelivered(action.watch, events),),
+    )
 
 
-def _gone_on(plane: ControlPlane, name: str, watch: Watch) -> ControlPlane:
+def _with_advanced_watch(plane: ControlPlane, name: str, watch: Watch) -> ControlPlane:
     """Return the control plane with an open watch advanced to ``watch``."""
-    watches = watches_of(plane)
+    watches = open_client_watches(plane)
     opened = evolve(watches[name], position=watch.position, watch=watch)
     return _with_watches(plane, watches.set(name, opened))
 
 
 def _why_not_bookmark(plane: ControlPlane, action: Bookmark) -> str | None:
-    why = _why_not(plane, action)
+    why = _why_not_use_watch(plane, action)
     if why is not None:
         return why
-    opened = watches_of(plane)[action.watch]
+    opened = open_client_watches(plane)[action.watch]
     watch = opened.watch
-    if not watch.bookmarks or watch.is_over or _cache(plane, opened.server) is None:
+    if not watch.bookmarks or watch.is_over or _server_watch_cache(plane, opened.server) is None:
         return "the watch does not allow bookmarks or has ended"
     return (
-        "the watch has pending events to deliver first" if has_events(plane, action.watch) else None
+        "the watch has pending events to deliver first"
+        if has_pending_watch_events(plane, action.watch)
+        else None
     )
 
 
-def _bookmark(plane: ControlPlane, action: Bookmark) -> Moved:
-    opened = watches_of(plane)[action.watch]
-    cache = _cache(plane, opened.server)
+def _send_bookmark(plane: ControlPlane, action: Bookmark) -> ClusterTransition:
+    opened = open_client_watches(plane)[action.watch]
+    cache = _server_watch_cache(plane, opened.server)
     assert cache is not None
     watch, _ = next_events(opened.watch, cache)
-    events = (bookmark(watch, watch.position),)
-    return Transition(_gone_on(plane, action.watch, watch), (Delivered(action.watch, events),))
+    events = (bookmark_event(watch, watch.position),)
+    return Transition(
+        _with_advanced_watch(plane, action.watch, watch),
+        (WatchEventsDelivered(action.watch, events),),
+    )
 
 
-def _hang_up(plane: ControlPlane, action: HangUp) -> Moved:
-    return Transition(_with_watches(plane, watches_of(plane).discard(action.watch)))
+def _close_client_watch(plane: ControlPlane, action: HangUp) -> ClusterTransition:
+    return Transition(_with_watches(plane, open_client_watches(plane).discard(action.watch)))
 
 
-def client_rules(admission: Admission = ON_BY_DEFAULT) -> tuple[Rule[ControlPlane], ...]:
+def client_rules(admission: Admission = DEFAULT_ADMISSION) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for the exchanges between external clients and the API server.
 
     ``admission`` is the admission control applied to their writes, unless the state has its own.
     """
 
-    def called(plane: ControlPlane, action: Call) -> Moved:
-        return _called(plane, action, plane.admission or admission)
+    def called(plane: ControlPlane, action: Call) -> ClusterTransition:
+        return _handle_client_request(plane, action, plane.admission or admission)
 
     def nobodys(fields: int) -> tuple[Sequence[str], ...]:
         return ((),) * fields
 
     return (
-        Rule(Call, called, lambda plane: nobodys(10), _why_not_call),
-        Rule(Deliver, _deliver, lambda plane: nobodys(2), _why_not_deliver, name="deliver_events"),
-        Rule(Bookmark, _bookmark, lambda plane: nobodys(1), _why_not_bookmark),
-        Rule(HangUp, _hang_up, lambda plane: nobodys(1), _why_not),
+        Rule(Call, called, lambda plane: nobodys(10), _why_not_client_request),
+        Rule(
+            Deliver,
+            _deliver_watch_events,
+            lambda plane: nobodys(2),
+            _why_not_deliver,
+            name="deliver_events",
+        ),
+        Rule(Bookmark, _send_bookmark, lambda plane: nobodys(1), _why_not_bookmark),
+        Rule(HangUp, _close_client_watch, lambda plane: nobodys(1), _why_not_use_watch),
     )

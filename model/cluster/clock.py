@@ -11,22 +11,22 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import Cast
-from wavetank.model.cluster.leadership import end_late_leaders, next_tries
-from wavetank.model.cluster.processes import wake
+from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.leadership import next_attempt_times, terminate_expired_leaders
+from wavetank.model.cluster.processes import fire_due_timers
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.container_timeline import next_end
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.machines.container_timeline import next_container_exit_time
 from wavetank.model.values import frozen
 
-PASSING = (10, 60, 310)
+TIME_STEPS = (10, 60, 310)
 """Time steps in seconds, sized for a heartbeat, a grace period and an expectation timeout."""
 
-PASSING_WITH_LEADERS = (10, 5)
+LEADER_ELECTION_TIME_STEPS = (10, 5)
 """Time steps in seconds under leader election, short enough for leaders to renew their leases."""
 
-STEPS = (0, 1, 2)
+TIMER_CHOICES = (0, 1, 2)
 """The choices of timer for :class:`PassUntilDue`: the next, the second or the third."""
 
 
@@ -57,66 +57,72 @@ class PassUntilDue(Action):
         return f"time advances until the {which} timer fires"
 
 
-def due_in(plane: ControlPlane) -> tuple[int, ...]:
+def pending_timer_delays(plane: ControlPlane) -> tuple[int, ...]:
     """Return the distinct delays in seconds until the pending timers are due, in ascending
     order.
     """
-    waits = {when - plane.clock for when in next_tries(plane)}
+    waits = {when - plane.clock for when in next_attempt_times(plane)}
     waits |= {
         when - process.skew - plane.clock
         for process in plane.processes.values()
         for when, _ in process.later
     }
     if plane.config.behaviours:
-        waits |= set(_ends_in(plane))
+        waits |= set(_container_exit_delays(plane))
     return tuple(sorted(wait for wait in waits if wait > 0))
 
 
-def _ends_in(plane: ControlPlane) -> Iterator[int]:
+def _container_exit_delays(plane: ControlPlane) -> Iterator[int]:
     """Yield, for each machine, the seconds until its next container exit with a known time."""
     for node, machine in plane.machines.items():
-        when = next_end(machine)
+        when = next_container_exit_time(machine)
         if when is not None:
-            yield when - plane.now(plane.processes[kubelet_of(node)])
+            yield when - plane.now(plane.processes[kubelet_process_name(node)])
 
 
-def passed(cast: Cast, plane: ControlPlane, seconds: int) -> Transition[ControlPlane]:
+def advance_clock(
+    cast: ControllerRegistry, plane: ControlPlane, seconds: int
+) -> Transition[ControlPlane]:
     """Return the control plane ``seconds`` later."""
-    return end_late_leaders(cast, wake(evolve(plane, clock=plane.clock + seconds)))
+    return terminate_expired_leaders(
+        cast, fire_due_timers(evolve(plane, clock=plane.clock + seconds))
+    )
 
 
-def _passing(plane: ControlPlane) -> tuple[tuple[int, ...]]:
-    return (PASSING if plane.config.controller_replicas == 1 else PASSING_WITH_LEADERS,)
+def _time_step_domains(plane: ControlPlane) -> tuple[tuple[int, ...]]:
+    return (TIME_STEPS if plane.config.controller_replicas == 1 else LEADER_ELECTION_TIME_STEPS,)
 
 
-def _why_not_pass(plane: ControlPlane, action: PassTime) -> str | None:
-    if plane.config.controller_replicas == 1 or action.seconds <= max(PASSING_WITH_LEADERS):
+def _why_not_pass_time(plane: ControlPlane, action: PassTime) -> str | None:
+    if plane.config.controller_replicas == 1 or action.seconds <= max(LEADER_ELECTION_TIME_STEPS):
         return None
     return "every leader would lose its Lease; with leader election, time advances in smaller steps"
 
 
-def _why_not_until_due(plane: ControlPlane, action: PassUntilDue) -> str | None:
-    timers = len(due_in(plane))
+def _why_not_advance_to_timer(plane: ControlPlane, action: PassUntilDue) -> str | None:
+    timers = len(pending_timer_delays(plane))
     if action.step < timers:
         return None
     return "not enough timers are pending" if timers else "no timer is pending"
 
 
-def clock_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def clock_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules that advance time."""
     return (
         Rule(
             PassTime,
-            lambda plane, action: passed(cast, plane, action.seconds),
-            _passing,
-            _why_not_pass,
+            lambda plane, action: advance_clock(cast, plane, action.seconds),
+            _time_step_domains,
+            _why_not_pass_time,
             weight=2,
         ),
         Rule(
             PassUntilDue,
-            lambda plane, action: passed(cast, plane, due_in(plane)[action.step]),
-            lambda plane: (STEPS,),
-            _why_not_until_due,
+            lambda plane, action: advance_clock(
+                cast, plane, pending_timer_delays(plane)[action.step]
+            ),
+            lambda plane: (TIMER_CHOICES,),
+            _why_not_advance_to_timer,
             weight=1,
         ),
     )

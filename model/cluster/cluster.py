@@ -3,7 +3,8 @@
 This module has only types and queries. A process (a controller, the scheduler, a kubelet, kubectl)
 knows only what its informers have received. Each informer has its own stream and can lag behind its
 process's API server, which in turn can lag behind etcd. Controller functions are not part of the
-state: :class:`wavetank.model.cluster.controller_registry.Cast` looks them up by process name.
+state: :class:`wavetank.model.cluster.controller_registry.ControllerRegistry` looks them up by
+process name.
 """
 
 from __future__ import annotations
@@ -17,36 +18,36 @@ from attrs import field
 from wavetank.model.api.coordination import Lease
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.kind_names import (
-    BUILT_IN_NAMES,
+    BUILT_IN_KIND_NAMES,
     AnyKind,
     QueryError,
-    is_registered,
+    is_kind_registered,
     kind_name,
     suggest_kind,
-    unknown_kind,
+    unknown_kind_error,
 )
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.queries import ClusterQueries, choices
+from wavetank.model.api.queries import ClusterQueries, valid_names_hint
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.api_server import ApiServer
 from wavetank.model.apiserver.range_allocator import RangeAllocation
 from wavetank.model.apiserver.requests import Request
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import Change, WatchCache
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import WatchCache, WatchCacheEvent
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.election_state import LEADER_LEASES
-from wavetank.model.client.index import Cache
+from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.requests import KeyValue, prefixed
+from wavetank.model.etcd.requests import KeyValue, prefix_range
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.listening import is_serving
 from wavetank.model.machines.machine import Machine
 from wavetank.model.semantic_types import Count, Moment, NodeName, ObjectKey, ProcessName, Revision
@@ -60,13 +61,13 @@ else:
 KUBECTL = ProcessName("kubectl")
 """The process that performs user operations."""
 
-CLIENTS = ProcessName("clients")
+CLIENTS_PROCESS = ProcessName("clients")
 """The process that represents all external clients."""
 
-_PREFIXES: dict[Any, str] = {
+_STORAGE_PREFIXES: dict[Any, str] = {
     spelling: store_prefix(name)
     for spelling, name in (
-        *BUILT_IN_NAMES.items(),
+        *BUILT_IN_KIND_NAMES.items(),
         (RangeAllocation, RangeAllocation.kind),
         (RangeAllocation.kind, RangeAllocation.kind),
     )
@@ -84,19 +85,19 @@ class Informer:
     - ``connected``: False if the watch was closed, so that the process must relist.
     """
 
-    objects: Cache = Cache()
+    objects: InformerCache = InformerCache()
     position: Revision = 0
     connected: bool = True
 
 
 @lru_cache(4096)
-def process_and_stream(informer: str) -> tuple[ProcessName, str]:
+def split_informer_name(informer: str) -> tuple[ProcessName, str]:
     """Split an informer name such as ``scheduler/Pod`` into its process and its stream."""
     process, _, stream = informer.rpartition("/")
     return ProcessName(intern(process)), intern(stream)
 
 
-class _Listings:
+class _ListCache:
     """The stored objects by prefix, cached for the most recently listed store.
 
     Many invariants list one state in succession, and a write changes only one prefix.
@@ -118,26 +119,26 @@ class _Listings:
         found = listed.get(prefix)
         if found is None:
             found = listed[prefix] = tuple(
-                [kv.value for _, kv in keys.items_between(*prefixed(prefix))]
+                [kv.value for _, kv in keys.items_between(*prefix_range(prefix))]
             )
         return found
 
 
-_objects_under = _Listings().objects_under
+_objects_under = _ListCache().objects_under
 
 
-@once
+@memoize_last_call
 def _configured_objects(config: KubeConfig) -> tuple[KubeObject, ...]:
     objects = (*config.objects, *config.edits, *(config.running or ()), *config.static_pods)
     return (*objects, *config.nodes, *config.spare_nodes)
 
 
-def _controller_of(process: Process) -> str:
+def _controller_name_of(process: Process) -> str:
     return process.name if process.candidacy is None else process.candidacy.component
 
 
 @frozen
-class Sent:
+class InFlightTxn:
     """A transaction that an API server has sent to a replicated etcd.
 
     ``process``, ``request``: the process and the API request that it belongs to.
@@ -186,14 +187,14 @@ class ControlPlane(ClusterQueries):
     nodes: tuple[NodeName, ...]
     machines: FrozenMap[NodeName, Machine] = FrozenMap()
     pods: tuple[ObjectKey, ...] = ()
-    mint: Mint = Mint()
+    mint: IdGenerator = IdGenerator()
     clock: Moment = 0
     cut: tuple[NodeName, ...] = ()
     user_operations_left: int = 0
     faults: Faults = Faults()
     etcd: EtcdState | None = None
     applied: Count = 0
-    sent: FrozenMap[str, Sent] = FrozenMap()
+    sent: FrozenMap[str, InFlightTxn] = FrozenMap()
     stalled: tuple[str, ...] = ()
     admission: Admission | None = field(default=None, repr=False, metadata={"digest": False})
 
@@ -207,7 +208,7 @@ class ControlPlane(ClusterQueries):
 
     def object(self, kind: AnyKind, key: str) -> Any:
         """Return the object with exactly this key (``default/web``), or None; see :meth:`get`."""
-        found = self.store.get((_PREFIXES.get(kind) or self._custom_prefix(kind)) + key)
+        found = self.store.get((_STORAGE_PREFIXES.get(kind) or self._custom_prefix(kind)) + key)
         return None if found is None else found.value
 
     def stored_objects(self, kind: str) -> tuple[Any, ...]:
@@ -222,7 +223,9 @@ class ControlPlane(ClusterQueries):
     _lookup = object
 
     def _list(self, kind: AnyKind) -> tuple[Any, ...]:
-        return _objects_under(self.store.keys, _PREFIXES.get(kind) or self._custom_prefix(kind))
+        return _objects_under(
+            self.store.keys, _STORAGE_PREFIXES.get(kind) or self._custom_prefix(kind)
+        )
 
     def _configured(self) -> tuple[KubeObject, ...]:
         return _configured_objects(self.config)
@@ -232,22 +235,24 @@ class ControlPlane(ClusterQueries):
         sandbox = None if machine is None else machine.pods.get(uid)
         if sandbox is None:
             return False
-        return is_serving(sandbox, self.now(self.processes[kubelet_of(node)]))
+        return is_serving(sandbox, self.now(self.processes[kubelet_process_name(node)]))
 
     def _custom_prefix(self, kind: AnyKind) -> str:
         """Return the storage prefix of a kind that is not built in. Raises ``QueryError``."""
         name = kind_name(kind)
-        if name in self.informers or is_registered(name):
+        if name in self.informers or is_kind_registered(name):
             return store_prefix(name)
         prefix = store_prefix(name)
         if any(kv.value.kind == name for kv in self.store.range(prefix)):
             return prefix
         custom = self._custom_kinds()
         # External clients can install a definition at any time.
-        may_be_defined = CLIENTS in self.processes and name[:1].isupper() and name.count(".") > 1
+        may_be_defined = (
+            CLIENTS_PROCESS in self.processes and name[:1].isupper() and name.count(".") > 1
+        )
         if name in custom or (may_be_defined and not suggest_kind(name, custom)):
             return prefix
-        raise unknown_kind(name, custom)
+        raise unknown_kind_error(name, custom)
 
     def _custom_kinds(self) -> set[str]:
         """Return the custom kinds that are defined or have objects, now or in the configuration."""
@@ -265,10 +270,17 @@ class ControlPlane(ClusterQueries):
         A former leader that has not noticed its loss is included. Without leader election
         (``controller_replicas=1``) the controller's only process counts while it is up.
         """
-        replicas = [each for each in self.processes.values() if _controller_of(each) == controller]
+        replicas = [
+            each for each in self.processes.values() if _controller_name_of(each) == controller
+        ]
         if not replicas:
-            known = {_controller_of(each) for each in self.processes.values()} - {KUBECTL, CLIENTS}
-            raise QueryError(f"no controller {controller!r:.100} runs{choices(controller, known)}")
+            known = {_controller_name_of(each) for each in self.processes.values()} - {
+                KUBECTL,
+                CLIENTS_PROCESS,
+            }
+            raise QueryError(
+                f"no controller {controller!r:.100} runs{valid_names_hint(controller, known)}"
+            )
         return tuple(
             each.name
             for each in replicas
@@ -277,7 +289,7 @@ class ControlPlane(ClusterQueries):
 
     def controller_leader(self, controller: str) -> str | None:
         """Return the one of :meth:`controller_leaders` that holds the Lease, or None."""
-        lease = self.object(Lease, f"{LEADER_LEASES}/{controller}")
+        lease = self.object(Lease, f"{LEADER_LEASE_NAMESPACE}/{controller}")
         for name in self.controller_leaders(controller):
             candidacy = self.processes[ProcessName(name)].candidacy
             if candidacy is None or (lease and lease.spec.holder_identity == candidacy.identity):
@@ -287,7 +299,7 @@ class ControlPlane(ClusterQueries):
     def is_real(self, process: str) -> bool:
         """Return whether a real program runs in place of this process's controller."""
         real = self.config.real_components
-        return bool(real) and _controller_of(self.processes[ProcessName(process)]) in real
+        return bool(real) and _controller_name_of(self.processes[ProcessName(process)]) in real
 
     def machine(self, node: str) -> Machine:
         """Return the actual state of a node's machine."""
@@ -331,7 +343,7 @@ class ControlPlane(ClusterQueries):
                 streams += (stream,)
         return streams
 
-    def next_change(self, process: ProcessName, stream: str) -> Change | None:
+    def next_change(self, process: ProcessName, stream: str) -> WatchCacheEvent | None:
         """Return the informer's next event, or None if there is none or its watch is closed."""
         informer = self.informers[stream][process]
         cache = self.servers[self.connections[process]].cache if informer.connected else None

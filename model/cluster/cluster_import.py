@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import cache
 
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import READY, Node
@@ -20,24 +20,24 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.api_server import ApiServer, start_api_server
-from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.index import Cache
-from wavetank.model.client.lifecycle import notice
+from wavetank.model.client.index import InformerCache
+from wavetank.model.client.lifecycle import run_event_handlers
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast
-from wavetank.model.cluster.processes import crash, with_process
-from wavetank.model.controllers.disruption import DISRUPTION
+from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.processes import crash_process, with_process
+from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.containers import Memory
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.kubelet.starting import begun
+from wavetank.model.kubelet.containers import KubeletMemory
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.kubelet.starting import start_container_run
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.scheduler.snapshot import pod_requests
@@ -46,7 +46,7 @@ from wavetank.model.semantic_types import Moment, ProcessName
 SERVER, REVISION = "api-1", 2
 
 
-def is_silent(node: Node) -> bool:
+def is_node_unreachable(node: Node) -> bool:
     """Return whether the node's Ready condition is Unknown, so no kubelet confirms pod
     deletions.
     """
@@ -54,7 +54,9 @@ def is_silent(node: Node) -> bool:
     return ready is not None and ready.status == "Unknown"
 
 
-def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
+def import_running_cluster(
+    cast: ControllerRegistry, config: KubeConfig, now: Moment
+) -> ControlPlane:
     """Return the state with the objects of ``config.running``, their nodes and one API server."""
     keyed = ((store_key_of(obj), obj) for obj in (*config.nodes, *(config.running or ())))
     keys = FrozenMap({key: KeyValue(key, obj, REVISION, REVISION, 1) for key, obj in keyed})
@@ -64,26 +66,26 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
     assert served is not None
 
     @cache
-    def listed(stream: str) -> Cache:
+    def listed(stream: str) -> InformerCache:
         kind, _, node = stream.partition("@")
         if kind != Pod.kind or not node:
-            return Cache.of(served.list(stream))
+            return InformerCache.of(served.list(stream))
         return listed(kind).of_node(node)
 
-    machines = _machines(config, listed(Pod.kind), now)
+    machines = _build_machines(config, listed(Pod.kind), now)
     playing = [n for n in cast.playing(config.controllers) if n not in config.disabled_controllers]
-    processes = {name: _process(cast[name], config) for name in playing}
+    processes = {name: _initial_process(cast[name], config) for name in playing}
     for node, machine in machines.items():
-        name = kubelet_of(node)
-        processes[name] = Process(name, Memory(has_begun=True), up=not machine.gone)
+        name = kubelet_process_name(node)
+        processes[name] = Process(name, KubeletMemory(has_begun=True), up=not machine.gone)
     streams = [(n, each) for n in processes for each in (*cast[n].watches, *cast[n].may_watch)]
-    if not any(map(listed, DEVICE_KINDS)):
-        streams = [each for each in streams if each[1] not in DEVICE_KINDS]
+    if not any(map(listed, DRA_KINDS)):
+        streams = [each for each in streams if each[1] not in DRA_KINDS]
     streams = [e for e in streams if e[1] not in NAMESPACED_STORED_KINDS or listed(e[1])]
     informers: dict[str, dict[ProcessName, Informer]] = {}
     for name, stream in streams:
         objects = listed(stream)
-        if (name, stream) == (DISRUPTION.name, Pod.kind):
+        if (name, stream) == (DISRUPTION_CONTROLLER.name, Pod.kind):
             budgets = served.some(PodDisruptionBudget.kind)
             objects = objects.indexed_for((b.metadata.namespace, b.spec.selector) for b in budgets)
         informers.setdefault(stream, {})[name] = Informer(objects, REVISION, processes[name].up)
@@ -99,9 +101,9 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
         nodes=tuple(machines),
         machines=machines,
         pods=tuple(listed(Pod.kind)),
-        mint=Mint(len(keys)),
+        mint=IdGenerator(len(keys)),
         clock=now,
-        user_operations_left=config.wishes,
+        user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
     )
     counted = (*served.some(PodDisruptionBudget.kind), *served.some("ResourceQuota"))
@@ -109,42 +111,55 @@ def taken_over(cast: Cast, config: KubeConfig, now: Moment) -> ControlPlane:
     news = [WatchEvent("ADDED", obj.kind, key_of(obj), obj, None, REVISION) for obj in queued]
     for name in playing:
         is_up = config.nodes or not cast[name].watches
-        plane = _told(plane, cast[name], news) if is_up else crash(plane, cast[name])
+        plane = (
+            _deliver_initial_events(plane, cast[name], news)
+            if is_up
+            else crash_process(plane, cast[name])
+        )
     return plane
 
 
-def _process(controller: Controller, config: KubeConfig) -> Process:
+def _initial_process(controller: Controller, config: KubeConfig) -> Process:
     memory = controller.start if controller.configured is None else controller.configured(config)
     return Process(controller.name, memory, queue=controller.first_keys)
 
 
-def _told(plane: ControlPlane, controller: Controller, news: Iterable[WatchEvent]) -> ControlPlane:
+def _deliver_initial_events(
+    plane: ControlPlane, controller: Controller, news: Iterable[WatchEvent]
+) -> ControlPlane:
     events = (each for each in news if each.kind in controller.kinds)
     process = plane.processes[controller.name]
-    return with_process(plane, notice(controller, process, plane.view(controller), events))
+    return with_process(
+        plane, run_event_handlers(controller, process, plane.view(controller), events)
+    )
 
 
-def _machines(config: KubeConfig, pods: Cache, now: Moment) -> FrozenMap[str, Machine]:
+def _build_machines(
+    config: KubeConfig, pods: InformerCache, now: Moment
+) -> FrozenMap[str, Machine]:
     """Build the nodes' machines. Pods that share containers and status share one sandbox
     template.
     """
     machines, alike = {}, dict[tuple[int, int], Sandbox]()
     for node in config.nodes:
-        machine, sandboxes = Machine(node, config.bad_images, gone=is_silent(node)), {}
+        machine, sandboxes = Machine(node, config.bad_images, gone=is_node_unreachable(node)), {}
         for key in () if machine.gone else pods.nodes.get(machine.name, ()):
             pod = pods.objects[key].obj
             shape, uid = (id(pod.spec.containers), id(pod.status)), pod.metadata.uid
             if shape not in alike:
-                alike[shape] = sandbox_of(machine, pod, now)
+                alike[shape] = running_pod_sandbox(machine, pod, now)
             sandboxes[uid] = evolve(alike[shape], key=key, uid=uid)
         machines[machine.name] = evolve(machine, pods=FrozenMap(sandboxes))
     return FrozenMap(machines)
 
 
-def sandbox_of(machine: Machine, pod: Pod, now: Moment) -> Sandbox:
+def running_pod_sandbox(machine: Machine, pod: Pod, now: Moment) -> Sandbox:
     """Return the sandbox of a running pod's main containers. An unready pod never becomes ready."""
     ready = pod.status.ready
-    runs = (begun(machine, pod, ContainerRun(c.name, "main"), now) for c in pod.spec.containers)
+    runs = (
+        start_container_run(machine, pod, ContainerRun(c.name, "main"), now)
+        for c in pod.spec.containers
+    )
     return Sandbox(
         key_of(pod),
         pod.metadata.uid,

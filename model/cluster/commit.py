@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest
 
 
-def moved_on(
+def commit_store_write(
     plane: ControlPlane, store: Store, by: str, request: Request | HttpRequest
 ) -> tuple[ControlPlane, tuple[Observation, ...]]:
     """Return the control plane with the store after a write, and the write's observations.
@@ -34,16 +34,16 @@ def moved_on(
     pods = plane.pods
     seen: list[Observation] = []
     for event in store.events_after(plane.store.revision):
-        seen.extend(_seen(event, by, request, plane.clock))
+        seen.extend(_observations_for_event(event, by, request, plane.clock))
         obj = event.current.value
         if event.previous is None and obj.kind == Pod.kind and key_of(obj) not in pods:
             pods = (*pods, key_of(obj))
         elif obj.kind == "Node" and obj.metadata.name in plane.machines:
-            plane = _with_grown_machine(plane, obj)
+            plane = _sync_machine_capacity(plane, obj)
     return evolve(plane, store=store, pods=pods), tuple(seen)
 
 
-def _with_grown_machine(plane: ControlPlane, node: Node) -> ControlPlane:
+def _sync_machine_capacity(plane: ControlPlane, node: Node) -> ControlPlane:
     """Give a machine the resources that its Node has gained, so that its kubelet admits pods.
 
     The write stands for new hardware or a device plugin. Without those, a real kubelet would set
@@ -58,7 +58,7 @@ def _with_grown_machine(plane: ControlPlane, node: Node) -> ControlPlane:
     return evolve(plane, machines=plane.machines.set(machine.name, evolve(machine, node=grown)))
 
 
-def _seen(
+def _observations_for_event(
     event: Event, by: str, request: Request | HttpRequest, clock: int
 ) -> Iterator[Observation]:
     obj = event.current.value

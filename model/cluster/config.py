@@ -27,11 +27,11 @@ from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
-from wavetank.model.apiserver.release import CURRENT, RELEASES
-from wavetank.model.client.flags import are_flags
-from wavetank.model.cluster.edits import ApiRequest, ObjectDeletion, ObjectPatch, one_of
+from wavetank.model.apiserver.release import CURRENT_RELEASE, RELEASES
+from wavetank.model.client.flags import validate_flags
+from wavetank.model.cluster.edits import ApiRequest, ObjectDeletion, ObjectPatch, one_of_validator
 from wavetank.model.evolve import evolve
-from wavetank.model.faults import by_budget
+from wavetank.model.faults import limits_by_budget_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.scheduler.config import SchedulerConfig
@@ -39,7 +39,7 @@ from wavetank.model.values import frozen
 
 GIB = 1024**3
 
-MAINTENANCE = Taint("maintenance", "", "NoExecute")
+MAINTENANCE_TAINT = Taint("maintenance", "", "NoExecute")
 """A NoExecute taint. Pods that do not tolerate it are deleted at once, ignoring disruption
 budgets.
 """
@@ -54,7 +54,7 @@ def example_node(name: str, zone: str) -> Node:
     )
 
 
-_ASKED = FrozenMap({"tcpSocket": FrozenMap({"port": 8080})})
+_EXAMPLE_PROBE_HANDLER = FrozenMap({"tcpSocket": FrozenMap({"port": 8080})})
 """The readiness probe handler of the example containers."""
 
 
@@ -65,7 +65,7 @@ def web_deployment(replicas: int = 3) -> Deployment:
         "web",
         "web:1",
         ResourceRequirements(FrozenMap({"cpu": 500, "memory": GIB // 2})),
-        readiness_probe=Probe(rest=_ASKED),
+        readiness_probe=Probe(rest=_EXAMPLE_PROBE_HANDLER),
     )
     return Deployment(
         ObjectMeta("web", labels=labels),
@@ -102,12 +102,12 @@ DEFAULT_FAULTS: FrozenMap[str, int] = FrozenMap(
 )
 
 
-def _is_time(config: Any, attribute: Any, text: str) -> None:
+def _validate_timestamp(config: Any, attribute: Any, text: str) -> None:
     if text and parse_time(text) is None:
         raise ValueError(f"{attribute.name}: expected a time like 2026-11-28T13:00:00Z")
 
 
-def _is_release(config: Any, attribute: Any, text: str) -> None:
+def _validate_release(config: Any, attribute: Any, text: str) -> None:
     if text not in RELEASES:
         raise ValueError(f"{attribute.name}: expected one of {', '.join(RELEASES)}")
 
@@ -154,7 +154,8 @@ class KubeConfig:
       ``ConfigMap default/web``.
     - ``static_pods``: pods defined by files on the nodes, each with its ``node_name``.
     - ``running``: replaces ``objects`` with those of a running cluster that is imported as it is,
-      with statuses and with UIDs numbered from ``uid-0001`` (``cluster/cluster_import.py``); or None.
+      with statuses and with UIDs numbered from ``uid-0001`` (``cluster/cluster_import.py``); or
+      None.
     - ``user_operations``: the kinds of user operation that may happen, by action name (``scale``,
       ``roll_out``, ``drain``); None for all.
     - ``timely_heartbeats``: a node becomes NotReady only through a fault (``heartbeats.py``).
@@ -191,16 +192,18 @@ class KubeConfig:
     bad_images: tuple[str, ...] = ("web:bad",)
     scales: tuple[int, ...] = (1, 2, 4, 5, 0)
     max_user_operations: int = 4
-    faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=by_budget)
+    faults: FrozenMap[str, int] = field(default=DEFAULT_FAULTS, converter=limits_by_budget_name)
     controllers: tuple[str, ...] = ()
     api_servers: int = field(default=1, validator=[ge(1), le(3)])
     watch_window: int = 48
     controller_replicas: int = field(default=1, validator=[ge(1), le(5)])
     stale_controller_consistency: bool = True
     warm_up: int = 0
-    flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=are_flags)
-    begins: str = field(default="", validator=_is_time, metadata={"digest": False})
-    release: str = field(default=CURRENT.name, validator=_is_release, metadata={"digest": False})
+    flags: FrozenMap[str, int] = field(default=FrozenMap(), validator=validate_flags)
+    begins: str = field(default="", validator=_validate_timestamp, metadata={"digest": False})
+    release: str = field(
+        default=CURRENT_RELEASE.name, validator=_validate_release, metadata={"digest": False}
+    )
     spare_api_servers: int = field(default=0, validator=ge(0), metadata={"digest": False})
     gives_addresses: bool = False
     upgraded_api_servers: tuple[str, ...] = ()
@@ -211,14 +214,16 @@ class KubeConfig:
     granted: tuple[str, ...] = ()
     static_pods: tuple[Pod, ...] = ()
     running: tuple[KubeObject, ...] | None = None
-    taints: tuple[Taint, ...] = (MAINTENANCE,)
+    taints: tuple[Taint, ...] = (MAINTENANCE_TAINT,)
     # New fields are keyword-only, so that the fields of subclasses keep their positions.
     user_operations: tuple[str, ...] | None = field(default=None, kw_only=True)
     timely_heartbeats: bool = field(default=False, kw_only=True)
     patches: tuple[ObjectPatch, ...] = field(default=(), kw_only=True)
     deletions: tuple[ObjectDeletion, ...] = field(default=(), kw_only=True)
     apply_with: str = field(
-        default="update", validator=one_of("update", "merge", "strategic", "apply"), kw_only=True
+        default="update",
+        validator=one_of_validator("update", "merge", "strategic", "apply"),
+        kw_only=True,
     )
     extra_controllers: tuple[str, ...] = field(default=(), kw_only=True)
     quorums: FrozenMap[str, int] = field(default=FrozenMap(), kw_only=True)

@@ -12,7 +12,14 @@ from collections.abc import Sequence
 
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.traffic import CHANCES, Ask, ask, asked_for, door_now, why_not_ask
+from wavetank.model.cluster.traffic import (
+    BACKEND_CHOICES,
+    Ask,
+    lookup_service_port,
+    request_service,
+    service_addresses,
+    why_not_request_service,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Transition
@@ -20,10 +27,17 @@ from wavetank.model.kubelet.status import pod_ip
 from wavetank.model.machines.forwarding import Backend, Connection
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import NodeName
-from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Outcome, Requested, who
+from wavetank.model.services.outcome import (
+    ANSWERED,
+    LOST,
+    Continued,
+    Requested,
+    RequestOutcome,
+    describe_client,
+)
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
 
 @frozen
@@ -40,7 +54,7 @@ class Connect(Action):
     nth: int = 0
 
     def sentence(self) -> str:
-        return f"{who(self.node)} connects to {self.to}"
+        return f"{describe_client(self.node)} connects to {self.to}"
 
 
 @frozen
@@ -54,40 +68,40 @@ class Continue(Action):
     to: str
 
     def sentence(self) -> str:
-        return f"{who(self.node)} reuses its connection to {self.to}"
+        return f"{describe_client(self.node)} reuses its connection to {self.to}"
 
 
-def _names(plane: ControlPlane) -> tuple[str, ...]:
+def _tcp_service_addresses(plane: ControlPlane) -> tuple[str, ...]:
     """Return the TCP Service addresses, excluding the names of individual pods."""
-    return tuple(to for to in asked_for(plane) if to.count(".") == 1 and "/" not in to)
+    return tuple(to for to in service_addresses(plane) if to.count(".") == 1 and "/" not in to)
 
 
-def _may_connect(plane: ControlPlane) -> bool:
-    return bool(_names(plane))
+def _has_tcp_services(plane: ControlPlane) -> bool:
+    return bool(_tcp_service_addresses(plane))
 
 
 def _why_not_connect(plane: ControlPlane, action: Connect) -> str | None:
     if action.to in plane.machines[action.node].forwarding.connections:
         return "the client already has a connection"
-    return why_not_ask(plane, Ask(action.node, action.to, action.nth))
+    return why_not_request_service(plane, Ask(action.node, action.to, action.nth))
 
 
-def _connect(plane: ControlPlane, action: Connect) -> Moved:
-    moved = ask(plane, Ask(action.node, action.to, action.nth))
+def _open_connection(plane: ControlPlane, action: Connect) -> ClusterTransition:
+    moved = request_service(plane, Ask(action.node, action.to, action.nth))
     requested = next(seen for seen in moved.observed if isinstance(seen, Requested))
     outcome = requested.outcome
-    found = _sandbox(moved.world, outcome.uid) if outcome.fate == ANSWERED else None
+    found = _find_sandbox(moved.state, outcome.uid) if outcome.fate == ANSWERED else None
     if found is None:
         return moved
-    door = door_now(plane, action.to)
+    door = lookup_service_port(plane, action.to)
     port = 0 if door is None else door[1].port
-    connection = Connection(Backend(outcome.address, port), outcome.uid, _restarts(found))
-    machine = moved.world.machines[action.node]
+    connection = Connection(Backend(outcome.address, port), outcome.uid, _restart_count(found))
+    machine = moved.state.machines[action.node]
     connections = machine.forwarding.connections.set(action.to, connection)
-    return Transition(_with(moved.world, action.node, connections), moved.observed)
+    return Transition(_with_connections(moved.state, action.node, connections), moved.observed)
 
 
-def _with(
+def _with_connections(
     plane: ControlPlane, node: NodeName, connections: FrozenMap[str, Connection]
 ) -> ControlPlane:
     machine = plane.machines[node]
@@ -95,33 +109,33 @@ def _with(
     return evolve(plane, machines=plane.machines.set(node, machine))
 
 
-def _sandbox(plane: ControlPlane, uid: str) -> Sandbox | None:
+def _find_sandbox(plane: ControlPlane, uid: str) -> Sandbox | None:
     """Return the sandbox of the pod with this UID on any node, or None."""
     return next((m.pods[uid] for m in plane.machines.values() if uid in m.pods), None)
 
 
-def _restarts(sandbox: Sandbox) -> int:
+def _restart_count(sandbox: Sandbox) -> int:
     return sum(run.restarts for run in sandbox.containers)
 
 
-def _why_not_continue(plane: ControlPlane, action: Continue) -> str | None:
+def _why_not_send_data(plane: ControlPlane, action: Continue) -> str | None:
     has_one = action.to in plane.machines[action.node].forwarding.connections
     return None if has_one else "the client has no connection"
 
 
-def _continue(plane: ControlPlane, action: Continue) -> Moved:
+def _send_on_connection(plane: ControlPlane, action: Continue) -> ClusterTransition:
     connections = plane.machines[action.node].forwarding.connections
     connection = connections[action.to]
-    outcome = outcome_of(plane, connection)
+    outcome = connection_outcome(plane, connection)
     if outcome.fate != ANSWERED:
-        plane = _with(plane, action.node, connections.discard(action.to))
-    door = door_now(plane, action.to)
+        plane = _with_connections(plane, action.node, connections.discard(action.to))
+    door = lookup_service_port(plane, action.to)
     service = "" if door is None else key_of(door[0])
     observation = Continued(action.node, action.to, service, connection.uid, outcome)
     return Transition(plane, (observation,))
 
 
-def outcome_of(plane: ControlPlane, connection: Connection) -> Outcome:
+def connection_outcome(plane: ControlPlane, connection: Connection) -> RequestOutcome:
     """Return the result of sending on a connection, whose backend containers must still be
     running.
     """
@@ -129,16 +143,16 @@ def outcome_of(plane: ControlPlane, connection: Connection) -> Outcome:
         sandbox = machine.pods.get(connection.uid)
         if sandbox is None:
             continue
-        if sandbox.state == "stopped" or _restarts(sandbox) != connection.restarts:
-            return Outcome(
+        if sandbox.state == "stopped" or _restart_count(sandbox) != connection.restarts:
+            return RequestOutcome(
                 LOST, f"the container that accepted the connection in pod {sandbox.key} has exited"
             )
-        return Outcome(ANSWERED, "", sandbox.key, sandbox.uid, node, pod_ip(sandbox.uid))
-    return Outcome(LOST, f"pod IP {connection.backend.address} no longer exists")
+        return RequestOutcome(ANSWERED, "", sandbox.key, sandbox.uid, node, pod_ip(sandbox.uid))
+    return RequestOutcome(LOST, f"pod IP {connection.backend.address} no longer exists")
 
 
-def _domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
-    return (plane.nodes, _names(plane))
+def _connection_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+    return (plane.nodes, _tcp_service_addresses(plane))
 
 
 def connection_rules() -> tuple[Rule[ControlPlane], ...]:
@@ -146,18 +160,18 @@ def connection_rules() -> tuple[Rule[ControlPlane], ...]:
     return (
         Rule(
             Connect,
-            _connect,
-            lambda plane: (*_domains(plane), CHANCES),
+            _open_connection,
+            lambda plane: (*_connection_domains(plane), BACKEND_CHOICES),
             _why_not_connect,
             weight=3,
-            allowed=_may_connect,
+            allowed=_has_tcp_services,
         ),
         Rule(
             Continue,
-            _continue,
-            _domains,
-            _why_not_continue,
+            _send_on_connection,
+            _connection_domains,
+            _why_not_send_data,
             weight=5,
-            allowed=_may_connect,
+            allowed=_has_tcp_services,
         ),
     )

@@ -16,19 +16,19 @@ from wavetank.model.api.pod import PodSpec
 from wavetank.model.client.process import enqueue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import KUBELET, component_of
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX, component_name_of
 from wavetank.model.cluster.quorums import lacks_quorum
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.container import ContainerRun, ended, stage_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.machines.container import ContainerRun, container_type_of, mark_exited
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
 
 @frozen
@@ -89,65 +89,70 @@ class Overload(OfPod):
         return f"pod {self.pod} is overloaded, fails its liveness probe and is killed"
 
 
-PODS_NEEDED = "wavetank.dev/pods-needed"
+PODS_NEEDED_ANNOTATION = "wavetank.dev/pods-needed"
 """Pod template annotation: with fewer ready pods than this, their liveness probes time out."""
 
 
-def _is_under_load(plane: ControlPlane) -> bool:
+def _has_pods_needed_annotation(plane: ControlPlane) -> bool:
     specs = (getattr(obj, "spec", None) for obj in plane.config.objects)
     templates = (getattr(spec, "template", None) for spec in specs)
-    return any(each is not None and PODS_NEEDED in each.annotations for each in templates)
+    return any(
+        each is not None and PODS_NEEDED_ANNOTATION in each.annotations for each in templates
+    )
 
 
-def _why_not_overloaded(plane: ControlPlane, action: Overload) -> str | None:
+def _why_not_overload(plane: ControlPlane, action: Overload) -> str | None:
     pod = plane.object("Pod", action.pod)
-    needed = "" if pod is None else pod.metadata.annotations.get(PODS_NEEDED, "")
+    needed = "" if pod is None else pod.metadata.annotations.get(PODS_NEEDED_ANNOTATION, "")
     if not needed.isdecimal() or pod.spec.containers[0].liveness_probe is None:
         return "the pod has no simulated load or no liveness probe"
     ready = [
         each
         for each in plane.objects("Pod")
-        if controller_of(each) == controller_of(pod) and any(_found(plane, key_of(each), _is_ready))
+        if controller_of(each) == controller_of(pod)
+        and any(_matching_sandboxes(plane, key_of(each), _is_ready))
     ]
     return None if pod in ready and len(ready) < int(needed) else "the pod is not overloaded"
 
 
-def _pods(plane: ControlPlane) -> tuple[Sequence[object], ...]:
+def _pod_domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
     return (plane.pods,)
 
 
-def _there(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
+def _running_pod_candidates(action: type[OfPod]) -> Callable[[ControlPlane], Iterator[Action]]:
     """Return a candidate generator that offers ``action`` only for pods running on some node."""
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
-        run = _by_key(plane.machines)
+        run = _sandboxes_by_pod_key(plane.machines)
         return (action(key) for key in plane.pods if key in run)
 
     return candidates
 
 
-def _found(
+def _matching_sandboxes(
     plane: ControlPlane, key: str, wanted: Callable[[Sandbox], bool]
 ) -> Iterator[tuple[str, Sandbox]]:
     """Yield (node, sandbox) for each pod with this key that satisfies ``wanted``."""
-    return (each for each in _named(plane, key) if wanted(each[1]))
+    return (each for each in _sandboxes_with_key(plane, key) if wanted(each[1]))
 
 
-def _named(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
+def _sandboxes_with_key(plane: ControlPlane, key: str) -> Sequence[tuple[str, Sandbox]]:
     """Return (node, sandbox) for each pod with this key.
 
     An imported cluster is too large to search, so there the node is read from the Pod object.
     """
     if plane.config.running is None:
-        return _by_key(plane.machines).get(key, ())
+        return _sandboxes_by_pod_key(plane.machines).get(key, ())
     pod = plane.object("Pod", key)
     machine = None if pod is None else plane.machines.get(pod.spec.node_name)
     sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
     return () if sandbox is None else ((pod.spec.node_name, sandbox),)
 
 
-@once
-def _by_key(machines: Mapping[NodeName, Machine]) -> Mapping[str, list[tuple[str, Sandbox]]]:
+@memoize_last_call
+def _sandboxes_by_pod_key(
+    machines: Mapping[NodeName, Machine],
+) -> Mapping[str, list[tuple[str, Sandbox]]]:
     """Return (node, sandbox) for all pods on any node, grouped by pod key."""
     found: dict[str, list[tuple[str, Sandbox]]] = {}
     for node, machine in machines.items():
@@ -156,12 +161,12 @@ def _by_key(machines: Mapping[NodeName, Machine]) -> Mapping[str, list[tuple[str
     return found
 
 
-def _why_not(
+def _sandbox_precondition(
     wanted: Callable[[Sandbox], bool], why: str
 ) -> Callable[[ControlPlane, OfPod], str | None]:
     def refuse(plane: ControlPlane, action: OfPod) -> str | None:
         reason = "the pod is not running on any node"
-        for _, sandbox in _named(plane, action.pod):
+        for _, sandbox in _sandboxes_with_key(plane, action.pod):
             if wanted(sandbox):
                 return None
             reason = why
@@ -170,14 +175,14 @@ def _why_not(
     return refuse
 
 
-def _changes(
+def _make_sandbox_step(
     wanted: Callable[[Sandbox], bool], change: Callable[[Sandbox, int], Sandbox]
-) -> Callable[[ControlPlane, OfPod], Moved]:
+) -> Callable[[ControlPlane, OfPod], ClusterTransition]:
     """Return a step function that changes a pod's containers and queues the pod at its kubelet."""
 
-    def step(plane: ControlPlane, action: OfPod) -> Moved:
-        node, sandbox = next(_found(plane, action.pod, wanted))
-        process = plane.processes[kubelet_of(node)]
+    def step(plane: ControlPlane, action: OfPod) -> ClusterTransition:
+        node, sandbox = next(_matching_sandboxes(plane, action.pod, wanted))
+        process = plane.processes[kubelet_process_name(node)]
         machine = plane.machines[node].with_pod(change(sandbox, plane.now(process)))
         plane = evolve(plane, machines=plane.machines.set(node, machine))
         if not process.up:
@@ -198,44 +203,47 @@ def _with_readiness(sandbox: Sandbox, ready: bool, now: int) -> Sandbox:
     return with_containers(sandbox, containers, now)
 
 
-def _first_ends(
+def _exit_first_container(
     sandbox: Sandbox, now: int, wanted: Callable[[ContainerRun], bool], code: int | None
 ) -> Sandbox:
     """Exit the first container that satisfies ``wanted`` with ``code``; None uses its own code."""
     first = next(run for run in sandbox.containers if wanted(run))
-    over = ended(first, (first.ends_with or 0) if code is None else code, now)
+    over = mark_exited(first, (first.ends_with or 0) if code is None else code, now)
     containers = tuple(over if run is first else run for run in sandbox.containers)
     return with_containers(sandbox, containers, now)
 
 
-def _crashed(sandbox: Sandbox, now: int) -> Sandbox:
-    return _first_ends(sandbox, now, _runs, 1)
+def _crash_container(sandbox: Sandbox, now: int) -> Sandbox:
+    return _exit_first_container(sandbox, now, _is_container_running, 1)
 
 
-def _finished(sandbox: Sandbox, now: int) -> Sandbox:
-    return _first_ends(sandbox, now, _runs_to_its_end, None)
+def _complete_container(sandbox: Sandbox, now: int) -> Sandbox:
+    return _exit_first_container(sandbox, now, _runs_to_completion, None)
 
 
-def _runs(run: ContainerRun) -> bool:
+def _is_container_running(run: ContainerRun) -> bool:
     return run.state == "running"
 
 
-def _runs_to_its_end(run: ContainerRun) -> bool:
+def _runs_to_completion(run: ContainerRun) -> bool:
     return run.state == "running" and run.ends_with is not None and run.ends_at is None
 
 
-def _can_get_ready(sandbox: Sandbox) -> bool:
+def _can_become_ready(sandbox: Sandbox) -> bool:
     return (
         sandbox.state == "running"
         and sandbox.healthy
         and not sandbox.ready
         and not sandbox.is_known
-        and any(_runs(run) and run.stage != "init" and not run.ready for run in sandbox.containers)
+        and any(
+            _is_container_running(run) and run.stage != "init" and not run.ready
+            for run in sandbox.containers
+        )
     )
 
 
-_why_not_startable = _why_not(
-    _can_get_ready, "the pod is not running, cannot become ready, or is already ready"
+_why_not_startable = _sandbox_precondition(
+    _can_become_ready, "the pod is not running, cannot become ready, or is already ready"
 )
 
 
@@ -246,7 +254,7 @@ def _why_not_ready(plane: ControlPlane, action: OfPod) -> str | None:
 
 
 def _can_finish(sandbox: Sandbox) -> bool:
-    return sandbox.state == "running" and any(map(_runs_to_its_end, sandbox.containers))
+    return sandbox.state == "running" and any(map(_runs_to_completion, sandbox.containers))
 
 
 def _is_stopping(sandbox: Sandbox) -> bool:
@@ -257,11 +265,11 @@ def _is_ready(sandbox: Sandbox) -> bool:
     return sandbox.state == "running" and sandbox.ready and not sandbox.is_known
 
 
-def _is_running(sandbox: Sandbox) -> bool:
-    return sandbox.state == "running" and any(map(_runs, sandbox.containers))
+def _is_sandbox_running(sandbox: Sandbox) -> bool:
+    return sandbox.state == "running" and any(map(_is_container_running, sandbox.containers))
 
 
-PODS_THAT_STAY = frozenset(
+LONG_RUNNING_POD_CONTROLLERS = frozenset(
     {
         "daemonset-controller",
         "deployment-controller",
@@ -278,23 +286,23 @@ PODS_THAT_STAY = frozenset(
 """Processes that create no pods, or only pods whose main containers never run to completion."""
 
 
-def containers_may_end(plane: ControlPlane) -> bool:
+def containers_may_complete(plane: ControlPlane) -> bool:
     """Return whether containers that run to completion can exist, starting from this state."""
-    return _may_end(plane.names, plane.config)
+    return _config_may_complete_pods(plane.names, plane.config)
 
 
-@once
-def _may_end(names: tuple[ProcessName, ...], config: KubeConfig) -> bool:
+@memoize_last_call
+def _config_may_complete_pods(names: tuple[ProcessName, ...], config: KubeConfig) -> bool:
     for name in names:
-        known = component_of(name) in PODS_THAT_STAY or name == KUBECTL
-        if not known and not name.startswith(KUBELET):
+        known = component_name_of(name) in LONG_RUNNING_POD_CONTROLLERS or name == KUBECTL
+        if not known and not name.startswith(KUBELET_PREFIX):
             return True
     if any(each.mentions("initContainers") for each in config.patches):
         return True
-    return any(map(_has_an_end, (*config.objects, *config.edits)))
+    return any(map(_has_completing_container, (*config.objects, *config.edits)))
 
 
-def _has_an_end(obj: KubeObject) -> bool:
+def _has_completing_container(obj: KubeObject) -> bool:
     """Return whether a pod, or a workload's pod template, has a container that runs to
     completion.
     """
@@ -302,7 +310,7 @@ def _has_an_end(obj: KubeObject) -> bool:
     spec = getattr(getattr(spec, "template", None), "spec", spec)
     if not isinstance(spec, PodSpec):
         return False
-    inits = (stage_of(each, is_init=True) == "init" for each in spec.init_containers)
+    inits = (container_type_of(each, is_init=True) == "init" for each in spec.init_containers)
     return spec.restart_policy != "Always" or any(inits)
 
 
@@ -311,52 +319,58 @@ def container_rules() -> tuple[Rule[ControlPlane], ...]:
     return (
         Rule(
             BecomeReady,
-            _changes(_can_get_ready, lambda sandbox, now: _with_readiness(sandbox, True, now)),
-            _pods,
+            _make_sandbox_step(
+                _can_become_ready, lambda sandbox, now: _with_readiness(sandbox, True, now)
+            ),
+            _pod_domains,
             _why_not_ready,
             weight=10,
-            candidates=_there(BecomeReady),
+            candidates=_running_pod_candidates(BecomeReady),
         ),
         Rule(
             StopContainer,
-            _changes(_is_stopping, lambda s, now: evolve(s, state="stopped", ready=False)),
-            _pods,
-            _why_not(_is_stopping, "the pod is not terminating"),
+            _make_sandbox_step(
+                _is_stopping, lambda s, now: evolve(s, state="stopped", ready=False)
+            ),
+            _pod_domains,
+            _sandbox_precondition(_is_stopping, "the pod is not terminating"),
             weight=6,
-            candidates=_there(StopContainer),
+            candidates=_running_pod_candidates(StopContainer),
         ),
         Rule(
             FinishContainer,
-            _changes(_can_finish, _finished),
-            _pods,
-            _why_not(_can_finish, "no container of the pod can complete now"),
+            _make_sandbox_step(_can_finish, _complete_container),
+            _pod_domains,
+            _sandbox_precondition(_can_finish, "no container of the pod can complete now"),
             weight=6,
-            candidates=_there(FinishContainer),
-            allowed=containers_may_end,
+            candidates=_running_pod_candidates(FinishContainer),
+            allowed=containers_may_complete,
         ),
         Rule(
             Overload,
-            _changes(_is_ready, _crashed),
-            _pods,
-            _why_not_overloaded,
+            _make_sandbox_step(_is_ready, _crash_container),
+            _pod_domains,
+            _why_not_overload,
             weight=6,
-            candidates=_there(Overload),
-            allowed=_is_under_load,
+            candidates=_running_pod_candidates(Overload),
+            allowed=_has_pods_needed_annotation,
         ),
         fault_rule(
             "unwell pod",
             LoseReadiness,
-            _changes(_is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)),
-            _pods,
-            _why_not(_is_ready, "the pod is not ready"),
-            candidates=_there(LoseReadiness),
+            _make_sandbox_step(
+                _is_ready, lambda sandbox, now: _with_readiness(sandbox, False, now)
+            ),
+            _pod_domains,
+            _sandbox_precondition(_is_ready, "the pod is not ready"),
+            candidates=_running_pod_candidates(LoseReadiness),
         ),
         fault_rule(
             "unwell pod",
             ContainerCrashes,
-            _changes(_is_running, _crashed),
-            _pods,
-            _why_not(_is_running, "the pod is not running"),
-            candidates=_there(ContainerCrashes),
+            _make_sandbox_step(_is_sandbox_running, _crash_container),
+            _pod_domains,
+            _sandbox_precondition(_is_sandbox_running, "the pod is not running"),
+            candidates=_running_pod_candidates(ContainerCrashes),
         ),
     )

@@ -9,29 +9,29 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.cluster import CLIENTS, KUBECTL
-from wavetank.model.cluster.kubectl import kubectl
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL
+from wavetank.model.cluster.kubectl import kubectl_controller
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.kubelet import kubelet
+from wavetank.model.kubelet.kubelet import kubelet_controller
 from wavetank.model.semantic_types import NodeName, ProcessName
 
-REPLICA = "#"
+REPLICA_SEPARATOR = "#"
 """Separator between a controller's name and the number of its second or later replica."""
 
-KUBELET = "kubelet-"
+KUBELET_PREFIX = "kubelet-"
 """Prefix of a kubelet's process name. The rest of the name is its node."""
 
-KUBELETS = "kubelet"
+ALL_KUBELETS = "kubelet"
 """The name under which a configuration disables all kubelets."""
 
 
-OnNodes = Mapping[str, Callable[[NodeName], Controller]]
+NodeControllerFactories = Mapping[str, Callable[[NodeName], Controller]]
 """Factories for the controllers that run on each node, by process name prefix."""
 
-NOTHING_ELSE: OnNodes = {}
+NO_NODE_CONTROLLERS: NodeControllerFactories = {}
 
 
-class Cast:
+class ControllerRegistry:
     """Lookup of the controller for each process. Per-node controllers are created on first use.
 
     - ``on_request``: controllers that run only in configurations that request them.
@@ -45,12 +45,12 @@ class Cast:
         controllers: Iterable[Controller],
         on_request: Iterable[Controller] = (),
         brought: frozenset[str] | None = frozenset(),
-        on_nodes: OnNodes = NOTHING_ELSE,
+        on_nodes: NodeControllerFactories = NO_NODE_CONTROLLERS,
     ) -> None:
-        self._on_nodes = {KUBELET: kubelet, **on_nodes}
+        self._on_nodes = {KUBELET_PREFIX: kubelet_controller, **on_nodes}
         self.on_request, self.brought = tuple(on_request), brought
         self.controllers = (*controllers, *self.on_request)
-        self._by_name = {each.name: each for each in (*self.controllers, kubectl())}
+        self._by_name = {each.name: each for each in (*self.controllers, kubectl_controller())}
         if len(self._by_name) != len(self.controllers) + 1:
             raise ValueError(
                 f"two controllers have the same name; names must be unique: {sorted(self._by_name)}"
@@ -59,8 +59,8 @@ class Cast:
     def __getitem__(self, name: ProcessName) -> Controller:
         """Return the controller that runs as the process ``name``."""
         found = self._by_name.get(name)
-        if found is None and REPLICA in name:
-            of_component = self._by_name[component_of(name)]
+        if found is None and REPLICA_SEPARATOR in name:
+            of_component = self._by_name[component_name_of(name)]
             found = self._by_name[name] = evolve(of_component, name=name)
         if found is None:
             prefix = next((each for each in self._on_nodes if name.startswith(each)), None)
@@ -99,7 +99,9 @@ class Cast:
             names = tuple(each.name for each in (*needed, *brought))
         running = [name for name in known if name in names or name in also]
         others = range(2, replicas + 1)
-        more = [ProcessName(f"{name}{REPLICA}{nth}") for name in running for nth in others]
+        more = [
+            ProcessName(f"{name}{REPLICA_SEPARATOR}{nth}") for name in running for nth in others
+        ]
         return (*running, *more, KUBECTL)
 
     def may_meet(self, looked_for: Iterable[str], kinds: Iterable[str]) -> bool:
@@ -110,16 +112,16 @@ class Cast:
         return self.brought is None or not {*kinds, *self.brought}.isdisjoint(looked_for)
 
 
-def brought_by(extra: Iterable[Controller]) -> frozenset[str] | None:
+def kinds_created_by(extra: Iterable[Controller]) -> frozenset[str] | None:
     """Return the kinds that custom controllers may create, or None (any) if clients are
     included.
     """
     extra = tuple(extra)
-    if any(each.name == CLIENTS for each in extra):
+    if any(each.name == CLIENTS_PROCESS for each in extra):
         return None
     return frozenset(kind for each in extra for kind in each.kinds)
 
 
-def component_of(process: ProcessName) -> ProcessName:
+def component_name_of(process: ProcessName) -> ProcessName:
     """Return the controller that a process runs, identified by the name of its first replica."""
-    return ProcessName(process.partition(REPLICA)[0])
+    return ProcessName(process.partition(REPLICA_SEPARATOR)[0])

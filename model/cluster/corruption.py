@@ -17,7 +17,7 @@ import attrs
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import Corrupted
-from wavetank.model.domains import OpenDomain
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
@@ -25,10 +25,17 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.values import frozen
 
-TIES = ("labels", "match_labels", "selector", "owner_references", "node_name", "replicas")
+CORRUPTIBLE_FIELDS = (
+    "labels",
+    "match_labels",
+    "selector",
+    "owner_references",
+    "node_name",
+    "replicas",
+)
 """The fields that can be corrupted, including everything nested in them."""
 
-APART = ("status", "rest")
+NEVER_CORRUPTED_FIELDS = ("status", "rest")
 """Fields that are never corrupted: ``status``, which is rewritten constantly, and ``rest``, which
 holds the untyped remainder of an object.
 """
@@ -49,48 +56,50 @@ class FlipBit(Action):
         return f"a bit flips in etcd: {self.field or 'a field'} of {self.obj or 'an object'}"
 
 
-def flipped(value: Any, path: str = "", tied: bool = False) -> Iterator[tuple[str, Any]]:
+def bit_flip_variants(value: Any, path: str = "", tied: bool = False) -> Iterator[tuple[str, Any]]:
     """Yield (path, ``value`` with one bit flipped at that path) for each corruptible field."""
     if attrs.has(type(value)):
         for field in attrs.fields(type(value)):
-            if field.name not in APART:
-                within = tied or field.name in TIES
-                for where, corrupted in flipped(getattr(value, field.name), field.name, within):
-                    yield _below(path, where), evolve(value, **{field.alias: corrupted})
+            if field.name not in NEVER_CORRUPTED_FIELDS:
+                within = tied or field.name in CORRUPTIBLE_FIELDS
+                for where, corrupted in bit_flip_variants(
+                    getattr(value, field.name), field.name, within
+                ):
+                    yield _join_path(path, where), evolve(value, **{field.alias: corrupted})
     elif isinstance(value, FrozenMap):
         for key, each in value.items():
-            for where, corrupted in flipped(each, str(key), tied):
-                yield _below(path, where), value.set(key, corrupted)
+            for where, corrupted in bit_flip_variants(each, str(key), tied):
+                yield _join_path(path, where), value.set(key, corrupted)
     elif isinstance(value, tuple):
         for place, each in enumerate(value):
-            for where, corrupted in flipped(each, str(place), tied):
-                yield _below(path, where), (*value[:place], corrupted, *value[place + 1 :])
+            for where, corrupted in bit_flip_variants(each, str(place), tied):
+                yield _join_path(path, where), (*value[:place], corrupted, *value[place + 1 :])
     elif tied and type(value) is int:
         yield path, value ^ 1
     elif tied and isinstance(value, str) and value:
         yield path, value[:-1] + chr(ord(value[-1]) ^ 1)
 
 
-def _below(path: str, where: str) -> str:
+def _join_path(path: str, where: str) -> str:
     return f"{path}.{where}" if path else where
 
 
-def _name(kv: KeyValue) -> str:
+def _object_display_name(kv: KeyValue) -> str:
     return f"{kv.value.kind} {key_of(kv.value)}"
 
 
-def _hit(plane: ControlPlane, action: FlipBit) -> tuple[KeyValue, Any] | None:
+def _find_flip_target(plane: ControlPlane, action: FlipBit) -> tuple[KeyValue, Any] | None:
     """Return the targeted key and its corrupted object, or None if the action matches nothing."""
     for kv in plane.store.keys.values():
-        if action.obj in ("", _name(kv)):
-            for path, corrupted in flipped(kv.value):
+        if action.obj in ("", _object_display_name(kv)):
+            for path, corrupted in bit_flip_variants(kv.value):
                 if action.field in ("", path):
                     return kv, corrupted
     return None
 
 
-def _flip(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
-    hit = _hit(plane, action)
+def _flip_bit(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
+    hit = _find_flip_target(plane, action)
     assert hit is not None
     kv, corrupted = hit
     store = plane.store.put(kv.key, corrupted)
@@ -98,28 +107,50 @@ def _flip(plane: ControlPlane, action: FlipBit) -> Transition[ControlPlane]:
     return Transition(evolve(plane, store=store), (seen,))
 
 
-def _why_not(plane: ControlPlane, action: FlipBit) -> str | None:
+def _why_not_flip_bit(plane: ControlPlane, action: FlipBit) -> str | None:
     if plane.etcd is not None:
         return "bit flips are not modelled in a replicated etcd"
-    return None if _hit(plane, action) is not None else "the object or field does not exist"
+    return (
+        None
+        if _find_flip_target(plane, action) is not None
+        else "the object or field does not exist"
+    )
 
 
-def _domains(plane: ControlPlane) -> tuple[OpenDomain, OpenDomain]:
+def _flip_bit_domains(plane: ControlPlane) -> tuple[UnboundedDomain, UnboundedDomain]:
     def objects() -> tuple[str, ...]:
-        return ("", *(_name(kv) for kv in plane.store.keys.values() if any(flipped(kv.value))))
+        return (
+            "",
+            *(
+                _object_display_name(kv)
+                for kv in plane.store.keys.values()
+                if any(bit_flip_variants(kv.value))
+            ),
+        )
 
     def fields(obj: str) -> tuple[str, ...]:
-        found = (kv.value for kv in plane.store.keys.values() if obj in ("", _name(kv)))
-        return ("", *(path for path, _ in flipped(next(found, None))))
+        found = (
+            kv.value for kv in plane.store.keys.values() if obj in ("", _object_display_name(kv))
+        )
+        return ("", *(path for path, _ in bit_flip_variants(next(found, None))))
 
-    return OpenDomain(objects), OpenDomain(fields)
+    return UnboundedDomain(objects), UnboundedDomain(fields)
 
 
-def _candidates(plane: ControlPlane) -> Iterator[Action]:
-    objects, fields = _domains(plane)
+def _flip_bit_candidates(plane: ControlPlane) -> Iterator[Action]:
+    objects, fields = _flip_bit_domains(plane)
     return (FlipBit(obj, path) for obj in objects.there() for path in fields.there(obj))
 
 
 def corruption_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rule for the bit flip fault."""
-    return (fault_rule("flip bit", FlipBit, _flip, _domains, _why_not, candidates=_candidates),)
+    return (
+        fault_rule(
+            "flip bit",
+            FlipBit,
+            _flip_bit,
+            _flip_bit_domains,
+            _why_not_flip_bit,
+            candidates=_flip_bit_candidates,
+        ),
+    )

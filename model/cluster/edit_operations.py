@@ -10,16 +10,16 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.json_mapping import Json, freeze
-from wavetank.model.api.kinds import kind_named, store_key
+from wavetank.model.api.json_mapping import FrozenJson, freeze
+from wavetank.model.api.kinds import kind_by_name, store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Evict, Patch
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.cluster.kubectl import send_request
-from wavetank.model.cluster.users import Wish, Wished, wish_rule
-from wavetank.model.domains import OpenDomain
+from wavetank.model.cluster.users import KubectlOperation, UserOperationBuilder, user_operation_rule
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule
 from wavetank.model.semantic_types import ObjectKey
@@ -73,7 +73,7 @@ class DeleteMatching(Action):
 
 
 @lru_cache(maxsize=1024)
-def _summary(edit: Edit) -> str:
+def _edit_summary(edit: Edit) -> str:
     return edit.summary()
 
 
@@ -84,31 +84,35 @@ def matching_keys(plane: ControlPlane, edit: Edit) -> tuple[str, ...]:
     return tuple(key_of(kv.value) for kv in plane.store.range(store_key(edit.kind, edit.name[:-1])))
 
 
-def _target(plane: ControlPlane, edits: Sequence[Edit], index: int, key: str, summary: str) -> Any:
+def _find_edit_target(
+    plane: ControlPlane, edits: Sequence[Edit], index: int, key: str, summary: str
+) -> Any:
     """Return the stored object that an action addresses, or None if it does not fit the edit."""
     if not 0 <= index < len(edits):
         return None
     edit = edits[index]
     matches = key.startswith(edit.name[:-1]) if edit.name.endswith("*") else key == edit.name
-    fits = matches and summary in ("", _summary(edit))
+    fits = matches and summary in ("", _edit_summary(edit))
     return plane.stored_object(edit.kind, key) if fits else None
 
 
-def _patch(plane: ControlPlane, action: PatchObject) -> Wish | None:
-    from wavetank.model.apiserver.typed_patch import changes_nothing  # slow to import
+def _patch_operation(plane: ControlPlane, action: PatchObject) -> KubectlOperation | None:
+    from wavetank.model.apiserver.typed_patch import is_noop_patch  # slow to import
 
-    stored = _target(plane, plane.config.patches, action.patch, action.key, action.summary)
+    stored = _find_edit_target(
+        plane, plane.config.patches, action.patch, action.key, action.summary
+    )
     if stored is None:
         return None
     edit = plane.config.patches[action.patch]
-    body = edit.body if edit.type == "json" else _completed(plane, edit, stored)
+    body = edit.body if edit.type == "json" else _fill_in_patch_identity(plane, edit, stored)
     request = Patch(edit.kind, action.key, body, edit.type, edit.subresource)
-    if body is None or changes_nothing(request, stored):
+    if body is None or is_noop_patch(request, stored):
         return None
-    return Wish(send_request, (request,), action.key)
+    return KubectlOperation(send_request, (request,), action.key)
 
 
-def _completed(plane: ControlPlane, edit: ObjectPatch, stored: Any) -> Json:
+def _fill_in_patch_identity(plane: ControlPlane, edit: ObjectPatch, stored: Any) -> FrozenJson:
     """Return the patch with the UIDs of its owners and, for an apply, the identity of its target.
 
     Return None if an owner does not exist.
@@ -118,14 +122,16 @@ def _completed(plane: ControlPlane, edit: ObjectPatch, stored: Any) -> Json:
     if not isinstance(metadata, FrozenMap):
         return body
     if isinstance(metadata.get("ownerReferences"), tuple):
-        owners = tuple(_with_uid(plane, each, namespace) for each in metadata["ownerReferences"])
+        owners = tuple(
+            _with_owner_uid(plane, each, namespace) for each in metadata["ownerReferences"]
+        )
         if None in owners:
             return None
         metadata = metadata.set("ownerReferences", owners)
         body = body.set("metadata", metadata)
     if edit.type != "apply":
         return body
-    row = kind_named(edit.kind)
+    row = kind_by_name(edit.kind)
     is_scale = edit.subresource == "scale"
     version, kind = ("autoscaling/v1", "Scale") if is_scale else (row.api_version, row.kind)
     identity = {"name": stored.metadata.name} | ({"namespace": namespace} if namespace else {})
@@ -133,7 +139,7 @@ def _completed(plane: ControlPlane, edit: ObjectPatch, stored: Any) -> Json:
     return head.update(body).set("metadata", metadata.update(identity))
 
 
-def _with_uid(plane: ControlPlane, reference: Json, namespace: str) -> Json:
+def _with_owner_uid(plane: ControlPlane, reference: FrozenJson, namespace: str) -> FrozenJson:
     """Return an ownerReference with its owner's UID, or None if the owner does not exist."""
     if not isinstance(reference, FrozenMap) or "uid" in reference:
         return reference
@@ -147,49 +153,59 @@ def _with_uid(plane: ControlPlane, reference: Json, namespace: str) -> Json:
     return None
 
 
-def _delete(plane: ControlPlane, action: DeleteMatching) -> Wish | None:
-    stored = _target(plane, plane.config.deletions, action.deletion, action.key, action.summary)
+def _delete_operation(plane: ControlPlane, action: DeleteMatching) -> KubectlOperation | None:
+    stored = _find_edit_target(
+        plane, plane.config.deletions, action.deletion, action.key, action.summary
+    )
     if stored is None:
         return None
     edit = plane.config.deletions[action.deletion]
-    if is_deleting(stored) and not _changes_deletion(edit, stored):
+    if is_deleting(stored) and not _changes_pending_deletion(edit, stored):
         return None
     deletion = Delete(edit.kind, action.key, None, None, edit.grace, edit.propagation or None)
-    return Wish(send_request, (Evict(action.key) if edit.evict else deletion,), action.key)
+    return KubectlOperation(
+        send_request, (Evict(action.key) if edit.evict else deletion,), action.key
+    )
 
 
-def _changes_deletion(edit: ObjectDeletion, stored: Any) -> bool:
+def _changes_pending_deletion(edit: ObjectDeletion, stored: Any) -> bool:
     """Return whether a second delete may shorten the grace period or change the policy."""
     grace = stored.metadata.deletion_grace_period_seconds
     return bool(edit.grace is not None and edit.grace < grace if grace else edit.propagation)
 
 
-def _rule(
-    cast: Cast,
+def _build_edit_rule(
+    cast: ControllerRegistry,
     action: type[PatchObject | DeleteMatching],
-    wished: Wished,
+    build: UserOperationBuilder,
     edits: Callable[[ControlPlane], Sequence[Edit]],
     weight: int,
 ) -> Rule[ControlPlane]:
     def domains(plane: ControlPlane) -> tuple[Sequence[object], ...]:
         return (
             range(len(edits(plane))),
-            OpenDomain(lambda index: matching_keys(plane, edits(plane)[index])),
-            OpenDomain(lambda index, key: (_summary(edits(plane)[index]),)),
+            UnboundedDomain(lambda index: matching_keys(plane, edits(plane)[index])),
+            UnboundedDomain(lambda index, key: (_edit_summary(edits(plane)[index]),)),
         )
 
     def candidates(plane: ControlPlane) -> Iterator[Action]:
-        for index, edit in enumerate(edits(plane) if plane.wishes > 0 else ()):
-            yield from (action(index, key, _summary(edit)) for key in matching_keys(plane, edit))
+        for index, edit in enumerate(edits(plane) if plane.user_operations_left > 0 else ()):
+            yield from (
+                action(index, key, _edit_summary(edit)) for key in matching_keys(plane, edit)
+            )
 
-    return wish_rule(
-        cast, action, wished, domains, weight, candidates, lambda plane: bool(edits(plane))
+    return user_operation_rule(
+        cast, action, build, domains, weight, candidates, lambda plane: bool(edits(plane))
     )
 
 
-def edit_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def edit_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for the configured patches and deletions."""
     return (
-        _rule(cast, PatchObject, _patch, lambda plane: plane.config.patches, weight=4),
-        _rule(cast, DeleteMatching, _delete, lambda plane: plane.config.deletions, weight=2),
+        _build_edit_rule(
+            cast, PatchObject, _patch_operation, lambda plane: plane.config.patches, weight=4
+        ),
+        _build_edit_rule(
+            cast, DeleteMatching, _delete_operation, lambda plane: plane.config.deletions, weight=2
+        ),
     )

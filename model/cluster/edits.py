@@ -11,34 +11,34 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.api.json_mapping import Json
-from wavetank.model.apiserver.requests import PATCH_TYPES, patched_fields
+from wavetank.model.api.json_mapping import FrozenJson
+from wavetank.model.apiserver.requests import PATCH_TYPES, describe_patch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
 
-def _frozen_json(value: Any) -> Json:
+def _freeze_json(value: Any) -> FrozenJson:
     """Convert JSON data, frozen or not, to a frozen value. Raises ``ValueError``."""
     if isinstance(value, dict | FrozenMap):
-        return FrozenMap({str(key): _frozen_json(item) for key, item in value.items()})
+        return FrozenMap({str(key): _freeze_json(item) for key, item in value.items()})
     if isinstance(value, list | tuple):
-        return tuple(map(_frozen_json, value))
+        return tuple(map(_freeze_json, value))
     if value is not None and not isinstance(value, str | int):
         raise ValueError(f"body: expected JSON with whole numbers only, found {value!r}")
     return value
 
 
 @lru_cache(maxsize=1024)
-def _text(body: Json) -> str:
+def _body_text(body: FrozenJson) -> str:
     return str(body)
 
 
-def _is_pattern(edit: Any, attribute: Any, name: str) -> None:
+def _validate_key_pattern(edit: Any, attribute: Any, name: str) -> None:
     if not name or "*" in name[:-1]:
         raise ValueError(f"name: expected a key, or a prefix followed by *, found {name!r}")
 
 
-def one_of(*choices: str) -> Any:
+def one_of_validator(*choices: str) -> Any:
     """Return an attrs validator that accepts only ``choices``, and lists them in its error."""
 
     def validate(instance: Any, attribute: Any, value: str) -> None:
@@ -62,9 +62,9 @@ class ObjectPatch:
     """
 
     kind: str
-    name: str = field(validator=_is_pattern)
-    body: Json = field(converter=_frozen_json)
-    type: str = field(default="merge", validator=one_of(*PATCH_TYPES))
+    name: str = field(validator=_validate_key_pattern)
+    body: FrozenJson = field(converter=_freeze_json)
+    type: str = field(default="merge", validator=one_of_validator(*PATCH_TYPES))
     subresource: str = ""
 
     def __attrs_post_init__(self) -> None:
@@ -75,12 +75,12 @@ class ObjectPatch:
 
     def mentions(self, name: str) -> bool:
         """Return whether a field name occurs anywhere in the patch."""
-        return name in _text(self.body)
+        return name in _body_text(self.body)
 
     def summary(self) -> str:
         """Describe the patch, for example ``Pod: removes metadata.labels.app``."""
         target = f"{self.kind}/{self.subresource}" if self.subresource else self.kind
-        return f"{target}: {patched_fields(self.body, self.type)}"
+        return f"{target}: {describe_patch(self.body, self.type)}"
 
 
 @frozen
@@ -95,8 +95,10 @@ class ObjectDeletion:
     """
 
     kind: str
-    name: str = field(validator=_is_pattern)
-    propagation: str = field(default="", validator=one_of("", "Background", "Foreground", "Orphan"))
+    name: str = field(validator=_validate_key_pattern)
+    propagation: str = field(
+        default="", validator=one_of_validator("", "Background", "Foreground", "Orphan")
+    )
     grace: int | None = None
     evict: bool = False
 
@@ -128,13 +130,13 @@ class ApiRequest:
       the rules that the invariants restate, so they can judge a rejection.
     """
 
-    method: str = field(validator=one_of("GET", "POST", "PUT", "PATCH", "DELETE"))
+    method: str = field(validator=one_of_validator("GET", "POST", "PUT", "PATCH", "DELETE"))
     collection: str
     name: str = ""
     subresource: str = ""
     query: str = ""
     body: str = ""
-    type: str = field(default="", validator=one_of("", *PATCH_TYPES))
+    type: str = field(default="", validator=one_of_validator("", *PATCH_TYPES))
     is_arbitrary: bool = True
 
     @property

@@ -11,21 +11,25 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, NamedTuple
 
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import Condition, condition, controller_of
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
-from wavetank.model.api.volume_binding import class_name, class_of
+from wavetank.model.api.volume_binding import storage_class_name_of, storage_class_of
 from wavetank.model.apiserver.requests import Bind, Create, Delete
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.controllers.persistent_volume import BINDER, NO_VOLUME, WAITS_FOR_CONSUMER
+from wavetank.model.controllers.persistent_volume import (
+    NO_VOLUME,
+    PV_CONTROLLER,
+    WAITS_FOR_CONSUMER,
+)
 from wavetank.model.interface import Observation
 
 NORMAL, WARNING = "Normal", "Warning"
 
 
-class Subject(NamedTuple):
+class InvolvedObject(NamedTuple):
     """The object that an Event is about."""
 
     api_version: str
@@ -35,19 +39,19 @@ class Subject(NamedTuple):
     uid: str
 
 
-class Report(NamedTuple):
+class EventRecord(NamedTuple):
     """One occurrence of an Event. Equal reports are one Event with a count."""
 
-    subject: Subject
+    subject: InvolvedObject
     component: str
     type: str
     reason: str
     message: str
 
 
-Reports = Iterator[Report]
+EventRecords = Iterator[EventRecord]
 
-_CREATORS = {
+_OWNER_EVENT_MESSAGES = {
     "ReplicaSet": ("replicaset-controller", "Created {kind}: {name}", "Deleted {kind}: {name}"),
     "ReplicationController": (
         "replication-controller",
@@ -66,33 +70,35 @@ _CREATORS = {
 """By the kind of an owner: its controller, and the messages for a creation and a deletion."""
 
 
-REPORTED = frozenset({ApiEvent, Answered, ReconcileRan})
+EVENT_OBSERVATION_TYPES = frozenset({ApiEvent, Answered, ReconcileRan})
 """The types of observation that can give an Event."""
 
 
-def reports_of(seen: Observation, plane: ControlPlane) -> Reports:
+def events_for_observation(seen: Observation, plane: ControlPlane) -> EventRecords:
     """Yield the Events for an observation. ``plane`` is the state after its step."""
     if isinstance(seen, ApiEvent):
-        if seen.by in plane.processes and (derive := _BY_KIND.get(seen.kind)):
+        if seen.by in plane.processes and (derive := _EVENT_BUILDERS_BY_KIND.get(seen.kind)):
             yield from derive(seen)
     elif isinstance(seen, Answered):
         if isinstance(seen.request, Create) and seen.response.code in (400, 403, 422, 500):
-            yield from _failed_creation(seen.request.obj, seen.response.message)
-    elif isinstance(seen, ReconcileRan) and seen.process == BINDER.name:
-        yield from _unbound_claim(seen, plane)
+            yield from _failed_create_events(seen.request.obj, seen.response.message)
+    elif isinstance(seen, ReconcileRan) and seen.process == PV_CONTROLLER.name:
+        yield from _unbound_pvc_events(seen, plane)
 
 
-def _about(obj: Any) -> Subject:
+def _involved_object(obj: Any) -> InvolvedObject:
     meta = obj.metadata
-    return Subject(kind_named(obj.kind).api_version, obj.kind, meta.namespace, meta.name, meta.uid)
+    return InvolvedObject(
+        kind_by_name(obj.kind).api_version, obj.kind, meta.namespace, meta.name, meta.uid
+    )
 
 
-def _owner_of(obj: Any) -> Subject | None:
+def _involved_owner(obj: Any) -> InvolvedObject | None:
     owner = controller_of(obj)
-    if owner is None or owner.kind not in (*_CREATORS, "Deployment"):
+    if owner is None or owner.kind not in (*_OWNER_EVENT_MESSAGES, "Deployment"):
         return None
-    version = kind_named(owner.kind).api_version
-    return Subject(version, owner.kind, obj.metadata.namespace, owner.name, owner.uid)
+    version = kind_by_name(owner.kind).api_version
+    return InvolvedObject(version, owner.kind, obj.metadata.namespace, owner.name, owner.uid)
 
 
 def _changed_condition(event: ApiEvent, type: str) -> Condition | None:
@@ -107,66 +113,70 @@ def _changed_condition(event: ApiEvent, type: str) -> Condition | None:
 # -- Workload controllers -------------------------------------------------------------------------
 
 
-def _of_dependent(event: ApiEvent) -> Reports:
+def _dependent_events(event: ApiEvent) -> EventRecords:
     """Yield an owner's Event for the creation or deletion of its pod or Job."""
     is_created = event.verb == "created"
     is_deleted = isinstance(event.request, Delete) and not event.before.metadata.deletion_timestamp
-    owner = _owner_of(event.obj) if is_created or is_deleted else None
-    if owner is None or owner.kind not in _CREATORS:
+    owner = _involved_owner(event.obj) if is_created or is_deleted else None
+    if owner is None or owner.kind not in _OWNER_EVENT_MESSAGES:
         return
-    component, created, deleted = _CREATORS[owner.kind]
+    component, created, deleted = _OWNER_EVENT_MESSAGES[owner.kind]
     if event.by.replace("-", "").startswith(component.replace("-", "").removesuffix("controller")):
         text = created if is_created else deleted
         message = text.format(
             kind=event.kind.lower(), name=event.obj.metadata.name, owner=owner.name
         )
         reason = "SuccessfulCreate" if is_created else "SuccessfulDelete"
-        yield Report(owner, component, NORMAL, reason, message)
+        yield EventRecord(owner, component, NORMAL, reason, message)
 
 
-def _failed_creation(obj: Any, why: str) -> Reports:
-    owner = _owner_of(obj)
-    if owner is not None and owner.kind in _CREATORS and "being terminated" not in why:
-        component = _CREATORS[owner.kind][0]
-        yield Report(owner, component, WARNING, "FailedCreate", f"Error creating: {why}")
+def _failed_create_events(obj: Any, why: str) -> EventRecords:
+    owner = _involved_owner(obj)
+    if owner is not None and owner.kind in _OWNER_EVENT_MESSAGES and "being terminated" not in why:
+        component = _OWNER_EVENT_MESSAGES[owner.kind][0]
+        yield EventRecord(owner, component, WARNING, "FailedCreate", f"Error creating: {why}")
 
 
-def _of_replica_set(event: ApiEvent) -> Reports:
-    owner, new = _owner_of(event.obj), event.obj.spec.replicas
+def _replica_set_events(event: ApiEvent) -> EventRecords:
+    owner, new = _involved_owner(event.obj), event.obj.spec.replicas
     old = 0 if event.before is None else event.before.spec.replicas
     if owner is not None and old != new:
         name, way = event.obj.metadata.name, "up" if new > old else "down"
         message = f"Scaled {way} replica set {name} from {old} to {new}"
-        yield Report(owner, "deployment-controller", NORMAL, "ScalingReplicaSet", message)
+        yield EventRecord(owner, "deployment-controller", NORMAL, "ScalingReplicaSet", message)
 
 
-def _of_job(event: ApiEvent) -> Reports:
-    yield from _of_dependent(event)
-    job, component = _about(event.obj), "job-controller"
+def _job_events(event: ApiEvent) -> EventRecords:
+    yield from _dependent_events(event)
+    job, component = _involved_object(event.obj), "job-controller"
     if _changed_condition(event, "Complete"):
-        yield Report(job, component, NORMAL, "Completed", "Job completed")
+        yield EventRecord(job, component, NORMAL, "Completed", "Job completed")
     if failed := _changed_condition(event, "Failed"):
-        yield Report(job, component, WARNING, failed.reason, failed.message)
+        yield EventRecord(job, component, WARNING, failed.reason, failed.message)
     if suspended := _changed_condition(event, "Suspended"):
         reason = "Suspended" if suspended.status == "True" else "Resumed"
-        yield Report(job, component, NORMAL, reason, f"Job {reason.lower()}")
+        yield EventRecord(job, component, NORMAL, reason, f"Job {reason.lower()}")
 
 
-def _of_autoscaler(event: ApiEvent) -> Reports:
+def _hpa_events(event: ApiEvent) -> EventRecords:
     status = event.obj.status
     if event.before is not None and status.last_scale_time != event.before.status.last_scale_time:
         component, message = "horizontal-pod-autoscaler", f"New size: {status.desired_replicas}"
-        yield Report(_about(event.obj), component, NORMAL, "SuccessfulRescale", message)
+        yield EventRecord(
+            _involved_object(event.obj), component, NORMAL, "SuccessfulRescale", message
+        )
 
 
-def _of_node(event: ApiEvent) -> Reports:
+def _node_events(event: ApiEvent) -> EventRecords:
     if event.before is not None and event.before.status.ready != event.obj.status.ready:
-        is_ready, node = event.obj.status.ready == "True", _about(event.obj)
-        component, reason = ("kubelet", "NodeReady") if is_ready else _NOT_READY
-        yield Report(node, component, NORMAL, reason, f"Node {node.name} status is now: {reason}")
+        is_ready, node = event.obj.status.ready == "True", _involved_object(event.obj)
+        component, reason = ("kubelet", "NodeReady") if is_ready else _NODE_NOT_READY_EVENT
+        yield EventRecord(
+            node, component, NORMAL, reason, f"Node {node.name} status is now: {reason}"
+        )
 
 
-_NOT_READY = "node-controller", "NodeNotReady"
+_NODE_NOT_READY_EVENT = "node-controller", "NodeNotReady"
 
 
 # -- Volumes --------------------------------------------------------------------------------------
@@ -174,35 +184,39 @@ _NOT_READY = "node-controller", "NodeNotReady"
 _VOLUME_CONTROLLER = "persistentvolume-controller"
 
 
-def _of_claim(event: ApiEvent) -> Reports:
+def _pvc_events(event: ApiEvent) -> EventRecords:
     volume = event.obj.spec.rest.get("volumeName")
     if volume == f"pvc-{event.uid}" and not event.before.spec.rest.get("volumeName"):
         message = f"Successfully provisioned volume {volume}"
-        yield Report(
-            _about(event.obj), _VOLUME_CONTROLLER, NORMAL, "ProvisioningSucceeded", message
+        yield EventRecord(
+            _involved_object(event.obj),
+            _VOLUME_CONTROLLER,
+            NORMAL,
+            "ProvisioningSucceeded",
+            message,
         )
 
 
-def _unbound_claim(seen: ReconcileRan, plane: ControlPlane) -> Reports:
+def _unbound_pvc_events(seen: ReconcileRan, plane: ControlPlane) -> EventRecords:
     is_unbound = seen.note in (WAITS_FOR_CONSUMER, NO_VOLUME)
     claim = plane.object(PersistentVolumeClaim, str(seen.key)) if is_unbound else None
     if claim is None:
         return
-    source, name = (_about(claim), _VOLUME_CONTROLLER), class_name(claim)
+    source, name = (_involved_object(claim), _VOLUME_CONTROLLER), storage_class_name_of(claim)
     if seen.note == WAITS_FOR_CONSUMER:
         message = "waiting for first consumer to be created before binding"
-        yield Report(*source, NORMAL, "WaitForFirstConsumer", message)
-    elif name and class_of(claim, plane.objects(StorageClass)) is None:
+        yield EventRecord(*source, NORMAL, "WaitForFirstConsumer", message)
+    elif name and storage_class_of(claim, plane.objects(StorageClass)) is None:
         message = f'storageclass.storage.k8s.io "{name}" not found'
-        yield Report(*source, WARNING, "ProvisioningFailed", message)
+        yield EventRecord(*source, WARNING, "ProvisioningFailed", message)
     else:
         message = "no persistent volumes available for this claim"
-        yield Report(*source, NORMAL, "FailedBinding", message)
+        yield EventRecord(*source, NORMAL, "FailedBinding", message)
 
 
 # -- The scheduler and the kubelet ----------------------------------------------------------------
 
-_DISRUPTIONS = {
+_DISRUPTION_EVENTS = {
     "PreemptionByScheduler": ("default-scheduler", NORMAL, "Preempted"),
     "DeletionByTaintManager": ("taint-eviction-controller", NORMAL, "TaintManagerEviction"),
     "TerminationByKubelet": ("kubelet", WARNING, "Evicted"),
@@ -210,38 +224,42 @@ _DISRUPTIONS = {
 """The source, type and reason of the Event for each reason of a DisruptionTarget condition."""
 
 
-def _of_pod(event: ApiEvent) -> Reports:
-    yield from _of_dependent(event)
+def _pod_events(event: ApiEvent) -> EventRecords:
+    yield from _dependent_events(event)
     pod, old = event.obj, event.before
     if old is None:
         return
-    subject, scheduler = _about(pod), "default-scheduler"
+    subject, scheduler = _involved_object(pod), "default-scheduler"
     if isinstance(event.request, Bind):
         message = f"Successfully assigned {event.key} to {pod.spec.node_name}"
-        yield Report(subject, scheduler, NORMAL, "Scheduled", message)
+        yield EventRecord(subject, scheduler, NORMAL, "Scheduled", message)
     scheduled = _changed_condition(event, "PodScheduled")
     if scheduled is not None and scheduled.status == "False":
-        yield Report(subject, scheduler, WARNING, "FailedScheduling", scheduled.message)
+        yield EventRecord(subject, scheduler, WARNING, "FailedScheduling", scheduled.message)
     disrupted = _changed_condition(event, "DisruptionTarget")
-    if disrupted is not None and disrupted.reason in _DISRUPTIONS:
+    if disrupted is not None and disrupted.reason in _DISRUPTION_EVENTS:
         message = disrupted.message or pod.status.rest.get("message", disrupted.reason)
-        yield Report(subject, *_DISRUPTIONS[disrupted.reason], message)
-    before = {each.name: each for each in _statuses(old)}
+        yield EventRecord(subject, *_DISRUPTION_EVENTS[disrupted.reason], message)
+    before = {each.name: each for each in _all_container_statuses(old)}
     is_stopping = pod.metadata.deletion_timestamp and not old.metadata.deletion_timestamp
-    for status in _statuses(pod):
+    for status in _all_container_statuses(pod):
         if is_stopping and status.state.running:
-            yield Report(subject, "kubelet", NORMAL, "Killing", f"Stopping container {status.name}")
+            yield EventRecord(
+                subject, "kubelet", NORMAL, "Killing", f"Stopping container {status.name}"
+            )
         if status != before.get(status.name):
-            for type, reason, message in _of_container(status, before.get(status.name), subject):
-                yield Report(subject, "kubelet", type, reason, message)
+            for type, reason, message in _container_events(
+                status, before.get(status.name), subject
+            ):
+                yield EventRecord(subject, "kubelet", type, reason, message)
 
 
-def _statuses(pod: Any) -> tuple[ContainerStatus, ...]:
+def _all_container_statuses(pod: Any) -> tuple[ContainerStatus, ...]:
     return (*pod.status.init_container_statuses, *pod.status.container_statuses)
 
 
-def _of_container(
-    new: ContainerStatus, old: ContainerStatus | None, pod: Subject
+def _container_events(
+    new: ContainerStatus, old: ContainerStatus | None, pod: InvolvedObject
 ) -> Iterator[tuple[str, str, str]]:
     """Yield the type, reason and message for each change in a container's status."""
     waiting = new.state.waiting
@@ -265,11 +283,11 @@ def _of_container(
             yield WARNING, "Failed", f"Error: {why}"
 
 
-_BY_KIND: Mapping[str, Callable[[ApiEvent], Reports]] = {
-    "Pod": _of_pod,
-    "ReplicaSet": _of_replica_set,
-    "Job": _of_job,
-    "HorizontalPodAutoscaler": _of_autoscaler,
-    "Node": _of_node,
-    "PersistentVolumeClaim": _of_claim,
+_EVENT_BUILDERS_BY_KIND: Mapping[str, Callable[[ApiEvent], EventRecords]] = {
+    "Pod": _pod_events,
+    "ReplicaSet": _replica_set_events,
+    "Job": _job_events,
+    "HorizontalPodAutoscaler": _hpa_events,
+    "Node": _node_events,
+    "PersistentVolumeClaim": _pvc_events,
 }

@@ -7,22 +7,22 @@ with a fixed list of faults exclude it: the node lifecycle controller waits for 
 
 from __future__ import annotations
 
-from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE_CONTROLLER
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 
 
 def awaits_heartbeat(controller: Controller, plane: ControlPlane) -> bool:
     """Return whether a healthy node looks lost to the node lifecycle ``controller``."""
-    if not controller.name.startswith(NODE_LIFECYCLE.name):
+    if not controller.name.startswith(NODE_LIFECYCLE_CONTROLLER.name):
         return False
     view = plane.view(controller)
     grace = view.flag("node-monitor-grace-period")
     for node in plane.nodes:
-        kubelet = plane.processes[kubelet_of(node)]
-        lease = view.get(Lease, f"{NODE_LEASES}/{node}")
+        kubelet = plane.processes[kubelet_process_name(node)]
+        lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{node}")
         is_healthy = kubelet.up and node not in plane.cut
         if is_healthy and lease is not None and plane.now(kubelet) - lease.spec.renew_time > grace:
             return True

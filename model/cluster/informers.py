@@ -7,42 +7,46 @@ to the work queue. Events of different streams are not ordered.
 
 from __future__ import annotations
 
-from wavetank.model.apiserver.watch_cache import Cached, Change, kind_and_key
+from wavetank.model.apiserver.watch_cache import CachedObject, WatchCacheEvent, split_stream_key
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.index import Cache
-from wavetank.model.client.lifecycle import notice
+from wavetank.model.client.index import InformerCache
+from wavetank.model.client.lifecycle import run_event_handlers
 from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane, Informer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Transition
 from wavetank.model.semantic_types import ObjectKey, ProcessName
 
-SHARED_CACHES = 256
+MAX_MEMOIZED_UPDATES = 256
 """Number of recent cache updates that are remembered.
 
 Informers with the same cache that receive the same change then share the resulting cache.
 """
 
 
-def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
+def deliver_watch_event(
+    plane: ControlPlane, controller: Controller, stream: str
+) -> Transition[ControlPlane]:
     """Deliver the stream's next event from the API server to the process."""
     watching = plane.informers[stream]
     change = plane.next_change(controller.name, stream)
     assert change is not None
-    objects, event = _apply(watching[controller.name].objects, stream, change)
+    objects, event = _apply_event_to_cache(watching[controller.name].objects, stream, change)
     received = Informer(objects, change.resource_version)
     informers = plane.informers.set(stream, watching.set(controller.name, received))
     plane = evolve(plane, informers=informers)
-    return _notice(plane, controller, stream, () if event is None else (event,))
+    return _dispatch_to_handlers(plane, controller, stream, () if event is None else (event,))
 
 
-@recent(SHARED_CACHES)
-def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEvent | None]:
+@memoize_recent_calls(MAX_MEMOIZED_UPDATES)
+def _apply_event_to_cache(
+    objects: InformerCache, stream: str, change: WatchCacheEvent
+) -> tuple[InformerCache, WatchEvent | None]:
     """Return the cache after the change, and the event for the handlers (None for a no-op)."""
     version = change.resource_version
-    kind, name = kind_and_key(stream, change.key)
+    kind, name = split_stream_key(stream, change.key)
     key, cached = change.key, objects.objects.get(change.key)
     old = None if cached is None else cached.obj
     if change.deleted:
@@ -51,11 +55,11 @@ def _apply(objects: Cache, stream: str, change: Change) -> tuple[Cache, WatchEve
         gone = WatchEvent("DELETED", kind, name, change.obj, old, version)
         return objects.discard(key), gone
     word = "ADDED" if cached is None else "MODIFIED"
-    objects = objects.set(key, Cached(change.obj, version))
+    objects = objects.set(key, CachedObject(change.obj, version))
     return objects, WatchEvent(word, kind, name, change.obj, old, version)
 
 
-def _notice(
+def _dispatch_to_handlers(
     plane: ControlPlane, controller: Controller, stream: str, events: tuple[WatchEvent, ...]
 ) -> Transition[ControlPlane]:
     """Run the event handlers: update the controller's memory and enqueue the affected keys."""
@@ -63,16 +67,16 @@ def _notice(
     seen = (Notified(controller.name, stream, events, controller),)
     if not events or (plane.config.real_components and plane.is_real(controller.name)):
         return Transition(plane, seen)
-    noticed = notice(controller, process, plane.view(controller), events)
+    noticed = run_event_handlers(controller, process, plane.view(controller), events)
     if noticed is process:
         return Transition(plane, seen)
     return Transition(evolve(plane, processes=plane.processes.set(process.name, noticed)), seen)
 
 
-@recent(16)
-def _indexed(objects: FrozenMap[ObjectKey, Cached]) -> Cache:
+@memoize_recent_calls(16)
+def _build_shared_cache(objects: FrozenMap[ObjectKey, CachedObject]) -> InformerCache:
     """Return the cache for a list. Informers that list the same objects share it."""
-    return Cache.of(objects)
+    return InformerCache.of(objects)
 
 
 def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
@@ -87,10 +91,14 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
         return Transition(plane)
     watching = plane.informers[stream]
     before = watching[controller.name].objects
-    current = _indexed(cache.list(stream))
+    current = _build_shared_cache(cache.list(stream))
     events = [
         WatchEvent(
-            "DELETED", *kind_and_key(stream, key), cached.obj, cached.obj, cached.resource_version
+            "DELETED",
+            *split_stream_key(stream, key),
+            cached.obj,
+            cached.obj,
+            cached.resource_version,
         )
         for key, cached in before.items()
         if key not in current
@@ -99,16 +107,18 @@ def relist(plane: ControlPlane, controller: Controller, stream: str) -> Transiti
         old = before.get(key)
         if old is None or old.resource_version != cached.resource_version:
             event_type, previous = ("ADDED", None) if old is None else ("MODIFIED", old.obj)
-            kind, name = kind_and_key(stream, key)
+            kind, name = split_stream_key(stream, key)
             events.append(
                 WatchEvent(event_type, kind, name, cached.obj, previous, cached.resource_version)
             )
     listed = Informer(current, cache.revision)
     informers = plane.informers.set(stream, watching.set(controller.name, listed))
-    return _notice(evolve(plane, informers=informers), controller, stream, tuple(events))
+    return _dispatch_to_handlers(
+        evolve(plane, informers=informers), controller, stream, tuple(events)
+    )
 
 
-def disconnect(
+def disconnect_informer(
     plane: ControlPlane, process: ProcessName, stream: str, *, forget: bool
 ) -> ControlPlane:
     """Close an informer's watch. With ``forget``, also discard its cache."""

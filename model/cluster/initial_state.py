@@ -11,8 +11,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease, LeaseSpec
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.meta import KubeObject, ObjectMeta, key_of
 from wavetank.model.api.node import Node
@@ -21,62 +21,72 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.api.times import parse_time
-from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
-from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
-from wavetank.model.apiserver.range_allocator import ADDRESSES, RangeAllocation
+from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache, start_api_server
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    handle_atomically,
+    run_to_completion,
+)
+from wavetank.model.apiserver.range_allocator import IP_RANGE_NAMES, RangeAllocation
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.apiserver.server import handler
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.client.election_state import Candidacy
+from wavetank.model.apiserver.server import handle_basic_request
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.client.election_state import ElectionState
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, Informer
-from wavetank.model.cluster.cluster_import import taken_over
+from wavetank.model.cluster.cluster_import import import_running_cluster
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast, component_of
-from wavetank.model.cluster.processes import crash, start_process
-from wavetank.model.controllers.persistent_volume import BINDER
+from wavetank.model.cluster.controller_registry import ControllerRegistry, component_name_of
+from wavetank.model.cluster.processes import crash_process, start_process
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.static_pods import static_pods
 from wavetank.model.machines.machine import Machine
-from wavetank.model.program import begin
-from wavetank.model.scheduler.scheduler import NAMES, OF_SPREADING
+from wavetank.model.program import start_program
+from wavetank.model.scheduler.scheduler import DEFAULT_SPREAD_KINDS, SCHEDULER_PROCESS_NAMES
 from wavetank.model.semantic_types import Moment, ProcessName
 
 
-def _ungoverned(
-    store: Store, mint: Mint, obj: KubeObject, now: Moment, server: ApiServer
-) -> tuple[Store, Mint, Response]:
+def _create_without_admission(
+    store: Store, mint: IdGenerator, obj: KubeObject, now: Moment, server: ApiServer
+) -> tuple[Store, IdGenerator, Response]:
     """Create an object without admission control."""
     assert server.cache is not None
-    return to_the_end(store, server.cache, Handled(begin(handler, Create(obj), now), mint))
+    return run_to_completion(
+        store,
+        server.cache,
+        HandlerProgress(start_program(handle_basic_request, Create(obj), now), mint),
+    )
 
 
-def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPlane:
+def initial_control_plane(
+    cast: ControllerRegistry, config: KubeConfig, begins: Moment = 0
+) -> ControlPlane:
     """Return the initial state, with its clocks at ``begins`` unless the configuration sets a time.
 
     Raises ``ValueError`` if the API server rejects an object.
     """
     begins = parse_time(config.begins) or begins
     if config.running is not None:
-        return taken_over(cast, config, begins)
-    store, mint = Store(), Mint()
-    leases = [_lease(node) for node in config.nodes]
+        return import_running_cluster(cast, config, begins)
+    store, mint = Store(), IdGenerator()
+    leases = [_node_lease(node) for node in config.nodes]
     server = start_api_server(ApiServer("api-1"), store)
     objects: tuple[KubeObject, ...] = (*config.nodes, *leases, *config.objects)
-    for obj in _as_created(objects, config, begins):
+    for obj in _with_apply_records(objects, config, begins):
         before = store, mint
-        store, mint, response = handle(store, mint, Create(obj), begins, server.cache)
+        store, mint, response = handle_atomically(store, mint, Create(obj), begins, server.cache)
         may_be_mutated = response.code == 422 and isinstance(obj, Pod)  # by a LimitRange
         if response.code == 403 or may_be_mutated:  # assume it predates the policy
-            store, mint, response = _ungoverned(*before, obj, begins, server)
-        server = follow(server, store, config.watch_window)
+            store, mint, response = _create_without_admission(*before, obj, begins, server)
+        server = advance_watch_cache(server, store, config.watch_window)
         if not response.ok:
             raise ValueError(f"{obj.kind} {key_of(obj)}: {response.reason}: {response.message}")
     if config.gives_addresses:
-        addresses = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""))
+        addresses = RangeAllocation(ObjectMeta(IP_RANGE_NAMES["IPv4"], ""))
         store = store.put(store_key_of(addresses), addresses)
     store = store.compact(store.revision)
     names = [f"api-{number + 1}" for number in range(config.api_servers + config.spare_api_servers)]
@@ -93,40 +103,42 @@ def start_plane(cast: Cast, config: KubeConfig, begins: Moment = 0) -> ControlPl
         pods=tuple(key_of(obj) for obj in config.objects if isinstance(obj, Pod)),
         mint=mint,
         clock=begins,
-        user_operations_left=config.wishes,
+        user_operations_left=config.max_user_operations,
         faults=Faults(config.faults),
     )
     kinds = {obj.kind for obj in (*config.objects, *config.edits)}
-    further = (*NAMES[1 : len(config.schedulers)], *config.extra_controllers)
+    further = (*SCHEDULER_PROCESS_NAMES[1 : len(config.schedulers)], *config.extra_controllers)
     for name in cast.playing(config.controllers, config.controller_replicas, kinds, further):
-        if component_of(name) not in config.disabled_controllers:
+        if component_name_of(name) not in config.disabled_controllers:
             plane = _add_process(plane, cast, name, kinds)
     for node in config.nodes:
         plane = add_node(plane, cast, node)
     return plane
 
 
-def _as_created(
+def _with_apply_records(
     objects: tuple[KubeObject, ...], config: KubeConfig, now: Moment
 ) -> tuple[KubeObject, ...]:
     """Give the objects that have edits the record that lets a later apply remove their fields."""
     if config.apply_with == "update":
         return objects
-    from wavetank.model.cluster.kubectl_apply import as_applied
+    from wavetank.model.cluster.kubectl_apply import as_created_by_apply
 
     edited = {(obj.kind, key_of(obj)) for obj in config.edits}
     return tuple(
-        as_applied(obj, config.apply_with, now) if (obj.kind, key_of(obj)) in edited else obj
+        as_created_by_apply(obj, config.apply_with, now)
+        if (obj.kind, key_of(obj)) in edited
+        else obj
         for obj in objects
     )
 
 
-def _lease(node: Node) -> Lease:
+def _node_lease(node: Node) -> Lease:
     name = node.metadata.name
-    return Lease(ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name))
+    return Lease(ObjectMeta(name=name, namespace=NODE_LEASE_NAMESPACE), LeaseSpec(name))
 
 
-def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
+def add_node(plane: ControlPlane, cast: ControllerRegistry, node: Node) -> ControlPlane:
     """Power on a node's machine and start its per-node processes."""
     name = node.metadata.name
     config = plane.config
@@ -136,7 +148,7 @@ def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
         behaviours=config.behaviours,
         missing_images=config.missing_images,
         granted=config.granted,
-        attaches=binds_claims(config),
+        attaches=is_pvc_binding_enabled(config),
         static=tuple(static_pods(config.static_pods, name)) if config.static_pods else (),
     )
     plane = evolve(plane, nodes=(*plane.nodes, name), machines=plane.machines.set(name, machine))
@@ -145,51 +157,59 @@ def add_node(plane: ControlPlane, cast: Cast, node: Node) -> ControlPlane:
     return plane
 
 
-def _is_looked_at(config: KubeConfig, cast: Cast, kinds: Iterable[str], stream: str) -> bool:
+def _needs_informer(
+    config: KubeConfig, cast: ControllerRegistry, kinds: Iterable[str], stream: str
+) -> bool:
     """Return whether an optional stream matters in this configuration, and so needs informers."""
-    if stream in OF_VOLUMES:
-        return binds_claims(config)
-    if stream in DEVICE_KINDS:
-        return config.counts_devices or any(kind in DEVICE_KINDS for kind in kinds)
+    if stream in VOLUME_KINDS:
+        return is_pvc_binding_enabled(config)
+    if stream in DRA_KINDS:
+        return config.counts_devices or any(kind in DRA_KINDS for kind in kinds)
     if stream in NAMESPACED_STORED_KINDS:  # only the namespace controller needs them
         return config.counts_devices or stream in kinds
-    if stream in OF_SPREADING:
+    if stream in DEFAULT_SPREAD_KINDS:
         return bool(config.schedulers)
     if stream == "Namespace" and any(each.kind == stream for each in config.patches):
         return True
     if stream == Node.kind and any(e.mentions("trafficDistribution") for e in config.patches):
         return True
     if stream == "Namespace":
-        return cast.brought is None or any(map(_is_labelled, (*config.objects, *config.edits)))
+        return cast.brought is None or any(
+            map(_is_labelled_namespace, (*config.objects, *config.edits))
+        )
     if stream == "CSINode":
-        return binds_claims(config) and cast.may_meet((stream,), kinds)
+        return is_pvc_binding_enabled(config) and cast.may_meet((stream,), kinds)
     if stream == Node.kind:
-        return config.complete or any(map(_stays_near, (*config.objects, *config.edits)))
+        return config.complete or any(
+            map(_has_traffic_distribution, (*config.objects, *config.edits))
+        )
     return cast.may_meet((stream,), kinds)
 
 
-OF_VOLUMES = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind)
+VOLUME_KINDS = (PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind)
 
 
-def _stays_near(obj: KubeObject) -> bool:
+def _has_traffic_distribution(obj: KubeObject) -> bool:
     """Return whether the object is a Service that sets ``trafficDistribution``."""
     return isinstance(obj, Service) and bool(obj.spec.rest.get("trafficDistribution"))
 
 
-def _is_labelled(obj: KubeObject) -> bool:
+def _is_labelled_namespace(obj: KubeObject) -> bool:
     """Return whether the object is a Namespace with a label other than its name."""
     return obj.kind == "Namespace" and bool(
         obj.metadata.labels.discard("kubernetes.io/metadata.name")
     )
 
 
-def binds_claims(config: KubeConfig) -> bool:
+def is_pvc_binding_enabled(config: KubeConfig) -> bool:
     """Return whether claims get bound: the cluster is complete, or starts with a binder's kind."""
-    return config.complete or not {obj.kind for obj in config.objects}.isdisjoint(BINDER.for_kinds)
+    return config.complete or not {obj.kind for obj in config.objects}.isdisjoint(
+        PV_CONTROLLER.for_kinds
+    )
 
 
 def _add_process(
-    plane: ControlPlane, cast: Cast, name: ProcessName, kinds: Iterable[str] = ()
+    plane: ControlPlane, cast: ControllerRegistry, name: ProcessName, kinds: Iterable[str] = ()
 ) -> ControlPlane:
     """Add and start a process, with an informer for each stream that it watches.
 
@@ -198,14 +218,14 @@ def _add_process(
     """
     controller = cast[name]
     informers = plane.informers
-    may_come = (e for e in controller.may_watch if _is_looked_at(plane.config, cast, kinds, e))
+    may_come = (e for e in controller.may_watch if _needs_informer(plane.config, cast, kinds, e))
     streams = (*controller.watches, *may_come)
     for stream in streams:
         watching = informers.get(stream, FrozenMap())
         informers = informers.set(stream, watching.set(name, Informer(connected=False)))
     servers = tuple(plane.servers)[: plane.config.api_servers]
     elects = plane.config.controller_replicas > 1 and not controller.node and name != KUBECTL
-    candidacy = Candidacy(component_of(name), name) if elects else None
+    candidacy = ElectionState(component_name_of(name), name) if elects else None
     connected_to = servers[len(plane.names) % len(servers)]
     plane = evolve(
         plane,
@@ -219,4 +239,4 @@ def _add_process(
         return start_process(plane, controller)
     except Exception:
         # An event handler raised. The restart raises again, in a step that a trace can record.
-        return crash(plane, controller)
+        return crash_process(plane, controller)

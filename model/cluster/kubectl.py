@@ -1,8 +1,8 @@
 """kubectl: programs for user operations (scale, roll out, apply, delete, cordon, drain).
 
-Models ``kubectl``. A user operation is a program that runs outside kubectl's work queue. It reads
-the object, writes it back, and retries on a conflict. Each change is computed by its own function,
-which returns None if there is nothing to change.
+Models ``kubectl_controller``. A user operation is a program that runs outside kubectl's work queue.
+It reads the object, writes it back, and retries on a conflict. Each change is computed by its own
+function, which returns None if there is nothing to change.
 
 A drain is a key in kubectl's queue: it cordons the node, lists its pods, evicts them, and retries
 until they are gone or the node is uncordoned. Pods that arrive on the node later are not evicted,
@@ -16,37 +16,44 @@ from typing import Any, TypeAlias
 
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Delete, Evict, Get, Request, Response, Update
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember, try_again
+from wavetank.model.client.effects import (
+    Effect,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    try_again,
+)
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.static_pods import MIRROR
+from wavetank.model.kubelet.static_pods import MIRROR_ANNOTATION
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import NodeName, Uid
 from wavetank.model.values import frozen
 
 DRAIN_RETRY_SECONDS = 5
 
-TRIES = 5
+MAX_CONFLICT_ATTEMPTS = 5
 """Maximum number of attempts at a change that fails with a conflict."""
 
 
-Listed: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
+DrainPodsByNode: TypeAlias = FrozenMap[NodeName, tuple[Uid, ...]]
 """kubectl's memory: for each node being drained, the UIDs of the pods first found there."""
 
 
 @frozen
-class Drained:
+class DrainKey:
     """The work queue key of a drain. ``node``: the name of the node being drained."""
 
     node: NodeName
@@ -55,22 +62,22 @@ class Drained:
         return f"drain of {self.node}"
 
 
-def kubectl() -> Controller:
+def kubectl_controller() -> Controller:
     """Return the controller for user operations. Only a drain's retry timer wakes it."""
-    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=_keys)
+    return Controller(KUBECTL, ("Node", "Pod"), reconcile=drain, keys=_no_keys)
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     return ()
 
 
 @program
-def drain(view: View, key: Drained) -> Reconciling:
+def drain(view: View, key: DrainKey) -> Reconciling:
     """Make one attempt to evict the pods that the drain's first attempt found on the node."""
     found: Response = yield Get(Node.kind, key.node)
     if not found.ok and found.code != 404:
         return try_again(found.message)
-    listed: Listed = (yield Recall()) or Listed()
+    listed: DrainPodsByNode = (yield Recall()) or DrainPodsByNode()
     if not found.ok or not found.obj.spec.unschedulable:
         yield Remember(listed.discard(key.node))
         return Reconciled(
@@ -78,7 +85,9 @@ def drain(view: View, key: Drained) -> Reconciling:
         )
     on_node = [pod for pod in view.on_node(Pod, key.node) if not is_terminal(pod)]
     if key.node not in listed:
-        listed = listed.set(key.node, tuple(pod.metadata.uid for pod in on_node if _may_go(pod)))
+        listed = listed.set(
+            key.node, tuple(pod.metadata.uid for pod in on_node if _is_drainable(pod))
+        )
         yield Remember(listed)
     remaining = [pod for pod in on_node if pod.metadata.uid in listed[key.node]]
     for pod in remaining:
@@ -90,34 +99,40 @@ def drain(view: View, key: Drained) -> Reconciling:
     return Reconciled(note="the node is drained")
 
 
-def _may_go(pod: Pod) -> bool:
+def _is_drainable(pod: Pod) -> bool:
     """Return whether a drain evicts the pod. Static and DaemonSet pods would return at once."""
-    if MIRROR in pod.metadata.annotations:
+    if MIRROR_ANNOTATION in pod.metadata.annotations:
         return False
     owner = controller_of(pod)
     return owner is None or owner.kind != "DaemonSet"
 
 
 @program
-def start_drain(key: Drained) -> Reconciling:
+def start_drain(key: DrainKey) -> Reconciling:
     """Run ``kubectl drain``: cordon the node, then start evicting its pods."""
-    yield from _cordon(key.node, True)
+    yield from _set_unschedulable(key.node, True)
     return Reconciled(requeue_after=0)
 
 
 @program
 def cordon(node: str, unschedulable: bool) -> Reconciling:
     """Run ``kubectl cordon`` or ``kubectl uncordon``."""
-    return (yield from _cordon(node, unschedulable))
+    return (yield from _set_unschedulable(node, unschedulable))
 
 
-def _cordon(node: str, unschedulable: bool) -> Program[Ask, Any, Reconciled]:
-    return (yield from _change(Node.kind, node, lambda now: cordoned(now, unschedulable)))
+def _set_unschedulable(node: str, unschedulable: bool) -> Program[Effect, Any, Reconciled]:
+    return (
+        yield from _update_with_retry(
+            Node.kind, node, lambda now: with_unschedulable(now, unschedulable)
+        )
+    )
 
 
-def _change(kind: str, key: str, change: Callable[[Any], Any]) -> Program[Ask, Any, Reconciled]:
+def _update_with_retry(
+    kind: str, key: str, change: Callable[[Any], Any]
+) -> Program[Effect, Any, Reconciled]:
     """Read an object and write ``change(object)`` unless that is None, retrying on a conflict."""
-    for _ in range(TRIES):
+    for _ in range(MAX_CONFLICT_ATTEMPTS):
         found: Response = yield Get(kind, key)
         wanted = change(found.obj)
         if wanted is None:
@@ -130,18 +145,18 @@ def _change(kind: str, key: str, change: Callable[[Any], Any]) -> Program[Ask, A
     return Reconciled()
 
 
-def cordoned(node: Node | None, unschedulable: bool) -> Node | None:
+def with_unschedulable(node: Node | None, unschedulable: bool) -> Node | None:
     """Return the node with ``unschedulable`` set, or None if it is unchanged or missing."""
     if node is None or node.spec.unschedulable is unschedulable:
         return None
     return evolve(node, spec=evolve(node.spec, unschedulable=unschedulable))
 
 
-WORKLOADS = (Deployment, StatefulSet, DaemonSet)
+WORKLOAD_KINDS = (Deployment, StatefulSet, DaemonSet)
 """The kinds that users can roll out."""
 
 
-def kind_and_key(name: str) -> tuple[str, str]:
+def parse_workload_name(name: str) -> tuple[str, str]:
     """Parse a workload name: ``StatefulSet default/db``, or ``default/web`` for a Deployment."""
     kind, _, key = name.rpartition(" ")
     return kind or Deployment.kind, key
@@ -149,11 +164,15 @@ def kind_and_key(name: str) -> tuple[str, str]:
 
 @program
 def scale(name: str, replicas: int) -> Reconciling:
-    """Run ``kubectl scale``. For ``name``, see :func:`kind_and_key`."""
-    return (yield from _change(*kind_and_key(name), lambda now: scaled(now, replicas)))
+    """Run ``kubectl scale``. For ``name``, see :func:`parse_workload_name`."""
+    return (
+        yield from _update_with_retry(
+            *parse_workload_name(name), lambda now: with_replica_count(now, replicas)
+        )
+    )
 
 
-def scaled(workload: Any, replicas: int) -> Any:
+def with_replica_count(workload: Any, replicas: int) -> Any:
     """Return the workload scaled to ``replicas``, or None if it is unchanged or missing."""
     if workload is None or workload.spec.replicas == replicas:
         return None
@@ -161,12 +180,16 @@ def scaled(workload: Any, replicas: int) -> Any:
 
 
 @program
-def roll_out(name: str, image: str) -> Reconciling:
-    """Run ``kubectl set image``. For ``name``, see :func:`kind_and_key`."""
-    return (yield from _change(*kind_and_key(name), lambda now: rolled_out(now, image)))
+def set_image(name: str, image: str) -> Reconciling:
+    """Run ``kubectl set image``. For ``name``, see :func:`parse_workload_name`."""
+    return (
+        yield from _update_with_retry(
+            *parse_workload_name(name), lambda now: with_container_image(now, image)
+        )
+    )
 
 
-def rolled_out(workload: Any, image: str) -> Any:
+def with_container_image(workload: Any, image: str) -> Any:
     """Return the workload with its first container's image set, or None if unchanged or missing."""
     if workload is None:
         return None
@@ -182,28 +205,32 @@ def rolled_out(workload: Any, image: str) -> Any:
 @program
 def apply(wanted: Any) -> Reconciling:
     """Run ``kubectl apply``: create the object, or update it to match the manifest."""
-    return (yield from _change(wanted.kind, key_of(wanted), lambda now: applied(now, wanted)))
+    return (
+        yield from _update_with_retry(
+            wanted.kind, key_of(wanted), lambda now: merge_applied_manifest(now, wanted)
+        )
+    )
 
 
-SET_BY_CONTROLLERS = ("claimRef", "volumeName")
+CONTROLLER_SET_FIELDS = ("claimRef", "volumeName")
 """Spec fields that controllers set and manifests omit. An apply preserves them."""
 
 
-def applied(there: Any, wanted: Any) -> Any:
+def merge_applied_manifest(there: Any, wanted: Any) -> Any:
     """Return the result of applying ``wanted`` to the stored object, or None if it is unchanged."""
     if there is None:
         return wanted
-    wanted = _with_what_others_set(there, as_stored(wanted))
+    wanted = _with_cluster_set_fields(there, prepare_for_storage(wanted))
     metadata = evolve(
         there.metadata, labels=wanted.metadata.labels, annotations=wanted.metadata.annotations
     )
     changed = evolve(wanted, metadata=metadata)
-    if kind_named(there.kind).has_status:
+    if kind_by_name(there.kind).has_status:
         changed = evolve(changed, status=there.status)
     return None if changed == there else changed
 
 
-def _with_what_others_set(stored: Any, wanted: Any) -> Any:
+def _with_cluster_set_fields(stored: Any, wanted: Any) -> Any:
     """Return the manifest with the fields that the cluster has set on the stored object.
 
     These are a claim's volume, a volume's claim, and the selector that the API server generated for
@@ -216,7 +243,7 @@ def _with_what_others_set(stored: Any, wanted: Any) -> Any:
         spec = evolve(wanted.spec, selector=stored.spec.selector, template=template)
         return evolve(wanted, spec=spec)
     stored_rest = getattr(getattr(stored, "spec", None), "rest", None) or FrozenMap()
-    kept = {name: stored_rest[name] for name in SET_BY_CONTROLLERS if name in stored_rest}
+    kept = {name: stored_rest[name] for name in CONTROLLER_SET_FIELDS if name in stored_rest}
     if not kept:
         return wanted
     rest = FrozenMap(kept).update(wanted.spec.rest)

@@ -12,103 +12,118 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.object_codec import as_stored, encode_object
+from wavetank.model.api.object_codec import encode_object, prepare_for_storage
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.custom_resources import merged_by, struct_of_row
-from wavetank.model.apiserver.last_applied import ANNOTATION, KUBECTL
+from wavetank.model.apiserver.apply import ApplyConflicts, apply
+from wavetank.model.apiserver.custom_resources import merge_schema_of, struct_name_of_kind
+from wavetank.model.apiserver.last_applied import KUBECTL_MANAGER, LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.requests import Create, Get, Patch, Response
-from wavetank.model.apiserver.strategic_merge_patch import DELETE, DIRECTIVE, ORDER, RETAIN
-from wavetank.model.apiserver.typed_patch import changes_nothing
-from wavetank.model.apiserver.verbs import with_managers
+from wavetank.model.apiserver.strategic_merge_patch import (
+    DELETE_FROM_PRIMITIVE_LIST,
+    PATCH_DIRECTIVE,
+    RETAIN_KEYS,
+    SET_ELEMENT_ORDER,
+)
+from wavetank.model.apiserver.typed_patch import is_noop_patch
+from wavetank.model.apiserver.verbs import with_managed_fields
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.program import program
 from wavetank.model.semantic_types import Moment
 
-Data = dict[str, Any]
+JsonObject = dict[str, Any]
 
-_SET_BY_SERVER = ("uid", "creationTimestamp", "generation", "managedFields")
-_UNTYPED = openapi.Field("any")
+_SERVER_SET_METADATA = ("uid", "creationTimestamp", "generation", "managedFields")
+_UNTYPED_FIELD = openapi.FieldSchema("any")
 
 
 @program
 def apply_by_patch(wanted: Any, how: str) -> Reconciling:
     """Run ``kubectl apply``. ``how`` is the patch type: ``merge``, ``strategic`` or ``apply``."""
     if how == "apply":
-        yield apply_request(None, wanted, how)
+        yield build_apply_patch(None, wanted, how)
         return Reconciled()
     found: Response = yield Get(wanted.kind, key_of(wanted))
     if found.ok:
-        yield apply_request(found.obj, wanted, how)
+        yield build_apply_patch(found.obj, wanted, how)
     elif found.code == 404:
-        yield Create(as_applied(wanted, how, 0))
+        yield Create(as_created_by_apply(wanted, how, 0))
     return Reconciled()
 
 
 def is_applied(stored: Any, wanted: Any, how: str) -> bool:
     """Return whether applying the manifest would change nothing."""
-    return stored is not None and _is_applied(Same(stored), Same(wanted), how)
+    return stored is not None and _is_applied(IdentityKey(stored), IdentityKey(wanted), how)
 
 
 @lru_cache(maxsize=1024)
-def _is_applied(stored: Same[Any], wanted: Same[Any], how: str) -> bool:
-    return changes_nothing(apply_request(stored.it, wanted.it, how), stored.it)
+def _is_applied(stored: IdentityKey[Any], wanted: IdentityKey[Any], how: str) -> bool:
+    return is_noop_patch(build_apply_patch(stored.it, wanted.it, how), stored.it)
 
 
-def as_applied(wanted: Any, how: str, now: Moment) -> Any:
+def as_created_by_apply(wanted: Any, how: str, now: Moment) -> Any:
     """Return the object as ``kubectl apply`` creates it, with a record of its manifest."""
-    manifest = _manifest(wanted)
+    manifest = _manifest_json(wanted)
     if how != "apply":
-        annotations = wanted.metadata.annotations.set(ANNOTATION, json_text(manifest))
+        annotations = wanted.metadata.annotations.set(
+            LAST_APPLIED_ANNOTATION, to_canonical_json(manifest)
+        )
         return evolve(wanted, metadata=evolve(wanted.metadata, annotations=annotations))
-    schema = merged_by(kind_named(wanted.kind))
-    created = apply(None, manifest, KUBECTL, True, schema, format_time(now))
-    assert not isinstance(created, Conflicts)
-    return with_managers(wanted, freeze(created["metadata"].get("managedFields")))
+    schema = merge_schema_of(kind_by_name(wanted.kind))
+    created = apply(None, manifest, KUBECTL_MANAGER, True, schema, format_time(now))
+    assert not isinstance(created, ApplyConflicts)
+    return with_managed_fields(wanted, freeze(created["metadata"].get("managedFields")))
 
 
-def apply_request(stored: Any, wanted: Any, how: str) -> Patch:
+def build_apply_patch(stored: Any, wanted: Any, how: str) -> Patch:
     """Return the patch that applies a manifest. Server-side apply does not need ``stored``."""
-    manifest, struct = _manifest(wanted), struct_of_row(kind_named(wanted.kind))
+    manifest, struct = _manifest_json(wanted), struct_name_of_kind(kind_by_name(wanted.kind))
     if how == "apply":
-        return Patch(wanted.kind, key_of(wanted), freeze(manifest), how, manager=KUBECTL)
-    previous = json_object(stored.metadata.annotations.get(ANNOTATION, "")) or {}
+        return Patch(wanted.kind, key_of(wanted), freeze(manifest), how, manager=KUBECTL_MANAGER)
+    previous = parse_json_object(stored.metadata.annotations.get(LAST_APPLIED_ANNOTATION, "")) or {}
     previous.setdefault("metadata", {}).setdefault("annotations", {})
-    annotations = manifest["metadata"].get("annotations", {}) | {ANNOTATION: json_text(manifest)}
+    annotations = manifest["metadata"].get("annotations", {}) | {
+        LAST_APPLIED_ANNOTATION: to_canonical_json(manifest)
+    }
     manifest["metadata"]["annotations"] = annotations
     type, how = (struct, how) if struct and how == "strategic" else ("any", "merge")
     body = three_way_patch(previous, manifest, encode_object(stored), type)
     return Patch(
-        wanted.kind, key_of(wanted), freeze(body), how, manager=f"{KUBECTL}-client-side-apply"
+        wanted.kind,
+        key_of(wanted),
+        freeze(body),
+        how,
+        manager=f"{KUBECTL_MANAGER}-client-side-apply",
     )
 
 
-def _manifest(wanted: Any) -> Data:
+def _manifest_json(wanted: Any) -> JsonObject:
     """Return the manifest as JSON, with its defaults so that the next apply can remove them."""
-    row = kind_named(wanted.kind)
-    data = encode_object(as_stored(wanted))
+    row = kind_by_name(wanted.kind)
+    data = encode_object(prepare_for_storage(wanted))
     data = {"apiVersion": row.api_version, "kind": row.kind} | data
     if row.has_status:
         data.pop("status", None)
-    for name in _SET_BY_SERVER:
+    for name in _SERVER_SET_METADATA:
         data["metadata"].pop(name, None)
     return data
 
 
-def three_way_patch(previous: Data, wanted: Data, live: Data, type: str) -> Data:
+def three_way_patch(
+    previous: JsonObject, wanted: JsonObject, live: JsonObject, type: str
+) -> JsonObject:
     """Return the patch from ``live`` to ``wanted`` that removes only fields of ``previous``.
 
     ``type`` is the struct's name in the schema tables, or ``any`` for a JSON merge patch.
     """
-    patch: Data = {key: None for key in previous if key not in wanted and key in live}
+    patch: JsonObject = {key: None for key in previous if key not in wanted and key in live}
     for key, value in wanted.items():
-        old, current, field = previous.get(key), live.get(key), _field(type, key)
+        old, current, field = previous.get(key), live.get(key), _field_schema(type, key)
         if (
             isinstance(value, dict)
             and isinstance(current, dict)
@@ -123,25 +138,31 @@ def three_way_patch(previous: Data, wanted: Data, live: Data, type: str) -> Data
     return patch
 
 
-def _field(type: str, key: str) -> openapi.Field:
+def _field_schema(type: str, key: str) -> openapi.FieldSchema:
     is_struct = "/" in type and not type.startswith(("[]", "{}"))
-    return openapi.struct(type).get(key, _UNTYPED) if is_struct else _UNTYPED
+    return openapi.struct_fields(type).get(key, _UNTYPED_FIELD) if is_struct else _UNTYPED_FIELD
 
 
-def _object_patch(previous: Data, wanted: Data, live: Data, field: openapi.Field) -> Data:
+def _object_patch(
+    previous: JsonObject, wanted: JsonObject, live: JsonObject, field: openapi.FieldSchema
+) -> JsonObject:
     patch = three_way_patch(previous, wanted, live, field.type.removeprefix("[]"))
-    return patch | {RETAIN: sorted(wanted)} if patch and "retainKeys" in field.strategy else patch
+    return (
+        patch | {RETAIN_KEYS: sorted(wanted)} if patch and "retainKeys" in field.strategy else patch
+    )
 
 
 def _list_patch(
-    name: str, previous: list[Any], wanted: list[Any], live: list[Any], field: openapi.Field
-) -> Data:
+    name: str, previous: list[Any], wanted: list[Any], live: list[Any], field: openapi.FieldSchema
+) -> JsonObject:
     """Return the entries of a strategic merge patch for a list that is merged item by item."""
     key = field.merge_key
     if not key:
         added = [item for item in wanted if item not in live]
         removed = [item for item in previous if item not in wanted and item in live]
-        return ({name: added} if added else {}) | ({DELETE + name: removed} if removed else {})
+        return ({name: added} if added else {}) | (
+            {DELETE_FROM_PRIMITIVE_LIST + name: removed} if removed else {}
+        )
     old, new, current = (
         {item.get(key): item for item in each} for each in (previous, wanted, live)
     )
@@ -152,7 +173,9 @@ def _list_patch(
         elif inner := _object_patch(old.get(mark, {}), item, current[mark], field):
             items.append(inner | {key: mark})
     gone = (mark for mark in old if mark not in new and mark in current)
-    items += [{key: mark, DIRECTIVE: "delete"} for mark in gone]
+    items += [{key: mark, PATCH_DIRECTIVE: "delete"} for mark in gone]
     if not items and list(new) == [mark for mark in current if mark in new]:
         return {}
-    return {ORDER + name: [{key: mark} for mark in new]} | ({name: items} if items else {})
+    return {SET_ELEMENT_ORDER + name: [{key: mark} for mark in new]} | (
+        {name: items} if items else {}
+    )

@@ -1,8 +1,8 @@
 """Leader election actions for the replicas of a controller.
 
-Each process records whether it may work (``client/election_state.py``) and runs the election programs
-(``client/leader_election.py``). A leader that fails to renew its lease in time exits at the
-deadline and drops its work in progress, like a real one, which has a separate timer for that
+Each process records whether it may work (``client/election_state.py``) and runs the election
+programs (``client/leader_election.py``). A leader that fails to renew its lease in time exits at
+the deadline and drops its work in progress, like a real one, which has a separate timer for that
 deadline. A leader that keeps working past the deadline is the fault :class:`MissDeadline`.
 
 A process thus decides for itself whether it leads, and can disagree with the Lease (K1). With
@@ -13,23 +13,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.client.election_state import ELECTION, Candidacy
-from wavetank.model.client.leader_election import campaign, release
+from wavetank.model.client.election_state import LEADER_ELECTION_KEY, ElectionState
+from wavetank.model.client.leader_election import campaign, release_lease
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.observed import StoppedLeading
-from wavetank.model.cluster.processes import spawn, start_process, with_process
-from wavetank.model.cluster.request_handling import end_process
+from wavetank.model.cluster.processes import spawn_in_process, start_process, with_process
+from wavetank.model.cluster.request_handling import terminate_process
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
-MISS_DEADLINE = "miss deadline"
-HANGS_FOR = 30
+MISS_DEADLINE_FAULT = "miss deadline"
+RENEWAL_HANG_SECONDS = 30
 """Seconds for which :class:`MissDeadline` hangs the renewals: twice the lease duration."""
 
 
@@ -72,27 +72,27 @@ class MissDeadline(Action):
         return f"{self.process} stops renewing its Lease, but its workers keep running"
 
 
-def elects(plane: ControlPlane) -> bool:
+def is_leader_election_enabled(plane: ControlPlane) -> bool:
     """Return whether leader election is enabled in this configuration."""
     return plane.config.controller_replicas > 1
 
 
-def candidates(plane: ControlPlane) -> Iterator[Candidacy]:
+def election_candidates(plane: ControlPlane) -> Iterator[ElectionState]:
     """Yield the election state of each running process that takes part in one, ordered by name."""
-    if elects(plane):
+    if is_leader_election_enabled(plane):
         for process in plane.processes.values():
             if process.up and process.candidacy is not None:
                 yield process.candidacy
 
 
-def leaders(plane: ControlPlane) -> tuple[Candidacy, ...]:
+def leaders(plane: ControlPlane) -> tuple[ElectionState, ...]:
     """Return the candidacies of the processes that believe they are the leader."""
-    return tuple(each for each in candidates(plane) if each.leads)
+    return tuple(each for each in election_candidates(plane) if each.leads)
 
 
-def next_tries(plane: ControlPlane) -> Iterator[int]:
+def next_attempt_times(plane: ControlPlane) -> Iterator[int]:
     """Yield the time of each candidate's next attempt, on the control plane's clock."""
-    return (each.again for each in candidates(plane))
+    return (each.again for each in election_candidates(plane))
 
 
 def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
@@ -102,67 +102,86 @@ def why_not_campaign(plane: ControlPlane, action: Campaign) -> str | None:
         return "the process does not use leader election"
     if not process.up:
         return "the process is down"
-    if any(each.key == ELECTION for each in process.running.values()):
+    if any(each.key == LEADER_ELECTION_KEY for each in process.running.values()):
         return "a Lease request is still pending"
     return None if process.candidacy.again <= plane.clock else "the retry period has not elapsed"
 
 
-def end_late_leaders(cast: Cast, plane: ControlPlane) -> Moved:
+def terminate_expired_leaders(cast: ControllerRegistry, plane: ControlPlane) -> ClusterTransition:
     """Terminate every leader that has not renewed its lease by the deadline."""
     seen: list[Observation] = []
     for each in leaders(plane):
         if each.until is not None and each.until <= plane.clock:
-            plane = end_process(cast, plane, each.name)
+            plane = terminate_process(cast, plane, each.name)
             seen.append(StoppedLeading(each.name, "it did not renew its Lease before the deadline"))
     return Transition(plane, tuple(seen))
 
 
-def _stop(cast: Cast, plane: ControlPlane, action: StopLeader) -> Moved:
+def _stop_leader(
+    cast: ControllerRegistry, plane: ControlPlane, action: StopLeader
+) -> ClusterTransition:
     """Restart a leader, leaving its request to release the lease still to be sent."""
     controller = cast[action.process]
     before = plane.processes[action.process].candidacy
-    plane = start_process(end_process(cast, plane, action.process), controller)
-    moved = spawn(plane, controller, ELECTION, release, (before,))
+    plane = start_process(terminate_process(cast, plane, action.process), controller)
+    moved = spawn_in_process(plane, controller, LEADER_ELECTION_KEY, release_lease, (before,))
     seen = StoppedLeading(action.process, "it was shut down")
-    return Transition(moved.world, (seen, *moved.observed))
+    return Transition(moved.state, (seen, *moved.observed))
 
 
-def _miss_deadline(plane: ControlPlane, action: MissDeadline) -> Moved:
-    process, end = plane.processes[action.process], plane.clock + HANGS_FOR
+def _miss_renew_deadline(plane: ControlPlane, action: MissDeadline) -> ClusterTransition:
+    process, end = plane.processes[action.process], plane.clock + RENEWAL_HANG_SECONDS
     assert process.candidacy is not None
     hanging = evolve(process.candidacy, again=end, until=end)
     return Transition(with_process(plane, evolve(process, candidacy=hanging)))
 
 
-def _why_not_stop(plane: ControlPlane, action: StopLeader | MissDeadline) -> str | None:
+def _why_not_stop_leader(plane: ControlPlane, action: StopLeader | MissDeadline) -> str | None:
     candidacy = plane.processes[action.process].candidacy
     return None if candidacy is not None and candidacy.leads else "the process is not the leader"
 
 
-def _why_not_miss(plane: ControlPlane, action: MissDeadline) -> str | None:
-    renews = any(each.key == ELECTION for each in plane.processes[action.process].running.values())
-    return "the process is renewing its Lease" if renews else _why_not_stop(plane, action)
+def _why_not_miss_deadline(plane: ControlPlane, action: MissDeadline) -> str | None:
+    renews = any(
+        each.key == LEADER_ELECTION_KEY for each in plane.processes[action.process].running.values()
+    )
+    return "the process is renewing its Lease" if renews else _why_not_stop_leader(plane, action)
 
 
-def _processes(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
+def _process_domains(plane: ControlPlane) -> tuple[Sequence[ProcessName]]:
     return (plane.names,)
 
 
-def leadership_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def leadership_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for leader election."""
 
-    def on_campaign(plane: ControlPlane, action: Campaign) -> Moved:
+    def on_campaign(plane: ControlPlane, action: Campaign) -> ClusterTransition:
         candidacy = plane.processes[action.process].candidacy
-        return spawn(plane, cast[action.process], ELECTION, campaign, (candidacy,))
+        return spawn_in_process(
+            plane, cast[action.process], LEADER_ELECTION_KEY, campaign, (candidacy,)
+        )
 
     return (
-        Rule(Campaign, on_campaign, _processes, why_not_campaign, weight=16, allowed=elects),
+        Rule(
+            Campaign,
+            on_campaign,
+            _process_domains,
+            why_not_campaign,
+            weight=16,
+            allowed=is_leader_election_enabled,
+        ),
         fault_rule(
             "stop leader",
             StopLeader,
-            lambda plane, action: _stop(cast, plane, action),
-            _processes,
-            _why_not_stop,
+            lambda plane, action: _stop_leader(cast, plane, action),
+            _process_domains,
+            _why_not_stop_leader,
         ),
-        fault_rule(MISS_DEADLINE, MissDeadline, _miss_deadline, _processes, _why_not_miss),
+        fault_rule(
+            MISS_DEADLINE_FAULT,
+            MissDeadline,
+            _miss_renew_deadline,
+            _process_domains,
+            _why_not_miss_deadline,
+        ),
     )

@@ -12,7 +12,7 @@ from wavetank.model.values import frozen
 if TYPE_CHECKING:
     from wavetank.model.apiserver.http import HttpRequest
 
-GIVEN_UP = ", given up"
+ABANDONED_WRITER_SUFFIX = ", given up"
 """Suffix of a writer's name if it had stopped waiting when its write took effect."""
 
 

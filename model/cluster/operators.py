@@ -1,10 +1,10 @@
 """The action that ends a test of an external operator, for the invariants to check convergence.
 
 ``wavetank hunt --operator`` runs a real operator against a simulated cluster. Its requests are
-actions like those of any external client (``clients.py``), under the name :data:`OPERATOR`. At the
-end of a run, one more action records that the operator was left undisturbed, and which objects it
-produces in a fault-free run. The action changes nothing; the invariants compare the cluster with
-it.
+actions like those of any external client (``clients.py``), under the name
+:data:`OPERATOR_CLIENT_NAME`. At the end of a run, one more action records that the operator was
+left undisturbed, and which objects it produces in a fault-free run. The action changes nothing; the
+invariants compare the cluster with it.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.values import frozen
 
-OPERATOR = "operator"
+OPERATOR_CLIENT_NAME = "operator"
 """The operator's client name."""
 
-USER = "user"
+USER_CLIENT_NAME = "user"
 """The client name for user requests."""
 
 
@@ -104,19 +104,19 @@ class MockAssertionFailed(Observation):
         return f"the operator {self.call}, which fails the assertion at {self.failure}"
 
 
-def _use_mock(plane: ControlPlane, action: UseMock) -> Transition[ControlPlane]:
+def _record_mock_call(plane: ControlPlane, action: UseMock) -> Transition[ControlPlane]:
     if action.failure:
         return Transition(plane, (MockAssertionFailed(action.call, action.failure),))
     return Transition(plane, (MockStateRecorded(action.state),) if action.state else ())
 
 
-def _left_alone(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPlane]:
+def _end_quiet_period(plane: ControlPlane, action: LeaveAlone) -> Transition[ControlPlane]:
     return Transition(plane, (LeftAlone(**asdict(action, recurse=False)),))
 
 
 def operator_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for :class:`LeaveAlone` and :class:`UseMock`, which no driver generates."""
     return (
-        Rule(LeaveAlone, _left_alone, lambda plane: ((),) * len(fields(LeaveAlone))),
-        Rule(UseMock, _use_mock, lambda plane: ((),) * len(fields(UseMock))),
+        Rule(LeaveAlone, _end_quiet_period, lambda plane: ((),) * len(fields(LeaveAlone))),
+        Rule(UseMock, _record_mock_call, lambda plane: ((),) * len(fields(UseMock))),
     )

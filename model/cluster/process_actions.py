@@ -12,27 +12,27 @@ from functools import lru_cache, partial
 from itertools import filterfalse
 
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.process import free_keys, why_not_reconcile
+from wavetank.model.client.process import idle_queued_keys, why_not_reconcile
 from wavetank.model.cluster.clock import clock_rules
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.heartbeats import awaits_heartbeat
-from wavetank.model.cluster.informers import receive, relist
+from wavetank.model.cluster.informers import deliver_watch_event, relist
 from wavetank.model.cluster.leadership import Campaign, leadership_rules, why_not_campaign
-from wavetank.model.cluster.processes import hear, reconcile, start_process
-from wavetank.model.cluster.programs import OfProgram, Programs, request_of
-from wavetank.model.cluster.request_handling import send
-from wavetank.model.cluster.servers import follow_etcd, may_follow
-from wavetank.model.domains import OpenDomain
+from wavetank.model.cluster.processes import deliver_api_response, start_process, start_reconcile
+from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
+from wavetank.model.cluster.request_handling import advance_request_handler
+from wavetank.model.cluster.servers import can_catch_up_with_etcd, etcd_catch_up_actions
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action, Row, Rule, Schedule, Steps, Transition
-from wavetank.model.scheduler.memory import Memory as SchedulerMemory
+from wavetank.model.scheduler.memory import SchedulerMemory
 from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
-CATCH_UP_MOST = 24
+MAX_CATCH_UP_RECONCILES = 24
 """Maximum number of reconciles in one :class:`CatchUp`."""
 
 
@@ -98,7 +98,7 @@ class Send(OfProgram):
     """The API server handles the request of a process's program."""
 
     def sentence(self) -> str:
-        return f"the API server handles {request_of(self.process, self.key)}"
+        return f"the API server handles {describe_request(self.process, self.key)}"
 
 
 @frozen
@@ -106,7 +106,7 @@ class ReceiveAnswer(OfProgram):
     """A delayed response reaches the program that is waiting for it."""
 
     def sentence(self) -> str:
-        return f"the response to {request_of(self.process, self.key)} arrives"
+        return f"the response to {describe_request(self.process, self.key)} arrives"
 
 
 @frozen
@@ -122,56 +122,60 @@ class Restart(Action):
         return f"{self.process} restarts"
 
 
-def is_cut(plane: ControlPlane, process: ProcessName) -> bool:
+def is_process_partitioned(plane: ControlPlane, process: ProcessName) -> bool:
     """Return whether the process runs on a node that is partitioned from the API server."""
-    return bool(plane.cut) and _node_of(process) in plane.cut
+    return bool(plane.cut) and _node_of_process(process) in plane.cut
 
 
-def _node_of(process: ProcessName) -> NodeName:
+def _node_of_process(process: ProcessName) -> NodeName:
     """Return the node that the process runs on, or the process's own name if it has no node."""
     return process.removeprefix("kubelet-").removeprefix("kube-proxy-")
 
 
-def _processes(plane: ControlPlane) -> Domains:
+def _process_domains(plane: ControlPlane) -> Domains:
     return (plane.names,)
 
 
-def _names_there(plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
+def _queued_key_names(plane: ControlPlane, process: ProcessName) -> tuple[str, ...]:
     """Return the names of the keys in a process's queue, with "" for the oldest available one."""
     queue = plane.processes[process].queue
     if len(queue) < 2:
         return ("",)
     if isinstance(plane.processes[process].memory, SchedulerMemory):
         return ("",)  # the scheduler orders its own queue
-    return ("", *map(str, free_keys(plane.processes[process])[1:]))
+    return ("", *map(str, idle_queued_keys(plane.processes[process])[1:]))
 
 
-def _queues(plane: ControlPlane) -> Domains:
-    return (plane.names, OpenDomain(partial(_names_there, plane)))
+def _reconcile_domains(plane: ControlPlane) -> Domains:
+    return (plane.names, UnboundedDomain(partial(_queued_key_names, plane)))
 
 
-def _keys_there(plane: ControlPlane) -> Iterator[Action]:
+def _reconcile_candidates(plane: ControlPlane) -> Iterator[Action]:
     return (
         Reconcile(process, key)
         for process in plane.names
         if plane.processes[process].queue
-        for key in _names_there(plane, process)
+        for key in _queued_key_names(plane, process)
     )
 
 
-def _informers(plane: ControlPlane) -> Domains:
+def _informer_domains(plane: ControlPlane) -> Domains:
     return (plane.streams,)
 
 
 def _why_not_receive(plane: ControlPlane, action: Receive) -> str | None:
-    name, stream = process_and_stream(action.informer)
+    name, stream = split_informer_name(action.informer)
     if plane.next_change(name, stream) is None:
         return "the watch has no pending events"
-    return "the node is partitioned from the API server" if is_cut(plane, name) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, name)
+        else None
+    )
 
 
 def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
-    name, stream = process_and_stream(action.informer)
+    name, stream = split_informer_name(action.informer)
     if plane.is_watching(name, stream):
         return "the watch is still open"
     if not plane.processes[name].up:
@@ -179,7 +183,11 @@ def _why_not_relist(plane: ControlPlane, action: Relist) -> str | None:
     why = _why_not_list(plane, name, stream)
     if why is not None:
         return why
-    return "the node is partitioned from the API server" if is_cut(plane, name) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, name)
+        else None
+    )
 
 
 def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str | None:
@@ -195,11 +203,15 @@ def _why_not_list(plane: ControlPlane, process: ProcessName, stream: str) -> str
     )
 
 
-def _why_not_reconcile(cast: Cast, plane: ControlPlane, action: Reconcile) -> str | None:
-    return _why_not_work(cast[action.process], plane, action.key)
+def _why_not_reconcile(
+    cast: ControllerRegistry, plane: ControlPlane, action: Reconcile
+) -> str | None:
+    return _why_not_reconcile_key(cast[action.process], plane, action.key)
 
 
-def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") -> str | None:
+def _why_not_reconcile_key(
+    controller: Controller, plane: ControlPlane, key: str = ""
+) -> str | None:
     """Return why the process cannot reconcile ``key`` (or any key). It must have listed first."""
     name, informers = controller.name, plane.informers
     why = why_not_reconcile(controller, plane.processes[name], key)
@@ -211,7 +223,7 @@ def _why_not_work(controller: Controller, plane: ControlPlane, key: str = "") ->
     return why
 
 
-def why_not_send(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
+def why_not_send_request(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     """Return why this program has no request to send to the API server, or None if it has one."""
     programs = plane.processes[process].running
     running = programs.get(number) if programs else None
@@ -221,47 +233,65 @@ def why_not_send(plane: ControlPlane, process: ProcessName, number: int) -> str 
         return "the request has already been sent"
     if plane.cache_for(process) is None:
         return "the API server is down"
-    return "the node is partitioned from the API server" if is_cut(plane, process) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, process)
+        else None
+    )
 
 
-def _why_not_answer(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
+def _why_not_receive_response(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     running = plane.processes[process].running.get(number)
     if running is None or running.answer is None:
         return "no response is in flight"
-    return "the node is partitioned from the API server" if is_cut(plane, process) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, process)
+        else None
+    )
 
 
-ASKING = Programs(lambda *which: why_not_send(*which), "the process has no request to send")
+PROGRAMS_WITH_REQUEST = ProgramSelector(
+    lambda *which: why_not_send_request(*which), "the process has no request to send"
+)
 """The programs that have a request to send to the API server."""
 
-ANSWERED = Programs(_why_not_answer, "no response is in flight")
+PROGRAMS_WITH_RESPONSE = ProgramSelector(_why_not_receive_response, "no response is in flight")
 """The programs that have a response in flight."""
 
 
 def _why_not_restart(plane: ControlPlane, action: Restart) -> str | None:
     if plane.processes[action.process].up:
         return "the process is already running"
-    machine = plane.machines.get(_node_of(action.process))
+    machine = plane.machines.get(_node_of_process(action.process))
     if machine is not None and machine.gone:
         return "the node has been removed"
-    return "the node is partitioned from the API server" if is_cut(plane, action.process) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, action.process)
+        else None
+    )
 
 
-def _why_not_catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> str | None:
+def _why_not_catch_up(cast: ControllerRegistry, plane: ControlPlane, action: CatchUp) -> str | None:
     name = action.process
     if not plane.processes[name].up:
         return "the process is down"
-    if not _has_work(cast[name], plane):
+    if not _has_pending_work(cast[name], plane):
         return "the process has no pending work"
-    return "the node is partitioned from the API server" if is_cut(plane, name) else None
+    return (
+        "the node is partitioned from the API server"
+        if is_process_partitioned(plane, name)
+        else None
+    )
 
 
-def _has_work(controller: Controller, plane: ControlPlane) -> bool:
+def _has_pending_work(controller: Controller, plane: ControlPlane) -> bool:
     name = controller.name
     process = plane.processes[name]
-    if process.running and ASKING.refuse(plane, Send(name)) is None:
+    if process.running and PROGRAMS_WITH_REQUEST.refuse(plane, Send(name)) is None:
         return True
-    if process.queue and _why_not_work(controller, plane) is None:
+    if process.queue and _why_not_reconcile_key(controller, plane) is None:
         return True
     if process.candidacy is not None and why_not_campaign(plane, Campaign(name)) is None:
         return True
@@ -269,50 +299,52 @@ def _has_work(controller: Controller, plane: ControlPlane) -> bool:
         return True
     if process.running and any(each.answer is not None for each in process.running.values()):
         return True
-    return may_follow(plane, plane.connections[name])
+    return can_catch_up_with_etcd(plane, plane.connections[name])
 
 
 @lru_cache(4096)
-def _first_program(name: ProcessName) -> tuple[ReceiveAnswer, Send]:
+def _first_program_actions(name: ProcessName) -> tuple[ReceiveAnswer, Send]:
     return ReceiveAnswer(name), Send(name)
 
 
 @lru_cache(4096)
-def _receiving(name: ProcessName, stream: str) -> Receive:
+def _receive_event_action(name: ProcessName, stream: str) -> Receive:
     return Receive(f"{name}/{stream}")
 
 
 _reconciling = lru_cache(4096)(Reconcile)
 
 
-def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[ControlPlane]:
+def _catch_up(
+    cast: ControllerRegistry, plane: ControlPlane, action: CatchUp
+) -> Steps[ControlPlane]:
     controller = cast[action.process]
     name = controller.name
     server = plane.connections[name]
-    plane = yield from follow_etcd(plane, server)
+    plane = yield from etcd_catch_up_actions(plane, server)
     for stream in plane.watched_by(controller):
         while plane.next_change(name, stream) is not None:
-            plane = yield _receiving(name, stream)
+            plane = yield _receive_event_action(name, stream)
     if plane.processes[name].candidacy is not None:
         campaign = Campaign(name)
         if why_not_campaign(plane, campaign) is None:
             plane = yield campaign
     tried: set[Hashable] = set()
-    for _ in range(CATCH_UP_MOST):
+    for _ in range(MAX_CATCH_UP_RECONCILES):
         while plane.processes[name].running:
-            hearing, sending = _first_program(name)
-            if ANSWERED.refuse(plane, hearing) is None:
+            hearing, sending = _first_program_actions(name)
+            if PROGRAMS_WITH_RESPONSE.refuse(plane, hearing) is None:
                 plane = yield hearing
-            elif ASKING.refuse(plane, sending) is None:
+            elif PROGRAMS_WITH_REQUEST.refuse(plane, sending) is None:
                 plane = yield sending
             else:
                 break
         process = plane.processes[name]
-        if not process.queue or _why_not_work(controller, plane) is not None:
+        if not process.queue or _why_not_reconcile_key(controller, plane) is not None:
             break
-        key = next(filterfalse(tried.__contains__, free_keys(process)), None)
+        key = next(filterfalse(tried.__contains__, idle_queued_keys(process)), None)
         if key is not None and controller.pop is not None and len(process.queue) > 1:
-            keys = tuple(sorted(free_keys(process), key=tried.__contains__))
+            keys = tuple(sorted(idle_queued_keys(process), key=tried.__contains__))
             key = controller.pop(process.memory, plane.view(controller), keys)
         if key is None or key in tried:
             break
@@ -320,68 +352,68 @@ def _catch_up(cast: Cast, plane: ControlPlane, action: CatchUp) -> Steps[Control
         plane = yield _reconciling(name, str(key))
 
 
-def work_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
+def process_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
     """Return the rules for the normal work of processes."""
 
-    def on_informer(plane: ControlPlane, action: Receive) -> Moved:
-        name, stream = process_and_stream(action.informer)
-        return receive(plane, cast[name], stream)
+    def on_informer(plane: ControlPlane, action: Receive) -> ClusterTransition:
+        name, stream = split_informer_name(action.informer)
+        return deliver_watch_event(plane, cast[name], stream)
 
-    def on_relist(plane: ControlPlane, action: Relist) -> Moved:
-        name, stream = process_and_stream(action.informer)
+    def on_relist(plane: ControlPlane, action: Relist) -> ClusterTransition:
+        name, stream = split_informer_name(action.informer)
         return relist(plane, cast[name], stream)
 
-    def on_answer(plane: ControlPlane, action: ReceiveAnswer) -> Moved:
-        number = ANSWERED.number(plane, action)
+    def on_answer(plane: ControlPlane, action: ReceiveAnswer) -> ClusterTransition:
+        number = PROGRAMS_WITH_RESPONSE.number(plane, action)
         assert number is not None
         late = plane.processes[action.process].running[number].answer
         assert late is not None
-        return hear(plane, cast[action.process], number, late)
+        return deliver_api_response(plane, cast[action.process], number, late)
 
-    def on_send(plane: ControlPlane, action: Send) -> Moved:
-        number = ASKING.number(plane, action)
+    def on_send(plane: ControlPlane, action: Send) -> ClusterTransition:
+        number = PROGRAMS_WITH_REQUEST.number(plane, action)
         assert number is not None
-        return send(plane, cast[action.process], number, True)
+        return advance_request_handler(plane, cast[action.process], number, True)
 
-    def on_restart(plane: ControlPlane, action: Restart) -> Moved:
+    def on_restart(plane: ControlPlane, action: Restart) -> ClusterTransition:
         return Transition(start_process(plane, cast[action.process]))
 
     return (
         Schedule(
             CatchUp,
             lambda plane, action: _catch_up(cast, plane, action),
-            _processes,
+            _process_domains,
             lambda plane, action: _why_not_catch_up(cast, plane, action),
             weight=24,
             sure=True,
         ),
-        Rule(Receive, on_informer, _informers, _why_not_receive, weight=12),
+        Rule(Receive, on_informer, _informer_domains, _why_not_receive, weight=12),
         Rule(
             Reconcile,
-            lambda plane, action: reconcile(plane, cast[action.process], action.key),
-            _queues,
+            lambda plane, action: start_reconcile(plane, cast[action.process], action.key),
+            _reconcile_domains,
             lambda plane, action: _why_not_reconcile(cast, plane, action),
             weight=8,
-            candidates=_keys_there,
+            candidates=_reconcile_candidates,
         ),
         Rule(
             Send,
             on_send,
-            ASKING.domains,
-            ASKING.refuse,
+            PROGRAMS_WITH_REQUEST.domains,
+            PROGRAMS_WITH_REQUEST.refuse,
             weight=8,
-            candidates=ASKING.candidates(Send),
+            candidates=PROGRAMS_WITH_REQUEST.candidates(Send),
         ),
         Rule(
             ReceiveAnswer,
             on_answer,
-            ANSWERED.domains,
-            ANSWERED.refuse,
+            PROGRAMS_WITH_RESPONSE.domains,
+            PROGRAMS_WITH_RESPONSE.refuse,
             weight=2,
-            candidates=ANSWERED.candidates(ReceiveAnswer),
+            candidates=PROGRAMS_WITH_RESPONSE.candidates(ReceiveAnswer),
         ),
-        Rule(Relist, on_relist, _informers, _why_not_relist, weight=2),
-        Rule(Restart, on_restart, _processes, _why_not_restart, weight=2),
+        Rule(Relist, on_relist, _informer_domains, _why_not_relist, weight=2),
+        Rule(Restart, on_restart, _process_domains, _why_not_restart, weight=2),
         *clock_rules(cast),
         *leadership_rules(cast),
     )

@@ -12,21 +12,27 @@ from typing import Any
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client import process as steps
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.lifecycle import crashed, due, started
-from wavetank.model.client.process import Around, Process, Stepped, changed, enqueue
+from wavetank.model.client.lifecycle import enqueue_due_keys, reset_after_crash, restart_process
+from wavetank.model.client.process import (
+    Process,
+    ProcessEnvironment,
+    ProcessStepResult,
+    enqueue,
+    with_program_fields,
+)
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.informers import disconnect, relist
+from wavetank.model.cluster.informers import disconnect_informer, relist
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation, Transition
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.container_timeline import lived_until
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.machines.container_timeline import exit_due_containers
 
-Moved = Transition[ControlPlane]
-Seen = tuple[Observation, ...]
+ClusterTransition = Transition[ControlPlane]
+Observations = tuple[Observation, ...]
 
 
-def around(plane: ControlPlane, controller: Controller) -> Around:
+def process_environment(plane: ControlPlane, controller: Controller) -> ProcessEnvironment:
     """Return a process's environment: its view of the cluster and the machine it runs on."""
     machine = plane.machines[controller.node] if controller.node else None
     synced = None
@@ -34,94 +40,102 @@ def around(plane: ControlPlane, controller: Controller) -> Around:
     waits = tracks or (reads and plane.config.stale_controller_consistency)
     if waits and not plane.is_real(controller.name):
         synced = tuple([plane.synced(controller.name, s) for s in plane.watched_by(controller)])
-    return Around(plane.view(controller), machine, synced, tracks)
+    return ProcessEnvironment(plane.view(controller), machine, synced, tracks)
 
 
-def reconcile(plane: ControlPlane, controller: Controller, key: str) -> Moved:
+def start_reconcile(plane: ControlPlane, controller: Controller, key: str) -> ClusterTransition:
     """Take the key named ``key`` from the process's work queue and start reconciling it."""
     process = plane.processes[controller.name]
-    stepped = steps.reconcile(controller, process, around(plane, controller), key)
-    return _moved(plane, controller, stepped)
+    stepped = steps.reconcile_queued_key(
+        controller, process, process_environment(plane, controller), key
+    )
+    return _apply_process_step(plane, controller, stepped)
 
 
-def spawn(
+def spawn_in_process(
     plane: ControlPlane,
     controller: Controller,
     key: Hashable,
     function: Any,
     arguments: tuple[Any, ...],
-) -> Moved:
+) -> ClusterTransition:
     """Start a program in the process, outside its work queue."""
     process = plane.processes[controller.name]
-    environment = around(plane, controller)
-    stepped = steps.spawn(process, environment, key, function, arguments, beside=True)
-    return _moved(plane, controller, stepped)
+    environment = process_environment(plane, controller)
+    stepped = steps.spawn_program(process, environment, key, function, arguments, beside=True)
+    return _apply_process_step(plane, controller, stepped)
 
 
-def reply(
+def deliver_or_queue_response(
     plane: ControlPlane,
     controller: Controller,
     number: int,
     response: Response,
-    seen: Seen,
+    seen: Observations,
     answered: bool,
-) -> Moved:
+) -> ClusterTransition:
     """Deliver a response to its program if ``answered`` is set; otherwise leave it in flight."""
     if answered:
-        return hear(plane, controller, number, response, seen)
+        return deliver_api_response(plane, controller, number, response, seen)
     process = plane.processes[controller.name]
     return Transition(
-        with_process(plane, changed(process, number, sent=True, answer=response)), seen
+        with_process(plane, with_program_fields(process, number, sent=True, answer=response)), seen
     )
 
 
-def hear(
-    plane: ControlPlane, controller: Controller, number: int, response: Response, seen: Seen = ()
-) -> Moved:
+def deliver_api_response(
+    plane: ControlPlane,
+    controller: Controller,
+    number: int,
+    response: Response,
+    seen: Observations = (),
+) -> ClusterTransition:
     """Resume a program with the response to its request."""
     process = plane.processes[controller.name]
-    stepped = steps.hear(process, around(plane, controller), number, response)
-    return _moved(plane, controller, stepped, seen)
+    stepped = steps.resume_with_response(
+        process, process_environment(plane, controller), number, response
+    )
+    return _apply_process_step(plane, controller, stepped, seen)
 
 
-def crash(plane: ControlPlane, controller: Controller) -> ControlPlane:
+def crash_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
     """Crash the process, discarding its caches, work queue, programs and memory."""
     for stream in plane.watched_by(controller):
-        plane = disconnect(plane, controller.name, stream, forget=True)
-    return with_process(plane, crashed(controller, plane.processes[controller.name]))
+        plane = disconnect_informer(plane, controller.name, stream, forget=True)
+    return with_process(plane, reset_after_crash(controller, plane.processes[controller.name]))
 
 
 def start_process(plane: ControlPlane, controller: Controller) -> ControlPlane:
     """Start the process. It lists every stream that it watches before it begins to work."""
-    process = started(controller, plane.processes[controller.name])
+    process = restart_process(controller, plane.processes[controller.name])
     if plane.is_real(controller.name):
         process = evolve(process, queue=())
     if controller.configured is not None:
         process = evolve(process, memory=controller.configured(plane.config))
     plane = with_process(plane, process)
     for stream in plane.watched_by(controller):
-        plane = relist(plane, controller, stream).world
+        plane = relist(plane, controller, stream).state
     return plane
 
 
-def wake(plane: ControlPlane) -> ControlPlane:
+def fire_due_timers(plane: ControlPlane) -> ControlPlane:
     """Add the keys whose timers are due to the work queues."""
     if plane.config.behaviours:
-        plane = _live_on(plane)
+        plane = _exit_due_containers(plane)
     woken = {}
     for name, process in plane.processes.items():
-        now_due = due(process, plane.now(process))
+        now_due = enqueue_due_keys(process, plane.now(process))
         if now_due is not process:
             woken[name] = now_due
     return evolve(plane, processes=plane.processes.update(woken)) if woken else plane
 
 
-def _live_on(plane: ControlPlane) -> ControlPlane:
+def _exit_due_containers(plane: ControlPlane) -> ControlPlane:
     """Exit the containers whose end time has come, and queue their pods at the kubelets."""
     machines, woken = {}, {}
     for node, machine in plane.machines.items():
-        kubelet = plane.processes[kubelet_of(node)]
-        machines[node], concerned = lived_until(machine, plane.now(kubelet))
+        kubelet = plane.processes[kubelet_process_name(node)]
+        machines[node], concerned = exit_due_containers(machine, plane.now(kubelet))
         if concerned and kubelet.up:
             queue = enqueue(kubelet.queue, (sandbox.key for sandbox in concerned))
             woken[kubelet.name] = evolve(kubelet, queue=queue)
@@ -135,7 +149,9 @@ def with_process(plane: ControlPlane, process: Process) -> ControlPlane:
     return evolve(plane, processes=plane.processes.set(process.name, process))
 
 
-def _moved(plane: ControlPlane, controller: Controller, stepped: Stepped, seen: Seen = ()) -> Moved:
+def _apply_process_step(
+    plane: ControlPlane, controller: Controller, stepped: ProcessStepResult, seen: Observations = ()
+) -> ClusterTransition:
     process, machine = stepped.process, stepped.machine
     processes = plane.processes.set(process.name, process)
     seen += stepped.observed

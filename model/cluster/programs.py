@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.domains import OpenDomain
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
@@ -28,17 +28,17 @@ class OfProgram(Action):
     key: str = ""
 
 
-def request_of(process: ProcessName, key: str) -> str:
+def describe_request(process: ProcessName, key: str) -> str:
     """Describe a request, for example ``the request from kubelet-n1``, adding the key if given."""
     return f"the request from {process} for {key}" if key else f"the request from {process}"
 
 
-def waiting(plane: ControlPlane, process: ProcessName) -> Iterable[int]:
+def waiting_program_numbers(plane: ControlPlane, process: ProcessName) -> Iterable[int]:
     """Return the numbers of a process's programs, in ascending order."""
     return plane.processes[process].running
 
 
-def name_of(plane: ControlPlane, process: ProcessName, number: int) -> str:
+def program_name_of(plane: ControlPlane, process: ProcessName, number: int) -> str:
     """Return the name that actions use for a program, or for a request that its program
     abandoned.
     """
@@ -47,7 +47,7 @@ def name_of(plane: ControlPlane, process: ProcessName, number: int) -> str:
 
 
 @frozen
-class Programs:
+class ProgramSelector:
     """A selection of the programs that an action can target.
 
     - ``why_not(plane, process, number)``: returns why a program is not eligible, or None if it is.
@@ -57,13 +57,13 @@ class Programs:
 
     why_not: Callable[[ControlPlane, ProcessName, int], str | None]
     nothing: str
-    numbers: Callable[[ControlPlane, ProcessName], Iterable[int]] = waiting
+    numbers: Callable[[ControlPlane, ProcessName], Iterable[int]] = waiting_program_numbers
 
     def number(self, plane: ControlPlane, action: OfProgram) -> int | None:
         """Return the number of the program that the action targets, or None if there is none."""
         process, key = action.process, action.key
         for number in self.numbers(plane, process):
-            if (not key or name_of(plane, process, number) == key) and (
+            if (not key or program_name_of(plane, process, number) == key) and (
                 self.why_not(plane, process, number) is None
             ):
                 return number
@@ -74,7 +74,7 @@ class Programs:
         process, key = action.process, action.key
         why: str | None = self.nothing
         for number in self.numbers(plane, process):
-            if not key or name_of(plane, process, number) == key:
+            if not key or program_name_of(plane, process, number) == key:
                 why = self.why_not(plane, process, number)
                 if why is None:
                     break
@@ -84,11 +84,11 @@ class Programs:
         """Return the names of the eligible programs, with "" standing for the first."""
         numbers = self.numbers(plane, process)
         able = [n for n in numbers if self.why_not(plane, process, n) is None]
-        return ("", *(name_of(plane, process, n) for n in able[1:]))
+        return ("", *(program_name_of(plane, process, n) for n in able[1:]))
 
     def domains(self, plane: ControlPlane) -> tuple[Sequence[str], ...]:
         """Return the parameter domains of an action: process and key."""
-        return (plane.names, OpenDomain(partial(self.there, plane)))
+        return (plane.names, UnboundedDomain(partial(self.there, plane)))
 
     def candidates(self, action: type[OfProgram]) -> Callable[[ControlPlane], Iterator[Action]]:
         """Return a candidate generator that yields one action per eligible program, of which few

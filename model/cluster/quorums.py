@@ -23,12 +23,14 @@ def lacks_quorum(plane: ControlPlane, key: str) -> bool:
     peers = [
         each
         for each in plane.objects(Pod.kind)
-        if each is not pod and controller_of(each) == controller_of(pod) and _is_found(plane, each)
+        if each is not pod
+        and controller_of(each) == controller_of(pod)
+        and _is_discoverable_peer(plane, each)
     ]
     return 1 + len(peers) < needed
 
 
-def _is_found(plane: ControlPlane, pod: Pod) -> bool:
+def _is_discoverable_peer(plane: ControlPlane, pod: Pod) -> bool:
     published = [
         service.spec.publish_not_ready_addresses
         for service in plane.objects(Service.kind)

@@ -12,16 +12,16 @@ from typing import Any
 
 from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.failures import OfProcess
-from wavetank.model.cluster.processes import spawn
-from wavetank.model.cluster.request_handling import end_process
+from wavetank.model.cluster.processes import spawn_in_process
+from wavetank.model.cluster.request_handling import terminate_process
 from wavetank.model.interface import Action, Observation, Rule, Transition
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
 
 @frozen
@@ -88,24 +88,24 @@ class ReleasesCompared(Observation):
 
 
 @program
-def _awaiting(request: Any) -> Reconciling:
+def _await_component_response(request: Any) -> Reconciling:
     """Wait for the response to a real component's request."""
     yield request
     return Reconciled()
 
 
-def _why_not(plane: ControlPlane, action: OfProcess) -> str | None:
+def _why_not_component_action(plane: ControlPlane, action: OfProcess) -> str | None:
     if action.process not in plane.processes or not plane.is_real(action.process):
         return "the process is not a real component"
     return None if plane.processes[action.process].up else "the process is down"
 
 
-def real_component_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def real_component_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for what real components do."""
 
-    def issue(plane: ControlPlane, action: IssueRequest) -> Moved:
+    def issue(plane: ControlPlane, action: IssueRequest) -> ClusterTransition:
         # Imported on demand: the HTTP layer is slow to import.
-        from wavetank.model.apiserver.forwarding import typed_request
+        from wavetank.model.apiserver.forwarding import to_typed_request
         from wavetank.model.apiserver.http import HttpRequest
 
         path, _, query = action.path.partition("?")
@@ -113,20 +113,26 @@ def real_component_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
         sent = HttpRequest(
             action.method, path, query, action.content_type, body=action.body, user_agent=agent
         )
-        return spawn(plane, cast[action.process], sent, _awaiting, (typed_request(sent),))
+        return spawn_in_process(
+            plane, cast[action.process], sent, _await_component_response, (to_typed_request(sent),)
+        )
 
-    def fail(plane: ControlPlane, action: FailByItself) -> Moved:
+    def fail(plane: ControlPlane, action: FailByItself) -> ClusterTransition:
         seen = ComponentFailed(action.process, action.reason)
-        return Transition(end_process(cast, plane, action.process), (seen,))
+        return Transition(terminate_process(cast, plane, action.process), (seen,))
 
-    def compare(plane: ControlPlane, action: CompareReleases) -> Moved:
+    def compare(plane: ControlPlane, action: CompareReleases) -> ClusterTransition:
         return Transition(plane, (ReleasesCompared(action.release, action.outcome),))
 
     def has_any(plane: ControlPlane) -> bool:
         return bool(plane.config.real_components)
 
     return (
-        Rule(IssueRequest, issue, lambda plane: ((),) * 5, _why_not, allowed=has_any),
-        Rule(FailByItself, fail, lambda plane: ((), ()), _why_not, allowed=has_any),
+        Rule(
+            IssueRequest, issue, lambda plane: ((),) * 5, _why_not_component_action, allowed=has_any
+        ),
+        Rule(
+            FailByItself, fail, lambda plane: ((), ()), _why_not_component_action, allowed=has_any
+        ),
         Rule(CompareReleases, compare, lambda plane: ((), ()), allowed=has_any),
     )

@@ -24,29 +24,29 @@ from wavetank.model.cluster.containers import (
     FinishContainer,
     OfPod,
     StopContainer,
-    containers_may_end,
+    containers_may_complete,
 )
 from wavetank.model.cluster.failures import HealNode
 from wavetank.model.cluster.process_actions import CatchUp, ReceiveAnswer, Relist, Restart
 from wavetank.model.cluster.servers import RestartServer
 from wavetank.model.cluster.stalls import ResumeServer
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine
 from wavetank.model.semantic_types import NodeName, ObjectKey, ProcessName
 
 
-def happenings(plane: ControlPlane) -> tuple[Action, ...]:
+def spontaneous_container_actions(plane: ControlPlane) -> tuple[Action, ...]:
     """Return the containers' spontaneous actions: stopping, completing and becoming ready."""
-    return _container_actions(*_containers(plane))
+    return _container_actions(*_container_action_inputs(plane))
 
 
-def _containers(plane: ControlPlane) -> tuple[tuple[ObjectKey, ...], bool]:
+def _container_action_inputs(plane: ControlPlane) -> tuple[tuple[ObjectKey, ...], bool]:
     """Return the keys of the pods on machines or in the store, and whether containers may end."""
-    return _pod_keys(plane.machines, plane.objects("Pod")), containers_may_end(plane)
+    return _pod_keys(plane.machines, plane.objects("Pod")), containers_may_complete(plane)
 
 
-@once
+@memoize_last_call
 def _pod_keys(machines: Mapping[NodeName, Machine], pods: tuple[Any, ...]) -> tuple[ObjectKey, ...]:
     here = {box.key for machine in machines.values() for box in machine.pods.values()}
     return tuple(dict.fromkeys((*sorted(here), *map(key_of, pods))))
@@ -66,18 +66,20 @@ def action_for_each(action: Callable[[Any], Action], names: tuple[str, ...]) -> 
     return tuple(map(action, names))
 
 
-def calm_round(plane: ControlPlane) -> tuple[Action, ...]:
+def recovery_round(plane: ControlPlane) -> tuple[Action, ...]:
     """Return one fair round, as a sequence of actions to try in order."""
     answers: tuple[tuple[ProcessName, str], ...] = ()
     for name in plane.names:
         if running := plane.processes[name].running:
             answers += tuple([(name, program.name) for program in running.values()])
     down = plane.cut, plane.stalled, tuple(plane.servers)
-    return _round(*down, plane.names, plane.streams, answers, *_containers(plane))
+    return _build_recovery_round(
+        *down, plane.names, plane.streams, answers, *_container_action_inputs(plane)
+    )
 
 
 @lru_cache(64)
-def _round(
+def _build_recovery_round(
     cut: tuple[NodeName, ...],
     stalled: tuple[str, ...],
     servers: tuple[str, ...],

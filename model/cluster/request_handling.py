@@ -10,28 +10,36 @@ from __future__ import annotations
 
 from itertools import count
 
-from wavetank.model.apiserver.api_server import Handling
-from wavetank.model.apiserver.atomic_runner import Handled, Running, to_next_write
+from wavetank.model.apiserver.api_server import InFlightRequest
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    HandlerState,
+    run_through_next_write,
+)
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.server import begun
+from wavetank.model.apiserver.server import start_handler
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.commit import moved_on
-from wavetank.model.cluster.controller_registry import Cast
-from wavetank.model.cluster.processes import crash, hear, reply
+from wavetank.model.cluster.commit import commit_store_write
+from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.processes import (
+    crash_process,
+    deliver_api_response,
+    deliver_or_queue_response,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Transition
-from wavetank.model.program import Finished, begin
+from wavetank.model.program import FinishedProgram, start_program
 from wavetank.model.semantic_types import ProcessName
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
-GONE = Response(503, "ServiceUnavailable", "the API server is gone")
+SERVER_DOWN_RESPONSE = Response(503, "ServiceUnavailable", "the API server is gone")
 """The response when a client's API server is down, or crashed while handling the request."""
 
 
-def with_handling(
-    plane: ControlPlane, process: ProcessName, number: int, handling: Handling | None
+def with_request_handler(
+    plane: ControlPlane, process: ProcessName, number: int, handling: InFlightRequest | None
 ) -> ControlPlane:
     """Record the handler that the process's API server runs for program ``number``; None for
     none.
@@ -44,7 +52,7 @@ def with_handling(
     return plane.with_api_server(evolve(server, handling=in_hand))
 
 
-def abandon(plane: ControlPlane, process: ProcessName, number: int) -> ControlPlane:
+def abandon_request(plane: ControlPlane, process: ProcessName, number: int) -> ControlPlane:
     """Detach a program from its request, which the API server continues to handle.
 
     The handler moves to a negative number, which no program has, so its response is not delivered.
@@ -58,14 +66,16 @@ def abandon(plane: ControlPlane, process: ProcessName, number: int) -> ControlPl
     return plane.with_api_server(evolve(server, handling=in_hand))
 
 
-def end_process(cast: Cast, plane: ControlPlane, process: ProcessName) -> ControlPlane:
+def terminate_process(
+    cast: ControllerRegistry, plane: ControlPlane, process: ProcessName
+) -> ControlPlane:
     """Terminate a process and drop the handlers of its pending requests."""
     for number in plane.processes[process].running:
-        plane = with_handling(plane, process, number, None)
-    return crash(plane, cast[process])
+        plane = with_request_handler(plane, process, number, None)
+    return crash_process(plane, cast[process])
 
 
-def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Running:
+def get_or_start_handler(plane: ControlPlane, process: ProcessName, number: int) -> HandlerState:
     """Return the handler of a program's request: the one in progress, or else a new one."""
     server = plane.server_of(process)
     handling = server.handling.get((process, number))
@@ -78,21 +88,25 @@ def handler_of(plane: ControlPlane, process: ProcessName, number: int) -> Runnin
         from wavetank.model.apiserver import forwarding, http  # rarely needed
 
         if isinstance(program.key, http.HttpRequest):
-            admission = plane.admission or forwarding.ADMISSION
-            return begin(forwarding.forwarded_handler, program.key, plane.clock, admission)
+            admission = plane.admission or forwarding.CONTROLLER_ADMISSION
+            return start_program(
+                forwarding.handle_forwarded_request, program.key, plane.clock, admission
+            )
     if plane.admission is not None:
         from wavetank.model.apiserver.complete_cluster import (
-            begun_in_complete_cluster,  # rarely needed
+            start_complete_cluster_handler,  # rarely needed
         )
 
         now, cache = plane.clock, server.cache
-        if running := begun_in_complete_cluster(request, now, cache, plane.admission, process):
+        if running := start_complete_cluster_handler(request, now, cache, plane.admission, process):
             return running
     is_upgraded = server.name in plane.config.upgraded_api_servers
-    return begun(request, plane.clock, server.cache, is_upgraded)
+    return start_handler(request, plane.clock, server.cache, is_upgraded)
 
 
-def send(plane: ControlPlane, controller: Controller, number: int, answered: bool = True) -> Moved:
+def advance_request_handler(
+    plane: ControlPlane, controller: Controller, number: int, answered: bool = True
+) -> ClusterTransition:
     """Run the handler of a program's request up to its next write, or to completion.
 
     An API server that is down refuses the connection. ``answered`` says whether a response reaches
@@ -101,18 +115,22 @@ def send(plane: ControlPlane, controller: Controller, number: int, answered: boo
     name = controller.name
     server = plane.server_of(name)
     if server.cache is None:
-        return hear(plane, controller, number, GONE)
+        return deliver_api_response(plane, controller, number, SERVER_DOWN_RESPONSE)
     request = plane.processes[name].running[number].request
-    handled = Handled(handler_of(plane, name, number), plane.mint)
+    handled = HandlerProgress(get_or_start_handler(plane, name, number), plane.mint)
     if plane.etcd is not None:
-        from wavetank.model.cluster.replicated_etcd import ask_etcd
+        from wavetank.model.cluster.replicated_etcd import send_etcd_request
 
-        return ask_etcd(plane, name, number, handled)
-    store, handled = to_next_write(plane.store, server.cache, handled)
-    plane, seen = moved_on(plane, store, name, request)
+        return send_etcd_request(plane, name, number, handled)
+    store, handled = run_through_next_write(plane.store, server.cache, handled)
+    plane, seen = commit_store_write(plane, store, name, request)
     if handled.mint is not plane.mint:
         plane = evolve(plane, mint=handled.mint)
-    if isinstance(handled.running, Finished):
-        plane = with_handling(plane, name, number, None)
-        return reply(plane, controller, number, handled.running.result, seen, answered)
-    return Transition(with_handling(plane, name, number, Handling(request, handled.running)), seen)
+    if isinstance(handled.running, FinishedProgram):
+        plane = with_request_handler(plane, name, number, None)
+        return deliver_or_queue_response(
+            plane, controller, number, handled.running.result, seen, answered
+        )
+    return Transition(
+        with_request_handler(plane, name, number, InFlightRequest(request, handled.running)), seen
+    )

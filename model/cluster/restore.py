@@ -17,7 +17,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.values import frozen
 
-AGES = (1, 2, 3, 4, 6, 8, 16, 32)
+SNAPSHOT_AGES = (1, 2, 3, 4, 6, 8, 16, 32)
 """The possible ages of a snapshot, in number of writes."""
 
 
@@ -35,7 +35,7 @@ class RestoreEtcd(Action):
         return f"etcd is restored from a snapshot and loses its last {writes}"
 
 
-def _restore(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlane]:
+def _restore_etcd(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlane]:
     revision = plane.store.revision - action.lost
     kept = plane.store.find(Range("/registry/", "/registry0", revision=revision))
     store = Store(revision, FrozenMap({kv.key: kv for kv in kept}), compact_revision=revision)
@@ -44,7 +44,7 @@ def _restore(plane: ControlPlane, action: RestoreEtcd) -> Transition[ControlPlan
     return Transition(evolve(plane, store=store))
 
 
-def _why_not(plane: ControlPlane, action: RestoreEtcd) -> str | None:
+def _why_not_restore(plane: ControlPlane, action: RestoreEtcd) -> str | None:
     if plane.etcd is not None:
         return "restores are not modelled in a replicated etcd"
     if any(server.handling for server in plane.servers.values()):
@@ -55,4 +55,12 @@ def _why_not(plane: ControlPlane, action: RestoreEtcd) -> str | None:
 
 def restore_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rule for the etcd restore fault."""
-    return (fault_rule("restore etcd", RestoreEtcd, _restore, lambda plane: (AGES,), _why_not),)
+    return (
+        fault_rule(
+            "restore etcd",
+            RestoreEtcd,
+            _restore_etcd,
+            lambda plane: (SNAPSHOT_AGES,),
+            _why_not_restore,
+        ),
+    )

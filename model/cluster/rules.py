@@ -5,30 +5,30 @@ from __future__ import annotations
 from wavetank.model.cluster.api_requests import REQUEST_RULE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import container_rules
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.corruption import corruption_rules
 from wavetank.model.cluster.edit_operations import edit_rules
 from wavetank.model.cluster.failures import failure_rules
-from wavetank.model.cluster.process_actions import work_rules
-from wavetank.model.cluster.rare_user_operations import rare_rules
+from wavetank.model.cluster.process_actions import process_rules
+from wavetank.model.cluster.rare_user_operations import rare_user_operation_rules
 from wavetank.model.cluster.real_components import real_component_rules
 from wavetank.model.cluster.restore import restore_rules
-from wavetank.model.cluster.servers import server_rules
+from wavetank.model.cluster.servers import api_server_rules
 from wavetank.model.cluster.stalls import stall_rules
 from wavetank.model.cluster.suspension import suspension_rules
 from wavetank.model.cluster.users import user_rules
 from wavetank.model.interface import Row
 
 
-def plane_rules(cast: Cast) -> tuple[Row[ControlPlane], ...]:
+def control_plane_rules(cast: ControllerRegistry) -> tuple[Row[ControlPlane], ...]:
     """Return all rules: normal work, container actions, user operations and faults."""
     return (
-        *work_rules(cast),
+        *process_rules(cast),
         *container_rules(),
         *user_rules(cast),
-        *rare_rules(cast),
+        *rare_user_operation_rules(cast),
         *failure_rules(cast),
-        *server_rules(cast),
+        *api_server_rules(cast),
         *stall_rules(),
         *corruption_rules(),
         *restore_rules(),

@@ -11,22 +11,22 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator, Sequence
 from functools import lru_cache
 
-from wavetank.model.apiserver.api_server import ApiServer, follow, start_api_server
-from wavetank.model.client.process import changed
+from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache, start_api_server
+from wavetank.model.client.process import with_program_fields
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import Cast
-from wavetank.model.cluster.informers import disconnect
-from wavetank.model.cluster.request_handling import GONE, with_handling
+from wavetank.model.cluster.controller_registry import ControllerRegistry
+from wavetank.model.cluster.informers import disconnect_informer
+from wavetank.model.cluster.request_handling import SERVER_DOWN_RESPONSE, with_request_handler
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
-KEPT_HISTORY = 64
+COMPACTION_THRESHOLD = 64
 """Number of events that etcd keeps before it may be compacted. A real API server uses a timer."""
 
 
@@ -89,7 +89,7 @@ class Compact(Action):
         return "etcd's history is compacted"
 
 
-def _servers(plane: ControlPlane) -> Domains:
+def _server_domains(plane: ControlPlane) -> Domains:
     return (tuple(plane.servers),)
 
 
@@ -100,104 +100,116 @@ def _why_not_receive(plane: ControlPlane, action: ServerReceives) -> str | None:
         return "the API server's etcd watch is stalled"
     return (
         None
-        if can_receive(plane, action.server)
+        if can_receive_etcd_event(plane, action.server)
         else "etcd has no pending events for the API server"
     )
 
 
-def can_receive(plane: ControlPlane, server: str) -> bool:
+def can_receive_etcd_event(plane: ControlPlane, server: str) -> bool:
     """Return whether the API server is up, is not stalled, and has an etcd event to receive."""
     if server in plane.stalled:
         return False
     if plane.etcd is None:
         return plane.is_behind(server)
-    from wavetank.model.cluster.replicated_etcd import WATCH
+    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID
 
     is_up = plane.servers[server].cache is not None
-    return is_up and plane.etcd.next_response(server, WATCH) is not None
+    return is_up and plane.etcd.next_response(server, ETCD_WATCH_ID) is not None
 
 
-def _receives(plane: ControlPlane, action: ServerReceives) -> Moved:
+def _receive_etcd_event(plane: ControlPlane, action: ServerReceives) -> ClusterTransition:
     if plane.etcd is not None:
-        from wavetank.model.cluster.replicated_etcd import receive_events
+        from wavetank.model.cluster.replicated_etcd import receive_etcd_events
 
-        return receive_events(plane, action.server)
+        return receive_etcd_events(plane, action.server)
     server = plane.servers[action.server]
-    return Transition(plane.with_api_server(follow(server, plane.store, plane.config.watch_window)))
+    return Transition(
+        plane.with_api_server(advance_watch_cache(server, plane.store, plane.config.watch_window))
+    )
 
 
 _receiving = lru_cache(64)(ServerReceives)
 
 
-def follow_etcd(plane: ControlPlane, server: str) -> Generator[Action, ControlPlane, ControlPlane]:
+def etcd_catch_up_actions(
+    plane: ControlPlane, server: str
+) -> Generator[Action, ControlPlane, ControlPlane]:
     """Yield the actions with which an API server receives all pending events from etcd."""
     while True:
-        filling = None if plane.etcd is None else _filling(plane, server)
+        filling = None if plane.etcd is None else _watch_fill_action(plane, server)
         if filling is not None:
             plane = yield filling
-        elif can_receive(plane, server):
+        elif can_receive_etcd_event(plane, server):
             plane = yield _receiving(server)
         else:
             return plane
 
 
-def _filling(plane: ControlPlane, server: str) -> Action | None:
+def _watch_fill_action(plane: ControlPlane, server: str) -> Action | None:
     """Return the action that fills the API server's etcd watch stream, or None if none applies."""
-    from wavetank.model.cluster.replicated_etcd import WATCH
-    from wavetank.model.etcd.watch_actions import FillStream, cannot_fill
+    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID
+    from wavetank.model.etcd.watch_actions import FillStream, why_not_fill_stream
 
     assert plane.etcd is not None
-    action = FillStream(server, WATCH)
-    return action if cannot_fill(plane.etcd, action) is None else None
+    action = FillStream(server, ETCD_WATCH_ID)
+    return action if why_not_fill_stream(plane.etcd, action) is None else None
 
 
-def may_follow(plane: ControlPlane, server: str) -> bool:
-    """Return whether :func:`follow_etcd` has any action to yield."""
-    if plane.etcd is not None and _filling(plane, server) is not None:
+def can_catch_up_with_etcd(plane: ControlPlane, server: str) -> bool:
+    """Return whether :func:`etcd_catch_up_actions` has any action to yield."""
+    if plane.etcd is not None and _watch_fill_action(plane, server) is not None:
         return plane.servers[server].cache is not None
-    return can_receive(plane, server)
+    return can_receive_etcd_event(plane, server)
 
 
-def connected_to(plane: ControlPlane, server: str) -> Iterator[ProcessName]:
+def processes_connected_to(plane: ControlPlane, server: str) -> Iterator[ProcessName]:
     """Yield the processes connected to the API server, in order of creation."""
     return (name for name in plane.names if plane.connections[name] == server)
 
 
-def _close_watches(cast: Cast, plane: ControlPlane, process: ProcessName) -> ControlPlane:
+def _close_watches(
+    cast: ControllerRegistry, plane: ControlPlane, process: ProcessName
+) -> ControlPlane:
     for stream in plane.watched_by(cast[process]):
-        plane = disconnect(plane, process, stream, forget=False)
+        plane = disconnect_informer(plane, process, stream, forget=False)
     return plane
 
 
-def _crash(cast: Cast, plane: ControlPlane, action: CrashServer) -> Moved:
+def _crash_api_server(
+    cast: ControllerRegistry, plane: ControlPlane, action: CrashServer
+) -> ClusterTransition:
     before = plane.servers[action.server]
     dropped, server = before.handling, ApiServer(action.server, member=before.member)
-    for name in connected_to(plane, action.server):
+    for name in processes_connected_to(plane, action.server):
         plane = _close_watches(cast, plane, name)
     processes = plane.processes
     for name, number in dropped:
         if number not in processes[name].running:
             continue  # the program has ended, so no response is needed
-        notified = changed(processes[name], number, sent=True, answer=GONE)
+        notified = with_program_fields(
+            processes[name], number, sent=True, answer=SERVER_DOWN_RESPONSE
+        )
         processes = processes.set(name, notified)
     plane = evolve(plane.with_api_server(server), processes=processes)
     if plane.etcd is None:
         return Transition(plane)
-    from wavetank.model.cluster.replicated_etcd import WATCH, hang_up
+    from wavetank.model.cluster.replicated_etcd import ETCD_WATCH_ID, cancel_unawaited_calls
 
-    return hang_up(evolve(plane, etcd=plane.etcd.close_watch(action.server, WATCH)))
+    return cancel_unawaited_calls(
+        evolve(plane, etcd=plane.etcd.close_watch(action.server, ETCD_WATCH_ID))
+    )
 
 
-def _restart(plane: ControlPlane, action: RestartServer) -> Moved:
+def _restart_api_server(plane: ControlPlane, action: RestartServer) -> ClusterTransition:
     server = plane.servers[action.server]
     if plane.etcd is not None:
-        from wavetank.model.cluster.replicated_etcd import begin_list
+        from wavetank.model.cluster.replicated_etcd import start_etcd_list
 
         if server.listing not in plane.etcd.client(server.name).calls:
-            return begin_list(plane, action.server)
+            return start_etcd_list(plane, action.server)
         given_up = plane.etcd.give_up(server.name, server.listing)  # it may never get a response
-        listing = begin_list(evolve(plane, etcd=given_up.world), action.server)
-        return Transition(listing.world, given_up.observed + listing.observed)
+        listing = start_etcd_list(evolve(plane, etcd=given_up.state), action.server)
+        return Transition(listing.state, given_up.observed + listing.observed)
     return Transition(plane.with_api_server(start_api_server(server, plane.store)))
 
 
@@ -211,7 +223,9 @@ def _why_not_restart(plane: ControlPlane, action: RestartServer) -> str | None:
     return "the API server's etcd member is down" if down else None
 
 
-def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
+def _switch_api_server(
+    cast: ControllerRegistry, plane: ControlPlane, action: Reconnect
+) -> ClusterTransition:
     """Move a process to another API server, dropping the handlers of its requests.
 
     A request that is between two of its writes fails, as it does when the server crashes.
@@ -219,15 +233,17 @@ def _reconnect(cast: Cast, plane: ControlPlane, action: Reconnect) -> Moved:
     plane = _close_watches(cast, plane, action.process)
     for name, number in plane.server_of(action.process).handling:
         if name == action.process:
-            plane = with_handling(plane, name, number, None)
+            plane = with_request_handler(plane, name, number, None)
             if number in plane.processes[name].running:
-                failed = changed(plane.processes[name], number, sent=True, answer=GONE)
+                failed = with_program_fields(
+                    plane.processes[name], number, sent=True, answer=SERVER_DOWN_RESPONSE
+                )
                 plane = evolve(plane, processes=plane.processes.set(name, failed))
     connections = plane.connections.set(action.process, action.server)
     return Transition(evolve(plane, connections=connections))
 
 
-def _why_not_reconnect(plane: ControlPlane, action: Reconnect) -> str | None:
+def _why_not_switch_server(plane: ControlPlane, action: Reconnect) -> str | None:
     if plane.connections[action.process] == action.server:
         return "the process is already connected to that API server"
     if plane.servers[action.server].cache is None:
@@ -239,37 +255,37 @@ def _why_not_reconnect(plane: ControlPlane, action: Reconnect) -> str | None:
 def _why_not_compact(plane: ControlPlane, action: Compact) -> str | None:
     if plane.etcd is not None:
         return "a replicated etcd is compacted through its log"
-    enough = len(plane.store.history) > KEPT_HISTORY
+    enough = len(plane.store.history) > COMPACTION_THRESHOLD
     return None if enough else "etcd's history is too short to compact"
 
 
-def _compact(plane: ControlPlane, action: Compact) -> Moved:
+def _compact_etcd_history(plane: ControlPlane, action: Compact) -> ClusterTransition:
     return Transition(evolve(plane, store=plane.store.compact(plane.store.revision)))
 
 
-def server_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def api_server_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for the API servers."""
     return (
         Rule(
             ServerReceives,
-            _receives,
-            _servers,
+            _receive_etcd_event,
+            _server_domains,
             _why_not_receive,
             weight=12,
         ),
         Rule(
             RestartServer,
-            _restart,
-            _servers,
+            _restart_api_server,
+            _server_domains,
             _why_not_restart,
             weight=2,
         ),
-        Rule(Compact, _compact, why_not=_why_not_compact, weight=1),
+        Rule(Compact, _compact_etcd_history, why_not=_why_not_compact, weight=1),
         fault_rule(
             "crash api server",
             CrashServer,
-            lambda plane, action: _crash(cast, plane, action),
-            _servers,
+            lambda plane, action: _crash_api_server(cast, plane, action),
+            _server_domains,
             lambda plane, action: (
                 "the API server is down" if plane.servers[action.server].cache is None else None
             ),
@@ -277,8 +293,8 @@ def server_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
         fault_rule(
             "reconnect",
             Reconnect,
-            lambda plane, action: _reconnect(cast, plane, action),
+            lambda plane, action: _switch_api_server(cast, plane, action),
             lambda plane: (plane.names, tuple(plane.servers)),
-            _why_not_reconnect,
+            _why_not_switch_server,
         ),
     )

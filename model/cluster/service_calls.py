@@ -14,14 +14,21 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.traffic import CHANCES, Moved, asked_for, delivered, forwarded, peer_in
-from wavetank.model.identity_cache import once
+from wavetank.model.cluster.traffic import (
+    BACKEND_CHOICES,
+    ClusterTransition,
+    deliver_under_policies,
+    forward_connection,
+    network_policy_peer,
+    service_addresses,
+)
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.machines.forwarding import Backend, destination
+from wavetank.model.machines.forwarding import Backend, format_destination
 from wavetank.model.semantic_types import ObjectKey
-from wavetank.model.services.cluster_dns import CLUSTER_DNS, looked_up
+from wavetank.model.services.cluster_dns import CLUSTER_DNS, resolve_dns_name
 from wavetank.model.services.network_policy import find_dns_denial
-from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Called, Outcome
+from wavetank.model.services.outcome import ANSWERED, LOST, REFUSED, Called, RequestOutcome
 from wavetank.model.services.resolver import search_domains, service_queries, why_not_cluster_dns
 from wavetank.model.values import frozen
 
@@ -54,66 +61,70 @@ def _why_not_call(plane: ControlPlane, action: CallService) -> str | None:
     return None if sandbox and sandbox.state != "stopped" else "the pod is not running"
 
 
-def _call(plane: ControlPlane, action: CallService) -> Moved:
-    after, service, outcome = _routed(plane, action)
+def _call_service(plane: ControlPlane, action: CallService) -> ClusterTransition:
+    after, service, outcome = _route_call(plane, action)
     return Transition(after, (Called(action.pod, action.to, service, outcome),))
 
 
-def _routed(plane: ControlPlane, action: CallService) -> tuple[ControlPlane, ObjectKey, Outcome]:
+def _route_call(
+    plane: ControlPlane, action: CallService
+) -> tuple[ControlPlane, ObjectKey, RequestOutcome]:
     """Return the next state, the Service that the name resolves to, and the outcome."""
     pod: Pod = plane.object(Pod.kind, action.pod)
     host, _, rest = action.to.partition(":")
     port, _, protocol = rest.partition("/")
-    protocol, source = protocol or "TCP", peer_in(plane, pod)
+    protocol, source = protocol or "TCP", network_policy_peer(plane, pod)
     if why := why_not_cluster_dns(pod):
-        return plane, "", Outcome(REFUSED, f"the DNS name does not resolve: {why}")
+        return plane, "", RequestOutcome(REFUSED, f"the DNS name does not resolve: {why}")
     policies, namespaces = plane.objects(NetworkPolicy.kind), plane.objects(Namespace.kind)
     if denial := find_dns_denial(policies, source, namespaces):
-        return plane, "", Outcome(LOST, f"the DNS query times out: {denial}", is_denied=True)
+        return plane, "", RequestOutcome(LOST, f"the DNS query times out: {denial}", is_denied=True)
     if not plane.processes[CLUSTER_DNS.name].up:
-        return plane, "", Outcome(LOST, "cluster DNS is down")
+        return plane, "", RequestOutcome(LOST, "cluster DNS is down")
     view = plane.view(CLUSTER_DNS)
     answers = (
         (key, records)
         for query, key in service_queries(host, search_domains(pod))
-        if (records := looked_up(view, query, "")) and (records.addresses or records.alias)
+        if (records := resolve_dns_name(view, query, "")) and (records.addresses or records.alias)
     )
     key, records = next(answers, ("", None))
     if records is None:
-        return plane, "", Outcome(REFUSED, "the DNS name does not resolve")
+        return plane, "", RequestOutcome(REFUSED, "the DNS name does not resolve")
     if not port or records.alias:
-        return plane, key, Outcome(ANSWERED)
+        return plane, key, RequestOutcome(ANSWERED)
     address = records.addresses[action.nth % len(records.addresses)]
     service = view.get(Service, key)
     assert service is not None
     if records.are_pods:
-        outcome = delivered(plane, source, Backend(address, int(port)), protocol)
+        outcome = deliver_under_policies(plane, source, Backend(address, int(port)), protocol)
     elif not any(
         (each.port, each.protocol) == (int(port), protocol) for each in service.spec.ports
     ):
-        outcome = Outcome(LOST, f"Service {key} has no port {port}/{protocol}")
+        outcome = RequestOutcome(LOST, f"Service {key} has no port {port}/{protocol}")
     else:
-        at = destination(address, int(port), protocol)
-        plane, outcome = forwarded(plane, pod.spec.node_name, action.pod, at, action.nth, source)
+        at = format_destination(address, int(port), protocol)
+        plane, outcome = forward_connection(
+            plane, pod.spec.node_name, action.pod, at, action.nth, source
+        )
     return plane, key, outcome
 
 
-def has_policies(plane: ControlPlane) -> bool:
+def has_policies_and_services(plane: ControlPlane) -> bool:
     """Return whether the configuration has a NetworkPolicy, and a Service to call."""
-    return _has_policy(plane.config) and bool(asked_for(plane))
+    return _has_network_policy(plane.config) and bool(service_addresses(plane))
 
 
-@once
-def _has_policy(config: KubeConfig) -> bool:
+@memoize_last_call
+def _has_network_policy(config: KubeConfig) -> bool:
     return any(each.kind == NetworkPolicy.kind for each in (*config.objects, *config.edits))
 
 
-def call_rule(allowed: Callable[[ControlPlane], bool] | None = None) -> Rule[ControlPlane]:
+def service_call_rule(allowed: Callable[[ControlPlane], bool] | None = None) -> Rule[ControlPlane]:
     """Return the rule for calls between pods. Drivers call the configured Services."""
     return Rule(
         CallService,
-        _call,
-        lambda plane: (plane.pods, asked_for(plane), CHANCES),
+        _call_service,
+        lambda plane: (plane.pods, service_addresses(plane), BACKEND_CHOICES),
         _why_not_call,
         weight=10,
         allowed=allowed,

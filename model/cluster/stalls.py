@@ -14,9 +14,9 @@ from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 
-STALL = "stall api server"
+STALL_API_SERVER_FAULT = "stall api server"
 
 
 @frozen
@@ -35,15 +35,15 @@ class ResumeServer(OfApiServer):
         return f"the etcd watch of API server {self.server} resumes"
 
 
-def _servers(plane: ControlPlane) -> tuple[tuple[str, ...]]:
+def _server_domains(plane: ControlPlane) -> tuple[tuple[str, ...]]:
     return (tuple(plane.servers),)
 
 
-def _stall(plane: ControlPlane, action: StallServer) -> Moved:
+def _stall_api_server(plane: ControlPlane, action: StallServer) -> ClusterTransition:
     return Transition(evolve(plane, stalled=tuple(sorted((*plane.stalled, action.server)))))
 
 
-def _resume(plane: ControlPlane, action: ResumeServer) -> Moved:
+def _resume_api_server(plane: ControlPlane, action: ResumeServer) -> ClusterTransition:
     return Transition(evolve(plane, stalled=tuple(n for n in plane.stalled if n != action.server)))
 
 
@@ -51,22 +51,24 @@ def stall_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rules that stall and resume API servers."""
     return (
         fault_rule(
-            STALL,
+            STALL_API_SERVER_FAULT,
             StallServer,
-            _stall,
-            _servers,
+            _stall_api_server,
+            _server_domains,
             lambda plane, action: (
                 "the watch is already stalled" if action.server in plane.stalled else None
             ),
         ),
         Rule(
             ResumeServer,
-            _resume,
-            _servers,
+            _resume_api_server,
+            _server_domains,
             lambda plane, action: (
                 None if action.server in plane.stalled else "the watch is not stalled"
             ),
             weight=1,
-            allowed=lambda plane: bool(plane.stalled) or not plane.faults.is_spent(STALL),
+            allowed=lambda plane: (
+                bool(plane.stalled) or not plane.faults.is_spent(STALL_API_SERVER_FAULT)
+            ),
         ),
     )

@@ -9,21 +9,21 @@ so the fault is never enabled there.
 
 from __future__ import annotations
 
-from wavetank.model.apiserver.api_server import Handling
-from wavetank.model.apiserver.atomic_runner import Handled, before_next_write
+from wavetank.model.apiserver.api_server import InFlightRequest
+from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_until_next_write
 from wavetank.model.apiserver.requests import Get, List
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.process_actions import Send, why_not_send
-from wavetank.model.cluster.programs import OfProgram, Programs, request_of
-from wavetank.model.cluster.request_handling import handler_of, with_handling
+from wavetank.model.cluster.process_actions import Send, why_not_send_request
+from wavetank.model.cluster.programs import OfProgram, ProgramSelector, describe_request
+from wavetank.model.cluster.request_handling import get_or_start_handler, with_request_handler
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule, Transition
-from wavetank.model.program import Waiting
+from wavetank.model.program import SuspendedProgram
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-SUSPEND_HANDLER = "suspend handler"
+SUSPEND_HANDLER_FAULT = "suspend handler"
 """The name of the fault's budget."""
 
 
@@ -32,7 +32,7 @@ class SuspendHandler(OfProgram):
     """The API server reads what a request needs, and is suspended just before it writes."""
 
     def sentence(self) -> str:
-        request = request_of(self.process, self.key)
+        request = describe_request(self.process, self.key)
         return f"the API server reads for {request}, and is suspended before its write"
 
     def resumed_by(self) -> Send:
@@ -40,56 +40,60 @@ class SuspendHandler(OfProgram):
         return Send(self.process, self.key)
 
 
-def may_suspend(plane: ControlPlane) -> bool:
+def can_suspend_handler(plane: ControlPlane) -> bool:
     """Return whether a handler can still be suspended in this run."""
-    return plane.etcd is None and not plane.faults.is_spent(SUSPEND_HANDLER)
+    return plane.etcd is None and not plane.faults.is_spent(SUSPEND_HANDLER_FAULT)
 
 
-def _suspended(plane: ControlPlane, process: ProcessName, number: int) -> Handled | None:
+def _advance_to_next_write(
+    plane: ControlPlane, process: ProcessName, number: int
+) -> HandlerProgress | None:
     """Return the handler advanced to its next write; None if it has none, or is there already."""
     cache = plane.cache_for(process)
     assert cache is not None
-    running = handler_of(plane, process, number)
-    handled = before_next_write(plane.store, cache, Handled(running, plane.mint))
+    running = get_or_start_handler(plane, process, number)
+    handled = run_until_next_write(plane.store, cache, HandlerProgress(running, plane.mint))
     is_there = handled.running is running and (process, number) in plane.server_of(process).handling
-    return handled if isinstance(handled.running, Waiting) and not is_there else None
+    return handled if isinstance(handled.running, SuspendedProgram) and not is_there else None
 
 
 def _why_not_suspend(plane: ControlPlane, process: ProcessName, number: int) -> str | None:
     if plane.etcd is not None:
         return "with a replicated etcd, a handler's reads and writes are already separate steps"
-    why = why_not_send(plane, process, number)
+    why = why_not_send_request(plane, process, number)
     if why is not None:
         return why
     is_read = isinstance(plane.processes[process].running[number].request, Get | List)
-    if is_read or _suspended(plane, process, number) is None:
+    if is_read or _advance_to_next_write(plane, process, number) is None:
         return "the handler has no read that is followed by a write"
     return None
 
 
-SUSPENDABLE = Programs(_why_not_suspend, "the process has no request to send")
+SUSPENDABLE_PROGRAMS = ProgramSelector(_why_not_suspend, "the process has no request to send")
 """The programs whose request has a handler that can be suspended."""
 
 
-def _suspend(plane: ControlPlane, action: SuspendHandler) -> Transition[ControlPlane]:
-    process, number = action.process, SUSPENDABLE.number(plane, action)
+def _suspend_handler(plane: ControlPlane, action: SuspendHandler) -> Transition[ControlPlane]:
+    process, number = action.process, SUSPENDABLE_PROGRAMS.number(plane, action)
     assert number is not None
-    handled = _suspended(plane, process, number)
+    handled = _advance_to_next_write(plane, process, number)
     assert handled is not None
-    assert isinstance(handled.running, Waiting)
-    handling = Handling(plane.processes[process].running[number].request, handled.running)
-    return Transition(with_handling(evolve(plane, mint=handled.mint), process, number, handling))
+    assert isinstance(handled.running, SuspendedProgram)
+    handling = InFlightRequest(plane.processes[process].running[number].request, handled.running)
+    return Transition(
+        with_request_handler(evolve(plane, mint=handled.mint), process, number, handling)
+    )
 
 
 def suspension_rules() -> tuple[Rule[ControlPlane], ...]:
     """Return the rule that suspends a handler."""
     rule = fault_rule(
-        SUSPEND_HANDLER,
+        SUSPEND_HANDLER_FAULT,
         SuspendHandler,
-        _suspend,
-        SUSPENDABLE.domains,
-        SUSPENDABLE.refuse,
+        _suspend_handler,
+        SUSPENDABLE_PROGRAMS.domains,
+        SUSPENDABLE_PROGRAMS.refuse,
         weight=4,
-        candidates=SUSPENDABLE.candidates(SuspendHandler),
+        candidates=SUSPENDABLE_PROGRAMS.candidates(SuspendHandler),
     )
-    return (evolve(rule, allowed=may_suspend),)
+    return (evolve(rule, allowed=can_suspend_handler),)

@@ -21,18 +21,18 @@ from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.semantic_types import Revision
 
 
-def _nodes(start: ControlPlane) -> Iterator[tuple[str, ...]]:
+def _node_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
     things = (*start.objects("Node"), *start.objects("Lease"))
     for name in start.nodes:
         yield name, *(each.metadata.uid for each in things if each.metadata.name == name)
 
 
-def _pods(start: ControlPlane) -> Iterator[tuple[str, ...]]:
+def _pod_identifiers(start: ControlPlane) -> Iterator[tuple[str, ...]]:
     for pod in start.objects("Pod"):
         yield pod.metadata.name, pod.metadata.uid, pod_ip(pod.metadata.uid)
 
 
-def _tidy(start: ControlPlane) -> Renaming:
+def _state_normalizer(start: ControlPlane) -> Renaming:
     begun = start.store.revision
 
     def of_store(store: Store) -> Store:
@@ -61,4 +61,7 @@ def _tidy(start: ControlPlane) -> Renaming:
     }
 
 
-SYMMETRIES = (Symmetry("pods", str, _pods, _tidy), Symmetry("nodes", str, _nodes, _tidy))
+SYMMETRIES = (
+    Symmetry("pods", str, _pod_identifiers, _state_normalizer),
+    Symmetry("nodes", str, _node_identifiers, _state_normalizer),
+)

@@ -24,38 +24,49 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.kubelet.status import pod_ip
-from wavetank.model.machines.forwarding import AT_NODES, Backend, chosen, destination
-from wavetank.model.machines.listening import is_answered
+from wavetank.model.machines.forwarding import (
+    NODE_ADDRESS_PLACEHOLDER,
+    Backend,
+    choose_backend,
+    format_destination,
+)
+from wavetank.model.machines.listening import accepts_connection
 from wavetank.model.semantic_types import NodeName, ObjectKey
-from wavetank.model.services.cluster_dns import CLUSTER_DNS, Records, looked_up
-from wavetank.model.services.ingress import INGRESS_CONTROLLER, Way, backends_of, way_for, ways_of
+from wavetank.model.services.cluster_dns import CLUSTER_DNS, DnsRecords, resolve_dns_name
+from wavetank.model.services.ingress import (
+    INGRESS_CONTROLLER,
+    IngressRoute,
+    ingress_routes,
+    match_ingress_route,
+    route_backends,
+)
 from wavetank.model.services.network_policy import (
-    ANYONE,
     EXTERNAL_CLIENT,
     INGRESS_PROXY,
+    UNKNOWN_PEER,
     Peer,
     find_denial,
-    peer_of,
+    pod_to_peer,
 )
 from wavetank.model.services.outcome import (
     ANSWERED,
     LOST,
     REFUSED,
-    Outcome,
     Requested,
+    RequestOutcome,
     Resolved,
-    who,
+    describe_client,
 )
 from wavetank.model.values import frozen
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
-CHANCES = (0, 1, 2)
+BACKEND_CHOICES = (0, 1, 2)
 """The outcomes of the random choice of a backend pod."""
 
 
@@ -73,7 +84,7 @@ class Ask(Action):
     nth: int = 0
 
     def sentence(self) -> str:
-        return f"{who(self.node)} sends a request to {self.to}"
+        return f"{describe_client(self.node)} sends a request to {self.to}"
 
 
 @frozen
@@ -108,7 +119,7 @@ class Browse(Action):
 
 
 @frozen
-class _Door:
+class _ServiceTarget:
     """The target of a name: the Service's ``key``, ``port`` and ``protocol``."""
 
     key: ObjectKey
@@ -117,27 +128,27 @@ class _Door:
 
 
 @lru_cache(maxsize=16)
-def _doors(config: Same[KubeConfig]) -> dict[str, _Door]:
+def _service_targets(config: IdentityKey[KubeConfig]) -> dict[str, _ServiceTarget]:
     """Return the ports of all configured Services, by the name and port that clients use.
 
     Names look like ``web.default:80``, or ``db-0.db.default:5432`` for a pod of a StatefulSet with
     its own Service. A protocol other than TCP is appended: ``dns.default:53/UDP``.
     """
     objects = (*config.it.objects, *config.it.edits)
-    found: dict[str, _Door] = {}
+    found: dict[str, _ServiceTarget] = {}
     for each in objects:
         if not isinstance(each, Service) or each.spec.type == "ExternalName":
             continue
         name, namespace = each.metadata.name, each.metadata.namespace
         hosts = [f"{name}.{namespace}"]
-        hosts += [f"{host}.{name}.{namespace}" for host in _members(objects, each)]
+        hosts += [f"{host}.{name}.{namespace}" for host in _stateful_pod_dns_names(objects, each)]
         for port in each.spec.ports:
-            door = _Door(key_of(each), port.port, port.protocol)
-            found |= {destination(host, port.port, port.protocol): door for host in hosts}
+            door = _ServiceTarget(key_of(each), port.port, port.protocol)
+            found |= {format_destination(host, port.port, port.protocol): door for host in hosts}
     return found
 
 
-def _members(objects: Iterable[Any], service: Service) -> Iterator[str]:
+def _stateful_pod_dns_names(objects: Iterable[Any], service: Service) -> Iterator[str]:
     """Yield the names of the StatefulSet pods that have their own DNS name in the Service."""
     service_meta = service.metadata
     for each in objects:
@@ -151,48 +162,50 @@ def _members(objects: Iterable[Any], service: Service) -> Iterator[str]:
 
 
 @lru_cache(maxsize=16)
-def _urls(config: Same[KubeConfig]) -> tuple[str, ...]:
+def _configured_ingress_urls(config: IdentityKey[KubeConfig]) -> tuple[str, ...]:
     """Return one URL for each rule of every configured Ingress."""
     ways = (
         way
         for each in (*config.it.objects, *config.it.edits)
         if isinstance(each, Ingress)
-        for way in ways_of(each)
+        for way in ingress_routes(each)
     )
-    return tuple(dict.fromkeys(map(url_of, ways)))
+    return tuple(dict.fromkeys(map(ingress_rule_url, ways)))
 
 
-def url_of(way: Way) -> str:
+def ingress_rule_url(way: IngressRoute) -> str:
     """Return a URL that matches an Ingress rule."""
     return f"{way.host.replace('*', 'any') or 'any.example'}{way.path}"
 
 
-def asked_for(plane: ControlPlane) -> tuple[str, ...]:
+def service_addresses(plane: ControlPlane) -> tuple[str, ...]:
     """Return the names and ports that clients can request in this configuration."""
-    return tuple(_doors(Same(plane.config)))
+    return tuple(_service_targets(IdentityKey(plane.config)))
 
 
-def urls(plane: ControlPlane) -> tuple[str, ...]:
+def ingress_urls(plane: ControlPlane) -> tuple[str, ...]:
     """Return the URLs that clients can request in this configuration."""
-    return _urls(Same(plane.config))
+    return _configured_ingress_urls(IdentityKey(plane.config))
 
 
-def from_outside(plane: ControlPlane) -> tuple[str, ...]:
+def external_service_addresses(plane: ControlPlane) -> tuple[str, ...]:
     """Return the names and ports of the Services that may be exposed outside the cluster."""
-    doors = _doors(Same(plane.config))
+    doors = _service_targets(IdentityKey(plane.config))
     objects = (*plane.config.objects, *plane.config.edits)
-    exposed = {key_of(each) for each in objects if isinstance(each, Service) and is_open(each)}
+    exposed = {
+        key_of(each) for each in objects if isinstance(each, Service) and has_node_ports(each)
+    }
     return tuple(to for to, door in doors.items() if door.key in exposed and to.count(".") == 1)
 
 
-def is_open(service: Service) -> bool:
+def has_node_ports(service: Service) -> bool:
     """Return whether a Service is exposed through node ports."""
     return service.spec.type in ("NodePort", "LoadBalancer")
 
 
-def door_now(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None:
+def lookup_service_port(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None:
     """Return the currently stored Service and port for a name, or None if either is gone."""
-    door = _doors(Same(plane.config)).get(to)
+    door = _service_targets(IdentityKey(plane.config)).get(to)
     service: Service | None = None if door is None else plane.object(Service.kind, door.key)
     if door is None or service is None:
         return None
@@ -200,32 +213,32 @@ def door_now(plane: ControlPlane, to: str) -> tuple[Service, ServicePort] | None
     return None if port is None else (service, port)
 
 
-def is_off(plane: ControlPlane, node: NodeName) -> bool:
+def is_powered_off(plane: ControlPlane, node: NodeName) -> bool:
     """Return whether a node has lost power and not rebooted, so that nothing runs on it."""
     machine = plane.machines[node]
     is_empty = not machine.pods and not machine.forwarding.chains
-    return is_empty and not plane.processes[kubelet_of(node)].up
+    return is_empty and not plane.processes[kubelet_process_name(node)].up
 
 
-def why_not_ask(plane: ControlPlane, action: Ask) -> str | None:
-    if is_off(plane, action.node):
+def why_not_request_service(plane: ControlPlane, action: Ask) -> str | None:
+    if is_powered_off(plane, action.node):
         return "the node is powered off"
-    return None if door_now(plane, action.to) else "the Service does not exist"
+    return None if lookup_service_port(plane, action.to) else "the Service does not exist"
 
 
-def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | None:
+def _why_not_request_node_port(plane: ControlPlane, action: AskFromOutside) -> str | None:
     """Allow any node or, where a load balancer checks for local pods, only a node that has some.
 
     A load balancer takes a while to notice that a node's last pod is terminating.
     """
-    now = door_now(plane, action.to)
+    now = lookup_service_port(plane, action.to)
     if now is None:
         return "the Service does not exist"
-    if is_off(plane, action.node):
+    if is_powered_off(plane, action.node):
         return "the node is powered off"
     service, port = now
-    at = _on_nodes(port)
-    if not is_open(service) or not at:
+    at = _node_port_destination(port)
+    if not has_node_ports(service) or not at:
         return "the Service has no node port"
     checked = service.spec.rest.get("externalTrafficPolicy") == "Local"
     if service.spec.type == "LoadBalancer" and checked:
@@ -238,140 +251,158 @@ def _why_not_from_outside(plane: ControlPlane, action: AskFromOutside) -> str | 
     return None
 
 
-def _on_nodes(port: ServicePort) -> str:
+def _node_port_destination(port: ServicePort) -> str:
     """Return the node port destination of a Service port, or "" if it has none."""
     number = port.rest.get("nodePort")
     return (
-        destination(AT_NODES, number, port.protocol) if isinstance(number, int) and number else ""
+        format_destination(NODE_ADDRESS_PLACEHOLDER, number, port.protocol)
+        if isinstance(number, int) and number
+        else ""
     )
 
 
-def ask(plane: ControlPlane, action: Ask) -> Moved:
-    door = _doors(Same(plane.config))[action.to]
+def request_service(plane: ControlPlane, action: Ask) -> ClusterTransition:
+    door = _service_targets(IdentityKey(plane.config))[action.to]
     way = Requested(action.node, action.to, door.key, "")
     if not plane.processes[CLUSTER_DNS.name].up:
-        return _ends(plane, way, Outcome(LOST, "cluster DNS is down"))
+        return _finish_request(plane, way, RequestOutcome(LOST, "cluster DNS is down"))
     host = action.to.rpartition(":")[0]
-    records = looked_up(plane.view(CLUSTER_DNS), f"{host}.svc") or Records()
+    records = resolve_dns_name(plane.view(CLUSTER_DNS), f"{host}.svc") or DnsRecords()
     resolved = Resolved(action.node, host, records.addresses)
     if not records.addresses:
-        moved = _ends(plane, way, Outcome(REFUSED, "the DNS name does not resolve"))
+        moved = _finish_request(
+            plane, way, RequestOutcome(REFUSED, "the DNS name does not resolve")
+        )
     else:
         address = records.addresses[action.nth % len(records.addresses)]
         if records.are_pods:
             backend = Backend(address, door.port)
-            moved = _ends(plane, way, delivered(plane, ANYONE, backend, door.protocol))
+            moved = _finish_request(
+                plane, way, deliver_under_policies(plane, UNKNOWN_PEER, backend, door.protocol)
+            )
         else:
-            at = destination(address, door.port, door.protocol)
-            moved = _through(plane, evolve(way, entry=action.node), at, action.nth)
-    return Transition(moved.world, (resolved, *moved.observed))
+            at = format_destination(address, door.port, door.protocol)
+            moved = _route_via_entry_node(plane, evolve(way, entry=action.node), at, action.nth)
+    return Transition(moved.state, (resolved, *moved.observed))
 
 
-def _ends(plane: ControlPlane, way: Requested, outcome: Outcome) -> Moved:
+def _finish_request(
+    plane: ControlPlane, way: Requested, outcome: RequestOutcome
+) -> ClusterTransition:
     """End a request with ``outcome`` and emit its observation."""
     return Transition(plane, (evolve(way, outcome=outcome),))
 
 
-def _ask_from_outside(plane: ControlPlane, action: AskFromOutside) -> Moved:
-    now = door_now(plane, action.to)
+def _request_node_port(plane: ControlPlane, action: AskFromOutside) -> ClusterTransition:
+    now = lookup_service_port(plane, action.to)
     assert now is not None
     way = Requested("", action.to, key_of(now[0]), action.node)
-    return _through(plane, way, _on_nodes(now[1]), action.nth)
+    return _route_via_entry_node(plane, way, _node_port_destination(now[1]), action.nth)
 
 
-def _through(plane: ControlPlane, way: Requested, at: str, nth: int) -> Moved:
+def _route_via_entry_node(
+    plane: ControlPlane, way: Requested, at: str, nth: int
+) -> ClusterTransition:
     """Route a request through the forwarding rules of its entry node."""
-    source = ANYONE if way.client else EXTERNAL_CLIENT
-    plane, outcome = forwarded(plane, way.entry, way.client or "outside", at, nth, source)
-    return _ends(plane, way, outcome)
+    source = UNKNOWN_PEER if way.client else EXTERNAL_CLIENT
+    plane, outcome = forward_connection(plane, way.entry, way.client or "outside", at, nth, source)
+    return _finish_request(plane, way, outcome)
 
 
-def forwarded(
+def forward_connection(
     plane: ControlPlane, node: NodeName, client: str, at: str, nth: int, source: Peer
-) -> tuple[ControlPlane, Outcome]:
+) -> tuple[ControlPlane, RequestOutcome]:
     """Route a connection to ``at`` through a node's rules. ``client`` keys its session affinity."""
     machine = plane.machines[node]
     chain = machine.forwarding.chains.get(at)
     if chain is None:
-        return plane, Outcome(LOST, f"node {node} has no kube-proxy rules for the Service")
-    rules, backend = chosen(machine.forwarding, client, at, nth, plane.clock)
+        return plane, RequestOutcome(LOST, f"node {node} has no kube-proxy rules for the Service")
+    rules, backend = choose_backend(machine.forwarding, client, at, nth, plane.clock)
     if rules is not machine.forwarding:
         machine = evolve(machine, forwarding=rules)
         plane = evolve(plane, machines=plane.machines.set(node, machine))
     if backend is not None:
-        outcome = delivered(plane, source, backend, at.partition(":")[2].partition("/")[2] or "TCP")
+        outcome = deliver_under_policies(
+            plane, source, backend, at.partition(":")[2].partition("/")[2] or "TCP"
+        )
     elif chain.is_dropped:
-        outcome = Outcome(LOST, f"node {node} has no local endpoints for the Service")
+        outcome = RequestOutcome(LOST, f"node {node} has no local endpoints for the Service")
     else:
-        outcome = Outcome(
+        outcome = RequestOutcome(
             REFUSED, f"the kube-proxy rules on node {node} have no endpoints for the Service"
         )
     return plane, outcome
 
 
-def delivered(plane: ControlPlane, source: Peer, backend: Backend, protocol: str) -> Outcome:
+def deliver_under_policies(
+    plane: ControlPlane, source: Peer, backend: Backend, protocol: str
+) -> RequestOutcome:
     """Return the outcome of a connection to a backend, which the NetworkPolicies must allow."""
-    outcome = evolve(reached(plane, backend), port=backend.port, protocol=protocol)
+    outcome = evolve(backend_outcome(plane, backend), port=backend.port, protocol=protocol)
     policies = plane.objects(NetworkPolicy.kind)
     pod = plane.object(Pod.kind, outcome.pod) if policies and outcome.pod else None
     if pod is None or pod.metadata.uid != outcome.uid or source.address == backend.address:
         return outcome
-    denial = find_denial(policies, source, peer_in(plane, pod), backend.port, protocol)
+    denial = find_denial(policies, source, network_policy_peer(plane, pod), backend.port, protocol)
     return (
         outcome if denial is None else evolve(outcome, fate=LOST, why=str(denial), is_denied=True)
     )
 
 
-def peer_in(plane: ControlPlane, pod: Pod) -> Peer:
+def network_policy_peer(plane: ControlPlane, pod: Pod) -> Peer:
     """Return a running pod as NetworkPolicies see it."""
     namespace = plane.object("Namespace", pod.metadata.namespace)
-    return peer_of(pod, namespace and namespace.metadata.labels, pod_ip(pod.metadata.uid))
+    return pod_to_peer(pod, namespace and namespace.metadata.labels, pod_ip(pod.metadata.uid))
 
 
-def reached(plane: ControlPlane, backend: Backend) -> Outcome:
+def backend_outcome(plane: ControlPlane, backend: Backend) -> RequestOutcome:
     """Return the outcome of a connection to a backend address."""
     for node, machine in plane.machines.items():
         for sandbox in machine.pods.values():
             if pod_ip(sandbox.uid) != backend.address:
                 continue
             pod = (sandbox.key, sandbox.uid, node, backend.address)
-            now = plane.now(plane.processes[kubelet_of(node)])
-            if not is_answered(sandbox, backend.port, now):
+            now = plane.now(plane.processes[kubelet_process_name(node)])
+            if not accepts_connection(sandbox, backend.port, now):
                 why = (
                     "has stopped"
                     if sandbox.state == "stopped"
                     else "does not listen on the target port"
                 )
-                return Outcome(REFUSED, f"pod {sandbox.key} {why}", *pod)
-            return Outcome(ANSWERED, "", *pod)
+                return RequestOutcome(REFUSED, f"pod {sandbox.key} {why}", *pod)
+            return RequestOutcome(ANSWERED, "", *pod)
     why = f"pod IP {backend.address} no longer exists"
-    return Outcome(LOST, why, address=backend.address)
+    return RequestOutcome(LOST, why, address=backend.address)
 
 
-def _browse(plane: ControlPlane, action: Browse) -> Moved:
-    service, outcome = _routed(plane, action)
+def _request_ingress_url(plane: ControlPlane, action: Browse) -> ClusterTransition:
+    service, outcome = _route_ingress_request(plane, action)
     return Transition(plane, (Requested("", action.url, service, "", outcome),))
 
 
-def _routed(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, Outcome]:
+def _route_ingress_request(plane: ControlPlane, action: Browse) -> tuple[ObjectKey, RequestOutcome]:
     """Return the Service to which the Ingress controller routes a URL, and the request's
     outcome.
     """
     host, _, path = action.url.partition("/")
     if not plane.processes[INGRESS_CONTROLLER.name].up:
-        return "", Outcome(LOST, "the Ingress controller is down")
+        return "", RequestOutcome(LOST, "the Ingress controller is down")
     view = plane.view(INGRESS_CONTROLLER)
-    way = way_for(view.list(Ingress), host, f"/{path}")
+    way = match_ingress_route(view.list(Ingress), host, f"/{path}")
     if way is None:
-        return "", Outcome(REFUSED, "no Ingress rule matches the URL (404)")
-    backends = backends_of(view, way)
+        return "", RequestOutcome(REFUSED, "no Ingress rule matches the URL (404)")
+    backends = route_backends(view, way)
     if not backends:
         why = f"the Ingress controller has no endpoints for Service {way.service} (503)"
-        return way.service, Outcome(REFUSED, why)
-    return way.service, delivered(plane, INGRESS_PROXY, backends[action.nth % len(backends)], "TCP")
+        return way.service, RequestOutcome(REFUSED, why)
+    return way.service, deliver_under_policies(
+        plane, INGRESS_PROXY, backends[action.nth % len(backends)], "TCP"
+    )
 
 
-def _any(domain: Callable[[ControlPlane], Sequence[str]]) -> Callable[[ControlPlane], bool]:
+def _nonempty_domain_predicate(
+    domain: Callable[[ControlPlane], Sequence[str]],
+) -> Callable[[ControlPlane], bool]:
     return lambda plane: bool(domain(plane))
 
 
@@ -380,37 +411,37 @@ def traffic_rules() -> tuple[Rule[ControlPlane], ...]:
     return (
         Rule(
             Ask,
-            ask,
-            lambda plane: (plane.nodes, asked_for(plane), CHANCES),
-            why_not_ask,
+            request_service,
+            lambda plane: (plane.nodes, service_addresses(plane), BACKEND_CHOICES),
+            why_not_request_service,
             weight=10,
-            allowed=_any(asked_for),
+            allowed=_nonempty_domain_predicate(service_addresses),
         ),
         Rule(
             AskFromOutside,
-            _ask_from_outside,
-            lambda plane: (plane.nodes, from_outside(plane), CHANCES),
-            _why_not_from_outside,
+            _request_node_port,
+            lambda plane: (plane.nodes, external_service_addresses(plane), BACKEND_CHOICES),
+            _why_not_request_node_port,
             weight=6,
-            allowed=_any(from_outside),
+            allowed=_nonempty_domain_predicate(external_service_addresses),
         ),
         Rule(
             Browse,
-            _browse,
-            lambda plane: (urls(plane), CHANCES),
+            _request_ingress_url,
+            lambda plane: (ingress_urls(plane), BACKEND_CHOICES),
             weight=6,
-            allowed=_any(urls),
+            allowed=_nonempty_domain_predicate(ingress_urls),
         ),
     )
 
 
-ASKING_MOST = 4
+MAX_CLIENT_NODES = 4
 """Maximum number of nodes from which requests are sent in one round."""
 
 
-def everybody_asks(plane: ControlPlane) -> Iterator[Action]:
+def traffic_round_actions(plane: ControlPlane) -> Iterator[Action]:
     """Yield one request per name from each of the first nodes, and one request per URL."""
-    for node in plane.nodes[:ASKING_MOST]:
-        yield from (Ask(node, to) for to in asked_for(plane))
-        yield from (AskFromOutside(node, to) for to in from_outside(plane))
-    yield from (Browse(url) for url in urls(plane))
+    for node in plane.nodes[:MAX_CLIENT_NODES]:
+        yield from (Ask(node, to) for to in service_addresses(plane))
+        yield from (AskFromOutside(node, to) for to in external_service_addresses(plane))
+    yield from (Browse(url) for url in ingress_urls(plane))

@@ -19,40 +19,40 @@ from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.initial_state import add_node
 from wavetank.model.cluster.kubectl import (
-    WORKLOADS,
-    Drained,
-    applied,
+    WORKLOAD_KINDS,
+    DrainKey,
     apply,
     cordon,
-    cordoned,
     delete,
-    kind_and_key,
-    roll_out,
-    rolled_out,
+    merge_applied_manifest,
+    parse_workload_name,
     scale,
-    scaled,
+    set_image,
     start_drain,
+    with_container_image,
+    with_replica_count,
+    with_unschedulable,
 )
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.processes import spawn
-from wavetank.model.cluster.request_handling import send
-from wavetank.model.cluster.suspension import may_suspend
+from wavetank.model.cluster.processes import spawn_in_process
+from wavetank.model.cluster.request_handling import advance_request_handler
+from wavetank.model.cluster.suspension import can_suspend_handler
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import once, recent
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import NodeName, ObjectKey
 from wavetank.model.values import frozen
 
 
-def called(workload: str) -> str:
+def workload_display_name(workload: str) -> str:
     """Return a workload's display name, for example ``Deployment default/web``."""
-    return " ".join(kind_and_key(workload))
+    return " ".join(parse_workload_name(workload))
 
 
-Moved = Transition[ControlPlane]
+ClusterTransition = Transition[ControlPlane]
 Domains = tuple[Sequence[object], ...]
 
 
@@ -69,7 +69,7 @@ class Scale(Action):
 
     def sentence(self) -> str:
         return (
-            f"a user scales {called(self.deployment)} to {self.replicas} "
+            f"a user scales {workload_display_name(self.deployment)} to {self.replicas} "
             f"replica{'s' * (self.replicas != 1)}"
         )
 
@@ -86,7 +86,7 @@ class RollOut(Action):
     image: str
 
     def sentence(self) -> str:
-        return f"a user rolls out image {self.image} to {called(self.deployment)}"
+        return f"a user rolls out image {self.image} to {workload_display_name(self.deployment)}"
 
 
 @frozen
@@ -181,13 +181,13 @@ class AddNode(OfNode):
         return f"node {self.node} joins the cluster"
 
 
-def configured(config: KubeConfig) -> Mapping[str, Any]:
+def configured_objects_by_name(config: KubeConfig) -> Mapping[str, Any]:
     """Return the configured objects by name. Later versions of an object get ``#2`` and so on."""
-    return _by_name(config)
+    return _index_objects_by_name(config)
 
 
-@recent(16)
-def _by_name(config: KubeConfig) -> Mapping[str, Any]:
+@memoize_recent_calls(16)
+def _index_objects_by_name(config: KubeConfig) -> Mapping[str, Any]:
     found: dict[str, Any] = {}
     count: dict[str, int] = {}
     for obj in (*config.objects, *config.edits):
@@ -197,28 +197,28 @@ def _by_name(config: KubeConfig) -> Mapping[str, Any]:
     return found
 
 
-@recent(16)
-def _workloads(config: KubeConfig) -> tuple[str, ...]:
+@memoize_recent_calls(16)
+def _workload_names(config: KubeConfig) -> tuple[str, ...]:
     """Return the names of the workloads that users can roll out, Deployments first."""
     found = (*config.objects, *config.edits)
     return tuple(
         dict.fromkeys(
             key_of(obj) if kind is Deployment else f"{obj.kind} {key_of(obj)}"
-            for kind in WORKLOADS
+            for kind in WORKLOAD_KINDS
             for obj in found
             if isinstance(obj, kind)
         )
     )
 
 
-@once
-def scalable(config: KubeConfig) -> tuple[str, ...]:
+@memoize_last_call
+def scalable_workload_names(config: KubeConfig) -> tuple[str, ...]:
     """Return the names of the workloads that have a replica count."""
-    return tuple(name for name in _workloads(config) if not name.startswith(DaemonSet.kind))
+    return tuple(name for name in _workload_names(config) if not name.startswith(DaemonSet.kind))
 
 
 @frozen
-class Wish:
+class KubectlOperation:
     """A user operation, as a program for kubectl to run outside its work queue.
 
     - ``program``, ``arguments``: the program and its arguments.
@@ -230,201 +230,222 @@ class Wish:
     key: Hashable
 
 
-def _scale(plane: ControlPlane, action: Scale) -> Wish | None:
-    workload = plane.stored_object(*kind_and_key(action.deployment))
-    if scaled(workload, action.replicas) is None:
+def _scale_operation(plane: ControlPlane, action: Scale) -> KubectlOperation | None:
+    workload = plane.stored_object(*parse_workload_name(action.deployment))
+    if with_replica_count(workload, action.replicas) is None:
         return None
-    return Wish(scale, (action.deployment, action.replicas), action.deployment)
+    return KubectlOperation(scale, (action.deployment, action.replicas), action.deployment)
 
 
-def _roll_out(plane: ControlPlane, action: RollOut) -> Wish | None:
-    workload = plane.stored_object(*kind_and_key(action.deployment))
-    if rolled_out(workload, action.image) is None:
+def _rollout_operation(plane: ControlPlane, action: RollOut) -> KubectlOperation | None:
+    workload = plane.stored_object(*parse_workload_name(action.deployment))
+    if with_container_image(workload, action.image) is None:
         return None
-    return Wish(roll_out, (action.deployment, action.image), action.deployment)
+    return KubectlOperation(set_image, (action.deployment, action.image), action.deployment)
 
 
-def _apply(plane: ControlPlane, action: Apply) -> Wish | None:
-    wanted = configured(plane.config).get(action.obj)
+def _apply_operation(plane: ControlPlane, action: Apply) -> KubectlOperation | None:
+    wanted = configured_objects_by_name(plane.config).get(action.obj)
     if wanted is None:
         return None
     key, how = key_of(wanted), plane.config.apply_with
     stored = plane.stored_object(wanted.kind, key)
     if how == "update":
-        return None if applied(stored, wanted) is None else Wish(apply, (wanted,), key)
+        return (
+            None
+            if merge_applied_manifest(stored, wanted) is None
+            else KubectlOperation(apply, (wanted,), key)
+        )
     from wavetank.model.cluster.kubectl_apply import apply_by_patch, is_applied
 
-    return None if is_applied(stored, wanted, how) else Wish(apply_by_patch, (wanted, how), key)
+    return (
+        None
+        if is_applied(stored, wanted, how)
+        else KubectlOperation(apply_by_patch, (wanted, how), key)
+    )
 
 
-def _delete(plane: ControlPlane, action: DeleteObject) -> Wish | None:
-    wanted = configured(plane.config).get(action.obj)
-    names = kind_and_key(action.obj) if wanted is None else (wanted.kind, key_of(wanted))
+def _delete_operation(plane: ControlPlane, action: DeleteObject) -> KubectlOperation | None:
+    wanted = configured_objects_by_name(plane.config).get(action.obj)
+    names = parse_workload_name(action.obj) if wanted is None else (wanted.kind, key_of(wanted))
     now = plane.stored_object(*names)
     if now is None or is_deleting(now):
         return None
-    return Wish(delete, (now.kind, key_of(now), None), key_of(now))
+    return KubectlOperation(delete, (now.kind, key_of(now), None), key_of(now))
 
 
-def _delete_pod(plane: ControlPlane, action: DeletePod) -> Wish | None:
+def _delete_pod_operation(plane: ControlPlane, action: DeletePod) -> KubectlOperation | None:
     pod = plane.object(Pod.kind, action.pod)
     if pod is None or (is_deleting(pod) and not action.force):
         return None
-    return Wish(delete, (Pod.kind, action.pod, 0 if action.force else None), action.pod)
+    return KubectlOperation(delete, (Pod.kind, action.pod, 0 if action.force else None), action.pod)
 
 
-def _cordon(plane: ControlPlane, action: Cordon | Uncordon) -> Wish | None:
+def _cordon_operation(plane: ControlPlane, action: Cordon | Uncordon) -> KubectlOperation | None:
     unschedulable = isinstance(action, Cordon)
-    if cordoned(plane.object(Node.kind, action.node), unschedulable) is None:
+    if with_unschedulable(plane.object(Node.kind, action.node), unschedulable) is None:
         return None
-    return Wish(cordon, (action.node, unschedulable), action.node)
+    return KubectlOperation(cordon, (action.node, unschedulable), action.node)
 
 
-def _drain(plane: ControlPlane, action: Drain) -> Wish | None:
-    key, process = Drained(action.node), plane.processes[KUBECTL]
+def _drain_operation(plane: ControlPlane, action: Drain) -> KubectlOperation | None:
+    key, process = DrainKey(action.node), plane.processes[KUBECTL]
     is_draining = (
         key in process.queue
         or any(each == key for _, each in process.later)
         or any(each.key == key for each in process.running.values())
     )
     exists = plane.object(Node.kind, action.node) is not None
-    return None if is_draining or not exists else Wish(start_drain, (key,), key)
+    return None if is_draining or not exists else KubectlOperation(start_drain, (key,), key)
 
 
-def _remove_node(plane: ControlPlane, action: RemoveNode) -> Wish | None:
+def _remove_node_operation(plane: ControlPlane, action: RemoveNode) -> KubectlOperation | None:
     exists = plane.object(Node.kind, action.node) is not None
-    return Wish(delete, (Node.kind, action.node, None), action.node) if exists else None
+    return KubectlOperation(delete, (Node.kind, action.node, None), action.node) if exists else None
 
 
-Candidates = Callable[[ControlPlane], Iterable[Action] | None]
-Wished = Callable[[ControlPlane, Any], Wish | None]
+CandidateGenerator = Callable[[ControlPlane], Iterable[Action] | None]
+UserOperationBuilder = Callable[[ControlPlane, Any], KubectlOperation | None]
 
 
-def ask_for(cast: Cast, plane: ControlPlane, wish: Wish) -> Moved:
+def start_user_operation(
+    cast: ControllerRegistry, plane: ControlPlane, operation: KubectlOperation
+) -> ClusterTransition:
     """Start a user operation's program and run it until its first write has taken effect.
 
     While a handler can still be suspended, that write is left pending instead, so that it can race.
     """
     before = plane.processes[KUBECTL].running
-    plane = evolve(plane, wishes=plane.wishes - 1)
-    moved = spawn(plane, cast[KUBECTL], wish.key, wish.program, wish.arguments)
-    plane, seen = moved.world, moved.observed
+    plane = evolve(plane, user_operations_left=plane.user_operations_left - 1)
+    moved = spawn_in_process(
+        plane, cast[KUBECTL], operation.key, operation.program, operation.arguments
+    )
+    plane, seen = moved.state, moved.observed
     fresh = [n for n in plane.processes[KUBECTL].running if n not in before]
     while not any(isinstance(each, ApiEvent) for each in seen):
         running = plane.processes[KUBECTL].running.get(fresh[0]) if fresh else None
         if running is None or running.sent:
             break
-        if may_suspend(plane) and not isinstance(running.request, Get):
+        if can_suspend_handler(plane) and not isinstance(running.request, Get):
             break
-        moved = send(plane, cast[KUBECTL], fresh[0], True)
-        plane, seen = moved.world, (*seen, *moved.observed)
+        moved = advance_request_handler(plane, cast[KUBECTL], fresh[0], True)
+        plane, seen = moved.state, (*seen, *moved.observed)
     return Transition(plane, seen)
 
 
-def wish_rule(
-    cast: Cast,
+def user_operation_rule(
+    cast: ControllerRegistry,
     action: type[Action],
-    wished: Wished,
+    build: UserOperationBuilder,
     domains: Callable[[ControlPlane], Domains],
     weight: int = 2,
-    candidates: Candidates | None = None,
+    candidates: CandidateGenerator | None = None,
     allowed: Callable[[ControlPlane], bool] | None = None,
 ) -> Rule[ControlPlane]:
     """Build the rule for one kind of user operation."""
 
     def why_not(plane: ControlPlane, chosen: Any) -> str | None:
-        if plane.wishes <= 0:
+        if plane.user_operations_left <= 0:
             return "no user operations are left in this run"
         return (
             None
-            if wished(plane, chosen) is not None
+            if build(plane, chosen) is not None
             else "the operation does not apply in this state"
         )
 
-    def step(plane: ControlPlane, chosen: Any) -> Moved:
-        wish = wished(plane, chosen)
-        assert wish is not None
-        return ask_for(cast, plane, wish)
+    def step(plane: ControlPlane, chosen: Any) -> ClusterTransition:
+        operation = build(plane, chosen)
+        assert operation is not None
+        return start_user_operation(cast, plane, operation)
 
     def may(plane: ControlPlane) -> bool:
-        return is_permitted(plane, action) and (allowed is None or allowed(plane))
+        return is_operation_permitted(plane, action) and (allowed is None or allowed(plane))
 
-    candidates = candidates or _while_wishes_last
+    candidates = candidates or _candidates_if_budget_left
     return Rule(action, step, domains, why_not, weight, candidates=candidates, allowed=may)
 
 
-def is_permitted(plane: ControlPlane, action: type[Action]) -> bool:
+def is_operation_permitted(plane: ControlPlane, action: type[Action]) -> bool:
     """Return whether the configuration permits this kind of user operation."""
     permitted = plane.config.user_operations
     return permitted is None or action.kind() in permitted
 
 
-def _spares(plane: ControlPlane) -> Domains:
+def _spare_node_domains(plane: ControlPlane) -> Domains:
     return (tuple(node.metadata.name for node in plane.config.spare_nodes),)
 
 
-def _add_node(cast: Cast, plane: ControlPlane, action: AddNode) -> Moved:
+def _add_node(cast: ControllerRegistry, plane: ControlPlane, action: AddNode) -> ClusterTransition:
     node = next(n for n in plane.config.spare_nodes if n.metadata.name == action.node)
-    return Transition(evolve(add_node(plane, cast, node), wishes=plane.wishes - 1))
+    return Transition(
+        evolve(add_node(plane, cast, node), user_operations_left=plane.user_operations_left - 1)
+    )
 
 
-def _why_not_add(plane: ControlPlane, action: AddNode) -> str | None:
-    if plane.wishes <= 0:
+def _why_not_add_node(plane: ControlPlane, action: AddNode) -> str | None:
+    if plane.user_operations_left <= 0:
         return "no user operations are left in this run"
     return "the node has already joined" if action.node in plane.nodes else None
 
 
-def _nodes(plane: ControlPlane) -> Domains:
+def _node_domains(plane: ControlPlane) -> Domains:
     return (plane.nodes,)
 
 
-def _names(plane: ControlPlane) -> Domains:
-    return (tuple(configured(plane.config)),)
+def _object_name_domains(plane: ControlPlane) -> Domains:
+    return (tuple(configured_objects_by_name(plane.config)),)
 
 
-def _scales(plane: ControlPlane) -> Domains:
-    return (scalable(plane.config), plane.config.scales)
+def _scale_domains(plane: ControlPlane) -> Domains:
+    return (scalable_workload_names(plane.config), plane.config.scales)
 
 
-def _images(plane: ControlPlane) -> Domains:
-    return (_workloads(plane.config), plane.config.images)
+def _rollout_domains(plane: ControlPlane) -> Domains:
+    return (_workload_names(plane.config), plane.config.images)
 
 
-def _pods(plane: ControlPlane) -> Domains:
+def _delete_pod_domains(plane: ControlPlane) -> Domains:
     return (plane.pods, (False, True))
 
 
-def _while_wishes_last(plane: ControlPlane) -> Iterable[Action] | None:
-    return None if plane.wishes > 0 else ()
+def _candidates_if_budget_left(plane: ControlPlane) -> Iterable[Action] | None:
+    return None if plane.user_operations_left > 0 else ()
 
 
-def _pods_there(plane: ControlPlane) -> Iterable[Action] | None:
+def _delete_pod_candidates(plane: ControlPlane) -> Iterable[Action] | None:
     """Return the ``DeletePod`` candidates, restricted to pods that exist."""
-    if plane.wishes <= 0:
+    if plane.user_operations_left <= 0:
         return ()
     existing = (key for key in plane.pods if plane.object(Pod.kind, key) is not None)
     return (DeletePod(key, force) for key in existing for force in (False, True))
 
 
-def user_rules(cast: Cast) -> tuple[Rule[ControlPlane], ...]:
+def user_rules(cast: ControllerRegistry) -> tuple[Rule[ControlPlane], ...]:
     """Return the rules for user operations."""
     return (
-        wish_rule(cast, Scale, _scale, _scales, weight=3),
-        wish_rule(cast, RollOut, _roll_out, _images, weight=4),
-        wish_rule(cast, Apply, _apply, _names),
-        wish_rule(cast, DeleteObject, _delete, _names, weight=1),
-        wish_rule(cast, DeletePod, _delete_pod, _pods, weight=1, candidates=_pods_there),
-        wish_rule(cast, Cordon, _cordon, _nodes, weight=1),
-        wish_rule(cast, Uncordon, _cordon, _nodes, weight=1),
-        wish_rule(cast, Drain, _drain, _nodes, weight=2),
-        wish_rule(cast, RemoveNode, _remove_node, _nodes, weight=1),
+        user_operation_rule(cast, Scale, _scale_operation, _scale_domains, weight=3),
+        user_operation_rule(cast, RollOut, _rollout_operation, _rollout_domains, weight=4),
+        user_operation_rule(cast, Apply, _apply_operation, _object_name_domains),
+        user_operation_rule(cast, DeleteObject, _delete_operation, _object_name_domains, weight=1),
+        user_operation_rule(
+            cast,
+            DeletePod,
+            _delete_pod_operation,
+            _delete_pod_domains,
+            weight=1,
+            candidates=_delete_pod_candidates,
+        ),
+        user_operation_rule(cast, Cordon, _cordon_operation, _node_domains, weight=1),
+        user_operation_rule(cast, Uncordon, _cordon_operation, _node_domains, weight=1),
+        user_operation_rule(cast, Drain, _drain_operation, _node_domains, weight=2),
+        user_operation_rule(cast, RemoveNode, _remove_node_operation, _node_domains, weight=1),
         Rule(
             AddNode,
             lambda plane, action: _add_node(cast, plane, action),
-            _spares,
-            _why_not_add,
+            _spare_node_domains,
+            _why_not_add_node,
             weight=2,
-            candidates=_while_wishes_last,
-            allowed=lambda plane: is_permitted(plane, AddNode),
+            candidates=_candidates_if_budget_left,
+            allowed=lambda plane: is_operation_permitted(plane, AddNode),
         ),
     )

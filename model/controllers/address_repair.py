@@ -13,34 +13,45 @@ lists it in ``controllers``.
 from __future__ import annotations
 
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.range_allocator import ADDRESSES, PORTS, RangeAllocation, number_of
+from wavetank.model.apiserver.range_allocator import (
+    IP_RANGE_NAMES,
+    NODE_PORT_RANGE_NAME,
+    RangeAllocation,
+    ip_to_offset,
+)
 from wavetank.model.apiserver.requests import Get, List, Response, Update
-from wavetank.model.apiserver.service_allocation import node_ports
+from wavetank.model.apiserver.service_allocation import allocated_node_ports
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember, again_after
+from wavetank.model.client.effects import (
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    requeue_after_error,
+)
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-EVERY = 180
+REPAIR_INTERVAL_SECONDS = 180
 """Interval between repair passes, in seconds."""
 
-TIMES = 3
+REPAIRS_BEFORE_LEAK_CLEANUP = 3
 """Consecutive passes that must find an allocation unused (``numRepairsBeforeLeakCleanup``)."""
 
 
 def is_leaked(times: int) -> bool:
     """Return whether an allocation found unused in ``times`` passes counts as leaked."""
-    return times >= TIMES
+    return times >= REPAIRS_BEFORE_LEAK_CLEANUP
 
 
-def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
+def service_allocations(range_name: str, service: Service) -> tuple[int, ...]:
     """Return the Service's allocations from a range: node ports, or its IPv4 cluster IP."""
-    if range_name == PORTS:
-        return node_ports(service.spec)
-    number = number_of(service.spec.cluster_ip, "IPv4")
+    if range_name == NODE_PORT_RANGE_NAME:
+        return allocated_node_ports(service.spec)
+    number = ip_to_offset(service.spec.cluster_ip, "IPv4")
     return () if number is None else (number,)
 
 
@@ -49,12 +60,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Repair the allocation range named ``key`` once."""
     allocation: Response = yield Get(RangeAllocation.kind, key)
     if allocation.code == 404:
-        return Reconciled(EVERY, "nothing has been allocated yet")
+        return Reconciled(REPAIR_INTERVAL_SECONDS, "nothing has been allocated yet")
     services: Response = yield List(Service.kind)
     for response in (allocation, services):
         if not response.ok:
-            return again_after(response)
-    used = {number for kv in services.obj for number in numbers_of(key, kv.value)}
+            return requeue_after_error(response)
+    used = {number for kv in services.obj for number in service_allocations(key, kv.value)}
     memory: FrozenMap[str, FrozenMap[int, int]] = yield Recall()
     missed = memory.get(key, FrozenMap())
     times = {
@@ -69,22 +80,23 @@ def reconcile(view: View, key: str) -> Reconciling:
             evolve(allocation.obj, given=allocated), allocation.resource_version
         )
         if not response.ok:
-            return again_after(response)
+            return requeue_after_error(response)
     memory = yield Recall()
     suspected = FrozenMap(
         {number: count for number, count in times.items() if number not in leaked}
     )
     yield Remember(memory.set(key, suspected))
     return Reconciled(
-        EVERY, f"leaked allocations released: {', '.join(map(str, leaked)) or 'none'}"
+        REPAIR_INTERVAL_SECONDS,
+        f"leaked allocations released: {', '.join(map(str, leaked)) or 'none'}",
     )
 
 
-ADDRESS_REPAIR = Controller(
+ADDRESS_REPAIR_CONTROLLER = Controller(
     name=ProcessName("address-repair"),
     watches=(),
     reconcile=reconcile,
     keys=lambda view, event: (),
     start=FrozenMap(),
-    first_keys=(ADDRESSES["IPv4"], PORTS),
+    first_keys=(IP_RANGE_NAMES["IPv4"], NODE_PORT_RANGE_NAME),
 )

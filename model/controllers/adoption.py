@@ -19,8 +19,8 @@ from wavetank.model.api.meta import KubeObject, controller_of, is_deleting, key_
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.effects import Ask, has_failed
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.effects import Effect, is_error_except_not_found
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
@@ -28,20 +28,20 @@ from wavetank.model.program import Program
 Obj = TypeVar("Obj", bound=KubeObject)
 
 
-def _any(obj: Any) -> bool:
+def _match_any(obj: Any) -> bool:
     return True
 
 
-def claim(
+def claim_objects(
     view: View,
     owner: KubeObject,
     selector: LabelSelector | None,
     kind: type[Obj],
-    wanted: Callable[[Obj], bool] = _any,
+    wanted: Callable[[Obj], bool] = _match_any,
     *,
-    belongs: Callable[[Obj], bool] = _any,
+    belongs: Callable[[Obj], bool] = _match_any,
     finalizers: tuple[str, ...] = (),
-) -> Program[Ask, Any, list[Obj] | Response]:
+) -> Program[Effect, Any, list[Obj] | Response]:
     """Adopt matching orphans, release objects that no longer match, and return the owned objects.
 
     The result is sorted by key. If a request fails, return its response instead. Only objects that
@@ -51,29 +51,33 @@ def claim(
     owned: list[Obj] = []
     owner_is_live = not is_deleting(owner)
     for obj in filter(wanted, view.managed_by(kind, owner.metadata.uid)):
-        if not refers_to(obj, owner):
+        if not is_controlled_by(obj, owner):
             continue
         if matches(selector, obj.metadata.labels) and belongs(obj):
             owned.append(obj)
         elif owner_is_live:
-            released: Response = yield view.update(_without(obj, owner))
-            if has_failed(released):
+            released: Response = yield view.update(_without_owner_reference(obj, owner))
+            if is_error_except_not_found(released):
                 return released
-    orphans = [o for o in orphans_of(view, owner, selector, kind) if wanted(o) and belongs(o)]
+    orphans = [
+        o for o in adoptable_orphans(view, owner, selector, kind) if wanted(o) and belongs(o)
+    ]
     if not owner_is_live or not orphans:
         return owned
-    if failure := (yield from is_still_there(owner)):
+    if failure := (yield from recheck_can_adopt(owner)):
         return failure
     for obj in orphans:
-        adopted: Response = yield view.update(_with(_without(obj, owner), owner, finalizers))
-        if has_failed(adopted):
+        adopted: Response = yield view.update(
+            _with_owner_reference(_without_owner_reference(obj, owner), owner, finalizers)
+        )
+        if is_error_except_not_found(adopted):
             return adopted
         if adopted.ok:
             owned.append(adopted.obj)
     return sorted(owned, key=key_of)
 
 
-def refers_to(obj: KubeObject, owner: KubeObject) -> bool:
+def is_controlled_by(obj: KubeObject, owner: KubeObject) -> bool:
     """Return whether a controller finds an object whose controller reference has the owner's UID.
 
     Pods are indexed by their namespace and the reference's kind and name too
@@ -85,19 +89,19 @@ def refers_to(obj: KubeObject, owner: KubeObject) -> bool:
     return obj.kind != "Pod" or (reference.kind, reference.name) == (owner.kind, meta.name)
 
 
-def orphans_of(
+def adoptable_orphans(
     view: View, owner: KubeObject, selector: LabelSelector | None, kind: type[Obj]
 ) -> Iterable[Obj]:
     """Yield the adoptable objects: matching, without a controller and not being deleted."""
     namespace = owner.metadata.namespace
-    for obj in view.managed_by(kind, ORPHANS):
+    for obj in view.managed_by(kind, ORPHAN_INDEX_KEY):
         metadata = obj.metadata
         in_reach = metadata.namespace == namespace and not is_deleting(obj)
         if in_reach and matches(selector, metadata.labels):
             yield obj
 
 
-def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
+def recheck_can_adopt(owner: KubeObject) -> Program[Effect, Any, Response | None]:
     """Check with the API server that the owner exists, has the same UID and is not being deleted.
 
     Return None if so, and an error response otherwise.
@@ -112,7 +116,7 @@ def is_still_there(owner: KubeObject) -> Program[Ask, Any, Response | None]:
     return None
 
 
-def _with(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
+def _with_owner_reference(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
     references = (owner_of(owner), *obj.metadata.owner_references)
     merged = tuple(dict.fromkeys((*finalizers, *obj.metadata.finalizers)))
     if not finalizers:  # the patch omits the field, so duplicates stay
@@ -122,7 +126,7 @@ def _with(obj: Any, owner: KubeObject, finalizers: tuple[str, ...]) -> Any:
     )
 
 
-def _without(obj: Any, owner: KubeObject) -> Any:
+def _without_owner_reference(obj: Any, owner: KubeObject) -> Any:
     uid = owner.metadata.uid
     references = tuple(each for each in obj.metadata.owner_references if each.uid != uid)
     return evolve(obj, metadata=evolve(obj.metadata, owner_references=references))

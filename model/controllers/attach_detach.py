@@ -18,74 +18,78 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.api.volume_attachment import (
-    attached_to,
-    claims_of,
-    in_use_on,
     is_attachable,
-    with_attached,
+    pod_claim_keys,
+    volumes_attached_to,
+    volumes_in_use_on,
+    with_volumes_attached,
 )
-from wavetank.model.api.volume_binding import modes_of
+from wavetank.model.api.volume_binding import access_modes_of
 from wavetank.model.apiserver.requests import List, Response
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
-from wavetank.model.controllers.first_observed import Noticed
+from wavetank.model.controllers.first_observed import FirstObserved
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-LOOK = "volumes"
+SYNC_KEY = "volumes"
 
-LONGEST_UNMOUNT = 360
+MAX_WAIT_FOR_UNMOUNT = 360
 """Seconds to wait for a not-ready node to unmount a volume before force-detaching it."""
 
-SEVERAL_NODES = frozenset({"ReadOnlyMany", "ReadWriteMany"})
+MULTI_ATTACH_ACCESS_MODES = frozenset({"ReadOnlyMany", "ReadWriteMany"})
 """Access modes that allow a volume to be attached to multiple nodes."""
 
-Unwanted = FrozenMap[str, Noticed]
+DetachRequestTimes = FrozenMap[str, FirstObserved]
 """Time at which each attached volume stopped being needed, keyed by ``node/volume``."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Detach the volumes that are no longer needed, then attach the missing ones."""
-    since: Unwanted = yield Recall()
+    since: DetachRequestTimes = yield Recall()
     nodes = {node.metadata.name: node for node in view.list(Node)}
-    wanted = _wanted(view)
-    attached = {name: set(attached_to(node)) for name, node in nodes.items()}
-    unwanted: dict[str, Noticed] = {}
-    detaching: dict[str, Noticed] = {}
+    wanted = _desired_volumes_by_node(view)
+    attached = {name: set(volumes_attached_to(node)) for name, node in nodes.items()}
+    unwanted: dict[str, FirstObserved] = {}
+    detaching: dict[str, FirstObserved] = {}
     for name, node in nodes.items():
-        for volume in attached_to(node):
+        for volume in volumes_attached_to(node):
             if volume in wanted.get(name, ()):
                 continue
-            began = since.get(f"{name}/{volume}", Noticed(view.now)).at
+            began = since.get(f"{name}/{volume}", FirstObserved(view.now)).at
             if may_detach(node, volume, view.now - began):
                 attached[name].discard(volume)
-                detaching[f"{name}/{volume}"] = Noticed(began)
+                detaching[f"{name}/{volume}"] = FirstObserved(began)
             else:
-                unwanted[f"{name}/{volume}"] = Noticed(began)
-    taken = {volume for node in nodes.values() for volume in attached_to(node)}
+                unwanted[f"{name}/{volume}"] = FirstObserved(began)
+    taken = {volume for node in nodes.values() for volume in volumes_attached_to(node)}
     for name, volumes in wanted.items():
         for volume in volumes if name in nodes else ():
-            if volume not in taken or _may_be_on_several(view.get(PersistentVolume, volume)):
+            if volume not in taken or _is_multi_attach_allowed(view.get(PersistentVolume, volume)):
                 attached[name].add(volume)
                 taken.add(volume)
     yield Remember(FrozenMap(unwanted))
-    if fresh := taken.difference(*map(attached_to, nodes.values())):
+    if fresh := taken.difference(*map(volumes_attached_to, nodes.values())):
         listed: Response = yield List(Node.kind)
-        if not listed.ok or any(fresh.intersection(attached_to(e.value)) for e in listed.obj):
-            return (yield from _retry(unwanted | detaching))
+        if not listed.ok or any(
+            fresh.intersection(volumes_attached_to(e.value)) for e in listed.obj
+        ):
+            return (yield from _requeue_after_failure(unwanted | detaching))
     for name, node in nodes.items():
-        if attached[name] != set(attached_to(node)):
-            response: Response = yield view.update_status(with_attached(node, attached[name]))
+        if attached[name] != set(volumes_attached_to(node)):
+            response: Response = yield view.update_status(
+                with_volumes_attached(node, attached[name])
+            )
             if not response.ok:
-                return (yield from _retry(unwanted | detaching))
-    waits = [each.at + LONGEST_UNMOUNT - view.now for each in unwanted.values()]
+                return (yield from _requeue_after_failure(unwanted | detaching))
+    waits = [each.at + MAX_WAIT_FOR_UNMOUNT - view.now for each in unwanted.values()]
     return Reconciled(max(1, min(waits))) if waits else None
 
 
-def _retry(unwanted: dict[str, Noticed]) -> Reconciling:
+def _requeue_after_failure(unwanted: dict[str, FirstObserved]) -> Reconciling:
     """Requeue after a failure. A detach that did not happen keeps the time of its request."""
     yield Remember(FrozenMap(unwanted))
     return Reconciled(1)
@@ -93,18 +97,18 @@ def _retry(unwanted: dict[str, Noticed]) -> Reconciling:
 
 def may_detach(node: Node, volume: str, seconds: int) -> bool:
     """Return whether a volume that has not been needed for ``seconds`` can be detached."""
-    if volume not in in_use_on(node):
+    if volume not in volumes_in_use_on(node):
         return True
-    return node.status.ready != "True" and seconds >= LONGEST_UNMOUNT
+    return node.status.ready != "True" and seconds >= MAX_WAIT_FOR_UNMOUNT
 
 
-def _wanted(view: View) -> dict[str, set[str]]:
+def _desired_volumes_by_node(view: View) -> dict[str, set[str]]:
     """Return the volumes that non-terminal pods need, by node name."""
     wanted: dict[str, set[str]] = {}
     for pod in view.list(Pod):
         if is_terminal(pod):
             continue
-        for key in claims_of(pod):
+        for key in pod_claim_keys(pod):
             claim = view.get(PersistentVolumeClaim, key)
             if (
                 claim is not None
@@ -115,21 +119,23 @@ def _wanted(view: View) -> dict[str, set[str]]:
     return wanted
 
 
-def _may_be_on_several(volume: PersistentVolume | None) -> bool:
+def _is_multi_attach_allowed(volume: PersistentVolume | None) -> bool:
     if volume is None:
         return False
-    return not (is_attachable(volume) and SEVERAL_NODES.isdisjoint(modes_of(volume)))
+    return not (
+        is_attachable(volume) and MULTI_ATTACH_ACCESS_MODES.isdisjoint(access_modes_of(volume))
+    )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (LOOK,)
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
+    return (SYNC_KEY,)
 
 
-ATTACH_DETACH = Controller(
+ATTACH_DETACH_CONTROLLER = Controller(
     name=ProcessName("attachdetach-controller"),
     watches=(Pod.kind, Node.kind, PersistentVolumeClaim.kind, PersistentVolume.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     start=FrozenMap(),
     for_kinds=("StorageClass", PersistentVolume.kind),
 )

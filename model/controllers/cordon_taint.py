@@ -12,20 +12,22 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.controller import controller
 from wavetank.model.client.effects import Reconciled, Reconciling
-from wavetank.model.client.flags import NO_TAINT_RETRY
+from wavetank.model.client.flags import NO_TAINT_RETRY_FLAG
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
-CORDONED = Taint("node.kubernetes.io/unschedulable")
+UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable")
 
 
 def with_cordon_taint(node: Node, now: int | None = None) -> Node:
     """Return the node tainted if and only if it is cordoned; the same object if unchanged."""
     spec = node.spec
-    others = tuple(each for each in spec.taints if each.key != CORDONED.key)
+    others = tuple(each for each in spec.taints if each.key != UNSCHEDULABLE_TAINT.key)
     if (others != spec.taints) == spec.unschedulable:
         return node
-    taints = (*others, evolve(CORDONED, time_added=now)) if spec.unschedulable else others
+    taints = (
+        (*others, evolve(UNSCHEDULABLE_TAINT, time_added=now)) if spec.unschedulable else others
+    )
     return evolve(node, spec=evolve(spec, taints=taints))
 
 
@@ -33,7 +35,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Add or remove the unschedulable taint on one node."""
     node = view.get(Node, key)
     if node is not None and (wanted := with_cordon_taint(node, view.now)) is not node:
-        if view.flag(NO_TAINT_RETRY):
+        if view.flag(NO_TAINT_RETRY_FLAG):
             return (yield from _update_without_retry(view, wanted))
         yield view.update(wanted)
     return None
@@ -47,4 +49,4 @@ def _update_without_retry(view: View, wanted: Node) -> Reconciling:
     return None if response.ok or response.code == 409 else Reconciled(note="the error is dropped")
 
 
-CORDON_TAINT = controller("cordon-taint-controller", Node, reconcile)
+CORDON_TAINT_CONTROLLER = controller("cordon-taint-controller", Node, reconcile)

@@ -22,8 +22,12 @@ from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoint_slice_packing import Ports
-from wavetank.model.controllers.endpoint_slices import ENDPOINTS, endpoints_of, labels_of
+from wavetank.model.controllers.endpoint_slice_packing import EndpointPorts
+from wavetank.model.controllers.endpoint_slices import (
+    ENDPOINT_SLICE_CONTROLLER,
+    endpoint_slice_labels,
+    endpoints_by_ports,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
@@ -40,8 +44,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             yield view.delete(existing)
     elif service.spec.selector and service.spec.type != "ExternalName":
         meta = service.metadata
-        labels = labels_of(service).set(MANAGED_BY_LABEL, MANAGER)
-        subsets = freeze([*_subsets(service, view.list(Pod, meta.namespace))])
+        labels = endpoint_slice_labels(service).set(MANAGED_BY_LABEL, MANAGER)
+        subsets = freeze([*_repack_subsets(service, view.list(Pod, meta.namespace))])
         base = existing or Endpoints(ObjectMeta(meta.name, meta.namespace))
         rest = base.rest.set("subsets", subsets) if subsets else base.rest.discard("subsets")
         wanted = Endpoints(evolve(base.metadata, labels=labels), rest)
@@ -50,11 +54,13 @@ def reconcile(view: View, key: str) -> Reconciling:
     return None
 
 
-def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
+def _repack_subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
     """Yield one subset for each group of ports with the same addresses (``RepackSubsets``)."""
-    by_port: dict[Ports, list[Endpoint]] = {}
-    for ports, endpoints in endpoints_of(service, pods).items():
-        single_ports: list[Ports] = [(port,) for port in ports] if service.spec.ports else [()]
+    by_port: dict[EndpointPorts, list[Endpoint]] = {}
+    for ports, endpoints in endpoints_by_ports(service, pods).items():
+        single_ports: list[EndpointPorts] = (
+            [(port,) for port in ports] if service.spec.ports else [()]
+        )
         for port, each in product(single_ports, endpoints):
             if each.conditions.ready or not each.conditions.terminating:
                 by_port.setdefault(port, []).append(each)
@@ -65,25 +71,26 @@ def _subsets(service: Service, pods: Iterable[Pod]) -> Iterator[dict[str, Any]]:
         subset: dict[str, Any] = {}
         for each in endpoints:
             key = "addresses" if each.conditions.ready else "notReadyAddresses"
-            address = _said(each, "hostname", "nodeName", "targetRef")
+            address = _encode_nonempty_fields(each, "hostname", "nodeName", "targetRef")
             subset.setdefault(key, []).append(address | {"ip": each.addresses[0]})
         encoded_ports = [
-            _said(each, "name", "port", "protocol", "appProtocol") for each in shared_ports
+            _encode_nonempty_fields(each, "name", "port", "protocol", "appProtocol")
+            for each in shared_ports
         ]
         yield subset | {"ports": encoded_ports} if encoded_ports else subset
 
 
-def _said(value: Any, *keys: str) -> dict[str, Any]:
+def _encode_nonempty_fields(value: Any, *keys: str) -> dict[str, Any]:
     return {key: item for key, item in encode(value).items() if item and key in keys}
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[Any, ...]:
-    return ENDPOINTS.keys(view, event) if event.kind == Pod.kind else (event.key,)
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[Any, ...]:
+    return ENDPOINT_SLICE_CONTROLLER.keys(view, event) if event.kind == Pod.kind else (event.key,)
 
 
-CORE_ENDPOINTS = Controller(
+CORE_ENDPOINTS_CONTROLLER = Controller(
     name=ProcessName(MANAGER),
     watches=(Service.kind, Endpoints.kind, Pod.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )

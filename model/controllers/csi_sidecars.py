@@ -6,31 +6,36 @@ attach/detach controller do this work themselves, so these run only beside the r
 
 from __future__ import annotations
 
-from wavetank.model.api.meta import is_deleting, key_of, names_in_key
+from wavetank.model.api.meta import is_deleting, key_of, split_namespace_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
 from wavetank.model.api.stored_kinds import VolumeAttachment
-from wavetank.model.api.volume_binding import BY_HAND, SELECTED_NODE, class_of, waits_for_a_pod
+from wavetank.model.api.volume_binding import (
+    NO_PROVISIONER,
+    SELECTED_NODE_ANNOTATION,
+    storage_class_of,
+    waits_for_first_consumer,
+)
 from wavetank.model.apiserver.requests import Create, Response
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciling, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.persistent_volume import RELEASED, provisioned
+from wavetank.model.controllers.persistent_volume import RELEASED, build_provisioned_volume
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-REQUESTED_PROVISIONER = "volume.kubernetes.io/storage-provisioner"
+PROVISIONER_ANNOTATION = "volume.kubernetes.io/storage-provisioner"
 """The claim annotation with which the binder asks for a volume."""
 
-PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
+PROVISIONED_BY_ANNOTATION = "pv.kubernetes.io/provisioned-by"
 """The annotation of a dynamically provisioned volume."""
 
 
 @program
 def provision(view: View, key: str) -> Reconciling:
     """Create the volume that the binder has requested for a claim, or delete a released volume."""
-    if names_in_key(key)[0]:
+    if split_namespace_key(key)[0]:
         volume = _requested_volume(view, key)
         if volume is None or view.get(PersistentVolume, key_of(volume)) is not None:
             return None
@@ -49,18 +54,18 @@ def _requested_volume(view: View, key: str) -> PersistentVolume | None:
     claim = view.get(PersistentVolumeClaim, key)
     if claim is None or claim.spec.rest.get("volumeName"):
         return None
-    of, annotations = class_of(claim, view.list(StorageClass)), claim.metadata.annotations
-    if of is None or of.provisioner == BY_HAND or REQUESTED_PROVISIONER not in annotations:
+    of, annotations = storage_class_of(claim, view.list(StorageClass)), claim.metadata.annotations
+    if of is None or of.provisioner == NO_PROVISIONER or PROVISIONER_ANNOTATION not in annotations:
         return None
-    node = view.get(Node, annotations.get(SELECTED_NODE, ""))
-    if node is None and waits_for_a_pod(of):
+    node = view.get(Node, annotations.get(SELECTED_NODE_ANNOTATION, ""))
+    if node is None and waits_for_first_consumer(of):
         return None
-    volume = provisioned(claim, of, node)
-    marks = volume.metadata.annotations.set(PROVISIONED_BY, of.provisioner)
+    volume = build_provisioned_volume(claim, of, node)
+    marks = volume.metadata.annotations.set(PROVISIONED_BY_ANNOTATION, of.provisioner)
     return evolve(volume, metadata=evolve(volume.metadata, annotations=marks))
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the object's key and all unbound claims, which stands for the periodic resync."""
     claims = (e for e in view.list(PersistentVolumeClaim) if not e.spec.rest.get("volumeName"))
     return (*(event.key,) * (event.kind == PersistentVolume.kind), *map(key_of, claims))
@@ -77,11 +82,11 @@ def attach(view: View, key: str) -> Reconciling:
     return None if response.ok or response.code == 404 else try_again(response.reason)
 
 
-PROVISIONER = Controller(
+CSI_PROVISIONER = Controller(
     name=ProcessName("csi-provisioner"),
     watches=(PersistentVolumeClaim.kind, PersistentVolume.kind, StorageClass.kind, Node.kind),
     reconcile=provision,
-    keys=_keys,
+    keys=_keys_for_event,
 )
 
-ATTACHER = Controller(ProcessName("csi-attacher"), (VolumeAttachment.kind,), attach)
+CSI_ATTACHER = Controller(ProcessName("csi-attacher"), (VolumeAttachment.kind,), attach)

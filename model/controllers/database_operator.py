@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
@@ -23,11 +23,11 @@ from wavetank.model.api.storage import PersistentVolumeClaim, PersistentVolumeCl
 from wavetank.model.apiserver.requests import Create, Delete, List, Request, Response, Update
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
-    Ask,
+    Effect,
     Reconciled,
     Reconciling,
-    again_after,
-    has_failed,
+    is_error_except_not_found,
+    requeue_after_error,
     try_again,
 )
 from wavetank.model.client.view import View
@@ -36,85 +36,87 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
 
-DATABASE = "Database.example.com"
+DATABASE_KIND = "Database.example.com"
 """Qualified kind name of the custom resource."""
 
-VOLUMES = "example.com/volumes"
+VOLUMES_FINALIZER = "example.com/volumes"
 """Finalizer that keeps a database until its volumes are deleted."""
 
-LABEL = "database"
+DATABASE_LABEL = "database"
 """Label on pods and claims that holds the name of their database."""
 
 GIB = 1024**3
 
 
-def database(name: str, members: int, gigabytes: int) -> CustomResource:
+def new_database(name: str, members: int, gigabytes: int) -> CustomResource:
     """Build a Database with ``members`` members, each with a volume of ``gigabytes`` GiB."""
     spec = FrozenMap({"members": members, "gigabytes": gigabytes})
     return CustomResource("Database", ObjectMeta(name), spec, api_version="example.com/v1")
 
 
-def members_of(it: CustomResource) -> tuple[str, ...]:
+def database_member_names(it: CustomResource) -> tuple[str, ...]:
     """Return the member names, which are also the names of their pods and claims."""
     return tuple(f"{it.metadata.name}-{nth}" for nth in range(it.spec["members"]))
 
 
-def _labelled(view: View, kind: Any, db: CustomResource) -> dict[str, Any]:
+def _objects_with_database_label(view: View, kind: Any, db: CustomResource) -> dict[str, Any]:
     """Return the objects of ``kind`` that carry the database's label, by name."""
     return {
         obj.metadata.name: obj
         for obj in view.list(kind, db.metadata.namespace)
-        if obj.metadata.labels.get(LABEL) == db.metadata.name
+        if obj.metadata.labels.get(DATABASE_LABEL) == db.metadata.name
     }
 
 
-def _is_of(obj: Any, db: CustomResource) -> bool:
+def _is_owned_by(obj: Any, db: CustomResource) -> bool:
     owner = controller_of(obj)
     return owner is not None and owner.uid == db.metadata.uid
 
 
-def _metadata(db: CustomResource, name: str) -> ObjectMeta:
-    labels = FrozenMap({LABEL: db.metadata.name})
+def _member_metadata(db: CustomResource, name: str) -> ObjectMeta:
+    labels = FrozenMap({DATABASE_LABEL: db.metadata.name})
     return ObjectMeta(name, db.metadata.namespace, labels=labels, owner_references=(owner_of(db),))
 
 
-def _claim(db: CustomResource, name: str) -> PersistentVolumeClaim:
+def _member_pvc(db: CustomResource, name: str) -> PersistentVolumeClaim:
     size = ResourceRequirements(FrozenMap({"storage": db.spec["gigabytes"] * GIB}))
-    spec = PersistentVolumeClaimSpec(size, rest=Rest({"accessModes": ("ReadWriteOnce",)}))
-    return PersistentVolumeClaim(_metadata(db, name), spec)
+    spec = PersistentVolumeClaimSpec(size, rest=UntypedFields({"accessModes": ("ReadWriteOnce",)}))
+    return PersistentVolumeClaim(_member_metadata(db, name), spec)
 
 
-def _pod(db: CustomResource, name: str) -> Pod:
-    return Pod(_metadata(db, name), PodSpec((Container("db", "db:1"),)))
+def _member_pod(db: CustomResource, name: str) -> Pod:
+    return Pod(_member_metadata(db, name), PodSpec((Container("db", "db:1"),)))
 
 
 # -- error-prone steps --------------------------------------------------------------------------
 
 
-def written_back(view: View, it: CustomResource) -> Update:
+def optimistic_update(view: View, it: CustomResource) -> Update:
     """Return an update of the database that fails with a conflict if it changed since the read."""
     return view.update(it)
 
 
-def hold(view: View, it: CustomResource) -> Program[Ask, Response, Response]:
+def add_volumes_finalizer(view: View, it: CustomResource) -> Program[Effect, Response, Response]:
     """Add the finalizer. This must happen before any resource that it protects is created."""
-    finalizers = (*it.metadata.finalizers, VOLUMES)
+    finalizers = (*it.metadata.finalizers, VOLUMES_FINALIZER)
     return (
-        yield written_back(view, evolve(it, metadata=evolve(it.metadata, finalizers=finalizers)))
+        yield optimistic_update(
+            view, evolve(it, metadata=evolve(it.metadata, finalizers=finalizers))
+        )
     )
 
 
-def deletion_of(view: View, obj: Any) -> Delete:
+def delete_with_precondition(view: View, obj: Any) -> Delete:
     """Return a delete request that cannot hit a recreated object of the same name."""
     return view.delete(obj)
 
 
-def may_go(pod: Pod | None) -> bool:
+def can_delete_claim(pod: Pod | None) -> bool:
     """Return whether a removed member's claim can be deleted, which requires its pod to be gone."""
     return pod is None
 
 
-def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
+def is_claim_undersized(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim's own storage request is below the database's volume size."""
     wanted: int = it.spec["gigabytes"] * GIB
     return claim.spec.resources.requests.get("storage", 0) < wanted
@@ -126,82 +128,87 @@ def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Reconcile the pods and claims of one database with its spec."""
-    db = view.get(DATABASE, key)
+    db = view.get(DATABASE_KIND, key)
     if db is None:
         return None
     if is_deleting(db):
-        return (yield from _let_go(view, db))
-    if VOLUMES not in db.metadata.finalizers:
-        yield from hold(view, db)
+        return (yield from _finalize_database(view, db))
+    if VOLUMES_FINALIZER not in db.metadata.finalizers:
+        yield from add_volumes_finalizer(view, db)
         return None
-    for request in steps(view, db):
+    for request in planned_writes(view, db):
         response: Response = yield request
-        if has_failed(response) and response.reason != "AlreadyExists":
-            return again_after(response)
+        if is_error_except_not_found(response) and response.reason != "AlreadyExists":
+            return requeue_after_error(response)
     return None
 
 
-def steps(view: View, it: CustomResource) -> Iterator[Request]:
+def planned_writes(view: View, it: CustomResource) -> Iterator[Request]:
     """Yield the writes in order: the size in the status first, then claims and pods."""
-    claims, pods = _labelled(view, PersistentVolumeClaim, it), _labelled(view, Pod, it)
-    wanted = members_of(it)
-    growing = [each for each in claims.values() if is_too_small(it, each)]
+    claims, pods = (
+        _objects_with_database_label(view, PersistentVolumeClaim, it),
+        _objects_with_database_label(view, Pod, it),
+    )
+    wanted = database_member_names(it)
+    growing = [each for each in claims.values() if is_claim_undersized(it, each)]
     status = FrozenMap({"gigabytes": it.spec["gigabytes"]})
     if it.status != status:
         yield view.update_status(evolve(it, status=status))
     for claim in growing:
-        size = _claim(it, claim.metadata.name).spec.resources
+        size = _member_pvc(it, claim.metadata.name).spec.resources
         yield view.update(evolve(claim, spec=evolve(claim.spec, resources=size)))
     for name in wanted:
         if name not in claims:
-            yield Create(_claim(it, name))
+            yield Create(_member_pvc(it, name))
         if name not in pods:
-            yield Create(_pod(it, name))
+            yield Create(_member_pod(it, name))
     for name, pod in pods.items():
         if name not in wanted and not is_deleting(pod):
-            yield deletion_of(view, pod)
+            yield delete_with_precondition(view, pod)
     for name, claim in claims.items():
-        if name not in wanted and may_go(pods.get(name)):
-            yield deletion_of(view, claim)
+        if name not in wanted and can_delete_claim(pods.get(name)):
+            yield delete_with_precondition(view, claim)
 
 
-def _let_go(view: View, db: CustomResource) -> Reconciling:
+def _finalize_database(view: View, db: CustomResource) -> Reconciling:
     """Finalize a deleted database: delete its pods and claims, then remove the finalizer."""
     labelled = (
-        *_labelled(view, Pod, db).values(),
-        *_labelled(view, PersistentVolumeClaim, db).values(),
+        *_objects_with_database_label(view, Pod, db).values(),
+        *_objects_with_database_label(view, PersistentVolumeClaim, db).values(),
     )
     for obj in labelled:
-        if _is_of(obj, db) and not is_deleting(obj):
-            response: Response = yield deletion_of(view, obj)
-            if has_failed(response):
-                return again_after(response)
+        if _is_owned_by(obj, db) and not is_deleting(obj):
+            response: Response = yield delete_with_precondition(view, obj)
+            if is_error_except_not_found(response):
+                return requeue_after_error(response)
     for kind in (Pod.kind, PersistentVolumeClaim.kind):
         remaining: Response = yield List(kind, f"{db.metadata.namespace}/")
         if not remaining.ok:
             return try_again(remaining.reason)
-        if any(_is_of(kv.value, db) for kv in remaining.obj):
-            return Reconciled(LOOK_AGAIN, "waiting for its pods and claims to be deleted")
-    finalizers = tuple(each for each in db.metadata.finalizers if each != VOLUMES)
+        if any(_is_owned_by(kv.value, db) for kv in remaining.obj):
+            return Reconciled(
+                FINALIZE_POLL_SECONDS, "waiting for its pods and claims to be deleted"
+            )
+    finalizers = tuple(each for each in db.metadata.finalizers if each != VOLUMES_FINALIZER)
     response = yield view.update(evolve(db, metadata=evolve(db.metadata, finalizers=finalizers)))
-    return again_after(response) if has_failed(response) else None
+    return requeue_after_error(response) if is_error_except_not_found(response) else None
 
 
-LOOK_AGAIN = 10
+FINALIZE_POLL_SECONDS = 10
 """Seconds between checks that a deleted database's pods and claims are gone."""
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the key of the changed database, or of the database named by the object's label."""
-    if event.kind == DATABASE:
+    if event.kind == DATABASE_KIND:
         return (event.key,)
-    name = event.obj.metadata.labels.get(LABEL)
+    name = event.obj.metadata.labels.get(DATABASE_LABEL)
     return () if name is None else (f"{event.obj.metadata.namespace}/{name}",)
 
 
-DATABASES = Controller(
+DATABASE_OPERATOR = Controller(
     name=ProcessName("database-operator"),
-    watches=(DATABASE, PersistentVolumeClaim.kind, Pod.kind),
+    watches=(DATABASE_KIND, PersistentVolumeClaim.kind, Pod.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )

@@ -1,8 +1,9 @@
 """Pod deletion order for a ReplicaSet that scales down.
 
-Models ``ActivePodsWithRanks`` of ``controller_utils.go`` on plain :class:`Candidate` values. Ties
-keep their input order (callers pass pods sorted by name). As upstream, per-node ranks are computed
-once, before any deletion, so all victims may come from one node (kubernetes/kubernetes#111443).
+Models ``ActivePodsWithRanks`` of ``controller_utils.go`` on plain :class:`DeletionCandidate`
+values. Ties keep their input order (callers pass pods sorted by name). As upstream, per-node ranks
+are computed once, before any deletion, so all victims may come from one node
+(kubernetes/kubernetes#111443).
 
 Times are in seconds on the controller's clock. Since Kubernetes 1.22, ages are compared in
 power-of-two buckets, and the UID breaks ties between pods of similar age. The ``1.20`` profile
@@ -20,14 +21,14 @@ from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import NodeName, ObjectName, Uid
 from wavetank.model.values import frozen
 
-DELETION_COST = "controller.kubernetes.io/pod-deletion-cost"
+DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"
 """Annotation that lets users influence which pods are kept."""
 
-_NANOSECONDS = 1_000_000_000
+_NANOSECONDS_PER_SECOND = 1_000_000_000
 
 
 @frozen
-class Candidate:
+class DeletionCandidate:
     """The fields of a pod that determine its deletion rank.
 
     - ``name``, ``uid``, ``phase``: as in the pod.
@@ -50,20 +51,24 @@ class Candidate:
     related: int = 0
 
 
-def ranked(pods: Sequence[Pod], related: Iterable[Pod] = (), now: int | None = None) -> list[Pod]:
+def pods_in_deletion_order(
+    pods: Sequence[Pod], related: Iterable[Pod] = (), now: int | None = None
+) -> list[Pod]:
     """Return the pods in deletion order.
 
     ``related`` are the active pods of the same Deployment. For ``now``, see
     :func:`rank_for_deletion`. Jobs pass neither (``ActivePods``).
     """
     by_name = {pod.metadata.name: pod for pod in pods}
-    candidates = with_related(map(_candidate_of, pods), (pod.spec.node_name for pod in related))
+    candidates = with_related_pod_counts(
+        map(_deletion_candidate, pods), (pod.spec.node_name for pod in related)
+    )
     return [by_name[each.name] for each in rank_for_deletion(candidates, now)]
 
 
-def _candidate_of(pod: Pod) -> Candidate:
-    status, cost = pod.status, pod.metadata.annotations.get(DELETION_COST, "")
-    return Candidate(
+def _deletion_candidate(pod: Pod) -> DeletionCandidate:
+    status, cost = pod.status, pod.metadata.annotations.get(DELETION_COST_ANNOTATION, "")
+    return DeletionCandidate(
         name=pod.metadata.name,
         node_name=pod.spec.node_name,
         phase=status.phase,
@@ -75,26 +80,26 @@ def _candidate_of(pod: Pod) -> Candidate:
     )
 
 
-def with_related(
-    candidates: Iterable[Candidate], active_on: Iterable[str]
-) -> tuple[Candidate, ...]:
+def with_related_pod_counts(
+    candidates: Iterable[DeletionCandidate], active_on: Iterable[str]
+) -> tuple[DeletionCandidate, ...]:
     """Return the candidates with ``related`` set; ``active_on`` lists each related pod's node."""
     count = Counter(active_on)
     return tuple(evolve(c, related=count[c.node_name]) for c in candidates)
 
 
 def rank_for_deletion(
-    candidates: Sequence[Candidate], now: int | None = None
-) -> tuple[Candidate, ...]:
+    candidates: Sequence[DeletionCandidate], now: int | None = None
+) -> tuple[DeletionCandidate, ...]:
     """Return the candidates in deletion order.
 
     With ``now``, ages are compared in power-of-two buckets, as in current releases. With None,
     times are compared exactly, as in 1.20.
     """
-    return tuple(sorted(candidates, key=lambda candidate: deletion_key(candidate, now)))
+    return tuple(sorted(candidates, key=lambda candidate: deletion_sort_key(candidate, now)))
 
 
-def deletion_key(candidate: Candidate, now: int | None = None) -> tuple[object, ...]:
+def deletion_sort_key(candidate: DeletionCandidate, now: int | None = None) -> tuple[object, ...]:
     """Return the sort key of a candidate; lower keys are deleted first.
 
     In order of precedence: unassigned before assigned, Pending before Unknown before Running, not
@@ -108,15 +113,15 @@ def deletion_key(candidate: Candidate, now: int | None = None) -> tuple[object, 
         candidate.ready_since is not None,
         candidate.cost if now is not None else 0,
         -candidate.related,
-        _recent(candidate.ready_since, now),
+        _recency_sort_key(candidate.ready_since, now),
         -candidate.restarts,
-        _recent(candidate.created, now),
+        _recency_sort_key(candidate.created, now),
         candidate.uid if now is not None else "",
     )
 
 
-def _recent(moment: int | None, now: int | None) -> float:
+def _recency_sort_key(moment: int | None, now: int | None) -> float:
     """Return a sort key that is lower for more recent times. Unknown (0) counts as most recent."""
     if not moment:
         return -inf
-    return -moment if now is None else (max(0, now - moment) * _NANOSECONDS).bit_length()
+    return -moment if now is None else (max(0, now - moment) * _NANOSECONDS_PER_SECOND).bit_length()

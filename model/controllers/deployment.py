@@ -19,39 +19,50 @@ from wavetank.model.api.meta import (
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Delete, Request, Response
-from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
-from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.controller import (
+    Controller,
+    WatchEvent,
+    controller_owner_key,
+    owner_keys_for_event,
+)
+from wavetank.model.client.effects import (
+    Effect,
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
 from wavetank.model.controllers.deployment_conditions import (
-    is_complete,
-    seconds_left,
-    with_available,
-    with_failure,
-    with_progress,
+    is_deployment_complete,
+    seconds_to_progress_deadline,
+    with_available_condition,
+    with_progressing_condition,
+    with_replica_failure,
 )
 from wavetank.model.controllers.deployment_scaling import (
     ReplicaSetSize,
-    Rollout,
-    Strategy,
-    rolling_step,
-    scale,
+    ResolvedStrategy,
+    RolloutReplicaSets,
+    rolling_update_step,
+    sizes_after_scaling,
 )
 from wavetank.model.controllers.new_replica_set import (
-    DESIRED,
-    HISTORY,
-    MOST,
-    REVISION,
-    ROLLBACK,
-    create_new,
-    inherited,
+    DESIRED_REPLICAS_ANNOTATION,
+    MAX_REPLICAS_ANNOTATION,
+    REVISION_ANNOTATION,
+    REVISION_HISTORY_ANNOTATION,
+    ROLLBACK_TO_ANNOTATION,
+    apply_rollback_annotation,
+    copy_annotations,
+    create_new_replica_set,
+    has_same_template,
+    int_annotation,
     next_revision,
-    number_in,
     revision_of,
-    rolled_back,
-    same_template,
-    sized,
+    with_replicas_annotations,
     with_revision,
 )
 from wavetank.model.evolve import evolve
@@ -62,72 +73,79 @@ from wavetank.model.semantic_types import ProcessName
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Take one rollout step (create the new ReplicaSet, or scale), then update the status."""
-    return (yield from _step(view, key, in_full=bool(view.flag(FULL_STATUS))))
+    return (yield from _sync_deployment(view, key, in_full=bool(view.flag(FULL_STATUS_FLAG))))
 
 
 @program
-def reconcile_in_full(view: View, key: str) -> Reconciling:
+def reconcile_with_full_status(view: View, key: str) -> Reconciling:
     """Reconcile a Deployment and also maintain the fields that only clients read.
 
     These are the revision annotation, the reason of the Available condition, and the Progressing
     condition.
     """
-    return (yield from _step(view, key, in_full=True))
+    return (yield from _sync_deployment(view, key, in_full=True))
 
 
-def _step(view: View, key: str, *, in_full: bool) -> Reconciling:
+def _sync_deployment(view: View, key: str, *, in_full: bool) -> Reconciling:
     deployment = view.get(Deployment, key)
     if deployment is None:
         return Reconciled(note="the Deployment no longer exists")
-    claimed = yield from claim(view, deployment, deployment.spec.selector, ReplicaSet)
+    claimed = yield from claim_objects(view, deployment, deployment.spec.selector, ReplicaSet)
     if isinstance(claimed, Response):
-        return again_after(claimed)
+        return requeue_after_error(claimed)
     owned = sorted(claimed, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
-    new = next((rs for rs in owned if same_template(rs, deployment)), None)
+    new = next((rs for rs in owned if has_same_template(rs, deployment)), None)
     if is_deleting(deployment):
         return (
-            yield from report(
+            yield from sync_deployment_status(
                 view, deployment, owned, new, in_full, note="the Deployment is being deleted"
             )
         )
-    if ROLLBACK in deployment.metadata.annotations and not deployment.spec.paused:
-        yield view.update(rolled_back(deployment, owned))
+    if ROLLBACK_TO_ANNOTATION in deployment.metadata.annotations and not deployment.spec.paused:
+        yield view.update(apply_rollback_annotation(deployment, owned))
         return None
-    strategy = strategy_of(deployment)
+    strategy = resolve_strategy(deployment)
     if in_full and new is not None:
         annotated = with_revision(deployment, max(revision_of(new), next_revision(owned, new)))
         if annotated != deployment:
             yield view.update(annotated)
             return None
-    rollout = Rollout.of(_size(new) if new else None, [_size(rs) for rs in owned if rs is not new])
+    rollout = RolloutReplicaSets.of(
+        _replica_set_size(new) if new else None,
+        [_replica_set_size(rs) for rs in owned if rs is not new],
+    )
     recreates = deployment.spec.strategy.type == "Recreate"
     sizes: dict[str, int] | None
-    if is_scaling(deployment, rollout):
+    if is_scaling_or_paused(deployment, rollout):
         # With no earlier size to compare with, a share is unchanged (``getReplicaSetFraction``).
         counted = deployment.status.replicas or None
-        sizes = scale(strategy, rollout, rolling=not recreates, status_replicas=counted)
+        sizes = sizes_after_scaling(
+            strategy, rollout, rolling=not recreates, status_replicas=counted
+        )
     elif recreates:
         sizes = recreate_step(view, strategy, rollout, owned, new)
     else:
-        sizes = None if new is None else rolling_step(strategy, rollout)
+        sizes = None if new is None else rolling_update_step(strategy, rollout)
     if sizes is None:
-        return (yield from create_new(view, deployment, owned, strategy, in_full=in_full))
-    writes = _resize(view, deployment, owned, new, sizes, in_full)
-    if deployment.spec.paused or is_over(deployment):
-        writes.extend(_old_history(deployment, owned, new))
+        return (
+            yield from create_new_replica_set(view, deployment, owned, strategy, in_full=in_full)
+        )
+    writes = _scale_replica_sets(view, deployment, owned, new, sizes, in_full)
+    if deployment.spec.paused or is_rollout_complete(deployment):
+        writes.extend(_cleanup_old_replica_sets(deployment, owned, new))
     for write in writes:
         response: Response = yield write
-        if has_failed(response):
-            return again_after(response)
+        if is_error_except_not_found(response):
+            return requeue_after_error(response)
     summary = ", ".join(f"{name} to replicas={count}" for name, count in sizes.items())
     return (
-        yield from report(
+        yield from sync_deployment_status(
             view, deployment, owned, new, in_full, note=summary and f"scaled ReplicaSet {summary}"
         )
     )
 
 
-def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
+def is_scaling_or_paused(deployment: Deployment, rollout: RolloutReplicaSets) -> bool:
     """Return whether to scale instead of rolling out: the Deployment is paused or was resized.
 
     A resize is detected from the annotation written on the ReplicaSets when they were last scaled.
@@ -140,38 +158,40 @@ def is_scaling(deployment: Deployment, rollout: Rollout) -> bool:
     )
 
 
-def is_over(deployment: Deployment) -> bool:
+def is_rollout_complete(deployment: Deployment) -> bool:
     """Return whether the Deployment's status reports a complete rollout of the current
     generation.
     """
     status = deployment.status
     is_observed = status.observed_generation >= deployment.metadata.generation
-    return is_observed and is_complete(deployment, status)
+    return is_observed and is_deployment_complete(deployment, status)
 
 
-def strategy_of(deployment: Deployment) -> Strategy:
+def resolve_strategy(deployment: Deployment) -> ResolvedStrategy:
     """Return the Deployment's strategy with maxSurge and maxUnavailable resolved to pod counts."""
     spec = deployment.spec
     if spec.strategy.type == "Recreate":
-        return Strategy(spec.replicas, 0, 0)
-    return Strategy.of(spec.replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
+        return ResolvedStrategy(spec.replicas, 0, 0)
+    return ResolvedStrategy.of(
+        spec.replicas, spec.strategy.max_surge, spec.strategy.max_unavailable
+    )
 
 
-def _size(rs: ReplicaSet) -> ReplicaSetSize:
+def _replica_set_size(rs: ReplicaSet) -> ReplicaSetSize:
     return ReplicaSetSize(
         rs.metadata.name,
         rs.spec.replicas,
         rs.status.available_replicas,
         rs.metadata.creation_timestamp,
-        number_in(rs, DESIRED),
-        number_in(rs, MOST) or None,
+        int_annotation(rs, DESIRED_REPLICAS_ANNOTATION),
+        int_annotation(rs, MAX_REPLICAS_ANNOTATION) or None,
     )
 
 
 def recreate_step(
     view: View,
-    strategy: Strategy,
-    rollout: Rollout,
+    strategy: ResolvedStrategy,
+    rollout: RolloutReplicaSets,
     owned: list[ReplicaSet],
     new: ReplicaSet | None,
 ) -> dict[str, int] | None:
@@ -194,7 +214,7 @@ def recreate_step(
     return {}
 
 
-def _resize(
+def _scale_replica_sets(
     view: View,
     deployment: Deployment,
     owned: list[ReplicaSet],
@@ -207,17 +227,19 @@ def _resize(
     for rs in owned:
         name, annotations, spec = rs.metadata.name, rs.metadata.annotations, rs.spec
         if name in sizes:  # any other keeps its annotations, even stale ones (anomaly B20)
-            annotations = sized(annotations, strategy_of(deployment))
+            annotations = with_replicas_annotations(annotations, resolve_strategy(deployment))
             spec = evolve(spec, replicas=sizes[name])
         if rs is new:
-            annotations = inherited(annotations, deployment)
+            annotations = copy_annotations(annotations, deployment)
             if revision_of(rs) < next_revision(owned, new):
                 if in_full and revision_of(rs):
                     earlier = (
-                        annotations[key] for key in (HISTORY, REVISION) if key in annotations
+                        annotations[key]
+                        for key in (REVISION_HISTORY_ANNOTATION, REVISION_ANNOTATION)
+                        if key in annotations
                     )
-                    annotations = annotations.set(HISTORY, ",".join(earlier))
-                annotations = annotations.set(REVISION, str(next_revision(owned, new)))
+                    annotations = annotations.set(REVISION_HISTORY_ANNOTATION, ",".join(earlier))
+                annotations = annotations.set(REVISION_ANNOTATION, str(next_revision(owned, new)))
             spec = evolve(spec, min_ready_seconds=deployment.spec.min_ready_seconds)
         if annotations != rs.metadata.annotations or spec != rs.spec:
             metadata = evolve(rs.metadata, annotations=annotations)
@@ -225,7 +247,7 @@ def _resize(
     return writes
 
 
-def _old_history(
+def _cleanup_old_replica_sets(
     deployment: Deployment, owned: list[ReplicaSet], new: ReplicaSet | None
 ) -> list[Request]:
     """Return deletes for the old ReplicaSets beyond revisionHistoryLimit, oldest first.
@@ -243,17 +265,17 @@ def _old_history(
     ]
 
 
-def report(
+def sync_deployment_status(
     view: View,
     deployment: Deployment,
     owned: list[ReplicaSet],
     new: ReplicaSet | None,
     in_full: bool,
     note: str,
-) -> Program[Ask, Any, Reconciled]:
+) -> Program[Effect, Any, Reconciled]:
     """Write the Deployment's status if it changed."""
     available = sum(rs.status.available_replicas for rs in owned)
-    enough = available >= strategy_of(deployment).least_available
+    enough = available >= resolve_strategy(deployment).least_available
     status = evolve(
         deployment.status,
         replicas=sum(rs.status.replicas for rs in owned),
@@ -265,22 +287,26 @@ def report(
     )
     requeue_after = None
     if not in_full:
-        status = evolve(status, conditions=_told(deployment, "Available", str(enough), view.now))
+        status = evolve(
+            status, conditions=_set_condition(deployment, "Available", str(enough), view.now)
+        )
     else:
-        status = with_available(status, enough, view.now)
+        status = with_available_condition(status, enough, view.now)
         if not is_deleting(deployment):
-            status = with_progress(deployment, status, new, view.now)
-            requeue_after = seconds_left(deployment, status, view.now)
+            status = with_progressing_condition(deployment, status, new, view.now)
+            requeue_after = seconds_to_progress_deadline(deployment, status, view.now)
             if not deployment.spec.paused:
-                status = with_failure(status, [new, *owned] if new else owned)
+                status = with_replica_failure(status, [new, *owned] if new else owned)
     if status != deployment.status:
         response: Response = yield view.update_status(evolve(deployment, status=status))
         if not response.ok:
-            return again_after(response)
+            return requeue_after_error(response)
     return Reconciled(requeue_after, note)
 
 
-def _told(deployment: Deployment, type: str, status: str, now: int) -> tuple[Condition, ...]:
+def _set_condition(
+    deployment: Deployment, type: str, status: str, now: int
+) -> tuple[Condition, ...]:
     """Return the conditions with this one set. Its transition time changes only with its status."""
     conditions = deployment.status.conditions
     found = condition(conditions, type)
@@ -289,28 +315,33 @@ def _told(deployment: Deployment, type: str, status: str, now: int) -> tuple[Con
     return with_condition(conditions, type, status, now)
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == "Deployment":
         return (event.key,)
     if event.kind == "ReplicaSet":
-        return (*owner_key("Deployment", event), *keys_for_orphan(view, event, Deployment))
-    return _waiting_for_pods(view, event)
+        return (
+            *owner_keys_for_event("Deployment", event),
+            *keys_for_orphan(view, event, Deployment),
+        )
+    return _keys_for_deleted_pod(view, event)
 
 
-def _waiting_for_pods(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_deleted_pod(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the Deployment of a deleted pod, whose Recreate rollout may be waiting for it."""
     if event.type != "DELETED":
         return ()
-    sets = filter(None, (view.get(ReplicaSet, key) for key in owner_key("ReplicaSet", event)))
-    return tuple(filter(None, (key_of_owner("Deployment", rs) for rs in sets)))
+    sets = filter(
+        None, (view.get(ReplicaSet, key) for key in owner_keys_for_event("ReplicaSet", event))
+    )
+    return tuple(filter(None, (controller_owner_key("Deployment", rs) for rs in sets)))
 
 
-DEPLOYMENT = Controller(
+DEPLOYMENT_CONTROLLER = Controller(
     name=ProcessName("deployment-controller"),
     watches=("Deployment", "ReplicaSet", "Pod"),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )
 
-DEPLOYMENT_IN_FULL = evolve(DEPLOYMENT, reconcile=reconcile_in_full)
+FULL_DEPLOYMENT_CONTROLLER = evolve(DEPLOYMENT_CONTROLLER, reconcile=reconcile_with_full_status)
 """The Deployment controller for clusters in which clients read Deployments."""

@@ -37,7 +37,7 @@ class ReplicaSetSize:
 
 
 @frozen
-class Strategy:
+class ResolvedStrategy:
     """A Deployment's desired replica count and its rolling update limits.
 
     - ``replicas``: the Deployment's ``spec.replicas``.
@@ -49,7 +49,9 @@ class Strategy:
     max_unavailable: int
 
     @classmethod
-    def of(cls, replicas: int, max_surge: int | str, max_unavailable: int | str) -> Strategy:
+    def of(
+        cls, replicas: int, max_surge: int | str, max_unavailable: int | str
+    ) -> ResolvedStrategy:
         """Build a strategy, resolving percentages against ``replicas``."""
         surge, unavailable = resolve_fenceposts(max_surge, max_unavailable, replicas)
         return cls(replicas, surge, min(unavailable, replicas))
@@ -60,7 +62,7 @@ class Strategy:
 
         If the sum overflows, it is negative, and no new ReplicaSet grows (``NewRSNewReplicas``).
         """
-        return _int32(self.replicas + self.max_surge)
+        return _wrap_int32(self.replicas + self.max_surge)
 
     @property
     def least_available(self) -> int:
@@ -69,7 +71,7 @@ class Strategy:
 
 
 @frozen
-class Rollout:
+class RolloutReplicaSets:
     """A Deployment's ReplicaSets.
 
     ``new``: the one with the current template, or None if it does not exist yet. ``old``: the
@@ -80,9 +82,9 @@ class Rollout:
     old: tuple[ReplicaSetSize, ...] = ()
 
     @classmethod
-    def of(cls, new: ReplicaSetSize | None, old: Iterable[ReplicaSetSize]) -> Rollout:
+    def of(cls, new: ReplicaSetSize | None, old: Iterable[ReplicaSetSize]) -> RolloutReplicaSets:
         """Build a rollout, sorting the old ReplicaSets by age."""
-        return cls(new, tuple(sorted(old, key=_age)))
+        return cls(new, tuple(sorted(old, key=_creation_sort_key)))
 
     @property
     def everything(self) -> tuple[ReplicaSetSize, ...]:
@@ -90,15 +92,15 @@ class Rollout:
         return self.old if self.new is None else (*self.old, self.new)
 
 
-def _age(replica_set: ReplicaSetSize) -> tuple[int, str]:
+def _creation_sort_key(replica_set: ReplicaSetSize) -> tuple[int, str]:
     return replica_set.created, replica_set.name
 
 
-def _total(replica_sets: Iterable[ReplicaSetSize]) -> int:
+def _total_replicas(replica_sets: Iterable[ReplicaSetSize]) -> int:
     return sum(rs.replicas for rs in replica_sets)
 
 
-def _active(replica_sets: Iterable[ReplicaSetSize]) -> tuple[ReplicaSetSize, ...]:
+def _active_replica_sets(replica_sets: Iterable[ReplicaSetSize]) -> tuple[ReplicaSetSize, ...]:
     return tuple(rs for rs in replica_sets if rs.replicas > 0)
 
 
@@ -127,7 +129,7 @@ def resolve_fenceposts(
     return (surge, 1) if surge == 0 and unavailable == 0 else (surge, unavailable)
 
 
-def new_replica_set_replicas(strategy: Strategy, total: int, new: int) -> int:
+def new_replica_set_replicas(strategy: ResolvedStrategy, total: int, new: int) -> int:
     """Return the new ReplicaSet's next size, limited by ``replicas`` and maxSurge.
 
     ``total`` is the sum of ``spec.replicas`` over all ReplicaSets, and ``new`` is that of the new
@@ -136,12 +138,12 @@ def new_replica_set_replicas(strategy: Strategy, total: int, new: int) -> int:
     return min(strategy.replicas, new + max(0, strategy.most - total))
 
 
-def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
+def max_scale_down_count(strategy: ResolvedStrategy, total: int, new_unavailable: int) -> int:
     """Return how many old pods can be removed, without relying on unavailable new pods."""
     return total - strategy.least_available - new_unavailable
 
 
-def rolling_step(strategy: Strategy, rollout: Rollout) -> dict[str, int]:
+def rolling_update_step(strategy: ResolvedStrategy, rollout: RolloutReplicaSets) -> dict[str, int]:
     """Return the new sizes, by ReplicaSet name, for one step of a rolling update.
 
     The new ReplicaSet is scaled up (or down to ``replicas``) first. Only if its size is unchanged
@@ -149,25 +151,29 @@ def rolling_step(strategy: Strategy, rollout: Rollout) -> dict[str, int]:
     """
     new = rollout.new
     assert new is not None, "the new ReplicaSet must exist before a rolling update step"
-    grown = new_replica_set_replicas(strategy, _total(rollout.everything), new.replicas)
+    grown = new_replica_set_replicas(strategy, _total_replicas(rollout.everything), new.replicas)
     if grown != new.replicas:
         return {new.name: grown}
-    return _reconcile_old(strategy, rollout, new)
+    return _reconcile_old_replica_sets(strategy, rollout, new)
 
 
-def _reconcile_old(strategy: Strategy, rollout: Rollout, new: ReplicaSetSize) -> dict[str, int]:
-    old = _active(rollout.old)
-    total = _total(rollout.everything)
-    budget = max_scaled_down(strategy, total, new.replicas - new.available)
+def _reconcile_old_replica_sets(
+    strategy: ResolvedStrategy, rollout: RolloutReplicaSets, new: ReplicaSetSize
+) -> dict[str, int]:
+    old = _active_replica_sets(rollout.old)
+    total = _total_replicas(rollout.everything)
+    budget = max_scale_down_count(strategy, total, new.replicas - new.available)
     if budget <= 0:
         return {}
-    cleaned = cleanup_unhealthy(old, budget)
+    cleaned = cleanup_unhealthy_replicas(old, budget)
     available = sum(rs.available for rs in (*cleaned, new))
-    shrunk = _scale_down(cleaned, available - strategy.least_available)
+    shrunk = _scale_down_old_replica_sets(cleaned, available - strategy.least_available)
     return {rs.name: rs.replicas for rs in shrunk if rs not in old}
 
 
-def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[ReplicaSetSize, ...]:
+def cleanup_unhealthy_replicas(
+    old: Sequence[ReplicaSetSize], budget: int
+) -> tuple[ReplicaSetSize, ...]:
     """Scale down the old ReplicaSets, oldest first, by up to ``budget`` unavailable pods."""
     cleaned = []
     for rs in old:
@@ -177,7 +183,9 @@ def cleanup_unhealthy(old: Sequence[ReplicaSetSize], budget: int) -> tuple[Repli
     return tuple(cleaned)
 
 
-def _scale_down(old: Sequence[ReplicaSetSize], spare: int) -> tuple[ReplicaSetSize, ...]:
+def _scale_down_old_replica_sets(
+    old: Sequence[ReplicaSetSize], spare: int
+) -> tuple[ReplicaSetSize, ...]:
     """Scale down the old ReplicaSets, oldest first, by up to ``spare`` pods in total."""
     shrunk = []
     for rs in old:
@@ -187,24 +195,28 @@ def _scale_down(old: Sequence[ReplicaSetSize], spare: int) -> tuple[ReplicaSetSi
     return tuple(shrunk)
 
 
-def find_active_or_latest(rollout: Rollout) -> ReplicaSetSize | None:
+def find_active_or_latest(rollout: RolloutReplicaSets) -> ReplicaSetSize | None:
     """Return the only active ReplicaSet, or None if several are active.
 
     If none is active, return the new one, or else the newest old one.
     """
-    active = _active(rollout.everything)
+    active = _active_replica_sets(rollout.everything)
     if len(active) > 1:
         return None
     return next(reversed(active or rollout.everything), None)
 
 
-def is_saturated(strategy: Strategy, new: ReplicaSetSize | None) -> bool:
+def is_saturated(strategy: ResolvedStrategy, new: ReplicaSetSize | None) -> bool:
     """Return whether the new ReplicaSet alone has all the desired replicas available."""
     return new is not None and (new.replicas == new.desired == new.available == strategy.replicas)
 
 
-def scale(
-    strategy: Strategy, rollout: Rollout, *, rolling: bool = True, status_replicas: int | None = 0
+def sizes_after_scaling(
+    strategy: ResolvedStrategy,
+    rollout: RolloutReplicaSets,
+    *,
+    rolling: bool = True,
+    status_replicas: int | None = 0,
 ) -> dict[str, int]:
     """Return the new sizes, by name, after ``spec.replicas`` changed or while paused.
 
@@ -217,44 +229,50 @@ def scale(
     if only is not None:
         return {} if only.replicas == strategy.replicas else {only.name: strategy.replicas}
     if is_saturated(strategy, rollout.new):
-        return {rs.name: 0 for rs in _active(rollout.old)}
+        return {rs.name: 0 for rs in _active_replica_sets(rollout.old)}
     return _scale_proportionally(strategy, rollout, status_replicas) if rolling else {}
 
 
 def _scale_proportionally(
-    strategy: Strategy, rollout: Rollout, status_replicas: int | None
+    strategy: ResolvedStrategy, rollout: RolloutReplicaSets, status_replicas: int | None
 ) -> dict[str, int]:
-    active = _active(rollout.everything)
+    active = _active_replica_sets(rollout.everything)
     allowed = strategy.most if strategy.replicas > 0 else 0
-    to_add = _int32(allowed - _total(active))
+    to_add = _wrap_int32(allowed - _total_replicas(active))
     if not active:
         return {}
     # Largest first. On a tie, scale up the newer first and scale down the older first.
-    by_age = sorted(active, key=_age, reverse=to_add > 0)
+    by_age = sorted(active, key=_creation_sort_key, reverse=to_add > 0)
     ordered = sorted(by_age, key=lambda rs: -rs.replicas)
     sizes: dict[str, int] = {}
     added = 0
     for rs in ordered:
-        share = proportion(strategy, rs, to_add, added, status_replicas)
-        sizes[rs.name] = _int32(rs.replicas + share)
-        added = _int32(added + share)
+        share = replica_set_proportion(strategy, rs, to_add, added, status_replicas)
+        sizes[rs.name] = _wrap_int32(rs.replicas + share)
+        added = _wrap_int32(added + share)
     first = ordered[0]
-    sizes[first.name] = max(0, _int32(sizes[first.name] + to_add - added))
+    sizes[first.name] = max(0, _wrap_int32(sizes[first.name] + to_add - added))
     return sizes
 
 
-def proportion(
-    strategy: Strategy, rs: ReplicaSetSize, to_add: int, added: int, status_replicas: int | None
+def replica_set_proportion(
+    strategy: ResolvedStrategy,
+    rs: ReplicaSetSize,
+    to_add: int,
+    added: int,
+    status_replicas: int | None,
 ) -> int:
     """Return the share of ``to_add`` for ``rs``, given that ``added`` are already assigned."""
     if to_add == added:
         return 0
-    share = _fraction(strategy, rs, status_replicas)
-    remaining = _int32(to_add - added)
+    share = _replica_set_fraction(strategy, rs, status_replicas)
+    remaining = _wrap_int32(to_add - added)
     return min(share, remaining) if to_add > 0 else max(share, remaining)
 
 
-def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int | None) -> int:
+def _replica_set_fraction(
+    strategy: ResolvedStrategy, rs: ReplicaSetSize, status_replicas: int | None
+) -> int:
     """Return the change in size that keeps ``rs`` at the same share of the allowed total."""
     if strategy.replicas == 0:
         return -rs.replicas
@@ -263,12 +281,12 @@ def _fraction(strategy: Strategy, rs: ReplicaSetSize, status_replicas: int | Non
         return 0
     if measure == 0:
         # Older releases divide by zero: infinity converts to the smallest int32 (on amd64).
-        return _int32(-(2**31) - rs.replicas)
-    product = _int32(rs.replicas * strategy.most)
+        return _wrap_int32(-(2**31) - rs.replicas)
+    product = _wrap_int32(rs.replicas * strategy.most)
     size = (2 * abs(product) + measure) // (2 * measure)  # a half rounds away from zero
-    return _int32((size if product > 0 else -size) - rs.replicas)
+    return _wrap_int32((size if product > 0 else -size) - rs.replicas)
 
 
-def _int32(number: int) -> int:
+def _wrap_int32(number: int) -> int:
     """Wrap ``number`` to a signed 32-bit integer, as the upstream Go code does."""
     return (number + 2**31) % 2**32 - 2**31

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.model.api.json_mapping import NOTHING
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS
 from wavetank.model.api.meta import OwnerReference, controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import (
@@ -19,55 +19,68 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetStatus,
 )
 from wavetank.model.api.times import format_time
-from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Get, Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
-from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.client.effects import (
+    Effect,
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
+from wavetank.model.client.flags import PDB_CONDITIONS_FLAG
 from wavetank.model.client.view import View
-from wavetank.model.controllers.pdb_status import DELETION_TIMEOUT, Budget, Guarded, budget_status
+from wavetank.model.controllers.pdb_status import (
+    DELETION_TIMEOUT,
+    PdbSpec,
+    SelectedPod,
+    compute_pdb_status,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName, Uid
 
-NOBODY = Uid("")
+NO_CONTROLLER_UID = Uid("")
 """Placeholder controller UID for unmanaged pods."""
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Count one budget's pods and write the number of allowed disruptions."""
-    return (yield from _sync(view, key, counts_unmanaged=False))
+    return (yield from _sync_pdb(view, key, counts_unmanaged=False))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
     """Reconcile as Kubernetes 1.20 does: an unmanaged pod blocks all evictions."""
-    return (yield from _sync(view, key, counts_unmanaged=True))
+    return (yield from _sync_pdb(view, key, counts_unmanaged=True))
 
 
-def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, Reconciled]:
+def _sync_pdb(view: View, key: str, *, counts_unmanaged: bool) -> Program[Effect, Any, Reconciled]:
     pdb = view.get(PodDisruptionBudget, key)
     if pdb is None:
         return Reconciled()
     namespace = pdb.metadata.namespace
     pods = view.cache(Pod).selected(namespace, pdb.spec.selector)
-    scales: dict[Uid, int] = {} if counts_unmanaged else {NOBODY: 0}
+    scales: dict[Uid, int] = {} if counts_unmanaged else {NO_CONTROLLER_UID: 0}
     managers: dict[Uid, Uid] = {}
-    for pod in pods if needs_scales(pdb.spec) else ():
+    for pod in pods if needs_controller_scale(pdb.spec) else ():
         owner = controller_of(pod)
         if owner is not None and owner.uid not in managers:
-            scale = yield from _scale_of(view, namespace, owner)
+            scale = yield from _controller_scale(view, namespace, owner)
             if isinstance(scale, Response):
-                return again_after(scale)
+                return requeue_after_error(scale)
             if scale is not None:
                 managers[owner.uid] = scale[0]
                 scales[scale[0]] = scale[1]
     evicted = {name: view.now - at for name, at in pdb.status.disrupted_pods.items()}
-    budget = Budget(pdb.spec.min_available, pdb.spec.max_unavailable)
-    counted = budget_status(budget, [_guarded(pod, managers) for pod in pods], scales, evicted)
+    budget = PdbSpec(pdb.spec.min_available, pdb.spec.max_unavailable)
+    counted = compute_pdb_status(
+        budget, [_to_selected_pod(pod, managers) for pod in pods], scales, evicted
+    )
     if counted is None:
         status, again = evolve(pdb.status, disruptions_allowed=0), None
     else:
@@ -82,23 +95,25 @@ def _sync(view: View, key: str, *, counts_unmanaged: bool) -> Program[Ask, Any, 
             disrupted_pods=FrozenMap(kept),
         )
         again = min((DELETION_TIMEOUT - evicted[name] for name in kept), default=None)
-    if view.flag(BUDGET_CONDITIONS):
-        status = _with_condition(status, view.now, has_failed=counted is None)
+    if view.flag(PDB_CONDITIONS_FLAG):
+        status = _with_disruption_condition(status, view.now, has_failed=counted is None)
     if counted is None or status != pdb.status:  # a failed count is always written
-        response = yield from write(view, pdb, status)
+        response = yield from update_pdb_status(view, pdb, status)
         if not response.ok:
-            return again_after(response)
+            return requeue_after_error(response)
     return Reconciled(requeue_after=again)
 
 
-def _with_condition(
+def _with_disruption_condition(
     status: PodDisruptionBudgetStatus, now: int, *, has_failed: bool
 ) -> PodDisruptionBudgetStatus:
     """Return the status with its DisruptionAllowed condition up to date."""
     is_allowed = status.disruptions_allowed > 0
     reason = "SufficientPods" if is_allowed else "SyncFailed" if has_failed else "InsufficientPods"
-    conditions = {each.get("type"): each for _, each in items_of(status.rest, "conditions")}
-    old = conditions.get("DisruptionAllowed", NOTHING)
+    conditions = {
+        each.get("type"): each for _, each in enumerate_list_field(status.rest, "conditions")
+    }
+    old = conditions.get("DisruptionAllowed", NO_UNTYPED_FIELDS)
     is_same = old.get("status") == str(is_allowed)
     conditions["DisruptionAllowed"] = FrozenMap(
         {
@@ -113,21 +128,21 @@ def _with_condition(
     return evolve(status, rest=status.rest.set("conditions", tuple(conditions.values())))
 
 
-def write(
+def update_pdb_status(
     view: View, pdb: PodDisruptionBudget, status: PodDisruptionBudgetStatus
-) -> Program[Ask, Response, Response]:
+) -> Program[Effect, Response, Response]:
     """Write the status, conditional on the resourceVersion from which it was computed."""
     return (yield view.update_status(evolve(pdb, status=status)))
 
 
-def needs_scales(spec: PodDisruptionBudgetSpec) -> bool:
+def needs_controller_scale(spec: PodDisruptionBudgetSpec) -> bool:
     """Return whether the budget needs its controllers' scale; an integer minAvailable does not."""
     return not isinstance(spec.min_available, int)
 
 
-def _scale_of(
+def _controller_scale(
     view: View, namespace: str, owner: OwnerReference
-) -> Program[Ask, Any, tuple[Uid, int] | Response | None]:
+) -> Program[Effect, Any, tuple[Uid, int] | Response | None]:
     """Return (controller UID, desired replicas) for this owner's pods, or None if unknown.
 
     For a ReplicaSet of a Deployment, use the Deployment's scale, so that surge pods do not count.
@@ -145,22 +160,22 @@ def _scale_of(
         owner = parent
     response: Response = yield Get(owner.kind, f"{namespace}/{owner.name}")
     if not response.ok or response.obj.metadata.uid != owner.uid:
-        return response if has_failed(response) else own_scale
+        return response if is_error_except_not_found(response) else own_scale
     replicas = getattr(getattr(response.obj, "spec", None), "replicas", None)
     return None if replicas is None else (owner.uid, replicas)
 
 
-def _guarded(pod: Pod, managers: Mapping[Uid, Uid]) -> Guarded:
+def _to_selected_pod(pod: Pod, managers: Mapping[Uid, Uid]) -> SelectedPod:
     owner = controller_of(pod)
-    return Guarded(
+    return SelectedPod(
         pod.metadata.name,
-        NOBODY if owner is None else managers.get(owner.uid, owner.uid),
+        NO_CONTROLLER_UID if owner is None else managers.get(owner.uid, owner.uid),
         ready=pod.status.ready,
         terminating=is_deleting(pod),
     )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == "PodDisruptionBudget":
         return (event.key,)
     obj, old, namespace = event.obj, event.old, event.obj.metadata.namespace
@@ -175,12 +190,12 @@ def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (min(keys),) if keys else ()
 
 
-DISRUPTION = Controller(
+DISRUPTION_CONTROLLER = Controller(
     name=ProcessName("disruption-controller"),
     watches=("PodDisruptionBudget", "ReplicaSet", "Pod"),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )
 
-DISRUPTION_1_20 = evolve(DISRUPTION, reconcile=reconcile_1_20)
+DISRUPTION_CONTROLLER_1_20 = evolve(DISRUPTION_CONTROLLER, reconcile=reconcile_1_20)
 """The disruption controller of Kubernetes 1.20."""

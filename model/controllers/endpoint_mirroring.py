@@ -11,10 +11,10 @@ from collections.abc import Iterator
 
 from wavetank.model.api.codec import decode
 from wavetank.model.api.endpoints import Endpoints
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.service import (
     SERVICE_NAME_LABEL,
     Endpoint,
@@ -22,20 +22,25 @@ from wavetank.model.api.service import (
     EndpointSlice,
     Service,
 )
-from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.apiserver.requests import Create, Request, Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Reconciled, Reconciling, again_after, has_failed
+from wavetank.model.client.effects import (
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
 from wavetank.model.client.view import View
 from wavetank.model.controllers.endpoint_slices import MANAGED_BY_LABEL
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-MANAGER = "endpointslicemirroring-controller.k8s.io"
-SKIP_MIRROR = "endpointslice.kubernetes.io/skip-mirror"
-_LEADER = "control-plane.alpha.kubernetes.io/leader"
-_NOT_COPIED = (
+MANAGED_BY_VALUE = "endpointslicemirroring-controller.k8s.io"
+SKIP_MIRROR_LABEL = "endpointslice.kubernetes.io/skip-mirror"
+_LEADER_ANNOTATION = "control-plane.alpha.kubernetes.io/leader"
+_UNMIRRORED_ANNOTATIONS = (
     "kubectl.kubernetes.io/last-applied-configuration",
     "endpoints.kubernetes.io/last-change-trigger-time",
 )
@@ -46,11 +51,13 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Sync the mirrored slices of one Endpoints object."""
     source, service = view.get(Endpoints, key), view.get(Service, key)
     slices = view.list(EndpointSlice, key.partition("/")[0])
-    stale = [each for each in slices if _source_of(each) == key and not is_deleting(each)]
+    stale = [
+        each for each in slices if _mirrored_endpoints_key(each) == key and not is_deleting(each)
+    ]
     is_mirrored = service is not None and not service.spec.selector
     writes: list[Request] = []
     for wanted in _mirrored_slices(source) if is_mirrored and source else ():
-        existing = next((each for each in stale if _same_role(each, wanted)), None)
+        existing = next((each for each in stale if _same_type_ports_and_owner(each, wanted)), None)
         if existing is None:
             writes.append(Create(wanted))
             continue
@@ -61,8 +68,8 @@ def reconcile(view: View, key: str) -> Reconciling:
             writes.append(view.update(updated))
     for write in (*writes, *map(view.delete, stale)):
         response: Response = yield write
-        if has_failed(response):
-            return again_after(response)
+        if is_error_except_not_found(response):
+            return requeue_after_error(response)
     return Reconciled()
 
 
@@ -70,10 +77,13 @@ def _allows_mirroring(source: Endpoints) -> bool:
     if is_deleting(source):
         return False
     metadata = source.metadata
-    return metadata.labels.get(SKIP_MIRROR) != "true" and _LEADER not in metadata.annotations
+    return (
+        metadata.labels.get(SKIP_MIRROR_LABEL) != "true"
+        and _LEADER_ANNOTATION not in metadata.annotations
+    )
 
 
-def _same_role(one: EndpointSlice, other: EndpointSlice) -> bool:
+def _same_type_ports_and_owner(one: EndpointSlice, other: EndpointSlice) -> bool:
     return (one.address_type, one.ports, one.metadata.owner_references) == (
         other.address_type,
         other.ports,
@@ -86,53 +96,59 @@ def _mirrored_slices(source: Endpoints) -> Iterator[EndpointSlice]:
     if not _allows_mirroring(source):
         return
     groups: dict[tuple[str, tuple[EndpointPort, ...]], dict[str, Endpoint]] = {}
-    for _, subset in items_of(source.rest, "subsets"):
-        ports = tuple(decode(EndpointPort, thaw(each)) for _, each in items_of(subset, "ports"))
+    for _, subset in enumerate_list_field(source.rest, "subsets"):
+        ports = tuple(
+            decode(EndpointPort, thaw(each)) for _, each in enumerate_list_field(subset, "ports")
+        )
         for field in ("addresses", "notReadyAddresses"):
-            for _, address in items_of(subset, field):
+            for _, address in enumerate_list_field(subset, field):
                 ip = address["ip"]
                 group = groups.setdefault(("IPv6" if ":" in ip else "IPv4", ports), {})
-                group.setdefault(ip, _endpoint(address, ready=field == "addresses"))
+                group.setdefault(ip, _address_to_endpoint(address, ready=field == "addresses"))
     meta = source.metadata
     annotations = meta.annotations
-    for name in _NOT_COPIED:
+    for name in _UNMIRRORED_ANNOTATIONS:
         annotations = annotations.discard(name)
     metadata = ObjectMeta(
         namespace=meta.namespace,
         generate_name=f"{meta.name}-",
-        labels=meta.labels.set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER),
+        labels=meta.labels.set(SERVICE_NAME_LABEL, meta.name).set(
+            MANAGED_BY_LABEL, MANAGED_BY_VALUE
+        ),
         annotations=annotations,
         owner_references=(owner_of(source),),
     )
     for (family, ports), endpoints in groups.items():
-        yield as_stored(EndpointSlice(metadata, tuple(endpoints.values()), ports, family))
+        yield prepare_for_storage(EndpointSlice(metadata, tuple(endpoints.values()), ports, family))
 
 
-def _endpoint(address: Rest, *, ready: bool) -> Endpoint:
+def _address_to_endpoint(address: UntypedFields, *, ready: bool) -> Endpoint:
     conditions = {"ready": ready, "serving": ready}
     fields = {"addresses": [address["ip"]], "conditions": conditions}
     endpoint: Endpoint = decode(Endpoint, thaw(address.discard("ip")) | fields)
     return endpoint
 
 
-def _source_of(each: EndpointSlice) -> str:
+def _mirrored_endpoints_key(each: EndpointSlice) -> str:
     """Return the key of the Endpoints that a slice mirrors, or ""."""
     labels = each.metadata.labels
-    name = labels.get(SERVICE_NAME_LABEL) if labels.get(MANAGED_BY_LABEL) == MANAGER else ""
+    name = (
+        labels.get(SERVICE_NAME_LABEL) if labels.get(MANAGED_BY_LABEL) == MANAGED_BY_VALUE else ""
+    )
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind != EndpointSlice.kind:
         return (event.key,)
-    keys = (_source_of(each) for each in (event.obj, event.old) if each is not None)
+    keys = (_mirrored_endpoints_key(each) for each in (event.obj, event.old) if each is not None)
     return tuple(dict.fromkeys(filter(None, keys)))
 
 
-ENDPOINT_MIRRORING = Controller(
+SLICE_MIRRORING_CONTROLLER = Controller(
     name=ProcessName("endpointslice-mirroring-controller"),
     watches=(Endpoints.kind, Service.kind, EndpointSlice.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     tracks_its_writes=True,
 )

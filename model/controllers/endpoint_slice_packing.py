@@ -14,11 +14,11 @@ from wavetank.model.api.service import Endpoint, EndpointPort, EndpointSlice
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
-Ports = tuple[EndpointPort, ...]
+EndpointPorts = tuple[EndpointPort, ...]
 
 
 @frozen
-class Plan:
+class SliceWritePlan:
     """The EndpointSlice writes for one Service.
 
     - ``creates``: new slices, without a name.
@@ -31,12 +31,12 @@ class Plan:
     deletes: tuple[EndpointSlice, ...] = ()
 
 
-def sliced(
+def plan_slice_writes(
     there: Sequence[EndpointSlice],
-    wanted: Mapping[Ports, Sequence[Endpoint]],
+    wanted: Mapping[EndpointPorts, Sequence[Endpoint]],
     empty: EndpointSlice,
     most: int,
-) -> Plan:
+) -> SliceWritePlan:
     """Plan the writes that make the existing slices (``there``) hold the ``wanted`` endpoints.
 
     ``wanted`` is grouped by ports. ``empty`` is an empty slice for the Service; one is kept as a
@@ -47,45 +47,45 @@ def sliced(
     deletes = [each for each in there if each.ports not in wanted]
     for ports, endpoints in wanted.items():
         of_ports = [each for each in there if each.ports == ports]
-        plan = _of_ports(of_ports, endpoints, evolve(empty, ports=ports), most)
+        plan = _reconcile_by_port_mapping(of_ports, endpoints, evolve(empty, ports=ports), most)
         creates.extend(plan.creates)
         updates.extend(plan.updates)
         deletes.extend(plan.deletes)
     if len(deletes) == len(there) and not creates:
-        if is_placeholder(deletes, empty):
-            return Plan()
+        if is_placeholder_slice(deletes, empty):
+            return SliceWritePlan()
         creates = [empty]
     while creates and deletes:  # merge a create and a delete into one update
         old, new = deletes.pop(0), creates.pop()
         updates.append(evolve(new, metadata=evolve(old.metadata, labels=new.metadata.labels)))
-    return Plan(tuple(creates), tuple(updates), tuple(deletes))
+    return SliceWritePlan(tuple(creates), tuple(updates), tuple(deletes))
 
 
-def is_placeholder(slices: Sequence[EndpointSlice], empty: EndpointSlice) -> bool:
+def is_placeholder_slice(slices: Sequence[EndpointSlice], empty: EndpointSlice) -> bool:
     """Return whether the slices are one like ``empty``, with any owner (anomaly J21)."""
     found = [(each.endpoints, each.ports, each.metadata.labels) for each in slices]
     return found == [((), (), empty.metadata.labels)]
 
 
-def _identity(endpoint: Endpoint) -> Hashable:
+def _endpoint_identity(endpoint: Endpoint) -> Hashable:
     """Return the key that identifies an endpoint regardless of its conditions."""
     return endpoint.addresses, endpoint.pod
 
 
-def _of_ports(
+def _reconcile_by_port_mapping(
     existing: Iterable[EndpointSlice],
     endpoints: Sequence[Endpoint],
     empty: EndpointSlice,
     max_endpoints: int,
-) -> Plan:
+) -> SliceWritePlan:
     """Plan the writes for the endpoints that share one set of ports."""
-    unassigned = {_identity(endpoint): endpoint for endpoint in endpoints}
+    unassigned = {_endpoint_identity(endpoint): endpoint for endpoint in endpoints}
     labels = empty.metadata.labels
     updates: list[EndpointSlice] = []
     unchanged: list[EndpointSlice] = []
     deletes: list[EndpointSlice] = []
     for each in existing:
-        found = (unassigned.pop(_identity(endpoint), None) for endpoint in each.endpoints)
+        found = (unassigned.pop(_endpoint_identity(endpoint), None) for endpoint in each.endpoints)
         kept = tuple(endpoint for endpoint in found if endpoint is not None)
         labelled = evolve(each, metadata=evolve(each.metadata, labels=labels))
         if kept == each.endpoints and labelled == each:
@@ -97,7 +97,7 @@ def _of_ports(
     pending = list(unassigned.values())
     updates.sort(key=lambda each: -len(each.endpoints))
     for position, each in enumerate(updates):
-        updates[position], pending = _filled(each, pending, max_endpoints)
+        updates[position], pending = _fill_slice(each, pending, max_endpoints)
     creates: list[EndpointSlice] = []
     while pending:
         fitting = [
@@ -105,14 +105,14 @@ def _of_ports(
         ]
         if fitting:
             fullest = max(fitting, key=lambda each: len(each.endpoints))
-            updates.append(_filled(fullest, pending, max_endpoints)[0])
+            updates.append(_fill_slice(fullest, pending, max_endpoints)[0])
             break
-        fresh, pending = _filled(empty, pending, max_endpoints)
+        fresh, pending = _fill_slice(empty, pending, max_endpoints)
         creates.append(fresh)
-    return Plan(tuple(creates), tuple(updates), tuple(deletes))
+    return SliceWritePlan(tuple(creates), tuple(updates), tuple(deletes))
 
 
-def _filled(
+def _fill_slice(
     endpoint_slice: EndpointSlice, pending: list[Endpoint], max_endpoints: int
 ) -> tuple[EndpointSlice, list[Endpoint]]:
     """Fill the slice up to capacity; return it and the endpoints that did not fit."""

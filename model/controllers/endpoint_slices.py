@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -29,16 +29,26 @@ from wavetank.model.api.service import (
 )
 from wavetank.model.apiserver.requests import Create, Request, Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Recall, Reconciled, Reconciling, again_after, has_failed
+from wavetank.model.client.effects import (
+    Recall,
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
 from wavetank.model.client.view import View
-from wavetank.model.controllers.endpoint_slice_packing import Ports, is_placeholder, sliced
-from wavetank.model.controllers.topology_hints import with_hints
+from wavetank.model.controllers.endpoint_slice_packing import (
+    EndpointPorts,
+    is_placeholder_slice,
+    plan_slice_writes,
+)
+from wavetank.model.controllers.topology_hints import with_topology_hints
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
 MANAGED_BY_LABEL = "endpointslice.kubernetes.io/managed-by"
-MANAGER = "endpointslice-controller.k8s.io"
+MANAGED_BY_VALUE = "endpointslice-controller.k8s.io"
 """Value of the managed-by label. Each controller touches only the slices with its own value."""
 
 NO_NODES: Mapping[str, Node] = FrozenMap()
@@ -49,7 +59,7 @@ LostSlices = frozenset[tuple[str, str]] | None
 """The controller's memory: pairs of a Service's key and the UID of a slice that it has lost."""
 
 
-def selected(service: Service, pod: Pod) -> bool:
+def service_selects_pod(service: Service, pod: Pod) -> bool:
     """Return whether the Service selects the pod. A Service without a selector selects none."""
     wanted = service.spec.selector
     return (
@@ -59,7 +69,7 @@ def selected(service: Service, pod: Pod) -> bool:
     )
 
 
-def endpoint_of(service: Service, pod: Pod) -> Endpoint | None:
+def pod_to_endpoint(service: Service, pod: Pod) -> Endpoint | None:
     """Return the pod's endpoint, or None if the pod has no IP or is terminal."""
     if not pod.status.pod_ip or is_terminal(pod):
         return None
@@ -70,19 +80,19 @@ def endpoint_of(service: Service, pod: Pod) -> Endpoint | None:
         EndpointConditions(ready, serving, terminating),
         ObjectReference(pod.kind, pod.metadata.namespace, pod.metadata.name, pod.metadata.uid),
         pod.spec.node_name,
-        rest=_called(service, pod),
+        rest=_hostname_field(service, pod),
     )
 
 
-def _called(service: Service, pod: Pod) -> Rest:
+def _hostname_field(service: Service, pod: Pod) -> UntypedFields:
     """Return the endpoint's hostname field, if the pod has one in this Service (StatefulSets)."""
     fields = pod.spec.rest
     if fields.get("hostname") and fields.get("subdomain") == service.metadata.name:
-        return NOTHING.set("hostname", fields["hostname"])
-    return NOTHING
+        return NO_UNTYPED_FIELDS.set("hostname", fields["hostname"])
+    return NO_UNTYPED_FIELDS
 
 
-def port_of(port: ServicePort, pod: Pod) -> int | None:
+def resolve_target_port(port: ServicePort, pod: Pod) -> int | None:
     """Resolve a Service port's targetPort on the pod; None if it has no port of that name.
 
     A named port can resolve to different numbers on different pods.
@@ -98,34 +108,34 @@ def port_of(port: ServicePort, pod: Pod) -> int | None:
     return None
 
 
-def ports_of(service: Service, pod: Pod) -> Ports:
+def resolve_endpoint_ports(service: Service, pod: Pod) -> EndpointPorts:
     """Return the Service's ports as resolved on the pod."""
-    resolved = ((port, port_of(port, pod)) for port in service.spec.ports)
+    resolved = ((port, resolve_target_port(port, pod)) for port in service.spec.ports)
     return tuple(
-        EndpointPort(port.name, number, port.protocol, _spoken(port))
+        EndpointPort(port.name, number, port.protocol, _app_protocol_field(port))
         for port, number in resolved
         if number is not None
     )
 
 
-def _spoken(port: ServicePort) -> Rest:
+def _app_protocol_field(port: ServicePort) -> UntypedFields:
     protocol = port.rest.get("appProtocol")
-    return NOTHING.set("appProtocol", protocol) if protocol else NOTHING
+    return NO_UNTYPED_FIELDS.set("appProtocol", protocol) if protocol else NO_UNTYPED_FIELDS
 
 
-def endpoints_of(
+def endpoints_by_ports(
     service: Service, pods: Iterable[Pod], nodes: Mapping[str, Node] = NO_NODES
-) -> Mapping[Ports, tuple[Endpoint, ...]]:
+) -> Mapping[EndpointPorts, tuple[Endpoint, ...]]:
     """Return the Service's endpoints among the pods, grouped by their resolved ports.
 
     ``nodes`` maps names to nodes, and supplies the endpoints' zones.
     """
-    by_ports: dict[Ports, tuple[Endpoint, ...]] = {}
+    by_ports: dict[EndpointPorts, tuple[Endpoint, ...]] = {}
     for pod in pods:
-        endpoint = endpoint_of(service, pod) if selected(service, pod) else None
+        endpoint = pod_to_endpoint(service, pod) if service_selects_pod(service, pod) else None
         if endpoint is not None:
-            ports = ports_of(service, pod)
-            endpoint = with_hints(endpoint, service, nodes)
+            ports = resolve_endpoint_ports(service, pod)
+            endpoint = with_topology_hints(endpoint, service, nodes)
             by_ports[ports] = (*by_ports.get(ports, ()), endpoint)
     return by_ports
 
@@ -139,15 +149,19 @@ def reconcile(view: View, key: str) -> Reconciling:
     if any(each == key for each, _ in (yield Recall()) or ()):
         return Reconciled(note="a tracked EndpointSlice is missing, so the cache counts as stale")
     namespace = service.metadata.namespace
-    existing = [each for each in view.list(EndpointSlice, namespace) if key_of_service(each) == key]
+    existing = [
+        each for each in view.list(EndpointSlice, namespace) if service_key_of_slice(each) == key
+    ]
     existing = [each for each in existing if not is_deleting(each)]
-    owned = [each for each in existing if is_owned(each, service)]
+    owned = [each for each in existing if is_slice_owned_by(each, service)]
     nodes = view.list(Node) if Node.kind in view.kinds else ()
     by_name = {each.metadata.name: each for each in nodes}
-    wanted = endpoints_of(service, view.list(Pod, namespace), by_name)
-    if not wanted and is_placeholder(existing, empty_slice(service)):
+    wanted = endpoints_by_ports(service, view.list(Pod, namespace), by_name)
+    if not wanted and is_placeholder_slice(existing, empty_slice(service)):
         owned = existing
-    plan = sliced(owned, wanted, empty_slice(service), view.flag("max-endpoints-per-slice"))
+    plan = plan_slice_writes(
+        owned, wanted, empty_slice(service), view.flag("max-endpoints-per-slice")
+    )
     creates = () if is_deleting(service) else plan.creates
     foreign = [each for each in existing if each not in owned]
     writes: list[Request] = [Create(each) for each in creates]
@@ -155,25 +169,29 @@ def reconcile(view: View, key: str) -> Reconciling:
     writes.extend(view.delete(each) for each in (*plan.deletes, *foreign))
     for write in writes:
         response: Response = yield write
-        if has_failed(response):
-            return again_after(response)
+        if is_error_except_not_found(response):
+            return requeue_after_error(response)
     return Reconciled()
 
 
-def is_owned(each: EndpointSlice, service: Service) -> bool:
+def is_slice_owned_by(each: EndpointSlice, service: Service) -> bool:
     """Return whether this Service owns the slice, rather than a deleted one of the same name."""
     owner = controller_of(each)
     return owner is not None and owner.uid == service.metadata.uid
 
 
-def key_of_service(each: EndpointSlice) -> str:
+def service_key_of_slice(each: EndpointSlice) -> str:
     """Return the key of the slice's Service, or "" if another controller manages the slice."""
     labels = each.metadata.labels
-    name = labels.get(SERVICE_NAME_LABEL, "") if labels.get(MANAGED_BY_LABEL) == MANAGER else ""
+    name = (
+        labels.get(SERVICE_NAME_LABEL, "")
+        if labels.get(MANAGED_BY_LABEL) == MANAGED_BY_VALUE
+        else ""
+    )
     return f"{each.metadata.namespace}/{name}" if name else ""
 
 
-def labels_of(service: Service) -> FrozenMap[str, str]:
+def endpoint_slice_labels(service: Service) -> FrozenMap[str, str]:
     """Return the labels inherited from the Service, with the headless label if it applies."""
     labels = service.metadata.labels.discard(HEADLESS_LABEL)
     return labels.set(HEADLESS_LABEL, "") if service.spec.cluster_ip == "None" else labels
@@ -182,7 +200,11 @@ def labels_of(service: Service) -> FrozenMap[str, str]:
 def empty_slice(service: Service) -> EndpointSlice:
     """Build an empty EndpointSlice for the Service; the API server generates its name."""
     meta = service.metadata
-    labels = labels_of(service).set(SERVICE_NAME_LABEL, meta.name).set(MANAGED_BY_LABEL, MANAGER)
+    labels = (
+        endpoint_slice_labels(service)
+        .set(SERVICE_NAME_LABEL, meta.name)
+        .set(MANAGED_BY_LABEL, MANAGED_BY_VALUE)
+    )
     return EndpointSlice(
         ObjectMeta(
             namespace=meta.namespace,
@@ -193,7 +215,7 @@ def empty_slice(service: Service) -> EndpointSlice:
     )
 
 
-def _observe(lost: LostSlices, event: WatchEvent) -> LostSlices:
+def _track_lost_slices(lost: LostSlices, event: WatchEvent) -> LostSlices:
     """Remember each slice that its labels take from its Service, until they give it back.
 
     The tracker still expects that slice, so ``StaleSlices`` fails every sync (anomaly J20). It
@@ -204,14 +226,14 @@ def _observe(lost: LostSlices, event: WatchEvent) -> LostSlices:
         return frozenset(each for each in pairs if each[0] != event.key) or None
     if event.kind != EndpointSlice.kind or old is None or not old.metadata.generate_name:
         return lost
-    was, now = key_of_service(old), key_of_service(obj)
+    was, now = service_key_of_slice(old), service_key_of_slice(obj)
     if was == now:
         return lost
     pairs -= {(now, obj.metadata.uid)}
     return (pairs | {(was, old.metadata.uid)} if was else pairs) or None
 
 
-def _has_only_ended(old: Pod, pod: Pod) -> bool:
+def _has_only_become_terminal(old: Pod, pod: Pod) -> bool:
     """Return whether a pod became terminal, unnoticed by ``podEndpointsChanged`` (anomaly J23)."""
     if not is_terminal(pod) or is_terminal(old) or is_deleting(pod) or is_deleting(old):
         return False
@@ -219,30 +241,30 @@ def _has_only_ended(old: Pod, pod: Pod) -> bool:
     return was == now and bool(pod.status.pod_ip)
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Service.kind:
         return (event.key,)
     if event.kind == EndpointSlice.kind:
-        keys = (key_of_service(each) for each in (event.obj, event.old) if each is not None)
+        keys = (service_key_of_slice(each) for each in (event.obj, event.old) if each is not None)
         return tuple(dict.fromkeys(filter(None, keys)))  # a user may have changed its labels
     if event.kind == Node.kind:  # upstream retries a sync until its pods' nodes are cached
         return tuple(map(key_of, view.list(Service))) if event.type == "ADDED" else ()
     pod, old = event.obj, event.old or event.obj
-    if event.type == "MODIFIED" and _has_only_ended(old, pod):
+    if event.type == "MODIFIED" and _has_only_become_terminal(old, pod):
         return ()
     return tuple(
         key_of(service)
         for service in view.list(Service, pod.metadata.namespace)
-        if selected(service, pod) or selected(service, old)
+        if service_selects_pod(service, pod) or service_selects_pod(service, old)
     )
 
 
-ENDPOINTS = Controller(
+ENDPOINT_SLICE_CONTROLLER = Controller(
     name=ProcessName("endpointslice-controller"),
     watches=("Service", "EndpointSlice", "Pod"),
     reconcile=reconcile,
-    keys=_keys,
-    observe=_observe,
+    keys=_keys_for_event,
+    observe=_track_lost_slices,
     tracks_its_writes=True,
     may_watch=(Node.kind,),
 )

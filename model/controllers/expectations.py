@@ -22,12 +22,12 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Response
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.effects import Ask, Recall, Reconciled, Remember
+from wavetank.model.client.effects import Effect, Recall, Reconciled, Remember
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 from wavetank.model.semantic_types import Moment, Uid, Unread
-from wavetank.model.type_structure import SORT
+from wavetank.model.type_structure import TYPE_METADATA_KEY
 from wavetank.model.values import frozen
 
 EXPECTATIONS_TTL = 300
@@ -46,7 +46,7 @@ class Expectations:
     creations: int = 0
     deletions: tuple[str, ...] = ()
     since: Moment = field(
-        default=0, metadata={SORT: lambda each: Unread if each.fulfilled else Moment}
+        default=0, metadata={TYPE_METADATA_KEY: lambda each: Unread if each.fulfilled else Moment}
     )
 
     @property
@@ -75,16 +75,16 @@ class CountedExpectations(Expectations):
         return evolve(self, deletions=self.deletions[1:], forgotten=self.deletions[0])
 
 
-Memory = FrozenMap[str, Expectations]
+ExpectationsByOwner = FrozenMap[str, Expectations]
 """Expectations by owner UID."""
 
 
-def may_sync_pods(expected: Expectations | None, now: int) -> bool:
+def satisfied_expectations(expected: Expectations | None, now: int) -> bool:
     """Return whether pods may be created or deleted: expectations are absent, met or expired."""
     return expected is None or expected.fulfilled or now - expected.since > EXPECTATIONS_TTL
 
 
-def with_expiry(result: Reconciled, seconds: int | None) -> Reconciled:
+def with_expectations_expiry(result: Reconciled, seconds: int | None) -> Reconciled:
     """Unless the result requeues its key, mark when unmet expectations will have expired.
 
     The timer is muted, as upstream has none. It lets a run advance to that instant.
@@ -94,34 +94,34 @@ def with_expiry(result: Reconciled, seconds: int | None) -> Reconciled:
     return evolve(result, requeue_after=seconds, is_muted=True)
 
 
-def expiry_in(memory: Memory, uid: str) -> int | None:
+def seconds_until_expiry(memory: ExpectationsByOwner, uid: str) -> int | None:
     """Return the most seconds until the owner's expectations expire, or None if they are met."""
     return None if uid not in memory or memory[uid].fulfilled else EXPECTATIONS_TTL + 1
 
 
 def create_pods(
     uid: Uid, pods: Sequence[Pod], now: int, *, gone: Sequence[Pod] = ()
-) -> Program[Ask, Any, Response | None]:
+) -> Program[Effect, Any, Response | None]:
     """Create pods in slow-start batches of 1, 2, 4, ..., stopping after a batch with a failure.
 
     This keeps an owner whose pods are all rejected from flooding the API server. Return the failed
     response, if any. ``gone`` lists pods that will be deleted next; their deletions are recorded as
     expected now.
     """
-    yield from _expect(uid, len(pods), gone, now)
+    yield from _set_expectations(uid, len(pods), gone, now)
     failed = None
     for sent, pod in enumerate(pods, 1):
         made: Response = yield Create(pod)
         if not made.ok:
             failed = made
-            yield Remember(_lowered((yield Recall()), uid, 1))
-        if failed and ends_a_batch(sent):
-            yield Remember(_lowered((yield Recall()), uid, len(pods) - sent))
+            yield Remember(_lower_expectations((yield Recall()), uid, 1))
+        if failed and ends_slow_start_batch(sent):
+            yield Remember(_lower_expectations((yield Recall()), uid, len(pods) - sent))
             break
     return failed
 
 
-def ends_a_batch(asked: int) -> bool:
+def ends_slow_start_batch(asked: int) -> bool:
     """Return whether request number ``asked`` ends a slow-start batch (1, 3, 7, ...)."""
     return (asked + 1).bit_count() == 1
 
@@ -132,34 +132,38 @@ def delete_pods(
     now: int,
     *,
     are_expected: bool = False,
-    first: Callable[[Pod], Program[Ask, Any, Response]] | None = None,
-) -> Program[Ask, Any, Response | None]:
+    first: Callable[[Pod], Program[Effect, Any, Response]] | None = None,
+) -> Program[Effect, Any, Response | None]:
     """Delete the pods, continuing after failures. Return the last failed response, if any.
 
     With ``are_expected``, the deletions are already recorded as expectations, or need not be.
     ``first`` is a step that must succeed for each pod before it is deleted.
     """
     if not are_expected:
-        yield from _expect(uid, 0, pods, now)
+        yield from _set_expectations(uid, 0, pods, now)
     failed = None
     for pod in pods:
         response = (yield from first(pod)) if first else Response()
         if response.ok:
             response = yield Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid)
         if not response.ok:
-            yield Remember(_lowered((yield Recall()), uid, deleted=pod))
+            yield Remember(_lower_expectations((yield Recall()), uid, deleted=pod))
             failed = failed if response.code == 404 else response
     return failed
 
 
-def _expect(uid: str, creations: int, gone: Sequence[Pod], now: int) -> Program[Ask, Any, None]:
+def _set_expectations(
+    uid: str, creations: int, gone: Sequence[Pod], now: int
+) -> Program[Effect, Any, None]:
     """Set the owner's expectations to ``creations`` new pods and the deletion of ``gone``."""
-    memory: Memory = yield Recall()
+    memory: ExpectationsByOwner = yield Recall()
     before, uids = memory.get(uid, Expectations()), tuple(pod.metadata.uid for pod in gone)
     yield Remember(memory.set(uid, evolve(before, creations=creations, deletions=uids, since=now)))
 
 
-def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None = None) -> Memory:
+def _lower_expectations(
+    memory: ExpectationsByOwner, uid: str, creations: int = 0, deleted: Pod | None = None
+) -> ExpectationsByOwner:
     """Lower the expectations for requests that were observed, rejected or never sent."""
     if uid not in memory:
         return memory
@@ -167,30 +171,34 @@ def _lowered(memory: Memory, uid: str, creations: int = 0, deleted: Pod | None =
     return memory.set(uid, evolve(expected, creations=expected.creations - creations))
 
 
-def observe(memory: Memory, event: WatchEvent) -> Memory:
+def update_expectations(memory: ExpectationsByOwner, event: WatchEvent) -> ExpectationsByOwner:
     """Lower expectations when a pod is added or starts terminating; drop those of a deleted
     owner. A pod that is already terminating when it is added counts only as deleted (``addPod``).
     """
-    obj, gone = event.obj, gone_by(event)
+    obj, gone = event.obj, object_removed_by(event)
     if event.kind != Pod.kind:
         return memory.discard(gone.metadata.uid) if gone else memory
     if event.type == "ADDED" and not is_deleting(obj):
-        memory = _lowered(memory, owner_uid(obj), 1)
+        memory = _lower_expectations(memory, controller_uid_of(obj), 1)
     if gone:
-        memory = _lowered(memory, owner_uid(gone), deleted=gone)
+        memory = _lower_expectations(memory, controller_uid_of(gone), deleted=gone)
     if gone is obj:
         return memory
-    return _lowered(memory, owner_uid(obj), deleted=obj) if is_deleting(obj) else memory
+    return (
+        _lower_expectations(memory, controller_uid_of(obj), deleted=obj)
+        if is_deleting(obj)
+        else memory
+    )
 
 
-def gone_by(event: WatchEvent) -> Any:
+def object_removed_by(event: WatchEvent) -> Any:
     """Return the object that the event deletes or replaces with one of the same name, or None."""
     if event.type == "DELETED":
         return event.obj
     return event.old if event.old and event.old.metadata.uid != event.obj.metadata.uid else None
 
 
-def owner_uid(pod: Pod) -> str:
+def controller_uid_of(pod: Pod) -> str:
     """Return the UID of the pod's controller, or ""."""
     owner = controller_of(pod)
     return owner.uid if owner else ""

@@ -9,7 +9,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Noticed:
+class FirstObserved:
     """The time of an observation: ``at``, in seconds on the controller's own clock."""
 
     at: Moment

@@ -16,27 +16,33 @@ from typing import Any
 
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.devices import CLAIM_KINDS
-from wavetank.model.api.kind_table import ROWS
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kind_table import KIND_TABLE
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import Condition, is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stored_kinds import NAMESPACED_STORED_KINDS
 from wavetank.model.apiserver.requests import Delete, Finalize, Get, List, Response, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
+from wavetank.model.client.effects import (
+    Effect,
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
 
-FINALIZER = "kubernetes"
+KUBERNETES_FINALIZER = "kubernetes"
 """This controller's entry in a namespace's ``spec.finalizers``."""
 
-FINALIZER_SECONDS = 15
+FINALIZER_ESTIMATE_SECONDS = 15
 """Estimated seconds until an object that waits for a finalizer is gone."""
 
-ALL_IS_WELL = {
+OK_CONDITION_REASONS = {
     "NamespaceDeletionDiscoveryFailure": "ResourcesDiscovered",
     "NamespaceDeletionGroupVersionParsingFailure": "ParsedGroupVersions",
     "NamespaceDeletionContentFailure": "ContentDeleted",
@@ -45,19 +51,21 @@ ALL_IS_WELL = {
 }
 """Condition types of a terminating namespace, each with its reason when False."""
 
-RARE_KINDS = (*CLAIM_KINDS, *NAMESPACED_STORED_KINDS)
+OPTIONAL_NAMESPACED_KINDS = (*CLAIM_KINDS, *NAMESPACED_STORED_KINDS)
 """Namespaced kinds that are listed only in clusters that can have such objects."""
 
 
-def kinds_in_namespaces(view: View) -> Iterator[str]:
+def namespaced_kinds(view: View) -> Iterator[str]:
     """Yield all namespaced kinds, including custom ones. Rare kinds count only if watched."""
-    absent = set(RARE_KINDS).difference(view.kinds)
-    yield from (row.name for row in ROWS if row.namespaced and row.name not in absent)
+    absent = set(OPTIONAL_NAMESPACED_KINDS).difference(view.kinds)
+    yield from (row.name for row in KIND_TABLE if row.namespaced and row.name not in absent)
     for definition in view.list(CustomResourceDefinition):
-        yield from (row.name for _, row in defined_kinds(definition) if row.namespaced)
+        yield from (row.name for _, row in kinds_from_crd(definition) if row.namespaced)
 
 
-def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Response]:
+def delete_all_of_kind(
+    kind: str, namespace: str
+) -> Program[Effect, Any, tuple[Any, ...] | Response]:
     """Delete all objects of a kind in the namespace. Return those left, or a failed response."""
     listed: Response = yield List(kind, f"{namespace}/")
     if not listed.ok:
@@ -67,7 +75,7 @@ def empty(kind: str, namespace: str) -> Program[Ask, Any, tuple[Any, ...] | Resp
     for obj in (item.value for item in listed.obj):
         if not is_deleting(obj):
             deleted: Response = yield Delete(kind, key_of(obj), uid=obj.metadata.uid)
-            if has_failed(deleted):
+            if is_error_except_not_found(deleted):
                 return deleted
     remaining: Response = yield List(kind, f"{namespace}/")
     return tuple(item.value for item in remaining.obj) if remaining.ok else remaining
@@ -82,25 +90,25 @@ def reconcile(view: View, key: str) -> Reconciling:
     live: Response = yield Get(Namespace.kind, key)  # it may have been recreated
     if not live.ok:
         return (
-            again_after(live)
-            if has_failed(live)
+            requeue_after_error(live)
+            if is_error_except_not_found(live)
             else Reconciled(note="the Namespace no longer exists")
         )
     namespace: Namespace = live.obj
     if not is_deleting(namespace) or not namespace.spec.finalizers:
         return None
     remaining: dict[str, tuple[Any, ...]] = {}
-    for kind in dict.fromkeys((Pod.kind, *kinds_in_namespaces(view))):
-        found = yield from empty(kind, key)
+    for kind in dict.fromkeys((Pod.kind, *namespaced_kinds(view))):
+        found = yield from delete_all_of_kind(kind, key)
         if isinstance(found, Response):
-            return again_after(found)
+            return requeue_after_error(found)
         if found:
             remaining[kind] = found
         if Pod.kind in remaining:
             break
     # While waiting for pods the controller has counted nothing, so the conditions report no
     # remaining content.
-    conditions = conditions_of(
+    conditions = namespace_deletion_conditions(
         {} if Pod.kind in remaining else remaining, namespace.status.conditions, view.now
     )
     if conditions != namespace.status.conditions:
@@ -108,27 +116,27 @@ def reconcile(view: View, key: str) -> Reconciling:
         yield UpdateStatus(evolve(namespace, status=status), live.resource_version)
     if remaining:
         return Reconciled(
-            seconds_for(remaining) // 2 + 1, f"objects remain: {', '.join(remaining)}"
+            estimate_deletion_seconds(remaining) // 2 + 1, f"objects remain: {', '.join(remaining)}"
         )
-    finalizers = tuple(name for name in namespace.spec.finalizers if name != FINALIZER)
+    finalizers = tuple(name for name in namespace.spec.finalizers if name != KUBERNETES_FINALIZER)
     response: Response = yield Finalize(
         key, finalizers, namespace.metadata.uid, namespace.spec.finalizers
     )
-    if has_failed(response):
-        return again_after(response)
+    if is_error_except_not_found(response):
+        return requeue_after_error(response)
     return Reconciled(note="the Namespace is empty")
 
 
-def seconds_for(left: Mapping[str, tuple[Any, ...]]) -> int:
+def estimate_deletion_seconds(left: Mapping[str, tuple[Any, ...]]) -> int:
     """Estimate the seconds until the remaining objects are gone."""
     return max(
-        obj.metadata.deletion_grace_period_seconds or FINALIZER_SECONDS
+        obj.metadata.deletion_grace_period_seconds or FINALIZER_ESTIMATE_SECONDS
         for objects in left.values()
         for obj in objects
     )
 
 
-def conditions_of(
+def namespace_deletion_conditions(
     left: Mapping[str, tuple[Any, ...]], had: tuple[Condition, ...], now: int
 ) -> tuple[Condition, ...]:
     """Return the namespace's conditions for the objects ``left``; ``had`` are the previous ones."""
@@ -137,7 +145,9 @@ def conditions_of(
         name for each in left.values() for obj in each for name in obj.metadata.finalizers
     )
     names = ", ".join(f"{name} in {count}" for name, count in finalizers.items())
-    by_type = {type: Condition(type, "False", now, reason) for type, reason in ALL_IS_WELL.items()}
+    by_type = {
+        type: Condition(type, "False", now, reason) for type, reason in OK_CONDITION_REASONS.items()
+    }
     for type, reason, details in (
         ("NamespaceContentRemaining", "SomeResourcesRemain", counts),
         ("NamespaceFinalizersRemaining", "SomeFinalizersRemain", names),
@@ -152,15 +162,15 @@ def conditions_of(
     )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (event.key,) if event.kind == Namespace.kind and is_deleting(event.obj) else ()
 
 
-NAMESPACES = Controller(
+NAMESPACE_CONTROLLER = Controller(
     name=ProcessName("namespace-controller"),
     watches=(Namespace.kind, CustomResourceDefinition.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     for_kinds=(Namespace.kind,),
-    may_watch=RARE_KINDS,
+    may_watch=OPTIONAL_NAMESPACED_KINDS,
 )

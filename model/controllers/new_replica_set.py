@@ -2,8 +2,8 @@
 
 Models ``getNewReplicaSet`` (pkg/controller/deployment/sync.go) and ``deployment_util.go``. A
 ReplicaSet is the new one if its template equals the Deployment's, ignoring the hash label. Its name
-contains the template hash, which has only :data:`HASHES` values here so that collisions are
-frequent enough to matter (kubernetes/kubernetes#29735).
+contains the template hash, which has only :data:`TEMPLATE_HASH_BUCKETS` values here so that
+collisions are frequent enough to matter (kubernetes/kubernetes#29735).
 """
 
 from __future__ import annotations
@@ -17,34 +17,40 @@ from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.effects import Ask, Reconciled, again_after, try_again
+from wavetank.model.client.effects import Effect, Reconciled, requeue_after_error, try_again
 from wavetank.model.client.view import View
-from wavetank.model.controllers.deployment_conditions import with_creation
-from wavetank.model.controllers.deployment_scaling import Strategy, new_replica_set_replicas
+from wavetank.model.controllers.deployment_conditions import with_rs_creation_condition
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy, new_replica_set_replicas
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.program import Program
 
-HASHES = 2
+TEMPLATE_HASH_BUCKETS = 2
 """Number of template hash values. The real hash has 27^10, so it collides too, but rarely."""
 
-HASH_LABEL = "pod-template-hash"
-DESIRED = "deployment.kubernetes.io/desired-replicas"
-MOST = "deployment.kubernetes.io/max-replicas"
-REVISION = "deployment.kubernetes.io/revision"
+POD_TEMPLATE_HASH_LABEL = "pod-template-hash"
+DESIRED_REPLICAS_ANNOTATION = "deployment.kubernetes.io/desired-replicas"
+MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
+REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
 """Annotation with the revision number, used for rollbacks. The current one is the highest."""
 
-HISTORY = "deployment.kubernetes.io/revision-history"
+REVISION_HISTORY_ANNOTATION = "deployment.kubernetes.io/revision-history"
 """Annotation with a ReplicaSet's previous revision numbers, separated by commas."""
 
-ROLLBACK = "deprecated.deployment.rollback.to"
+ROLLBACK_TO_ANNOTATION = "deprecated.deployment.rollback.to"
 """Annotation by which old API clients request a rollback; ``kubectl`` writes the template."""
 
-_ITS_OWN = {
+_ANNOTATIONS_TO_SKIP = {
     "kubectl.kubernetes.io/last-applied-configuration",
-    *(REVISION, HISTORY, DESIRED, MOST, ROLLBACK),
+    *(
+        REVISION_ANNOTATION,
+        REVISION_HISTORY_ANNOTATION,
+        DESIRED_REPLICAS_ANNOTATION,
+        MAX_REPLICAS_ANNOTATION,
+        ROLLBACK_TO_ANNOTATION,
+    ),
 }
 """Annotations that are not copied between a Deployment and its ReplicaSets."""
 
@@ -54,16 +60,16 @@ def template_hash(template: PodTemplate, collision_count: int) -> str:
 
     The hash covers the template's JSON, so it does not depend on which fields the model reads.
     """
-    hashed = _hash_of(template)
+    hashed = _base_template_hash(template)
     return f"{hashed}c{collision_count}" if collision_count else hashed
 
 
-@recent(256)
-def _hash_of(template: PodTemplate) -> str:
-    return str(int(digest(freeze(encode(template, terse=True))), 16) % HASHES)
+@memoize_recent_calls(256)
+def _base_template_hash(template: PodTemplate) -> str:
+    return str(int(digest(freeze(encode(template, terse=True))), 16) % TEMPLATE_HASH_BUCKETS)
 
 
-def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
+def is_hash_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether a ReplicaSet with the desired name has another owner or another template.
 
     If so, ``status.collisionCount`` must be incremented to change the hash
@@ -71,29 +77,31 @@ def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
     """
     owner = controller_of(existing)
     is_owned = owner is not None and owner.uid == deployment.metadata.uid
-    return not is_owned or not same_template(existing, deployment)
+    return not is_owned or not has_same_template(existing, deployment)
 
 
-def same_template(rs: ReplicaSet, deployment: Deployment) -> bool:
+def has_same_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has the Deployment's template, ignoring the hash label."""
     template, wanted = rs.spec.template, deployment.spec.template
-    has_labels = template.labels.discard(HASH_LABEL) == wanted.labels.discard(HASH_LABEL)
-    return has_labels and labelled(template, wanted.labels) == wanted
+    has_labels = template.labels.discard(POD_TEMPLATE_HASH_LABEL) == wanted.labels.discard(
+        POD_TEMPLATE_HASH_LABEL
+    )
+    return has_labels and with_template_labels(template, wanted.labels) == wanted
 
 
-def labelled(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
+def with_template_labels(template: PodTemplate, labels: FrozenMap[str, str]) -> PodTemplate:
     """Return the template with its labels replaced."""
     return evolve(template, metadata=evolve(template.metadata, labels=labels))
 
 
-def create_new(
+def create_new_replica_set(
     view: View,
     deployment: Deployment,
     owned: list[ReplicaSet],
-    strategy: Strategy,
+    strategy: ResolvedStrategy,
     *,
     in_full: bool,
-) -> Program[Ask, Any, Reconciled]:
+) -> Program[Effect, Any, Reconciled]:
     """Create the ReplicaSet for the current template, or count a collision if the name is taken.
 
     Models ``getNewReplicaSet``: a collision is detected from the API server's response.
@@ -102,18 +110,22 @@ def create_new(
     name = wanted.metadata.name
     created: Response = yield Create(wanted)
     if created.reason != "AlreadyExists":
-        updated = with_creation(deployment, name, created, view.now) if in_full else deployment
+        updated = (
+            with_rs_creation_condition(deployment, name, created, view.now)
+            if in_full
+            else deployment
+        )
         response: Response = (
             created if updated == deployment else (yield view.update_status(updated))
         )
         for each in (created, response):
             if not each.ok:
-                return again_after(each)
+                return requeue_after_error(each)
         return Reconciled(note=f"created ReplicaSet {name} with replicas={wanted.spec.replicas}")
     existing: Response = yield Get(ReplicaSet.kind, key_of(wanted))
     if not existing.ok:
-        return again_after(existing)
-    if not is_collision(existing.obj, deployment):
+        return requeue_after_error(existing)
+    if not is_hash_collision(existing.obj, deployment):
         return Reconciled(note=f"ReplicaSet {name} already exists")
     count = deployment.status.collision_count + 1
     status = evolve(deployment.status, collision_count=count)
@@ -122,65 +134,79 @@ def create_new(
 
 
 def new_replica_set(
-    deployment: Deployment, owned: list[ReplicaSet], strategy: Strategy
+    deployment: Deployment, owned: list[ReplicaSet], strategy: ResolvedStrategy
 ) -> ReplicaSet:
     """Build the ReplicaSet for the Deployment's template, with its initial replica count."""
     meta, spec = deployment.metadata, deployment.spec
     hashed = template_hash(spec.template, deployment.status.collision_count)
     total = sum(rs.spec.replicas for rs in owned)
     replicas = new_replica_set_replicas(strategy, total, 0)
-    labels = spec.template.labels.set(HASH_LABEL, hashed)
+    labels = spec.template.labels.set(POD_TEMPLATE_HASH_LABEL, hashed)
     selector = evolve(
-        spec.selector, match_labels=spec.selector.match_labels.set(HASH_LABEL, hashed)
+        spec.selector, match_labels=spec.selector.match_labels.set(POD_TEMPLATE_HASH_LABEL, hashed)
     )
     return ReplicaSet(
         ObjectMeta(
             name=f"{meta.name[: 252 - len(hashed)]}-{hashed}",  # generateReplicaSetName
             namespace=meta.namespace,
             labels=labels,
-            annotations=inherited(sized(FrozenMap(), strategy), deployment).set(
-                REVISION, str(next_revision(owned, None))
-            ),
+            annotations=copy_annotations(
+                with_replicas_annotations(FrozenMap(), strategy), deployment
+            ).set(REVISION_ANNOTATION, str(next_revision(owned, None))),
             owner_references=(owner_of(deployment),),
         ),
-        ReplicaSetSpec(replicas, selector, labelled(spec.template, labels), spec.min_ready_seconds),
+        ReplicaSetSpec(
+            replicas, selector, with_template_labels(spec.template, labels), spec.min_ready_seconds
+        ),
     )
 
 
-def sized(notes: FrozenMap[str, str], strategy: Strategy) -> FrozenMap[str, str]:
+def with_replicas_annotations(
+    notes: FrozenMap[str, str], strategy: ResolvedStrategy
+) -> FrozenMap[str, str]:
     """Return the annotations with desired-replicas and max-replicas set from the strategy."""
-    return notes.set(DESIRED, str(strategy.replicas)).set(MOST, str(strategy.most))
+    return notes.set(DESIRED_REPLICAS_ANNOTATION, str(strategy.replicas)).set(
+        MAX_REPLICAS_ANNOTATION, str(strategy.most)
+    )
 
 
-def inherited(notes: FrozenMap[str, str], of: Deployment | ReplicaSet) -> FrozenMap[str, str]:
-    """Return the annotations updated with those of ``of``, except the ones in ``_ITS_OWN``."""
+def copy_annotations(
+    notes: FrozenMap[str, str], of: Deployment | ReplicaSet
+) -> FrozenMap[str, str]:
+    """Return the annotations updated with those of ``of``, except the ones in
+    ``_ANNOTATIONS_TO_SKIP``.
+    """
     source = of.metadata.annotations
-    return notes.update({key: value for key, value in source.items() if key not in _ITS_OWN})
+    return notes.update(
+        {key: value for key, value in source.items() if key not in _ANNOTATIONS_TO_SKIP}
+    )
 
 
 def with_revision(deployment: Deployment, revision: int) -> Deployment:
     """Return the Deployment with its revision annotation set."""
-    annotations = deployment.metadata.annotations.set(REVISION, str(revision))
+    annotations = deployment.metadata.annotations.set(REVISION_ANNOTATION, str(revision))
     return evolve(deployment, metadata=evolve(deployment.metadata, annotations=annotations))
 
 
-def rolled_back(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
+def apply_rollback_annotation(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
     """Return the Deployment rolled back as its rollback annotation requests, with that removed.
 
     Revision 0 means the previous revision. An unknown revision leaves the template unchanged.
     """
     by_revision = {revision_of(rs): rs for rs in owned if revision_of(rs)}
-    requested = number_in(deployment, ROLLBACK)
+    requested = int_annotation(deployment, ROLLBACK_TO_ANNOTATION)
     wanted = {requested} & by_revision.keys() if requested else sorted(by_revision)[-2:-1]
     annotations, template = (
-        deployment.metadata.annotations.discard(ROLLBACK),
+        deployment.metadata.annotations.discard(ROLLBACK_TO_ANNOTATION),
         deployment.spec.template,
     )
     for rs in map(by_revision.__getitem__, wanted):
-        if not same_template(rs, deployment):
-            template = labelled(rs.spec.template, rs.spec.template.labels.discard(HASH_LABEL))
-            annotations = inherited(
-                FrozenMap({k: v for k, v in annotations.items() if k in _ITS_OWN}), rs
+        if not has_same_template(rs, deployment):
+            template = with_template_labels(
+                rs.spec.template, rs.spec.template.labels.discard(POD_TEMPLATE_HASH_LABEL)
+            )
+            annotations = copy_annotations(
+                FrozenMap({k: v for k, v in annotations.items() if k in _ANNOTATIONS_TO_SKIP}), rs
             )
     return evolve(
         deployment,
@@ -189,7 +215,7 @@ def rolled_back(deployment: Deployment, owned: list[ReplicaSet]) -> Deployment:
     )
 
 
-def number_in(obj: Deployment | ReplicaSet, annotation: str) -> int | None:
+def int_annotation(obj: Deployment | ReplicaSet, annotation: str) -> int | None:
     """Return the annotation as an integer, or None if it is missing or not a number."""
     value = obj.metadata.annotations.get(annotation, "")
     return int(value) if value.isdecimal() else None
@@ -197,7 +223,7 @@ def number_in(obj: Deployment | ReplicaSet, annotation: str) -> int | None:
 
 def revision_of(rs: ReplicaSet) -> int:
     """Return the ReplicaSet's revision number, or 0 if it has none."""
-    return number_in(rs, REVISION) or 0
+    return int_annotation(rs, REVISION_ANNOTATION) or 0
 
 
 def next_revision(owned: list[ReplicaSet], new: ReplicaSet | None) -> int:

@@ -15,27 +15,27 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import READY, Node
-from wavetank.model.api.pod import Pod, with_ready
+from wavetank.model.api.pod import Pod, with_ready_condition
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Delete, Request
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
 from wavetank.model.controllers.taint_eviction import (
-    NOT_READY,
-    UNREACHABLE,
-    Evictions,
-    as_target,
-    evictions_of,
-    overdue,
+    NOT_READY_TAINT_KEY,
+    UNREACHABLE_TAINT_KEY,
+    ScheduledEvictions,
+    due_eviction_keys,
+    schedule_evictions,
+    with_disruption_target,
 )
 from wavetank.model.controllers.zones import (
     ZoneState,
     is_full_disruption,
-    seconds_between,
+    node_eviction_interval,
     zone_of,
     zone_state,
 )
@@ -45,10 +45,10 @@ from wavetank.model.program import program
 from wavetank.model.semantic_types import Moment, NodeName, ObjectKey, ProcessName
 from wavetank.model.values import frozen
 
-MONITOR = "monitor"
-MONITOR_SECONDS = 5
+MONITOR_QUEUE_KEY = "monitor"
+NODE_MONITOR_PERIOD = 5
 
-TAINT_OF = {"Unknown": UNREACHABLE, "False": NOT_READY}
+TAINT_KEY_BY_READY_STATUS = {"Unknown": UNREACHABLE_TAINT_KEY, "False": NOT_READY_TAINT_KEY}
 """Taint key for each status of the Ready condition. A ready node has neither taint."""
 
 
@@ -60,11 +60,11 @@ PRESSURE_TAINTS = {
 }
 """NoSchedule taint key for each node pressure or network condition."""
 
-_OURS = frozenset({*TAINT_OF.values(), *PRESSURE_TAINTS.values()})
+_MANAGED_TAINT_KEYS = frozenset({*TAINT_KEY_BY_READY_STATUS.values(), *PRESSURE_TAINTS.values()})
 
 
 @frozen
-class Heard:
+class ObservedHeartbeat:
     """A node's last observed heartbeat.
 
     ``renew_time``: the Lease's renewTime, in seconds on the node's clock. ``at``: when it was
@@ -76,7 +76,7 @@ class Heard:
 
 
 @frozen
-class Memory:
+class NodeLifecycleMemory:
     """The controller's state between syncs. Times are on its own clock.
 
     - ``heard``: the last heartbeat of each node.
@@ -85,13 +85,13 @@ class Memory:
     - ``evictions``: the scheduled pod evictions, by pod key.
     """
 
-    heard: FrozenMap[NodeName, Heard] = FrozenMap()
+    heard: FrozenMap[NodeName, ObservedHeartbeat] = FrozenMap()
     cut_off: bool = False
     emptied: FrozenMap[str, Moment] = FrozenMap()
-    evictions: Evictions = FrozenMap()
+    evictions: ScheduledEvictions = FrozenMap()
 
 
-def delete_of(key: ObjectKey) -> Delete:
+def pod_delete_request(key: ObjectKey) -> Delete:
     """Return the request that evicts a pod from a lost node. As upstream, it deletes by name
     only.
     """
@@ -102,58 +102,64 @@ def delete_of(key: ObjectKey) -> Delete:
 def reconcile(view: View, key: str) -> Reconciling:
     """Check all nodes' heartbeats, update their conditions and taints, and evict pods."""
     now, nodes = view.now, view.list(Node)
-    memory: Memory = yield Recall()
-    heard = listen(view, memory, nodes)
+    memory: NodeLifecycleMemory = yield Recall()
+    heard = observe_heartbeats(view, memory, nodes)
     grace = view.flag("node-monitor-grace-period")
     silent = {name for name, each in heard.items() if now - each.at > grace}
-    zones = _zones(nodes)
-    cut_off = is_full_disruption(_state(each, silent) for each in zones.values())
+    zones = _group_nodes_by_zone(nodes)
+    cut_off = is_full_disruption(_compute_zone_state(each, silent) for each in zones.values())
     if memory.cut_off and not cut_off:  # restart the grace period of every node
         heard = FrozenMap({name: evolve(each, at=now) for name, each in heard.items()})
-    writes: list[Request] = list(_health(view, nodes, silent))
-    chosen, emptied = _next_to_empty(view, zones, silent, memory.emptied, cut_off)
+    writes: list[Request] = list(_mark_unresponsive_nodes(view, nodes, silent))
+    chosen, emptied = _pick_nodes_to_taint(view, zones, silent, memory.emptied, cut_off)
     for node in nodes:
-        taints = taints_of(node, now, is_emptied=node.metadata.name in chosen, cut_off=cut_off)
+        taints = desired_node_taints(
+            node, now, is_emptied=node.metadata.name in chosen, cut_off=cut_off
+        )
         if taints != node.spec.taints:
             writes.append(view.update(evolve(node, spec=evolve(node.spec, taints=taints))))
-    evictions = evictions_of(view, memory.evictions, nodes)
-    yield Remember(Memory(heard, cut_off, emptied, evictions))
-    for each in overdue(evictions, now):
+    evictions = schedule_evictions(view, memory.evictions, nodes)
+    yield Remember(NodeLifecycleMemory(heard, cut_off, emptied, evictions))
+    for each in due_eviction_keys(evictions, now):
         pod = view.get(Pod.kind, each)
-        status = as_target(pod.status, "DeletionByTaintManager", now)
+        status = with_disruption_target(pod.status, "DeletionByTaintManager", now)
         if status != pod.status:
             writes.append(view.update_status(evolve(pod, status=status)))
-        writes.append(delete_of(each))
+        writes.append(pod_delete_request(each))
     for write in writes:  # noqa: UP028, a list iterator has no send()
         yield write
-    return Reconciled(MONITOR_SECONDS)
+    return Reconciled(NODE_MONITOR_PERIOD)
 
 
-def listen(view: View, memory: Memory, nodes: Sequence[Node]) -> FrozenMap[NodeName, Heard]:
+def observe_heartbeats(
+    view: View, memory: NodeLifecycleMemory, nodes: Sequence[Node]
+) -> FrozenMap[NodeName, ObservedHeartbeat]:
     """Return each node's last heartbeat, which is now if its Lease was renewed since the last
     sync.
     """
     heard = {}
     for node in nodes:
         name = node.metadata.name
-        lease = view.get(Lease, f"{NODE_LEASES}/{name}")
+        lease = view.get(Lease, f"{NODE_LEASE_NAMESPACE}/{name}")
         renewed = -1 if lease is None else lease.spec.renew_time
-        heartbeat = Heard(renewed, view.now)
+        heartbeat = ObservedHeartbeat(renewed, view.now)
         before = memory.heard.get(name, heartbeat)
         heard[name] = heartbeat if renewed > before.renew_time else before
     return FrozenMap(heard)
 
 
-def ready_of(node: Node) -> str:
+def ready_condition_status(node: Node) -> str:
     """Return the status of the node's Ready condition, or "" if none has been reported."""
     found = condition(node.status.conditions, READY)
     return "" if found is None else found.status
 
 
-def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Request]:
+def _mark_unresponsive_nodes(
+    view: View, nodes: Sequence[Node], silent: set[str]
+) -> Iterator[Request]:
     """Yield writes that mark unresponsive nodes' conditions Unknown and their pods not ready."""
     for node in nodes:
-        name, status, said = node.metadata.name, node.status, ready_of(node)
+        name, status, said = node.metadata.name, node.status, ready_condition_status(node)
         if name in silent and said != "Unknown":
             conditions = with_condition(status.conditions, READY, "Unknown", view.now)
             for each in conditions:
@@ -167,23 +173,25 @@ def _health(view: View, nodes: Sequence[Node], silent: set[str]) -> Iterator[Req
         for pod in view.on_node(Pod, name):
             if pod.status.ready:
                 yield view.update_status(
-                    evolve(pod, status=with_ready(pod.status, False, view.now))
+                    evolve(pod, status=with_ready_condition(pod.status, False, view.now))
                 )
 
 
-def _zones(nodes: Sequence[Node]) -> dict[str, list[Node]]:
+def _group_nodes_by_zone(nodes: Sequence[Node]) -> dict[str, list[Node]]:
     zones: dict[str, list[Node]] = {}
     for node in nodes:
         zones.setdefault(zone_of(node), []).append(node)
     return zones
 
 
-def _state(nodes: Sequence[Node], silent: set[str]) -> ZoneState:
-    lost = sum(each.metadata.name in silent or ready_of(each) != "True" for each in nodes)
+def _compute_zone_state(nodes: Sequence[Node], silent: set[str]) -> ZoneState:
+    lost = sum(
+        each.metadata.name in silent or ready_condition_status(each) != "True" for each in nodes
+    )
     return zone_state(len(nodes) - lost, lost)
 
 
-def _next_to_empty(
+def _pick_nodes_to_taint(
     view: View,
     zones: dict[str, list[Node]],
     silent: set[str],
@@ -193,32 +201,40 @@ def _next_to_empty(
     """Choose at most one node per zone to taint NoExecute; return them and the updated times."""
     chosen = set()
     for zone, nodes in zones.items():
-        waiting = [node for node in nodes if ready_of(node) in TAINT_OF and not _is_emptied(node)]
+        waiting = [
+            node
+            for node in nodes
+            if ready_condition_status(node) in TAINT_KEY_BY_READY_STATUS
+            and not _has_no_execute_taint(node)
+        ]
         large = view.flag("large-cluster-size-threshold")
-        wait = seconds_between(_state(nodes, silent), len(nodes), large)
+        wait = node_eviction_interval(_compute_zone_state(nodes, silent), len(nodes), large)
         last = emptied.get(zone)
         if cut_off or wait is None:  # a replaced rate limiter starts without a token
             emptied = emptied.set(zone, view.now)
         elif waiting and (last is None or view.now - last >= wait):
-            chosen.add(min(waiting, key=_since).metadata.name)
+            chosen.add(min(waiting, key=_not_ready_sort_key).metadata.name)
             emptied = emptied.set(zone, view.now)
     return chosen, emptied
 
 
-def _since(node: Node) -> tuple[int, str]:
+def _not_ready_sort_key(node: Node) -> tuple[int, str]:
     """Return a sort key: the time the node became not ready, then its name."""
     found = condition(node.status.conditions, READY)
     since = None if found is None else found.last_transition_time
     return since or 0, node.metadata.name
 
 
-def _is_emptied(node: Node) -> bool:
+def _has_no_execute_taint(node: Node) -> bool:
     return any(
-        taint.effect == "NoExecute" and taint.key in TAINT_OF.values() for taint in node.spec.taints
+        taint.effect == "NoExecute" and taint.key in TAINT_KEY_BY_READY_STATUS.values()
+        for taint in node.spec.taints
     )
 
 
-def taints_of(node: Node, now: int, *, is_emptied: bool, cut_off: bool) -> tuple[Taint, ...]:
+def desired_node_taints(
+    node: Node, now: int, *, is_emptied: bool, cut_off: bool
+) -> tuple[Taint, ...]:
     """Return the node's desired taints: foreign taints, plus those that its conditions imply.
 
     With ``is_emptied``, the node gets the NoExecute taint now. A node that already has that taint
@@ -229,29 +245,29 @@ def taints_of(node: Node, now: int, *, is_emptied: bool, cut_off: bool) -> tuple
         for each in node.status.conditions
         if each.type in PRESSURE_TAINTS and each.status == "True"
     ]
-    if key := TAINT_OF.get(ready_of(node)):
+    if key := TAINT_KEY_BY_READY_STATUS.get(ready_condition_status(node)):
         wanted.append((key, "NoSchedule"))
-        if not cut_off and (is_emptied or _is_emptied(node)):
+        if not cut_off and (is_emptied or _has_no_execute_taint(node)):
             wanted.append((key, "NoExecute"))
     kept = {
         (taint.key, taint.effect): taint
         for taint in node.spec.taints
-        if taint.key not in _OURS or (taint.key, taint.effect) in wanted
+        if taint.key not in _MANAGED_TAINT_KEYS or (taint.key, taint.effect) in wanted
     }
     for key, effect in wanted:
         kept.setdefault((key, effect), Taint(key, "", effect, now))
     return tuple(kept.values())
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (MONITOR,) if event.kind == "Node" else ()
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
+    return (MONITOR_QUEUE_KEY,) if event.kind == "Node" else ()
 
 
-NODE_LIFECYCLE = Controller(
+NODE_LIFECYCLE_CONTROLLER = Controller(
     name=ProcessName("node-lifecycle-controller"),
     watches=("Node", "Lease", "Pod"),
     reconcile=reconcile,
-    keys=_keys,
-    start=Memory(),
-    first_keys=(MONITOR,),
+    keys=_keys_for_event,
+    start=NodeLifecycleMemory(),
+    first_keys=(MONITOR_QUEUE_KEY,),
 )

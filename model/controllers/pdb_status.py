@@ -18,7 +18,7 @@ DELETION_TIMEOUT = 120
 
 
 @frozen
-class Budget:
+class PdbSpec:
     """A PodDisruptionBudget's spec.
 
     ``min_available``, ``max_unavailable``: a pod count, or a percentage of the expected pods
@@ -30,7 +30,7 @@ class Budget:
 
 
 @frozen
-class Guarded:
+class SelectedPod:
     """A pod selected by a PodDisruptionBudget.
 
     - ``name``: the pod's name.
@@ -46,7 +46,7 @@ class Guarded:
 
 
 @frozen
-class BudgetStatus:
+class PdbStatus:
     """A PodDisruptionBudget's status.
 
     - ``expected_pods``: the number of pods that should exist.
@@ -63,26 +63,26 @@ class BudgetStatus:
     disrupted: tuple[str, ...] = ()
 
 
-def budget_status(
-    budget: Budget,
-    pods: Sequence[Guarded],
+def compute_pdb_status(
+    budget: PdbSpec,
+    pods: Sequence[SelectedPod],
     scales: Mapping[Uid, int],
     evicted_ago: Mapping[str, int],
-) -> BudgetStatus | None:
+) -> PdbStatus | None:
     """Compute the budget's status from the pods it selects.
 
     ``scales`` maps each controller's UID to its ``spec.replicas``. ``evicted_ago`` maps each pod in
     ``status.disruptedPods`` to the seconds since its eviction. Return None if the budget needs the
     scale of a controller that does not exist; the sync then fails and allows no disruption.
     """
-    counted = _expected(budget, pods, scales)
+    counted = _expected_pod_count(budget, pods, scales)
     if counted is None:
         return None
     expected, desired = counted
-    disrupted = disrupted_still_expected(pods, evicted_ago)
+    disrupted = pending_disrupted_pods(pods, evicted_ago)
     healthy = sum(pod.ready and not pod.terminating and pod.name not in disrupted for pod in pods)
     allowed = disruptions_allowed(expected, healthy, desired)
-    return BudgetStatus(expected, desired, healthy, allowed, disrupted)
+    return PdbStatus(expected, desired, healthy, allowed, disrupted)
 
 
 def disruptions_allowed(expected: int, healthy: int, desired: int) -> int:
@@ -90,17 +90,19 @@ def disruptions_allowed(expected: int, healthy: int, desired: int) -> int:
     return max(0, healthy - desired) if expected > 0 else 0
 
 
-def _expected(
-    budget: Budget, pods: Sequence[Guarded], scales: Mapping[Uid, int]
+def _expected_pod_count(
+    budget: PdbSpec, pods: Sequence[SelectedPod], scales: Mapping[Uid, int]
 ) -> tuple[int, int] | None:
     """Return (expected pods, desired healthy), or None if a required scale is missing."""
     controllers = {pod.controller for pod in pods}
     is_known = all(controller in scales for controller in controllers)
     scale = sum(scales[controller] for controller in controllers) if is_known else None
-    return expected_and_desired(budget, len(pods), scale)
+    return expected_and_desired_healthy(budget, len(pods), scale)
 
 
-def expected_and_desired(budget: Budget, pods: int, scale: int | None) -> tuple[int, int] | None:
+def expected_and_desired_healthy(
+    budget: PdbSpec, pods: int, scale: int | None
+) -> tuple[int, int] | None:
     """Return (expected pods, desired healthy) for a budget that selects this many ``pods``.
 
     ``scale`` is the sum of their controllers' replicas, or None if one is missing. Return None if
@@ -117,8 +119,8 @@ def expected_and_desired(budget: Budget, pods: int, scale: int | None) -> tuple[
     return scale, count if budget.max_unavailable is None else max(0, scale - count)
 
 
-def disrupted_still_expected(
-    pods: Sequence[Guarded], evicted_ago: Mapping[str, int]
+def pending_disrupted_pods(
+    pods: Sequence[SelectedPod], evicted_ago: Mapping[str, int]
 ) -> tuple[str, ...]:
     """Return the evicted pods that still exist, are not terminating and have not timed out."""
     return tuple(

@@ -14,25 +14,25 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodStatus, is_terminal
 from wavetank.model.apiserver.requests import Delete, Get, Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember
+from wavetank.model.client.effects import Effect, Recall, Reconciled, Reconciling, Remember
 from wavetank.model.client.view import View
-from wavetank.model.controllers.first_observed import Noticed
-from wavetank.model.controllers.taint_eviction import as_target
+from wavetank.model.controllers.first_observed import FirstObserved
+from wavetank.model.controllers.taint_eviction import with_disruption_target
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import NodeName, ProcessName
 
-SWEEP = "sweep"
-SWEEP_SECONDS = 20
+GC_QUEUE_KEY = "sweep"
+GC_CHECK_PERIOD = 20
 
 QUARANTINE_SECONDS = 40
 """Seconds that a node must be missing before its pods are collected."""
 
-OUT_OF_SERVICE = "node.kubernetes.io/out-of-service"
+OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
 """Taint that declares that a node is shut down and will stay down."""
 
-Missing = FrozenMap[NodeName, Noticed]
+MissingNodes = FrozenMap[NodeName, FirstObserved]
 """Missing nodes that still have pods bound to them, and since when."""
 
 
@@ -41,10 +41,10 @@ def reconcile(view: View, key: str) -> Reconciling:
     """Delete excess terminated pods, stuck terminating pods and pods on deleted nodes."""
     pods, now = view.list(Pod), view.now
     node_names = {pod.spec.node_name for pod in pods if pod.spec.node_name}
-    known: Missing = yield Recall()
+    known: MissingNodes = yield Recall()
     missing = FrozenMap(
         {
-            name: known.get(name, Noticed(now))
+            name: known.get(name, FirstObserved(now))
             for name in sorted(node_names)
             if view.get(Node, name) is None
         }
@@ -56,17 +56,24 @@ def reconcile(view: View, key: str) -> Reconciling:
             live: Response = yield Get(Node.kind, name)
             if live.code == 404:
                 gone.add(name)
-    garbage = [*surplus(pods, view.flag("terminated-pod-gc-threshold")), *_stuck(view, pods)]
+    garbage = [
+        *excess_terminated_pods(pods, view.flag("terminated-pod-gc-threshold")),
+        *_stuck_terminating_pods(view, pods),
+    ]
     garbage.extend(pod for pod in pods if pod.spec.node_name in gone)
     for pod in dict.fromkeys(garbage):
         is_orphaned = pod.spec.node_name in gone
-        yield from remove(
-            view, pod, as_target(pod.status, "DeletionByPodGC", now) if is_orphaned else pod.status
+        yield from mark_failed_and_delete_pod(
+            view,
+            pod,
+            with_disruption_target(pod.status, "DeletionByPodGC", now)
+            if is_orphaned
+            else pod.status,
         )
-    return Reconciled(SWEEP_SECONDS)
+    return Reconciled(GC_CHECK_PERIOD)
 
 
-def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
+def excess_terminated_pods(pods: tuple[Pod, ...], most: int) -> list[Pod]:
     """Return the terminated pods in excess of ``most``: evicted pods first, then the oldest."""
     ended = [pod for pod in pods if is_terminal(pod)]
     ended.sort(
@@ -79,18 +86,20 @@ def surplus(pods: tuple[Pod, ...], most: int) -> list[Pod]:
     return ended[: max(0, len(ended) - most)]
 
 
-def _stuck(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
+def _stuck_terminating_pods(view: View, pods: tuple[Pod, ...]) -> Iterator[Pod]:
     """Yield the terminating pods that are unscheduled or on a not-ready, out-of-service node."""
     for pod in pods:
         if not is_deleting(pod):
             continue
         node = view.get(Node, pod.spec.node_name)
         taints = () if node is None or node.status.ready == "True" else node.spec.taints
-        if not pod.spec.node_name or any(taint.key == OUT_OF_SERVICE for taint in taints):
+        if not pod.spec.node_name or any(taint.key == OUT_OF_SERVICE_TAINT for taint in taints):
             yield pod
 
 
-def remove(view: View, pod: Pod, status: PodStatus) -> Program[Ask, Response, None]:
+def mark_failed_and_delete_pod(
+    view: View, pod: Pod, status: PodStatus
+) -> Program[Effect, Response, None]:
     """Mark a non-terminal pod Failed, using ``status``, then force-delete it.
 
     The real controller patches, which preserves changes that it has not seen. Here such a write
@@ -105,7 +114,7 @@ def remove(view: View, pod: Pod, status: PodStatus) -> Program[Ask, Response, No
     yield Delete(Pod.kind, key_of(pod), grace_period_seconds=0)
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _no_keys(view: View, event: WatchEvent) -> tuple[str, ...]:
     return ()
 
 
@@ -113,7 +122,7 @@ POD_GARBAGE_COLLECTOR = Controller(
     name=ProcessName("pod-garbage-collector"),
     watches=(Pod.kind, Node.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_no_keys,
     start=FrozenMap(),
-    first_keys=(SWEEP,),
+    first_keys=(GC_QUEUE_KEY,),
 )

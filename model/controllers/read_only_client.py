@@ -15,10 +15,10 @@ from wavetank.model.client.view import View
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName, Revision
 
-PODS = "pods"
+PODS_QUEUE_KEY = "pods"
 """The only work queue key; it stands for all pods."""
 
-AGAIN = 10
+RESYNC_PERIOD_SECONDS = 10
 """Resync period, in seconds."""
 
 
@@ -29,12 +29,12 @@ def reconcile(view: View, key: str) -> Reconciling:
     newest: Response = yield List(Pod.kind)
     if newest.ok:
         known = newest.resource_version
-    yield _ways(view, known)[turn]
+    yield _read_request_variants(view, known)[turn]
     yield Remember(((turn + 1) % 4, known))
-    return Reconciled(AGAIN, f"listed Pods at resourceVersion {known}")
+    return Reconciled(RESYNC_PERIOD_SECONDS, f"listed Pods at resourceVersion {known}")
 
 
-def _ways(view: View, known: Revision) -> tuple[Get | List, ...]:
+def _read_request_variants(view: View, known: Revision) -> tuple[Get | List, ...]:
     """Return the alternative read requests; ``known`` is a resourceVersion that has existed."""
     pods = view.list(Pod)
     return (
@@ -45,11 +45,11 @@ def _ways(view: View, known: Revision) -> tuple[Get | List, ...]:
     )
 
 
-READER = Controller(
+READ_ONLY_CLIENT = Controller(
     name=ProcessName("reader"),
     watches=(Pod.kind,),
     reconcile=reconcile,
-    keys=lambda view, event: (PODS,),
+    keys=lambda view, event: (PODS_QUEUE_KEY,),
     start=(0, 0),
-    first_keys=(PODS,),
+    first_keys=(PODS_QUEUE_KEY,),
 )

@@ -10,34 +10,34 @@ from __future__ import annotations
 
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import Condition, ObjectMeta, condition, controller_of, is_deleting
-from wavetank.model.api.pod import Pod, available_in, is_active, is_available
+from wavetank.model.api.pod import Pod, is_active, is_available, seconds_until_available
 from wavetank.model.api.selectors import matches
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetStatus, ReplicationController
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.controller import Controller, WatchEvent, owner_key
-from wavetank.model.client.effects import Recall, Reconciled, Reconciling, again_after
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.controller import Controller, WatchEvent, owner_keys_for_event
+from wavetank.model.client.effects import Recall, Reconciled, Reconciling, requeue_after_error
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim, keys_for_orphan
+from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
 from wavetank.model.controllers.deletion_ranking import (
-    ranked,
+    pods_in_deletion_order,
 )
 from wavetank.model.controllers.expectations import (
     EXPECTATIONS_TTL,
-    Memory,
+    ExpectationsByOwner,
     create_pods,
     delete_pods,
-    expiry_in,
-    may_sync_pods,
-    observe,
-    with_expiry,
+    satisfied_expectations,
+    seconds_until_expiry,
+    update_expectations,
+    with_expectations_expiry,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-Replicated = ReplicaSet | ReplicationController
+ReplicaSetLike = ReplicaSet | ReplicationController
 
 BURST_REPLICAS = 500
 """Maximum number of pods created or deleted in one sync."""
@@ -49,73 +49,85 @@ REPLICA_FAILURE = "ReplicaFailure"
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Create missing pods, delete surplus pods, and update the status."""
-    in_full = bool(view.flag(FULL_STATUS))
-    return (yield from _sync(view, view.get(ReplicaSet, key), view.now, in_full=in_full))
+    in_full = bool(view.flag(FULL_STATUS_FLAG))
+    return (
+        yield from _sync_replica_set(view, view.get(ReplicaSet, key), view.now, in_full=in_full)
+    )
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
     """Reconcile as Kubernetes 1.20 does: compare pod ages exactly and ignore deletion cost."""
-    return (yield from _sync(view, view.get(ReplicaSet, key), compared_at=None))
+    return (yield from _sync_replica_set(view, view.get(ReplicaSet, key), compared_at=None))
 
 
 @program
-def reconcile_in_full(view: View, key: str) -> Reconciling:
+def reconcile_with_full_status(view: View, key: str) -> Reconciling:
     """Reconcile and also set fields only clients read: ReplicaFailure and fullyLabeledReplicas."""
-    return (yield from _sync(view, view.get(ReplicaSet, key), view.now, in_full=True))
+    return (yield from _sync_replica_set(view, view.get(ReplicaSet, key), view.now, in_full=True))
 
 
 @program
-def reconcile_replication(view: View, key: str) -> Reconciling:
+def sync_replication_controller(view: View, key: str) -> Reconciling:
     """Reconcile a ReplicationController (pkg/controller/replication) like a ReplicaSet."""
-    return (yield from _sync(view, view.get(ReplicationController, key), view.now, in_full=True))
+    return (
+        yield from _sync_replica_set(
+            view, view.get(ReplicationController, key), view.now, in_full=True
+        )
+    )
 
 
-def _sync(
-    view: View, rs: Replicated | None, compared_at: int | None, *, in_full: bool = False
+def _sync_replica_set(
+    view: View, rs: ReplicaSetLike | None, compared_at: int | None, *, in_full: bool = False
 ) -> Reconciling:
     if rs is None:
         return Reconciled(note="the object no longer exists")
     uid = rs.metadata.uid
-    memory: Memory = yield Recall()  # expectations that are met later say nothing about `view`
-    active = yield from claim(view, rs, rs.spec.selector, Pod, is_active)
+    # Expectations that are met later say nothing about `view`.
+    memory: ExpectationsByOwner = yield Recall()
+    active = yield from claim_objects(view, rs, rs.spec.selector, Pod, is_active)
     if isinstance(active, Response):
-        return again_after(active)
+        return requeue_after_error(active)
     missing = rs.spec.replicas - len(active)
     failed: Response | None = None
     reason = "FailedCreate"
-    if not is_deleting(rs) and may_sync_pods(memory.get(uid), view.now):
+    if not is_deleting(rs) and satisfied_expectations(memory.get(uid), view.now):
         if missing > 0:
             failed = yield from create_pods(
                 uid, [new_pod(rs)] * min(missing, BURST_REPLICAS), view.now
             )
         elif missing:
             reason = "FailedDelete"
-            gone = victims(active, related_to(view, rs), min(-missing, BURST_REPLICAS), compared_at)
+            gone = pods_to_delete(
+                active,
+                indirectly_related_pods(view, rs),
+                min(-missing, BURST_REPLICAS),
+                compared_at,
+            )
             failed = yield from delete_pods(uid, gone, view.now)
-    status = status_of(rs, active, view.now)
+    status = compute_replica_set_status(rs, active, view.now)
     if in_full:
         labels = rs.spec.template.labels.items()
         status = evolve(
             status,
             fully_labeled_replicas=sum(labels <= pod.metadata.labels.items() for pod in active),
-            conditions=_conditions(status, failed, reason, view.now),
+            conditions=_replica_failure_conditions(status, failed, reason, view.now),
         )
     if status != rs.status:
         updated: Response = yield view.update_status(evolve(rs, status=status))
         failed = failed if updated.ok else updated
     if failed is not None:
-        return again_after(failed)
+        return requeue_after_error(failed)
     memory = yield Recall()
-    wait = available_in(active, rs.spec.min_ready_seconds, view.now)
-    expiry = expiry_in(memory, uid)
+    wait = seconds_until_available(active, rs.spec.min_ready_seconds, view.now)
+    expiry = seconds_until_expiry(memory, uid)
     if expiry is None:  # an idle resync, which upstream lacks; stored traces have its timer
         wait = wait or (EXPECTATIONS_TTL + 1 if uid in memory else None)
     note = f"its cache showed {len(active)} of {rs.spec.replicas} desired pods"
-    return with_expiry(Reconciled(wait, note), expiry)
+    return with_expectations_expiry(Reconciled(wait, note), expiry)
 
 
-def _conditions(
+def _replica_failure_conditions(
     status: ReplicaSetStatus, failed: Response | None, reason: str, now: int
 ) -> tuple[Condition, ...]:
     """Return the conditions; ReplicaFailure keeps the first failure until a sync succeeds."""
@@ -126,7 +138,7 @@ def _conditions(
     return (*status.conditions, Condition(REPLICA_FAILURE, "True", now, reason, failed.message))
 
 
-def new_pod(rs: Replicated) -> Pod:
+def new_pod(rs: ReplicaSetLike) -> Pod:
     """Build a pod from the template; the API server generates its name."""
     metadata = ObjectMeta(
         namespace=rs.metadata.namespace,
@@ -139,7 +151,7 @@ def new_pod(rs: Replicated) -> Pod:
     return Pod(metadata, rs.spec.template.spec)
 
 
-def related_to(view: View, rs: Replicated) -> list[Pod]:
+def indirectly_related_pods(view: View, rs: ReplicaSetLike) -> list[Pod]:
     """Return the active pods selected by any ReplicaSet of the same Deployment, including ``rs``.
 
     Old and new pods on the same node therefore both count toward that node's rank. A ReplicaSet
@@ -155,12 +167,15 @@ def related_to(view: View, rs: Replicated) -> list[Pod]:
     ]
 
 
-def victims(active: list[Pod], related: list[Pod], count: int, now: int | None) -> list[Pod]:
-    """Return the ``count`` pods to delete first. For ``now``, see :func:`ranked`."""
-    return active if count >= len(active) else ranked(active, related, now)[:count]
+def pods_to_delete(active: list[Pod], related: list[Pod], count: int, now: int | None) -> list[Pod]:
+    """Return the ``count`` pods to delete first.
+
+    For ``now``, see :func:`pods_in_deletion_order`.
+    """
+    return active if count >= len(active) else pods_in_deletion_order(active, related, now)[:count]
 
 
-def status_of(rs: Replicated, active: list[Pod], now: int) -> ReplicaSetStatus:
+def compute_replica_set_status(rs: ReplicaSetLike, active: list[Pod], now: int) -> ReplicaSetStatus:
     """Compute the status from the active pods."""
     return evolve(
         rs.status,
@@ -171,33 +186,35 @@ def status_of(rs: Replicated, active: list[Pod], now: int) -> ReplicaSetStatus:
     )
 
 
-def _keys(view: View, event: WatchEvent, cls: type[Replicated] = ReplicaSet) -> tuple[str, ...]:
+def _keys_for_event(
+    view: View, event: WatchEvent, cls: type[ReplicaSetLike] = ReplicaSet
+) -> tuple[str, ...]:
     if event.kind == cls.kind:
         return (event.key,)
-    return (*owner_key(cls.kind, event), *keys_for_orphan(view, event, cls))
+    return (*owner_keys_for_event(cls.kind, event), *keys_for_orphan(view, event, cls))
 
 
-REPLICA_SET = Controller(
+REPLICA_SET_CONTROLLER = Controller(
     name=ProcessName("replicaset-controller"),
     watches=("ReplicaSet", "Pod"),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     start=FrozenMap(),
-    observe=observe,
+    observe=update_expectations,
     reads_its_writes=True,
 )
 
-REPLICA_SET_1_20 = evolve(REPLICA_SET, reconcile=reconcile_1_20)
+REPLICA_SET_CONTROLLER_1_20 = evolve(REPLICA_SET_CONTROLLER, reconcile=reconcile_1_20)
 """The ReplicaSet controller of Kubernetes 1.20."""
 
-REPLICA_SET_IN_FULL = evolve(REPLICA_SET, reconcile=reconcile_in_full)
+FULL_REPLICA_SET_CONTROLLER = evolve(REPLICA_SET_CONTROLLER, reconcile=reconcile_with_full_status)
 """The ReplicaSet controller for clusters in which clients read ReplicaSets."""
 
-REPLICATION = Controller(
+REPLICATION_MANAGER = Controller(
     name=ProcessName("replication-controller"),
     watches=(ReplicationController.kind, Pod.kind),
-    reconcile=reconcile_replication,
-    keys=lambda view, event: _keys(view, event, ReplicationController),
+    reconcile=sync_replication_controller,
+    keys=lambda view, event: _keys_for_event(view, event, ReplicationController),
     start=FrozenMap(),
-    observe=observe,
+    observe=update_expectations,
 )

@@ -11,7 +11,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import Controller
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
-from wavetank.model.controllers.garbage_collector import collector
+from wavetank.model.controllers.garbage_collector import new_garbage_collector
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
@@ -23,12 +23,14 @@ def reconcile(view: View, key: str) -> Reconciling:
     return None
 
 
-RESOURCE_CLAIMS = Controller(
+RESOURCE_CLAIM_CONTROLLER = Controller(
     name=ProcessName("resourceclaim-controller"),
     watches=(Pod.kind, *CLAIM_KINDS),
     reconcile=reconcile,
     keys=lambda view, event: (),
 )
 
-CLAIM_COLLECTOR = collector("claim-garbage-collector", (Pod.kind, ResourceClaim.kind))
+CLAIM_GARBAGE_COLLECTOR = new_garbage_collector(
+    "claim-garbage-collector", (Pod.kind, ResourceClaim.kind)
+)
 """Optional collector for the claims that were made for a pod from a template."""

@@ -13,28 +13,28 @@ from __future__ import annotations
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.api.resize_resources import counted_spec, sizes_of
+from wavetank.model.api.resize_resources import desired_resources, effective_resource_spec
 from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.admission.quota_usage import (
-    Usage,
-    amounts_in_quota,
-    counts,
-    has_deadline,
-    is_about,
-    said_in_quota,
-    usage_of,
+    QuotaUsage,
+    entry_applies_to_kind,
+    format_quota_entries,
+    has_active_deadline,
+    matches_quota_scopes,
+    parse_quota_entries,
+    quota_usage_of,
 )
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Reconciled, Reconciling, again_after
+from wavetank.model.client.effects import Reconciled, Reconciling, requeue_after_error
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import program
@@ -42,7 +42,7 @@ from wavetank.model.semantic_types import ProcessName
 
 RESYNC_SECONDS = 300
 
-COUNTED = (
+QUOTA_TRACKED_KINDS = (
     Pod,
     Service,
     PersistentVolumeClaim,
@@ -57,20 +57,20 @@ COUNTED = (
 )
 
 
-def used_of(view: View, quota: ResourceQuota) -> Usage:
+def compute_quota_usage(view: View, quota: ResourceQuota) -> QuotaUsage:
     """Compute a quota's usage from the informer caches."""
-    hard = within(quota.spec.rest, "hard")
-    used = amounts_in_quota(within(quota.status.rest, "used"))
+    hard = nested_object(quota.spec.rest, "hard")
+    used = parse_quota_entries(nested_object(quota.status.rest, "used"))
     totals = {name: used.get(name, 0) for name in hard}
-    for cls in COUNTED:
-        row = kind_named(cls.kind)
-        names = [name for name in hard if counts(name, row)]
+    for cls in QUOTA_TRACKED_KINDS:
+        row = kind_by_name(cls.kind)
+        names = [name for name in hard if entry_applies_to_kind(name, row)]
         if not names:
             continue
         totals.update(dict.fromkeys(names, 0))
         for obj in view.list(cls, quota.metadata.namespace):
-            if is_about(quota, obj):
-                usage = usage_of(obj, row)
+            if matches_quota_scopes(quota, obj):
+                usage = quota_usage_of(obj, row)
                 totals.update({name: totals[name] + usage.get(name, 0) for name in names})
     return totals
 
@@ -83,46 +83,53 @@ def reconcile(view: View, key: str) -> Reconciling:
         return Reconciled()
     old_status = quota.status.rest
     status = old_status.update(
-        {"hard": within(quota.spec.rest, "hard"), "used": said_in_quota(used_of(view, quota))}
+        {
+            "hard": nested_object(quota.spec.rest, "hard"),
+            "used": format_quota_entries(compute_quota_usage(view, quota)),
+        }
     )
     if status != old_status:
         wanted = evolve(quota, status=evolve(quota.status, rest=status))
         response: Response = yield view.update_status(wanted)
         if not response.ok:
-            return again_after(response)
+            return requeue_after_error(response)
     return Reconciled(requeue_after=RESYNC_SECONDS)
 
 
-def _changes_scope(event: WatchEvent) -> bool:
+def _changes_quota_scope(event: WatchEvent) -> bool:
     """Return whether a pod has gained a deadline, which moves it to the Terminating scope."""
-    return isinstance(event.old, Pod) and has_deadline(event.old) != has_deadline(event.obj)
+    return isinstance(event.old, Pod) and has_active_deadline(event.old) != has_active_deadline(
+        event.obj
+    )
 
 
-def _changes_size(event: WatchEvent) -> bool:
+def _changes_pod_usage(event: WatchEvent) -> bool:
     """Return whether a resize has changed what a pod is charged."""
     if not isinstance(event.old, Pod) or event.obj.metadata.generation < 2:
         return False
-    return sizes_of(counted_spec(event.old)) != sizes_of(counted_spec(event.obj))
+    return desired_resources(effective_resource_spec(event.old)) != desired_resources(
+        effective_resource_spec(event.obj)
+    )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the quotas whose usage may have dropped, or whose spec changed."""
     if event.kind == ResourceQuota.kind:
         is_new = event.old is None or event.old.spec != event.obj.spec
         return (event.key,) if is_new else ()
     ended = isinstance(event.obj, Pod) and is_terminal(event.obj)
-    ended = ended or _changes_scope(event)  # for the quotas of its old scope
-    ended = ended or _changes_size(event)
+    ended = ended or _changes_quota_scope(event)  # for the quotas of its old scope
+    ended = ended or _changes_pod_usage(event)
     service_changed = event.kind == Service.kind and event.old is not None
     if event.type != "DELETED" and not ended and not service_changed:
         return ()
     return tuple(key_of(each) for each in view.list(ResourceQuota, event.obj.metadata.namespace))
 
 
-RESOURCE_QUOTA = Controller(
+RESOURCE_QUOTA_CONTROLLER = Controller(
     name=ProcessName("resourcequota-controller"),
-    watches=(ResourceQuota.kind, *(cls.kind for cls in COUNTED)),
+    watches=(ResourceQuota.kind, *(cls.kind for cls in QUOTA_TRACKED_KINDS)),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     for_kinds=(ResourceQuota.kind,),
 )

@@ -15,28 +15,28 @@ from typing import Any
 from wavetank.model.api.codec import decode, encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.json_mapping import Json, freeze, thaw
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.apiserver.requests import Create, Get, Response
-from wavetank.model.client.effects import Ask, has_failed
+from wavetank.model.client.effects import Effect, is_error_except_not_found
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim
+from wavetank.model.controllers.adoption import claim_objects
 from wavetank.model.digest import digest
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
 
-HASH = "controller-revision-hash"
+REVISION_HASH_LABEL = "controller-revision-hash"
 """Label that holds a pod's revision, or a ControllerRevision's hash."""
 
-Owner = StatefulSet | DaemonSet
+RevisionOwner = StatefulSet | DaemonSet
 
 
 @frozen
-class Versions:
+class RevisionHistory:
     """The revision history of one workload.
 
     - ``every``: all retained revisions, newest last.
@@ -50,13 +50,13 @@ class Versions:
 
 
 @lru_cache(maxsize=256)
-def patch_of(template: PodTemplate) -> Json:
+def template_to_patch(template: PodTemplate) -> FrozenJson:
     """Return the patch that restores this template."""
     return freeze({"spec": {"template": {**encode(template), "$patch": "replace"}}})
 
 
 @lru_cache(maxsize=256)
-def template_in(patch: Json) -> PodTemplate:
+def template_from_patch(patch: FrozenJson) -> PodTemplate:
     """Return the template that a revision's patch restores."""
     template = thaw(patch["spec"]["template"])
     del template["$patch"]
@@ -64,42 +64,46 @@ def template_in(patch: Json) -> PodTemplate:
 
 
 @lru_cache(maxsize=256)
-def hash_of(patch: Json, collisions: int) -> str:
+def hash_controller_revision(patch: FrozenJson, collisions: int) -> str:
     """Return the hash that names a revision; ``collisions`` changes it."""
     return digest((patch, collisions))[:8]
 
 
-def versions_of(view: View, owner: Owner) -> Program[Ask, Any, Versions | Response]:
+def sync_revision_history(
+    view: View, owner: RevisionOwner
+) -> Program[Effect, Any, RevisionHistory | Response]:
     """Make the current template's revision the newest, creating it if needed; return the history.
 
     If a request fails, return its response instead.
     """
-    claimed = yield from claim(view, owner, owner.spec.selector, ControllerRevision)
+    claimed = yield from claim_objects(view, owner, owner.spec.selector, ControllerRevision)
     if isinstance(claimed, Response):
         return claimed
-    revisions = sorted(claimed, key=_age)
-    patch = patch_of(owner.spec.template)
+    revisions = sorted(claimed, key=_revision_sort_key)
+    patch = template_to_patch(owner.spec.template)
     equal = [each for each in revisions if each.data == patch]
     if equal and equal[-1] is revisions[-1]:
-        return Versions(tuple(revisions), equal[-1], owner.status.collision_count)
+        return RevisionHistory(tuple(revisions), equal[-1], owner.status.collision_count)
     number = revisions[-1].revision + 1 if revisions else 1
     if equal:
         response: Response = yield view.update(evolve(equal[-1], revision=number))
         if not response.ok:
             return response
         revisions.remove(equal[-1])
-        return Versions((*revisions, response.obj), response.obj, owner.status.collision_count)
-    return (yield from _made(owner, tuple(revisions), patch, number))
+        return RevisionHistory(
+            (*revisions, response.obj), response.obj, owner.status.collision_count
+        )
+    return (yield from _create_controller_revision(owner, tuple(revisions), patch, number))
 
 
-def _age(revision: ControllerRevision) -> tuple[int, int, str]:
+def _revision_sort_key(revision: ControllerRevision) -> tuple[int, int, str]:
     metadata = revision.metadata
     return revision.revision, metadata.creation_timestamp, metadata.name
 
 
-def _made(
-    owner: Owner, every: tuple[ControllerRevision, ...], patch: Json, number: int
-) -> Program[Ask, Any, Versions | Response]:
+def _create_controller_revision(
+    owner: RevisionOwner, every: tuple[ControllerRevision, ...], patch: FrozenJson, number: int
+) -> Program[Effect, Any, RevisionHistory | Response]:
     """Create the revision, incrementing the collision count until its name is unique."""
     collisions = owner.status.collision_count
     while True:
@@ -112,37 +116,39 @@ def _made(
                 continue
         if not response.ok:
             return response
-        return Versions((*every, response.obj), response.obj, collisions)
+        return RevisionHistory((*every, response.obj), response.obj, collisions)
 
 
-def new_revision(owner: Owner, patch: Json, number: int, collisions: int) -> ControllerRevision:
+def new_revision(
+    owner: RevisionOwner, patch: FrozenJson, number: int, collisions: int
+) -> ControllerRevision:
     """Build a ControllerRevision for the owner's template."""
-    hashed = hash_of(patch, collisions)
+    hashed = hash_controller_revision(patch, collisions)
     metadata = ObjectMeta(
         name=f"{owner.metadata.name}-{hashed}",
         namespace=owner.metadata.namespace,
-        labels=owner.spec.template.labels.set(HASH, hashed),
+        labels=owner.spec.template.labels.set(REVISION_HASH_LABEL, hashed),
         annotations=owner.metadata.annotations,
         owner_references=(owner_of(owner),),
     )
     return ControllerRevision(metadata, patch, number)
 
 
-def forget_old(
-    view: View, versions: Versions, limit: int, live: Iterable[str]
-) -> Program[Ask, Any, Response | None]:
+def truncate_history(
+    view: View, versions: RevisionHistory, limit: int, live: Iterable[str]
+) -> Program[Effect, Any, Response | None]:
     """Delete unused revisions, oldest first, until at most ``limit`` of them remain.
 
     ``live`` names the revisions in use. Return the failed response, if any.
     """
-    for old in old_versions(versions.every, limit, {*live, versions.wanted.metadata.name}):
+    for old in revisions_over_limit(versions.every, limit, {*live, versions.wanted.metadata.name}):
         response: Response = yield view.delete(old)
-        if has_failed(response):
+        if is_error_except_not_found(response):
             return response
     return None
 
 
-def old_versions(
+def revisions_over_limit(
     every: Sequence[ControllerRevision], limit: int, live: set[str]
 ) -> Sequence[ControllerRevision]:
     """Return the unused revisions in excess of ``limit``, oldest first."""

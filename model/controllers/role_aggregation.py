@@ -22,9 +22,9 @@ def with_aggregated_rules(role: ClusterRole, stored: Iterable[ClusterRole]) -> C
     """Return the role with the rules of the ``stored`` and default roles that it selects."""
     if "aggregationRule" not in role.rest:
         return role
-    from wavetank.model.apiserver.rbac import Policy  # its table is slow to load
+    from wavetank.model.apiserver.rbac import RbacPolicy  # its table is slow to load
 
-    rules = tuple(dict.fromkeys(Policy(stored).rules_of(role)))
+    rules = tuple(dict.fromkeys(RbacPolicy(stored).rules_of(role)))
     if rules == (role.rest.get("rules") or ()):
         return role
     return evolve(role, rest=role.rest.set("rules", rules))
@@ -41,13 +41,13 @@ def reconcile(view: View, key: str) -> Reconciling:
     return None
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return tuple(key_of(each) for each in view.list(ClusterRole) if "aggregationRule" in each.rest)
 
 
-ROLE_AGGREGATION = Controller(
+ROLE_AGGREGATION_CONTROLLER = Controller(
     name=ProcessName("clusterrole-aggregation-controller"),
     watches=(ClusterRole.kind,),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.config import ROOT_CA, ConfigMap
+from wavetank.model.api.config import ROOT_CA_CONFIG_MAP, ConfigMap
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import Create, Response
@@ -34,13 +34,17 @@ nwDqR4E=
 """
 """The CA of a cluster without TLS: a well-formed certificate whose key was discarded."""
 
-_ANNOTATIONS = FrozenMap({"kubernetes.io/description": "The CA bundle of the API server."})
+_CONFIG_MAP_ANNOTATIONS = FrozenMap(
+    {"kubernetes.io/description": "The CA bundle of the API server."}
+)
 
 
-def root_ca_map(namespace: str, certificate: str) -> ConfigMap:
+def root_ca_config_map(namespace: str, certificate: str) -> ConfigMap:
     """Return a namespace's ConfigMap. An empty ``certificate`` stands for the placeholder."""
     data = FrozenMap({"ca.crt": certificate or PLACEHOLDER_CERTIFICATE})
-    return ConfigMap(ObjectMeta(ROOT_CA, namespace, annotations=_ANNOTATIONS), data)
+    return ConfigMap(
+        ObjectMeta(ROOT_CA_CONFIG_MAP, namespace, annotations=_CONFIG_MAP_ANNOTATIONS), data
+    )
 
 
 @program
@@ -49,7 +53,10 @@ def reconcile(view: View, key: str) -> Reconciling:
     namespace = view.get(Namespace, key)
     if namespace is None or is_deleting(namespace):
         return None
-    wanted, existing = root_ca_map(key, (yield Recall())), view.get(ConfigMap, f"{key}/{ROOT_CA}")
+    wanted, existing = (
+        root_ca_config_map(key, (yield Recall())),
+        view.get(ConfigMap, f"{key}/{ROOT_CA_CONFIG_MAP}"),
+    )
     if existing is None:
         created: Response = yield Create(wanted)
         if created.reason == "AlreadyExists":
@@ -59,18 +66,18 @@ def reconcile(view: View, key: str) -> Reconciling:
     return None
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (event.obj.metadata.namespace or event.key,)
 
 
-def _certificate(config: Any) -> str:
+def _configured_root_ca(config: Any) -> str:
     return str(config.root_ca)
 
 
 ROOT_CA_PUBLISHER = Controller(
     name=ProcessName("root-ca-certificate-publisher-controller"),
-    watches=(Namespace.kind, f"{ConfigMap.kind}@{ROOT_CA}"),
+    watches=(Namespace.kind, f"{ConfigMap.kind}@{ROOT_CA_CONFIG_MAP}"),
     reconcile=reconcile,
-    keys=_keys,
-    configured=_certificate,
+    keys=_keys_for_event,
+    configured=_configured_root_ca,
 )

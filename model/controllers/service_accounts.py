@@ -16,7 +16,7 @@ from wavetank.model.client.view import View
 from wavetank.model.program import program
 from wavetank.model.semantic_types import ProcessName
 
-DEFAULT = "default"
+DEFAULT_SERVICE_ACCOUNT = "default"
 
 
 @program
@@ -25,20 +25,20 @@ def reconcile(view: View, key: str) -> Reconciling:
     namespace = view.get(Namespace, key)
     if namespace is None or is_deleting(namespace):
         return None
-    if view.get(ServiceAccount, f"{key}/{DEFAULT}") is None:
-        created: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT, key)))
+    if view.get(ServiceAccount, f"{key}/{DEFAULT_SERVICE_ACCOUNT}") is None:
+        created: Response = yield Create(ServiceAccount(ObjectMeta(DEFAULT_SERVICE_ACCOUNT, key)))
         if created.reason == "AlreadyExists":
             return Reconciled(note="the default ServiceAccount exists")
     return None
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (event.obj.metadata.namespace or event.key,)
 
 
-SERVICE_ACCOUNTS = Controller(
+SERVICE_ACCOUNT_CONTROLLER = Controller(
     name=ProcessName("serviceaccount-controller"),
     watches=(Namespace.kind, ServiceAccount.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
 )

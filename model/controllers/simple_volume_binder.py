@@ -31,7 +31,7 @@ def reconcile(view: View, key: str) -> Reconciling:
     return Reconciled(note="the claim is bound") if response.ok else try_again(response.reason)
 
 
-VOLUMES = Controller(
+SIMPLE_VOLUME_BINDER = Controller(
     name=ProcessName("persistentvolume-binder"),
     watches=(PersistentVolumeClaim.kind,),
     reconcile=reconcile,

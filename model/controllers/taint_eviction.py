@@ -20,16 +20,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
-UNREACHABLE = "node.kubernetes.io/unreachable"
-NOT_READY = "node.kubernetes.io/not-ready"
-TARGET = "DisruptionTarget"
+UNREACHABLE_TAINT_KEY = "node.kubernetes.io/unreachable"
+NOT_READY_TAINT_KEY = "node.kubernetes.io/not-ready"
+DISRUPTION_TARGET = "DisruptionTarget"
 
-TOLERATED_SECONDS = 300
+DEFAULT_TOLERATION_SECONDS = 300
 """Default tolerationSeconds for the not-ready and unreachable taints."""
 
 
 @frozen
-class Eviction:
+class ScheduledEviction:
     """A scheduled eviction.
 
     - ``uid``: the pod's UID.
@@ -42,11 +42,11 @@ class Eviction:
     after: int
 
 
-Evictions = FrozenMap[ObjectKey, Eviction]
+ScheduledEvictions = FrozenMap[ObjectKey, ScheduledEviction]
 """Scheduled evictions by pod key."""
 
 
-def tolerated_for(pod: Pod, taint: Taint) -> int | None:
+def toleration_seconds_for(pod: Pod, taint: Taint) -> int | None:
     """Return how many seconds the pod tolerates the taint: 0 for not at all, None for forever.
 
     The first matching toleration applies. Without one, the not-ready and unreachable taints get the
@@ -56,24 +56,30 @@ def tolerated_for(pod: Pod, taint: Taint) -> int | None:
         if tolerates(toleration, taint):
             seconds = toleration.toleration_seconds
             return None if seconds is None else max(0, seconds)
-    return TOLERATED_SECONDS if taint.key in (UNREACHABLE, NOT_READY) else 0
+    return (
+        DEFAULT_TOLERATION_SECONDS
+        if taint.key in (UNREACHABLE_TAINT_KEY, NOT_READY_TAINT_KEY)
+        else 0
+    )
 
 
-def stays_for(pod: Pod, taints: Iterable[Taint]) -> int | None:
+def min_toleration_seconds(pod: Pod, taints: Iterable[Taint]) -> int | None:
     """Return how many seconds the pod tolerates all of the taints, or None for forever."""
-    limits = [tolerated_for(pod, taint) for taint in taints]
+    limits = [toleration_seconds_for(pod, taint) for taint in taints]
     return min((limit for limit in limits if limit is not None), default=None)
 
 
-def evictions_of(view: View, known: Evictions, nodes: Iterable[Node]) -> Evictions:
+def schedule_evictions(
+    view: View, known: ScheduledEvictions, nodes: Iterable[Node]
+) -> ScheduledEvictions:
     """Return the scheduled evictions. Those already in ``known`` keep their timer."""
-    evictions: dict[ObjectKey, Eviction] = {}
+    evictions: dict[ObjectKey, ScheduledEviction] = {}
     for node in nodes:
         taints = [taint for taint in node.spec.taints if taint.effect == "NoExecute"]
         if not taints:
             continue
         for pod in view.on_node(Pod, node.metadata.name):
-            seconds = None if is_deleting(pod) else stays_for(pod, taints)
+            seconds = None if is_deleting(pod) else min_toleration_seconds(pod, taints)
             if seconds is None:
                 continue
             key, uid = key_of(pod), pod.metadata.uid
@@ -81,19 +87,19 @@ def evictions_of(view: View, known: Evictions, nodes: Iterable[Node]) -> Evictio
             if existing is not None and existing.uid == uid and seconds:
                 evictions[key] = existing
             else:
-                evictions[key] = Eviction(uid, view.now, seconds)
+                evictions[key] = ScheduledEviction(uid, view.now, seconds)
     return known if evictions == known else FrozenMap(evictions)
 
 
-def overdue(evictions: Evictions, now: int) -> tuple[ObjectKey, ...]:
+def due_eviction_keys(evictions: ScheduledEvictions, now: int) -> tuple[ObjectKey, ...]:
     """Return the keys of the pods whose eviction is due."""
     return tuple(key for key, each in evictions.items() if now - each.since >= each.after)
 
 
-def as_target(status: PodStatus, reason: str, now: int) -> PodStatus:
+def with_disruption_target(status: PodStatus, reason: str, now: int) -> PodStatus:
     """Return the status with the DisruptionTarget condition set, which a Job can match on."""
     conditions = {each.type: each for each in status.conditions}
-    before = conditions.get(TARGET)
+    before = conditions.get(DISRUPTION_TARGET)
     since = before.last_transition_time if before and before.status == "True" else now
-    conditions[TARGET] = Condition(TARGET, "True", since, reason)
+    conditions[DISRUPTION_TARGET] = Condition(DISRUPTION_TARGET, "True", since, reason)
     return evolve(status, conditions=tuple(conditions.values()))

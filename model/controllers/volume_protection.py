@@ -10,8 +10,11 @@ from __future__ import annotations
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.api.volume_attachment import claims_of
-from wavetank.model.apiserver.admission.storage_in_use import FINALIZERS, protected
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.apiserver.admission.storage_in_use import (
+    PROTECTION_FINALIZERS,
+    with_protection_finalizer,
+)
 from wavetank.model.apiserver.requests import List, Response
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import Reconciled, Reconciling, try_again
@@ -33,8 +36,8 @@ def reconcile_claim(view: View, key: str) -> Reconciling:
         pods: Response = yield List(Pod.kind, f"{claim.metadata.namespace}/")
         if not pods.ok:
             return try_again(pods.reason)
-        is_used = any(e.value.spec.node_name and key in claims_of(e.value) for e in pods.obj)
-    return (yield from _held(view, claim, is_used))
+        is_used = any(e.value.spec.node_name and key in pod_claim_keys(e.value) for e in pods.obj)
+    return (yield from _sync_protection_finalizer(view, claim, is_used))
 
 
 @program
@@ -43,13 +46,13 @@ def reconcile_volume(view: View, key: str) -> Reconciling:
     volume = view.get(PersistentVolume, key)
     if volume is None:
         return None
-    return (yield from _held(view, volume, volume.status.phase == BOUND))
+    return (yield from _sync_protection_finalizer(view, volume, volume.status.phase == BOUND))
 
 
-def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
-    name, metadata = FINALIZERS[obj.kind], obj.metadata
+def _sync_protection_finalizer(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
+    name, metadata = PROTECTION_FINALIZERS[obj.kind], obj.metadata
     if not is_deleting(obj):
-        wanted = protected(obj)
+        wanted = with_protection_finalizer(obj)
     elif is_used:
         return Reconciled(note="still in use")
     else:
@@ -61,21 +64,21 @@ def _held(view: View, obj: KubeObject, is_used: bool) -> Reconciling:
     return Reconciled() if response.ok or response.code == 404 else try_again(response.reason)
 
 
-def _claims(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _claim_keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the claims to enqueue. After a relist, ``old`` may be another pod of the same name."""
     if event.kind == PersistentVolumeClaim.kind:
         return (event.key,)
-    return tuple(key for pod in (event.obj, event.old) if pod for key in claims_of(pod))
+    return tuple(key for pod in (event.obj, event.old) if pod for key in pod_claim_keys(pod))
 
 
-CLAIM_PROTECTION = Controller(
+PVC_PROTECTION_CONTROLLER = Controller(
     name=ProcessName("persistentvolumeclaim-protection-controller"),
     watches=(PersistentVolumeClaim.kind, Pod.kind),
     reconcile=reconcile_claim,
-    keys=_claims,
+    keys=_claim_keys_for_event,
 )
 
-VOLUME_PROTECTION = Controller(
+PV_PROTECTION_CONTROLLER = Controller(
     name=ProcessName("persistentvolume-protection-controller"),
     watches=(PersistentVolume.kind,),
     reconcile=reconcile_volume,

@@ -12,13 +12,13 @@ from enum import Enum
 
 from wavetank.model.api.node import Node
 
-REGION = "topology.kubernetes.io/region"
-ZONE = "topology.kubernetes.io/zone"
+REGION_LABEL = "topology.kubernetes.io/region"
+ZONE_LABEL = "topology.kubernetes.io/zone"
 
-SECONDS_BETWEEN = 10
+NODE_EVICTION_INTERVAL = 10
 """Seconds between node evictions in a zone (``--node-eviction-rate`` is 0.1 per second)."""
 
-SECONDS_BETWEEN_PARTIAL = 100
+SECONDARY_EVICTION_INTERVAL = 100
 """Interval in seconds for a large, partially disrupted zone
 (``--secondary-node-eviction-rate``).
 """
@@ -37,7 +37,7 @@ class ZoneState(Enum):
 def zone_of(node: Node) -> str:
     """Return the node's zone as ``region/zone``; "/" if it has neither label."""
     labels = node.metadata.labels
-    return f"{labels.get(REGION, '')}/{labels.get(ZONE, '')}"
+    return f"{labels.get(REGION_LABEL, '')}/{labels.get(ZONE_LABEL, '')}"
 
 
 def zone_state(ready: int, silent: int) -> ZoneState:
@@ -49,15 +49,15 @@ def zone_state(ready: int, silent: int) -> ZoneState:
     return ZoneState.NORMAL
 
 
-def seconds_between(state: ZoneState, size: int, large: int) -> int | None:
+def node_eviction_interval(state: ZoneState, size: int, large: int) -> int | None:
     """Return the seconds between node evictions in a zone, or None if evictions are stopped.
 
     ``size`` is the number of nodes in the zone. In a partial disruption, evictions continue at a
     lower rate only if it exceeds ``large``.
     """
     if state is not ZoneState.PARTIAL:
-        return SECONDS_BETWEEN
-    return SECONDS_BETWEEN_PARTIAL if size > large else None
+        return NODE_EVICTION_INTERVAL
+    return SECONDARY_EVICTION_INTERVAL if size > large else None
 
 
 def is_full_disruption(states: Iterable[ZoneState]) -> bool:

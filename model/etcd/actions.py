@@ -4,18 +4,23 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.etcd.backend import after_batch
-from wavetank.model.etcd.client_actions import ASK_FOR_ALL, CLIENT_RULES
-from wavetank.model.etcd.cluster import EtcdWorld, cannot_commit_backend, commit_backend
-from wavetank.model.etcd.lease_actions import LEASE_RULES, PassSecond, RunLessor, counts_leases
-from wavetank.model.etcd.operator_actions import OPERATE
-from wavetank.model.etcd.quiescence import REPLICATE, REPLICATE_AROUND
+from wavetank.model.etcd.backend import run_compaction_batch
+from wavetank.model.etcd.client_actions import ALL_PREDEFINED_SCHEDULE, CLIENT_RULES
+from wavetank.model.etcd.cluster import EtcdState, commit_backend, why_not_commit_backend
+from wavetank.model.etcd.lease_actions import (
+    LEASE_RULES,
+    PassSecond,
+    RunLessor,
+    tracks_lease_expiry,
+)
+from wavetank.model.etcd.operator_actions import OPERATOR_TASK_RULE
+from wavetank.model.etcd.quiescence import REPLICATE_SCHEDULE, STALLED_APPLY_SCHEDULE
 from wavetank.model.etcd.raft_adapter import newest_configuration
 from wavetank.model.etcd.snapshot_actions import (
-    HEAL_LATE,
-    OPEN_SNAPSHOT,
+    LATE_HEAL_SCHEDULE,
+    OPEN_SNAPSHOT_RULE,
     OpenSnapshot,
-    works_behind,
+    has_async_background_work,
 )
 from wavetank.model.etcd.watch_actions import WATCH_RULES
 from wavetank.model.evolve import evolve
@@ -37,8 +42,8 @@ class CommitBackend(Action):
         return f"server {self.server} commits its backend"
 
 
-def _commit(world: EtcdWorld, action: CommitBackend) -> Transition[EtcdWorld]:
-    return Transition(commit_backend(world, action.server))
+def _commit_backend_step(state: EtcdState, action: CommitBackend) -> Transition[EtcdState]:
+    return Transition(commit_backend(state, action.server))
 
 
 @frozen
@@ -51,59 +56,65 @@ class RunCompaction(Action):
         return f"server {self.server} commits the next batch of its compaction"
 
 
-def _cannot_run(world: EtcdWorld, action: RunCompaction) -> str | None:
-    server = world.server(action.server)
+def _why_not_run_compaction(state: EtcdState, action: RunCompaction) -> str | None:
+    server = state.server(action.server)
     runs = server is not None and server.file.finished < server.store.compact_revision
     return None if runs else f"server {action.server} has no compaction in progress"
 
 
-def _run(world: EtcdWorld, action: RunCompaction) -> Transition[EtcdWorld]:
-    server = world.server(action.server)
+def _run_compaction_batch(state: EtcdState, action: RunCompaction) -> Transition[EtcdState]:
+    server = state.server(action.server)
     assert server is not None
-    server = evolve(server, file=after_batch(server.store, server.file))
-    return Transition(commit_backend(world.with_server(server.id, server), server.id))
+    server = evolve(server, file=run_compaction_batch(server.store, server.file))
+    return Transition(commit_backend(state.with_server(server.id, server), server.id))
 
 
-def chores(world: EtcdWorld) -> Iterator[Action]:
+def background_actions(state: EtcdState) -> Iterator[Action]:
     """Yield the servers' background actions for a fair round. Time passes while leases exist.
 
     Leases on a removed server are ignored, because that server never learns of their expiry.
     """
-    ids = world.group.ids
-    if works_behind(world):
+    ids = state.group.ids
+    if has_async_background_work(state):
         yield from (kind(each) for kind in (OpenSnapshot, RunCompaction) for each in ids)
-    if counts_leases(world):
-        members = newest_configuration(world.group).members()
-        stores = [server.store for each, server in world.servers() if each in members]
+    if tracks_lease_expiry(state):
+        members = newest_configuration(state.group).members()
+        stores = [server.store for each, server in state.servers() if each in members]
         ttls = {n: lease.ttl for store in stores for n, lease in store.leases.items()}
         yield from (RunLessor(each) for each in ids for _ in ttls)
-        if any(ttl <= world.config.lease_ttl for ttl in ttls.values()):
+        if any(ttl <= state.config.lease_ttl for ttl in ttls.values()):
             yield PassSecond()
     yield from map(CommitBackend, ids)
 
 
-SERVER_RULES: tuple[Rule[EtcdWorld], ...] = (
+SERVER_RULES: tuple[Rule[EtcdState], ...] = (
     Rule(
         CommitBackend,
-        _commit,
-        lambda world: (world.group.ids,),
-        lambda world, action: cannot_commit_backend(world, action.server),
+        _commit_backend_step,
+        lambda state: (state.group.ids,),
+        lambda state, action: why_not_commit_backend(state, action.server),
         weight=2,
     ),
-    Rule(RunCompaction, _run, lambda world: (world.group.ids,), _cannot_run, allowed=works_behind),
-    OPEN_SNAPSHOT,
-    OPERATE,
+    Rule(
+        RunCompaction,
+        _run_compaction_batch,
+        lambda state: (state.group.ids,),
+        _why_not_run_compaction,
+        allowed=has_async_background_work,
+    ),
+    OPEN_SNAPSHOT_RULE,
+    OPERATOR_TASK_RULE,
 )
 """Rules for the servers' background work and for operator requests."""
 
-RULES: tuple[Row[EtcdWorld], ...] = (
+ETCD_RULES: tuple[Row[EtcdState], ...] = (
     *CLIENT_RULES,
     *WATCH_RULES,
     *SERVER_RULES,
-    REPLICATE,
-    HEAL_LATE,
+    REPLICATE_SCHEDULE,
+    LATE_HEAL_SCHEDULE,
     *LEASE_RULES,
-    REPLICATE_AROUND,
-    ASK_FOR_ALL,
+    STALLED_APPLY_SCHEDULE,
+    ALL_PREDEFINED_SCHEDULE,
 )
 """All rules that etcd adds to those of its Raft group."""

@@ -12,7 +12,7 @@ KEY_OVERHEAD, LEASE_OVERHEAD = 256, 64
 """Estimated storage overhead in bytes of a key (beyond its name and value) and of a lease."""
 
 
-def after_alarm(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
+def apply_alarm_request(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
     """Return the active alarms after the request, and the alarms to list in the response."""
     if request.action == "get":
         return raised, tuple([each for each in raised if request.kind in ("", each[1])])
@@ -22,12 +22,12 @@ def after_alarm(raised: Alarms, request: Alarm) -> tuple[Alarms, Alarms]:
     return tuple([each for each in raised if each != alarm]), (alarm,) if alarm in raised else ()
 
 
-def alarm_reply(revision: Revision, told: Alarms) -> AlarmReply:
+def alarm_reply(revision: Revision, alarms: Alarms) -> AlarmReply:
     """Build the response to an alarm request at the given store revision."""
-    return AlarmReply(revision, told)
+    return AlarmReply(revision, alarms)
 
 
-def cost(request: Request) -> int:
+def quota_cost(request: Request) -> int:
     """Return the bytes charged against the quota. A transaction is charged for its larger
     branch.
     """
@@ -35,26 +35,28 @@ def cost(request: Request) -> int:
         case Put():
             return KEY_OVERHEAD + len(request.key.encode()) + len(str(request.value).encode())
         case Txn():
-            return max(cost_of_branch(request.success), cost_of_branch(request.failure))
+            return max(
+                txn_branch_quota_cost(request.success), txn_branch_quota_cost(request.failure)
+            )
         case LeaseGrant():
             return LEASE_OVERHEAD
     return 0
 
 
-def cost_of_branch(operations: tuple[Operation, ...]) -> int:
+def txn_branch_quota_cost(operations: tuple[Operation, ...]) -> int:
     """Return the total cost of a transaction branch, including nested transactions."""
-    return sum(map(cost, operations))
+    return sum(map(quota_cost, operations))
 
 
-def why_alarmed(raised: Alarms, request: Request) -> str:
+def alarm_rejection_error(raised: Alarms, request: Request) -> str:
     """Return the error with which an active alarm of any member rejects the request, or ""."""
     kinds = [kind for _, kind in raised]
-    if CORRUPT in kinds and _may_write(request):
+    if CORRUPT in kinds and _is_mutating_request(request):
         return CORRUPT_CLUSTER
-    return NO_SPACE if NOSPACE in kinds and cost(request) else ""
+    return NO_SPACE if NOSPACE in kinds and quota_cost(request) else ""
 
 
-def _may_write(request: Request) -> bool:
+def _is_mutating_request(request: Request) -> bool:
     if isinstance(request, Txn):
         return not all(isinstance(each, Range) for each in (*request.success, *request.failure))
     return isinstance(request, Put | DeleteRange | Compact | LeaseGrant | LeaseRevoke)

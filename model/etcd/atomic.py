@@ -1,26 +1,27 @@
 """Single-store etcd: every request executes atomically and its response arrives immediately.
 
-The ``kube`` model stores its objects here. It implements :class:`wavetank.model.etcd.client.Etcd`
-directly on the store (``mvcc.py``, ``watch.py``). There are no faults and no waiting; a watch lags
-only by the responses that its client has not yet received.
+The ``kube`` model stores its objects here. It implements
+:class:`wavetank.model.etcd.client.EtcdInterface` directly on the store (``mvcc.py``, ``watch.py``).
+There are no faults and no waiting; a watch lags only by the responses that its client has not yet
+received.
 """
 
 from __future__ import annotations
 
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.client import Client, Subscription, answered, taken
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.client import EtcdClientState, WatchSubscription, deliver_reply, pop_reply
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Refused, Reply, Request
-from wavetank.model.etcd.validation import why_ill_formed
-from wavetank.model.etcd.watch import Cancelled, Response, Watch, fill_stream
+from wavetank.model.etcd.validation import request_validation_error
+from wavetank.model.etcd.watch import CancelNotification, Watch, WatchMessage, fill_stream
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
-FIRST = MemberId(1)
+DEFAULT_SERVER_ID = MemberId(1)
 """The default server for client requests. This implementation has only one server."""
 
 
@@ -32,22 +33,26 @@ class AtomicEtcd:
     """
 
     store: Store = Store()
-    clients: FrozenMap[str, Client] = FrozenMap()
+    clients: FrozenMap[str, EtcdClientState] = FrozenMap()
 
-    def client(self, name: str) -> Client:
+    def client(self, name: str) -> EtcdClientState:
         """Return the client's current state, or an empty one if the name is unknown."""
-        found: Client = self.clients.get(name, _NOBODY)
+        found: EtcdClientState = self.clients.get(name, _EMPTY_CLIENT)
         return found
 
     def call(
-        self, name: str, call_id: str, request: Request, server: MemberId = FIRST
+        self, name: str, call_id: str, request: Request, server: MemberId = DEFAULT_SERVER_ID
     ) -> Transition[AtomicEtcd]:
         """Execute the request and deliver its response to the client immediately."""
-        why = why_ill_formed(request)
+        why = request_validation_error(request)
         store, reply = (self.store, Refused(0, why)) if why else self.store.do(request)
         client = self.client(name)
-        client = evolve(client, calls=client.calls.set(call_id, Call(call_id, name, request)))
-        return Transition(evolve(self, store=store)._with(name, answered(client, call_id, reply)))
+        client = evolve(
+            client, calls=client.calls.set(call_id, InFlightCall(call_id, name, request))
+        )
+        return Transition(
+            evolve(self, store=store)._with(name, deliver_reply(client, call_id, reply))
+        )
 
     def give_up(self, name: str, call_id: str) -> Transition[AtomicEtcd]:
         """Discard the call's response, if there is one. Calls are never pending here."""
@@ -56,15 +61,20 @@ class AtomicEtcd:
 
     def take_answer(self, name: str, call_id: str) -> tuple[AtomicEtcd, Reply]:
         """Remove and return a response that has arrived."""
-        client, reply = taken(self.client(name), call_id)
+        client, reply = pop_reply(self.client(name), call_id)
         return self._with(name, client), reply
 
     def open_watch(
-        self, name: str, watch_id: str, prefix: str, after: Revision, server: MemberId = FIRST
+        self,
+        name: str,
+        watch_id: str,
+        prefix: str,
+        after: Revision,
+        server: MemberId = DEFAULT_SERVER_ID,
     ) -> Transition[AtomicEtcd]:
         """Open a watch on ``prefix`` for changes after the revision ``after``."""
         client = self.client(name)
-        watches = client.watches.set(watch_id, Subscription(prefix, server, after))
+        watches = client.watches.set(watch_id, WatchSubscription(prefix, server, after))
         return Transition(self._with(name, evolve(client, watches=watches)))
 
     def close_watch(self, name: str, watch_id: str) -> AtomicEtcd:
@@ -72,7 +82,7 @@ class AtomicEtcd:
         client = self.client(name)
         return self._with(name, evolve(client, watches=client.watches.discard(watch_id)))
 
-    def next_response(self, name: str, watch_id: str) -> Response | None:
+    def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the watch's events for the next undelivered revision, or None if caught up."""
         watch = self.client(name).watches.get(watch_id)
         if watch is None or not watch.server or watch.seen >= self.store.revision:
@@ -83,11 +93,13 @@ class AtomicEtcd:
     def receive(self, name: str, watch_id: str) -> Transition[AtomicEtcd]:
         """Deliver the next watch response to the client. A response must be available."""
         response = self.next_response(name, watch_id)
-        assert isinstance(response, Cancelled | tuple)
+        assert isinstance(response, CancelNotification | tuple)
         client = self.client(name)
         watch = client.watches[watch_id]
-        if isinstance(response, Cancelled):
-            watch = evolve(watch, server=NONE, seen=max(watch.seen, response.compact_revision - 1))
+        if isinstance(response, CancelNotification):
+            watch = evolve(
+                watch, server=NO_MEMBER, seen=max(watch.seen, response.compact_revision - 1)
+            )
         else:
             watch = evolve(watch, seen=response[0].revision)
         client = evolve(client, watches=client.watches.set(watch_id, watch))
@@ -102,8 +114,8 @@ class AtomicEtcd:
         """Return this etcd with the history before ``revision`` compacted."""
         return evolve(self, store=self.store.compact(revision))
 
-    def _with(self, name: str, client: Client) -> AtomicEtcd:
+    def _with(self, name: str, client: EtcdClientState) -> AtomicEtcd:
         return evolve(self, clients=self.clients.set(name, client))
 
 
-_NOBODY = Client()
+_EMPTY_CLIENT = EtcdClientState()

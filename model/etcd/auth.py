@@ -35,15 +35,15 @@ from wavetank.model.etcd.auth_requests import (
 from wavetank.model.etcd.errors import (
     AUTH_FAILED,
     AUTH_NOT_ENABLED,
-    EMPTY_ROLE,
-    EMPTY_USER,
+    EMPTY_ROLE_NAME,
+    EMPTY_USER_NAME,
+    INVALID_AUTH_MANAGEMENT,
     NO_ROOT_ROLE,
     NO_ROOT_USER,
     PERMISSION_NOT_GRANTED,
     ROLE_EXISTS,
     ROLE_NOT_FOUND,
     ROLE_NOT_GRANTED,
-    ROOT_IS_NEEDED,
     USER_EXISTS,
     USER_NOT_FOUND,
 )
@@ -52,19 +52,23 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Ascending
 from wavetank.model.values import frozen
 
-ROOT = "root"
+ROOT_ROLE = "root"
 """The role with all permissions. It can be granted to users before it is added."""
 
-EVERYTHING = Permission("readwrite", "", "\0")
+ALL_KEYS_PERMISSION = Permission("readwrite", "", "\0")
 
-CLIENTS = "clients"
-"""The role of the users created by :func:`secured`."""
+CLIENTS_ROLE = "clients"
+"""The role of the users created by :func:`enabled_auth_store`."""
 
-_AGAINST_ROOT = (UserDelete(ROOT), RoleDelete(ROOT), UserRevokeRole(ROOT, ROOT))
+_ROOT_REMOVAL_REQUESTS = (
+    UserDelete(ROOT_ROLE),
+    RoleDelete(ROOT_ROLE),
+    UserRevokeRole(ROOT_ROLE, ROOT_ROLE),
+)
 
 
 @frozen
-class Auth:
+class AuthStore:
     """The state of the auth store.
 
     - ``users``: each user's roles, sorted, by user name.
@@ -84,11 +88,11 @@ class Auth:
 
     def why_not(self, request: AuthRequest) -> str:
         """Return the error with which the request is rejected, or "" if it is accepted."""
-        if self.enabled and request in _AGAINST_ROOT:
-            return ROOT_IS_NEEDED
+        if self.enabled and request in _ROOT_REMOVAL_REQUESTS:
+            return INVALID_AUTH_MANAGEMENT
         match request:
-            case AuthEnable() if ROOT not in self.users.get(ROOT, ()):
-                return NO_ROOT_ROLE if ROOT in self.users else NO_ROOT_USER
+            case AuthEnable() if ROOT_ROLE not in self.users.get(ROOT_ROLE, ()):
+                return NO_ROOT_ROLE if ROOT_ROLE in self.users else NO_ROOT_USER
             case Authenticate() if not self.enabled:
                 return AUTH_NOT_ENABLED
             case Authenticate(name, password):
@@ -98,15 +102,15 @@ class Auth:
     def _why_not_named(self, request: AuthRequest) -> str:
         match request:
             case UserAdd(name):
-                return EMPTY_USER if not name else USER_EXISTS if name in self.users else ""
+                return EMPTY_USER_NAME if not name else USER_EXISTS if name in self.users else ""
             case RoleAdd(name):
-                return EMPTY_ROLE if not name else ROLE_EXISTS if name in self.roles else ""
+                return EMPTY_ROLE_NAME if not name else ROLE_EXISTS if name in self.roles else ""
             case UserDelete(name) | UserGet(name) | UserChangePassword(name):
                 return "" if name in self.users else USER_NOT_FOUND
             case UserGrantRole(name, role):
                 if name not in self.users:
                     return USER_NOT_FOUND
-                return "" if role == ROOT or role in self.roles else ROLE_NOT_FOUND
+                return "" if role == ROOT_ROLE or role in self.roles else ROLE_NOT_FOUND
             case UserRevokeRole(name, role):
                 if name not in self.users:
                     return USER_NOT_FOUND
@@ -116,11 +120,11 @@ class Auth:
             case RoleRevokePermission(name):
                 if name not in self.roles:
                     return ROLE_NOT_FOUND
-                held = any(_is_about(each, request) for each in self.roles[name])
+                held = any(_has_same_key_range(each, request) for each in self.roles[name])
                 return "" if held else PERMISSION_NOT_GRANTED
         return ""
 
-    def after(self, request: AuthRequest) -> Auth:
+    def after(self, request: AuthRequest) -> AuthStore:
         """Return the auth store after an accepted request."""
         if isinstance(request, AuthEnable):
             return evolve(self, enabled=True)
@@ -129,7 +133,7 @@ class Auth:
         changed = self._changed(request)
         return self if changed is self else evolve(changed, revision=self.revision + 1)
 
-    def _changed(self, request: AuthRequest) -> Auth:
+    def _changed(self, request: AuthRequest) -> AuthStore:
         users, roles, passwords = self.users, self.roles, self.passwords
         match request:
             case AuthDisable() if self.enabled:
@@ -142,28 +146,32 @@ class Auth:
                 return evolve(
                     self,
                     passwords=passwords.set(name, password),
-                    sessions=_without(self.sessions, name),
+                    sessions=_without_name(self.sessions, name),
                 )
             case UserDelete(name):
                 return evolve(
                     self,
                     users=users.discard(name),
                     passwords=passwords.discard(name),
-                    sessions=_without(self.sessions, name),
+                    sessions=_without_name(self.sessions, name),
                 )
             case UserGrantRole(name, role) if role not in users[name]:
                 return evolve(self, users=users.set(name, tuple(sorted({*users[name], role}))))
             case UserRevokeRole(name, role):
-                return evolve(self, users=users.set(name, _without(users[name], role)))
+                return evolve(self, users=users.set(name, _without_name(users[name], role)))
             case RoleAdd(name):
                 return evolve(self, roles=roles.set(name, ()))
             case RoleDelete(name):
-                left = {user: _without(held, name) for user, held in users.items()}
+                left = {user: _without_name(held, name) for user, held in users.items()}
                 return evolve(self, users=FrozenMap(left), roles=roles.discard(name))
             case RoleGrantPermission(name, permission):
-                return evolve(self, roles=roles.set(name, _granted(roles[name], permission)))
+                return evolve(
+                    self, roles=roles.set(name, _grant_permission(roles[name], permission))
+                )
             case RoleRevokePermission(name):
-                others = tuple([each for each in roles[name] if not _is_about(each, request)])
+                others = tuple(
+                    [each for each in roles[name] if not _has_same_key_range(each, request)]
+                )
                 return evolve(self, roles=roles.set(name, others))
         return self
 
@@ -179,41 +187,41 @@ class Auth:
             case RoleList():
                 return AuthReply(revision, tuple(self.roles))
             case RoleGet(name):
-                return AuthReply(revision, (), told_of_role(name, self.roles[name]))
+                return AuthReply(revision, (), reported_role_permissions(name, self.roles[name]))
         return AuthReply(revision)
 
 
-def told_of_role(name: str, held: tuple[Permission, ...]) -> tuple[Permission, ...]:
+def reported_role_permissions(name: str, held: tuple[Permission, ...]) -> tuple[Permission, ...]:
     """Return the permissions reported for a role that was granted ``held``."""
-    return (EVERYTHING,) if name == ROOT else held
+    return (ALL_KEYS_PERMISSION,) if name == ROOT_ROLE else held
 
 
-def secured(users: Iterable[str]) -> Auth:
+def enabled_auth_store(users: Iterable[str]) -> AuthStore:
     """Return an enabled auth store in which root and ``users`` have tokens and access to all
     keys.
     """
-    roles = {ROOT: ROOT, **dict.fromkeys(users, CLIENTS)}
-    requests: list[AuthRequest] = [RoleAdd(CLIENTS)]
-    requests.append(RoleGrantPermission(CLIENTS, Permission("readwrite", "\0", "\0")))
+    roles = {ROOT_ROLE: ROOT_ROLE, **dict.fromkeys(users, CLIENTS_ROLE)}
+    requests: list[AuthRequest] = [RoleAdd(CLIENTS_ROLE)]
+    requests.append(RoleGrantPermission(CLIENTS_ROLE, Permission("readwrite", "\0", "\0")))
     for user, role in roles.items():
         requests += (UserAdd(user), UserGrantRole(user, role))
     requests += (AuthEnable(), *map(Authenticate, roles))
-    return reduce(Auth.after, requests, Auth())
+    return reduce(AuthStore.after, requests, AuthStore())
 
 
-def _granted(held: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
+def _grant_permission(held: tuple[Permission, ...], new: Permission) -> tuple[Permission, ...]:
     """Add a permission. Like etcd, consider only the first one with the same key for
     replacement.
     """
     first = bisect_left(held, new.key, key=attrgetter("key"))
-    if first < len(held) and _is_about(held[first], new):
+    if first < len(held) and _has_same_key_range(held[first], new):
         return (*held[:first], new, *held[first + 1 :])
     return tuple(sorted((*held, new), key=attrgetter("key")))
 
 
-def _without(names: tuple[str, ...], name: str) -> tuple[str, ...]:
+def _without_name(names: tuple[str, ...], name: str) -> tuple[str, ...]:
     return tuple([each for each in names if each != name])
 
 
-def _is_about(permission: Permission, range_: Permission | RoleRevokePermission) -> bool:
+def _has_same_key_range(permission: Permission, range_: Permission | RoleRevokePermission) -> bool:
     return (permission.key, permission.range_end) == (range_.key, range_.range_end)

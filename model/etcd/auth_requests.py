@@ -23,7 +23,7 @@ class Permission:
 
 
 @frozen(cache_hash=True)
-class OfUser:
+class AuthUserRequest:
     """A request about the user ``name``."""
 
     name: str
@@ -34,7 +34,7 @@ class OfUser:
 
 
 @frozen(cache_hash=True)
-class WithPassword(OfUser):
+class AuthPasswordRequest(AuthUserRequest):
     """A request about a user that includes a ``password``."""
 
     password: str = "secret"
@@ -44,28 +44,28 @@ class WithPassword(OfUser):
         return f"{stored_name(type(self))} {self.name} {self.password!r}"
 
 
-class UserAdd(WithPassword):
+class UserAdd(AuthPasswordRequest):
     """Request to add a user with no roles."""
 
 
-class UserChangePassword(WithPassword):
+class UserChangePassword(AuthPasswordRequest):
     """Request to change a user's password, which invalidates the user's token."""
 
 
-class Authenticate(WithPassword):
+class Authenticate(AuthPasswordRequest):
     """Request for a token, which allows calls as this user."""
 
 
-class UserDelete(OfUser):
+class UserDelete(AuthUserRequest):
     """Request to delete a user."""
 
 
-class UserGet(OfUser):
+class UserGet(AuthUserRequest):
     """Request for a user's roles."""
 
 
 @frozen(cache_hash=True)
-class OfRole:
+class AuthRoleRequest:
     """A request about the role ``name``."""
 
     name: str
@@ -75,20 +75,20 @@ class OfRole:
         return f"{stored_name(type(self))} {self.name}"
 
 
-class RoleAdd(OfRole):
+class RoleAdd(AuthRoleRequest):
     """Request to add a role with no permissions."""
 
 
-class RoleDelete(OfRole):
+class RoleDelete(AuthRoleRequest):
     """Request to delete a role and revoke it from all users."""
 
 
-class RoleGet(OfRole):
+class RoleGet(AuthRoleRequest):
     """Request for a role's permissions."""
 
 
 @frozen(cache_hash=True)
-class OfUserAndRole:
+class AuthUserRoleRequest:
     """A request about the ``role`` of the user ``name``."""
 
     name: str
@@ -99,15 +99,15 @@ class OfUserAndRole:
         return f"{stored_name(type(self))} {self.name} {self.role}"
 
 
-class UserGrantRole(OfUserAndRole):
+class UserGrantRole(AuthUserRoleRequest):
     """Request to grant a role to a user."""
 
 
-class UserRevokeRole(OfUserAndRole):
+class UserRevokeRole(AuthUserRoleRequest):
     """Request to revoke a role from a user."""
 
 
-def _keys(key: str, range_end: str) -> str:
+def _describe_key_range(key: str, range_end: str) -> str:
     """Describe a permission's key range. As in etcd, a NUL byte stands for an open end."""
     if range_end == "\0":
         return "all keys" if key == "\0" else f"keys from {key}"
@@ -123,7 +123,7 @@ class RoleGrantPermission:
 
     def sentence(self) -> str:
         """Describe the request, for example ``grant role reader read permission on a``."""
-        keys = _keys(self.permission.key, self.permission.range_end)
+        keys = _describe_key_range(self.permission.key, self.permission.range_end)
         return f"grant role {self.name} {self.permission.kind} permission on {keys}"
 
 
@@ -137,7 +137,10 @@ class RoleRevokePermission:
 
     def sentence(self) -> str:
         """Describe the request, for example ``revoke the permission of role reader on a``."""
-        return f"revoke the permission of role {self.name} on {_keys(self.key, self.range_end)}"
+        return (
+            f"revoke the permission of role {self.name} on "
+            f"{_describe_key_range(self.key, self.range_end)}"
+        )
 
 
 @frozen(cache_hash=True)
@@ -159,7 +162,7 @@ class RoleList:
 
 
 @frozen(cache_hash=True)
-class OfAuth:
+class AuthGlobalRequest:
     """A request about authentication as a whole."""
 
     def sentence(self) -> str:
@@ -167,23 +170,23 @@ class OfAuth:
         return stored_name(type(self))
 
 
-class AuthEnable(OfAuth):
+class AuthEnable(AuthGlobalRequest):
     """Request to enable authentication. The user root must exist and have the role root."""
 
 
-class AuthDisable(OfAuth):
+class AuthDisable(AuthGlobalRequest):
     """Request to disable authentication, which allows all requests and invalidates all tokens."""
 
 
-class AuthStatus(OfAuth):
+class AuthStatus(AuthGlobalRequest):
     """Request for whether authentication is enabled."""
 
 
 AuthRequest = (
-    OfAuth
-    | OfUser
-    | OfRole
-    | OfUserAndRole
+    AuthGlobalRequest
+    | AuthUserRequest
+    | AuthRoleRequest
+    | AuthUserRoleRequest
     | RoleGrantPermission
     | RoleRevokePermission
     | UserList

@@ -9,12 +9,12 @@ shrinks only on defragmentation. Sizes are bytes of records, excluding page over
 from __future__ import annotations
 
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.records import records
+from wavetank.model.etcd.records import backend_records
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Index, Revision
 from wavetank.model.values import frozen
 
-COMPACTION_BATCH = 2
+COMPACTION_BATCH_LIMIT = 2
 """Number of records deleted per compaction batch (``--compaction-batch-limit``)."""
 
 
@@ -46,13 +46,13 @@ class Backend:
     file: DbFile = DbFile()
 
 
-def _stored(store: Store) -> list[bytes]:
-    return records(store, store.revision, store.compact_revision)
+def _stored_records(store: Store) -> list[bytes]:
+    return backend_records(store, store.revision, store.compact_revision)
 
 
 def size_in_use(store: Store, file: DbFile) -> int:
     """Return the total size of all records in bytes."""
-    return sum(map(len, _stored(store))) + sum(file.garbage)
+    return sum(map(len, _stored_records(store))) + sum(file.garbage)
 
 
 def db_size(store: Store, file: DbFile) -> int:
@@ -60,18 +60,18 @@ def db_size(store: Store, file: DbFile) -> int:
     return max(file.size, size_in_use(store, file))
 
 
-def scheduled(file: DbFile, before: Store, after: Store) -> DbFile:
+def schedule_compaction(file: DbFile, before: Store, after: Store) -> DbFile:
     """Schedule the deletion of the records that compacting ``before`` into ``after`` dropped."""
-    kept = _stored(after)
-    dead = [len(each) for each in _stored(before) if each not in kept]
+    kept = _stored_records(after)
+    dead = [len(each) for each in _stored_records(before) if each not in kept]
     return evolve(file, garbage=(*file.garbage, *dead))
 
 
-def after_batch(store: Store, file: DbFile) -> DbFile:
+def run_compaction_batch(store: Store, file: DbFile) -> DbFile:
     """Run the next compaction batch. The last batch only marks the compaction as finished."""
     if not file.garbage:
         return evolve(file, finished=store.compact_revision)
-    return evolve(file, garbage=file.garbage[COMPACTION_BATCH:], size=db_size(store, file))
+    return evolve(file, garbage=file.garbage[COMPACTION_BATCH_LIMIT:], size=db_size(store, file))
 
 
 def revision_at_start(backend: Backend) -> Revision:
@@ -84,7 +84,7 @@ def revision_at_start(backend: Backend) -> Revision:
     return max(store.history[-1].revision if store.history else 1, store.compact_revision)
 
 
-def committed_index(applied: Index, being_applied: Index) -> Index:
+def consistent_index_on_commit(applied: Index, being_applied: Index) -> Index:
     """Return the consistent index that a backend commit writes together with the keys.
 
     ``applied`` is the last entry reflected in those keys; ``being_applied`` is the entry that the
@@ -93,7 +93,7 @@ def committed_index(applied: Index, being_applied: Index) -> Index:
     return applied
 
 
-def defragmented_index(applied: Index, on_disk: Index) -> Index:
+def consistent_index_on_defrag(applied: Index, on_disk: Index) -> Index:
     """Return the consistent index after a defragmentation, which commits the open batch first.
 
     It must not be ``on_disk``, the index of the previous commit (etcd pull request 14685).

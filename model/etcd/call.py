@@ -10,18 +10,18 @@ from wavetank.model.etcd.requests import (
     Range,
     Request,
     Txn,
-    is_read,
+    is_read_only,
     is_serializable,
 )
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.values import frozen
 
-ITSELF = "etcd"
+INTERNAL_CLIENT_NAME = "etcd"
 """Client name for a server's internal requests, which need no permission and await no response."""
 
 
 @frozen(cache_hash=True)
-class Call:
+class InFlightCall:
     """A request in flight.
 
     - ``id``: the call's id, unique within a run. The client matches the response by it.
@@ -40,7 +40,7 @@ class Call:
     @property
     def is_read(self) -> bool:
         """Whether the request writes nothing, regardless of how its compares evaluate."""
-        return is_read(self.request)
+        return is_read_only(self.request)
 
     @property
     def is_serializable(self) -> bool:
@@ -49,19 +49,19 @@ class Call:
 
     def size(self) -> int:
         """Return the call's size in the log in bytes: its keys, and its values as text."""
-        return _size_of(Same(self))
+        return _cached_request_size(IdentityKey(self))
 
     def __str__(self) -> str:
         return self.id
 
 
 @lru_cache(maxsize=256)
-def _size_of(call: Same[Call]) -> int:
+def _cached_request_size(call: IdentityKey[InFlightCall]) -> int:
     """Return a call's size, cached by identity: values are large and are measured repeatedly."""
-    return _size(call.it.request)
+    return _request_size(call.it.request)
 
 
-def _size(request: Request) -> int:
+def _request_size(request: Request) -> int:
     match request:
         case Put():
             value = request.value
@@ -69,7 +69,7 @@ def _size(request: Request) -> int:
         case Txn():
             operations = (*request.success, *request.failure)
             compared = sum(len(each.key.encode()) + 8 for each in request.compares)
-            return compared + sum(_size(operation) for operation in operations)
+            return compared + sum(_request_size(operation) for operation in operations)
         case Range() | DeleteRange():
             return len(request.key.encode()) + len(request.range_end.encode())
     return 8

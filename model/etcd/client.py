@@ -2,18 +2,18 @@
 
 A client can have any number of concurrent calls and watches, identified by ids of its choice, so a
 whole API server can be one client. Delivery is explicit: a response stays in ``answers`` until the
-client takes it (:func:`taken`), and a watch response stays on the server's stream until it is
-received. :class:`Etcd` is the client's whole interface to the storage, and hides whether that is a
-replicated cluster (``cluster.py``) or a single store (``atomic.py``).
+client takes it (:func:`pop_reply`), and a watch response stays on the server's stream until it is
+received. :class:`EtcdInterface` is the client's whole interface to the storage, and hides whether
+that is a replicated cluster (``cluster.py``) or a single store (``atomic.py``).
 """
 
 from __future__ import annotations
 
 from typing import Protocol, Self
 
-from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.requests import Reply, Request
-from wavetank.model.etcd.watch import Response
+from wavetank.model.etcd.watch import WatchMessage
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
@@ -22,7 +22,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Subscription:
+class WatchSubscription:
     """The client's side of one watch.
 
     - ``prefix``: the watched key prefix; "" for all keys.
@@ -37,7 +37,7 @@ class Subscription:
 
 
 @frozen(slots=False)
-class Client:
+class EtcdClientState:
     """The state of one client.
 
     - ``calls``: the calls waiting for a response, by id.
@@ -46,13 +46,13 @@ class Client:
     - ``gave_up``: the last write that the client stopped waiting for. Its outcome is unknown.
     """
 
-    calls: FrozenMap[str, Call] = FrozenMap()
+    calls: FrozenMap[str, InFlightCall] = FrozenMap()
     answers: FrozenMap[str, Reply] = FrozenMap()
-    watches: FrozenMap[str, Subscription] = FrozenMap()
-    gave_up: Call | None = None
+    watches: FrozenMap[str, WatchSubscription] = FrozenMap()
+    gave_up: InFlightCall | None = None
 
 
-def answered(client: Client, call_id: str, reply: Reply) -> Client:
+def deliver_reply(client: EtcdClientState, call_id: str, reply: Reply) -> EtcdClientState:
     """Deliver a response to the client. It is dropped if the client is no longer waiting for it."""
     if call_id not in client.calls:
         return client
@@ -61,19 +61,19 @@ def answered(client: Client, call_id: str, reply: Reply) -> Client:
     )
 
 
-def taken(client: Client, call_id: str) -> tuple[Client, Reply]:
+def pop_reply(client: EtcdClientState, call_id: str) -> tuple[EtcdClientState, Reply]:
     """Remove a received response from the client, and return the client and the response."""
     return evolve(client, answers=client.answers.discard(call_id)), client.answers[call_id]
 
 
-class Etcd(Protocol):
+class EtcdInterface(Protocol):
     """The client interface of etcd. Methods that change state return the new state.
 
     ``name`` identifies the client, which is created by its first call or watch. ``server`` is the
     member that the client contacts; it is ignored if there is only one.
     """
 
-    def client(self, name: str) -> Client:
+    def client(self, name: str) -> EtcdClientState:
         """Return the client's current state, or an empty one if the name is unknown."""
         ...
 
@@ -106,7 +106,7 @@ class Etcd(Protocol):
         """Close a watch, discarding any responses on its stream."""
         ...
 
-    def next_response(self, name: str, watch_id: str) -> Response | None:
+    def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the next response on a watch without receiving it, or None if there is none.
 
         The result is also None if the watch was lost with its server; use ``is_open`` to check.

@@ -10,28 +10,32 @@ from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 
 from wavetank.model.etcd import requests
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.client import Client
-from wavetank.model.etcd.cluster import EtcdWorld, give_up, send
-from wavetank.model.etcd.predefined_requests import DESCRIPTIONS, WISHES, About
-from wavetank.model.etcd.quiescence import Replicate, is_quiet
-from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, Txn, prefixed
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.client import EtcdClientState
+from wavetank.model.etcd.cluster import EtcdState, abandon_call, send_call_to_server
+from wavetank.model.etcd.predefined_requests import (
+    PREDEFINED_REQUESTS,
+    REQUEST_DESCRIPTIONS,
+    RequestParams,
+)
+from wavetank.model.etcd.quiescence import Replicate, is_quiescent
+from wavetank.model.etcd.requests import Compare, DeleteRange, Range, Request, Txn, prefix_range
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
-Moved = Transition[EtcdWorld]
-ALL = ""
+EtcdTransition = Transition[EtcdState]
+ALL_KEYS_PREFIX = ""
 """The prefix that matches every key."""
 
-KEPT_CALL = "k"
+RETAINED_CALL_PREFIX = "k"
 """Id prefix of the calls whose responses the client keeps."""
 
-BEHIND = (0, 1, 2)
-EXPECTED = (0, 2, 3, 4)
+COMPACTION_OFFSETS = (0, 1, 2)
+EXPECTED_MOD_REVISIONS = (0, 2, 3, 4)
 
 
 @frozen
@@ -150,27 +154,28 @@ class Retry(Ask):
 class AskFor(Ask):
     """A client sends one of the predefined special requests.
 
-    ``wish``: the request's name, a key of ``WISHES``.
+    ``wish``: the request's name, a key of ``PREDEFINED_REQUESTS``.
     """
 
-    wish: str
+    request_name: str
 
     def _request(self) -> str:
-        return DESCRIPTIONS.get(self.wish, self.wish)
+        return REQUEST_DESCRIPTIONS.get(self.request_name, self.request_name)
 
 
 @frozen
 class AskForAll(Ask):
-    """A client sends every request in ``WISHES`` in a row, starting at ``wish`` and wrapping.
+    """A client sends every request in ``PREDEFINED_REQUESTS`` in a row, starting at ``wish`` and
+    wrapping.
 
     ``backwards``: reverse the order, so that each request runs against different key states.
     """
 
-    wish: str
+    request_name: str
     backwards: bool = False
 
     def sentence(self) -> str:
-        first = AskFor(self.client, self.server, self.wish).sentence()
+        first = AskFor(self.client, self.server, self.request_name).sentence()
         order = " in reverse order" if self.backwards else ""
         return f"{first}, then every other predefined request{order}"
 
@@ -183,37 +188,37 @@ class GiveUp(OfClient):
         return f"{self.client} times out waiting for a response"
 
 
-def cannot_ask(world: EtcdWorld, action: Ask) -> str | None:
+def why_not_send_request(state: EtcdState, action: Ask) -> str | None:
     """Return why the client cannot send a request or it would be useless, or None if it can."""
-    waits = world.clients[action.client].calls
-    if len(waits) >= world.config.at_once:
+    waits = state.clients[action.client].calls
+    if len(waits) >= state.config.at_once:
         return f"{action.client} is still waiting for a response to {', '.join(waits)}"
-    if world.asked >= world.config.requests:
-        return f"the run has reached its limit (requests={world.config.requests})"
-    node = world.group.node(action.server)
+    if state.asked >= state.config.requests:
+        return f"the run has reached its limit (requests={state.config.requests})"
+    node = state.group.node(action.server)
     if node is None:
         return f"server {action.server} is down"
     if isinstance(action, ReadLocally):
-        server = world.server(action.server)
+        server = state.server(action.server)
         written = server is not None and server.store.revision > 1
         return None if written else f"server {action.server} has not applied any write yet"
-    return None if node.leader != NONE else f"server {action.server} has no leader"
+    return None if node.leader != NO_MEMBER else f"server {action.server} has no leader"
 
 
-def _cannot_compact(world: EtcdWorld, action: Compact) -> str | None:
-    server = world.server(action.server)
+def _why_not_compact(state: EtcdState, action: Compact) -> str | None:
+    server = state.server(action.server)
     if server is not None and server.store.revision - action.behind <= 1:
         return "the revision to compact does not exist"
-    return cannot_ask(world, action)
+    return why_not_send_request(state, action)
 
 
-def _cannot_retry(world: EtcdWorld, action: Retry) -> str | None:
-    if world.clients[action.client].gave_up is None:
+def _why_not_retry(state: EtcdState, action: Retry) -> str | None:
+    if state.clients[action.client].gave_up is None:
         return f"{action.client} has no timed-out write to retry"
-    return cannot_ask(world, action)
+    return why_not_send_request(state, action)
 
 
-def request_of(world: EtcdWorld, action: Ask, value: str) -> Request:
+def build_request(state: EtcdState, action: Ask, value: str) -> Request:
     """Build the action's request; ``value`` is the value to write."""
     match action:
         case Put():
@@ -226,166 +231,194 @@ def request_of(world: EtcdWorld, action: Ask, value: str) -> Request:
             compare = Compare(action.key, "mod_revision", action.expected)
             return Txn((compare,), (requests.Put(action.key, value),), (Range(action.key),))
         case PutAll():
-            return Txn(success=tuple(requests.Put(key, value) for key in world.config.keys))
+            return Txn(success=tuple(requests.Put(key, value) for key in state.config.keys))
         case DeleteAll():
-            return DeleteRange(*prefixed(ALL))
+            return DeleteRange(*prefix_range(ALL_KEYS_PREFIX))
         case _:
-            return Range(*prefixed(ALL), serializable=isinstance(action, ReadLocally))
+            return Range(
+                *prefix_range(ALL_KEYS_PREFIX), serializable=isinstance(action, ReadLocally)
+            )
 
 
-def send_next(
-    world: EtcdWorld, action: Ask, request: Request, retry_of: str = "", *, is_kept: bool = False
-) -> Moved:
+def send_next_call(
+    state: EtcdState, action: Ask, request: Request, retry_of: str = "", *, is_kept: bool = False
+) -> EtcdTransition:
     """Send a call with the next id, and discard the client's earlier responses.
 
     The response to a call sent with ``is_kept`` is exempt from that discarding.
     """
-    client = world.clients[action.client]
-    kept = {each: reply for each, reply in client.answers.items() if each.startswith(KEPT_CALL)}
+    client = state.clients[action.client]
+    kept = {
+        each: reply
+        for each, reply in client.answers.items()
+        if each.startswith(RETAINED_CALL_PREFIX)
+    }
     client = evolve(client, answers=FrozenMap(kept))
-    user = action.client if "auth" in world.config.operator.subjects else ""
-    call_id = f"{KEPT_CALL if is_kept else 'q'}{world.asked + 1}"
-    call = Call(call_id, action.client, request, retry_of, user)
-    return send(world.with_client(action.client, client), call, action.server)
+    user = action.client if "auth" in state.config.operator.subjects else ""
+    call_id = f"{RETAINED_CALL_PREFIX if is_kept else 'q'}{state.asked + 1}"
+    call = InFlightCall(call_id, action.client, request, retry_of, user)
+    return send_call_to_server(state.with_client(action.client, client), call, action.server)
 
 
-def ask(world: EtcdWorld, action: Ask) -> Moved:
+def send_action_request(state: EtcdState, action: Ask) -> EtcdTransition:
     """Send the action's request."""
-    return send_next(world, action, request_of(world, action, f"v{world.asked + 1}"))
+    return send_next_call(state, action, build_request(state, action, f"v{state.asked + 1}"))
 
 
-def compact(world: EtcdWorld, action: Compact) -> Moved:
-    server = world.server(action.server)
+def send_compact_request(state: EtcdState, action: Compact) -> EtcdTransition:
+    server = state.server(action.server)
     assert server is not None
-    return send_next(world, action, requests.Compact(server.store.revision - action.behind))
+    return send_next_call(state, action, requests.Compact(server.store.revision - action.behind))
 
 
-def ask_for(world: EtcdWorld, action: AskFor) -> Moved:
-    """Send a request from ``WISHES``, built for the first and last configured keys."""
-    server, keys = world.server(action.server), world.config.keys
+def send_predefined_request(state: EtcdState, action: AskFor) -> EtcdTransition:
+    """Send a request from ``PREDEFINED_REQUESTS``, built for the first and last configured keys."""
+    server, keys = state.server(action.server), state.config.keys
     assert server is not None
-    about = About(keys[0], keys[-1], f"v{world.asked + 1}", server.store.revision)
-    return send_next(world, action, WISHES[action.wish](about))
+    about = RequestParams(keys[0], keys[-1], f"v{state.asked + 1}", server.store.revision)
+    return send_next_call(state, action, PREDEFINED_REQUESTS[action.request_name](about))
 
 
-def _ask_for_all(world: EtcdWorld, action: AskForAll) -> Steps[EtcdWorld]:
-    wishes = tuple(WISHES)[:: -1 if action.backwards else 1]
-    first = wishes.index(action.wish)
-    for wish in (*wishes[first:], *wishes[:first]):
-        if cannot_ask(world, action) is not None:
+def _send_all_predefined(state: EtcdState, action: AskForAll) -> Steps[EtcdState]:
+    request_names = tuple(PREDEFINED_REQUESTS)[:: -1 if action.backwards else 1]
+    first = request_names.index(action.request_name)
+    for request_name in (*request_names[first:], *request_names[:first]):
+        if why_not_send_request(state, action) is not None:
             return
-        world = yield AskFor(action.client, action.server, wish)
-        if not is_quiet(world):
-            world = yield Replicate()
+        state = yield AskFor(action.client, action.server, request_name)
+        if not is_quiescent(state):
+            state = yield Replicate()
 
 
-def retry(world: EtcdWorld, action: Retry) -> Moved:
+def retry_abandoned_write(state: EtcdState, action: Retry) -> EtcdTransition:
     """Resend the abandoned request as a new call; etcd does not deduplicate it."""
-    client = world.clients[action.client]
+    client = state.clients[action.client]
     first = client.gave_up
     assert first is not None
-    world = world.with_client(action.client, evolve(client, gave_up=None))
-    return send_next(world, action, first.request, first.retry_of or first.id)
+    state = state.with_client(action.client, evolve(client, gave_up=None))
+    return send_next_call(state, action, first.request, first.retry_of or first.id)
 
 
-def oldest_call(client: Client) -> Call | None:
+def oldest_pending_call(client: EtcdClientState) -> InFlightCall | None:
     """Return the client's oldest pending call, or None if there is none."""
     return min(client.calls.values(), key=lambda call: int(call.id[1:]), default=None)
 
 
-def _cannot_give_up(world: EtcdWorld, action: GiveUp) -> str | None:
-    return None if world.clients[action.client].calls else f"{action.client} has no pending request"
+def _why_not_abandon(state: EtcdState, action: GiveUp) -> str | None:
+    return None if state.clients[action.client].calls else f"{action.client} has no pending request"
 
 
-def stop_waiting(world: EtcdWorld, action: GiveUp) -> Moved:
+def abandon_oldest_call(state: EtcdState, action: GiveUp) -> EtcdTransition:
     """Give up on the client's oldest pending call."""
-    oldest = oldest_call(world.clients[action.client])
+    oldest = oldest_pending_call(state.clients[action.client])
     assert oldest is not None
-    return give_up(world, action.client, oldest.id)
+    return abandon_call(state, action.client, oldest.id)
 
 
 Domains = tuple[Sequence[object], ...]
-_Rule = Rule[EtcdWorld]
+_EtcdRule = Rule[EtcdState]
 
 
-def clients_of(world: EtcdWorld) -> Domains:
+def client_domains(state: EtcdState) -> Domains:
     """Return the parameter domain of a client action: the client names, sorted."""
-    return (tuple(world.clients),)
+    return (tuple(state.clients),)
 
 
-def _servers(world: EtcdWorld) -> Domains:
-    return (tuple(world.clients), world.group.ids)
+def _client_server_domains(state: EtcdState) -> Domains:
+    return (tuple(state.clients), state.group.ids)
 
 
-def _keys(world: EtcdWorld) -> Domains:
-    return (tuple(world.clients), world.group.ids, world.config.keys)
+def _client_server_key_domains(state: EtcdState) -> Domains:
+    return (tuple(state.clients), state.group.ids, state.config.keys)
 
 
-def _may_ask(world: EtcdWorld) -> Iterator[tuple[str, MemberId]]:
+def _usable_client_server_pairs(state: EtcdState) -> Iterator[tuple[str, MemberId]]:
     """Yield the (client, server) pairs between which a request can be sent."""
-    if world.asked < world.config.requests:
+    if state.asked < state.config.requests:
         servers = [
             server
-            for server in world.group.ids
-            if (node := world.group.node(server)) is not None and node.leader != NONE
+            for server in state.group.ids
+            if (node := state.group.node(server)) is not None and node.leader != NO_MEMBER
         ]
-        for name, client in world.clients.items():
-            if len(client.calls) < world.config.at_once:
+        for name, client in state.clients.items():
+            if len(client.calls) < state.config.at_once:
                 yield from ((name, server) for server in servers)
 
 
-def _asking(action: type[Ask], domains: Callable[[EtcdWorld], Domains], weight: int) -> _Rule:
+def _client_request_rule(
+    action: type[Ask], domains: Callable[[EtcdState], Domains], weight: int
+) -> _EtcdRule:
     """Build a client request rule that enumerates usable client-server pairs first."""
 
-    def there(world: EtcdWorld) -> Iterator[Action]:
-        _, _, *others = domains(world)
-        for client, server in _may_ask(world):
+    def there(state: EtcdState) -> Iterator[Action]:
+        _, _, *others = domains(state)
+        for client, server in _usable_client_server_pairs(state):
             for values in product(*others):
                 yield action(client, server, *values)
 
-    return Rule(action, ask, domains, cannot_ask, weight=weight, candidates=there)
+    return Rule(
+        action, send_action_request, domains, why_not_send_request, weight=weight, candidates=there
+    )
 
 
-def _unless_used_up(world: EtcdWorld) -> tuple[Action, ...] | None:
-    return None if world.asked < world.config.requests else ()
+def _candidates_if_budget_left(state: EtcdState) -> tuple[Action, ...] | None:
+    return None if state.asked < state.config.requests else ()
 
 
-CLIENT_RULES: tuple[_Rule, ...] = (
-    _asking(Put, _keys, weight=8),
-    _asking(Get, _keys, weight=6),
-    _asking(List, _servers, weight=2),
-    _asking(Delete, _keys, weight=4),
-    _asking(DeleteAll, _servers, weight=1),
-    _asking(PutAll, _servers, weight=2),
-    _asking(CompareAndSet, lambda world: (*_keys(world), EXPECTED), weight=4),
+CLIENT_RULES: tuple[_EtcdRule, ...] = (
+    _client_request_rule(Put, _client_server_key_domains, weight=8),
+    _client_request_rule(Get, _client_server_key_domains, weight=6),
+    _client_request_rule(List, _client_server_domains, weight=2),
+    _client_request_rule(Delete, _client_server_key_domains, weight=4),
+    _client_request_rule(DeleteAll, _client_server_domains, weight=1),
+    _client_request_rule(PutAll, _client_server_domains, weight=2),
+    _client_request_rule(
+        CompareAndSet,
+        lambda state: (*_client_server_key_domains(state), EXPECTED_MOD_REVISIONS),
+        weight=4,
+    ),
     Rule(
         Compact,
-        compact,
-        lambda world: (*_servers(world), BEHIND),
-        _cannot_compact,
+        send_compact_request,
+        lambda state: (*_client_server_domains(state), COMPACTION_OFFSETS),
+        _why_not_compact,
         weight=3,
-        candidates=_unless_used_up,
+        candidates=_candidates_if_budget_left,
     ),
     Rule(
         AskFor,
-        ask_for,
-        lambda world: (*_servers(world), tuple(WISHES)),
-        cannot_ask,
+        send_predefined_request,
+        lambda state: (*_client_server_domains(state), tuple(PREDEFINED_REQUESTS)),
+        why_not_send_request,
         weight=14,
-        candidates=_unless_used_up,
+        candidates=_candidates_if_budget_left,
     ),
-    Rule(ReadLocally, ask, _servers, cannot_ask, weight=1, candidates=_unless_used_up),
-    Rule(GiveUp, stop_waiting, clients_of, _cannot_give_up, weight=1),
-    Rule(Retry, retry, _servers, _cannot_retry, weight=1, candidates=_unless_used_up),
+    Rule(
+        ReadLocally,
+        send_action_request,
+        _client_server_domains,
+        why_not_send_request,
+        weight=1,
+        candidates=_candidates_if_budget_left,
+    ),
+    Rule(GiveUp, abandon_oldest_call, client_domains, _why_not_abandon, weight=1),
+    Rule(
+        Retry,
+        retry_abandoned_write,
+        _client_server_domains,
+        _why_not_retry,
+        weight=1,
+        candidates=_candidates_if_budget_left,
+    ),
 )
 """Rules for client requests. The number of requests per run is bounded."""
 
-ASK_FOR_ALL: Schedule[EtcdWorld] = Schedule(
+ALL_PREDEFINED_SCHEDULE: Schedule[EtcdState] = Schedule(
     AskForAll,
-    _ask_for_all,
-    lambda world: (*_servers(world), tuple(WISHES), (False, True)),
-    cannot_ask,
+    _send_all_predefined,
+    lambda state: (*_client_server_domains(state), tuple(PREDEFINED_REQUESTS), (False, True)),
+    why_not_send_request,
     weight=24,
-    allowed=lambda world: world.config.requests >= 2 * len(WISHES),
+    allowed=lambda state: state.config.requests >= 2 * len(PREDEFINED_REQUESTS),
 )
 """The schedule for :class:`AskForAll`, enabled only if the run's request limit is high enough."""

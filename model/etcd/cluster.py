@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.model.etcd.auth import secured
-from wavetank.model.etcd.backend import Backend, committed_index
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.client import Client, Subscription, answered, taken
+from wavetank.model.etcd.auth import enabled_auth_store
+from wavetank.model.etcd.backend import Backend, consistent_index_on_commit
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.client import EtcdClientState, WatchSubscription, deliver_reply, pop_reply
 from wavetank.model.etcd.config import OperatorConfig, ServerConfig
 from wavetank.model.etcd.lease_requests import LeaseGrant
-from wavetank.model.etcd.lessor import following
-from wavetank.model.etcd.maintenance import with_move_answered
+from wavetank.model.etcd.lessor import sync_lessor
+from wavetank.model.etcd.maintenance import complete_move_leader
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import (
     GaveUp,
@@ -29,29 +29,35 @@ from wavetank.model.etcd.observed import (
     WatchOpened,
 )
 from wavetank.model.etcd.raft_adapter import (
-    backend_of,
-    founded,
-    hosting,
-    saving,
-    server_of,
-    servers_of,
+    committed_backend_of,
+    initial_membership,
+    persist_server_state,
+    running_servers,
+    server_of_member,
+    with_server_state,
 )
 from wavetank.model.etcd.requests import Reply, Request
-from wavetank.model.etcd.server import EtcdServers, Server
-from wavetank.model.etcd.serving import serve
-from wavetank.model.etcd.watch import Cancelled, Progress, Response, Watch, start_position
+from wavetank.model.etcd.server import EtcdRaftApplication, Server
+from wavetank.model.etcd.serving import serve_call
+from wavetank.model.etcd.watch import (
+    CancelNotification,
+    ProgressNotification,
+    Watch,
+    WatchMessage,
+    watch_start_revision,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation, Transition
-from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG, RaftConfig
 from wavetank.model.raft.group.group import RaftGroup, start_group
-from wavetank.model.raft.node import NONE, Node
+from wavetank.model.raft.node import NO_MEMBER, Node
 from wavetank.model.semantic_types import MemberId, Revision
 from wavetank.model.values import frozen
 
-Moved = Transition["EtcdWorld"]
+EtcdTransition = Transition["EtcdState"]
 
-CHOSEN_LEASES = 101
+FIRST_ASSIGNED_LEASE_ID = 101
 """The first lease id that servers assign."""
 
 
@@ -81,7 +87,7 @@ class EtcdConfig:
     watch_ids: tuple[str, ...] = ("w1",)
     keys: tuple[str, ...] = ("a", "b")
     stream_capacity: int = 2
-    raft: RaftConfig = evolve(REPLICATION_ONLY, terms=3, entries_max=4, snapshots=2)
+    raft: RaftConfig = evolve(REPLICATION_ONLY_CONFIG, terms=3, entries_max=4, snapshots=2)
     servers: ServerConfig = ServerConfig()
     operator: OperatorConfig = OperatorConfig()
     lease_ttl: int = 2
@@ -89,10 +95,10 @@ class EtcdConfig:
 
 
 @frozen(slots=False)
-class EtcdWorld:
+class EtcdState:
     """The state of an etcd cluster and its clients.
 
-    It implements :class:`wavetank.model.etcd.client.Etcd`.
+    It implements :class:`wavetank.model.etcd.client.EtcdInterface`.
 
     - ``config``: the cluster's configuration.
     - ``group``: the Raft group, with disks and network. Each member's application is a server.
@@ -103,21 +109,21 @@ class EtcdWorld:
 
     config: EtcdConfig
     group: RaftGroup
-    clients: FrozenMap[str, Client]
+    clients: FrozenMap[str, EtcdClientState]
     asked: int = 0
     watched: int = 0
 
     def server(self, server_id: MemberId) -> Server | None:
         """Return the running server, or None while it is down."""
-        return server_of(self.group.members[server_id])
+        return server_of_member(self.group.members[server_id])
 
     def backend(self, server_id: MemberId) -> Backend:
         """Return the server's committed backend, which it loads on restart."""
-        return backend_of(self.group.members[server_id])
+        return committed_backend_of(self.group.members[server_id])
 
     def servers(self) -> Iterator[tuple[MemberId, Server]]:
         """Yield (id, server) for each running server, in ascending order."""
-        return servers_of(self.group.members)
+        return running_servers(self.group.members)
 
     def leaders(self) -> tuple[MemberId, ...]:
         """Return the members that consider themselves leader; see ``RaftGroup.leaders``."""
@@ -129,27 +135,27 @@ class EtcdWorld:
 
     def with_server(self, server_id: MemberId, server: Server) -> EtcdState:
         """Return the state with one running server replaced."""
-        return evolve(self, group=hosting(self.group, server))
+        return evolve(self, group=with_server_state(self.group, server))
 
-    def with_client(self, name: str, client: Client) -> EtcdState:
+    def with_client(self, name: str, client: EtcdClientState) -> EtcdState:
         """Return the state with one client replaced."""
         return evolve(self, clients=self.clients.set(name, client))
 
-    def client(self, name: str) -> Client:
+    def client(self, name: str) -> EtcdClientState:
         """Return the client's current state, or an empty one if the name is unknown."""
-        return self.clients.get(name, _NOBODY)
+        return self.clients.get(name, _EMPTY_CLIENT)
 
-    def call(self, name: str, call_id: str, request: Request, server: MemberId) -> Moved:
+    def call(self, name: str, call_id: str, request: Request, server: MemberId) -> EtcdTransition:
         """Send a request from a client to a server."""
-        return send(self, Call(call_id, name, request), server)
+        return send_call_to_server(self, InFlightCall(call_id, name, request), server)
 
-    def give_up(self, name: str, call_id: str) -> Moved:
+    def give_up(self, name: str, call_id: str) -> EtcdTransition:
         """Stop waiting for the response to a call."""
-        return give_up(self, name, call_id)
+        return abandon_call(self, name, call_id)
 
     def take_answer(self, name: str, call_id: str) -> tuple[EtcdState, Reply]:
         """Remove and return a response that has arrived."""
-        client, reply = taken(self.client(name), call_id)
+        client, reply = pop_reply(self.client(name), call_id)
         return self.with_client(name, client), reply
 
     def open_watch(
@@ -160,57 +166,57 @@ class EtcdWorld:
         after: Revision,
         server: MemberId,
         *filters: str,
-    ) -> Moved:
+    ) -> EtcdTransition:
         """Open a watch on ``prefix`` at a server, for changes after the revision ``after``.
 
         The server must be up. ``filters`` are the event types to omit.
         """
-        world = self.close_watch(name, watch_id)
-        running = world.server(server)
+        state = self.close_watch(name, watch_id)
+        running = state.server(server)
         assert running is not None
-        watch = Watch(prefix, start_position(after, running.store.revision), filters=filters)
-        world = world.with_watch(running, name, watch_id, watch)
-        world = world._subscribed(name, watch_id, Subscription(prefix, server, after))
+        watch = Watch(prefix, watch_start_revision(after, running.store.revision), filters=filters)
+        state = state.with_watch(running, name, watch_id, watch)
+        state = state._subscribed(name, watch_id, WatchSubscription(prefix, server, after))
         opened = WatchOpened(name, server, prefix, after, watch_id, filters)
-        return Transition(evolve(world, watched=world.watched + 1), (opened,))
+        return Transition(evolve(state, watched=state.watched + 1), (opened,))
 
     def close_watch(self, name: str, watch_id: str) -> EtcdState:
         """Close a watch, discarding any responses on its stream."""
-        world, client = self._without_watch(name, watch_id), self.client(name)
+        state, client = self._without_watch(name, watch_id), self.client(name)
         if watch_id not in client.watches:
-            return world
-        return world.with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
+            return state
+        return state.with_client(name, evolve(client, watches=client.watches.discard(watch_id)))
 
-    def next_response(self, name: str, watch_id: str) -> Response | None:
+    def next_response(self, name: str, watch_id: str) -> WatchMessage | None:
         """Return the next response on a watch without receiving it, or None if there is none."""
         found = self.watch_of(name, watch_id)
         return found[1].stream[0] if found is not None and found[1].stream else None
 
-    def receive(self, name: str, watch_id: str) -> Moved:
+    def receive(self, name: str, watch_id: str) -> EtcdTransition:
         """Deliver the next watch response to the client. A response must be available."""
         found = self.watch_of(name, watch_id)
         assert found is not None
         server, watch = found
         first, rest = watch.stream[0], watch.stream[1:]
-        world = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
+        state = self.with_watch(server, name, watch_id, evolve(watch, stream=rest))
         subscription = self.client(name).watches[watch_id]
         seen: ProgressSeen | Watched | WatchCancelled
         match first:
-            case Progress():
+            case ProgressNotification():
                 subscription = evolve(subscription, seen=max(subscription.seen, first.revision))
                 seen = ProgressSeen(name, first.revision, watch_id)
-            case Cancelled():
-                world = world._without_watch(name, watch_id)
+            case CancelNotification():
+                state = state._without_watch(name, watch_id)
                 subscription = evolve(
                     subscription,
-                    server=NONE,
+                    server=NO_MEMBER,
                     seen=max(subscription.seen, first.compact_revision - 1),
                 )
                 seen = WatchCancelled(name, first.compact_revision, watch_id)
             case _:
                 subscription = evolve(subscription, seen=max(subscription.seen, first[0].revision))
                 seen = Watched(name, watch.key, first, watch_id)
-        return Transition(world._subscribed(name, watch_id, subscription), (seen,))
+        return Transition(state._subscribed(name, watch_id, subscription), (seen,))
 
     def is_open(self, name: str, watch_id: str) -> bool:
         """Return whether a server still has the watch."""
@@ -238,13 +244,13 @@ class EtcdWorld:
         watches = server.watches.discard((name, watch_id))
         return self.with_server(server.id, evolve(server, watches=watches))
 
-    def _subscribed(self, name: str, watch_id: str, known: Subscription) -> EtcdState:
+    def _subscribed(self, name: str, watch_id: str, known: WatchSubscription) -> EtcdState:
         client = self.client(name)
         watches = client.watches.set(watch_id, known)
         return self.with_client(name, evolve(client, watches=watches))
 
 
-_NOBODY = Client()
+_EMPTY_CLIENT = EtcdClientState()
 
 
 def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
@@ -254,93 +260,93 @@ def start_etcd(config: EtcdConfig, store: Store | None = None) -> EtcdState:
     from the same backup.
     """
     store, raft = Store() if store is None else store, config.raft
-    clients = FrozenMap({f"client {i + 1}": Client() for i in range(config.clients)})
+    clients = FrozenMap({f"client {i + 1}": EtcdClientState() for i in range(config.clients)})
     if (raft.changes or raft.learners) and not store.membership.peers:
-        store = evolve(store, membership=founded(raft.founders()))
+        store = evolve(store, membership=initial_membership(raft.founders()))
     if "auth" in config.operator.subjects and clients:
-        store = evolve(store, auth=secured(clients))
-    servers = EtcdServers(config.servers.works_behind)
-    return EtcdWorld(config, start_group(raft, servers, Backend(store)), clients)
+        store = evolve(store, auth=enabled_auth_store(clients))
+    servers = EtcdRaftApplication(config.servers.works_behind)
+    return EtcdState(config, start_group(raft, servers, Backend(store)), clients)
 
 
-def react(world: EtcdWorld, moved: Transition[RaftGroup]) -> Moved:
+def apply_raft_transition(state: EtcdState, moved: Transition[RaftGroup]) -> EtcdTransition:
     """Update the state after a step of the Raft group, delivering responses to the clients."""
-    before = world.group.members
-    world = evolve(world, group=moved.world)
-    if moved.world.members is before:
-        return Transition(world, moved.observed)
+    before = state.group.members
+    state = evolve(state, group=moved.state)
+    if moved.state.members is before:
+        return Transition(state, moved.observed)
     seen: list[Observation] = [*moved.observed]
-    for member_id, member in moved.world.members.items():
+    for member_id, member in moved.state.members.items():
         if member is not before[member_id] and member.memory is not None:
             server = member.memory.state
-            if server.moving is not None or world.config.servers.counts_leases:
-                server = _knowing_who_leads(server, member.memory.node, world.config.servers)
-                world = world.with_server(member_id, server)
+            if server.moving is not None or state.config.servers.counts_leases:
+                server = _sync_with_leadership(server, member.memory.node, state.config.servers)
+                state = state.with_server(member_id, server)
             if server.answers:
-                world = _with_answers(world, member_id, server, seen)
-    return Transition(world, tuple(seen))
+                state = _deliver_server_replies(state, member_id, server, seen)
+    return Transition(state, tuple(seen))
 
 
-def _knowing_who_leads(server: Server, node: Node, config: ServerConfig) -> Server:
-    lessor = following(server.lessor, node, server.store.leases) if config.counts_leases else None
+def _sync_with_leadership(server: Server, node: Node, config: ServerConfig) -> Server:
+    lessor = sync_lessor(server.lessor, node, server.store.leases) if config.counts_leases else None
     if lessor is not server.lessor:
         server = evolve(server, lessor=lessor)
-    return with_move_answered(server, node)
+    return complete_move_leader(server, node)
 
 
-def _with_answers(
-    world: EtcdWorld, server_id: MemberId, server: Any, seen: list[Observation]
+def _deliver_server_replies(
+    state: EtcdState, server_id: MemberId, server: Any, seen: list[Observation]
 ) -> EtcdState:
     """Deliver a server's responses to the clients that are still waiting for them."""
     for call, reply in server.answers:
-        client = world.client(call.client)
+        client = state.client(call.client)
         if call.id in client.calls:
-            world = world.with_client(call.client, answered(client, call.id, reply))
+            state = state.with_client(call.client, deliver_reply(client, call.id, reply))
             seen.append(Returned(call, server_id, reply))
-    return world.with_server(server_id, evolve(server, answers=()))
+    return state.with_server(server_id, evolve(server, answers=()))
 
 
-def send(world: EtcdWorld, call: Call, server_id: MemberId) -> Moved:
+def send_call_to_server(
+    state: EtcdState, call: InFlightCall, server_id: MemberId
+) -> EtcdTransition:
     """Send a client's call to a server. A lease grant without an id is assigned one."""
     if isinstance(call.request, LeaseGrant) and not call.request.id:
-        call = evolve(call, request=evolve(call.request, id=CHOSEN_LEASES + world.asked))
-    client = world.client(call.client)
+        call = evolve(call, request=evolve(call.request, id=FIRST_ASSIGNED_LEASE_ID + state.asked))
+    client = state.client(call.client)
     client = evolve(client, calls=client.calls.set(call.id, call))
-    world = evolve(world.with_client(call.client, client), asked=world.asked + 1)
-    moved = react(world, serve(world.group, world.config.servers, server_id, call))
-    return Transition(moved.world, (Invoked(call, server_id), *moved.observed))
+    state = evolve(state.with_client(call.client, client), asked=state.asked + 1)
+    moved = apply_raft_transition(
+        state, serve_call(state.group, state.config.servers, server_id, call)
+    )
+    return Transition(moved.state, (Invoked(call, server_id), *moved.observed))
 
 
-def give_up(world: EtcdWorld, name: str, call_id: str) -> Moved:
+def abandon_call(state: EtcdState, name: str, call_id: str) -> EtcdTransition:
     """Stop waiting for a call. The request may take effect, now or later, or never."""
-    client = world.client(name)
+    client = state.client(name)
     call = client.calls[call_id]
     client = evolve(
         client,
         calls=client.calls.discard(call_id),
         gave_up=client.gave_up if call.is_read else call,
     )
-    return Transition(world.with_client(name, client), (GaveUp(call),))
+    return Transition(state.with_client(name, client), (GaveUp(call),))
 
 
-def cannot_commit_backend(world: EtcdWorld, server_id: MemberId) -> str | None:
+def why_not_commit_backend(state: EtcdState, server_id: MemberId) -> str | None:
     """Return why committing this server's backend would have no effect, or None if it would."""
-    server = world.server(server_id)
+    server = state.server(server_id)
     if server is None:
         return f"server {server_id} is down"
-    if world.backend(server_id).consistent_index >= server.applied:
+    if state.backend(server_id).consistent_index >= server.applied:
         return f"server {server_id} has already committed all applied entries to its backend"
     return None
 
 
-def commit_backend(world: EtcdWorld, server_id: MemberId) -> EtcdState:
+def commit_backend(state: EtcdState, server_id: MemberId) -> EtcdState:
     """Commit the server's backend, persisting the applied state with its consistent index."""
-    server, node = world.server(server_id), world.group.running(server_id)
+    server, node = state.server(server_id), state.group.running(server_id)
     assert server is not None
     being_applied = server.applied + 1 if node.commit > server.applied else server.applied
-    index = committed_index(server.applied, being_applied)
-    return evolve(world, group=saving(world.group, server, index))
-
-
-EtcdState = EtcdWorld
-"""The public name of ``EtcdWorld``."""
+    index = consistent_index_on_commit(server.applied, being_applied)
+    return evolve(state, group=persist_server_state(state.group, server, index))

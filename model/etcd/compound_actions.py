@@ -7,46 +7,54 @@ from __future__ import annotations
 
 from collections.abc import Generator
 
-from wavetank.model.etcd.actions import RULES, CommitBackend
-from wavetank.model.etcd.client_actions import Ask, AskFor, Put, cannot_ask
-from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.lease_actions import PassSecond, RunLessor, UseLease, counts_leases
-from wavetank.model.etcd.operator_actions import Operate, tasks_of
-from wavetank.model.etcd.predefined_requests import WISHES
-from wavetank.model.etcd.quiescence import Replicate, is_quiet
+from wavetank.model.etcd.actions import ETCD_RULES, CommitBackend
+from wavetank.model.etcd.client_actions import Ask, AskFor, Put, why_not_send_request
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.lease_actions import PassSecond, RunLessor, UseLease, tracks_lease_expiry
+from wavetank.model.etcd.operator_actions import Operate, enabled_operator_tasks
+from wavetank.model.etcd.predefined_requests import PREDEFINED_REQUESTS
+from wavetank.model.etcd.quiescence import Replicate, is_quiescent
 from wavetank.model.etcd.snapshot_actions import OpenSnapshot
 from wavetank.model.etcd.watch_actions import FillStream, OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.background_work import PASSES_MOST, is_possible, turns
-from wavetank.model.raft.group.compound_actions import leader_of
+from wavetank.model.raft.group.background_work import (
+    MAX_QUIESCENCE_PASSES,
+    is_action_enabled,
+    raft_background_actions,
+)
+from wavetank.model.raft.group.compound_actions import current_leader_id
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-_Part = Generator[Action, EtcdWorld, EtcdWorld]
-_ROWS = {row.action: row for row in RULES}
+_SubSchedule = Generator[Action, EtcdState, EtcdState]
+_RULES_BY_ACTION = {row.action: row for row in ETCD_RULES}
 
 
-def _try(world: EtcdWorld, *actions: Action) -> _Part:
+def _run_enabled_actions(state: EtcdState, *actions: Action) -> _SubSchedule:
     for action in actions:
-        row = _ROWS.get(type(action))
-        if row.why_not(world, action) is None if row else is_possible(world.group, action):
-            world = yield action
-    return world
+        row = _RULES_BY_ACTION.get(type(action))
+        if row.why_not(state, action) is None if row else is_action_enabled(state.group, action):
+            state = yield action
+    return state
 
 
-def _one_by_one(world: EtcdWorld, *actions: Action) -> _Part:
-    return _try(world, *(step for action in actions for step in (action, Replicate())))
+def _run_and_replicate_each(state: EtcdState, *actions: Action) -> _SubSchedule:
+    return _run_enabled_actions(
+        state, *(step for action in actions for step in (action, Replicate()))
+    )
 
 
-def _around(world: EtcdWorld, server: MemberId) -> _Part:
+def _replicate_with_stalled_apply(state: EtcdState, server: MemberId) -> _SubSchedule:
     """Replicate until quiescent, with ``server`` applying nothing."""
     busy = raft.Apply(server)
-    for _ in range(PASSES_MOST):
-        if is_quiet(world, busy):
+    for _ in range(MAX_QUIESCENCE_PASSES):
+        if is_quiescent(state, busy):
             break
-        world = yield from _try(world, *(each for each in turns(world.group) if each != busy))
-    return world
+        state = yield from _run_enabled_actions(
+            state, *(each for each in raft_background_actions(state.group) if each != busy)
+        )
+    return state
 
 
 @frozen
@@ -68,45 +76,52 @@ class MissChanges(Ask):
         )
 
 
-def _cannot_miss(world: EtcdWorld, action: MissChanges) -> str | None:
-    group = world.group
-    if leader_of(group) == action.server or len(group.ids) == 1 or group.network.cut:
+def _why_not_partition_server(state: EtcdState, action: MissChanges) -> str | None:
+    group = state.group
+    if current_leader_id(group) == action.server or len(group.ids) == 1 or group.network.cut:
         return "the other members could not make progress"
     return (
-        None if is_possible(group, raft.Isolate(action.server)) else "no partition can be injected"
+        None
+        if is_action_enabled(group, raft.Isolate(action.server))
+        else "no partition can be injected"
     )
 
 
-def _miss(world: EtcdWorld, action: MissChanges) -> Steps[EtcdWorld]:
+def _partition_watched_server(state: EtcdState, action: MissChanges) -> Steps[EtcdState]:
     client, server = action.client, action.server
-    leader = leader_of(world.group) or next(each for each in world.group.ids if each != server)
-    put, watch = Put(client, leader, world.config.keys[0]), world.config.watch_ids[0]
-    world = yield from _one_by_one(
-        world, raft.TimeOut(leader), OpenWatch(client, server, "", watch)
+    leader = current_leader_id(state.group) or next(
+        each for each in state.group.ids if each != server
+    )
+    put, watch = Put(client, leader, state.config.keys[0]), state.config.watch_ids[0]
+    state = yield from _run_and_replicate_each(
+        state, raft.TimeOut(leader), OpenWatch(client, server, "", watch)
     )
     missed = put, AskFor(client, leader, "a lease"), Operate(leader, action.task, leader)
     alarm, disarm = (Operate(leader, f"{do} NOSPACE for {{}}", server) for do in ("raise", "end"))
-    world = yield from _one_by_one(world, raft.Isolate(server), *missed, alarm)
+    state = yield from _run_and_replicate_each(state, raft.Isolate(server), *missed, alarm)
     if action.restarts:
-        world = yield from _try(
-            world, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
+        state = yield from _run_enabled_actions(
+            state, CommitBackend(leader), raft.Crash(leader), raft.Restart(leader)
         )
-        last_index = world.group.members[server].disk.written.log.last_index
-        missing = last_index + 1 - node.applied if (node := world.group.node(leader)) else 0
-        world = yield from _try(world, *[raft.ApplyEntry(leader)] * missing)
-    world = yield from _try(world, raft.Compact(leader), raft.TimeOut(leader))
-    world = yield from _around(world, leader)
-    network = world.group.network
+        last_index = state.group.members[server].disk.written.log.last_index
+        missing = last_index + 1 - node.applied if (node := state.group.node(leader)) else 0
+        state = yield from _run_enabled_actions(state, *[raft.ApplyEntry(leader)] * missing)
+    state = yield from _run_enabled_actions(state, raft.Compact(leader), raft.TimeOut(leader))
+    state = yield from _replicate_with_stalled_apply(state, leader)
+    network = state.group.network
     lost = [raft.Drop(*link) for link in network.cut for _ in network.waiting(*link)]
-    world = yield from _try(world, *lost, raft.Heal(), raft.Tick(leader))
-    world = yield from _around(world, leader)
-    world = yield from _one_by_one(world, OpenSnapshot(server), disarm, put)
-    yield from _try(world, *(FillStream(client, watch), ReceiveWatch(client, watch)) * 2)
+    state = yield from _run_enabled_actions(state, *lost, raft.Heal(), raft.Tick(leader))
+    state = yield from _replicate_with_stalled_apply(state, leader)
+    state = yield from _run_and_replicate_each(state, OpenSnapshot(server), disarm, put)
+    yield from _run_enabled_actions(
+        state, *(FillStream(client, watch), ReceiveWatch(client, watch)) * 2
+    )
 
 
 @frozen
 class AskAfterTask(Ask):
-    """A client sends every request in ``WISHES`` after an operator has performed ``task``.
+    """A client sends every request in ``PREDEFINED_REQUESTS`` after an operator has performed
+    ``task``.
 
     The client first writes one key with a lease and one without.
     """
@@ -118,19 +133,23 @@ class AskAfterTask(Ask):
         return f"{self.client} writes, {task}, and {self.client} sends every predefined request"
 
 
-def _cannot_ask_after(world: EtcdWorld, action: AskAfterTask) -> str | None:
-    is_enough = world.config.requests - world.asked >= len(WISHES)
-    return cannot_ask(world, action) if is_enough else "too few requests are left in this run"
+def _why_not_send_after_task(state: EtcdState, action: AskAfterTask) -> str | None:
+    is_enough = state.config.requests - state.asked >= len(PREDEFINED_REQUESTS)
+    return (
+        why_not_send_request(state, action)
+        if is_enough
+        else "too few requests are left in this run"
+    )
 
 
-def _ask_after(world: EtcdWorld, action: AskAfterTask) -> Steps[EtcdWorld]:
+def _send_requests_after_task(state: EtcdState, action: AskAfterTask) -> Steps[EtcdState]:
     who = action.client, action.server
-    yield from _one_by_one(
-        world,
-        *(AskFor(*who, wish) for wish in ("a lease", "a put with the lease")),
-        Put(*who, world.config.keys[-1]),
+    yield from _run_and_replicate_each(
+        state,
+        *(AskFor(*who, request_name) for request_name in ("a lease", "a put with the lease")),
+        Put(*who, state.config.keys[-1]),
         Operate(action.server, action.task, action.server),
-        *(AskFor(*who, wish) for wish in reversed(tuple(WISHES))),
+        *(AskFor(*who, request_name) for request_name in reversed(tuple(PREDEFINED_REQUESTS))),
     )
 
 
@@ -144,42 +163,44 @@ class RenewLate(Ask):
         return f"{self.client} acquires the lock and renews its lease after {self.seconds} s"
 
 
-def _renew_late(world: EtcdWorld, action: RenewLate) -> Steps[EtcdWorld]:
+def _renew_lease_late(state: EtcdState, action: RenewLate) -> Steps[EtcdState]:
     uses = ("a lease", "the lock", "a keepalive")
     lease, lock, keepalive = (UseLease(action.client, action.server, use) for use in uses)
-    lessor = RunLessor(leader_of(world.group) or action.server)
+    lessor = RunLessor(current_leader_id(state.group) or action.server)
     waits = (PassSecond(), lessor, lessor) * action.seconds
-    yield from _one_by_one(world, lease, lock, *waits, keepalive)
+    yield from _run_and_replicate_each(state, lease, lock, *waits, keepalive)
 
 
-def _tasks(world: EtcdWorld) -> tuple[tuple[object, ...], ...]:
-    return tuple(world.clients), world.group.ids, tuple(tasks_of(world))
+def _task_domains(state: EtcdState) -> tuple[tuple[object, ...], ...]:
+    return tuple(state.clients), state.group.ids, tuple(enabled_operator_tasks(state))
 
 
-STORIES: tuple[Schedule[EtcdWorld], ...] = (
+COMPOUND_ACTIONS: tuple[Schedule[EtcdState], ...] = (
     Schedule(
         MissChanges,
-        _miss,
-        lambda world: (*_tasks(world), (False, True)),
-        _cannot_miss,
+        _partition_watched_server,
+        lambda state: (*_task_domains(state), (False, True)),
+        _why_not_partition_server,
         weight=48,
-        allowed=lambda world: world.group.config.stories and world.group.config.snapshots > 0,
+        allowed=lambda state: state.group.config.stories and state.group.config.snapshots > 0,
     ),
     Schedule(
         AskAfterTask,
-        _ask_after,
-        _tasks,
-        _cannot_ask_after,
+        _send_requests_after_task,
+        _task_domains,
+        _why_not_send_after_task,
         weight=48,
-        allowed=lambda world: world.group.config.stories and world.config.requests >= len(WISHES),
+        allowed=lambda state: (
+            state.group.config.stories and state.config.requests >= len(PREDEFINED_REQUESTS)
+        ),
     ),
     Schedule(
         RenewLate,
-        _renew_late,
-        lambda world: (tuple(world.clients), world.group.ids, (1, 2, 4)),
-        cannot_ask,
+        _renew_lease_late,
+        lambda state: (tuple(state.clients), state.group.ids, (1, 2, 4)),
+        why_not_send_request,
         weight=24,
-        allowed=lambda world: world.group.config.stories and counts_leases(world),
+        allowed=lambda state: state.group.config.stories and tracks_lease_expiry(state),
     ),
 )
 """The compound actions, enabled only if the Raft group's configuration sets ``stories``."""

@@ -7,7 +7,7 @@ from attrs.validators import deep_iterable, ge, in_
 
 from wavetank.model.values import frozen
 
-SUBJECTS = (
+OPERATOR_TASK_CATEGORIES = (
     "compaction",
     "defragmentation",
     "alarms",
@@ -46,9 +46,11 @@ class ServerConfig:
 class OperatorConfig:
     """Configuration of the operator.
 
-    ``subjects``: the enabled task categories from ``SUBJECTS``; empty for no operator.
-    ``requests``: maximum operator requests per run.
+    ``subjects``: the enabled task categories from ``OPERATOR_TASK_CATEGORIES``; empty for no
+    operator. ``requests``: maximum operator requests per run.
     """
 
-    subjects: tuple[str, ...] = field(default=(), validator=deep_iterable(in_(SUBJECTS)))
+    subjects: tuple[str, ...] = field(
+        default=(), validator=deep_iterable(in_(OPERATOR_TASK_CATEGORIES))
+    )
     requests: int = 6

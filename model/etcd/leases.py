@@ -29,10 +29,10 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Ascending, LeaseId, Revision
 from wavetank.model.values import frozen
 
-TTL_LEAST = 2
+MIN_LEASE_TTL = 2
 """Minimum lease TTL in seconds: one and a half election timeouts of one second, rounded up."""
 
-TTL_MOST = 9_000_000_000
+MAX_LEASE_TTL = 9_000_000_000
 """Maximum lease TTL in seconds (``MaxLeaseTTL``)."""
 
 
@@ -52,10 +52,10 @@ class Lease:
 
 
 Leases = FrozenMap[LeaseId, Lease]
-_Done = tuple[Leases, tuple[KeyValue, ...], LeaseReply | EmptyReply | Refused]
+_LeaseResult = tuple[Leases, tuple[KeyValue, ...], LeaseReply | EmptyReply | Refused]
 
 
-def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
+def reattach_all_keys(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
     """Rebuild each lease's list of keys from the keys of a newly opened database."""
     held: dict[LeaseId, list[str]] = {}
     for kv in keys.values():
@@ -63,7 +63,7 @@ def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
     return FrozenMap({n: evolve(each, keys=tuple(held.get(n, ()))) for n, each in leases.items()})
 
 
-def reattached(leases: Leases, key: str, old: LeaseId, new: LeaseId) -> Leases:
+def move_key_to_lease(leases: Leases, key: str, old: LeaseId, new: LeaseId) -> Leases:
     """Move ``key`` from the lease ``old`` to the lease ``new``; 0 means no lease."""
     if old in leases:
         left = tuple([each for each in leases[old].keys if each != key])
@@ -73,23 +73,23 @@ def reattached(leases: Leases, key: str, old: LeaseId, new: LeaseId) -> Leases:
     return leases
 
 
-def _noted(leases: Leases, lease: LeaseId, remaining_ttl: int) -> Leases:
+def _checkpoint_lease(leases: Leases, lease: LeaseId, remaining_ttl: int) -> Leases:
     if lease not in leases or leases[lease].remaining_ttl == remaining_ttl:
         return leases
     return leases.set(lease, evolve(leases[lease], remaining_ttl=remaining_ttl))
 
 
-def answer_about_leases(
+def apply_lease_request(
     request: LeaseRequest, revision: Revision, leases: Leases, keys: FrozenMap[str, KeyValue]
-) -> _Done:
+) -> _LeaseResult:
     """Execute a lease request. Return the new leases, the keys to delete and the response."""
     match request:
         case LeaseGrant(ttl, lease):
-            if ttl > TTL_MOST:
+            if ttl > MAX_LEASE_TTL:
                 return leases, (), Refused(revision, LEASE_TTL_TOO_LARGE)
             if lease in leases:
                 return leases, (), Refused(revision, LEASE_EXISTS)
-            granted = max(ttl, TTL_LEAST)
+            granted = max(ttl, MIN_LEASE_TTL)
             reply = LeaseGrantReply(revision, lease, granted)
             return leases.set(lease, Lease(granted)), (), reply
         case LeaseRevoke(lease):
@@ -107,6 +107,10 @@ def answer_about_leases(
             return leases, (), LeaseLeasesReply(revision, tuple(leases))
         case LeaseKeepAlive(lease):
             ttl = leases[lease].ttl if lease in leases else 0
-            return _noted(leases, lease, 0), (), LeaseKeepAliveReply(revision, lease, ttl)
+            return (
+                _checkpoint_lease(leases, lease, 0),
+                (),
+                LeaseKeepAliveReply(revision, lease, ttl),
+            )
         case LeaseCheckpoint(lease, remaining_ttl):
-            return _noted(leases, lease, remaining_ttl), (), EmptyReply()
+            return _checkpoint_lease(leases, lease, remaining_ttl), (), EmptyReply()

@@ -14,12 +14,12 @@ from wavetank.model.raft.node import Node, Role
 from wavetank.model.semantic_types import LeaseId
 from wavetank.model.values import frozen
 
-FAILOVER_EXTENSION = 1
+FAILOVER_EXTENSION_SECONDS = 1
 """Seconds by which a new leader extends every lease: one election timeout."""
 
 
 @frozen
-class Countdown:
+class LeaseTimer:
     """The expiry timer of one lease.
 
     ``left``: the remaining seconds. ``noted``: the remaining seconds last written to the log; 0
@@ -30,7 +30,7 @@ class Countdown:
     noted: int
 
 
-Lessor = FrozenMap[LeaseId, Countdown]
+Lessor = FrozenMap[LeaseId, LeaseTimer]
 """The primary lessor's timers, by lease id."""
 
 
@@ -43,28 +43,37 @@ def is_primary(node: Node, was_primary: bool) -> bool:
     return node.role is Role.LEADER and node.log.term_at(node.applied) == node.term
 
 
-def following(lessor: Lessor | None, node: Node, leases: Leases) -> Lessor | None:
+def sync_lessor(lessor: Lessor | None, node: Node, leases: Leases) -> Lessor | None:
     """Return the lessor updated for ``node`` and ``leases``, or None if it is not the primary."""
     if not is_primary(node, lessor is not None):
         return None
     if lessor is None:
-        return FrozenMap({n: _begun(lease, FAILOVER_EXTENSION) for n, lease in leases.items()})
+        return FrozenMap(
+            {
+                n: _start_lease_timer(lease, FAILOVER_EXTENSION_SECONDS)
+                for n, lease in leases.items()
+            }
+        )
     if tuple(lessor) == tuple(leases):
         return lessor
-    return FrozenMap({n: lessor.get(n) or _begun(lease, 0) for n, lease in leases.items()})
+    return FrozenMap(
+        {n: lessor.get(n) or _start_lease_timer(lease, 0) for n, lease in leases.items()}
+    )
 
 
-def _begun(lease: Lease, extension: int) -> Countdown:
+def _start_lease_timer(lease: Lease, extension: int) -> LeaseTimer:
     seconds = lease.remaining_ttl or lease.ttl
-    return Countdown(seconds + extension, seconds)
+    return LeaseTimer(seconds + extension, seconds)
 
 
-def a_second_later(lessor: Lessor) -> Lessor:
+def tick_lease_timers(lessor: Lessor) -> Lessor:
     """Return the lessor with one second taken off every lease."""
     return FrozenMap({n: evolve(each, left=max(each.left - 1, 0)) for n, each in lessor.items()})
 
 
-def due(lessor: Lessor, checkpoint_interval: int) -> LeaseRevoke | LeaseCheckpoint | None:
+def next_lessor_request(
+    lessor: Lessor, checkpoint_interval: int
+) -> LeaseRevoke | LeaseCheckpoint | None:
     """Return the lessor's next request to propose, or None. An interval of 0 disables
     checkpoints.
     """

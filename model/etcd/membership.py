@@ -22,7 +22,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
-LEARNERS_MOST = 1
+MAX_LEARNERS = 1
 """Maximum number of learners in a cluster (``--max-learners``)."""
 
 
@@ -61,7 +61,7 @@ class Membership:
         if self._is_taken(peer.peer_urls, peer.id):
             return PEER_URL_EXISTS
         learners = len(self.peers) - len(self.voters())
-        return TOO_MANY_LEARNERS if peer.is_learner and learners >= LEARNERS_MOST else ""
+        return TOO_MANY_LEARNERS if peer.is_learner and learners >= MAX_LEARNERS else ""
 
     def _is_taken(self, urls: tuple[str, ...], but_by: MemberId) -> bool:
         others = (peer for peer in self.peers.values() if peer.id != but_by)
@@ -77,15 +77,15 @@ class Membership:
             case MemberPromote():
                 peer = evolve(self.peers[change.id], is_learner=False)
             case MemberUpdate():
-                peer = updated(self.peers[change.id], change.peer_urls)
+                peer = with_peer_urls(self.peers[change.id], change.peer_urls)
         return evolve(self, peers=self.peers.set(peer.id, peer))
 
 
-def updated(peer: Peer, peer_urls: tuple[str, ...]) -> Peer:
+def with_peer_urls(peer: Peer, peer_urls: tuple[str, ...]) -> Peer:
     """Return ``peer`` with new URLs. A learner remains a learner."""
     return evolve(peer, peer_urls=peer_urls)
 
 
-def peer_of(member: MemberId, *, is_learner: bool = False) -> Peer:
+def default_peer(member: MemberId, *, is_learner: bool = False) -> Peer:
     """Return a peer with the member's default URL."""
     return Peer(member, (f"http://member-{member}:2380",), is_learner)

@@ -14,21 +14,21 @@ from itertools import groupby
 from operator import attrgetter
 from typing import Any
 
-from wavetank.model.etcd.alarms import after_alarm, alarm_reply
-from wavetank.model.etcd.auth import Auth
+from wavetank.model.etcd.alarms import alarm_reply, apply_alarm_request
+from wavetank.model.etcd.auth import AuthStore
 from wavetank.model.etcd.auth_requests import AuthRequest
 from wavetank.model.etcd.errors import (
-    COMPACTED,
     FUTURE_REVISION,
     KEY_NOT_FOUND,
     LEASE_NOT_FOUND,
+    REVISION_COMPACTED,
 )
 from wavetank.model.etcd.lease_requests import LeaseRequest
-from wavetank.model.etcd.leases import Lease, answer_about_leases, reattached
+from wavetank.model.etcd.leases import Lease, apply_lease_request, move_key_to_lease
 from wavetank.model.etcd.maintenance_requests import Alarm, Alarms
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.etcd.membership import Membership
-from wavetank.model.etcd.ranges import answer, as_they_were, within
+from wavetank.model.etcd.ranges import build_range_reply, keys_before_events, keys_in_range
 from wavetank.model.etcd.requests import (
     Compact,
     CompactReply,
@@ -46,7 +46,7 @@ from wavetank.model.etcd.requests import (
     Request,
     Txn,
     TxnReply,
-    prefixed,
+    prefix_range,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_list import FrozenList
@@ -79,7 +79,7 @@ class Event:
 _revision = attrgetter("revision")
 
 
-NEVER = -1
+NEVER_COMPACTED = -1
 """etcd's compaction revision before the first compaction (``compactMainRev``)."""
 
 
@@ -104,7 +104,7 @@ class Store:
     history: FrozenList[Event] = FrozenList()
     compact_revision: Revision = 0
     leases: FrozenMap[LeaseId, Lease] = FrozenMap()
-    auth: Auth = Auth()
+    auth: AuthStore = AuthStore()
     alarms: Alarms = ()
     membership: Membership = Membership()
     sub_revisions: FrozenMap[str, int] = FrozenMap()
@@ -115,7 +115,7 @@ class Store:
 
     def range(self, prefix: str) -> tuple[KeyValue, ...]:
         """Return all keys with the given prefix, in ascending order."""
-        return tuple(within(self.keys, *prefixed(prefix)))
+        return tuple(keys_in_range(self.keys, *prefix_range(prefix)))
 
     def put(self, key: str, value: Any) -> Store:
         """Return the store with ``key`` written at the next revision."""
@@ -138,7 +138,7 @@ class Store:
         why = self.why_not(request)
         if why:
             return self, Refused(self.revision, why)
-        writer = _Writer(self)
+        writer = _WriteTxn(self)
         reply = writer.do(request)
         if isinstance(reply, TxnReply):
             reply = TxnReply(writer.now, reply.succeeded, reply.replies)
@@ -160,7 +160,7 @@ class Store:
             changed = self if after == self.auth else evolve(self, auth=after)
             return changed, self.auth.reply(request, self.revision)
         if isinstance(request, Alarm):
-            alarms, reported = after_alarm(self.alarms, request)
+            alarms, reported = apply_alarm_request(self.alarms, request)
             return evolve(self, alarms=alarms), alarm_reply(self.revision, reported)
         assert isinstance(request, MemberChange), (
             "this request is handled by the server, not by the store"
@@ -172,10 +172,10 @@ class Store:
         return evolve(self, membership=members), MembersReply(tuple(members.peers.values()))
 
     def _do_lease(self, request: LeaseRequest) -> tuple[Store, Reply]:
-        leases, gone, reply = answer_about_leases(request, self.revision, self.leases, self.keys)
+        leases, gone, reply = apply_lease_request(request, self.revision, self.leases, self.keys)
         if leases is self.leases:
             return self, reply
-        writer = _Writer(self)
+        writer = _WriteTxn(self)
         for kv in gone:
             writer.delete(kv, writer.revision)
         return evolve(writer.store(), leases=leases), reply
@@ -189,9 +189,9 @@ class Store:
         if not isinstance(request, Txn):
             if isinstance(request, Range) and request.revision < 0:
                 return ""  # a negative revision counts as unset, except in a transaction
-            return first_refusal(tuple(self._refusals(request)), alone=True)
+            return select_txn_error(tuple(self._refusals(request)), alone=True)
         refusals = [each for done in self._chosen(request) for each in self._refusals(done)]
-        return first_refusal(tuple(refusals), alone=False)
+        return select_txn_error(tuple(refusals), alone=False)
 
     def _chosen(self, txn: Txn) -> Iterator[Operation]:
         """Yield the operations that a transaction will execute, including nested ones, in order."""
@@ -211,15 +211,15 @@ class Store:
         elif isinstance(request, Range) and request.revision:
             if request.revision > self.revision:
                 yield FUTURE_REVISION
-            elif request.revision < (self.compact_revision or NEVER):
-                yield COMPACTED
+            elif request.revision < (self.compact_revision or NEVER_COMPACTED):
+                yield REVISION_COMPACTED
 
     def find(self, request: Range) -> tuple[KeyValue, ...]:
         """Return the keys in the range as of the requested revision, in ascending order."""
-        now = within(self.keys, request.key, request.range_end)
+        now = keys_in_range(self.keys, request.key, request.range_end)
         if not 0 < request.revision < self.revision:
             return tuple(now)
-        return as_they_were(now, self.events_after(request.revision), request)
+        return keys_before_events(now, self.events_after(request.revision), request)
 
     def succeeds(self, txn: Txn) -> bool:
         """Return whether all compares of a transaction currently hold."""
@@ -227,10 +227,10 @@ class Store:
 
     def holds(self, compare: Compare) -> bool:
         """Return whether a compare currently holds for every key in its range."""
-        found = tuple(within(self.keys, compare.key, compare.range_end))
+        found = tuple(keys_in_range(self.keys, compare.key, compare.range_end))
         if not found:  # a value compare on a missing key always fails, even with !=
-            return compare.target != "value" and _stands(compare, 0)
-        return all(_stands(compare, getattr(kv, compare.target)) for kv in found)
+            return compare.target != "value" and _compare_holds(compare, 0)
+        return all(_compare_holds(compare, getattr(kv, compare.target)) for kv in found)
 
     def events_after(self, revision: int, until: int | None = None) -> tuple[Event, ...]:
         """Return the uncompacted events after ``revision``, oldest first.
@@ -241,7 +241,7 @@ class Store:
 
     def _why_not_compact(self, revision: int) -> str:
         if revision <= self.compact_revision:
-            return COMPACTED
+            return REVISION_COMPACTED
         return FUTURE_REVISION if revision > self.revision else ""
 
     def compact(self, revision: int) -> Store:
@@ -250,25 +250,25 @@ class Store:
         older = bisect_left(history, revision, key=_revision)
         newer = bisect_right(history, revision, key=_revision)
         at_revision = history[older:newer]
-        kept = tuple(event for event in at_revision if is_kept(event, revision))
+        kept = tuple(event for event in at_revision if survives_compaction(event, revision))
         if kept == at_revision:
             left = history.drop(older)
         else:
             left = FrozenList((*kept, *history[newer:]))
         subs = self.sub_revisions
-        for sub, event in numbered(history[:older]):
+        for sub, event in with_sub_revisions(history[:older]):
             is_recorded = sub and event.kind == "put"
             subs = subs.set(event.key, sub) if is_recorded else subs.discard(event.key)
         return evolve(self, history=left, compact_revision=revision, sub_revisions=subs)
 
 
-def numbered(events: Iterable[Event]) -> Iterator[tuple[int, Event]]:
+def with_sub_revisions(events: Iterable[Event]) -> Iterator[tuple[int, Event]]:
     """Yield each event with its sub revision: its position in its transaction, from 0."""
     for _, together in groupby(events, _revision):
         yield from enumerate(together)
 
 
-def first_refusal(refusals: tuple[str, ...], alone: bool) -> str:
+def select_txn_error(refusals: tuple[str, ...], alone: bool) -> str:
     """Choose the error to report among ``refusals``, which are in operation order.
 
     ``alone`` is true if the request is not a transaction.
@@ -276,7 +276,7 @@ def first_refusal(refusals: tuple[str, ...], alone: bool) -> str:
     return refusals[0] if refusals else ""
 
 
-def _stands(compare: Compare, actual: Any) -> bool:
+def _compare_holds(compare: Compare, actual: Any) -> bool:
     match compare.relation:
         case "=":
             return bool(actual == compare.value)
@@ -287,7 +287,7 @@ def _stands(compare: Compare, actual: Any) -> bool:
     return bool(actual > compare.value)
 
 
-class _Writer:
+class _WriteTxn:
     """Mutable state of a write transaction in progress."""
 
     def __init__(self, before: Store) -> None:
@@ -309,10 +309,10 @@ class _Writer:
             case Put():
                 return self._put(request)
             case DeleteRange():
-                gone = tuple(within(self.keys, request.key, request.range_end))
+                gone = tuple(keys_in_range(self.keys, request.key, request.range_end))
                 for position, kv in enumerate(gone):
-                    of_range = sub_revision_of_range(self.revision, position)
-                    of_key = sub_revision(self.revision, len(self.events))
+                    of_range = main_revision_of_delete(self.revision, position)
+                    of_key = main_revision_of_write(self.revision, len(self.events))
                     self.delete(kv, of_range if request.range_end else of_key)
                 return DeleteRangeReply(self.now, len(gone), gone if request.prev_kv else ())
             case Txn():
@@ -323,8 +323,8 @@ class _Writer:
         if request.revision > 0:
             found = self.before.find(request)
         else:
-            found = tuple(within(self.keys, request.key, request.range_end))
-        return answer(request, found, self.now)
+            found = tuple(keys_in_range(self.keys, request.key, request.range_end))
+        return build_range_reply(request, found, self.now)
 
     def _txn(self, txn: Txn) -> TxnReply:
         """Execute a transaction, evaluating its compares against the keys before any write.
@@ -338,9 +338,9 @@ class _Writer:
     def _put(self, request: Put) -> PutReply:
         key = request.key
         existing = self.keys.get(key)
-        previous = predecessor(self.before.history, self.keys, key)
-        revision = sub_revision(self.revision, len(self.events))
-        written = next_version(previous, key, request.value, revision)
+        previous = previous_key_value(self.before.history, self.keys, key)
+        revision = main_revision_of_write(self.revision, len(self.events))
+        written = next_key_value(previous, key, request.value, revision)
         if existing is not None and request.ignore_value:
             written = evolve(written, value=existing.value)
         lease = existing.lease if existing is not None and request.ignore_lease else request.lease
@@ -366,35 +366,35 @@ class _Writer:
         for event in self.events if leases else ():
             old = 0 if event.previous is None else event.previous.lease
             new = event.current.lease if event.kind == "put" else 0
-            leases = reattached(leases, event.key, old, new)
+            leases = move_key_to_lease(leases, event.key, old, new)
         return evolve(before, revision=revision, keys=self.keys, history=history, leases=leases)
 
 
-def sub_revision(main: int, position: int) -> int:
+def main_revision_of_write(main: int, position: int) -> int:
     """Return the main revision of the write at ``position`` in a transaction: the same for all."""
     return main
 
 
-def sub_revision_of_range(main: int, position: int) -> int:
+def main_revision_of_delete(main: int, position: int) -> int:
     """Return the main revision at which a range delete removes its key number ``position``."""
     return main
 
 
-def predecessor(
+def previous_key_value(
     history: FrozenList[Event], keys: FrozenMap[str, KeyValue], key: str
 ) -> KeyValue | None:
     """Return the version that a put builds on: the current key, never one from before a delete."""
     return keys.get(key)
 
 
-def next_version(previous: KeyValue | None, key: str, value: Any, revision: int) -> KeyValue:
+def next_key_value(previous: KeyValue | None, key: str, value: Any, revision: int) -> KeyValue:
     """Return the key after a put. A deleted key starts again at version 1."""
     if previous is None:
         return KeyValue(key, value, revision, revision, 1)
     return KeyValue(key, value, previous.create_revision, revision, previous.version + 1)
 
 
-def is_kept(event: Event, compact_revision: int) -> bool:
+def survives_compaction(event: Event, compact_revision: int) -> bool:
     """Return whether a compaction keeps an event at its own revision, where a watch may start.
 
     Older events are removed and newer ones kept. The tombstone of a delete at the compaction

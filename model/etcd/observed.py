@@ -4,9 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.requests import KeyValue, RangeReply, Refused, Reply, TxnReply, ranges_in
+from wavetank.model.etcd.requests import (
+    KeyValue,
+    RangeReply,
+    Refused,
+    Reply,
+    TxnReply,
+    range_replies_in,
+)
 from wavetank.model.interface import Observation
 from wavetank.model.semantic_types import Index, MemberId, Revision
 from wavetank.model.stored_names import stored_name
@@ -20,7 +27,7 @@ class Invoked(Observation):
     ``request``: the call. ``server``: the server's member id.
     """
 
-    request: Call
+    request: InFlightCall
     server: MemberId
 
     def sentence(self) -> str:
@@ -38,14 +45,14 @@ class Returned(Observation):
     - ``result``: the response.
     """
 
-    request: Call
+    request: InFlightCall
     server: MemberId
     result: Reply
 
     def sentence(self) -> str:
         return (
             f"{self.request.client} receives the response to {self.request.id}: "
-            f"{reply_sentence(self.result)}"
+            f"{describe_reply(self.result)}"
         )
 
 
@@ -56,7 +63,7 @@ class GaveUp(Observation):
     ``request``: the call.
     """
 
-    request: Call
+    request: InFlightCall
 
     def sentence(self) -> str:
         return f"request {self.request.id} of {self.request.client} times out: outcome unknown"
@@ -74,7 +81,7 @@ class Executed(Observation):
 
     server: MemberId
     index: Index
-    request: Call
+    request: InFlightCall
     store: Store
     result: Reply
 
@@ -169,7 +176,7 @@ class SecondPassed(Observation):
         return "lease timers advance by 1 second"
 
 
-def reply_sentence(reply: Reply) -> str:
+def describe_reply(reply: Reply) -> str:
     """Describe a response: ``OK at revision 3``, ``compare failed at revision 3: a=v1@2``."""
     match reply:
         case Refused():
@@ -179,13 +186,16 @@ def reply_sentence(reply: Reply) -> str:
         case _:
             outcome = "OK"
     words = f"{outcome} at revision {reply.revision}" if reply.revision else outcome
-    found = ", ".join(_found(each) for each in ranges_in(reply))
+    found = ", ".join(_describe_range_reply(each) for each in range_replies_in(reply))
     return f"{words}: {found}" if found else words
 
 
-def _found(found: RangeReply) -> str:
-    return " ".join(f"{kv.key}={_value(kv)}@{kv.mod_revision}" for kv in found.kvs) or "no keys"
+def _describe_range_reply(found: RangeReply) -> str:
+    return (
+        " ".join(f"{kv.key}={_display_value(kv)}@{kv.mod_revision}" for kv in found.kvs)
+        or "no keys"
+    )
 
 
-def _value(kv: KeyValue) -> Any:
+def _display_value(kv: KeyValue) -> Any:
     return kv.value if isinstance(kv.value, str | int) else stored_name(type(kv.value))

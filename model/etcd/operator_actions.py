@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from wavetank.model.etcd.auth import CLIENTS, ROOT
+from wavetank.model.etcd.auth import CLIENTS_ROLE, ROOT_ROLE
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     Authenticate,
@@ -23,8 +23,8 @@ from wavetank.model.etcd.auth_requests import (
     UserGrantRole,
     UserRevokeRole,
 )
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.cluster import EtcdWorld, send
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.cluster import EtcdState, send_call_to_server
 from wavetank.model.etcd.maintenance_requests import (
     CORRUPT,
     NOSPACE,
@@ -41,24 +41,24 @@ from wavetank.model.etcd.member_requests import (
     MemberRemove,
     MemberUpdate,
 )
-from wavetank.model.etcd.membership import peer_of
+from wavetank.model.etcd.membership import default_peer
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import GaveUp
 from wavetank.model.etcd.raft_adapter import newest_configuration
-from wavetank.model.etcd.requests import Compact, Request, prefixed
+from wavetank.model.etcd.requests import Compact, Request, prefix_range
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Transition
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-OPERATOR = "operator"
+OPERATOR_CLIENT_NAME = "operator"
 """The operator's client name."""
 
-_USER = "client 1"
+_AUTH_USER_NAME = "client 1"
 
-_Task = Callable[[Store, MemberId], Request]
+_RequestBuilder = Callable[[Store, MemberId], Request]
 
-_TASKS: Mapping[str, Mapping[str, _Task]] = {
+_TASKS_BY_CATEGORY: Mapping[str, Mapping[str, _RequestBuilder]] = {
     "compaction": {"compact the history": lambda store, _: Compact(store.revision)},
     "defragmentation": {"defragment": lambda store, _: Defragment()},
     "alarms": {
@@ -67,19 +67,21 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
     },
     "auth": {
         "take all rights from clients": lambda store, _: RoleRevokePermission(
-            CLIENTS, *prefixed("")
+            CLIENTS_ROLE, *prefix_range("")
         ),
         "let clients only read": lambda store, _: RoleGrantPermission(
-            CLIENTS, Permission("read", *prefixed(""))
+            CLIENTS_ROLE, Permission("read", *prefix_range(""))
         ),
         "let clients read and write a": lambda store, _: RoleGrantPermission(
-            CLIENTS, Permission("readwrite", "a")
+            CLIENTS_ROLE, Permission("readwrite", "a")
         ),
         "disable authentication": lambda store, _: AuthDisable(),
     },
     "members": {
-        "add {}": lambda store, member: MemberAdd(peer_of(member)),
-        "add {} as a learner": lambda store, member: MemberAdd(peer_of(member, is_learner=True)),
+        "add {}": lambda store, member: MemberAdd(default_peer(member)),
+        "add {} as a learner": lambda store, member: MemberAdd(
+            default_peer(member, is_learner=True)
+        ),
         "promote {}": lambda store, member: MemberPromote(member),
         "remove {}": lambda store, member: MemberRemove(member),
         "give {} another address": lambda store, member: MemberUpdate(
@@ -93,20 +95,24 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
         "list the members": lambda store, _: MemberList(),
     },
     "users": {
-        "take the role from client 1": lambda store, _: UserRevokeRole(_USER, CLIENTS),
-        "give the role to client 1": lambda store, _: UserGrantRole(_USER, CLIENTS),
-        "make client 1 root": lambda store, _: UserGrantRole(_USER, ROOT),
-        "change the password of client 1": lambda store, _: UserChangePassword(_USER, "another"),
-        "give client 1 a token": lambda store, _: Authenticate(_USER),
-        "delete client 1": lambda store, _: UserDelete(_USER),
-        "add client 1": lambda store, _: UserAdd(_USER),
-        "delete the role of clients": lambda store, _: RoleDelete(CLIENTS),
-        "add the role of clients": lambda store, _: RoleAdd(CLIENTS),
+        "take the role from client 1": lambda store, _: UserRevokeRole(
+            _AUTH_USER_NAME, CLIENTS_ROLE
+        ),
+        "give the role to client 1": lambda store, _: UserGrantRole(_AUTH_USER_NAME, CLIENTS_ROLE),
+        "make client 1 root": lambda store, _: UserGrantRole(_AUTH_USER_NAME, ROOT_ROLE),
+        "change the password of client 1": lambda store, _: UserChangePassword(
+            _AUTH_USER_NAME, "another"
+        ),
+        "give client 1 a token": lambda store, _: Authenticate(_AUTH_USER_NAME),
+        "delete client 1": lambda store, _: UserDelete(_AUTH_USER_NAME),
+        "add client 1": lambda store, _: UserAdd(_AUTH_USER_NAME),
+        "delete the role of clients": lambda store, _: RoleDelete(CLIENTS_ROLE),
+        "add the role of clients": lambda store, _: RoleAdd(CLIENTS_ROLE),
         "let clients only write": lambda store, _: RoleGrantPermission(
-            CLIENTS, Permission("write", *prefixed(""))
+            CLIENTS_ROLE, Permission("write", *prefix_range(""))
         ),
         "let clients read from a up to b": lambda store, _: RoleGrantPermission(
-            CLIENTS, Permission("read", "a", "b")
+            CLIENTS_ROLE, Permission("read", "a", "b")
         ),
     },
     "corruption": {
@@ -116,7 +122,7 @@ _TASKS: Mapping[str, Mapping[str, _Task]] = {
 }
 """Request builders by subject and task name. ``{}`` in a name stands for a member."""
 
-_DESCRIPTIONS = {
+_TASK_DESCRIPTIONS = {
     "raise NOSPACE for {}": "activate the NOSPACE alarm for {}",
     "end NOSPACE for {}": "deactivate the NOSPACE alarm for {}",
     "raise CORRUPT for {}": "activate the CORRUPT alarm for {}",
@@ -153,25 +159,27 @@ class Operate(Action):
     target: MemberId
 
     def sentence(self) -> str:
-        task = _DESCRIPTIONS.get(self.task, self.task).replace("{}", f"member {self.target}")
+        task = _TASK_DESCRIPTIONS.get(self.task, self.task).replace("{}", f"member {self.target}")
         return f"an operator sends server {self.server} a request to {task}"
 
 
-def tasks_of(world: EtcdWorld) -> Mapping[str, _Task]:
+def enabled_operator_tasks(state: EtcdState) -> Mapping[str, _RequestBuilder]:
     """Return the operator tasks enabled in this configuration, by name."""
-    subjects = world.config.operator.subjects
-    return {name: task for subject in subjects for name, task in _TASKS[subject].items()}
+    subjects = state.config.operator.subjects
+    return {
+        name: task for subject in subjects for name, task in _TASKS_BY_CATEGORY[subject].items()
+    }
 
 
-def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
-    limit, node = world.config.operator.requests, world.group.node(action.server)
-    if world.group.used.get(OPERATOR, 0) >= limit:
+def _why_not_run_task(state: EtcdState, action: Operate) -> str | None:
+    limit, node = state.config.operator.requests, state.group.node(action.server)
+    if state.group.used.get(OPERATOR_CLIENT_NAME, 0) >= limit:
         return f"the run has reached its limit (operator.requests={limit})"
     if node is None or not node.leader:
         return f"server {action.server} is down or has no leader"
-    if action.task not in tasks_of(world):
+    if action.task not in enabled_operator_tasks(state):
         return "the task is unknown or not enabled in this configuration"
-    voters = newest_configuration(world.group).voters
+    voters = newest_configuration(state.group).voters
     if action.task == "remove {}" and action.target in voters and len(voters) == 2:
         return (
             "removing one of two voters can leave the other without a leader permanently "
@@ -181,25 +189,27 @@ def _cannot_operate(world: EtcdWorld, action: Operate) -> str | None:
     return None if is_about else "the task does not take a target member"
 
 
-def _operate(world: EtcdWorld, action: Operate) -> Transition[EtcdWorld]:
-    server = world.server(action.server)
+def _run_operator_task(state: EtcdState, action: Operate) -> Transition[EtcdState]:
+    server = state.server(action.server)
     assert server is not None
-    request = tasks_of(world)[action.task](server.store, action.target)
-    group = world.group.use(OPERATOR)
-    call = Call(f"o{group.used[OPERATOR]}", OPERATOR, request, user=ROOT)
-    moved = send(evolve(world, group=group), call, action.server)
-    clients = moved.world.clients
-    left = (GaveUp(call),) if clients[OPERATOR].calls else ()
-    after = evolve(moved.world, clients=clients.discard(OPERATOR), asked=world.asked)
+    request = enabled_operator_tasks(state)[action.task](server.store, action.target)
+    group = state.group.use(OPERATOR_CLIENT_NAME)
+    call = InFlightCall(
+        f"o{group.used[OPERATOR_CLIENT_NAME]}", OPERATOR_CLIENT_NAME, request, user=ROOT_ROLE
+    )
+    moved = send_call_to_server(evolve(state, group=group), call, action.server)
+    clients = moved.state.clients
+    left = (GaveUp(call),) if clients[OPERATOR_CLIENT_NAME].calls else ()
+    after = evolve(moved.state, clients=clients.discard(OPERATOR_CLIENT_NAME), asked=state.asked)
     return Transition(after, (*moved.observed, *left))
 
 
-OPERATE: Rule[EtcdWorld] = Rule(
+OPERATOR_TASK_RULE: Rule[EtcdState] = Rule(
     Operate,
-    _operate,
-    lambda world: (world.group.ids, tuple(tasks_of(world)), world.group.ids),
-    _cannot_operate,
+    _run_operator_task,
+    lambda state: (state.group.ids, tuple(enabled_operator_tasks(state)), state.group.ids),
+    _why_not_run_task,
     weight=12,
-    allowed=lambda world: bool(world.config.operator.subjects),
+    allowed=lambda state: bool(state.config.operator.subjects),
 )
 """The operator's rule, enabled only if the configuration has an operator."""

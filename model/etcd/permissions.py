@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.model.etcd.auth import ROOT
+from wavetank.model.etcd.auth import ROOT_ROLE
 from wavetank.model.etcd.auth_requests import (
     Authenticate,
     AuthRequest,
@@ -16,7 +16,7 @@ from wavetank.model.etcd.auth_requests import (
     RoleGet,
     UserGet,
 )
-from wavetank.model.etcd.errors import EMPTY_USER, INVALID_TOKEN, PERMISSION_DENIED
+from wavetank.model.etcd.errors import EMPTY_USER_NAME, INVALID_TOKEN, PERMISSION_DENIED
 from wavetank.model.etcd.lease_requests import (
     LeaseKeepAlive,
     LeaseLeases,
@@ -27,7 +27,7 @@ from wavetank.model.etcd.maintenance_requests import Defragment, HashKV, MoveLea
 from wavetank.model.etcd.member_requests import MemberChange, MemberList
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import (
-    TO_THE_END,
+    FROM_KEY_RANGE_END,
     DeleteRange,
     Operation,
     Put,
@@ -36,33 +36,33 @@ from wavetank.model.etcd.requests import (
     Txn,
 )
 
-_LAST = "\U0010ffff"
+_MAX_KEY = "\U0010ffff"
 """A key that sorts after every other key."""
 
-Need = tuple[str, str, str]
+RequiredPermission = tuple[str, str, str]
 """A required permission: ``read`` or ``write``, then ``key`` and ``range_end`` as in a range."""
 
 
-def why_denied(store: Store, user: str, request: Request) -> str:
+def permission_error(store: Store, user: str, request: Request) -> str:
     """Return the error if ``user`` may not send the request; "" if allowed or auth is disabled."""
     auth = store.auth
-    if not auth.enabled or is_open_to_all(request):
+    if not auth.enabled or needs_no_auth(request):
         return ""
     if user and user not in auth.sessions:
         return INVALID_TOKEN
     roles = auth.users.get(user, ())
-    if ROOT in roles or _may(store, user, roles, request):
+    if ROOT_ROLE in roles or _is_user_permitted(store, user, roles, request):
         return ""
-    return PERMISSION_DENIED if user else EMPTY_USER
+    return PERMISSION_DENIED if user else EMPTY_USER_NAME
 
 
-def is_open_to_all(request: Request) -> bool:
+def needs_no_auth(request: Request) -> bool:
     """Return whether the request is served without checking a token."""
     of_leases = LeaseKeepAlive | LeaseTimeToLive | LeaseLeases
     return isinstance(request, Authenticate | Status | MemberList | MoveLeader | of_leases)
 
 
-def _may(store: Store, user: str, roles: tuple[str, ...], request: Request) -> bool:
+def _is_user_permitted(store: Store, user: str, roles: tuple[str, ...], request: Request) -> bool:
     """Return whether a user without the root role may send the request."""
     if isinstance(request, UserGet):
         return request.name == user
@@ -71,10 +71,12 @@ def _may(store: Store, user: str, roles: tuple[str, ...], request: Request) -> b
     if isinstance(request, AuthRequest | MemberChange | HashKV | Defragment):
         return False
     granted = [each for role in roles for each in store.auth.roles.get(role, ())]
-    return all(_covers(granted, *need) for need in _needs(store, request))
+    return all(
+        _permissions_cover_range(granted, *need) for need in _required_permissions(store, request)
+    )
 
 
-def _needs(store: Store, request: Request) -> Iterator[Need]:
+def _required_permissions(store: Store, request: Request) -> Iterator[RequiredPermission]:
     """Yield the permissions that a request requires.
 
     Revoking a lease, or attaching a key to it, requires write permission on all keys of the lease.
@@ -92,23 +94,25 @@ def _needs(store: Store, request: Request) -> Iterator[Need]:
                 yield "read", request.key, range_end
         case Txn():
             yield from (("read", each.key, each.range_end) for each in request.compares)
-            for each in checked_operations(request):
-                yield from _needs(store, each)
+            for each in txn_operations_to_check(request):
+                yield from _required_permissions(store, each)
 
 
-def checked_operations(txn: Txn) -> tuple[Operation, ...]:
+def txn_operations_to_check(txn: Txn) -> tuple[Operation, ...]:
     """Return the transaction's operations that need permission: all, including nested ones."""
     return (*txn.success, *txn.failure)
 
 
-def _covers(granted: list[Permission], kind: str, key: str, range_end: str) -> bool:
+def _permissions_cover_range(
+    granted: list[Permission], kind: str, key: str, range_end: str
+) -> bool:
     """Return whether the granted permissions of this kind cover the whole range."""
-    reached, end = _interval(key, range_end)
-    for first, last in sorted(_interval(p.key, p.range_end) for p in granted if kind in p.kind):
+    reached, end = _key_interval(key, range_end)
+    for first, last in sorted(_key_interval(p.key, p.range_end) for p in granted if kind in p.kind):
         if first <= reached < last:
             reached = last
     return reached > key and reached >= end
 
 
-def _interval(key: str, range_end: str) -> tuple[str, str]:
-    return key, _LAST if range_end == TO_THE_END else range_end or f"{key}\0"
+def _key_interval(key: str, range_end: str) -> tuple[str, str]:
+    return key, _MAX_KEY if range_end == FROM_KEY_RANGE_END else range_end or f"{key}\0"

@@ -16,7 +16,7 @@ from wavetank.model.etcd.lease_requests import (
     LeaseTimeToLive,
 )
 from wavetank.model.etcd.requests import (
-    TO_THE_END,
+    FROM_KEY_RANGE_END,
     Compact,
     Compare,
     DeleteRange,
@@ -25,17 +25,17 @@ from wavetank.model.etcd.requests import (
     Range,
     Request,
     Txn,
-    prefixed,
+    prefix_range,
 )
 from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
-LEASE = 1
+SHARED_LEASE_ID = 1
 """The id of the lease that clients share."""
 
 
 @frozen
-class About:
+class RequestParams:
     """The parameters from which a predefined request is built.
 
     - ``one``, ``other``: two keys in ascending order, or the same key twice.
@@ -49,87 +49,96 @@ class About:
     now: Revision
 
 
-def _all(**options: bool | int | str) -> Range:
-    first, end = prefixed("")
+def _all_keys_range(**options: bool | int | str) -> Range:
+    first, end = prefix_range("")
     return Range(first, end, **options)  # type: ignore[arg-type]
 
 
-def _if(compare: Compare, then: Operation, otherwise: Operation) -> Txn:
+def _if_then_else_txn(compare: Compare, then: Operation, otherwise: Operation) -> Txn:
     return Txn((compare,), (then,), (otherwise,))
 
 
-def _write_and_look(about: About) -> Txn:
+def _read_own_writes_txn(about: RequestParams) -> Txn:
     """Build a transaction whose operations read the writes of earlier ones."""
-    written = (Put(about.one, about.value, prev_kv=True), Range(about.one), _all())
+    written = (Put(about.one, about.value, prev_kv=True), Range(about.one), _all_keys_range())
     if about.one == about.other:
         return Txn(success=written)
     deleted = DeleteRange(about.other, prev_kv=True)
-    return Txn(success=(*written, deleted, deleted, _all(count_only=True)))
+    return Txn(success=(*written, deleted, deleted, _all_keys_range(count_only=True)))
 
 
-def _nested(about: About) -> Txn:
+def _nested_txn(about: RequestParams) -> Txn:
     """Build a nested transaction whose inner compare must see the state before the outer write."""
-    inner = Txn((Compare(about.one, "version", 0, ">"),), (Range(about.one),), (_all(),))
+    inner = Txn((Compare(about.one, "version", 0, ">"),), (Range(about.one),), (_all_keys_range(),))
     return Txn(success=(Put(about.one, about.value), inner))
 
 
-WISHES: Mapping[str, Callable[[About], Request]] = {
-    "the key that was written last": lambda about: _all(
+PREDEFINED_REQUESTS: Mapping[str, Callable[[RequestParams], Request]] = {
+    "the key that was written last": lambda about: _all_keys_range(
         limit=1, order="descending", sorted_by="mod_revision"
     ),
-    "the names of all keys": lambda about: _all(keys_only=True),
-    "how many keys there are": lambda about: _all(count_only=True),
-    "what was written last": lambda about: _all(min_mod_revision=about.now),
-    "the older keys": lambda about: _all(max_create_revision=max(about.now - 1, 1)),
-    "a key and those that begin with it": lambda about: Range(*prefixed(about.one)),
-    "all keys as they were": lambda about: _all(revision=max(about.now - 1, 1)),
-    "all keys as they will be": lambda about: _all(revision=about.now + 2),
-    "how many keys it has itself": lambda about: _all(count_only=True, serializable=True),
+    "the names of all keys": lambda about: _all_keys_range(keys_only=True),
+    "how many keys there are": lambda about: _all_keys_range(count_only=True),
+    "what was written last": lambda about: _all_keys_range(min_mod_revision=about.now),
+    "the older keys": lambda about: _all_keys_range(max_create_revision=max(about.now - 1, 1)),
+    "a key and those that begin with it": lambda about: Range(*prefix_range(about.one)),
+    "all keys as they were": lambda about: _all_keys_range(revision=max(about.now - 1, 1)),
+    "all keys as they will be": lambda about: _all_keys_range(revision=about.now + 2),
+    "how many keys it has itself": lambda about: _all_keys_range(
+        count_only=True, serializable=True
+    ),
     "a put that tells what was there": lambda about: Put(about.one, about.value, prev_kv=True),
     "a put that keeps the value": lambda about: Put(about.one, "", ignore_value=True),
-    "a deletion to the end": lambda about: DeleteRange(about.other, TO_THE_END, prev_kv=True),
-    "a write and looks at it": _write_and_look,
-    "a transaction in a transaction": _nested,
-    "a write if the value is another": lambda about: _if(
-        Compare(about.one, "value", about.value, "!="), Put(about.one, about.value), _all()
+    "a deletion to the end": lambda about: DeleteRange(
+        about.other, FROM_KEY_RANGE_END, prev_kv=True
     ),
-    "a write unless the value is greater": lambda about: _if(
-        Compare(about.one, "value", "v2", ">"), _all(), Put(about.one, about.value)
+    "a write and looks at it": _read_own_writes_txn,
+    "a transaction in a transaction": _nested_txn,
+    "a write if the value is another": lambda about: _if_then_else_txn(
+        Compare(about.one, "value", about.value, "!="),
+        Put(about.one, about.value),
+        _all_keys_range(),
     ),
-    "a write if the value is less": lambda about: _if(
-        Compare(about.one, "value", "v2", "<"), Put(about.other, about.value), _all()
+    "a write unless the value is greater": lambda about: _if_then_else_txn(
+        Compare(about.one, "value", "v2", ">"), _all_keys_range(), Put(about.one, about.value)
     ),
-    "a write if the key was written once": lambda about: _if(
+    "a write if the value is less": lambda about: _if_then_else_txn(
+        Compare(about.one, "value", "v2", "<"), Put(about.other, about.value), _all_keys_range()
+    ),
+    "a write if the key was written once": lambda about: _if_then_else_txn(
         Compare(about.one, "version", 2, "<"), Put(about.one, about.value), Range(about.one)
     ),
-    "a deletion if the key is new": lambda about: _if(
+    "a deletion if the key is new": lambda about: _if_then_else_txn(
         Compare(about.one, "create_revision", max(about.now - 1, 1), ">"),
         DeleteRange(about.one),
         Range(about.one),
     ),
-    "a write if no key has a lease": lambda about: _if(
-        Compare(*prefixed("")[:1], "lease", 0, "=", TO_THE_END),
+    "a write if no key has a lease": lambda about: _if_then_else_txn(
+        Compare(*prefix_range("")[:1], "lease", 0, "=", FROM_KEY_RANGE_END),
         Put(about.one, about.value),
-        _all(),
+        _all_keys_range(),
     ),
     "a compaction of what is to come": lambda about: Compact(about.now + 2),
-    "a lease": lambda about: LeaseGrant(60, LEASE),
-    "a put with the lease": lambda about: Put(about.one, about.value, lease=LEASE),
+    "a lease": lambda about: LeaseGrant(60, SHARED_LEASE_ID),
+    "a put with the lease": lambda about: Put(about.one, about.value, lease=SHARED_LEASE_ID),
     "a put that keeps the lease": lambda about: Put(about.one, about.value, ignore_lease=True),
-    "the end of the lease": lambda about: LeaseRevoke(LEASE),
-    "what goes with the lease": lambda about: LeaseTimeToLive(LEASE, keys=True),
+    "the end of the lease": lambda about: LeaseRevoke(SHARED_LEASE_ID),
+    "what goes with the lease": lambda about: LeaseTimeToLive(SHARED_LEASE_ID, keys=True),
     "the leases": lambda about: LeaseLeases(),
     "a write and a look at the first revision": lambda about: Txn(
-        success=(Put(about.one, about.value), _all(revision=1))
+        success=(Put(about.one, about.value), _all_keys_range(revision=1))
     ),
     "a write beside one with the lease": lambda about: Txn(
-        success=(Put(about.one, about.value), Put(f"{about.one}2", about.value, lease=LEASE))
+        success=(
+            Put(about.one, about.value),
+            Put(f"{about.one}2", about.value, lease=SHARED_LEASE_ID),
+        )
     ),
-    "more time for the lease": lambda about: LeaseKeepAlive(LEASE),
-    "a write if all keys are older": lambda about: _if(
-        Compare(*prefixed("")[:1], "mod_revision", about.now, "<", TO_THE_END),
+    "more time for the lease": lambda about: LeaseKeepAlive(SHARED_LEASE_ID),
+    "a write if all keys are older": lambda about: _if_then_else_txn(
+        Compare(*prefix_range("")[:1], "mod_revision", about.now, "<", FROM_KEY_RANGE_END),
         Put(about.other, about.value),
-        _all(),
+        _all_keys_range(),
     ),
     "the keys before the other, as they were": lambda about: Range(
         about.one, about.other, revision=max(about.now - 1, 1)
@@ -137,7 +146,7 @@ WISHES: Mapping[str, Callable[[About], Request]] = {
 }
 """The request builders by name. Add new ones at the end."""
 
-DESCRIPTIONS: Mapping[str, str] = {
+REQUEST_DESCRIPTIONS: Mapping[str, str] = {
     "the key that was written last": "a range read (limit 1, descending by mod_revision)",
     "the names of all keys": "a keys_only range read",
     "how many keys there are": "a count_only range read",

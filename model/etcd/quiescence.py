@@ -6,9 +6,13 @@ apply. No clock ticks and no timer fires, so work that needs a new leader keeps 
 
 from __future__ import annotations
 
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.interface import Action, Schedule, Steps
-from wavetank.model.raft.group.background_work import PASSES_MOST, is_possible, turns
+from wavetank.model.raft.group.background_work import (
+    MAX_QUIESCENCE_PASSES,
+    is_action_enabled,
+    raft_background_actions,
+)
 from wavetank.model.raft.group.rules import Apply
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
@@ -37,37 +41,42 @@ class ReplicateAround(Action):
         return f"etcd replicates all pending entries, but server {self.server} does not apply them"
 
 
-def is_quiet(world: EtcdWorld, but: Action | None = None) -> bool:
+def is_quiescent(state: EtcdState, but: Action | None = None) -> bool:
     """Return whether no background action is enabled, ignoring the action ``but``."""
     return not any(
-        is_possible(world.group, action) and action != but for action in turns(world.group)
+        is_action_enabled(state.group, action) and action != but
+        for action in raft_background_actions(state.group)
     )
 
 
-def replication(world: EtcdWorld, but: Action | None = None) -> Steps[EtcdWorld]:
-    """Deliver, sync and apply until quiescent or for ``PASSES_MOST`` passes, skipping ``but``."""
-    for _ in range(PASSES_MOST):
+def replicate_until_quiescent(state: EtcdState, but: Action | None = None) -> Steps[EtcdState]:
+    """Deliver, sync and apply until quiescent or for ``MAX_QUIESCENCE_PASSES`` passes, skipping
+    ``but``.
+    """
+    for _ in range(MAX_QUIESCENCE_PASSES):
         moved = False
-        for action in tuple(turns(world.group)):
-            if is_possible(world.group, action) and action != but:
-                world = yield action
+        for action in tuple(raft_background_actions(state.group)):
+            if is_action_enabled(state.group, action) and action != but:
+                state = yield action
                 moved = True
         if not moved:
             return
 
 
-REPLICATE: Schedule[EtcdWorld] = Schedule(
+REPLICATE_SCHEDULE: Schedule[EtcdState] = Schedule(
     Replicate,
-    lambda world, action: replication(world),
-    why_not=lambda world, _: "nothing is pending" if is_quiet(world) else None,
+    lambda state, action: replicate_until_quiescent(state),
+    why_not=lambda state, _: "nothing is pending" if is_quiescent(state) else None,
     weight=4,
     sure=True,
 )
-REPLICATE_AROUND: Schedule[EtcdWorld] = Schedule(
+STALLED_APPLY_SCHEDULE: Schedule[EtcdState] = Schedule(
     ReplicateAround,
-    lambda world, action: replication(world, Apply(action.server)),
-    lambda world: (world.group.ids,),
-    lambda world, action: "nothing is pending" if is_quiet(world, Apply(action.server)) else None,
+    lambda state, action: replicate_until_quiescent(state, Apply(action.server)),
+    lambda state: (state.group.ids,),
+    lambda state, action: (
+        "nothing is pending" if is_quiescent(state, Apply(action.server)) else None
+    ),
     weight=48,
-    allowed=lambda world: world.config.servers.slow_applies,
+    allowed=lambda state: state.config.servers.slow_applies,
 )

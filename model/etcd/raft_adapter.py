@@ -6,22 +6,22 @@ from collections.abc import Iterator
 from operator import attrgetter
 
 from wavetank.model.etcd.backend import Backend
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.membership import Membership, peer_of
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.membership import Membership, default_peer
 from wavetank.model.etcd.requests import Reply
 from wavetank.model.etcd.server import Server
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 from wavetank.model.raft.conf_change import ConfChange, Configuration
-from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.semantic_types import Index, MemberId
 
 
-def server_of(member: Member) -> Server | None:
+def server_of_member(member: Member) -> Server | None:
     """Return a member's server, or None while the member is down."""
     if member.memory is None:
         return None
@@ -30,21 +30,21 @@ def server_of(member: Member) -> Server | None:
     return server
 
 
-def backend_of(member: Member) -> Backend:
+def committed_backend_of(member: Member) -> Backend:
     """Return the committed backend of a member's server."""
     saved = member.saved
     assert isinstance(saved, Backend)
     return saved
 
 
-def servers_of(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
+def running_servers(members: FrozenMap[MemberId, Member]) -> Iterator[tuple[MemberId, Server]]:
     """Yield (id, server) for each running member, in ascending order."""
     for member_id, member in members.items():
         if member.memory is not None:
             yield member_id, member.memory.state
 
 
-def hosting(group: RaftGroup, server: Server) -> RaftGroup:
+def with_server_state(group: RaftGroup, server: Server) -> RaftGroup:
     """Return the group with one running server's state replaced."""
     member: Member = group.members[server.id]
     assert member.memory is not None
@@ -54,49 +54,59 @@ def hosting(group: RaftGroup, server: Server) -> RaftGroup:
     )
 
 
-def saving(group: RaftGroup, server: Server, consistent_index: Index) -> RaftGroup:
+def persist_server_state(group: RaftGroup, server: Server, consistent_index: Index) -> RaftGroup:
     """Return the group with the server's applied state persisted in its backend."""
     backend = Backend(server.store, consistent_index, server.file)
     return group.with_member(server.id, evolve(group.members[server.id], saved=backend))
 
 
-def answering(group: RaftGroup, server: Server, call: Call, reply: Reply) -> Transition[RaftGroup]:
+def reply_to_call(
+    group: RaftGroup, server: Server, call: InFlightCall, reply: Reply
+) -> Transition[RaftGroup]:
     """Respond to a call immediately from ``server``."""
-    return Transition(hosting(group, evolve(server, answers=(*server.answers, (call, reply)))))
+    return Transition(
+        with_server_state(group, evolve(server, answers=(*server.answers, (call, reply))))
+    )
 
 
-def proposing(
-    group: RaftGroup, member: MemberId, call: Call, change: ConfChange | None = None
+def propose_call(
+    group: RaftGroup, member: MemberId, call: InFlightCall, change: ConfChange | None = None
 ) -> Transition[RaftGroup]:
     """Propose a call at a member, together with its configuration ``change``, if any."""
-    entries = (unplaced(call, change=change),)
-    return give(group, member, Message(MessageType.PROP, member, member, entries=entries))
+    entries = (new_proposal_entry(call, change=change),)
+    return deliver_member_input(
+        group, member, Message(MessageType.PROP, member, member, entries=entries)
+    )
 
 
-def reaches(group: RaftGroup, source: MemberId, target: MemberId) -> bool:
+def is_reachable(group: RaftGroup, source: MemberId, target: MemberId) -> bool:
     """Return whether ``target`` is up and the links in both directions work."""
     is_cut = group.network.is_cut
     return group.node(target) is not None and not (is_cut(source, target) or is_cut(target, source))
 
 
-def leader_for(group: RaftGroup, member: MemberId) -> Server | None:
+def reachable_leader(group: RaftGroup, member: MemberId) -> Server | None:
     """Return the leader to which a member forwards leader-only requests, or None if unreachable."""
     leader = group.running(member).leader
-    if not leader or not reaches(group, member, leader) or group.running(leader).leader != leader:
+    if (
+        not leader
+        or not is_reachable(group, member, leader)
+        or group.running(leader).leader != leader
+    ):
         return None
-    return server_of(group.members[leader])
+    return server_of_member(group.members[leader])
 
 
-def founded(configuration: Configuration) -> Membership:
+def initial_membership(configuration: Configuration) -> Membership:
     """Return the etcd membership that corresponds to an initial Raft configuration."""
     ids, learners = configuration.members(), configuration.learners
-    return Membership(FrozenMap({i: peer_of(i, is_learner=i in learners) for i in ids}))
+    return Membership(FrozenMap({i: default_peer(i, is_learner=i in learners) for i in ids}))
 
 
-def membership_at(group: RaftGroup, server: Server) -> Membership:
+def membership_known_to(group: RaftGroup, server: Server) -> Membership:
     """Return the cluster membership as known to ``server``."""
     known = server.store.membership
-    return known if known.peers else founded(group.config.founders())
+    return known if known.peers else initial_membership(group.config.founders())
 
 
 def newest_configuration(group: RaftGroup) -> Configuration:

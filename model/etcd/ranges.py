@@ -10,13 +10,13 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 from typing import Protocol
 
-from wavetank.model.etcd.requests import TO_THE_END, KeyValue, Range, RangeReply
+from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, KeyValue, Range, RangeReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Revision
 
 
-class Changed(Protocol):
+class HistoryEvent(Protocol):
     """A history event as seen by a range: the changed key and its previous version."""
 
     @property
@@ -25,33 +25,33 @@ class Changed(Protocol):
     def previous(self) -> KeyValue | None: ...
 
 
-def within(keys: FrozenMap[str, KeyValue], key: str, range_end: str) -> Iterator[KeyValue]:
+def keys_in_range(keys: FrozenMap[str, KeyValue], key: str, range_end: str) -> Iterator[KeyValue]:
     """Yield the keys from ``key`` up to ``range_end``, ascending; only ``key`` if the end is ""."""
     if not range_end:
         found = keys.get(key)
         if found is not None:
             yield found
         return
-    to_the_end = range_end == TO_THE_END
+    to_the_end = range_end == FROM_KEY_RANGE_END
     inside = keys.items_from(key) if to_the_end else keys.items_between(key, range_end)
     for _, kv in inside:
         yield kv
 
 
-def is_within(name: str, key: str, range_end: str) -> bool:
+def is_key_in_range(name: str, key: str, range_end: str) -> bool:
     """Return whether the key ``name`` is in the range."""
     if not range_end:
         return name == key
-    return key <= name and (range_end == TO_THE_END or name < range_end)
+    return key <= name and (range_end == FROM_KEY_RANGE_END or name < range_end)
 
 
-def as_they_were(
-    now: Iterator[KeyValue], since: Sequence[Changed], request: Range
+def keys_before_events(
+    now: Iterator[KeyValue], since: Sequence[HistoryEvent], request: Range
 ) -> tuple[KeyValue, ...]:
     """Return the keys of a range as they were before the ordered events ``since``."""
     versions = {kv.key: kv for kv in now}
     for event in reversed(since):
-        if not is_within(event.key, request.key, request.range_end):
+        if not is_key_in_range(event.key, request.key, request.range_end):
             continue
         if event.previous is None:
             versions.pop(event.key, None)
@@ -60,11 +60,15 @@ def as_they_were(
     return tuple([versions[key] for key in sorted(versions)])
 
 
-def answer(request: Range, found: tuple[KeyValue, ...], revision: Revision) -> RangeReply:
+def build_range_reply(
+    request: Range, found: tuple[KeyValue, ...], revision: Revision
+) -> RangeReply:
     """Build the response to a range that matched ``found`` at the store's ``revision``."""
     if request.count_only:
         return RangeReply(revision, (), len(found))
-    wanted = in_order(request, [kv for kv in found if is_wanted(request, kv)])
+    wanted = sort_range_results(
+        request, [kv for kv in found if passes_revision_filters(request, kv)]
+    )
     limit = request.limit
     is_cut = 0 < limit < len(wanted)
     kvs = wanted[:limit] if is_cut else wanted
@@ -73,7 +77,7 @@ def answer(request: Range, found: tuple[KeyValue, ...], revision: Revision) -> R
     return RangeReply(revision, tuple(kvs), len(found) - len(kvs), is_cut)
 
 
-def is_wanted(request: Range, kv: KeyValue) -> bool:
+def passes_revision_filters(request: Range, kv: KeyValue) -> bool:
     """Return whether a key passes the request's revision filters. A bound of 0 is unset."""
     return (
         request.min_mod_revision <= kv.mod_revision
@@ -83,7 +87,7 @@ def is_wanted(request: Range, kv: KeyValue) -> bool:
     )
 
 
-def in_order(request: Range, kvs: list[KeyValue]) -> list[KeyValue]:
+def sort_range_results(request: Range, kvs: list[KeyValue]) -> list[KeyValue]:
     """Sort keys, given in ascending key order, as the request specifies. The sort is stable."""
     if request.sorted_by == "key" and request.order != "descending":
         return kvs

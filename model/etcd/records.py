@@ -7,61 +7,68 @@ value that is not text is represented by its digest.
 from __future__ import annotations
 
 from wavetank.model.digest import digest
-from wavetank.model.etcd.errors import COMPACTED, FUTURE_REVISION
+from wavetank.model.etcd.errors import FUTURE_REVISION, REVISION_COMPACTED
 from wavetank.model.etcd.maintenance_requests import HashKVReply
-from wavetank.model.etcd.mvcc import NEVER, Store, numbered
-from wavetank.model.etcd.requests import KeyValue, Range, Refused, prefixed
+from wavetank.model.etcd.mvcc import NEVER_COMPACTED, Store, with_sub_revisions
+from wavetank.model.etcd.requests import KeyValue, Range, Refused, prefix_range
 from wavetank.model.semantic_types import Revision
 
 
-def _varint(number: int) -> bytes:
+def _encode_varint(number: int) -> bytes:
     number &= (1 << 64) - 1
-    return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + _varint(number >> 7)
+    return (
+        bytes([number])
+        if number < 128
+        else bytes([number & 127 | 128]) + _encode_varint(number >> 7)
+    )
 
 
-def encoded(*fields: int | bytes) -> bytes:
+def encode_protobuf(*fields: int | bytes) -> bytes:
     """Encode a protobuf message with the given fields, numbered from 1."""
     return b"".join(
-        bytes([number << 3]) + _varint(each)
+        bytes([number << 3]) + _encode_varint(each)
         if isinstance(each, int)
-        else bytes([number << 3 | 2]) + _varint(len(each)) + each
+        else bytes([number << 3 | 2]) + _encode_varint(len(each)) + each
         for number, each in enumerate(fields, 1)
         if each
     )
 
 
-def encoded_key(kv: KeyValue) -> bytes:
+def encode_key_value(kv: KeyValue) -> bytes:
     """Encode a key as an ``mvccpb.KeyValue`` message."""
     value = kv.value if isinstance(kv.value, str) else digest(kv.value)
     numbers = (kv.create_revision, kv.mod_revision, kv.version)
-    return encoded(kv.key.encode(), *numbers, value.encode(), kv.lease)
+    return encode_protobuf(kv.key.encode(), *numbers, value.encode(), kv.lease)
 
 
-def _place(revision: Revision, sub: int) -> bytes:
+def _revision_to_bytes(revision: Revision, sub: int) -> bytes:
     return revision.to_bytes(8) + b"_" + sub.to_bytes(8)
 
 
-def records(store: Store, upto: Revision, alive_at: Revision) -> list[bytes]:
+def backend_records(store: Store, upto: Revision, alive_at: Revision) -> list[bytes]:
     """Return the store's records in database order, each as its revision key plus its content.
 
     The result has every change after the last compaction up to ``upto``, and those older versions
     that are current at the revision ``alive_at``.
     """
     found, compacted, subs = [], store.compact_revision, dict(store.sub_revisions)
-    for sub, event in numbered(store.history):
+    for sub, event in with_sub_revisions(store.history):
         if event.revision <= compacted:
             subs[event.key] = sub
         elif event.revision <= upto:
-            tombstone = b"t" + encoded(event.key.encode())
-            content = encoded_key(event.current) if event.kind == "put" else tombstone
-            found.append(_place(event.revision, sub) + content)
-    older = (kv for kv in _alive(store, alive_at) if kv.mod_revision <= compacted)
-    found += [_place(kv.mod_revision, subs.get(kv.key, 0)) + encoded_key(kv) for kv in older]
+            tombstone = b"t" + encode_protobuf(event.key.encode())
+            content = encode_key_value(event.current) if event.kind == "put" else tombstone
+            found.append(_revision_to_bytes(event.revision, sub) + content)
+    older = (kv for kv in _keys_at_revision(store, alive_at) if kv.mod_revision <= compacted)
+    found += [
+        _revision_to_bytes(kv.mod_revision, subs.get(kv.key, 0)) + encode_key_value(kv)
+        for kv in older
+    ]
     return sorted(found)
 
 
-def _alive(store: Store, revision: Revision) -> tuple[KeyValue, ...]:
-    return store.find(Range(*prefixed(""), revision=revision))
+def _keys_at_revision(store: Store, revision: Revision) -> tuple[KeyValue, ...]:
+    return store.find(Range(*prefix_range(""), revision=revision))
 
 
 def hash_kv(store: Store, revision: Revision) -> HashKVReply | Refused:
@@ -69,12 +76,14 @@ def hash_kv(store: Store, revision: Revision) -> HashKVReply | Refused:
     if revision > store.revision:
         return Refused(store.revision, FUTURE_REVISION)
     if revision > 0 and is_too_old_to_hash(revision, store.compact_revision):
-        return Refused(store.revision, COMPACTED)
+        return Refused(store.revision, REVISION_COMPACTED)
     upto = revision or store.revision
     # etcd omits nothing if no key is live
-    alive_at = upto if _alive(store, upto) else store.compact_revision
-    hashed = b"".join(records(store, upto, alive_at)) if upto > 0 else b""
-    return HashKVReply(store.revision, _crc32c(b"key" + hashed), store.compact_revision or NEVER)
+    alive_at = upto if _keys_at_revision(store, upto) else store.compact_revision
+    hashed = b"".join(backend_records(store, upto, alive_at)) if upto > 0 else b""
+    return HashKVReply(
+        store.revision, _crc32c(b"key" + hashed), store.compact_revision or NEVER_COMPACTED
+    )
 
 
 def is_too_old_to_hash(revision: Revision, compact_revision: Revision) -> bool:

@@ -24,25 +24,25 @@ from wavetank.model.etcd.maintenance_requests import Alarm, LocalRequest, Mainte
 from wavetank.model.etcd.member_requests import MemberChange, MembersReply
 from wavetank.model.semantic_types import LeaseId, Revision, Version
 from wavetank.model.stored_names import stored_name
-from wavetank.model.type_structure import SORT
+from wavetank.model.type_structure import TYPE_METADATA_KEY
 from wavetank.model.values import frozen
 
-TO_THE_END = "\0"
+FROM_KEY_RANGE_END = "\0"
 """The ``range_end`` that selects every key from ``key`` on."""
 
-TARGETS = ("mod_revision", "create_revision", "version", "value", "lease")
+COMPARE_TARGETS = ("mod_revision", "create_revision", "version", "value", "lease")
 """The fields of a key that a transaction can compare (``Compare.CompareTarget``)."""
 
-RELATIONS = ("=", "!=", "<", ">")
+COMPARE_OPERATORS = ("=", "!=", "<", ">")
 """The comparison operators (``Compare.CompareResult``)."""
 
-ORDERS = ("", "ascending", "descending")
+SORT_ORDERS = ("", "ascending", "descending")
 """The sort orders of a range (``RangeRequest.SortOrder``); "" means unspecified."""
 
-SORTED_BY = ("key", "version", "create_revision", "mod_revision", "value")
+SORT_TARGETS = ("key", "version", "create_revision", "mod_revision", "value")
 """The fields by which a range can be sorted (``RangeRequest.SortTarget``)."""
 
-_SORTS = {
+_COMPARE_VALUE_TYPES = {
     "mod_revision": Revision,
     "create_revision": Revision,
     "version": Version,
@@ -77,12 +77,12 @@ class Range:
     """Request to read keys.
 
     - ``key``: the key to read, or the first key of a range.
-    - ``range_end``: the exclusive end of the range; "" for a single key, ``TO_THE_END`` for all
-      following keys.
+    - ``range_end``: the exclusive end of the range; "" for a single key, ``FROM_KEY_RANGE_END`` for
+      all following keys.
     - ``serializable``: the read may be served from the local store, even if that is stale.
     - ``revision``: the revision to read at; 0 for the current one.
     - ``limit``: the maximum number of keys to return; 0 for no limit.
-    - ``order``, ``sorted_by``: one of ``ORDERS`` and one of ``SORTED_BY``.
+    - ``order``, ``sorted_by``: one of ``SORT_ORDERS`` and one of ``SORT_TARGETS``.
     - ``keys_only``: omit the values.
     - ``count_only``: return only the number of keys.
     - ``min_mod_revision``, ``max_mod_revision``, ``min_create_revision``, ``max_create_revision``:
@@ -105,7 +105,7 @@ class Range:
 
     def sentence(self) -> str:
         """Describe the request: ``get a``, ``range all keys at revision 5, limit 2``."""
-        words = f"range {keys_in_words(self)}" if self.range_end else f"get {self.key}"
+        words = f"range {describe_key_range(self)}" if self.range_end else f"get {self.key}"
         if self.serializable:
             words = f"serializable {words}"
         if self.revision:
@@ -115,7 +115,7 @@ class Range:
     def _options(self) -> Iterator[str]:
         if self.order or self.sorted_by != "key":
             yield f"{self.order or 'sorted'} by {self.sorted_by}"
-        for name in ("limit", *_BOUNDS):
+        for name in ("limit", *_REVISION_FILTER_FIELDS):
             if getattr(self, name):
                 yield f"{name} {getattr(self, name)}"
         for name in ("keys_only", "count_only"):
@@ -123,7 +123,12 @@ class Range:
                 yield name
 
 
-_BOUNDS = ("min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision")
+_REVISION_FILTER_FIELDS = (
+    "min_mod_revision",
+    "max_mod_revision",
+    "min_create_revision",
+    "max_create_revision",
+)
 
 
 @frozen(cache_hash=True)
@@ -168,7 +173,9 @@ class DeleteRange:
 
     def sentence(self) -> str:
         """Describe the request: ``delete a``, ``delete range all keys``."""
-        return f"delete range {keys_in_words(self)}" if self.range_end else f"delete {self.key}"
+        return (
+            f"delete range {describe_key_range(self)}" if self.range_end else f"delete {self.key}"
+        )
 
 
 @frozen(cache_hash=True)
@@ -176,23 +183,25 @@ class Compare:
     """A condition of a transaction.
 
     - ``key``: the key to test.
-    - ``target``: the field to compare, one of ``TARGETS``. For a missing key, a compare of the
-      value always fails and the other fields are 0.
+    - ``target``: the field to compare, one of ``COMPARE_TARGETS``. For a missing key, a compare of
+      the value always fails and the other fields are 0.
     - ``value``: the operand to compare the field with.
-    - ``relation``: the operator, one of ``RELATIONS``.
+    - ``relation``: the operator, one of ``COMPARE_OPERATORS``.
     - ``range_end``: if set, the condition must hold for all keys in the range (as in
       :class:`Range`).
     """
 
     key: str
     target: str
-    value: Any = field(metadata={SORT: lambda compare: _SORTS.get(compare.target, Any)})
+    value: Any = field(
+        metadata={TYPE_METADATA_KEY: lambda compare: _COMPARE_VALUE_TYPES.get(compare.target, Any)}
+    )
     relation: str = "="
     range_end: str = ""
 
     def sentence(self) -> str:
         """Describe the condition, for example ``mod_revision of a = 2``."""
-        return f"{self.target} of {keys_in_words(self)} {self.relation} {self.value}"
+        return f"{self.target} of {describe_key_range(self)} {self.relation} {self.value}"
 
 
 @frozen(cache_hash=True)
@@ -235,39 +244,41 @@ Request = Operation | Compact | LeaseRequest | AuthRequest | Alarm | MemberChang
 """Any request that a client can send to a server."""
 
 
-class _OfKeys(Protocol):
+class _HasKeyRange(Protocol):
     @property
     def key(self) -> str: ...
     @property
     def range_end(self) -> str: ...
 
 
-def keys_in_words(request: _OfKeys) -> str:
+def describe_key_range(request: _HasKeyRange) -> str:
     """Describe a key range: ``a``, ``all keys``, ``a...`` for a prefix, or ``a to c``."""
     if not request.range_end:
         return request.key
-    if (request.key, request.range_end) == prefixed(""):
+    if (request.key, request.range_end) == prefix_range(""):
         return "all keys"
-    if request.range_end == TO_THE_END:
+    if request.range_end == FROM_KEY_RANGE_END:
         return f"keys from {request.key}"
-    is_prefix = (request.key, request.range_end) == prefixed(request.key)
+    is_prefix = (request.key, request.range_end) == prefix_range(request.key)
     return f"{request.key}..." if is_prefix else f"{request.key} to {request.range_end}"
 
 
-def prefixed(prefix: str) -> tuple[str, str]:
+def prefix_range(prefix: str) -> tuple[str, str]:
     """Return the ``key`` and ``range_end`` that select a prefix (``WithPrefix``)."""
     if not prefix:
-        return TO_THE_END, TO_THE_END
+        return FROM_KEY_RANGE_END, FROM_KEY_RANGE_END
     return prefix, prefix[:-1] + chr(ord(prefix[-1]) + 1)
 
 
-def is_read(request: Request) -> bool:
+def is_read_only(request: Request) -> bool:
     """Return whether the request writes nothing, regardless of how its compares evaluate."""
     match request:
         case Range():
             return True
         case Txn():
-            return all(is_read(operation) for operation in (*request.success, *request.failure))
+            return all(
+                is_read_only(operation) for operation in (*request.success, *request.failure)
+            )
         case LeaseTimeToLive() | LeaseLeases() | LeaseKeepAlive():
             return True
     return isinstance(request, LocalRequest)
@@ -381,11 +392,11 @@ Reply = (
 """Any response to a request."""
 
 
-def ranges_in(reply: Reply) -> tuple[RangeReply, ...]:
+def range_replies_in(reply: Reply) -> tuple[RangeReply, ...]:
     """Return the range results in a response, in order, including those inside transactions."""
     match reply:
         case RangeReply():
             return (reply,)
         case TxnReply():
-            return tuple(found for each in reply.replies for found in ranges_in(each))
+            return tuple(found for each in reply.replies for found in range_replies_in(each))
     return ()

@@ -16,22 +16,22 @@ from __future__ import annotations
 from collections.abc import Hashable
 from functools import lru_cache
 
-from wavetank.model.etcd.alarms import why_alarmed
-from wavetank.model.etcd.backend import Backend, DbFile, revision_at_start, scheduled
-from wavetank.model.etcd.call import ITSELF, Call
+from wavetank.model.etcd.alarms import alarm_rejection_error
+from wavetank.model.etcd.backend import Backend, DbFile, revision_at_start, schedule_compaction
+from wavetank.model.etcd.call import INTERNAL_CLIENT_NAME, InFlightCall
 from wavetank.model.etcd.lease_requests import LeaseTimeToLiveReply
-from wavetank.model.etcd.leases import attached
+from wavetank.model.etcd.leases import reattach_all_keys
 from wavetank.model.etcd.lessor import Lessor
 from wavetank.model.etcd.member_requests import MemberChange
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.observed import Executed
-from wavetank.model.etcd.permissions import why_denied
+from wavetank.model.etcd.permissions import permission_error
 from wavetank.model.etcd.requests import Refused, Reply
 from wavetank.model.etcd.watch import Watch
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
-from wavetank.model.raft.group.application import Done
+from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.raft.group.application import ApplicationResult
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.node import ReadState
 from wavetank.model.semantic_types import Index, MemberId
@@ -61,20 +61,20 @@ class Server:
     id: MemberId
     store: Store = Store()
     applied: Index = Index(0)
-    writes: FrozenMap[str, Call] = FrozenMap()
-    reads: FrozenMap[str, Call] = FrozenMap()
+    writes: FrozenMap[str, InFlightCall] = FrozenMap()
+    reads: FrozenMap[str, InFlightCall] = FrozenMap()
     ready: FrozenMap[str, Index] = FrozenMap()
     watches: FrozenMap[tuple[str, str], Watch] = FrozenMap()
-    answers: tuple[tuple[Call, Reply], ...] = ()
+    answers: tuple[tuple[InFlightCall, Reply], ...] = ()
     file: DbFile = DbFile()
     lessor: Lessor | None = None
     received: tuple[Snapshot, ...] = ()
-    moving: Call | None = None
+    moving: InFlightCall | None = None
     panic: str = ""
 
 
 @frozen
-class EtcdServers:
+class EtcdRaftApplication:
     """The Raft application of etcd. Each member's application state is a :class:`Server`.
 
     ``works_behind``: running a compaction and opening a snapshot are separate background steps.
@@ -90,23 +90,23 @@ class EtcdServers:
             store = evolve(store, revision=revision_at_start(saved))
         return Server(member, store, saved.consistent_index, file=saved.file)
 
-    def apply(self, server: Server, entries: tuple[Entry, ...]) -> Done:
+    def apply(self, server: Server, entries: tuple[Entry, ...]) -> ApplicationResult:
         """Apply the entries not yet applied, and respond to the calls that waited for them."""
         seen: list[Executed] = []
         if server.received:
-            server = with_snapshots_opened(server)
+            server = apply_received_snapshots(server)
         before = server.store
         for entry in entries:
             if should_apply(entry.index, server.applied):
-                server = _applied(server, entry, seen)
+                server = _apply_entry(server, entry, seen)
         if self.works_behind and server.store.compact_revision != before.compact_revision:
-            server = evolve(server, file=scheduled(server.file, before, server.store))
-        return with_reads_served(server), tuple(seen)
+            server = evolve(server, file=schedule_compaction(server.file, before, server.store))
+        return serve_confirmed_reads(server), tuple(seen)
 
-    def confirm(self, server: Server, reads: tuple[ReadState, ...]) -> Done:
+    def confirm(self, server: Server, reads: tuple[ReadState, ...]) -> ApplicationResult:
         """Record confirmed reads, and serve those whose read index is applied."""
         ready = {each.context: each.index for each in reads if each.context in server.reads}
-        return with_reads_served(evolve(server, ready=server.ready.update(ready))), ()
+        return serve_confirmed_reads(evolve(server, ready=server.ready.update(ready))), ()
 
     def snapshot(self, server: Server) -> Backend:
         """Return the whole store, with its history and its own consistent index.
@@ -114,18 +114,18 @@ class EtcdServers:
         After a restart, that index can be ahead of the node's applied index, and so of the
         snapshot's.
         """
-        server = with_snapshots_opened(server)
+        server = apply_received_snapshots(server)
         return Backend(server.store, server.applied)
 
     def restore(self, server: Server, snapshot: Snapshot) -> Server:
         """Restore the store from the snapshot if that is newer. Watches keep their positions."""
         if snapshot.index <= server.applied:
             return server
-        server = evolve(server, received=(*kept_snapshots(server.received), snapshot))
-        return server if self.works_behind else with_snapshots_opened(server)
+        server = evolve(server, received=(*retained_snapshots(server.received), snapshot))
+        return server if self.works_behind else apply_received_snapshots(server)
 
 
-def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
+def retained_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
     """Return the snapshots that stay on disk when a newer one arrives: all unopened ones.
 
     The apply loop will open each of them (etcd issue 18055).
@@ -133,39 +133,43 @@ def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
     return received
 
 
-def with_snapshots_opened(server: Server) -> Server:
+def apply_received_snapshots(server: Server) -> Server:
     """Open the received snapshots, leaving the server with the store of the last one."""
     for snapshot in server.received:
         if not isinstance(snapshot.data, Backend):
             server = evolve(server, panic=f"the file of snapshot {snapshot.index} is not there")
             continue
-        store = recovered_store(server.store, snapshot.data.store)
+        store = store_after_snapshot(server.store, snapshot.data.store)
         watches = server.watches.update(
-            {n: recovered_watch(w, store) for n, w in server.watches.items()}
+            {n: watch_after_snapshot(w, store) for n, w in server.watches.items()}
         )
         applied = snapshot.data.consistent_index
         server = evolve(server, store=store, applied=applied, watches=watches, file=DbFile())
-    return with_reads_served(evolve(server, received=()))
+    return serve_confirmed_reads(evolve(server, received=()))
 
 
-def recovered_store(own: Store, received: Store) -> Store:
+def store_after_snapshot(own: Store, received: Store) -> Store:
     """Return the store after a snapshot. Nothing of ``own`` stays in memory (etcd issue 14571)."""
     if not received.leases:
         return received
-    return evolve(received, leases=attached(received.leases, received.keys))
+    return evolve(received, leases=reattach_all_keys(received.leases, received.keys))
 
 
-def recovered_watch(watch: Watch, store: Store) -> Watch:
+def watch_after_snapshot(watch: Watch, store: Store) -> Watch:
     """Return a watch after a snapshot: it continues from its position (etcd issue 15271)."""
     return watch
 
 
-def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
+def _apply_entry(server: Server, entry: Entry, seen: list[Executed]) -> Server:
     """Apply one entry to the server."""
     call = entry.data
-    if not isinstance(call, Call):  # a new leader's empty entry, or a Raft configuration change
+    if not isinstance(
+        call, InFlightCall
+    ):  # a new leader's empty entry, or a Raft configuration change
         return evolve(server, applied=entry.index)
-    store, reply = execute(server.store, call if call.id in server.writes else of_another(call))
+    store, reply = apply_call_cached(
+        server.store, call if call.id in server.writes else call_to_apply_on_peer(call)
+    )
     seen.append(Executed(server.id, entry.index, call, store, reply))
     if call.id not in server.writes:
         return evolve(server, store=store, applied=entry.index)
@@ -178,7 +182,7 @@ def _applied(server: Server, entry: Entry, seen: list[Executed]) -> Server:
     )
 
 
-def with_reads_served(server: Server) -> Server:
+def serve_confirmed_reads(server: Server) -> Server:
     """Serve the confirmed reads whose read index has been applied."""
     for call_id, index in server.ready.items():
         if is_read_ready(server, index):
@@ -191,7 +195,7 @@ def with_reads_served(server: Server) -> Server:
     return server
 
 
-def read_locally(server: Server, call: Call) -> Server:
+def read_locally(server: Server, call: InFlightCall) -> Server:
     """Serve a read from the server's current store."""
     _, reply = apply_call(server.store, call)
     if server.lessor and isinstance(reply, LeaseTimeToLiveReply) and reply.id in server.lessor:
@@ -205,7 +209,7 @@ def should_apply(index: Index, applied: Index) -> bool:
     return index > applied
 
 
-def of_another(call: Call) -> Call:
+def call_to_apply_on_peer(call: InFlightCall) -> InFlightCall:
     """Return the part of a call to apply when another server responds to it: the whole call.
 
     This includes its ranges, because they can cause it to be rejected (etcd issue 18667).
@@ -218,24 +222,30 @@ def is_read_ready(server: Server, index: Index) -> bool:
     return server.applied >= index
 
 
-def apply_call(store: Store, call: Call) -> tuple[Store, Reply]:
+def apply_call(store: Store, call: InFlightCall) -> tuple[Store, Reply]:
     """Execute a call on a store, subject to alarms and permissions, identically on all servers."""
     request = call.request
-    why = why_alarmed(store.alarms, request) if store.alarms else ""
-    if store.auth.enabled and call.client != ITSELF and not isinstance(request, MemberChange):
+    why = alarm_rejection_error(store.alarms, request) if store.alarms else ""
+    if (
+        store.auth.enabled
+        and call.client != INTERNAL_CLIENT_NAME
+        and not isinstance(request, MemberChange)
+    ):
         # Membership changes are authorized before they are proposed.
-        why = why or why_denied(store, call.user, request)
+        why = why or permission_error(store, call.user, request)
     return (store, Refused(0, why)) if why else store.do(request)
 
 
 @lru_cache(maxsize=256)
-def _executed(store: Same[Store], call: Same[Call]) -> tuple[Store, Reply]:
+def _memoized_apply_call(
+    store: IdentityKey[Store], call: IdentityKey[InFlightCall]
+) -> tuple[Store, Reply]:
     return apply_call(store.it, call.it)
 
 
-def execute(store: Store, call: Call) -> tuple[Store, Reply]:
+def apply_call_cached(store: Store, call: InFlightCall) -> tuple[Store, Reply]:
     """Run ``apply_call`` with memoization, so that servers with identical inputs share the result.
 
     Equal stores are then the same object, which makes comparing members cheap.
     """
-    return _executed(Same(store), Same(call))
+    return _memoized_apply_call(IdentityKey(store), IdentityKey(call))

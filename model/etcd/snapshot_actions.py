@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from wavetank.model.etcd.cluster import EtcdWorld, react
-from wavetank.model.etcd.quiescence import replication
-from wavetank.model.etcd.raft_adapter import hosting
-from wavetank.model.etcd.server import with_snapshots_opened
+from wavetank.model.etcd.cluster import EtcdState, apply_raft_transition
+from wavetank.model.etcd.quiescence import replicate_until_quiescent
+from wavetank.model.etcd.raft_adapter import with_server_state
+from wavetank.model.etcd.server import apply_received_snapshots
 from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.clocks import TICK
-from wavetank.model.raft.group.links import DROP, HEAL
-from wavetank.model.raft.group.storage_actions import COMPACT
+from wavetank.model.raft.group.clocks import TICK_RULE
+from wavetank.model.raft.group.links import DROP_RULE, HEAL_RULE
+from wavetank.model.raft.group.storage_actions import COMPACT_LOG_RULE
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
@@ -42,58 +42,62 @@ class HealLate(Action):
         )
 
 
-def works_behind(world: EtcdWorld) -> bool:
+def has_async_background_work(state: EtcdState) -> bool:
     """Return whether running compactions and opening snapshots are separate background steps."""
-    return world.config.servers.works_behind
+    return state.config.servers.works_behind
 
 
-def _cannot_open(world: EtcdWorld, action: OpenSnapshot) -> str | None:
-    server = world.server(action.server)
+def _why_not_open_snapshot(state: EtcdState, action: OpenSnapshot) -> str | None:
+    server = state.server(action.server)
     return (
         None if server and server.received else f"server {action.server} has no snapshot to apply"
     )
 
 
-def _open(world: EtcdWorld, action: OpenSnapshot) -> Transition[EtcdWorld]:
-    server = world.server(action.server)
+def _open_snapshot(state: EtcdState, action: OpenSnapshot) -> Transition[EtcdState]:
+    server = state.server(action.server)
     assert server is not None
-    return react(world, Transition(hosting(world.group, with_snapshots_opened(server))))
+    return apply_raft_transition(
+        state, Transition(with_server_state(state.group, apply_received_snapshots(server)))
+    )
 
 
-def _cannot_heal_late(world: EtcdWorld, action: HealLate) -> str | None:
-    group = world.group
+def _why_not_heal_after_compaction(state: EtcdState, action: HealLate) -> str | None:
+    group = state.group
     node = group.node(action.server)
     if node is None or node.leader != node.id:
         return f"server {action.server} is not the leader"
     if all(progress.match >= node.applied for progress in node.progress.values()):
         return "no member is behind the leader"
-    return HEAL.why_not(group, raft.Heal()) or COMPACT.why_not(group, raft.Compact(node.id))
+    return HEAL_RULE.why_not(group, raft.Heal()) or COMPACT_LOG_RULE.why_not(
+        group, raft.Compact(node.id)
+    )
 
 
-def _heal_late(world: EtcdWorld, action: HealLate) -> Steps[EtcdWorld]:
-    world = yield raft.Compact(action.server)
-    for link in world.group.network.cut:
-        while DROP.why_not(world.group, raft.Drop(*link)) is None:
-            world = yield raft.Drop(*link)
-    world = yield raft.Heal()
-    if TICK.why_not(world.group, raft.Tick(action.server)) is None:
-        world = yield raft.Tick(action.server)
-    yield from replication(world)
+def _heal_after_compaction(state: EtcdState, action: HealLate) -> Steps[EtcdState]:
+    state = yield raft.Compact(action.server)
+    for link in state.group.network.cut:
+        while DROP_RULE.why_not(state.group, raft.Drop(*link)) is None:
+            state = yield raft.Drop(*link)
+    state = yield raft.Heal()
+    if TICK_RULE.why_not(state.group, raft.Tick(action.server)) is None:
+        state = yield raft.Tick(action.server)
+    yield from replicate_until_quiescent(state)
 
 
-OPEN_SNAPSHOT: Rule[EtcdWorld] = Rule(
+OPEN_SNAPSHOT_RULE: Rule[EtcdState] = Rule(
     OpenSnapshot,
-    _open,
-    lambda world: (world.group.ids,),
-    _cannot_open,
+    _open_snapshot,
+    lambda state: (state.group.ids,),
+    _why_not_open_snapshot,
     weight=2,
-    allowed=works_behind,
+    allowed=has_async_background_work,
 )
-HEAL_LATE: Schedule[EtcdWorld] = Schedule(
+LATE_HEAL_SCHEDULE: Schedule[EtcdState] = Schedule(
     HealLate,
-    _heal_late,
-    lambda world: (world.group.ids,),
-    _cannot_heal_late,
+    _heal_after_compaction,
+    lambda state: (state.group.ids,),
+    _why_not_heal_after_compaction,
     weight=48,
-    allowed=works_behind,
+    allowed=has_async_background_work,
 )

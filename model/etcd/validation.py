@@ -9,40 +9,40 @@ import re
 from collections.abc import Iterable
 
 from wavetank.model.etcd.errors import (
-    BAD_URLS,
     DUPLICATE_KEY,
     EMPTY_KEY,
     LEASE_PROVIDED,
+    MEMBER_BAD_URLS,
     TOO_MANY_OPERATIONS,
     VALUE_PROVIDED,
 )
 from wavetank.model.etcd.member_requests import MemberAdd, Peer
 from wavetank.model.etcd.requests import DeleteRange, Operation, Put, Range, Request, Txn
 
-OPERATIONS_MOST = 128
+MAX_TXN_OPS = 128
 """Maximum operations or compares in a transaction, including enclosing ones (``--max-txn-ops``)."""
 
-_PEER_URL = re.compile(r"(http|unix)s?://[^/]*:\d*")
+_PEER_URL_RE = re.compile(r"(http|unix)s?://[^/]*:\d*")
 
 
-def why_ill_formed(request: Request, operations_most: int = OPERATIONS_MOST) -> str:
+def request_validation_error(request: Request, operations_most: int = MAX_TXN_OPS) -> str:
     """Return the validation error for a request, or "" if it is valid."""
     match request:
         case Txn():
-            return _why_not_txn(request, operations_most) or (
-                DUPLICATE_KEY if writes_twice(request) else ""
+            return _check_txn_request(request, operations_most) or (
+                DUPLICATE_KEY if has_duplicate_key_writes(request) else ""
             )
         case Range() | Put() | DeleteRange():
-            return _why_not_operation(request, operations_most)
+            return _check_request_op(request, operations_most)
         case MemberAdd(Peer(peer_urls=urls)):
-            return "" if urls and all(map(_PEER_URL.fullmatch, urls)) else BAD_URLS
+            return "" if urls and all(map(_PEER_URL_RE.fullmatch, urls)) else MEMBER_BAD_URLS
     return ""
 
 
-def _why_not_operation(request: Operation, operations_most: int) -> str:
+def _check_request_op(request: Operation, operations_most: int) -> str:
     match request:
         case Txn():
-            return _why_not_txn(request, operations_most)
+            return _check_txn_request(request, operations_most)
         case _ if not request.key:
             return EMPTY_KEY
         case Put():
@@ -52,7 +52,7 @@ def _why_not_operation(request: Operation, operations_most: int) -> str:
     return ""
 
 
-def _why_not_txn(txn: Txn, operations_most: int) -> str:
+def _check_txn_request(txn: Txn, operations_most: int) -> str:
     """Validate a transaction. Each list is limited separately; nested ones get the remainder."""
     longest = max(len(txn.compares), len(txn.success), len(txn.failure))
     if longest > operations_most:
@@ -60,19 +60,19 @@ def _why_not_txn(txn: Txn, operations_most: int) -> str:
     if not all(compare.key for compare in txn.compares):
         return EMPTY_KEY
     remaining = operations_most - longest
-    inside = (_why_not_operation(each, remaining) for each in (*txn.success, *txn.failure))
+    inside = (_check_request_op(each, remaining) for each in (*txn.success, *txn.failure))
     return next(filter(None, inside), "")
 
 
-def writes_twice(txn: Txn) -> bool:
+def has_duplicate_key_writes(txn: Txn) -> bool:
     """Return whether a transaction can put the same key twice, or put a key that it deletes."""
-    return _written(txn.success) is None or _written(txn.failure) is None
+    return _collect_write_set(txn.success) is None or _collect_write_set(txn.failure) is None
 
 
-_Written = tuple[frozenset[str], tuple[tuple[str, str], ...]]
+_WriteSet = tuple[frozenset[str], tuple[tuple[str, str], ...]]
 
 
-def _written(operations: tuple[Operation, ...]) -> _Written | None:
+def _collect_write_set(operations: tuple[Operation, ...]) -> _WriteSet | None:
     """Return the keys put and the ranges deleted by ``operations``, or None if they overlap.
 
     A nested transaction's deletes conflict with later nested transactions, but not with earlier
@@ -85,23 +85,23 @@ def _written(operations: tuple[Operation, ...]) -> _Written | None:
     for nested in operations:
         if not isinstance(nested, Txn):
             continue
-        then, otherwise = _written(nested.success), _written(nested.failure)
+        then, otherwise = _collect_write_set(nested.success), _collect_write_set(nested.failure)
         if then is None or otherwise is None:
             return None
         either = then[0] | otherwise[0]  # only one branch executes
-        if either & put or _is_any_in(either, deleted):
+        if either & put or _is_any_key_deleted(either, deleted):
             return None
         put |= either
         deleted += (*then[1], *otherwise[1])
     for each in operations:
         if isinstance(each, Put):
-            if each.key in put or _is_any_in((each.key,), deleted):
+            if each.key in put or _is_any_key_deleted((each.key,), deleted):
                 return None
             put.add(each.key)
     return frozenset(put), tuple(deleted)
 
 
-def _is_any_in(keys: Iterable[str], deleted: Iterable[tuple[str, str]]) -> bool:
+def _is_any_key_deleted(keys: Iterable[str], deleted: Iterable[tuple[str, str]]) -> bool:
     r"""Return whether any key is in a deleted range.
 
     The open-ended range end "\0" is taken literally here, so such a range contains no keys.

@@ -9,30 +9,30 @@ bookmarkable.
 from __future__ import annotations
 
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.ranges import is_within
+from wavetank.model.etcd.ranges import is_key_in_range
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
 
 @frozen
-class Progress:
+class ProgressNotification:
     """A progress notification: all events up to ``revision`` were sent before it."""
 
     revision: Revision
 
 
 @frozen
-class Cancelled:
+class CancelNotification:
     """A watch cancellation: the watch needs events from before ``compact_revision``."""
 
     compact_revision: Revision
 
 
-Batch = tuple[Event, ...]
+EventBatch = tuple[Event, ...]
 """The events of one revision that match a watch."""
 
-Response = Batch | Progress | Cancelled
+WatchMessage = EventBatch | ProgressNotification | CancelNotification
 """Any response that a client receives on a watch."""
 
 
@@ -50,17 +50,17 @@ class Watch:
 
     key: str
     sent: Revision
-    stream: tuple[Response, ...] = ()
+    stream: tuple[WatchMessage, ...] = ()
     range_end: str | None = None
     filters: tuple[str, ...] = ()
 
     @property
     def is_cancelled(self) -> bool:
         """Whether the watch's final response, a cancellation, is on its stream."""
-        return bool(self.stream) and isinstance(self.stream[-1], Cancelled)
+        return bool(self.stream) and isinstance(self.stream[-1], CancelNotification)
 
 
-def start_position(after: int, revision: int) -> int:
+def watch_start_revision(after: int, revision: int) -> int:
     """Return the revision after which a new watch starts, on a server at ``revision``.
 
     This is the requested revision, even if the server has not reached it yet (etcd issue 20221).
@@ -76,17 +76,19 @@ def has_lost_history(sent: int, compact_revision: int) -> bool:
     return sent + 1 < compact_revision
 
 
-def notify_progress(watch: Watch, applied_revision: int) -> Progress | None:
+def notify_progress(watch: Watch, applied_revision: int) -> ProgressNotification | None:
     """Return the progress notification that may be sent on a watch now, or None.
 
     A notification promises that all events up to its revision were sent. It must not overtake
     events that are applied but not yet on the stream (etcd issue 15220). Nor may it report a
     revision before the start of a watch that the server has not reached yet (etcd issue 20221).
     """
-    return Progress(applied_revision) if watch.sent == applied_revision else None
+    return ProgressNotification(applied_revision) if watch.sent == applied_revision else None
 
 
-def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: int) -> int:
+def position_after_send(
+    sent: tuple[EventBatch, ...], left: tuple[EventBatch, ...], revision: int
+) -> int:
     """Return a watch's position after the batches ``sent`` were queued and ``left`` did not fit.
 
     ``revision`` is the server's revision. Batches that did not fit must be sent later (etcd issue
@@ -95,36 +97,36 @@ def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: i
     return left[0][0].revision - 1 if left else revision
 
 
-def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
+def unsent_events(watch: Watch, store: Store) -> tuple[Event, ...]:
     """Return the events that a watch has yet to send, including deletes, oldest first.
 
     A watch that starts at the last compaction's revision also gets the deletes of that revision
     (etcd issue 19179).
     """
-    return tuple([event for event in store.events_after(watch.sent) if concerns(watch, event)])
+    return tuple([event for event in store.events_after(watch.sent) if matches_watch(watch, event)])
 
 
-def concerns(watch: Watch, event: Event) -> bool:
+def matches_watch(watch: Watch, event: Event) -> bool:
     """Return whether the event matches the watch's keys and is not filtered out."""
     if event.kind in watch.filters:
         return False
     if watch.range_end is None:
         return event.key.startswith(watch.key)
-    return is_within(event.key, watch.key, watch.range_end)
+    return is_key_in_range(event.key, watch.key, watch.range_end)
 
 
 def fill_stream(watch: Watch, store: Store, room: int) -> Watch:
     """Put the watch's pending events on its stream, at most ``room`` batches."""
     if has_lost_history(watch.sent, store.compact_revision):
-        return evolve(watch, stream=(*watch.stream, Cancelled(store.compact_revision)))
+        return evolve(watch, stream=(*watch.stream, CancelNotification(store.compact_revision)))
     if watch.sent >= store.revision:  # caught up, or waiting for a future revision
         return watch
-    batches: list[Batch] = []
-    for event in events_for(watch, store):
+    batches: list[EventBatch] = []
+    for event in unsent_events(watch, store):
         if batches and batches[-1][0].revision == event.revision:
             batches[-1] = (*batches[-1], event)
         else:
             batches.append((event,))
     sent, left = tuple(batches[:room]), tuple(batches[room:])
-    position = position_after(sent, left, store.revision)
+    position = position_after_send(sent, left, store.revision)
     return evolve(watch, sent=position, stream=watch.stream + sent)

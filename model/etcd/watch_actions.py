@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from wavetank.model.etcd.client_actions import OfClient
-from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.watch import Progress, fill_stream, notify_progress
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.watch import ProgressNotification, fill_stream, notify_progress
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Rule, Transition
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-Moved = Transition[EtcdWorld]
-AHEAD = (0, 1)
+EtcdTransition = Transition[EtcdState]
+WATCH_START_OFFSETS = (0, 1)
 """Start offsets of a watch: 0 resumes from the client's position, 1 starts after the next write."""
 
 
@@ -79,51 +79,51 @@ class ReceiveWatch(OfWatch):
         return f"{self.client} receives the next watch response"
 
 
-def _cannot_watch(world: EtcdWorld, action: OpenWatch) -> str | None:
-    if world.watched >= world.config.watches:
-        return f"the run has reached its limit (watches={world.config.watches})"
-    if world.server(action.server) is None:
+def _why_not_open_watch(state: EtcdState, action: OpenWatch) -> str | None:
+    if state.watched >= state.config.watches:
+        return f"the run has reached its limit (watches={state.config.watches})"
+    if state.server(action.server) is None:
         return f"server {action.server} is down"
     return None
 
 
-def open_watch(world: EtcdWorld, action: OpenWatch) -> Moved:
-    subscription = world.clients[action.client].watches.get(action.watch)
+def open_watch(state: EtcdState, action: OpenWatch) -> EtcdTransition:
+    subscription = state.clients[action.client].watches.get(action.watch)
     after = 1 if subscription is None else subscription.seen
     if action.ahead:
-        server = world.server(action.server)
+        server = state.server(action.server)
         assert server is not None
         after = max(after, server.store.revision + action.ahead)
     filters = (action.without,) if action.without else ()
-    return world.open_watch(
+    return state.open_watch(
         action.client, action.watch, action.prefix, after, action.server, *filters
     )
 
 
-def cannot_fill(world: EtcdWorld, action: FillStream) -> str | None:
+def why_not_fill_stream(state: EtcdState, action: FillStream) -> str | None:
     """Return why nothing can be put on a watch's stream, or None if something can."""
-    found = world.watch_of(action.client, action.watch)
+    found = state.watch_of(action.client, action.watch)
     if found is None:
         return f"{action.client} has no watch"
     server, watch = found
     if watch.is_cancelled:
         return "the watch is cancelled"
-    if len(watch.stream) >= world.config.stream_capacity:
+    if len(watch.stream) >= state.config.stream_capacity:
         return "the watch stream is full"
     return None if watch.sent < server.store.revision else "the watch is up to date"
 
 
-def fill(world: EtcdWorld, action: FillStream) -> Moved:
-    found = world.watch_of(action.client, action.watch)
+def fill_watch_stream(state: EtcdState, action: FillStream) -> EtcdTransition:
+    found = state.watch_of(action.client, action.watch)
     assert found is not None
     server, watch = found
-    room = world.config.stream_capacity - len(watch.stream)
+    room = state.config.stream_capacity - len(watch.stream)
     filled = fill_stream(watch, server.store, room)
-    return Transition(world.with_watch(server, action.client, action.watch, filled))
+    return Transition(state.with_watch(server, action.client, action.watch, filled))
 
 
-def _cannot_ask_progress(world: EtcdWorld, action: AskProgress) -> str | None:
-    found = world.watch_of(action.client, action.watch)
+def _why_not_request_progress(state: EtcdState, action: AskProgress) -> str | None:
+    found = state.watch_of(action.client, action.watch)
     if found is None:
         return f"{action.client} has no watch"
     server, watch = found
@@ -133,72 +133,74 @@ def _cannot_ask_progress(world: EtcdWorld, action: AskProgress) -> str | None:
         return "the watch is cancelled"
     if notify_progress(watch, server.store.revision) is None:
         return "the watch and its server are not at the same revision"
-    if watch.stream and isinstance(watch.stream[-1], Progress):
+    if watch.stream and isinstance(watch.stream[-1], ProgressNotification):
         return "a progress notification is already queued"
     return None
 
 
-def ask_progress(world: EtcdWorld, action: AskProgress) -> Moved:
-    found = world.watch_of(action.client, action.watch)
+def request_watch_progress(state: EtcdState, action: AskProgress) -> EtcdTransition:
+    found = state.watch_of(action.client, action.watch)
     assert found is not None
     server, watch = found
     notice = notify_progress(watch, server.store.revision)
     assert notice is not None
     watch = evolve(watch, stream=(*watch.stream, notice))
-    return Transition(world.with_watch(server, action.client, action.watch, watch))
+    return Transition(state.with_watch(server, action.client, action.watch, watch))
 
 
-def _cannot_receive(world: EtcdWorld, action: ReceiveWatch) -> str | None:
-    if not world.is_open(action.client, action.watch):
+def _why_not_receive(state: EtcdState, action: ReceiveWatch) -> str | None:
+    if not state.is_open(action.client, action.watch):
         return f"{action.client} has no watch"
-    has_response = world.next_response(action.client, action.watch) is not None
+    has_response = state.next_response(action.client, action.watch) is not None
     return None if has_response else "the watch stream is empty"
 
 
-def receive(world: EtcdWorld, action: ReceiveWatch) -> Moved:
+def receive_watch_response(state: EtcdState, action: ReceiveWatch) -> EtcdTransition:
     """Deliver the oldest response on the stream to the client, which records its position.
 
     A client whose watch is cancelled is assumed to read the current state, and can resume from the
     compaction revision.
     """
-    return world.receive(action.client, action.watch)
+    return state.receive(action.client, action.watch)
 
 
-def _watches(world: EtcdWorld) -> tuple[Sequence[str], ...]:
-    return (tuple(world.clients), world.config.watch_ids)
+def _watch_domains(state: EtcdState) -> tuple[Sequence[str], ...]:
+    return (tuple(state.clients), state.config.watch_ids)
 
 
-def _opening(world: EtcdWorld) -> tuple[Sequence[object], ...]:
-    prefixes = ("", *world.config.keys)
+def _open_watch_domains(state: EtcdState) -> tuple[Sequence[object], ...]:
+    prefixes = ("", *state.config.keys)
     return (
-        tuple(world.clients),
-        world.group.ids,
+        tuple(state.clients),
+        state.group.ids,
         prefixes,
-        world.config.watch_ids,
-        AHEAD,
-        ("", *world.config.filters),
+        state.config.watch_ids,
+        WATCH_START_OFFSETS,
+        ("", *state.config.filters),
     )
 
 
-FILL_RULE: Rule[EtcdWorld] = Rule(FillStream, fill, _watches, cannot_fill, weight=4)
+FILL_STREAM_RULE: Rule[EtcdState] = Rule(
+    FillStream, fill_watch_stream, _watch_domains, why_not_fill_stream, weight=4
+)
 """The rule for a server's background work on its watches."""
 
-PROGRESS_RULE: Rule[EtcdWorld] = Rule(
-    AskProgress, ask_progress, _watches, _cannot_ask_progress, weight=1
+PROGRESS_RULE: Rule[EtcdState] = Rule(
+    AskProgress, request_watch_progress, _watch_domains, _why_not_request_progress, weight=1
 )
 """The rule for a client's progress requests."""
 
-WATCH_RULES: tuple[Rule[EtcdWorld], ...] = (
+WATCH_RULES: tuple[Rule[EtcdState], ...] = (
     Rule(
         OpenWatch,
         open_watch,
-        _opening,
-        _cannot_watch,
+        _open_watch_domains,
+        _why_not_open_watch,
         weight=2,
-        candidates=lambda world: None if world.watched < world.config.watches else (),
+        candidates=lambda state: None if state.watched < state.config.watches else (),
     ),
-    FILL_RULE,
-    Rule(ReceiveWatch, receive, _watches, _cannot_receive, weight=6),
+    FILL_STREAM_RULE,
+    Rule(ReceiveWatch, receive_watch_response, _watch_domains, _why_not_receive, weight=6),
     PROGRESS_RULE,
 )
 """All watch rules. The number of watches opened per run is bounded."""

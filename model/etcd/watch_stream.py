@@ -6,16 +6,21 @@ canceled responses. Nothing is delayed: everything pending is sent with the next
 
 from __future__ import annotations
 
-from wavetank.model.etcd.errors import COMPACTED, EMPTY_WATCH, GRPC_CODES, WATCH_EXISTS
+from wavetank.model.etcd.errors import (
+    DUPLICATE_WATCH_ID,
+    EMPTY_WATCH_RANGE,
+    GRPC_CODES,
+    REVISION_COMPACTED,
+)
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.permissions import why_denied
-from wavetank.model.etcd.records import encoded_key
-from wavetank.model.etcd.requests import TO_THE_END, KeyValue, Range
+from wavetank.model.etcd.permissions import permission_error
+from wavetank.model.etcd.records import encode_key_value
+from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, KeyValue, Range
 from wavetank.model.etcd.watch import (
-    Cancelled,
-    Progress,
-    Response,
+    CancelNotification,
+    ProgressNotification,
     Watch,
+    WatchMessage,
     fill_stream,
     notify_progress,
 )
@@ -27,7 +32,7 @@ from wavetank.model.values import frozen
 FRAGMENT_BYTES = 2 * 1024 * 1024
 """Response size in bytes at which fragmenting starts: the request limit plus gRPC overhead."""
 
-NO_WATCH = -1
+INVALID_WATCH_ID = -1
 """The ``watch_id`` that means no watch, or all watches of the stream (``InvalidWatchID``)."""
 
 
@@ -122,7 +127,7 @@ class WatchResponse:
 
 
 @frozen
-class Opened:
+class StreamWatcher:
     """An open watch of a stream.
 
     - ``watch``: the watch's state.
@@ -144,7 +149,7 @@ class WatchStream:
     - ``user``: the user whose token opened the stream, or "".
     """
 
-    watches: FrozenMap[int, Opened] = FrozenMap()
+    watches: FrozenMap[int, StreamWatcher] = FrozenMap()
     next_id: int = 0
     user: str = ""
 
@@ -160,33 +165,33 @@ class WatchStream:
                 return left, WatchResponse(watch_id, canceled=True, revision=store.revision)
             case WatchProgress():
                 watches = tuple([opened.watch for opened in self.watches.values()])
-                if not is_told_of_progress(watches, store.revision):
+                if not should_send_progress(watches, store.revision):
                     return self, None
-                return self, WatchResponse(NO_WATCH, revision=store.revision)
+                return self, WatchResponse(INVALID_WATCH_ID, revision=store.revision)
 
     def _create(self, request: WatchCreate, store: Store) -> tuple[WatchStream, WatchResponse]:
         key, end = request.key or "\0", request.range_end
-        if refuses_to_start(request.start_revision):
-            reason = COMPACTED
-            return self, WatchResponse(NO_WATCH, (), True, True, store.revision, 0, reason)
-        denied = why_denied(store, self.user, watched_range(key, end))
+        if is_start_revision_rejected(request.start_revision):
+            reason = REVISION_COMPACTED
+            return self, WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, reason)
+        denied = permission_error(store, self.user, watched_range(key, end))
         if denied:
-            number, reason = id_when_denied(request.watch_id), reason_when_denied(denied)
+            number, reason = denied_watch_id(request.watch_id), denied_cancel_reason(denied)
             return self, WatchResponse(number, (), True, True, store.revision, 0, reason)
-        why = EMPTY_WATCH if end and end != TO_THE_END and key >= end else ""
+        why = EMPTY_WATCH_RANGE if end and end != FROM_KEY_RANGE_END and key >= end else ""
         number, next_id = request.watch_id, self.next_id
         if not number:
             while next_id in self.watches:
                 next_id += 1
             number, next_id = next_id, next_id + 1
         elif number in self.watches:
-            why = why or WATCH_EXISTS
+            why = why or DUPLICATE_WATCH_ID
         if why:
-            refused = WatchResponse(NO_WATCH, (), True, True, store.revision, 0, why)
+            refused = WatchResponse(INVALID_WATCH_ID, (), True, True, store.revision, 0, why)
             return self, refused
         start = request.start_revision or store.revision + 1
         watch = Watch(key, start - 1, range_end=end, filters=request.filters)
-        watches = self.watches.set(number, Opened(watch, request))
+        watches = self.watches.set(number, StreamWatcher(watch, request))
         response = WatchResponse(number, created=True, revision=store.revision)
         return WatchStream(watches, next_id, self.user), response
 
@@ -198,12 +203,14 @@ class WatchStream:
                 continue
             filled = fill_stream(opened.watch, store, store.revision)
             for response in filled.stream:
-                whole = _told(number, response, opened.asked.prev_kv, store.compact_revision)
-                responses += fragments(whole) if opened.asked.fragment else [whole]
+                whole = _to_watch_response(
+                    number, response, opened.asked.prev_kv, store.compact_revision
+                )
+                responses += split_into_fragments(whole) if opened.asked.fragment else [whole]
             stream = filled.stream if filled.is_cancelled else ()
             is_idle = opened.is_idle and not filled.stream
             watches = watches.set(
-                number, Opened(evolve(filled, stream=stream), opened.asked, is_idle)
+                number, StreamWatcher(evolve(filled, stream=stream), opened.asked, is_idle)
             )
         return evolve(self, watches=watches), tuple(responses)
 
@@ -220,12 +227,12 @@ class WatchStream:
         return evolve(self, watches=FrozenMap(idle)), tuple(notifications)
 
 
-def fragments(whole: WatchResponse) -> list[WatchResponse]:
+def split_into_fragments(whole: WatchResponse) -> list[WatchResponse]:
     """Split a response into parts smaller than ``FRAGMENT_BYTES``, never splitting an event."""
     parts: list[list[WatchedEvent]] = [[]]
     remaining = FRAGMENT_BYTES
     for event in whole.events:
-        size = sum(len(encoded_key(kv)) for kv in (event.kv, event.prev_kv) if kv is not None)
+        size = sum(len(encode_key_value(kv)) for kv in (event.kv, event.prev_kv) if kv is not None)
         if parts[-1] and size >= remaining:
             parts.append([])
             remaining = FRAGMENT_BYTES
@@ -239,17 +246,17 @@ def watched_range(key: str, range_end: str) -> Range:
     return Range(key, range_end)
 
 
-def reason_when_denied(error: str) -> str:
+def denied_cancel_reason(error: str) -> str:
     """Format the error with its status code, as gRPC prints it."""
     return f"rpc error: code = {GRPC_CODES[error].title().replace('_', '')} desc = {error}"
 
 
-def id_when_denied(asked_for: int) -> int:
+def denied_watch_id(asked_for: int) -> int:
     """Return the watch id in the response to a watch rejected for lack of permission."""
-    return NO_WATCH
+    return INVALID_WATCH_ID
 
 
-def is_told_of_progress(watches: tuple[Watch, ...], revision: Revision) -> bool:
+def should_send_progress(watches: tuple[Watch, ...], revision: Revision) -> bool:
     """Return whether a progress request gets a response.
 
     The stream must have watches, and none of them may be cancelled or start at a revision that the
@@ -260,32 +267,36 @@ def is_told_of_progress(watches: tuple[Watch, ...], revision: Revision) -> bool:
     )
 
 
-def refuses_to_start(start_revision: int) -> bool:
+def is_start_revision_rejected(start_revision: int) -> bool:
     """Return whether a watch from this revision is rejected."""
     return start_revision < 0
 
 
-def _told(number: int, response: Response, prev_kv: bool, compacted: Revision) -> WatchResponse:
+def _to_watch_response(
+    number: int, response: WatchMessage, prev_kv: bool, compacted: Revision
+) -> WatchResponse:
     match response:
-        case Cancelled(compact_revision):
+        case CancelNotification(compact_revision):
             return WatchResponse(number, canceled=True, compact_revision=compact_revision)
-        case Progress(revision):
+        case ProgressNotification(revision):
             return WatchResponse(number, revision=revision)
     previous = {event.key: event.previous for event in reversed(response) if prev_kv}
-    events = tuple([_as_told(event, previous.get(event.key), compacted) for event in response])
+    events = tuple(
+        [_to_client_event(event, previous.get(event.key), compacted) for event in response]
+    )
     return WatchResponse(number, events)
 
 
-def has_a_past(event: Event) -> bool:
+def needs_prev_kv_lookup(event: Event) -> bool:
     """Return whether the key's previous version is looked up. It is not for a newly created key."""
     return event.previous is not None
 
 
-def _as_told(event: Event, previous: KeyValue | None, compacted: Revision) -> WatchedEvent:
+def _to_client_event(event: Event, previous: KeyValue | None, compacted: Revision) -> WatchedEvent:
     """Convert an event for the client. ``prev_kv`` is omitted if the prior revision is
     compacted.
     """
-    before = previous if has_a_past(event) and event.revision - 1 >= compacted else None
+    before = previous if needs_prev_kv_lookup(event) and event.revision - 1 >= compacted else None
     if event.kind == "put":
         return WatchedEvent("put", event.current, before)
     return WatchedEvent("delete", KeyValue(event.key, "", 0, event.revision, 0), before)

@@ -19,150 +19,162 @@ from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.resize_resources import allocated_spec, sizes_of, with_sizes
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.resize_resources import (
+    allocated_spec,
+    desired_resources,
+    with_allocated_resources,
+)
 from wavetank.model.api.selectors import node_affinity_matches
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.effects import Ask, Recall, Remember
+from wavetank.model.client.effects import Effect, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.containers import Memory
-from wavetank.model.kubelet.resize import from_checkpoint, with_container_statuses
-from wavetank.model.machines.commands import Inspect, Note
+from wavetank.model.kubelet.containers import KubeletMemory
+from wavetank.model.kubelet.resize import restore_allocation, with_container_statuses
+from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.machine import Machine, Sandbox, lacking, with_containers
+from wavetank.model.machines.machine import Machine, Sandbox, insufficient_resource, with_containers
 from wavetank.model.program import Program
 
-AFFINITY = "NodeAffinity"
+NODE_AFFINITY_REASON = "NodeAffinity"
 """Rejection reason for a pod whose node selector or affinity does not match the node."""
 
 
-def admission_refusal(machine: Machine, pod: Pod, node: Node) -> str | None:
+def admission_rejection_reason(machine: Machine, pod: Pod, node: Node) -> str | None:
     """Return the reason for rejecting the pod, or None if it is admitted.
 
     ``machine`` must contain all pods that already use the node's capacity.
     """
-    resource = lacking(machine, requests_of(allocated_spec(pod)))
+    resource = insufficient_resource(machine, effective_requests(allocated_spec(pod)))
     if resource is not None:
         return f"OutOf{resource}"
-    return None if has_its_labels(pod, node) else AFFINITY
+    return None if matches_node_affinity(pod, node) else NODE_AFFINITY_REASON
 
 
-def has_its_labels(pod: Pod, node: Node) -> bool:
+def matches_node_affinity(pod: Pod, node: Node) -> bool:
     """Return whether the node matches the pod's node selector and required node affinity."""
     required = None if pod.spec.affinity is None else pod.spec.affinity.node
     meta = node.metadata
     return node_affinity_matches(pod.spec.node_selector, required, meta.labels, meta.name)
 
 
-def known_node(view: View, machine: Machine) -> Node:
+def cached_or_initial_node(view: View, machine: Machine) -> Node:
     """Return the cached Node, or else the one that the kubelet would register."""
     return view.get(Node, machine.name) or machine.node
 
 
-def asks_again(reason: str | None) -> bool:
+def needs_live_recheck(reason: str | None) -> bool:
     """Return whether a rejection may be due to a stale cache and needs a live recheck.
 
     Kubernetes 1.34 and earlier do not recheck (kubernetes/kubernetes#133997).
     """
-    return reason == AFFINITY
+    return reason == NODE_AFFINITY_REASON
 
 
-def refusal(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
+def admit_new_pod(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
     """Run admission for a pod that is not on the machine yet; return the rejection reason or
     None.
     """
-    machine: Machine = _with_static_pods((yield Inspect()), pod)
-    pod = from_checkpoint(machine, pod)
-    reason = admission_refusal(machine, pod, known_node(view, machine))
-    if not asks_again(reason):
+    machine: Machine = _reserve_for_static_pods((yield InspectMachine()), pod)
+    pod = restore_allocation(machine, pod)
+    reason = admission_rejection_reason(machine, pod, cached_or_initial_node(view, machine))
+    if not needs_live_recheck(reason):
         return reason
     live: Response = yield Get(Node.kind, machine.name)
     if not live.ok:
         return reason
-    machine = _with_static_pods((yield Inspect()), pod)
-    return admission_refusal(machine, pod, live.obj)
+    machine = _reserve_for_static_pods((yield InspectMachine()), pod)
+    return admission_rejection_reason(machine, pod, live.obj)
 
 
-def _with_static_pods(machine: Machine, pod: Pod) -> Machine:
+def _reserve_for_static_pods(machine: Machine, pod: Pod) -> Machine:
     """Return the machine with capacity reserved for the static pods that are ahead of ``pod``.
 
     A static pod is admitted at startup, but starts only after the request for its mirror pod.
     """
     for static_pod in takewhile(lambda each: key_of(each) != key_of(pod), machine.static):
-        room = _room_of(static_pod)
-        if room.uid not in machine.pods and not lacking(machine, room.requests):
+        room = _placeholder_sandbox(static_pod)
+        if room.uid not in machine.pods and not insufficient_resource(machine, room.requests):
             machine = machine.with_pod(room)
     return machine
 
 
-def refused_again(view: View, pod: Pod) -> Program[Ask, Any, str | None]:
+def startup_rejection_reason(view: View, pod: Pod) -> Program[Effect, Any, str | None]:
     """Return why a pod was rejected at kubelet startup, or None. Affinity is rechecked live."""
-    memory: Memory = yield Recall()
+    memory: KubeletMemory = yield Recall()
     uid = pod.metadata.uid
     reason = memory.refused.get(uid)
-    if not asks_again(reason):
+    if not needs_live_recheck(reason):
         return reason
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     live: Response = yield Get(Node.kind, machine.name)
-    if not live.ok or not has_its_labels(pod, live.obj):
+    if not live.ok or not matches_node_affinity(pod, live.obj):
         return reason
     memory = yield Recall()
     yield Remember(evolve(memory, refused=memory.refused.discard(uid)))
     return None
 
 
-def admit_all(view: View, memory: Memory) -> Program[Ask, Any, None]:
+def admit_pods_on_startup(view: View, memory: KubeletMemory) -> Program[Effect, Any, None]:
     """Run admission for all of the node's pods, once per kubelet start."""
-    machine: Machine = yield Inspect()
-    node, admitted, rejected = known_node(view, machine), evolve(machine, pods=FrozenMap()), {}
+    machine: Machine = yield InspectMachine()
+    node, admitted, rejected = (
+        cached_or_initial_node(view, machine),
+        evolve(machine, pods=FrozenMap()),
+        {},
+    )
     for static_pod in machine.static:
-        admitted = admitted.with_pod(_room_of(static_pod))
-    for pod in sorted(view.list(Pod), key=_age):
+        admitted = admitted.with_pod(_placeholder_sandbox(static_pod))
+    for pod in sorted(view.list(Pod), key=_creation_sort_key):
         if is_terminal(pod) or any(
             key_of(pod) == key_of(static_pod) for static_pod in machine.static
         ):
             continue
-        pod = from_checkpoint(machine, with_container_statuses(pod))
+        pod = restore_allocation(machine, with_container_statuses(pod))
         sandbox = machine.pods.get(pod.metadata.uid)
-        if sandbox and (sandbox.resize or sandbox.allocated not in ((), sizes_of(pod.spec))):
-            pod = evolve(pod, status=with_sizes(pod.status, pod.spec, sandbox.allocated))
-        reason = admission_refusal(admitted, pod, node)
+        if sandbox and (
+            sandbox.resize or sandbox.allocated not in ((), desired_resources(pod.spec))
+        ):
+            pod = evolve(
+                pod, status=with_allocated_resources(pod.status, pod.spec, sandbox.allocated)
+            )
+        reason = admission_rejection_reason(admitted, pod, node)
         if reason is None:
-            admitted = admitted.with_pod(_room_of(pod))
+            admitted = admitted.with_pod(_placeholder_sandbox(pod))
         else:
             rejected[pod.metadata.uid] = reason
         if sandbox is not None and not sandbox.is_known:
-            yield from take_over_readiness(pod, sandbox, view.now)
+            yield from restore_readiness(pod, sandbox, view.now)
     yield Remember(evolve(memory, has_begun=True, refused=FrozenMap(rejected)))
 
 
-def _age(pod: Pod) -> tuple[int, str]:
+def _creation_sort_key(pod: Pod) -> tuple[int, str]:
     return pod.metadata.creation_timestamp, pod.metadata.name
 
 
-def _room_of(pod: Pod) -> Sandbox:
-    return Sandbox(key_of(pod), pod.metadata.uid, requests_of(allocated_spec(pod)))
+def _placeholder_sandbox(pod: Pod) -> Sandbox:
+    return Sandbox(key_of(pod), pod.metadata.uid, effective_requests(allocated_spec(pod)))
 
 
-def take_over_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, None]:
+def restore_readiness(pod: Pod, sandbox: Sandbox, now: int) -> Program[Effect, Any, None]:
     """Restore the readiness of containers with a readiness probe from the pod's API status."""
     probed = {each.name for each in pod.spec.containers if each.readiness_probe is not None}
     ready = {each.name: each for each in pod.status.container_statuses if each.ready}
     runs = tuple(
-        evolve(run, ready=run.name in ready and is_of(ready[run.name], run))
+        evolve(run, ready=run.name in ready and is_status_of_instance(ready[run.name], run))
         if run.name in probed and run.state == "running"
         else run
         for run in sandbox.containers
     )
     if runs != sandbox.containers:
-        yield Note(with_containers(sandbox, runs, now))
+        yield UpdateSandbox(with_containers(sandbox, runs, now))
 
 
-def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
+def is_status_of_instance(status: ContainerStatus, run: ContainerRun) -> bool:
     """Return whether the status describes this container instance rather than an earlier one.
 
     Upstream lacked this check until August 2026 (kubernetes/kubernetes#141473).
     """
-    return told.restart_count == run.restarts
+    return status.restart_count == run.restarts

@@ -11,37 +11,39 @@ import re
 from functools import lru_cache
 
 from wavetank.model.api.pod import Container, PodSpec
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.untyped_fields import nested_object
 
 INVALID_IMAGE, CONFIG_ERROR = "InvalidImageName", "CreateContainerConfigError"
 
-_HOST = r"[a-zA-Z0-9](?:[-a-zA-Z0-9]*[a-zA-Z0-9])?"
-_PART = r"[a-z0-9]++(?:(?:[._]|__|-++)[a-z0-9]++)*"
-_REFERENCE = re.compile(
-    rf"(?:(?:{_HOST}(?:\.{_HOST})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?/)?(?P<path>{_PART}(?:/{_PART})*)"
+_DOMAIN_COMPONENT_PATTERN = r"[a-zA-Z0-9](?:[-a-zA-Z0-9]*[a-zA-Z0-9])?"
+_PATH_COMPONENT_PATTERN = r"[a-z0-9]++(?:(?:[._]|__|-++)[a-z0-9]++)*"
+_IMAGE_REFERENCE_RE = re.compile(
+    rf"(?:(?:{_DOMAIN_COMPONENT_PATTERN}(?:\.{_DOMAIN_COMPONENT_PATTERN})*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?/)?(?P<path>{_PATH_COMPONENT_PATTERN}(?:/{_PATH_COMPONENT_PATTERN})*)"
     r"(?::\w[\w.-]{0,127})?"
     r"(?:@(?:sha256:[a-f0-9]{64}|sha384:[a-f0-9]{96}|sha512:[a-f0-9]{128}))?",
     re.ASCII,
 )
-_PLACEHOLDER = re.compile(
+_PLACEHOLDER_RE = re.compile(
     r"\$|\{|<(?!nil>|no value>)|%(?!!)|^ko://|(?:^|/)_*[A-Z][-A-Z0-9_]*(?:[/:]|$)|__[A-Z]"
     r"|\[(?:\[|[A-Z][-A-Z_]+])"
 )
-_LONGEST_PATH = 255
+_MAX_IMAGE_PATH_LENGTH = 255
 
 
 @lru_cache(maxsize=1024)
-def is_image_name(image: str) -> bool:
+def is_valid_image_name(image: str) -> bool:
     """Return whether the kubelet can parse this image reference."""
-    found = _REFERENCE.fullmatch(image)
+    found = _IMAGE_REFERENCE_RE.fullmatch(image)
     if found is None:
-        return _PLACEHOLDER.search(image) is not None
-    return len(found["path"]) <= _LONGEST_PATH and not re.fullmatch("[a-f0-9]{64}", image)
+        return _PLACEHOLDER_RE.search(image) is not None
+    return len(found["path"]) <= _MAX_IMAGE_PATH_LENGTH and not re.fullmatch("[a-f0-9]{64}", image)
 
 
-def runs_as_forbidden_root(spec: PodSpec, container: Container) -> bool:
+def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
     """Return whether the container has, or inherits, both ``runAsNonRoot`` and ``runAsUser: 0``."""
     if "securityContext" not in spec.rest and "securityContext" not in container.rest:
         return False
-    context = within(spec.rest, "securityContext").update(within(container.rest, "securityContext"))
+    context = nested_object(spec.rest, "securityContext").update(
+        nested_object(container.rest, "securityContext")
+    )
     return context.get("runAsNonRoot") is True and context.get("runAsUser") == 0

@@ -20,9 +20,9 @@ from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
-FIRST_BACK_OFF = 10
-LONGEST_BACK_OFF = 300
-FORGIVEN_AFTER = 2 * LONGEST_BACK_OFF
+INITIAL_BACKOFF_SECONDS = 10
+MAX_BACKOFF_SECONDS = 300
+BACKOFF_RESET_SECONDS = 2 * MAX_BACKOFF_SECONDS
 """Seconds from a container's last restart to its exit after which its backoff resets."""
 
 
@@ -43,7 +43,7 @@ BackOffs = FrozenMap[str, BackOff]
 
 
 @frozen
-class Memory:
+class KubeletMemory:
     """A kubelet's in-memory state, lost on restart.
 
     - ``back_offs``: the backoff state of restarted containers.
@@ -58,23 +58,25 @@ class Memory:
     untold: FrozenMap[ObjectKey, Pod] = FrozenMap()
 
 
-def _held_against(known: BackOff | None, finished_at: int) -> int:
+def _backoff_delay(known: BackOff | None, finished_at: int) -> int:
     """Return the backoff delay in seconds, counted from the container's exit."""
-    return 0 if known is None or finished_at - known.since > FORGIVEN_AFTER else known.seconds
+    return (
+        0 if known is None or finished_at - known.since > BACKOFF_RESET_SECONDS else known.seconds
+    )
 
 
-def seconds_to_wait(known: BackOff | None, finished_at: int, now: int) -> int:
+def remaining_backoff_seconds(known: BackOff | None, finished_at: int, now: int) -> int:
     """Return the seconds of backoff left before an exited container can restart."""
-    return max(0, finished_at + _held_against(known, finished_at) - now)
+    return max(0, finished_at + _backoff_delay(known, finished_at) - now)
 
 
 def next_back_off(known: BackOff | None, finished_at: int, now: int) -> BackOff:
     """Return the backoff state to record for a container that restarts now."""
-    twice = 2 * _held_against(known, finished_at)
-    return BackOff(min(twice or FIRST_BACK_OFF, LONGEST_BACK_OFF), now)
+    twice = 2 * _backoff_delay(known, finished_at)
+    return BackOff(min(twice or INITIAL_BACKOFF_SECONDS, MAX_BACKOFF_SECONDS), now)
 
 
-def should_run_again(run: ContainerRun, restart_policy: str) -> bool:
+def should_restart_container(run: ContainerRun, restart_policy: str) -> bool:
     """Return whether the restart policy restarts an exited container.
 
     A container that was stopped for a failed probe counts as failed, whatever its exit code.
@@ -86,16 +88,16 @@ def should_run_again(run: ContainerRun, restart_policy: str) -> bool:
     return restart_policy != "Never"
 
 
-def is_due(pod: Pod, run: ContainerRun, earlier: Sequence[ContainerRun]) -> bool:
+def should_start_container(pod: Pod, run: ContainerRun, earlier: Sequence[ContainerRun]) -> bool:
     """Return whether the container should be started; ``earlier`` are those before it in the
     pod.
     """
-    if run.state == "running" or any(map(_holds_back, earlier)):
+    if run.state == "running" or any(map(_blocks_later_containers, earlier)):
         return False
-    return run.exit_code is None or should_run_again(run, pod.spec.restart_policy)
+    return run.exit_code is None or should_restart_container(run, pod.spec.restart_policy)
 
 
-def _holds_back(run: ContainerRun) -> bool:
+def _blocks_later_containers(run: ContainerRun) -> bool:
     if run.stage == "init":
         return run.exit_code != 0
     if run.stage == "sidecar":
@@ -103,6 +105,10 @@ def _holds_back(run: ContainerRun) -> bool:
     return run.starting == IN_ITS_HOOK
 
 
-def to_start(pod: Pod, containers: tuple[ContainerRun, ...]) -> Iterator[ContainerRun]:
+def containers_to_start(pod: Pod, containers: tuple[ContainerRun, ...]) -> Iterator[ContainerRun]:
     """Return the containers that are due to start, ignoring backoff."""
-    return (run for place, run in enumerate(containers) if is_due(pod, run, containers[:place]))
+    return (
+        run
+        for place, run in enumerate(containers)
+        if should_start_container(pod, run, containers[:place])
+    )

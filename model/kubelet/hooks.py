@@ -14,9 +14,9 @@ from wavetank.model.machines.behaviour import Behaviour
 
 PRE_STOP, POST_START = "preStop", "postStart"
 
-_SLEEP = re.compile(r"\bsleep\s+[\"']?(\d{1,6}(?:\.\d+)?)([smh]?)\b")
-_UNITS = {"": 1, "s": 1, "m": 60, "h": 3600}
-_BRANCH = re.compile(r"\b(if|case|while|until|for)\b|\|\||(?<![&>])&(?![&>])")
+_SLEEP_COMMAND_RE = re.compile(r"\bsleep\s+[\"']?(\d{1,6}(?:\.\d+)?)([smh]?)\b")
+_SECONDS_PER_UNIT = {"": 1, "s": 1, "m": 60, "h": 3600}
+_SHELL_CONTROL_FLOW_RE = re.compile(r"\b(if|case|while|until|for)\b|\|\||(?<![&>])&(?![&>])")
 """Matches shell syntax with which a command may be skipped, repeated or run in the background."""
 
 
@@ -28,7 +28,7 @@ def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = 
     if handler.get("sleep"):
         return int(handler["sleep"]["seconds"])
     command = " ".join(map(str, (handler.get("exec") or {}).get("command", ())))
-    sleeps = _sleeps(command)
+    sleeps = _sleep_durations(command)
     if sleeps:
         return sleep_seconds(command) or sleeps[0]
     return (behaviour or Behaviour()).hook_takes
@@ -36,8 +36,11 @@ def hook_seconds(container: Container, hook: str, behaviour: Behaviour | None = 
 
 def sleep_seconds(command: str) -> int:
     """Return how long a command line certainly sleeps. A script with branches counts as 0."""
-    return 0 if _BRANCH.search(command) else sum(_sleeps(command))
+    return 0 if _SHELL_CONTROL_FLOW_RE.search(command) else sum(_sleep_durations(command))
 
 
-def _sleeps(command: str) -> list[int]:
-    return [int(float(number) * _UNITS[unit]) for number, unit in _SLEEP.findall(command)]
+def _sleep_durations(command: str) -> list[int]:
+    return [
+        int(float(number) * _SECONDS_PER_UNIT[unit])
+        for number, unit in _SLEEP_COMMAND_RE.findall(command)
+    ]

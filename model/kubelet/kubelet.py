@@ -1,9 +1,9 @@
 """Kubelet sync loop: runs the pods bound to a node and reports their status.
 
 Models ``syncLoop``, pod admission, the status manager and the lease controller (pkg/kubelet). The
-kubelet is modelled as a controller whose keys are pod keys or :data:`HEARTBEAT`. It works from its
-own cache, even while partitioned, and discovers the running containers when it starts. It reports
-the current state before changing it. It deletes a Pod object only after the containers have
+kubelet is modelled as a controller whose keys are pod keys or :data:`HEARTBEAT_QUEUE_KEY`. It works
+from its own cache, even while partitioned, and discovers the running containers when it starts. It
+reports the current state before changing it. It deletes a Pod object only after the containers have
 stopped, and only if the UID still matches. Its in-memory state is defined in ``containers.py``.
 """
 
@@ -11,144 +11,157 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.coordination import NODE_LEASES, Lease, LeaseSpec
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta, is_deleting, key_of, with_condition
 from wavetank.model.api.node import READY as NODE_READY
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_active, is_terminal
 from wavetank.model.api.resize_resources import DEFERRED
-from wavetank.model.api.volume_attachment import with_in_use
+from wavetank.model.api.volume_attachment import with_volumes_in_use
 from wavetank.model.apiserver.requests import Create, Response, Update, UpdateStatus
 from wavetank.model.client.controller import Controller, WatchEvent
 from wavetank.model.client.effects import (
-    Ask,
+    Effect,
+    EmitObservation,
     Enqueue,
     Recall,
     Reconciled,
     Reconciling,
     Remember,
-    Tell,
 )
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.admission import admit_all, known_node, refusal, refused_again
-from wavetank.model.kubelet.containers import Memory, to_start
-from wavetank.model.kubelet.pressure import (
-    is_turned_away,
-    relieve,
-    with_shortages,
+from wavetank.model.kubelet.admission import (
+    admit_new_pod,
+    admit_pods_on_startup,
+    cached_or_initial_node,
+    startup_rejection_reason,
 )
-from wavetank.model.kubelet.probe_manager import probe, until_probes_turn
-from wavetank.model.kubelet.references import SYNC_SECONDS, follows, read_again
-from wavetank.model.kubelet.resize import RETRY_SECONDS, after_resize
-from wavetank.model.kubelet.starting import has_begun, start_containers, taken_on
+from wavetank.model.kubelet.containers import KubeletMemory, containers_to_start
+from wavetank.model.kubelet.pressure import (
+    evict_under_pressure,
+    is_rejected_by_pressure,
+    with_pressure_conditions,
+)
+from wavetank.model.kubelet.probe_manager import run_probes, seconds_until_probe_changes
+from wavetank.model.kubelet.references import (
+    SYNC_FREQUENCY_SECONDS,
+    has_refreshable_volume,
+    refresh_volumes,
+)
+from wavetank.model.kubelet.resize import DEFERRED_RETRY_SECONDS, attempt_resize
+from wavetank.model.kubelet.starting import has_started_container, new_sandbox, start_containers
 from wavetank.model.kubelet.static_pods import (
     awaits_mirror,
+    find_static_pod,
     has_no_mirror,
-    mirrored,
-    static_pod_of,
-    told,
+    pod_for_status_write,
+    sync_mirror_pod,
 )
 from wavetank.model.kubelet.status import (
-    EVICTED,
-    failed,
-    has_done_its_work,
-    last_status,
-    still_runs,
+    EVICTED_REASON,
+    has_running_container,
+    is_finished_except_sidecars,
+    terminal_pod_status,
+    with_failed_phase,
 )
-from wavetank.model.kubelet.status_manager import report, with_gates
+from wavetank.model.kubelet.status_manager import report_pod_status, with_readiness_gates
 from wavetank.model.kubelet.termination import (
-    removal,
-    seconds_left,
-    terminate,
-    wind_down,
-    with_its_end,
-    without_unfounded_stop,
+    cancel_unjustified_stop,
+    force_delete_request,
+    mark_stopping_if_finished,
+    seconds_to_active_deadline,
+    terminate_deleted_pod,
+    terminate_undeleted_pod,
 )
-from wavetank.model.machines.commands import Inspect, KillPod, Note, StartPod
+from wavetank.model.machines.commands import InspectMachine, KillPod, StartPod, UpdateSandbox
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodRejected
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
 
-HEARTBEAT = "heartbeat"
+HEARTBEAT_QUEUE_KEY = "heartbeat"
 HEARTBEAT_SECONDS = 10
 
-WORKERS = 4
+POD_WORKERS = 4
 """Number of pods that a kubelet syncs concurrently. A real kubelet has one worker per pod."""
 
 
-def kubelet_of(node: str) -> ProcessName:
+def kubelet_process_name(node: str) -> ProcessName:
     """Return the process name of the node's kubelet."""
     return ProcessName(f"kubelet-{node}")
 
 
-def kubelet(node: str) -> Controller:
+def kubelet_controller(node: str) -> Controller:
     """Build the kubelet controller for a node."""
     return Controller(
-        name=kubelet_of(node),
+        name=kubelet_process_name(node),
         watches=(f"Pod@{node}", f"Node@{node}"),
         reconcile=reconcile,
-        keys=_keys,
-        start=Memory(),
-        first_keys=(HEARTBEAT,),
-        workers=WORKERS,
+        keys=_keys_for_event,
+        start=KubeletMemory(),
+        first_keys=(HEARTBEAT_QUEUE_KEY,),
+        workers=POD_WORKERS,
         node=node,
     )
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     return (event.key,) if event.kind == Pod.kind else ()
 
 
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Run the heartbeat or sync one pod, depending on the key."""
-    memory: Memory = yield Recall()
+    memory: KubeletMemory = yield Recall()
     if not memory.has_begun:
-        yield from admit_all(view, memory)
-    if key == HEARTBEAT:
+        yield from admit_pods_on_startup(view, memory)
+    if key == HEARTBEAT_QUEUE_KEY:
         return (yield from heartbeat(view))
     if unreported := memory.untold.get(key):
         yield Remember(evolve(memory, untold=memory.untold.discard(key)))
         pod = view.get(Pod, key)
         if pod is not None and pod.metadata.uid == unreported.metadata.uid and is_active(pod):
-            yield from report_rejected(evolve(pod, status=unreported.status))
+            yield from report_rejected_pod(evolve(pod, status=unreported.status))
             return None
     return (yield from sync_pod(view, key))
 
 
-def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
+def heartbeat(view: View) -> Program[Effect, Any, Reconciled]:
     """Clean up pods (``HandlePodCleanups``), renew the Lease, register the node, report it
     Ready.
     """
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     name = machine.node.metadata.name
     for static in machine.static:
         if static.metadata.uid not in machine.pods or view.get(Pod, key_of(static)) is None:
             # sync on the pod's own worker, or a stale status could win
             yield Enqueue((key_of(static),))
     for sandbox in machine.pods.values():
-        if static_pod_of(machine, sandbox.key) is not None:
+        if find_static_pod(machine, sandbox.key) is not None:
             continue
         pod = view.get(Pod, sandbox.key)
         if pod is None or pod.metadata.uid != sandbox.uid:  # deleted while the kubelet was down
             yield KillPod(sandbox.uid, "the Pod object was deleted")
     lease = Lease(
-        ObjectMeta(name=name, namespace=NODE_LEASES), LeaseSpec(name, renew_time=view.now)
+        ObjectMeta(name=name, namespace=NODE_LEASE_NAMESPACE), LeaseSpec(name, renew_time=view.now)
     )
     renewed: Response = yield Update(lease)
     if renewed.code == 404:
         yield Create(lease)
-    pressures = (yield from relieve(view, (yield Inspect()))) if machine.behaviours else None
+    pressures = (
+        (yield from evict_under_pressure(view, (yield InspectMachine())))
+        if machine.behaviours
+        else None
+    )
     node = view.get(Node, name)
     if node is None:
         yield Create(machine.node)
         return Reconciled(HEARTBEAT_SECONDS)
-    updated = node if pressures is None else with_shortages(node, pressures, view.now)
+    updated = node if pressures is None else with_pressure_conditions(node, pressures, view.now)
     if machine.attaches:
-        machine = yield Inspect()
-        updated = with_in_use(
+        machine = yield InspectMachine()
+        updated = with_volumes_in_use(
             updated, {v for sandbox in machine.pods.values() for v in sandbox.volumes}
         )
     if node.status.ready != "True":
@@ -159,13 +172,13 @@ def heartbeat(view: View) -> Program[Ask, Any, Reconciled]:
     return Reconciled(HEARTBEAT_SECONDS)
 
 
-def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
+def sync_pod(view: View, key: str) -> Program[Effect, Any, Reconciled | None]:
     """Reconcile one pod's containers with its Pod object, and update its status."""
     pod = view.get(Pod, key)
-    machine: Machine = yield Inspect()
-    static = static_pod_of(machine, key)
+    machine: Machine = yield InspectMachine()
+    static = find_static_pod(machine, key)
     if static is not None:
-        with_status = yield from mirrored(view, machine, static)
+        with_status = yield from sync_mirror_pod(view, machine, static)
         result = yield from run_pod(view, with_status)
         if (
             pod is not None
@@ -173,7 +186,7 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
             and (result is None or result.requeue_after is None)
         ):
             # Resync: no event follows if the mirror pod could not be replaced.
-            return Reconciled(SYNC_SECONDS)
+            return Reconciled(SYNC_FREQUENCY_SECONDS)
         return result
     for sandbox in machine.pods.values():
         if sandbox.key == key and (pod is None or sandbox.uid != pod.metadata.uid):
@@ -184,106 +197,118 @@ def sync_pod(view: View, key: str) -> Program[Ask, Any, Reconciled | None]:
     if is_terminal(pod):
         yield KillPod(uid, "the pod is in a terminal phase")
         if is_deleting(pod):
-            yield removal(pod)
+            yield force_delete_request(pod)
         return None
     if pod.metadata.deletion_timestamp is not None:
-        return (yield from terminate(view, pod, pod.metadata.deletion_timestamp))
-    rejection = yield from refused_again(view, pod)
+        return (yield from terminate_deleted_pod(view, pod, pod.metadata.deletion_timestamp))
+    rejection = yield from startup_rejection_reason(view, pod)
     if rejection is not None:
-        yield from reject(pod, rejection, view.now)
+        yield from reject_pod(pod, rejection, view.now)
         return None
     return (yield from run_pod(view, pod))
 
 
-def run_pod(view: View, pod: Pod) -> Program[Ask, Any, Reconciled | None]:
+def run_pod(view: View, pod: Pod) -> Program[Effect, Any, Reconciled | None]:
     """Admit the pod if it is new, probe and resize it, and then stop it or keep it running."""
     uid, now = pod.metadata.uid, view.now
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     sandbox = machine.pods.get(uid)
     if sandbox is None:
-        reason = yield from refusal(view, pod)
-        if is_turned_away(known_node(view, machine), pod):
-            reason = EVICTED
+        reason = yield from admit_new_pod(view, pod)
+        if is_rejected_by_pressure(cached_or_initial_node(view, machine), pod):
+            reason = EVICTED_REASON
         if reason is not None:
-            yield from reject(pod, reason, now)
+            yield from reject_pod(pod, reason, now)
             return None
-        sandbox = taken_on(machine, pod, now)
+        sandbox = new_sandbox(machine, pod, now)
         yield StartPod(sandbox)
     if sandbox.evicted:
-        if sandbox.state == "stopped" or still_runs(sandbox):  # already reported, or too early
+        if sandbox.state == "stopped" or has_running_container(
+            sandbox
+        ):  # already reported, or too early
             return None
-        response: Response = yield UpdateStatus(evolve(pod, status=last_status(pod, sandbox, now)))
+        response: Response = yield UpdateStatus(
+            evolve(pod, status=terminal_pod_status(pod, sandbox, now))
+        )
         if response.ok:  # otherwise only the machine records the eviction, and the key is retried
             yield KillPod(uid, "evicted by the kubelet")
-            yield Note(evolve(sandbox, state="stopped"))
+            yield UpdateSandbox(evolve(sandbox, state="stopped"))
         return None
-    if (resumed := without_unfounded_stop(pod, sandbox)) is not sandbox:
-        yield Note(sandbox := resumed)
+    if (resumed := cancel_unjustified_stop(pod, sandbox)) is not sandbox:
+        yield UpdateSandbox(sandbox := resumed)
     if sandbox.stops_since is None:
         if sandbox.state == "stopped":  # for a deletion that the cache does not show yet
             return None
-        probed = (yield from probe(pod, sandbox, now)) if sandbox.is_known else sandbox
-        sandbox = with_its_end(pod, after_resize(machine, pod, probed), now)
-        sandbox = with_gates(pod, sandbox, machine.granted, now)
+        probed = (yield from run_probes(pod, sandbox, now)) if sandbox.is_known else sandbox
+        sandbox = mark_stopping_if_finished(pod, attempt_resize(machine, pod, probed), now)
+        sandbox = with_readiness_gates(pod, sandbox, machine.granted, now)
         if sandbox is not probed:
-            yield Note(sandbox)
+            yield UpdateSandbox(sandbox)
     if sandbox.stops_since is not None:
-        return (yield from wind_down(pod, sandbox, sandbox.stops_since, now))
-    return (yield from keep_running(pod, sandbox, now, is_new=uid not in machine.pods))
+        return (yield from terminate_undeleted_pod(pod, sandbox, sandbox.stops_since, now))
+    return (yield from sync_running_pod(pod, sandbox, now, is_new=uid not in machine.pods))
 
 
-def keep_running(
+def sync_running_pod(
     pod: Pod, sandbox: Sandbox, now: int, *, is_new: bool
-) -> Program[Ask, Any, Reconciled | None]:
+) -> Program[Effect, Any, Reconciled | None]:
     """Report the pod's status, start missing containers, and compute the requeue delay.
 
     A new pod (``is_new``) with no volumes to wait for is first reported after its containers start.
     """
-    waits = [seconds_left(pod, sandbox, now)]
+    waits = [seconds_to_active_deadline(pod, sandbox, now)]
     if sandbox.resize == DEFERRED:
-        waits.append(RETRY_SECONDS)
-    if follows(pod):
-        waits.append(SYNC_SECONDS)
-        refreshed = (yield from read_again(pod, sandbox)) if has_begun(sandbox) else sandbox
+        waits.append(DEFERRED_RETRY_SECONDS)
+    if has_refreshable_volume(pod):
+        waits.append(SYNC_FREQUENCY_SECONDS)
+        refreshed = (
+            (yield from refresh_volumes(pod, sandbox))
+            if has_started_container(sandbox)
+            else sandbox
+        )
         if refreshed is None:  # a concurrent heartbeat cleaned it up
             return None
         sandbox = refreshed
-    is_finished = has_done_its_work(pod, sandbox)
+    is_finished = is_finished_except_sidecars(pod, sandbox)
     if is_finished or not is_new or ("volumes" in pod.spec.rest and pod.status.start_time is None):
-        pod = yield from report(pod, sandbox)
+        pod = yield from report_pod_status(pod, sandbox)
     if is_finished:
         return None
-    if any(to_start(pod, sandbox.containers)):
+    if any(containers_to_start(pod, sandbox.containers)):
         waits.append((yield from start_containers(pod, sandbox)))
-        sandbox = (yield Inspect()).pods.get(sandbox.uid, sandbox)
-    due = [*filter(None, waits), *until_probes_turn(pod, sandbox, now)]
+        sandbox = (yield InspectMachine()).pods.get(sandbox.uid, sandbox)
+    due = [*filter(None, waits), *seconds_until_probe_changes(pod, sandbox, now)]
     return Reconciled(min(due)) if due else None
 
 
-def reject(pod: Pod, reason: str, now: int) -> Program[Ask, Any, None]:
+def reject_pod(pod: Pod, reason: str, now: int) -> Program[Effect, Any, None]:
     """Kill the pod's containers and report it as Failed with the rejection reason."""
     key, uid = key_of(pod), pod.metadata.uid
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     sandbox, status = machine.pods.get(uid), evolve(pod.status, start_time=now)
     if sandbox is not None and not sandbox.containers:  # already reported
         return
     if pod.status.start_time is not None:
-        status = last_status(pod, sandbox or taken_on(machine, pod, now), now)
+        status = terminal_pod_status(pod, sandbox or new_sandbox(machine, pod, now), now)
     yield KillPod(uid, f"rejected by the kubelet ({reason})")
-    yield Tell(PodRejected(machine.name, key, uid, reason))
-    status = failed(status, reason, f"Pod was rejected: {reason}")
-    yield from report_rejected(evolve(pod, status=status))
+    yield EmitObservation(PodRejected(machine.name, key, uid, reason))
+    status = with_failed_phase(status, reason, f"Pod was rejected: {reason}")
+    yield from report_rejected_pod(evolve(pod, status=status))
 
 
-def report_rejected(pod: Pod) -> Program[Ask, Any, None]:
+def report_rejected_pod(pod: Pod) -> Program[Effect, Any, None]:
     """Write a rejected pod's status, and record the rejection until the cache reflects it.
 
     A failed write may still have been applied, so it is retried without running admission again.
     """
     key = key_of(pod)
-    response: Response = Response() if has_no_mirror(pod) else (yield UpdateStatus(told(pod)))
+    response: Response = (
+        Response() if has_no_mirror(pod) else (yield UpdateStatus(pod_for_status_write(pod)))
+    )
     if response.ok and not awaits_mirror(pod):
-        yield Note(Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason))
+        yield UpdateSandbox(
+            Sandbox(key, pod.metadata.uid, state="stopped", evicted=pod.status.reason)
+        )
     else:
-        memory: Memory = yield Recall()
+        memory: KubeletMemory = yield Recall()
         yield Remember(evolve(memory, untold=memory.untold.set(key, pod)))

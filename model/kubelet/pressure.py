@@ -17,12 +17,12 @@ from wavetank.model.api.meta import condition, with_condition
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import Taint, tolerates
-from wavetank.model.client.effects import Ask, Recall, Remember
+from wavetank.model.client.effects import Effect, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.containers import BackOff, Memory
+from wavetank.model.kubelet.containers import BackOff, KubeletMemory
 from wavetank.model.machines.commands import EvictPod
-from wavetank.model.machines.container_timeline import disk_of, memory_of
+from wavetank.model.machines.container_timeline import container_disk_usage, container_memory_usage
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
@@ -30,25 +30,25 @@ from wavetank.model.values import frozen
 MEMORY, DISK = "MemoryPressure", "DiskPressure"
 """Node pressure condition types."""
 
-RESOURCE = {MEMORY: "memory", DISK: "ephemeral-storage"}
+RESOURCE_BY_CONDITION = {MEMORY: "memory", DISK: "ephemeral-storage"}
 
-SHORT_OF_MEMORY = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
+MEMORY_PRESSURE_TAINT = Taint("node.kubernetes.io/memory-pressure", effect="NoSchedule")
 
-LEAST_MEMORY = 100 * 1024**2
+MIN_AVAILABLE_MEMORY = 100 * 1024**2
 """Eviction threshold for free memory, in bytes (``memory.available``)."""
 
-LEAST_DISK = 15
+MIN_AVAILABLE_DISK_PERCENT = 15
 """Eviction threshold for free disk, in percent (``imagefs.available``; images share the disk)."""
 
-TRANSITION_SECONDS = 300
+PRESSURE_TRANSITION_SECONDS = 300
 """Seconds that a condition stays true after a shortage (``evictionPressureTransitionPeriod``)."""
 
-CRITICAL = 2_000_000_000
+SYSTEM_CRITICAL_PRIORITY = 2_000_000_000
 """Pods with at least this priority are never evicted (``system-cluster-critical``)."""
 
 
 @frozen
-class Usage:
+class PodUsage:
     """A pod's ``used`` and ``requested`` amounts of one resource, and its ``priority``."""
 
     used: int
@@ -61,71 +61,79 @@ class Usage:
         return self.used <= self.requested, self.priority, self.requested - self.used
 
 
-def used_by(sandbox: Sandbox, resource: str, now: int) -> int:
+def pod_resource_usage(sandbox: Sandbox, resource: str, now: int) -> int:
     """Return the bytes of the resource that the pod's containers use."""
-    usage_of = memory_of if resource == "memory" else disk_of
+    usage_of = container_memory_usage if resource == "memory" else container_disk_usage
     return sum(usage_of(run, now) for run in sandbox.containers)
 
 
-def shortages(machine: Machine, now: int) -> tuple[str, ...]:
+def thresholds_met(machine: Machine, now: int) -> tuple[str, ...]:
     """Return the pressure conditions whose eviction threshold is currently crossed."""
     status = machine.node.status
     pressures = []
-    for name, resource in RESOURCE.items():
+    for name, resource in RESOURCE_BY_CONDITION.items():
         capacity = (status.capacity or status.allocatable).get(resource, 0)
-        threshold = LEAST_MEMORY if name == MEMORY else capacity * LEAST_DISK // 100
-        used = sum(used_by(each, resource, now) for each in machine.pods.values())
+        threshold = (
+            MIN_AVAILABLE_MEMORY if name == MEMORY else capacity * MIN_AVAILABLE_DISK_PERCENT // 100
+        )
+        used = sum(pod_resource_usage(each, resource, now) for each in machine.pods.values())
         if capacity and used and capacity - used < threshold:
             pressures.append(name)
     return tuple(pressures)
 
 
-def next_to_evict(usages: Mapping[str, Usage]) -> str | None:
+def next_pod_to_evict(usages: Mapping[str, PodUsage]) -> str | None:
     """Return the key of the pod to evict, or None if no pod can be evicted."""
     candidates = {
-        key: each for key, each in usages.items() if each.priority < CRITICAL and each.used
+        key: each
+        for key, each in usages.items()
+        if each.priority < SYSTEM_CRITICAL_PRIORITY and each.used
     }
     return min(candidates, key=lambda key: (candidates[key].rank, key), default=None)
 
 
-def relieve(view: View, machine: Machine) -> Program[Ask, Any, tuple[str, ...]]:
+def evict_under_pressure(view: View, machine: Machine) -> Program[Effect, Any, tuple[str, ...]]:
     """Evict one pod if a threshold is crossed. Return the node's active pressure conditions."""
-    pressures = shortages(machine, view.now)
+    pressures = thresholds_met(machine, view.now)
     if pressures:
-        resource = RESOURCE[pressures[0]]
+        resource = RESOURCE_BY_CONDITION[pressures[0]]
         pods: dict[str, Pod] = {
             each.metadata.uid: each for each in view.list(Pod) if not is_terminal(each)
         }
         usages = {
-            uid: Usage(
-                used_by(sandbox, resource, view.now),
+            uid: PodUsage(
+                pod_resource_usage(sandbox, resource, view.now),
                 sandbox.requests.get(resource, 0),
                 pods[uid].spec.priority,
             )
             for uid, sandbox in machine.pods.items()
             if uid in pods and sandbox.state == "running" and not sandbox.evicted
         }
-        chosen = next_to_evict(usages)
+        chosen = next_pod_to_evict(usages)
         if chosen is not None:
             uid = machine.pods[chosen].uid
             yield EvictPod(uid, view.now, f"The node was low on resource: {resource}.")
-    memory: Memory = yield Recall()
+    memory: KubeletMemory = yield Recall()
     back_offs = memory.back_offs
     for name in pressures:
-        back_offs = back_offs.set(name, BackOff(TRANSITION_SECONDS, view.now))
+        back_offs = back_offs.set(name, BackOff(PRESSURE_TRANSITION_SECONDS, view.now))
     if pressures:
         yield Remember(evolve(memory, back_offs=back_offs))
-    return tuple(name for name in RESOURCE if _is_short(back_offs.get(name), view.now))
+    return tuple(
+        name
+        for name in RESOURCE_BY_CONDITION
+        if _is_in_transition_period(back_offs.get(name), view.now)
+    )
 
 
-def _is_short(last: BackOff | None, now: int) -> bool:
+def _is_in_transition_period(last: BackOff | None, now: int) -> bool:
     return last is not None and now < last.since + last.seconds
 
 
-def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
+def with_pressure_conditions(node: Node, short: Iterable[str], now: int) -> Node:
     """Return the node with the pressure conditions in ``short`` true and the others false."""
     conditions = node.status.conditions
-    for name in RESOURCE:
+    for name in RESOURCE_BY_CONDITION:
         existing = condition(conditions, name)
         status = "True" if name in short else "False"
         if status != ("False" if existing is None else existing.status):
@@ -133,17 +141,17 @@ def with_shortages(node: Node, short: Iterable[str], now: int) -> Node:
     return evolve(node, status=evolve(node.status, conditions=conditions))
 
 
-def is_turned_away(node: Node, pod: Pod) -> bool:
+def is_rejected_by_pressure(node: Node, pod: Pod) -> bool:
     """Return whether node pressure causes the pod to be rejected (``eviction_manager.go: Admit``).
 
     Memory pressure rejects BestEffort pods that do not tolerate it, and disk pressure rejects all
     pods. Critical pods are always admitted.
     """
-    if pod.spec.priority >= CRITICAL:
+    if pod.spec.priority >= SYSTEM_CRITICAL_PRIORITY:
         return False
     active = {each.type for each in node.status.conditions if each.status == "True"}
     return DISK in active or (
         MEMORY in active
         and qos_class(pod.spec) == "BestEffort"
-        and not any(tolerates(each, SHORT_OF_MEMORY) for each in pod.spec.tolerations)
+        and not any(tolerates(each, MEMORY_PRESSURE_TAINT) for each in pod.spec.tolerations)
     )

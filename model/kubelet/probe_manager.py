@@ -10,28 +10,28 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
-from wavetank.model.kubelet.probes import Verdict, probe_named, startup_probe, verdict
+from wavetank.model.kubelet.probes import ProbeResult, evaluate_probes, probe_named, startup_probe
 from wavetank.model.kubelet.starting import container_named
-from wavetank.model.machines.commands import Inspect, Note, StopContainer
+from wavetank.model.machines.commands import InspectMachine, StopContainer, UpdateSandbox
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 
 
-def _verdicts(pod: Pod, sandbox: Sandbox, now: int) -> dict[str, Verdict]:
+def _probe_results(pod: Pod, sandbox: Sandbox, now: int) -> dict[str, ProbeResult]:
     """Return the probe results of the running, probed containers, by name."""
     return {
-        run.name: verdict(container_named(pod, run.name), run, now)
+        run.name: evaluate_probes(container_named(pod, run.name), run, now)
         for run in sandbox.containers
         if run.behaviour is not None and run.state == "running"
     }
 
 
-def note_verdicts(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, Sandbox]:
+def record_probe_results(pod: Pod, sandbox: Sandbox, now: int) -> Program[Effect, Any, Sandbox]:
     """Record in the sandbox which containers have started and which are ready."""
-    results = _verdicts(pod, sandbox, now)
+    results = _probe_results(pod, sandbox, now)
     runs = tuple(
         evolve(run, ready=results[run.name].ready, starting=results[run.name].starting)
         if run.name in results and run.stage != "init"
@@ -40,30 +40,30 @@ def note_verdicts(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, San
     )
     if runs != sandbox.containers:
         sandbox = with_containers(sandbox, runs, now)
-        yield Note(sandbox)
+        yield UpdateSandbox(sandbox)
     return sandbox
 
 
-def probe(pod: Pod, sandbox: Sandbox, now: int) -> Program[Ask, Any, Sandbox]:
+def run_probes(pod: Pod, sandbox: Sandbox, now: int) -> Program[Effect, Any, Sandbox]:
     """Record the probe results, and stop containers that failed a startup or liveness probe."""
-    sandbox = yield from note_verdicts(pod, sandbox, now)
-    results = _verdicts(pod, sandbox, now)
+    sandbox = yield from record_probe_results(pod, sandbox, now)
+    results = _probe_results(pod, sandbox, now)
     for run in sandbox.containers:
         if run.name in results and (failed_probe := results[run.name].failed):
             seconds = hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
-            grace = grace_after(pod, run.name, failed_probe)
+            grace = probe_failure_grace_period(pod, run.name, failed_probe)
             yield StopContainer(sandbox.uid, run.name, seconds, grace, now, failed_probe)
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     return machine.pods[sandbox.uid]
 
 
-def until_probes_turn(pod: Pod, sandbox: Sandbox, now: int) -> list[int]:
+def seconds_until_probe_changes(pod: Pod, sandbox: Sandbox, now: int) -> list[int]:
     """Return the seconds until each container's probe result next changes."""
-    changes = (each.next_change for each in _verdicts(pod, sandbox, now).values())
+    changes = (each.next_change for each in _probe_results(pod, sandbox, now).values())
     return [when - now for when in changes if when is not None]
 
 
-def is_before_its_probes(pod: Pod, sandbox: Sandbox, now: int) -> bool:
+def is_in_initial_delay(pod: Pod, sandbox: Sandbox, now: int) -> bool:
     """Return whether a container is within the initial delay of its readiness or startup probe."""
     began = {run.name: run.started_at for run in sandbox.containers}
     return any(
@@ -74,7 +74,7 @@ def is_before_its_probes(pod: Pod, sandbox: Sandbox, now: int) -> bool:
     )
 
 
-def grace_after(pod: Pod, name: str, failed: str) -> int:
+def probe_failure_grace_period(pod: Pod, name: str, failed: str) -> int:
     """Return the grace period in seconds for a container that failed a probe: the probe's, if set.
 
     If it is the pod's only container and will not restart, the whole pod is stopped, with the pod's

@@ -15,7 +15,7 @@ from collections.abc import Iterator
 from math import ceil
 
 from wavetank.model.api.codec import decode
-from wavetank.model.api.json_mapping import NOTHING, Rest, thaw
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields, thaw
 from wavetank.model.api.pod import Container, Probe
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
@@ -27,7 +27,7 @@ STARTUP, LIVENESS = "startup", "liveness"
 
 
 @frozen
-class Verdict:
+class ProbeResult:
     """The current result of a container's probes.
 
     - ``ready``: whether the container is ready to receive traffic.
@@ -42,34 +42,38 @@ class Verdict:
     starting: str = ""
 
 
-def verdict(container: Container, run: ContainerRun, now: int) -> Verdict:
+def evaluate_probes(container: Container, run: ContainerRun, now: int) -> ProbeResult:
     """Return the probe result of a running container at time ``now``."""
     began = (run.started_at or 0) + hook_seconds(container, POST_START, run.behaviour)
     if now < began:
-        return Verdict(False, "", began, IN_ITS_HOOK)
+        return ProbeResult(False, "", began, IN_ITS_HOOK)
     started_up, startup = began, startup_probe(container)
     if startup is not None:
-        when, succeeded = next(turns_of(startup, container, run, began, began), (None, None))
+        when, succeeded = next(
+            probe_transitions(startup, container, run, began, began), (None, None)
+        )
         if when is None or now < when:
-            return Verdict(False, "", when, UNPROBED)
+            return ProbeResult(False, "", when, UNPROBED)
         if not succeeded:
-            return Verdict(False, STARTUP, None, UNPROBED)
+            return ProbeResult(False, STARTUP, None, UNPROBED)
         started_up = when
     liveness_failures, readiness_changes = [], [(started_up, True)]
     if container.liveness_probe is not None:
-        liveness_changes = turns_of(container.liveness_probe, container, run, began, started_up)
+        liveness_changes = probe_transitions(
+            container.liveness_probe, container, run, began, started_up
+        )
         liveness_failures = [when for when, succeeded in liveness_changes if not succeeded]
     if container.readiness_probe is not None:
         readiness_changes = [
             (started_up, False),
-            *turns_of(container.readiness_probe, container, run, started_up, started_up),
+            *probe_transitions(container.readiness_probe, container, run, started_up, started_up),
         ]
     ready = [succeeded for when, succeeded in readiness_changes if when <= now][-1]
     next_change = min(
         (when for when in (*liveness_failures, *dict(readiness_changes)) if when > now),
         default=None,
     )
-    return Verdict(
+    return ProbeResult(
         ready, LIVENESS if any(when <= now for when in liveness_failures) else "", next_change
     )
 
@@ -85,7 +89,7 @@ def probe_named(container: Container, name: str) -> Probe | None:
     return startup_probe(container) if name == STARTUP else container.liveness_probe
 
 
-def turns_of(
+def probe_transitions(
     probe: Probe, container: Container, run: ContainerRun, base: int, since: int
 ) -> Iterator[tuple[int, bool]]:
     """Yield (time, success) whenever the probe's result changes by reaching a threshold.
@@ -93,14 +97,19 @@ def turns_of(
     The probe runs every period from ``base``, but not before ``since`` or during its initial delay.
     A probe that names a port that the container does not declare always errors and has no result.
     """
-    if port_of(probe.rest.get("tcpSocket") or probe.rest.get("httpGet") or NOTHING, container) == 0:
+    if (
+        resolve_probe_port(
+            probe.rest.get("tcpSocket") or probe.rest.get("httpGet") or NO_UNTYPED_FIELDS, container
+        )
+        == 0
+    ):
         return
     period = probe.period_seconds or Probe().period_seconds
     first = max(since, (run.started_at or 0) + probe.initial_delay_seconds)
     next_probe = base + ceil((first - base) / period) * period
     streak = result = None
-    answers = run.answers if is_answered(probe, container, run) else ()
-    for success, until in _stretches(answers):
+    answers = run.answers if probe_succeeds(probe, container, run) else ()
+    for success, until in _responsiveness_intervals(answers):
         if until is not None and until <= next_probe:
             continue
         if success != streak:
@@ -113,7 +122,7 @@ def turns_of(
             next_probe += ceil((until - next_probe) / period) * period
 
 
-def _stretches(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
+def _responsiveness_intervals(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
     """Yield (whether the container responds, end time) for each interval since its start."""
     responds = False
     for until in answers:
@@ -122,18 +131,20 @@ def _stretches(answers: tuple[int, ...]) -> Iterator[tuple[bool, int | None]]:
     yield responds, None
 
 
-def is_answered(probe: Probe, container: Container, run: ContainerRun) -> bool:
+def probe_succeeds(probe: Probe, container: Container, run: ContainerRun) -> bool:
     """Return whether this probe succeeds within its timeout while the container is responsive."""
     behaviour = run.behaviour or Behaviour()
     tcp_socket = probe.rest.get("tcpSocket")
-    handler: Rest = tcp_socket or probe.rest.get("httpGet") or probe.rest.get("grpc") or NOTHING
+    handler: UntypedFields = (
+        tcp_socket or probe.rest.get("httpGet") or probe.rest.get("grpc") or NO_UNTYPED_FIELDS
+    )
     if not tcp_socket and behaviour.answers_in >= (probe.rest.get("timeoutSeconds") or 1):
         return False
-    port = port_of(handler, container)
+    port = resolve_probe_port(handler, container)
     return port is None or not behaviour.ports or port in behaviour.ports
 
 
-def port_of(asks: Rest, container: Container) -> int | None:
+def resolve_probe_port(asks: UntypedFields, container: Container) -> int | None:
     """Return the probe handler's port number: 0 for an unknown port name, None if it has no
     port.
     """

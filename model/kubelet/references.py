@@ -12,28 +12,28 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.model.api.config import ROOT_CA as ROOT_CA
+from wavetank.model.api.config import ROOT_CA_CONFIG_MAP as ROOT_CA_CONFIG_MAP
 from wavetank.model.api.config import ConfigMap, Secret
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.apiserver.requests import Get, Response
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.commands import Inspect, Note
+from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 from wavetank.model.semantic_types import Revision
 from wavetank.model.values import frozen
 
-SYNC_SECONDS = 60
+SYNC_FREQUENCY_SECONDS = 60
 """Maximum seconds between refreshes of a pod's volumes (``syncFrequency``)."""
 
-Versions = FrozenMap[str, Revision]
+ResourceVersions = FrozenMap[str, Revision]
 """The resourceVersion of each object read, keyed by ``kind namespace/name``."""
 
 
 @frozen
-class Reference:
+class ConfigReference:
     """A pod's reference to a ConfigMap or Secret.
 
     - ``kind``, ``key``: the referenced object.
@@ -55,19 +55,19 @@ class Reference:
 
 
 @frozen
-class Found:
+class ResolvedReferences:
     """Result of reading references: the ``versions`` found, and a message if any is ``missing``."""
 
-    versions: Versions = FrozenMap()
+    versions: ResourceVersions = FrozenMap()
     missing: str = ""
 
 
-def follows(pod: Pod) -> bool:
+def has_refreshable_volume(pod: Pod) -> bool:
     """Return whether the pod mounts a volume that is refreshed when its source object changes."""
-    return any(in_volumes(pod, that_follow=True))
+    return any(volume_references(pod, that_follow=True))
 
 
-def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
+def volume_references(pod: Pod, *, that_follow: bool = False) -> Iterator[ConfigReference]:
     """Yield the references of the volumes that the pod mounts.
 
     With ``that_follow``, skip volumes mounted only by ``subPath``, which are never refreshed.
@@ -81,29 +81,33 @@ def in_volumes(pod: Pod, *, that_follow: bool = False) -> Iterator[Reference]:
             continue
         projected = (volume.get("projected") or {}).get("sources") or ()
         for source in (volume, *projected):
-            yield from _one(pod, ConfigMap.kind, source.get("configMap"), "name")
+            yield from _references_from_source(pod, ConfigMap.kind, source.get("configMap"), "name")
             secret = source.get("secret")
             name = "secretName" if source is volume else "name"
-            yield from _one(pod, Secret.kind, secret, name)
+            yield from _references_from_source(pod, Secret.kind, secret, name)
 
 
-def in_environment(pod: Pod, container: Container) -> Iterator[Reference]:
+def env_references(pod: Pod, container: Container) -> Iterator[ConfigReference]:
     """Yield the references in the container's ``envFrom`` and ``env``."""
     for source in container.rest.get("envFrom") or ():
-        yield from _one(pod, ConfigMap.kind, source.get("configMapRef"), "name")
-        yield from _one(pod, Secret.kind, source.get("secretRef"), "name")
+        yield from _references_from_source(pod, ConfigMap.kind, source.get("configMapRef"), "name")
+        yield from _references_from_source(pod, Secret.kind, source.get("secretRef"), "name")
     for variable in container.rest.get("env") or ():
         source = variable.get("valueFrom") or {}
-        yield from _one(pod, ConfigMap.kind, source.get("configMapKeyRef"), "name")
-        yield from _one(pod, Secret.kind, source.get("secretKeyRef"), "name")
+        yield from _references_from_source(
+            pod, ConfigMap.kind, source.get("configMapKeyRef"), "name"
+        )
+        yield from _references_from_source(pod, Secret.kind, source.get("secretKeyRef"), "name")
 
 
-def _one(pod: Pod, kind: str, source: Any, name: str) -> Iterator[Reference]:
-    if not source or not source.get(name) or source[name] == ROOT_CA:  # assumed to exist
+def _references_from_source(
+    pod: Pod, kind: str, source: Any, name: str
+) -> Iterator[ConfigReference]:
+    if not source or not source.get(name) or source[name] == ROOT_CA_CONFIG_MAP:  # assumed to exist
         return
     entries = (source["key"],) if source.get("key") else ()
     entries += tuple(item.get("key", "") for item in source.get("items") or ())
-    yield Reference(
+    yield ConfigReference(
         kind,
         f"{pod.metadata.namespace}/{source[name]}",
         entries,
@@ -112,38 +116,44 @@ def _one(pod: Pod, kind: str, source: Any, name: str) -> Iterator[Reference]:
     )
 
 
-def read(references: Iterable[Reference], granted: tuple[str, ...]) -> Program[Ask, Any, Found]:
+def resolve_references(
+    references: Iterable[ConfigReference], granted: tuple[str, ...]
+) -> Program[Effect, Any, ResolvedReferences]:
     """Read the referenced objects. Names in ``granted`` are assumed to exist and are not read."""
-    versions: Versions = FrozenMap()
+    versions: ResourceVersions = FrozenMap()
     for each in dict.fromkeys(references):
         if each.name in granted:
             continue
         answer: Response = yield Get(each.kind, each.key)
         if answer.ok:
-            lacking = [key for key in each.entries if key not in _entries(answer.obj, each)]
+            lacking = [key for key in each.entries if key not in _data_keys(answer.obj, each)]
             if lacking and not each.optional:
-                return Found(versions, f"couldn't find key {lacking[0]} in {each.name}")
+                return ResolvedReferences(
+                    versions, f"couldn't find key {lacking[0]} in {each.name}"
+                )
             versions = versions.set(each.name, answer.resource_version)
         elif answer.code != 404:
-            return Found(versions, f"{each.name}: {answer.reason}")
+            return ResolvedReferences(versions, f"{each.name}: {answer.reason}")
         elif not each.optional:
             name = each.key.partition("/")[2]
-            return Found(versions, f'{each.kind.lower()} "{name}" not found')
-    return Found(versions)
+            return ResolvedReferences(versions, f'{each.kind.lower()} "{name}" not found')
+    return ResolvedReferences(versions)
 
 
-def read_again(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Sandbox | None]:
+def refresh_volumes(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, Sandbox | None]:
     """Refresh the pod's volumes; deleted objects keep their contents. None if the pod is gone."""
-    machine: Machine = yield Inspect()
-    found: Found = yield from read(in_volumes(pod, that_follow=True), machine.granted)
-    machine_after: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
+    found: ResolvedReferences = yield from resolve_references(
+        volume_references(pod, that_follow=True), machine.granted
+    )
+    machine_after: Machine = yield InspectMachine()
     current = machine_after.pods.get(sandbox.uid)
     if current is not None:
         current = evolve(current, mounted=current.mounted.update(found.versions))
-        yield Note(current)
+        yield UpdateSandbox(current)
     return current
 
 
-def _entries(obj: Any, reference: Reference) -> set[str]:
+def _data_keys(obj: Any, reference: ConfigReference) -> set[str]:
     others = ("stringData", "binaryData") if reference.as_files else ("stringData",)
     return set(obj.data).union(*(obj.rest.get(each) or () for each in others))

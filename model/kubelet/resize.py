@@ -11,38 +11,40 @@ from __future__ import annotations
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import Condition, condition
 from wavetank.model.api.pod import Pod, PodStatus
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.resize_resources import (
     DEFERRED,
     INFEASIBLE,
     RESIZE_PENDING,
-    sizes_of,
-    with_sizes,
+    desired_resources,
+    with_allocated_resources,
 )
 from wavetank.model.evolve import evolve
-from wavetank.model.machines.machine import Machine, Sandbox, lacking
+from wavetank.model.machines.machine import Machine, Sandbox, insufficient_resource
 
-COMPLETED = "Completed"
+RESIZE_COMPLETED = "Completed"
 
-RETRY_SECONDS = 10
+DEFERRED_RETRY_SECONDS = 10
 """Seconds after which a deferred resize is retried. A real kubelet retries when a pod leaves."""
 
 
-def after_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
+def attempt_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     """Return the sandbox after an attempt to give it the size in the pod's spec.
 
     If there is nothing to change, return the same object. After a reboot, the pod's status may
     show a pending resize that the user has withdrawn meanwhile.
     """
-    desired = sizes_of(pod.spec)
+    desired = desired_resources(pod.spec)
     was_resized = sandbox.resize or condition(pod.status.conditions, RESIZE_PENDING)
     if sandbox.uid in machine.allocations:
-        was_resized = was_resized or COMPLETED
+        was_resized = was_resized or RESIZE_COMPLETED
     if not sandbox.allocated or (desired == sandbox.allocated and not was_resized):
         return sandbox
-    requests, allocatable = requests_of(pod.spec), machine.node.status.allocatable
-    if desired == sandbox.allocated or not lacking(machine.without_pod(sandbox.uid), requests):
-        resized = evolve(sandbox, requests=requests, allocated=desired, resize=COMPLETED)
+    requests, allocatable = effective_requests(pod.spec), machine.node.status.allocatable
+    if desired == sandbox.allocated or not insufficient_resource(
+        machine.without_pod(sandbox.uid), requests
+    ):
+        resized = evolve(sandbox, requests=requests, allocated=desired, resize=RESIZE_COMPLETED)
     elif any(requests.get(name, 0) > allocatable.get(name, 0) for name in ("cpu", "memory")):
         resized = evolve(sandbox, resize=INFEASIBLE)
     else:
@@ -50,16 +52,16 @@ def after_resize(machine: Machine, pod: Pod, sandbox: Sandbox) -> Sandbox:
     return sandbox if resized == sandbox else resized
 
 
-def checkpointed(machine: Machine, sandbox: Sandbox, pod: Pod | None) -> Machine:
+def checkpoint_allocation(machine: Machine, sandbox: Sandbox, pod: Pod | None) -> Machine:
     """Return the machine with the sandbox's allocation on disk, if its pod has been resized."""
     if pod is None or pod.metadata.uid != sandbox.uid or not sandbox.allocated:
         return machine
-    if not sandbox.resize and sandbox.allocated == sizes_of(pod.spec):
+    if not sandbox.resize and sandbox.allocated == desired_resources(pod.spec):
         return machine
     return evolve(machine, allocations=machine.allocations.set(sandbox.uid, sandbox.allocated))
 
 
-def from_checkpoint(machine: Machine, pod: Pod) -> Pod:
+def restore_allocation(machine: Machine, pod: Pod) -> Pod:
     """Return the pod with a status that lists its allocation from before a reboot, if it had one.
 
     The checkpoint overrides the stored status, which may be behind (``UpdatePodFromAllocation``).
@@ -67,7 +69,9 @@ def from_checkpoint(machine: Machine, pod: Pod) -> Pod:
     sizes = machine.allocations.get(pod.metadata.uid)
     if sizes is None or pod.metadata.uid in machine.pods:
         return pod
-    return evolve(pod, status=with_sizes(with_container_statuses(pod).status, pod.spec, sizes))
+    return evolve(
+        pod, status=with_allocated_resources(with_container_statuses(pod).status, pod.spec, sizes)
+    )
 
 
 def with_container_statuses(pod: Pod) -> Pod:
@@ -85,9 +89,9 @@ def with_resize_status(status: PodStatus, pod: Pod, sandbox: Sandbox) -> PodStat
     pending = condition(status.conditions, RESIZE_PENDING)
     if pending is None or pending.reason != sandbox.resize:
         conditions = tuple(each for each in status.conditions if each is not pending)
-        if sandbox.resize != COMPLETED:
+        if sandbox.resize != RESIZE_COMPLETED:
             has = "capacity" if sandbox.resize == INFEASIBLE else "resource"
             message = f"Node didn't have enough {has}"
             conditions += (Condition(RESIZE_PENDING, "True", None, sandbox.resize, message),)
         status = evolve(status, conditions=conditions)
-    return with_sizes(status, pod.spec, sandbox.allocated)
+    return with_allocated_resources(status, pod.spec, sandbox.allocated)

@@ -12,55 +12,55 @@ from typing import Any
 from wavetank.model.api.container_status import Terminated
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.resize_resources import allocated_spec, sizes_of
-from wavetank.model.client.effects import Ask, Look, Recall, Remember
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.resize_resources import allocated_spec, desired_resources
+from wavetank.model.client.effects import Effect, Look, Recall, Remember
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
     INVALID_IMAGE,
-    is_image_name,
-    runs_as_forbidden_root,
+    is_valid_image_name,
+    violates_run_as_non_root,
 )
 from wavetank.model.kubelet.containers import (
-    Memory,
-    is_due,
+    KubeletMemory,
     next_back_off,
-    seconds_to_wait,
+    remaining_backoff_seconds,
+    should_start_container,
 )
 from wavetank.model.kubelet.hooks import POST_START, hook_seconds
 from wavetank.model.kubelet.references import (
-    Found,
-    Versions,
-    in_environment,
-    in_volumes,
-    read,
+    ResolvedReferences,
+    ResourceVersions,
+    env_references,
+    resolve_references,
+    volume_references,
 )
-from wavetank.model.kubelet.resize import from_checkpoint
-from wavetank.model.kubelet.status import while_it_is_made
-from wavetank.model.kubelet.status_manager import report
-from wavetank.model.kubelet.volume_manager import mount
+from wavetank.model.kubelet.resize import restore_allocation
+from wavetank.model.kubelet.status import waiting_reason
+from wavetank.model.kubelet.status_manager import report_pod_status
+from wavetank.model.kubelet.volume_manager import mount_pod_volumes
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.commands import Inspect, StartContainers
+from wavetank.model.machines.commands import InspectMachine, StartContainers
 from wavetank.model.machines.container import (
     IN_ITS_HOOK,
     UNPROBED,
     ContainerRun,
-    ended,
-    stage_of,
-    started,
+    container_type_of,
+    mark_exited,
+    mark_started,
 )
-from wavetank.model.machines.container_timeline import living, with_ports_bound
+from wavetank.model.machines.container_timeline import fail_on_port_conflict, with_scripted_timeline
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 from wavetank.model.program import Program
 from wavetank.model.values import frozen
 
-LOST = 255
+LOST_CONTAINER_EXIT_CODE = 255
 """Exit code of a container that the machine has lost."""
 
-PULL_FAILED = ("ErrImagePull", "ImagePullBackOff")
+IMAGE_PULL_FAILURE_REASONS = ("ErrImagePull", "ImagePullBackOff")
 """Waiting reasons for an image that cannot be pulled: just attempted, or awaiting a retry."""
 
 BACK_OFF_PERIOD = 10
@@ -68,7 +68,7 @@ BACK_OFF_PERIOD = 10
 
 
 @frozen
-class Prepared:
+class StartPrerequisites:
     """The prerequisites gathered for starting containers.
 
     - ``mounted``: versions of the objects in the pod's volumes.
@@ -76,28 +76,32 @@ class Prepared:
     - ``held_up``: by container, the reason that it cannot start.
     """
 
-    mounted: Versions = FrozenMap()
-    given: FrozenMap[str, Versions] = FrozenMap()
+    mounted: ResourceVersions = FrozenMap()
+    given: FrozenMap[str, ResourceVersions] = FrozenMap()
     held_up: FrozenMap[str, str] = FrozenMap()
 
 
-def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, int | None]:
+def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Effect, Any, int | None]:
     """Start the containers that are due and report status. Return the seconds until a retry."""
-    machine: Machine = yield Inspect()
-    prepared = yield from prepare(machine, pod, sandbox)
-    machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
+    prepared = yield from resolve_start_prerequisites(machine, pod, sandbox)
+    machine = yield InspectMachine()
     current = machine.pods.get(sandbox.uid)
     if current is None or current.evicted:  # by a concurrent heartbeat
         return None
     view: View = yield Look()
-    memory: Memory = yield Recall()
+    memory: KubeletMemory = yield Recall()
     back_offs, waits, runs = memory.back_offs, list[int](), list[ContainerRun]()
     for run, before in zip(current.containers, sandbox.containers, strict=True):
-        if before.state != "running" and is_due(pod, run, runs):  # otherwise it was not prepared
+        if before.state != "running" and should_start_container(
+            pod, run, runs
+        ):  # otherwise it was not prepared
             name, ended_at = f"{current.uid}/{run.name}", run.finished_at
             blocked_by = prepared.held_up.get(run.name, "")
             wait = (
-                0 if ended_at is None else seconds_to_wait(back_offs.get(name), ended_at, view.now)
+                0
+                if ended_at is None
+                else remaining_backoff_seconds(back_offs.get(name), ended_at, view.now)
             )
             if blocked_by or wait:
                 waits.append(wait or BACK_OFF_PERIOD)
@@ -108,49 +112,57 @@ def start_containers(pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, int | None
                         name, next_back_off(back_offs.get(name), ended_at, view.now)
                     )
                 given = prepared.given.get(run.name, FrozenMap())
-                run = evolve(begun(machine, pod, run, view.now), given=given, held_up_by="")
-                run = with_ports_bound(run, (*runs, *current.containers[len(runs) + 1 :]), view.now)
+                run = evolve(
+                    start_container_run(machine, pod, run, view.now), given=given, held_up_by=""
+                )
+                run = fail_on_port_conflict(
+                    run, (*runs, *current.containers[len(runs) + 1 :]), view.now
+                )
         runs.append(run)
     yield Remember(evolve(memory, back_offs=back_offs))
     current = evolve(with_containers(current, tuple(runs), view.now), mounted=prepared.mounted)
     yield StartContainers(current)
-    yield from report(pod, current)
+    yield from report_pod_status(pod, current)
     return min(waits, default=None)
 
 
-def prepare(machine: Machine, pod: Pod, sandbox: Sandbox) -> Program[Ask, Any, Prepared]:
+def resolve_start_prerequisites(
+    machine: Machine, pod: Pod, sandbox: Sandbox
+) -> Program[Effect, Any, StartPrerequisites]:
     """Resolve the pod's volumes, then the image and environment of each non-running container."""
     mounted = sandbox.mounted
     not_running = [run for run in sandbox.containers if run.state != "running"]
-    if not has_begun(sandbox):
-        found: Found = yield from read(in_volumes(pod), machine.granted)
+    if not has_started_container(sandbox):
+        found: ResolvedReferences = yield from resolve_references(
+            volume_references(pod), machine.granted
+        )
         lacking = found.missing
         if machine.attaches and not lacking:
-            lacking = yield from mount(pod)
+            lacking = yield from mount_pod_volumes(pod)
         if lacking:
-            message = f"{while_it_is_made(pod.spec)}: {lacking}"
-            return Prepared(held_up=FrozenMap({run.name: message for run in not_running}))
+            message = f"{waiting_reason(pod.spec)}: {lacking}"
+            return StartPrerequisites(held_up=FrozenMap({run.name: message for run in not_running}))
         mounted = found.versions
     given, held_up = {}, {}
     for run in not_running:
         container = container_named(pod, run.name)
-        if not is_image_name(container.image):
+        if not is_valid_image_name(container.image):
             held_up[run.name] = f'{INVALID_IMAGE}: couldn\'t parse image name "{container.image}"'
             continue
         if container.image in machine.missing_images:
-            reason = PULL_FAILED[bool(run.held_up_by)]
+            reason = IMAGE_PULL_FAILURE_REASONS[bool(run.held_up_by)]
             held_up[run.name] = f"{reason}: {container.image}: not found"
             continue
-        found = yield from read(in_environment(pod, container), machine.granted)
+        found = yield from resolve_references(env_references(pod, container), machine.granted)
         given[run.name] = found.versions
         if found.missing:
             held_up[run.name] = f"CreateContainerConfigError: {found.missing}"
-        elif runs_as_forbidden_root(pod.spec, container):
+        elif violates_run_as_non_root(pod.spec, container):
             held_up[run.name] = f"{CONFIG_ERROR}: container's runAsUser breaks non-root policy"
-    return Prepared(mounted, FrozenMap(given), FrozenMap(held_up))
+    return StartPrerequisites(mounted, FrozenMap(given), FrozenMap(held_up))
 
 
-def has_begun(sandbox: Sandbox) -> bool:
+def has_started_container(sandbox: Sandbox) -> bool:
     """Return whether any container has started, which implies that the volumes are mounted."""
     return any(run.started_at is not None for run in sandbox.containers)
 
@@ -160,11 +172,11 @@ def container_named(pod: Pod, name: str) -> Container:
     return next(c for c in (*pod.spec.init_containers, *pod.spec.containers) if c.name == name)
 
 
-def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
+def new_sandbox(machine: Machine, pod: Pod, now: int) -> Sandbox:
     """Build the sandbox for a newly admitted pod, before any of its containers runs."""
-    pod = from_checkpoint(machine, pod)
+    pod = restore_allocation(machine, pod)
     spec, since = allocated_spec(pod), pod.status.start_time
-    stages = [(c, stage_of(c, is_init=True)) for c in spec.init_containers]
+    stages = [(c, container_type_of(c, is_init=True)) for c in spec.init_containers]
     stages += [(c, "main") for c in spec.containers]
     # the API status may be stale
     counts = machine.restarts.get(pod.metadata.uid, FrozenMap[str, int]())
@@ -172,15 +184,15 @@ def taken_on(machine: Machine, pod: Pod, now: int) -> Sandbox:
     return Sandbox(
         key=key_of(pod),
         uid=pod.metadata.uid,
-        requests=requests_of(spec),
-        allocated=sizes_of(spec),
+        requests=effective_requests(spec),
+        allocated=desired_resources(spec),
         healthy=all(c.image not in machine.bad_images for c, _ in stages),
         start_time=now if since is None else since,
-        containers=tuple(found_again(pod, run, now) for run in runs),
+        containers=tuple(restore_container_from_status(pod, run, now) for run in runs),
     )
 
 
-def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
+def restore_container_from_status(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
     """Restore from the pod status a container that the machine has no record of.
 
     The container is either new or was lost in a power failure. One that was running counts as
@@ -191,32 +203,36 @@ def found_again(pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
     if reported is None:
         return run
     run = evolve(run, restarts=max(run.restarts, reported.restart_count))
-    lost = Terminated(LOST, "Unknown") if reported.state.running else None
+    lost = Terminated(LOST_CONTAINER_EXIT_CODE, "Unknown") if reported.state.running else None
     last = lost or reported.state.terminated or reported.last_state.terminated
     if last is None:
         return run
     if run.stage == "init" and pod.spec.restart_policy != "Never":
         return evolve(run, restarts=run.restarts + 1)
-    return ended(run, last.exit_code, last.finished_at or now, last.reason)
+    return mark_exited(run, last.exit_code, last.finished_at or now, last.reason)
 
 
-def begun(machine: Machine, pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
+def start_container_run(machine: Machine, pod: Pod, run: ContainerRun, now: int) -> ContainerRun:
     """Return the container in its running state. Without a probe or hook it is ready
     immediately.
     """
     container = container_named(pod, run.name)
-    behaviour = behaviour_of(machine, pod, container)
+    behaviour = image_behaviour(machine, pod, container)
     starting = UNPROBED if "startupProbe" in container.rest else ""
     if behaviour is not None and hook_seconds(container, POST_START, behaviour):
         starting = IN_ITS_HOOK
     healthy = container.image not in machine.bad_images
     probed = container.readiness_probe is not None or bool(starting)
-    run = started(run, pod, now, healthy=healthy, probed=probed)
+    run = mark_started(run, pod, now, healthy=healthy, probed=probed)
     run = evolve(run, starting=starting, stopped_for="", behaviour=None)  # the image may be new
-    return run if behaviour is None else living(run, behaviour, container.limits.get("memory"), now)
+    return (
+        run
+        if behaviour is None
+        else with_scripted_timeline(run, behaviour, container.limits.get("memory"), now)
+    )
 
 
-def behaviour_of(machine: Machine, pod: Pod, container: Container) -> Behaviour | None:
+def image_behaviour(machine: Machine, pod: Pod, container: Container) -> Behaviour | None:
     """Return the behaviour declared for the container's image.
 
     Without one, return the default if another container in the pod has a behaviour, otherwise None.

@@ -15,23 +15,31 @@ from wavetank.model.api.container_status import (
     Terminated,
     Waiting,
 )
-from wavetank.model.api.json_mapping import NOTHING, Rest
+from wavetank.model.api.json_mapping import NO_UNTYPED_FIELDS, UntypedFields
 from wavetank.model.api.meta import Condition
-from wavetank.model.api.pod import READY, TERMINAL, Container, Pod, PodSpec, PodStatus, with_ready
+from wavetank.model.api.pod import (
+    READY,
+    TERMINAL_PHASES,
+    Container,
+    Pod,
+    PodSpec,
+    PodStatus,
+    with_ready_condition,
+)
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.containers import should_run_again
+from wavetank.model.kubelet.containers import should_restart_container
 from wavetank.model.kubelet.resize import with_resize_status
-from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun, ended
-from wavetank.model.machines.container_timeline import KILLED, STOPPED
+from wavetank.model.machines.container import IN_ITS_HOOK, ContainerRun, mark_exited
+from wavetank.model.machines.container_timeline import SIGKILL_EXIT_CODE, SIGTERM_EXIT_CODE
 from wavetank.model.machines.machine import Sandbox, with_containers
 
-EVICTED = "Evicted"
+EVICTED_REASON = "Evicted"
 """Status reason of an evicted pod."""
 
-OVERDUE = "Pod was active on the node longer than the specified deadline"
+DEADLINE_EXCEEDED_MESSAGE = "Pod was active on the node longer than the specified deadline"
 
 
-def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
+def compute_pod_phase(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
     """Return Pending, Running, Succeeded or Failed, given the known containers by name."""
     policy, new = spec.restart_policy, ContainerRun("")
     inits = [
@@ -40,50 +48,53 @@ def phase_of(spec: PodSpec, containers: Mapping[str, ContainerRun]) -> str:
     mains = [containers.get(c.name, new) for c in spec.containers]
     if policy == "Never" and any(run.exit_code and run.state != "running" for run in inits):
         return "Failed"
-    if any(run.state == "running" for run in inits) or any(map(_is_new, inits + mains)):
+    if any(run.state == "running" for run in inits) or any(map(_has_never_run, inits + mains)):
         return "Pending"
-    if any(run.state == "running" or should_run_again(run, policy) for run in mains):
+    if any(run.state == "running" or should_restart_container(run, policy) for run in mains):
         return "Running"
     if all(run.state == "ended" and run.exit_code == 0 for run in mains):
         return "Succeeded"
     return "Failed" if policy == "Never" else "Running"
 
 
-def has_done_its_work(pod: Pod, sandbox: Sandbox) -> bool:
+def is_finished_except_sidecars(pod: Pod, sandbox: Sandbox) -> bool:
     """Return whether the pod has finished, ignoring sidecars that are still running."""
-    return phase_of(pod.spec, {run.name: run for run in sandbox.containers}) in TERMINAL
+    return (
+        compute_pod_phase(pod.spec, {run.name: run for run in sandbox.containers})
+        in TERMINAL_PHASES
+    )
 
 
-def _is_new(run: ContainerRun) -> bool:
+def _has_never_run(run: ContainerRun) -> bool:
     """Return whether the container is waiting and has never run."""
     return run.state == "waiting" and run.exit_code is None
 
 
-def while_it_is_made(spec: PodSpec) -> str:
+def waiting_reason(spec: PodSpec) -> str:
     """Return the default waiting reason for the pod's containers while it is being set up."""
     return "PodInitializing" if spec.init_containers else "ContainerCreating"
 
 
-def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
+def generate_api_pod_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
     """Return the status that the kubelet reports for a pod on its machine.
 
     The phase is not terminal while a sidecar is running. The pod gets an IP once its volumes are
     mounted.
     """
-    default_reason = while_it_is_made(pod.spec)
-    runs = {run.name: _as_told(run, pod.spec) for run in sandbox.containers}
-    phase = phase_of(pod.spec, runs)
-    if phase in TERMINAL and still_runs(sandbox):
-        phase = "Pending" if any(map(_is_new, runs.values())) else "Running"
+    default_reason = waiting_reason(pod.spec)
+    runs = {run.name: _as_reported_container(run, pod.spec) for run in sandbox.containers}
+    phase = compute_pod_phase(pod.spec, runs)
+    if phase in TERMINAL_PHASES and has_running_container(sandbox):
+        phase = "Pending" if any(map(_has_never_run, runs.values())) else "Running"
     ready = sandbox.ready and not sandbox.gated and not sandbox.overdue
-    status = with_ready(pod.status, ready, sandbox.ready_since)
+    status = with_ready_condition(pod.status, ready, sandbox.ready_since)
     if sandbox.overdue:
         conditions = (
             evolve(c, reason="PodFailed") if c.type == READY else c for c in status.conditions
         )
         status = evolve(status, conditions=tuple(conditions))
     is_set_up = any(
-        not _is_new(run) or _waits(run, default_reason).reason != default_reason
+        not _has_never_run(run) or _waiting_state(run, default_reason).reason != default_reason
         for run in runs.values()
     )
     status = evolve(
@@ -91,13 +102,13 @@ def reported_status(pod: Pod, sandbox: Sandbox) -> PodStatus:
         phase=phase,
         pod_ip=status.pod_ip or (pod_ip(sandbox.uid) if is_set_up else ""),
         start_time=sandbox.start_time,
-        container_statuses=_statuses(pod.spec.containers, runs, default_reason),
-        init_container_statuses=_statuses(pod.spec.init_containers, runs, default_reason),
+        container_statuses=_container_statuses(pod.spec.containers, runs, default_reason),
+        init_container_statuses=_container_statuses(pod.spec.init_containers, runs, default_reason),
     )
     return with_resize_status(status, pod, sandbox) if sandbox.resize else status
 
 
-def _as_told(run: ContainerRun, spec: PodSpec) -> ContainerRun:
+def _as_reported_container(run: ContainerRun, spec: PodSpec) -> ContainerRun:
     """Return the container as reported in the status.
 
     It is reported as waiting during its postStart hook, and between a failed probe and its restart.
@@ -105,65 +116,73 @@ def _as_told(run: ContainerRun, spec: PodSpec) -> ContainerRun:
     terminated successfully.
     """
     if run.starting == IN_ITS_HOOK:
-        return evolve(run, state="waiting", held_up_by=while_it_is_made(spec))
+        return evolve(run, state="waiting", held_up_by=waiting_reason(spec))
     if run.stopped_for and run.state == "ended" and spec.restart_policy != "Never":
         return evolve(run, state="waiting")
     return run
 
 
-def still_runs(sandbox: Sandbox) -> bool:
+def has_running_container(sandbox: Sandbox) -> bool:
     """Return whether any of the pod's containers is running."""
     return any(run.state == "running" for run in sandbox.containers)
 
 
-def at_its_end(sandbox: Sandbox, now: int) -> Sandbox:
+def terminated_sandbox(sandbox: Sandbox, now: int) -> Sandbox:
     """Return the sandbox in its final state, with all containers stopped for good.
 
     Running containers exit by SIGTERM if the pod has stopped, otherwise by SIGKILL. Containers that
     never started count as killed, unless the pod has init containers.
     """
-    code = STOPPED if sandbox.state == "stopped" else KILLED
+    code = SIGTERM_EXIT_CODE if sandbox.state == "stopped" else SIGKILL_EXIT_CODE
     has_inits = any(run.stage != "main" for run in sandbox.containers)
     runs = []
     for run in sandbox.containers:
         if run.state == "running":
-            run = ended(run, code, now)
+            run = mark_exited(run, code, now)
         elif run.exit_code is not None:
             run = evolve(run, state="ended")
         elif not has_inits:
-            run = evolve(run, state="ended", exit_code=KILLED, ended_for="ContainerStatusUnknown")
+            run = evolve(
+                run, state="ended", exit_code=SIGKILL_EXIT_CODE, ended_for="ContainerStatusUnknown"
+            )
         runs.append(evolve(run, stopped_for=""))
     return evolve(with_containers(sandbox, tuple(runs), now), state="stopped")
 
 
-def last_status(pod: Pod, sandbox: Sandbox, now: int) -> PodStatus:
-    """Return the terminal status of a pod; see :func:`at_its_end`."""
-    sandbox = at_its_end(sandbox, now)
-    status = reported_status(pod, sandbox)
+def terminal_pod_status(pod: Pod, sandbox: Sandbox, now: int) -> PodStatus:
+    """Return the terminal status of a pod; see :func:`terminated_sandbox`."""
+    sandbox = terminated_sandbox(sandbox, now)
+    status = generate_api_pod_status(pod, sandbox)
     if sandbox.overdue:
-        return failed(status, "DeadlineExceeded", OVERDUE)
+        return with_failed_phase(status, "DeadlineExceeded", DEADLINE_EXCEEDED_MESSAGE)
     if sandbox.evicted:
         disruption = Condition(
             "DisruptionTarget", "True", sandbox.ready_since, "TerminationByKubelet"
         )
         others = (each for each in status.conditions if each.type != disruption.type)
-        return failed(evolve(status, conditions=(*others, disruption)), EVICTED, sandbox.evicted)
+        return with_failed_phase(
+            evolve(status, conditions=(*others, disruption)), EVICTED_REASON, sandbox.evicted
+        )
     succeeded = all(run.exit_code == 0 for run in sandbox.containers if run.stage == "main")
     return evolve(status, phase="Succeeded" if succeeded else "Failed")
 
 
-def failed(status: PodStatus, reason: str, message: str) -> PodStatus:
+def with_failed_phase(status: PodStatus, reason: str, message: str) -> PodStatus:
     """Return the status marked Failed, for a pod that the kubelet terminated or rejected."""
     return evolve(status, phase="Failed", reason=reason, rest=status.rest.set("message", message))
 
 
-def _statuses(
+def _container_statuses(
     containers: Sequence[Container], runs: Mapping[str, ContainerRun], default_reason: str
 ) -> tuple[ContainerStatus, ...]:
-    return tuple(_status(c, runs[c.name], default_reason) for c in containers if c.name in runs)
+    return tuple(
+        _container_status(c, runs[c.name], default_reason) for c in containers if c.name in runs
+    )
 
 
-def _status(container: Container, run: ContainerRun, default_reason: str) -> ContainerStatus:
+def _container_status(
+    container: Container, run: ContainerRun, default_reason: str
+) -> ContainerStatus:
     """Return a container's status. A terminated run has a start time only until a restart is
     due.
     """
@@ -176,18 +195,18 @@ def _status(container: Container, run: ContainerRun, default_reason: str) -> Con
     if run.state == "running":
         state = ContainerState(running=Running(run.started_at))
     elif run.state == "waiting":
-        state = ContainerState(waiting=_waits(run, default_reason))
+        state = ContainerState(waiting=_waiting_state(run, default_reason))
     else:
         state, last = last, ContainerState()
     ready = run.exit_code == 0 if run.stage == "init" else run.ready
-    extra = Rest({"started": False}) if run.starting else NOTHING
+    extra = UntypedFields({"started": False}) if run.starting else NO_UNTYPED_FIELDS
     return ContainerStatus(container.name, ready, run.restarts, container.image, state, last, extra)
 
 
-def _waits(run: ContainerRun, default_reason: str) -> Waiting:
+def _waiting_state(run: ContainerRun, default_reason: str) -> Waiting:
     if run.held_up_by:
         reason, _, message = run.held_up_by.partition(": ")
-        return Waiting(reason, Rest({"message": message}))
+        return Waiting(reason, UntypedFields({"message": message}))
     return Waiting(default_reason if run.exit_code is None else "CrashLoopBackOff")
 
 

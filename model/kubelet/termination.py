@@ -14,37 +14,54 @@ from typing import Any
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.apiserver.requests import Delete, Get, Response, UpdateStatus
-from wavetank.model.client.effects import Ask, Reconciled
+from wavetank.model.client.effects import Effect, Reconciled
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds
-from wavetank.model.kubelet.probe_manager import note_verdicts, until_probes_turn
-from wavetank.model.kubelet.starting import container_named, taken_on
-from wavetank.model.kubelet.static_pods import has_no_mirror, told
-from wavetank.model.kubelet.status import at_its_end, has_done_its_work, last_status, still_runs
-from wavetank.model.kubelet.status_manager import gates_of, report, with_gates
-from wavetank.model.machines.commands import Inspect, KillPod, Note, StopContainer, StopPod
+from wavetank.model.kubelet.probe_manager import record_probe_results, seconds_until_probe_changes
+from wavetank.model.kubelet.starting import container_named, new_sandbox
+from wavetank.model.kubelet.static_pods import has_no_mirror, pod_for_status_write
+from wavetank.model.kubelet.status import (
+    has_running_container,
+    is_finished_except_sidecars,
+    terminal_pod_status,
+    terminated_sandbox,
+)
+from wavetank.model.kubelet.status_manager import (
+    readiness_gate_types,
+    report_pod_status,
+    with_readiness_gates,
+)
+from wavetank.model.machines.commands import (
+    InspectMachine,
+    KillPod,
+    StopContainer,
+    StopPod,
+    UpdateSandbox,
+)
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.container_timeline import LEFT_AFTER_HOOK
+from wavetank.model.machines.container_timeline import MIN_GRACE_PERIOD_SECONDS
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.program import Program
 
 
-def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled | None]:
+def terminate_deleted_pod(
+    view: View, pod: Pod, until: int
+) -> Program[Effect, Any, Reconciled | None]:
     """Terminate a deleted pod gracefully by the deadline ``until``, then delete its object.
 
     If the pod has finalizers, its terminal status is written first.
     """
     uid, deletion_grace = pod.metadata.uid, pod.metadata.deletion_grace_period_seconds
     grace = pod.spec.termination_grace_period_seconds if deletion_grace is None else deletion_grace
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     sandbox = machine.pods.get(uid)
     needs_status = bool(pod.metadata.finalizers)
     if sandbox is not None and not sandbox.containers:  # rejected, and already reported
         yield KillPod(uid)
         sandbox = None
     if sandbox is not None:
-        stopped = yield from stop(pod, sandbox, until - grace, grace, view.now)
+        stopped = yield from advance_pod_shutdown(pod, sandbox, until - grace, grace, view.now)
         if isinstance(stopped, Reconciled):
             return stopped
         sandbox = stopped
@@ -55,43 +72,43 @@ def terminate(view: View, pod: Pod, until: int) -> Program[Ask, Any, Reconciled 
         needs_status = live.obj.metadata.uid == uid and not is_terminal(live.obj)
         pod = evolve(pod, status=live.obj.status)
     if needs_status:
-        status = last_status(pod, sandbox or taken_on(machine, pod, view.now), view.now)
+        status = terminal_pod_status(pod, sandbox or new_sandbox(machine, pod, view.now), view.now)
         written: Response = yield UpdateStatus(evolve(pod, status=status))
         if written.code >= 500:  # retry, because the removal may cause no further event
             return None
-    yield removal(pod)
+    yield force_delete_request(pod)
     return None
 
 
-def removal(pod: Pod) -> Delete:
+def force_delete_request(pod: Pod) -> Delete:
     """Return the request that force-deletes the Pod object, with a UID precondition."""
     return Delete(Pod.kind, key_of(pod), uid=pod.metadata.uid, grace_period_seconds=0)
 
 
-def seconds_left(pod: Pod, sandbox: Sandbox, now: int) -> int | None:
+def seconds_to_active_deadline(pod: Pod, sandbox: Sandbox, now: int) -> int | None:
     """Return the seconds left of the pod's ``activeDeadlineSeconds``, or None if it has none."""
     deadline: int | None = pod.spec.rest.get("activeDeadlineSeconds")
     return None if deadline is None else sandbox.start_time + deadline - now
 
 
-def with_its_end(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
+def mark_stopping_if_finished(pod: Pod, sandbox: Sandbox, now: int) -> Sandbox:
     """Return the sandbox marked as stopping if only sidecars remain or its deadline has passed."""
-    if has_done_its_work(pod, sandbox):
-        if still_runs(sandbox):
+    if is_finished_except_sidecars(pod, sandbox):
+        if has_running_container(sandbox):
             return evolve(sandbox, stops_since=now)
         runs = (  # a sidecar in backoff is not restarted
             evolve(run, state="ended") if run.finished_at is not None else run
             for run in sandbox.containers
         )
         return evolve(sandbox, containers=tuple(runs))
-    left = seconds_left(pod, sandbox, now)
+    left = seconds_to_active_deadline(pod, sandbox, now)
     if left is None or left > 0:
         return sandbox
     since = now if sandbox.ready else sandbox.ready_since
     return evolve(sandbox, stops_since=now, overdue=True, ready_since=since)
 
 
-def without_unfounded_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
+def cancel_unjustified_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
     """Return the sandbox running again if it is stopping for a reason that the pod does not show.
 
     A restarted kubelet may list a version of the pod that predates its deletion or its deadline.
@@ -100,77 +117,85 @@ def without_unfounded_stop(pod: Pod, sandbox: Sandbox) -> Sandbox:
     if sandbox.stops_since is None:
         is_unfounded = sandbox.state == "stopping"
     else:
-        left = seconds_left(pod, sandbox, sandbox.stops_since)
+        left = seconds_to_active_deadline(pod, sandbox, sandbox.stops_since)
         is_unfounded = sandbox.overdue and sandbox.state != "stopped" and (left is None or left > 0)
     if not is_unfounded:
         return sandbox
     return evolve(sandbox, state="running", stops_since=None, overdue=False)
 
 
-def wind_down(
+def terminate_undeleted_pod(
     pod: Pod, sandbox: Sandbox, since: int, now: int
-) -> Program[Ask, Any, Reconciled | None]:
+) -> Program[Effect, Any, Reconciled | None]:
     """Stop a pod that has not been deleted, and report its terminal status.
 
     The result is also recorded on the machine, in case the cache is stale.
     """
-    stopped = yield from stop(pod, sandbox, since, pod.spec.termination_grace_period_seconds, now)
+    stopped = yield from advance_pod_shutdown(
+        pod, sandbox, since, pod.spec.termination_grace_period_seconds, now
+    )
     if isinstance(stopped, Reconciled):
         return stopped
-    yield Note(at_its_end(stopped, now))
+    yield UpdateSandbox(terminated_sandbox(stopped, now))
     if not is_terminal(pod) and not has_no_mirror(pod):  # a static pod gets here on every sync
-        yield UpdateStatus(told(evolve(pod, status=last_status(pod, stopped, now))))
+        yield UpdateStatus(
+            pod_for_status_write(evolve(pod, status=terminal_pod_status(pod, stopped, now)))
+        )
     return None
 
 
-def stop(
+def advance_pod_shutdown(
     pod: Pod, sandbox: Sandbox, since: int, grace: int, now: int
-) -> Program[Ask, Any, Reconciled | Sandbox]:
+) -> Program[Effect, Any, Reconciled | Sandbox]:
     """Advance a pod's shutdown, whose grace period of ``grace`` seconds started at ``since``.
 
     Return the requeue delay while the shutdown is in progress. When it is over, return the sandbox
     as it was before its removal.
     """
-    uid, hook = sandbox.uid, min(longest_pre_stop(pod, sandbox), grace)
-    deadline = since + (max(grace, hook + LEFT_AFTER_HOOK) if hook else grace)
+    uid, hook = sandbox.uid, min(max_pre_stop_seconds(pod, sandbox), grace)
+    deadline = since + (max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace)
     if now < deadline and sandbox.is_known:
         yield StopPod(uid)
         for _ in sandbox.containers:  # a container may stop immediately, unblocking the next
-            for run in next_to_stop(sandbox):
+            for run in next_containers_to_stop(sandbox):
                 begins = since if run.stage == "sidecar" else now
-                ends = min(begins + _pre_stop(pod, run), since + grace)
+                ends = min(begins + _pre_stop_seconds(pod, run), since + grace)
                 yield StopContainer(uid, run.name, max(0, ends - now), deadline - now, now)
-            sandbox = (yield Inspect()).pods[uid]
+            sandbox = (yield InspectMachine()).pods[uid]
     if now >= deadline or sandbox.state == "stopped":
         yield KillPod(uid, "the grace period expired")
         return sandbox
-    if sandbox.overdue and has_done_its_work(pod, sandbox) and not still_runs(sandbox):
+    if (
+        sandbox.overdue
+        and is_finished_except_sidecars(pod, sandbox)
+        and not has_running_container(sandbox)
+    ):
         return sandbox  # it fails with DeadlineExceeded, whatever its exit codes are
     if now < since + hook:
         deadline = since + hook
     else:
         yield StopPod(uid)
-    sandbox = yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)
-    if gates_of(pod):
-        sandbox = with_gates(pod, sandbox, (yield Inspect()).granted, now)
-        yield Note(sandbox)
+    sandbox = yield from record_probe_results(pod, (yield InspectMachine()).pods[uid], now)
+    if readiness_gate_types(pod):
+        sandbox = with_readiness_gates(pod, sandbox, (yield InspectMachine()).granted, now)
+        yield UpdateSandbox(sandbox)
     is_probed = any(container_named(pod, run.name).readiness_probe for run in sandbox.containers)
     # For a deleted pod with known behaviour, only readiness probes cause interim reports.
     if is_probed or not (sandbox.is_known and is_deleting(pod)):
-        yield from report(pod, sandbox)
-    return Reconciled(min((deadline - now, *until_probes_turn(pod, sandbox, now))))
+        yield from report_pod_status(pod, sandbox)
+    return Reconciled(min((deadline - now, *seconds_until_probe_changes(pod, sandbox, now))))
 
 
-def _pre_stop(pod: Pod, run: ContainerRun) -> int:
+def _pre_stop_seconds(pod: Pod, run: ContainerRun) -> int:
     return hook_seconds(container_named(pod, run.name), PRE_STOP, run.behaviour)
 
 
-def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
+def max_pre_stop_seconds(pod: Pod, sandbox: Sandbox) -> int:
     """Return the duration of the pod's longest preStop hook, in seconds."""
-    return max(_pre_stop(pod, run) for run in sandbox.containers)
+    return max(_pre_stop_seconds(pod, run) for run in sandbox.containers)
 
 
-def next_to_stop(sandbox: Sandbox) -> list[ContainerRun]:
+def next_containers_to_stop(sandbox: Sandbox) -> list[ContainerRun]:
     """Return the containers to stop now: all non-sidecars, or else the last running sidecar."""
     running = [run for run in sandbox.containers if run.state == "running"]
     return [run for run in running if run.stage != "sidecar"] or running[-1:]

@@ -12,19 +12,24 @@ from typing import Any
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.volume_attachment import attached_to, claims_of, in_use_on, with_in_use
+from wavetank.model.api.volume_attachment import (
+    pod_claim_keys,
+    volumes_attached_to,
+    volumes_in_use_on,
+    with_volumes_in_use,
+)
 from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.evolve import evolve
-from wavetank.model.machines.commands import Inspect, Note
+from wavetank.model.machines.commands import InspectMachine, UpdateSandbox
 from wavetank.model.machines.machine import Machine
 from wavetank.model.program import Program
 
 
-def mount(pod: Pod) -> Program[Ask, Any, str]:
+def mount_pod_volumes(pod: Pod) -> Program[Effect, Any, str]:
     """Mount the volumes of the pod's claims. Return a message about what is missing, or ""."""
     volumes = []
-    for key in claims_of(pod):
+    for key in pod_claim_keys(pod):
         response: Response = yield Get(PersistentVolumeClaim.kind, key)
         name = key.partition("/")[2]
         if not response.ok:
@@ -34,15 +39,17 @@ def mount(pod: Pod) -> Program[Ask, Any, str]:
         volumes.append(response.obj.spec.rest["volumeName"])
     if not volumes:
         return ""
-    machine: Machine = yield Inspect()
+    machine: Machine = yield InspectMachine()
     sandbox = machine.pods.get(pod.metadata.uid)
     if sandbox is not None:
-        yield Note(evolve(sandbox, volumes=tuple(volumes)))
+        yield UpdateSandbox(evolve(sandbox, volumes=tuple(volumes)))
     response = yield Get(Node.kind, machine.name)
-    if response.ok and not set(volumes) <= set(in_use_on(response.obj)):
-        used = {*in_use_on(response.obj), *volumes}
-        response = yield UpdateStatus(with_in_use(response.obj, used), response.resource_version)
+    if response.ok and not set(volumes) <= set(volumes_in_use_on(response.obj)):
+        used = {*volumes_in_use_on(response.obj), *volumes}
+        response = yield UpdateStatus(
+            with_volumes_in_use(response.obj, used), response.resource_version
+        )
     if not response.ok:
         return f"node {machine.name}: {response.reason}"
-    unattached = [name for name in volumes if name not in attached_to(response.obj)]
+    unattached = [name for name in volumes if name not in volumes_attached_to(response.obj)]
     return f"volume {unattached[0]} is not attached yet" if unattached else ""

@@ -14,7 +14,7 @@ from attrs import field
 from wavetank.model.values import frozen
 
 
-def _is_no_time(config: Any, attribute: Any, seconds: int | None) -> None:
+def _validate_nonnegative_seconds(config: Any, attribute: Any, seconds: int | None) -> None:
     if seconds is not None and seconds < 0:
         raise ValueError(f"{attribute.name}: expected at least 0 seconds, found {seconds}")
 
@@ -35,14 +35,14 @@ class Behaviour:
     - ``binds``: ports that it needs for itself. It exits if another container of its pod has one.
     """
 
-    opens_after: int = field(default=0, validator=_is_no_time)
+    opens_after: int = field(default=0, validator=_validate_nonnegative_seconds)
     ports: tuple[int, ...] = ()
-    hangs_after: int | None = field(default=None, validator=_is_no_time)
-    answers_in: int = field(default=0, validator=_is_no_time)
-    ends_after: int | None = field(default=None, validator=_is_no_time)
+    hangs_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
+    answers_in: int = field(default=0, validator=_validate_nonnegative_seconds)
+    ends_after: int | None = field(default=None, validator=_validate_nonnegative_seconds)
     exit_code: int = 0
-    stops_in: int | None = field(default=0, validator=_is_no_time)
-    hook_takes: int = field(default=0, validator=_is_no_time)
+    stops_in: int | None = field(default=0, validator=_validate_nonnegative_seconds)
+    hook_takes: int = field(default=0, validator=_validate_nonnegative_seconds)
     memory: int = 0
     leaks: int = 0
     disk: int = 0

@@ -11,8 +11,12 @@ from typing import TypeAlias
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
-from wavetank.model.machines.container_timeline import KILLED, lived_until, told_to_stop
-from wavetank.model.machines.forwarding import Chain, with_service
+from wavetank.model.machines.container_timeline import (
+    SIGKILL_EXIT_CODE,
+    exit_due_containers,
+    schedule_graceful_stop,
+)
+from wavetank.model.machines.forwarding import ServiceChain, with_service_chains
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.machines.observed import PodStarted, PodStopped, RulesWritten
 from wavetank.model.semantic_types import Moment, ObjectKey, Uid
@@ -20,7 +24,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Inspect:
+class InspectMachine:
     """Command that reads the machine's state. The response is the :class:`Machine`."""
 
 
@@ -57,14 +61,14 @@ class KillPod:
 
 
 @frozen
-class Forward:
+class SetForwardingRules:
     """Command that replaces the forwarding rules of one Service.
 
     ``service``: the Service's key. ``chains``: all its new rules, as (destination, rule).
     """
 
     service: ObjectKey
-    chains: tuple[tuple[str, Chain], ...] = ()
+    chains: tuple[tuple[str, ServiceChain], ...] = ()
 
 
 @frozen
@@ -100,7 +104,7 @@ class EvictPod:
 
 
 @frozen
-class Note:
+class UpdateSandbox:
     """Command that records new readiness results or refreshed volume contents for a pod.
 
     ``sandbox``: the pod's updated state.
@@ -110,28 +114,28 @@ class Note:
 
 
 MachineCommand: TypeAlias = (
-    Inspect
+    InspectMachine
     | StartPod
     | StartContainers
     | StopPod
     | KillPod
     | StopContainer
     | EvictPod
-    | Note
-    | Forward
+    | UpdateSandbox
+    | SetForwardingRules
 )
 
-Done = tuple[Machine, tuple[Observation, ...]]
+CommandResult = tuple[Machine, tuple[Observation, ...]]
 
 
-def perform(machine: Machine, command: MachineCommand) -> Done:
+def execute_command(machine: Machine, command: MachineCommand) -> CommandResult:
     """Return the new machine and the observations. Stopping an unknown pod has no effect."""
     node = machine.node.metadata.name
     match command:
         case StartPod(sandbox):
             started = PodStarted(node, sandbox.key, sandbox.uid)
             return machine.with_pod(sandbox), (started,)
-        case StartContainers(sandbox) | Note(sandbox):
+        case StartContainers(sandbox) | UpdateSandbox(sandbox):
             return machine.with_pod(sandbox), ()
         case StopPod(uid):
             existing: Sandbox | None = machine.pods.get(uid)
@@ -150,8 +154,8 @@ def perform(machine: Machine, command: MachineCommand) -> Done:
                 () if existing.state == "stopped" else (PodStopped(node, existing.key, uid, why),)
             )
             return machine.without_pod(uid), observed
-        case Forward(service, chains):
-            rules = with_service(machine.forwarding, service, dict(chains))
+        case SetForwardingRules(service, chains):
+            rules = with_service_chains(machine.forwarding, service, dict(chains))
             if rules is machine.forwarding:
                 return machine, ()
             return evolve(machine, forwarding=rules), (RulesWritten(node, service, chains),)
@@ -160,7 +164,7 @@ def perform(machine: Machine, command: MachineCommand) -> Done:
             if existing is None:
                 return machine, ()
             runs = tuple(
-                evolve(run, ends_at=now + 1, ends_with=KILLED, ends_for="")
+                evolve(run, ends_at=now + 1, ends_with=SIGKILL_EXIT_CODE, ends_for="")
                 if run.state == "running"
                 else run
                 for run in existing.containers
@@ -171,13 +175,13 @@ def perform(machine: Machine, command: MachineCommand) -> Done:
             if existing is None:
                 return machine, ()
             runs = tuple(
-                evolve(told_to_stop(run, hook, grace, now), stopped_for=why)
+                evolve(schedule_graceful_stop(run, hook, grace, now), stopped_for=why)
                 if run.name == name and run.state == "running"
                 else run
                 for run in existing.containers
             )
             # Other pods' containers exit when time passes, which also notifies the kubelet.
             alone = evolve(machine, pods=FrozenMap({uid: evolve(existing, containers=runs)}))
-            return machine.with_pod(lived_until(alone, now)[0].pods[uid]), ()
-        case Inspect():
+            return machine.with_pod(exit_due_containers(alone, now)[0].pods[uid]), ()
+        case InspectMachine():
             return machine, ()

@@ -1,8 +1,8 @@
 """The runtime state of one container: whether it is running, and how it exited.
 
 A container's own behaviour is independent of the kubelet. A container that runs to completion exits
-with the code that its pod declares in the annotation :data:`EXIT_CODES`, which defaults to 0, or
-with 1 if its image is bad.
+with the code that its pod declares in the annotation :data:`EXIT_CODES_ANNOTATION`, which defaults
+to 0, or with 1 if its image is bad.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.semantic_types import Count, Mark, Moment, Revision
 from wavetank.model.values import frozen
 
-EXIT_CODES = "wavetank.dev/exit-codes"
+EXIT_CODES_ANNOTATION = "wavetank.dev/exit-codes"
 """The pod annotation that lists the exit codes of successive runs.
 
 ``1 1 0`` fails twice and then succeeds. The last code applies to all later runs. The value
-:data:`HANGS` declares a container that never exits.
+:data:`NEVER_EXITS` declares a container that never exits.
 """
 
-HANGS = "never"
+NEVER_EXITS = "never"
 
 IN_ITS_HOOK, UNPROBED = "postStart", "startupProbe"
 
@@ -72,7 +72,7 @@ class ContainerRun:
     ended_for: str = ""
 
 
-def stage_of(container: Container, *, is_init: bool) -> str:
+def container_type_of(container: Container, *, is_init: bool) -> str:
     """Return ``init``, ``sidecar`` (an init container that keeps running) or ``main``."""
     if not is_init:
         return "main"
@@ -81,12 +81,12 @@ def stage_of(container: Container, *, is_init: bool) -> str:
 
 def declared_exit_code(pod: Pod, run: int) -> int:
     """Return the exit code that the pod declares for this run, counted from 0."""
-    tokens = pod.metadata.annotations.get(EXIT_CODES, "").replace(",", " ").split()
+    tokens = pod.metadata.annotations.get(EXIT_CODES_ANNOTATION, "").replace(",", " ").split()
     codes = [int(each) for each in tokens if each.isdecimal() and len(each) <= 3]
     return codes[min(run, len(codes) - 1)] if codes else 0
 
 
-def started(
+def mark_started(
     run: ContainerRun, pod: Pod, now: int, *, healthy: bool = True, probed: bool = False
 ) -> ContainerRun:
     """Return the container's state after a start or a restart.
@@ -106,7 +106,7 @@ def started(
     )
 
 
-def ended(run: ContainerRun, code: int, now: int, why: str = "") -> ContainerRun:
+def mark_exited(run: ContainerRun, code: int, now: int, why: str = "") -> ContainerRun:
     """Return the container's state after an exit. ``why`` is the reason, such as OOMKilled."""
     over = evolve(run, state="ended", ready=False, exit_code=code, finished_at=now, ends_with=None)
     return evolve(over, answers=(), ends_at=None, starting="", ended_for=why)

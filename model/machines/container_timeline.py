@@ -1,7 +1,7 @@
 """The timeline of a container with scripted behaviour: resource use, shutdown and exit.
 
 The timeline is known when the container starts, so the simulation can skip periods in which nothing
-happens (:func:`next_end`, :func:`lived_until`).
+happens (:func:`next_container_exit_time`, :func:`exit_due_containers`).
 """
 
 from __future__ import annotations
@@ -10,26 +10,28 @@ from collections.abc import Iterable
 
 from wavetank.model.evolve import evolve
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import ContainerRun, ended
+from wavetank.model.machines.container import ContainerRun, mark_exited
 from wavetank.model.machines.machine import Machine, Sandbox, with_containers
 
-KILLED = 137
+SIGKILL_EXIT_CODE = 137
 """The exit code after SIGKILL."""
 
-STOPPED = 143
+SIGTERM_EXIT_CODE = 143
 """The exit code of a container that does not handle SIGTERM."""
 
 OOM_KILLED = "OOMKilled"
 """The termination reason of a container that reached its memory limit."""
 
-LEFT_AFTER_HOOK = 2
+MIN_GRACE_PERIOD_SECONDS = 2
 """The minimum seconds between the end of a container's preStop hook and SIGKILL.
 
 Models ``minimumGracePeriodInSeconds`` (kuberuntime_container.go).
 """
 
 
-def living(run: ContainerRun, behaviour: Behaviour, limit: int | None, now: int) -> ContainerRun:
+def with_scripted_timeline(
+    run: ContainerRun, behaviour: Behaviour, limit: int | None, now: int
+) -> ContainerRun:
     """Return a newly started container with its scripted timeline filled in.
 
     ``limit`` is its memory limit in bytes, or None for no limit.
@@ -39,15 +41,17 @@ def living(run: ContainerRun, behaviour: Behaviour, limit: int | None, now: int)
         answers.append(now + max(behaviour.hangs_after, behaviour.opens_after))
     run = evolve(run, behaviour=behaviour, answers=tuple(answers), ends_at=None, ends_for="")
     after, code, reason = behaviour.ends_after, behaviour.exit_code, ""
-    oom_after = _seconds_to_limit(behaviour, limit)
+    oom_after = _seconds_until_oom(behaviour, limit)
     if oom_after is not None and (after is None or oom_after <= after):
-        after, code, reason = oom_after, KILLED, OOM_KILLED
+        after, code, reason = oom_after, SIGKILL_EXIT_CODE, OOM_KILLED
     if after is None:
         return run
     return evolve(run, ends_at=now + max(after, 1), ends_with=code, ends_for=reason)
 
 
-def with_ports_bound(run: ContainerRun, others: Iterable[ContainerRun], now: int) -> ContainerRun:
+def fail_on_port_conflict(
+    run: ContainerRun, others: Iterable[ContainerRun], now: int
+) -> ContainerRun:
     """Return a newly started container, set to fail if one of the pod's ``others`` has its port.
 
     The containers of a pod share one network namespace.
@@ -61,7 +65,7 @@ def with_ports_bound(run: ContainerRun, others: Iterable[ContainerRun], now: int
     return run
 
 
-def _seconds_to_limit(behaviour: Behaviour, limit: int | None) -> int | None:
+def _seconds_until_oom(behaviour: Behaviour, limit: int | None) -> int | None:
     """Return the seconds until the container exceeds its memory limit, or None if never."""
     if limit is None:
         return None
@@ -70,7 +74,7 @@ def _seconds_to_limit(behaviour: Behaviour, limit: int | None) -> int | None:
     return (limit - behaviour.memory) // behaviour.leaks + 1 if behaviour.leaks > 0 else None
 
 
-def memory_of(run: ContainerRun, now: int) -> int:
+def container_memory_usage(run: ContainerRun, now: int) -> int:
     """Return the container's memory use in bytes, or 0 if it is unknown or not running."""
     behaviour = run.behaviour
     if behaviour is None or run.state != "running" or run.started_at is None:
@@ -78,7 +82,7 @@ def memory_of(run: ContainerRun, now: int) -> int:
     return int(behaviour.memory + behaviour.leaks * max(0, now - run.started_at))
 
 
-def disk_of(run: ContainerRun, now: int) -> int:
+def container_disk_usage(run: ContainerRun, now: int) -> int:
     """Return the container's use of the node's disk in bytes, or 0 if it is unknown."""
     behaviour = run.behaviour
     if behaviour is None or run.started_at is None:
@@ -87,7 +91,7 @@ def disk_of(run: ContainerRun, now: int) -> int:
     return int(behaviour.disk + behaviour.writes * max(0, until - run.started_at))
 
 
-def told_to_stop(run: ContainerRun, hook: int, grace: int, now: int) -> ContainerRun:
+def schedule_graceful_stop(run: ContainerRun, hook: int, grace: int, now: int) -> ContainerRun:
     """Schedule the container's exit: a preStop hook of ``hook`` seconds starts now, then SIGTERM.
 
     The container is killed after ``grace`` seconds, but gets at least two seconds after a hook.
@@ -95,17 +99,19 @@ def told_to_stop(run: ContainerRun, hook: int, grace: int, now: int) -> Containe
     behaviour = run.behaviour
     stops_in = 0 if behaviour is None else behaviour.stops_in
     hook = min(hook, grace)
-    kill_after = max(grace, hook + LEFT_AFTER_HOOK) if hook else grace
+    kill_after = max(grace, hook + MIN_GRACE_PERIOD_SECONDS) if hook else grace
     exit_after = None if stops_in is None else hook + stops_in
     after, code = (
-        (kill_after, KILLED) if exit_after is None or exit_after > kill_after else (exit_after, 0)
+        (kill_after, SIGKILL_EXIT_CODE)
+        if exit_after is None or exit_after > kill_after
+        else (exit_after, 0)
     )
     if run.ends_at is not None and run.ends_at <= now + after:
         return run
     return evolve(run, ends_at=now + after, ends_with=code, ends_for="")
 
 
-def next_end(machine: Machine) -> int | None:
+def next_container_exit_time(machine: Machine) -> int | None:
     """Return the time of the next scheduled container exit on the machine, or None."""
     ends = [
         run.ends_at
@@ -116,11 +122,11 @@ def next_end(machine: Machine) -> int | None:
     return min(ends, default=None)
 
 
-def lived_until(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...]]:
+def exit_due_containers(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...]]:
     """End the containers that are due by ``now``. Return the new machine and the affected pods."""
     affected = []
     for sandbox in machine.pods.values():
-        containers = tuple(_ended_by(run, now) for run in sandbox.containers)
+        containers = tuple(_exit_if_due(run, now) for run in sandbox.containers)
         if containers == sandbox.containers:
             continue
         sandbox = with_containers(sandbox, containers, now)
@@ -131,7 +137,7 @@ def lived_until(machine: Machine, now: int) -> tuple[Machine, tuple[Sandbox, ...
     return machine, tuple(affected)
 
 
-def _ended_by(run: ContainerRun, now: int) -> ContainerRun:
+def _exit_if_due(run: ContainerRun, now: int) -> ContainerRun:
     if run.ends_at is None or run.ends_at > now or run.state != "running":
         return run
-    return ended(run, run.ends_with or 0, run.ends_at, run.ends_for)
+    return mark_exited(run, run.ends_with or 0, run.ends_at, run.ends_for)

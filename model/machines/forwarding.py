@@ -14,7 +14,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Address, Count, Moment, ObjectKey, Uid
 from wavetank.model.values import frozen
 
-AT_NODES = "node"
+NODE_ADDRESS_PLACEHOLDER = "node"
 """The placeholder for the node's own address in a destination, as in ``node:30080``."""
 
 
@@ -27,7 +27,7 @@ class Backend:
 
 
 @frozen
-class Chain:
+class ServiceChain:
     """The forwarding rule for one destination.
 
     - ``service``: the key of the Service that the rule belongs to.
@@ -46,7 +46,7 @@ class Chain:
 
 
 @frozen
-class Affinity:
+class SessionAffinity:
     """A client's session affinity: its last ``backend``, and the time it is idle ``since``."""
 
     backend: Backend
@@ -68,7 +68,7 @@ class Connection:
 
 
 @frozen
-class Forwarding:
+class ForwardingState:
     """A node's forwarding rules and connection tracking state.
 
     - ``chains``: the rules by destination, such as ``10.96.0.10:80``.
@@ -77,31 +77,35 @@ class Forwarding:
       ``web.default:80``. Later rule changes do not affect them.
     """
 
-    chains: FrozenMap[str, Chain] = FrozenMap()
-    affinities: FrozenMap[str, Affinity] = FrozenMap()
+    chains: FrozenMap[str, ServiceChain] = FrozenMap()
+    affinities: FrozenMap[str, SessionAffinity] = FrozenMap()
     connections: FrozenMap[str, Connection] = FrozenMap()
 
 
-NO_RULES = Forwarding()
+NO_RULES = ForwardingState()
 
 
-def destination(address: str, port: int, protocol: str = "TCP") -> str:
+def format_destination(address: str, port: int, protocol: str = "TCP") -> str:
     """Format a destination, such as ``10.96.0.10:53/UDP``. The protocol is omitted for TCP."""
     return f"{address}:{port}" + ("" if protocol == "TCP" else f"/{protocol}")
 
 
-def with_service(rules: Forwarding, service: str, chains: Mapping[str, Chain]) -> Forwarding:
+def with_service_chains(
+    rules: ForwardingState, service: str, chains: Mapping[str, ServiceChain]
+) -> ForwardingState:
     """Replace one Service's rules, and drop session affinity to backends that were removed."""
     others = {at: chain for at, chain in rules.chains.items() if chain.service != service}
     changed = FrozenMap({**others, **chains})
     if changed == rules.chains:
         return rules
-    return evolve(rules, chains=changed, affinities=still_kept(rules.affinities, changed))
+    return evolve(
+        rules, chains=changed, affinities=prune_stale_affinities(rules.affinities, changed)
+    )
 
 
-def still_kept(
-    affinities: FrozenMap[str, Affinity], chains: FrozenMap[str, Chain]
-) -> FrozenMap[str, Affinity]:
+def prune_stale_affinities(
+    affinities: FrozenMap[str, SessionAffinity], chains: FrozenMap[str, ServiceChain]
+) -> FrozenMap[str, SessionAffinity]:
     """Return the session affinity entries whose backend is still in its chain."""
     if not affinities:
         return affinities
@@ -109,17 +113,17 @@ def still_kept(
         {
             key: each
             for key, each in affinities.items()
-            if each.backend in chains.get(key.rpartition(" ")[2], _NOBODY).backends
+            if each.backend in chains.get(key.rpartition(" ")[2], _EMPTY_CHAIN).backends
         }
     )
 
 
-_NOBODY = Chain("")
+_EMPTY_CHAIN = ServiceChain("")
 
 
-def chosen(
-    rules: Forwarding, client: str, at: str, nth: int, now: Moment
-) -> tuple[Forwarding, Backend | None]:
+def choose_backend(
+    rules: ForwardingState, client: str, at: str, nth: int, now: Moment
+) -> tuple[ForwardingState, Backend | None]:
     """Choose the backend for a client's connection. Return (updated rules, backend or None).
 
     ``nth`` stands in for the random choice: an index into the backends, modulo their number.
@@ -134,5 +138,5 @@ def chosen(
     previous = rules.affinities.get(key)
     if previous is not None and now - previous.since < chain.sticky_seconds:
         backend = previous.backend
-    affinities = rules.affinities.set(key, Affinity(backend, now))
+    affinities = rules.affinities.set(key, SessionAffinity(backend, now))
     return evolve(rules, affinities=affinities), backend

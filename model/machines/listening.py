@@ -11,13 +11,13 @@ from wavetank.model.machines.machine import Sandbox
 from wavetank.model.semantic_types import Moment
 
 
-def is_answered(sandbox: Sandbox, port: int, now: Moment) -> bool:
+def accepts_connection(sandbox: Sandbox, port: int, now: Moment) -> bool:
     """Return whether the pod accepts a connection on this port. ``now`` is on the node's clock."""
     if sandbox.state == "stopped":
         return False
     if not sandbox.is_known:
         return sandbox.ready
-    return any(listens(run, port, now) for run in sandbox.containers)
+    return any(is_listening_on(run, port, now) for run in sandbox.containers)
 
 
 def is_serving(sandbox: Sandbox, now: Moment) -> bool:
@@ -28,17 +28,17 @@ def is_serving(sandbox: Sandbox, now: Moment) -> bool:
     if sandbox.state != "running" or not sandbox.ready:
         return False
     for run in sandbox.containers:
-        if run.behaviour is not None and run.stage != "init" and not _responds(run, now):
+        if run.behaviour is not None and run.stage != "init" and not _is_responsive(run, now):
             return False
     return True
 
 
-def _responds(run: ContainerRun, now: Moment) -> bool:
+def _is_responsive(run: ContainerRun, now: Moment) -> bool:
     return sum(when <= now for when in run.answers) % 2 == 1
 
 
-def listens(run: ContainerRun, port: int, now: Moment) -> bool:
+def is_listening_on(run: ContainerRun, port: int, now: Moment) -> bool:
     """Return whether a container with scripted behaviour is responding on this port."""
     if run.behaviour is None or run.state != "running":
         return False
-    return _responds(run, now) and (not run.behaviour.ports or port in run.behaviour.ports)
+    return _is_responsive(run, now) and (not run.behaviour.ports or port in run.behaviour.ports)

@@ -12,16 +12,16 @@ from attrs import field
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.resize_resources import Sizes
+from wavetank.model.api.resize_resources import PodResources
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import ContainerRun
-from wavetank.model.machines.forwarding import NO_RULES, Forwarding
+from wavetank.model.machines.forwarding import NO_RULES, ForwardingState
 from wavetank.model.semantic_types import Count, Mark, Moment, ObjectKey, Revision, Since, Uid
 from wavetank.model.values import frozen
 
-PODS = "pods"
+PODS_RESOURCE = "pods"
 
 
 @frozen
@@ -61,7 +61,7 @@ class Sandbox:
     stops_since: Moment | None = None
     overdue: bool = False
     gated: bool = False
-    allocated: Sizes = field(default=(), metadata={"digest": False})
+    allocated: PodResources = field(default=(), metadata={"digest": False})
     resize: str = ""
 
     @property
@@ -100,7 +100,7 @@ class Machine:
     node: Node
     bad_images: tuple[str, ...] = ()
     pods: FrozenMap[ObjectKey, Sandbox] = FrozenMap()
-    forwarding: Forwarding = NO_RULES
+    forwarding: ForwardingState = NO_RULES
     gone: bool = False
     behaviours: FrozenMap[str, Behaviour] = FrozenMap()
     missing_images: tuple[str, ...] = ()
@@ -108,7 +108,9 @@ class Machine:
     static: tuple[Pod, ...] = ()
     attaches: bool = False
     restarts: FrozenMap[Uid, FrozenMap[str, Count]] = FrozenMap()
-    allocations: FrozenMap[Uid, Sizes] = field(default=FrozenMap(), metadata={"digest": False})
+    allocations: FrozenMap[Uid, PodResources] = field(
+        default=FrozenMap(), metadata={"digest": False}
+    )
 
     @property
     def name(self) -> str:
@@ -138,21 +140,21 @@ class Machine:
 
     def in_use(self) -> dict[str, int]:
         """Return the total requests of its pods by resource, including pods that are stopping."""
-        used = {PODS: 0}
+        used = {PODS_RESOURCE: 0}
         for sandbox in self.pods.values():
             if sandbox.state == "stopped":
                 continue
-            used[PODS] += 1
+            used[PODS_RESOURCE] += 1
             for resource, amount in sandbox.requests.items():
                 used[resource] = used.get(resource, 0) + amount
         return used
 
 
-def lacking(machine: Machine, wanted: Mapping[str, int]) -> str | None:
+def insufficient_resource(machine: Machine, wanted: Mapping[str, int]) -> str | None:
     """Return the first resource that is insufficient for one more pod, or None if the pod fits."""
     used = machine.in_use()
     allocatable = machine.node.status.allocatable
-    for resource, amount in sorted({**wanted, PODS: 1}.items()):
+    for resource, amount in sorted({**wanted, PODS_RESOURCE: 1}.items()):
         free = allocatable.get(resource, 0) - used.get(resource, 0)
         if amount and amount > free:
             return resource

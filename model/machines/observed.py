@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from wavetank.model.interface import Observation
-from wavetank.model.machines.forwarding import Chain
+from wavetank.model.machines.forwarding import ServiceChain
 from wavetank.model.semantic_types import NodeName, ObjectKey, Uid
 from wavetank.model.values import frozen
 
@@ -67,7 +67,7 @@ class RulesWritten(Observation):
 
     node: NodeName
     service: ObjectKey
-    chains: tuple[tuple[str, Chain], ...]
+    chains: tuple[tuple[str, ServiceChain], ...]
 
     def sentence(self) -> str:
         if not self.chains:

@@ -8,11 +8,11 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.configure import leave_joint_if_due
 from wavetank.model.raft.log import Entry, entry_size, limit_size, payload_size
-from wavetank.model.raft.node import Applying, Node
+from wavetank.model.raft.node import ApplyProgress, Node
 from wavetank.model.semantic_types import Index
 
 
-def last_appliable(node: Node, *, unstable_too: bool) -> Index:
+def max_appliable_index(node: Node, *, unstable_too: bool) -> Index:
     """Return the highest committed index that may be applied.
 
     Entries that are not yet on disk count only if ``unstable_too`` is set.
@@ -20,12 +20,12 @@ def last_appliable(node: Node, *, unstable_too: bool) -> Index:
     return node.commit if unstable_too else min(node.commit, node.unstable.offset - 1)
 
 
-def committed_to_apply(node: Node, *, unstable_too: bool) -> tuple[Entry, ...]:
+def next_committed_entries(node: Node, *, unstable_too: bool) -> tuple[Entry, ...]:
     """Return the next committed entries to apply, up to the size limit."""
     applying = node.applying
     if applying.paused or node.unstable.snapshot is not None:
         return ()
-    upto = last_appliable(node, unstable_too=unstable_too)
+    upto = max_appliable_index(node, unstable_too=unstable_too)
     if upto <= applying.index:
         return ()
     entries = node.log.between(applying.index, upto)
@@ -39,9 +39,9 @@ def accept_applying(node: Node, entries: tuple[Entry, ...], *, unstable_too: boo
     limit = node.config.max_committed_size_per_ready
     size = 0 if limit is None else node.applying.size + sum(map(entry_size, entries))
     paused = limit is not None and (
-        size >= limit or index < last_appliable(node, unstable_too=unstable_too)
+        size >= limit or index < max_appliable_index(node, unstable_too=unstable_too)
     )
-    return evolve(node, applying=Applying(index, size, paused))
+    return evolve(node, applying=ApplyProgress(index, size, paused))
 
 
 def applied_to(node: Node, index: Index, size: int) -> Node:
@@ -52,14 +52,14 @@ def applied_to(node: Node, index: Index, size: int) -> Node:
     node = evolve(
         node,
         applied=applied,
-        applying=Applying(
+        applying=ApplyProgress(
             max(node.applying.index, applied), left, limit is not None and left >= limit
         ),
     )
     return leave_joint_if_due(node)
 
 
-def applied_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
+def mark_entries_applied(node: Node, entries: tuple[Entry, ...]) -> Node:
     """Record ``entries`` as applied and subtract them from the uncommitted size."""
     limit = node.config.max_committed_size_per_ready
     size = 0 if limit is None else sum(map(entry_size, entries))

@@ -23,7 +23,7 @@ def may_commit_by_counting(log: Log, index: Index, term: Term) -> bool:
     return log.term_at(index) == term
 
 
-def acknowledged(progress: Mapping[MemberId, Progress]) -> dict[MemberId, Index]:
+def match_indexes(progress: Mapping[MemberId, Progress]) -> dict[MemberId, Index]:
     """Return each member's match index: the last index known to be on its disk."""
     return {peer: each.match for peer, each in progress.items()}
 
@@ -43,7 +43,7 @@ def commit_after_acknowledgement(
 def maybe_commit(node: Node) -> Node:
     """Advance the leader's commit index as far as the acknowledgements allow."""
     index = commit_after_acknowledgement(
-        node.log, node.configuration, acknowledged(node.progress), node.commit, node.term
+        node.log, node.configuration, match_indexes(node.progress), node.commit, node.term
     )
     return node if index == node.commit else evolve(node, commit=index)
 

@@ -23,7 +23,7 @@ class ChangeType(Enum):
     __hash__ = object.__hash__
 
 
-class Transition(Enum):
+class ConfChangeTransition(Enum):
     """The way a change uses joint consensus. The value is etcd's ``ConfChangeTransition`` suffix.
 
     - ``AUTO``: use a joint configuration only if necessary, and leave it as soon as possible.
@@ -69,30 +69,30 @@ class ConfChange:
     """
 
     changes: tuple[ConfChangeSingle, ...] = ()
-    transition: Transition = Transition.AUTO
+    transition: ConfChangeTransition = ConfChangeTransition.AUTO
     v1: bool = False
 
     @property
     def leaves_joint(self) -> bool:
         """Whether this change leaves a joint configuration."""
-        return not self.changes and self.transition is Transition.AUTO
+        return not self.changes and self.transition is ConfChangeTransition.AUTO
 
     @property
     def enters_joint(self) -> bool:
         """Whether this change requires or requests a joint configuration."""
-        return self.transition is not Transition.AUTO or len(self.changes) > 1
+        return self.transition is not ConfChangeTransition.AUTO or len(self.changes) > 1
 
     @property
     def auto_leave(self) -> bool:
         """Whether the joint configuration is left automatically."""
-        return self.transition is not Transition.EXPLICIT
+        return self.transition is not ConfChangeTransition.EXPLICIT
 
     def sentence(self) -> str:
         """Format the change, for example ``v4 r1``; empty if it leaves a joint configuration."""
         return " ".join(change.sentence() for change in self.changes)
 
 
-def ids_in_words(ids: tuple[MemberId, ...]) -> str:
+def format_member_ids(ids: tuple[MemberId, ...]) -> str:
     """Format member ids, for example ``(1 2 3)``."""
     return f"({' '.join(str(i) for i in ids)})"
 
@@ -134,13 +134,13 @@ class Configuration:
 
     def sentence(self) -> str:
         """Format the configuration as etcd logs it: ``voters=(1 2 3)&&(1 2) learners=(4)``."""
-        words = f"voters={ids_in_words(self.voters)}"
+        words = f"voters={format_member_ids(self.voters)}"
         if self.outgoing:
-            words += f"&&{ids_in_words(self.outgoing)}"
+            words += f"&&{format_member_ids(self.outgoing)}"
         if self.learners:
-            words += f" learners={ids_in_words(self.learners)}"
+            words += f" learners={format_member_ids(self.learners)}"
         if self.learners_next:
-            words += f" learners_next={ids_in_words(self.learners_next)}"
+            words += f" learners_next={format_member_ids(self.learners_next)}"
         return words + " autoleave" if self.auto_leave else words
 
     def protobuf_sentence(self) -> str:

@@ -6,8 +6,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.commit import maybe_commit
 from wavetank.model.raft.conf_change import ConfChange
 from wavetank.model.raft.logger import DEBUG, INFO
-from wavetank.model.raft.membership import Refused, Roster, change
-from wavetank.model.raft.node import NONE, Node, Role, note
+from wavetank.model.raft.membership import (
+    ConfChangeRejected,
+    ConfigAndProgress,
+    compute_conf_change,
+)
+from wavetank.model.raft.node import NO_MEMBER, Node, Role, log_line
 from wavetank.model.raft.proposal import propose_conf_change
 from wavetank.model.raft.replication import broadcast_append, maybe_send_append
 from wavetank.model.raft.roles import become_follower
@@ -20,11 +24,15 @@ def apply_conf_change(node: Node, asked: ConfChange) -> Node:
     An invalid change, which can only have been accepted without validation, leaves the
     configuration unchanged.
     """
-    changed = change(Roster(node.configuration, node.progress), asked, node.log.last_index)
-    return node if isinstance(changed, Refused) else switch_to_configuration(node, changed)
+    changed = compute_conf_change(
+        ConfigAndProgress(node.configuration, node.progress), asked, node.log.last_index
+    )
+    return (
+        node if isinstance(changed, ConfChangeRejected) else switch_to_configuration(node, changed)
+    )
 
 
-def switch_to_configuration(node: Node, roster: Roster) -> Node:
+def switch_to_configuration(node: Node, roster: ConfigAndProgress) -> Node:
     """Install a new configuration.
 
     A leader sends to new members immediately, and may step down if it is no longer a voter.
@@ -32,12 +40,12 @@ def switch_to_configuration(node: Node, roster: Roster) -> Node:
     node = evolve(node, configuration=roster.configuration, progress=roster.progress)
     if node.config.logs:
         words = "%x switched to configuration %s"
-        node = note(node, INFO, words, node.id, roster.configuration.sentence())
+        node = log_line(node, INFO, words, node.id, roster.configuration.sentence())
     if node.role is not Role.LEADER:
         return node
     if node.id not in node.progress or node.is_learner:
         if node.config.step_down_on_removal:
-            return become_follower(node, node.term, NONE)
+            return become_follower(node, node.term, NO_MEMBER)
         return node
     committed = maybe_commit(node)
     if committed is not node:
@@ -46,12 +54,12 @@ def switch_to_configuration(node: Node, roster: Roster) -> Node:
         for peer in node.progress:
             if peer != node.id:
                 node, _ = maybe_send_append(node, peer, even_empty=False)
-    if node.transferee not in (NONE, *node.configuration.all_voters()):
+    if node.transferee not in (NO_MEMBER, *node.configuration.all_voters()):
         node = abort_transfer(node)
     return node
 
 
-def is_exit_due(node: Node) -> bool:
+def should_auto_leave_joint(node: Node) -> bool:
     """Return whether this leader should propose leaving the joint configuration.
 
     This includes a leader elected while the configuration was joint: its ``pending_conf_index`` is
@@ -66,7 +74,7 @@ def is_exit_due(node: Node) -> bool:
 
 def leave_joint_if_due(node: Node) -> Node:
     """Propose leaving an auto-leave joint configuration once the leader has applied it."""
-    if not is_exit_due(node):
+    if not should_auto_leave_joint(node):
         return node
     node, accepted = propose_conf_change(node, ConfChange())
     if not node.config.logs:
@@ -77,6 +85,6 @@ def leave_joint_if_due(node: Node) -> Node:
             "not initiating automatic transition out of joint configuration %s: "
             "raft proposal dropped"
         )
-        return note(node, DEBUG, words, where)
+        return log_line(node, DEBUG, words, where)
     words = "initiating automatic transition out of joint configuration %s"
-    return note(node, INFO, words, where)
+    return log_line(node, INFO, words, where)

@@ -23,7 +23,7 @@ class Sized(Protocol):
 
 
 @frozen
-class Explicit:
+class ExplicitEmptyData:
     """Empty entry data that still encodes one protobuf field explicitly, which takes 2 bytes.
 
     etcd-io/raft writes such a field, which an ordinary empty entry omits, in two cases: the type of
@@ -69,7 +69,7 @@ class Entry:
         return f"(index {self.index}, term {self.term}: {content})"
 
 
-def unplaced(data: Hashable = "", change: ConfChange | None = None) -> Entry:
+def new_proposal_entry(data: Hashable = "", change: ConfChange | None = None) -> Entry:
     """Return an entry to propose. The leader assigns its term and index when appending it."""
     return Entry(Term(0), Index(0), data, change)
 
@@ -89,7 +89,7 @@ class Snapshot:
     data: Hashable = ""
 
 
-def _varint(value: int) -> int:
+def _varint_size(value: int) -> int:
     """Return the size in bytes of an unsigned integer encoded as a protobuf varint."""
     return max(1, (value.bit_length() + 6) // 7)
 
@@ -111,12 +111,12 @@ def payload_size(entry: Entry) -> int:
     change = entry.change
     if change is None:
         return data_size(entry.data)
-    singles = [2 + 1 + _varint(single.node) for single in change.changes]
+    singles = [2 + 1 + _varint_size(single.node) for single in change.changes]
     if change.v1:
         return singles[0]
     if change.leaves_joint:
-        return 2 if isinstance(entry.data, Explicit) else 0
-    return 2 + sum(1 + _varint(size) + size for size in singles)
+        return 2 if isinstance(entry.data, ExplicitEmptyData) else 0
+    return 2 + sum(1 + _varint_size(size) + size for size in singles)
 
 
 def entry_size(entry: Entry) -> int:
@@ -125,11 +125,11 @@ def entry_size(entry: Entry) -> int:
     Only fields that are set are encoded: term and index always, data if there is any, and the type
     only for a configuration change or an entry that replaces one.
     """
-    size = 2 + _varint(entry.term) + _varint(entry.index)
-    if entry.change is not None or isinstance(entry.data, Explicit):
+    size = 2 + _varint_size(entry.term) + _varint_size(entry.index)
+    if entry.change is not None or isinstance(entry.data, ExplicitEmptyData):
         size += 2
     payload = payload_size(entry)
-    return size + (1 + payload + _varint(payload) if payload else 0)
+    return size + (1 + payload + _varint_size(payload) if payload else 0)
 
 
 def limit_size(entries: tuple[Entry, ...], limit: int | None) -> tuple[Entry, ...]:
@@ -219,13 +219,13 @@ class Log:
         return Log(self.entries[upto - self.compacted :], upto, term)
 
 
-def shared_by(one: Log, two: Log) -> tuple[tuple[Entry, ...], tuple[Entry, ...]]:
+def overlapping_entries(one: Log, two: Log) -> tuple[tuple[Entry, ...], tuple[Entry, ...]]:
     """Return the entries of each of two logs in the index range that both cover."""
     after, upto = max(one.compacted, two.compacted), min(one.last_index, two.last_index)
     return one.between(after, upto), two.between(after, upto)
 
 
-def conflicting_position(log: Log, entries: tuple[Entry, ...]) -> int | None:
+def first_conflict_position(log: Log, entries: tuple[Entry, ...]) -> int | None:
     """Return the position of the first of ``entries`` not in the log, or None (section 5.3)."""
     for position, entry in enumerate(entries):
         if log.term_at(entry.index) != entry.term:

@@ -11,12 +11,12 @@ from collections.abc import Hashable
 from wavetank.model.values import frozen
 
 DEBUG, INFO, WARN, ERROR = "DEBUG", "INFO", "WARN", "ERROR"
-LEVELS = (DEBUG, INFO, WARN, ERROR, "FATAL", "NONE")
+LOG_LEVELS = (DEBUG, INFO, WARN, ERROR, "FATAL", "NONE")
 """The log levels in ascending order. The last one suppresses all output."""
 
 
 @frozen
-class Note:
+class LogRecord:
     """One log line.
 
     - ``level``: DEBUG, INFO, WARN or ERROR.

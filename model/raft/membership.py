@@ -1,11 +1,11 @@
 """Membership changes: computes the configuration that results from a change.
 
 Sources: Raft paper, section 6; dissertation, chapter 4; etcd-io/raft ``confchange/confchange.go``
-and ``restore.go``.
+and ``restore_configuration.go``.
 
-The functions are pure: they map a :class:`Roster` to a new one, or to the reason for rejecting the
-change. A change of one voter keeps the majorities overlapping and needs no joint configuration; any
-other change uses one.
+The functions are pure: they map a :class:`ConfigAndProgress` to a new one, or to the reason for
+rejecting the change. A change of one voter keeps the majorities overlapping and needs no joint
+configuration; any other change uses one.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Roster:
+class ConfigAndProgress:
     """A configuration together with the leader's progress for each member.
 
     ``configuration``: the voters and learners. ``progress``: one entry for each member, and no
@@ -31,57 +31,63 @@ class Roster:
 
 
 @frozen
-class Refused:
+class ConfChangeRejected:
     """A rejected configuration change. ``why`` is etcd's error message."""
 
     why: str
 
 
-def change(roster: Roster, asked: ConfChange, last_index: Index) -> Roster | Refused:
+def compute_conf_change(
+    roster: ConfigAndProgress, asked: ConfChange, last_index: Index
+) -> ConfigAndProgress | ConfChangeRejected:
     """Apply a committed change. Replication to new members starts at ``last_index``."""
     if asked.leaves_joint:
         return leave_joint(roster)
     if asked.enters_joint:
         return enter_joint(roster, asked.changes, last_index, auto_leave=asked.auto_leave)
-    return simple(roster, asked.changes, last_index)
+    return apply_simple_change(roster, asked.changes, last_index)
 
 
-def simple(
-    roster: Roster, changes: tuple[ConfChangeSingle, ...], last_index: Index
-) -> Roster | Refused:
+def apply_simple_change(
+    roster: ConfigAndProgress, changes: tuple[ConfChangeSingle, ...], last_index: Index
+) -> ConfigAndProgress | ConfChangeRejected:
     """Apply a change of at most one voter, without a joint configuration."""
     before = roster.configuration
     if before.is_joint:
-        return Refused("can't apply simple config change in joint config")
-    changed = _apply(roster, changes, last_index)
-    if isinstance(changed, Refused):
+        return ConfChangeRejected("can't apply simple config change in joint config")
+    changed = _apply_changes(roster, changes, last_index)
+    if isinstance(changed, ConfChangeRejected):
         return changed
     if len({*before.voters} ^ {*changed.configuration.voters}) > 1:
-        return Refused("more than one voter changed without entering joint config")
+        return ConfChangeRejected("more than one voter changed without entering joint config")
     return changed
 
 
 def enter_joint(
-    roster: Roster, changes: tuple[ConfChangeSingle, ...], last_index: Index, *, auto_leave: bool
-) -> Roster | Refused:
+    roster: ConfigAndProgress,
+    changes: tuple[ConfChangeSingle, ...],
+    last_index: Index,
+    *,
+    auto_leave: bool,
+) -> ConfigAndProgress | ConfChangeRejected:
     """Enter a joint configuration: the old voters are outgoing, the changed ones incoming."""
     before = roster.configuration
     if before.is_joint:
-        return Refused("config is already joint")
+        return ConfChangeRejected("config is already joint")
     if not before.voters:
-        return Refused("can't make a zero-voter config joint")
+        return ConfChangeRejected("can't make a zero-voter config joint")
     joint = evolve(before, outgoing=before.voters)
-    changed = _apply(Roster(joint, roster.progress), changes, last_index)
-    if isinstance(changed, Refused):
+    changed = _apply_changes(ConfigAndProgress(joint, roster.progress), changes, last_index)
+    if isinstance(changed, ConfChangeRejected):
         return changed
-    return Roster(evolve(changed.configuration, auto_leave=auto_leave), changed.progress)
+    return ConfigAndProgress(evolve(changed.configuration, auto_leave=auto_leave), changed.progress)
 
 
-def leave_joint(roster: Roster) -> Roster | Refused:
+def leave_joint(roster: ConfigAndProgress) -> ConfigAndProgress | ConfChangeRejected:
     """Leave the joint configuration: drop the outgoing voters and demote the pending learners."""
     before = roster.configuration
     if not before.is_joint:
-        return Refused("can't leave a non-joint config")
+        return ConfChangeRejected("can't leave a non-joint config")
     learners = tuple(sorted({*before.learners, *before.learners_next}))
     progress = roster.progress
     for node in before.learners_next:
@@ -89,16 +95,16 @@ def leave_joint(roster: Roster) -> Roster | Refused:
     for node in before.outgoing:
         if node not in before.voters and node not in learners:
             progress = progress.discard(node)
-    return Roster(Configuration(before.voters, (), learners), progress)
+    return ConfigAndProgress(Configuration(before.voters, (), learners), progress)
 
 
-def restore(configuration: Configuration, last_index: Index) -> Roster:
+def restore_configuration(configuration: Configuration, last_index: Index) -> ConfigAndProgress:
     """Build the roster for a snapshot's configuration. Replication starts at ``last_index``."""
     learners = configuration.learners
     progress = {
         node: new_progress(last_index, learner=node in learners) for node in configuration.members()
     }
-    return Roster(configuration, FrozenMap(progress))
+    return ConfigAndProgress(configuration, FrozenMap(progress))
 
 
 def new_progress(last_index: Index, *, learner: bool) -> Progress:
@@ -106,9 +112,9 @@ def new_progress(last_index: Index, *, learner: bool) -> Progress:
     return Progress(next=max(last_index, Index(1)), learner=learner, active=True)
 
 
-def _apply(
-    roster: Roster, changes: tuple[ConfChangeSingle, ...], last_index: Index
-) -> Roster | Refused:
+def _apply_changes(
+    roster: ConfigAndProgress, changes: tuple[ConfChangeSingle, ...], last_index: Index
+) -> ConfigAndProgress | ConfChangeRejected:
     for single in changes:
         if single.node == 0:
             continue  # etcd zeroes the node id of a change that should be ignored
@@ -117,67 +123,69 @@ def _apply(
         elif single.type is ChangeType.ADD_LEARNER_NODE:
             roster = _make_learner(roster, single.node, last_index)
         elif single.type is ChangeType.REMOVE_NODE:
-            roster = _remove(roster, single.node)
-    return roster if roster.configuration.voters else Refused("removed all voters")
+            roster = _remove_member(roster, single.node)
+    return roster if roster.configuration.voters else ConfChangeRejected("removed all voters")
 
 
-def _with(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
+def _with_member_id(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
     return ids if node in ids else tuple(sorted((*ids, node)))
 
 
-def _without(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
+def _without_member_id(ids: tuple[MemberId, ...], node: MemberId) -> tuple[MemberId, ...]:
     return tuple(each for each in ids if each != node)
 
 
-def _make_voter(roster: Roster, node: MemberId, last_index: Index) -> Roster:
+def _make_voter(roster: ConfigAndProgress, node: MemberId, last_index: Index) -> ConfigAndProgress:
     now, known = roster.configuration, roster.progress.get(node)
     progress = (
         new_progress(last_index, learner=False) if known is None else evolve(known, learner=False)
     )
-    return Roster(
+    return ConfigAndProgress(
         evolve(
             now,
-            voters=_with(now.voters, node),
-            learners=_without(now.learners, node),
-            learners_next=_without(now.learners_next, node),
+            voters=_with_member_id(now.voters, node),
+            learners=_without_member_id(now.learners, node),
+            learners_next=_without_member_id(now.learners_next, node),
         ),
         roster.progress.set(node, progress),
     )
 
 
-def _make_learner(roster: Roster, node: MemberId, last_index: Index) -> Roster:
+def _make_learner(
+    roster: ConfigAndProgress, node: MemberId, last_index: Index
+) -> ConfigAndProgress:
     """Make ``node`` a learner. An outgoing voter keeps its vote until the joint config is left."""
     known: Progress | None = roster.progress.get(node)
     if known is None:
         now = roster.configuration
-        return Roster(
-            evolve(now, learners=_with(now.learners, node)),
+        return ConfigAndProgress(
+            evolve(now, learners=_with_member_id(now.learners, node)),
             roster.progress.set(node, new_progress(last_index, learner=True)),
         )
     if known.learner:
         return roster
-    now = _remove(roster, node).configuration
+    now = _remove_member(roster, node).configuration
     if node in now.outgoing:
-        return Roster(
-            evolve(now, learners_next=_with(now.learners_next, node)),
+        return ConfigAndProgress(
+            evolve(now, learners_next=_with_member_id(now.learners_next, node)),
             roster.progress.set(node, known),
         )
-    return Roster(
-        evolve(now, learners=_with(now.learners, node)),
+    return ConfigAndProgress(
+        evolve(now, learners=_with_member_id(now.learners, node)),
         roster.progress.set(node, evolve(known, learner=True)),
     )
 
 
-def _remove(roster: Roster, node: MemberId) -> Roster:
+def _remove_member(roster: ConfigAndProgress, node: MemberId) -> ConfigAndProgress:
     """Remove ``node``. An outgoing voter keeps its progress, so it still receives the log."""
     if node not in roster.progress:
         return roster
     now = roster.configuration
     removed = evolve(
         now,
-        voters=_without(now.voters, node),
-        learners=_without(now.learners, node),
-        learners_next=_without(now.learners_next, node),
+        voters=_without_member_id(now.voters, node),
+        learners=_without_member_id(now.learners, node),
+        learners_next=_without_member_id(now.learners_next, node),
     )
     stays = node in now.outgoing
-    return Roster(removed, roster.progress if stays else roster.progress.discard(node))
+    return ConfigAndProgress(removed, roster.progress if stays else roster.progress.discard(node))

@@ -113,10 +113,14 @@ class Message:
     def _context_sentence(self) -> str:
         if self.type in (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP):
             return f"(confirms reads up to {self.context})"
-        return f"(read {self.context})" if self.context != TRANSFER else f"({TRANSFER})"
+        return (
+            f"(read {self.context})"
+            if self.context != CAMPAIGN_TRANSFER
+            else f"({CAMPAIGN_TRANSFER})"
+        )
 
 
-TRANSFER = "CampaignTransfer"
+CAMPAIGN_TRANSFER = "CampaignTransfer"
 """Context of a vote request in an election that a leadership transfer started."""
 
 

@@ -1,8 +1,8 @@
 """State of a single Raft node (Raft paper, figure 2; etcd-io/raft ``raft.go``, ``log.go``).
 
 This module defines the values; the other modules of the package change them. ``Node`` is all of a
-running node's in-memory state. ``Stable`` is the part that must survive a crash. The disk holds its
-own ``Stable``; see ``model/raft/group/group.py``.
+running node's in-memory state. ``PersistentState`` is the part that must survive a crash. The disk
+holds its own ``PersistentState``; see ``model/raft/group/group.py``.
 """
 
 from __future__ import annotations
@@ -13,13 +13,13 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Log, Snapshot
-from wavetank.model.raft.logger import Note
+from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.progress import Progress
 from wavetank.model.semantic_types import Ascending, Bytes, Index, MemberId, Term, Ticks
 from wavetank.model.values import frozen
 
-NONE = MemberId(0)
+NO_MEMBER = MemberId(0)
 """The null member id, meaning no vote or no known leader."""
 
 
@@ -34,7 +34,7 @@ class Role(Enum):
     __hash__ = object.__hash__
 
 
-class ReadOnly(Enum):
+class ReadOnlyOption(Enum):
     """The method by which a leader confirms its leadership before it serves a read.
 
     - ``SAFE``: it contacts a majority.
@@ -84,7 +84,7 @@ class NodeConfig:
     max_committed_size_per_ready: int | None = None
     pre_vote: bool = False
     check_quorum: bool = False
-    read_only: ReadOnly = ReadOnly.SAFE
+    read_only: ReadOnlyOption = ReadOnlyOption.SAFE
     disable_proposal_forwarding: bool = False
     disable_conf_change_validation: bool = False
     step_down_on_removal: bool = False
@@ -98,7 +98,7 @@ class NodeConfig:
 
 
 @frozen
-class Stable:
+class PersistentState:
     """Persistent state: current term, vote and log (figure 2), plus commit index and snapshot.
 
     - ``term``: the latest term seen; it never decreases.
@@ -109,7 +109,7 @@ class Stable:
     """
 
     term: Term = Term(0)
-    vote: MemberId = NONE
+    vote: MemberId = NO_MEMBER
     commit: Index = Index(0)
     log: Log = Log()
     snapshot: Snapshot = Snapshot()
@@ -132,7 +132,7 @@ class Unstable:
 
 
 @frozen
-class Applying:
+class ApplyProgress:
     """Tracking of the committed entries handed to the application.
 
     - ``index``: the last index handed out, between ``Node.applied`` and the commit index.
@@ -178,8 +178,8 @@ class Node:
 
     - ``id``: the node's id, never 0.
     - ``config``: its startup configuration.
-    - ``term``, ``vote``, ``log``, ``commit``: as in :class:`Stable`, but possibly ahead of the
-      disk.
+    - ``term``, ``vote``, ``log``, ``commit``: as in :class:`PersistentState`, but possibly ahead of
+      the disk.
     - ``unstable``: the part of the log not known to be on disk.
     - ``applying``: the committed entries handed out for applying.
     - ``applied``: the last index that the application has applied, at most ``applying.index``.
@@ -208,18 +208,18 @@ class Node:
     id: MemberId
     config: NodeConfig
     term: Term = Term(0)
-    vote: MemberId = NONE
+    vote: MemberId = NO_MEMBER
     log: Log = Log()
     unstable: Unstable = Unstable()
     commit: Index = Index(0)
-    applying: Applying = Applying()
+    applying: ApplyProgress = ApplyProgress()
     applied: Index = Index(0)
     configuration: Configuration = Configuration()
     progress: FrozenMap[MemberId, Progress] = FrozenMap()
     votes: FrozenMap[MemberId, bool] = FrozenMap()
     role: Role = Role.FOLLOWER
-    leader: MemberId = NONE
-    transferee: MemberId = NONE
+    leader: MemberId = NO_MEMBER
+    transferee: MemberId = NO_MEMBER
     election_elapsed: Ticks = Ticks(0)
     heartbeat_elapsed: Ticks = Ticks(0)
     timeout: Ticks = Ticks(0)
@@ -232,7 +232,7 @@ class Node:
     snapshot: Snapshot = Snapshot()
     outbox: tuple[Message, ...] = ()
     after_append: tuple[Message, ...] = ()
-    notes: tuple[Note, ...] = ()
+    notes: tuple[LogRecord, ...] = ()
     panic: str = ""
 
     @property
@@ -241,7 +241,7 @@ class Node:
         return self.id in self.configuration.learners
 
 
-def ticks_until_candidacy(node: Node) -> Ticks:
+def election_timeout_ticks(node: Node) -> Ticks:
     """Return the node's election timeout in ticks.
 
     A real node draws it at random from [T, 2T) each time. Here it differs by member and rotates
@@ -252,22 +252,26 @@ def ticks_until_candidacy(node: Node) -> Ticks:
     return Ticks(node.config.election_timeout + (node.id + node.term) % spread)
 
 
-WAIT_FOR_APPEND = (MessageType.APP_RESP, MessageType.VOTE_RESP, MessageType.PRE_VOTE_RESP)
+AFTER_APPEND_MESSAGE_TYPES = (
+    MessageType.APP_RESP,
+    MessageType.VOTE_RESP,
+    MessageType.PRE_VOTE_RESP,
+)
 
 
 def send(node: Node, *messages: Message) -> Node:
     """Queue messages for sending. Append and vote responses wait for the preceding writes."""
     outbox, after_append = node.outbox, node.after_append
     for message in messages:
-        if message.type in WAIT_FOR_APPEND:
+        if message.type in AFTER_APPEND_MESSAGE_TYPES:
             after_append = (*after_append, message)
         else:
             outbox = (*outbox, message)
     return evolve(node, outbox=outbox, after_append=after_append)
 
 
-def note(node: Node, level: str, words: str, *values: object) -> Node:
+def log_line(node: Node, level: str, words: str, *values: object) -> Node:
     """Record a log line if logging is enabled. It is formatted only when read."""
     if not node.config.logs:
         return node
-    return evolve(node, notes=(*node.notes, Note(level, words, values)))
+    return evolve(node, notes=(*node.notes, LogRecord(level, words, values)))

@@ -112,7 +112,7 @@ def sent_commit(progress: Progress, commit: Index) -> Progress:
     return progress if progress.sent_commit == commit else evolve(progress, sent_commit=commit)
 
 
-def update(progress: Progress, index: Index) -> Progress | None:
+def maybe_update(progress: Progress, index: Index) -> Progress | None:
     """Record an acknowledgement of ``index``. Return None if it is outdated."""
     if index <= progress.match:
         return None
@@ -125,7 +125,7 @@ def free_inflights(progress: Progress, index: Index) -> Progress:
     return progress if len(left) == len(progress.inflights) else evolve(progress, inflights=left)
 
 
-def decrease(progress: Progress, rejected: Index, hint: Index) -> Progress | None:
+def maybe_decrease_to(progress: Progress, rejected: Index, hint: Index) -> Progress | None:
     """Lower ``next`` after the follower rejected the MsgApp that follows index ``rejected``.
 
     ``hint`` is the index at which its log may match. Return None if the rejection is stale.
@@ -148,7 +148,7 @@ def decrease(progress: Progress, rejected: Index, hint: Index) -> Progress | Non
     )
 
 
-def _reset(progress: Progress, state: ProgressState, following: Index) -> Progress:
+def _reset_state(progress: Progress, state: ProgressState, following: Index) -> Progress:
     return evolve(
         progress,
         state=state,
@@ -164,16 +164,16 @@ def become_probe(progress: Progress) -> Progress:
     following = progress.match + 1
     if progress.state is ProgressState.SNAPSHOT:
         following = max(following, progress.pending_snapshot + 1)
-    progress = _reset(progress, ProgressState.PROBE, following)
+    progress = _reset_state(progress, ProgressState.PROBE, following)
     return evolve(progress, sent_commit=min(progress.sent_commit, following - 1))
 
 
 def become_replicate(progress: Progress) -> Progress:
     """Switch to optimistic replication, starting after the match index."""
-    return _reset(progress, ProgressState.REPLICATE, progress.match + 1)
+    return _reset_state(progress, ProgressState.REPLICATE, progress.match + 1)
 
 
 def become_snapshot(progress: Progress, index: Index) -> Progress:
     """Switch to the snapshot state, with a snapshot up to ``index`` in flight."""
-    progress = _reset(progress, ProgressState.SNAPSHOT, index + 1)
+    progress = _reset_state(progress, ProgressState.SNAPSHOT, index + 1)
     return evolve(progress, pending_snapshot=index, sent_commit=index)

@@ -9,66 +9,72 @@ from collections.abc import Hashable
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ConfChange
-from wavetank.model.raft.log import Entry, Explicit, unplaced
+from wavetank.model.raft.log import Entry, ExplicitEmptyData, new_proposal_entry
 from wavetank.model.raft.logger import DEBUG, INFO
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, Role, note, send
-from wavetank.model.raft.replication import append_entries, broadcast_append, refuse_over_limit
+from wavetank.model.raft.node import NO_MEMBER, Node, Role, log_line, send
+from wavetank.model.raft.replication import (
+    append_entries,
+    broadcast_append,
+    log_uncommitted_limit_drop,
+)
 from wavetank.model.raft.transfer import is_transferring
 from wavetank.model.semantic_types import MemberId
 
-Proposed = tuple[Node, bool]
+ProposalResult = tuple[Node, bool]
 """The new node, and True if the proposal was accepted or forwarded, False if it was dropped."""
 
 
-def propose(node: Node, data: Hashable) -> Proposed:
+def propose(node: Node, data: Hashable) -> ProposalResult:
     """Propose ``data`` on behalf of the application."""
-    return propose_entries(node, (unplaced(data),))
+    return propose_entries(node, (new_proposal_entry(data),))
 
 
-def propose_conf_change(node: Node, change: ConfChange) -> Proposed:
+def propose_conf_change(node: Node, change: ConfChange) -> ProposalResult:
     """Propose a configuration change on behalf of the application."""
-    return propose_entries(node, (unplaced(change=change),))
+    return propose_entries(node, (new_proposal_entry(change=change),))
 
 
-def propose_entries(node: Node, entries: tuple[Entry, ...], source: MemberId = NONE) -> Proposed:
+def propose_entries(
+    node: Node, entries: tuple[Entry, ...], source: MemberId = NO_MEMBER
+) -> ProposalResult:
     """Propose entries: a leader appends, a follower forwards and a candidate drops them.
 
     ``source`` is the id of the original proposer.
     """
     if node.role is Role.LEADER:
-        return _append(node, entries)
-    if node.role is not Role.FOLLOWER or node.leader == NONE:
+        return _append_proposal(node, entries)
+    if node.role is not Role.FOLLOWER or node.leader == NO_MEMBER:
         words = "%x no leader at term %d; dropping proposal"
-        return note(node, INFO, words, node.id, node.term), False
+        return log_line(node, INFO, words, node.id, node.term), False
     if node.config.disable_proposal_forwarding:
         words = "%x not forwarding to leader %x at term %d; dropping proposal"
-        return note(node, INFO, words, node.id, node.leader, node.term), False
+        return log_line(node, INFO, words, node.id, node.leader, node.term), False
     message = Message(MessageType.PROP, source or node.id, node.leader, entries=entries)
     return send(node, message), True
 
 
-def _append(node: Node, entries: tuple[Entry, ...]) -> Proposed:
+def _append_proposal(node: Node, entries: tuple[Entry, ...]) -> ProposalResult:
     if node.id not in node.progress:
         return node, False  # the leader has been removed from the configuration
     if is_transferring(node):
         words = "%x [term %d] transfer leadership to %x is in progress; dropping proposal"
-        return note(node, DEBUG, words, node.id, node.term, node.transferee), False
+        return log_line(node, DEBUG, words, node.id, node.term, node.transferee), False
     checked = []
     for position, entry in enumerate(entries):
         if entry.change is None:
             checked.append(entry)
             continue
-        why = why_not_now(node, entry.change)
+        why = conf_change_rejection_reason(node, entry.change)
         if why and not node.config.disable_conf_change_validation:
-            node = note_ignored(node, entry.change, why)
-            checked.append(unplaced(Explicit()))
+            node = log_ignored_conf_change(node, entry.change, why)
+            checked.append(new_proposal_entry(ExplicitEmptyData()))
             continue
         node = evolve(node, pending_conf_index=node.log.last_index + position + 1)
         checked.append(entry)
     appended = append_entries(node, tuple(checked))
     if appended is None:
-        return refuse_over_limit(node), False
+        return log_uncommitted_limit_drop(node), False
     return broadcast_append(appended), True
 
 
@@ -77,7 +83,7 @@ def is_conf_change_pending(node: Node) -> bool:
     return node.pending_conf_index > node.applied
 
 
-def why_not_now(node: Node, change: ConfChange) -> str:
+def conf_change_rejection_reason(node: Node, change: ConfChange) -> str:
     """Return etcd's reason for rejecting the change, or an empty string if it is allowed."""
     if is_conf_change_pending(node):
         return (
@@ -91,7 +97,7 @@ def why_not_now(node: Node, change: ConfChange) -> str:
     return ""
 
 
-TYPE_WORDS = {
+CONF_CHANGE_TYPE_NAMES = {
     "v": "ConfChangeAddNode",
     "r": "ConfChangeRemoveNode",
     "u": "ConfChangeUpdateNode",
@@ -99,19 +105,19 @@ TYPE_WORDS = {
 }
 
 
-def in_protobuf_words(change: ConfChange) -> str:
+def describe_conf_change(change: ConfChange) -> str:
     """Format the change as etcd logs it (``DescribeConfChange``), always in the newer format."""
     singles = (
-        f"changes:{{type:{TYPE_WORDS[each.type.value]} node_id:{each.node}}}"
+        f"changes:{{type:{CONF_CHANGE_TYPE_NAMES[each.type.value]} node_id:{each.node}}}"
         for each in change.changes
     )
     return " ".join((f"transition:ConfChangeTransition{change.transition.value}", *singles))
 
 
-def note_ignored(node: Node, change: ConfChange, why: str) -> Node:
+def log_ignored_conf_change(node: Node, change: ConfChange, why: str) -> Node:
     """Log that a configuration change is replaced by an empty entry."""
     if not node.config.logs:
         return node
     words = "%x ignoring conf change %s at config %s: %s"
     here = node.configuration.sentence()
-    return note(node, INFO, words, node.id, in_protobuf_words(change), here, why)
+    return log_line(node, INFO, words, node.id, describe_conf_change(change), here, why)

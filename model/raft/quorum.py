@@ -12,11 +12,11 @@ from enum import Enum
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.semantic_types import Index, MemberId
 
-UNBOUNDED = Index(2**64 - 1)
+MAX_INDEX = Index(2**64 - 1)
 """The committed index of an empty set of voters: effectively infinite."""
 
 
-NOTHING = Index(0)
+ZERO_INDEX = Index(0)
 
 
 class VoteResult(Enum):
@@ -75,8 +75,8 @@ def joint_vote_result(configuration: Configuration, votes: Mapping[MemberId, boo
 def committed_index(voters: Collection[MemberId], match: Mapping[MemberId, Index]) -> Index:
     """Return the highest index acknowledged by a majority of voters (section 5.3)."""
     if not voters:
-        return UNBOUNDED
-    acknowledged = sorted((match.get(voter, NOTHING) for voter in voters), reverse=True)
+        return MAX_INDEX
+    acknowledged = sorted((match.get(voter, ZERO_INDEX) for voter in voters), reverse=True)
     return acknowledged[quorum_size(len(voters)) - 1]
 
 

@@ -8,7 +8,16 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.logger import INFO
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, PendingRead, ReadOnly, ReadState, Role, note, send
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    Node,
+    PendingRead,
+    ReadOnlyOption,
+    ReadState,
+    Role,
+    log_line,
+    send,
+)
 from wavetank.model.raft.quorum import joint_has_quorum
 from wavetank.model.raft.replication import broadcast_heartbeat
 from wavetank.model.semantic_types import Index, MemberId
@@ -44,25 +53,25 @@ def read_index(node: Node, context: str) -> Node:
 
 def forward_read_index(node: Node, message: Message) -> Node:
     """Forward a follower's read to its leader, or drop it if no leader is known."""
-    if node.leader == NONE:
+    if node.leader == NO_MEMBER:
         words = "%x no leader at term %d; dropping index reading msg"
-        return note(node, INFO, words, node.id, node.term)
+        return log_line(node, INFO, words, node.id, node.term)
     return send(node, evolve(message, target=node.leader))
 
 
 def receive_read_index(node: Node, message: Message) -> Node:
     """Start a read on the leader, or postpone it until an entry of its term is committed."""
     if is_singleton(node.configuration):
-        return answer_read(node, message.source, message.context, node.commit)
+        return respond_to_read_index(node, message.source, message.context, node.commit)
     if not may_serve_reads(node):
         return evolve(node, postponed_reads=(*node.postponed_reads, message))
-    return begin_read(node, message.context, message.source)
+    return start_read_index(node, message.context, message.source)
 
 
-def begin_read(node: Node, context: str, origin: MemberId) -> Node:
+def start_read_index(node: Node, context: str, origin: MemberId) -> Node:
     """Take the commit index as the read index, and confirm leadership by heartbeat or lease."""
-    if node.config.read_only is ReadOnly.LEASE_BASED:
-        return answer_read(node, origin, context, node.commit)
+    if node.config.read_only is ReadOnlyOption.LEASE_BASED:
+        return respond_to_read_index(node, origin, context, node.commit)
     read = PendingRead(context, node.commit, origin, (node.id,))
     return broadcast_heartbeat(evolve(node, pending_reads=(*node.pending_reads, read)))
 
@@ -74,7 +83,7 @@ def release_postponed_reads(node: Node) -> Node:
     postponed = node.postponed_reads
     node = evolve(node, postponed_reads=())
     for message in postponed:
-        node = begin_read(node, message.context, message.source)
+        node = start_read_index(node, message.context, message.source)
     return node
 
 
@@ -84,11 +93,11 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
     Confirmations accumulate: a read's quorum can combine one member's response to its own heartbeat
     with another member's response to a later one.
     """
-    if not message.context.isdigit() or node.config.read_only is not ReadOnly.SAFE:
+    if not message.context.isdigit() or node.config.read_only is not ReadOnlyOption.SAFE:
         return node
     heard = int(message.context) - node.confirmed_reads
     pending = tuple(
-        _acked(read, message.source) if position < heard else read
+        _with_ack(read, message.source) if position < heard else read
         for position, read in enumerate(node.pending_reads)
     )
     done = 0
@@ -96,19 +105,19 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
         done += 1
     node = evolve(node, pending_reads=pending[done:], confirmed_reads=node.confirmed_reads + done)
     for read in pending[:done]:
-        node = answer_read(node, read.origin, read.context, read.index)
+        node = respond_to_read_index(node, read.origin, read.context, read.index)
     return node
 
 
-def _acked(read: PendingRead, member: MemberId) -> PendingRead:
+def _with_ack(read: PendingRead, member: MemberId) -> PendingRead:
     if member in read.acks:
         return read
     return evolve(read, acks=tuple(sorted((*read.acks, member))))
 
 
-def answer_read(node: Node, origin: MemberId, context: str, index: Index) -> Node:
+def respond_to_read_index(node: Node, origin: MemberId, context: str, index: Index) -> Node:
     """Return the read index to the node that requested the read."""
-    if origin in (NONE, node.id):
+    if origin in (NO_MEMBER, node.id):
         return evolve(node, ready_reads=(*node.ready_reads, ReadState(context, index)))
     response = Message(
         MessageType.READ_INDEX_RESP, node.id, origin, node.term, index=index, context=context

@@ -13,10 +13,10 @@ A Ready is immutable, and :func:`take_ready` is the only way to obtain one.
 from __future__ import annotations
 
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.apply import accept_applying, committed_to_apply
+from wavetank.model.raft.apply import accept_applying, next_committed_entries
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, MessageType
-from wavetank.model.raft.node import NONE, Node, NodeConfig, ReadState, Role, Unstable
+from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, ReadState, Role, Unstable
 from wavetank.model.raft.step import step
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.model.values import frozen
@@ -29,7 +29,7 @@ class SoftState:
     ``leader``: the known leader, or 0. ``role``: the role that the node believes it has.
     """
 
-    leader: MemberId = NONE
+    leader: MemberId = NO_MEMBER
     role: Role = Role.FOLLOWER
 
 
@@ -41,7 +41,7 @@ class HardState:
     """
 
     term: Term = Term(0)
-    vote: MemberId = NONE
+    vote: MemberId = NO_MEMBER
     commit: Index = Index(0)
 
 
@@ -115,11 +115,11 @@ def has_ready(raw: RawNode) -> bool:
         or next_unstable_snapshot(node) is not None
         or soft_state(node) != raw.soft_state
         or hard_state(node) != raw.hard_state
-        or committed_to_apply(node, unstable_too=applies_unstable(node))
+        or next_committed_entries(node, unstable_too=can_apply_unstable_entries(node))
     )
 
 
-def applies_unstable(node: Node) -> bool:
+def can_apply_unstable_entries(node: Node) -> bool:
     """Return whether a Ready may hand out committed entries that are not yet on disk.
 
     With asynchronous storage writes it may not, because nothing orders the write before the apply.
@@ -132,7 +132,7 @@ def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
     node = raw.node
     soft, hard = soft_state(node), hard_state(node)
     entries = next_unstable_entries(node)
-    committed = committed_to_apply(node, unstable_too=applies_unstable(node))
+    committed = next_committed_entries(node, unstable_too=can_apply_unstable_entries(node))
     ready = Ready(
         soft_state=None if soft == raw.soft_state else soft,
         hard_state=None if hard == raw.hard_state else hard,
@@ -163,7 +163,7 @@ def take_ready(raw: RawNode) -> tuple[Ready, RawNode]:
     )
     node = evolve(node, outbox=(), after_append=(), ready_reads=(), unstable=unstable)
     if committed:
-        node = accept_applying(node, committed, unstable_too=applies_unstable(node))
+        node = accept_applying(node, committed, unstable_too=can_apply_unstable_entries(node))
     return ready, RawNode(node, soft, hard, steps)
 
 
@@ -232,8 +232,8 @@ def storage_messages(node: Node, ready: Ready) -> tuple[Message, ...]:
     return messages
 
 
-PROMISES = (MessageType.APP_RESP, MessageType.VOTE_RESP)
-OF_A_LEADER = (
+ACK_AND_VOTE_TYPES = (MessageType.APP_RESP, MessageType.VOTE_RESP)
+LEADER_MESSAGE_TYPES = (
     MessageType.APP,
     MessageType.HEARTBEAT,
     MessageType.READ_INDEX_RESP,
@@ -242,9 +242,9 @@ OF_A_LEADER = (
 )
 
 
-def is_promise(message: Message) -> bool:
+def is_ack_or_granted_vote(message: Message) -> bool:
     """Return whether the message makes a promise: it acknowledges entries or grants a vote."""
-    return message.type in PROMISES and not message.reject
+    return message.type in ACK_AND_VOTE_TYPES and not message.reject
 
 
 def waits_for_sync(message: Message) -> bool:
@@ -256,10 +256,10 @@ def waits_for_sync(message: Message) -> bool:
     candidate that requests votes before those are durable, then crashes and campaigns again in the
     same term, can be elected by votes for a log that it has lost.
     """
-    return message.type not in OF_A_LEADER
+    return message.type not in LEADER_MESSAGE_TYPES
 
 
-def leaves_at_once(message: Message, config: NodeConfig) -> bool:
+def can_send_before_sync(message: Message, config: NodeConfig) -> bool:
     """Return whether a Ready's message may be sent before the Ready's writes are durable.
 
     With asynchronous storage writes, etcd-io/raft allows this for every message outside the

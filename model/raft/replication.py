@@ -7,14 +7,14 @@ from wavetank.model.raft.commit import commit_to
 from wavetank.model.raft.log import (
     Entry,
     Log,
-    conflicting_position,
     find_conflict_by_term,
+    first_conflict_position,
     limit_size,
     payload_size,
 )
 from wavetank.model.raft.logger import DEBUG, INFO, WARN
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import Node, Unstable, note, send
+from wavetank.model.raft.node import Node, Unstable, log_line, send
 from wavetank.model.raft.progress import Progress, ProgressState, sent_commit, sent_entries
 from wavetank.model.raft.snapshot import send_snapshot
 from wavetank.model.semantic_types import Index, MemberId, Term
@@ -55,9 +55,9 @@ def append_entries(node: Node, entries: tuple[Entry, ...]) -> Node | None:
     )
 
 
-def refuse_over_limit(node: Node) -> Node:
+def log_uncommitted_limit_drop(node: Node) -> Node:
     """Log that a proposal is dropped because of the uncommitted size limit."""
-    return note(
+    return log_line(
         node,
         WARN,
         "%x appending new entries to log would exceed uncommitted entry size limit; "
@@ -130,14 +130,14 @@ def receive_append(node: Node, message: Message) -> Node:
     2).
     """
     if message.index < node.commit:
-        return _acknowledge(node, message.source, node.commit)
+        return _queue_append_response(node, message.source, node.commit)
     log = node.log
     if log.term_at(message.index) == message.log_term:
-        node = take_entries(node, message.entries)
+        node = truncate_and_append(node, message.entries)
         last_new = message.index + len(message.entries)
         node = commit_to(node, min(message.commit, last_new))
-        return _acknowledge(node, message.source, last_new)
-    node = note(
+        return _queue_append_response(node, message.source, last_new)
+    node = log_line(
         node,
         DEBUG,
         "%x [logterm: %d, index: %d] rejected MsgApp [logterm: %d, index: %d] from %x",
@@ -165,14 +165,14 @@ def rejection_hint(log: Log, message: Message) -> tuple[Index, Term]:
     return find_conflict_by_term(log, min(message.index, log.last_index), message.log_term)
 
 
-def take_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
+def truncate_and_append(node: Node, entries: tuple[Entry, ...]) -> Node:
     """Append ``entries``, which follow a matching entry, replacing any conflicting suffix.
 
     Entries already in the log are kept, as are those after them: a delayed message must not
     truncate a newer suffix (figure 2, AppendEntries, steps 3 and 4). Committed entries are never
     replaced.
     """
-    position = conflicting_position(node.log, entries)
+    position = first_conflict_position(node.log, entries)
     if position is None:
         return node
     fresh = entries[position:]
@@ -180,7 +180,7 @@ def take_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
     log = node.log
     if first > log.last_index:
         return evolve(node, log=log.append(*fresh))
-    node = note(
+    node = log_line(
         node,
         INFO,
         "found conflict at index %d [existing term: %d, conflicting term: %d]",
@@ -188,15 +188,15 @@ def take_entries(node: Node, entries: tuple[Entry, ...]) -> Node:
     )
     unstable = node.unstable
     if first <= unstable.offset:
-        node = note(node, INFO, "replace the unstable entries from index %d", first)
+        node = log_line(node, INFO, "replace the unstable entries from index %d", first)
         unstable = evolve(unstable, offset=first, in_progress=first)
     else:
-        node = note(node, INFO, "truncate the unstable entries before index %d", first)
+        node = log_line(node, INFO, "truncate the unstable entries before index %d", first)
         unstable = evolve(unstable, in_progress=min(unstable.in_progress, first))
     return evolve(node, log=log.overwritten(fresh), unstable=unstable)
 
 
-def _acknowledge(node: Node, leader: MemberId, index: Index) -> Node:
+def _queue_append_response(node: Node, leader: MemberId, index: Index) -> Node:
     response = Message(MessageType.APP_RESP, node.id, leader, node.term, index=index)
     return evolve(node, after_append=(*node.after_append, response))
 
@@ -264,9 +264,9 @@ def stable_to(node: Node, term: Term, index: Index) -> Node:
             words = "entry at index %d matched unstable snapshot; ignoring"
         else:
             words = "entry at index %d missing from unstable log; ignoring"
-        return note(node, INFO, words, index)
-    if not is_same_append(ours, term):
-        return note(
+        return log_line(node, INFO, words, index)
+    if not is_persisted_entry_current(ours, term):
+        return log_line(
             node,
             INFO,
             "entry at (index,term)=(%d,%d) mismatched with entry at (%d,%d) in unstable log; "
@@ -283,6 +283,6 @@ def stable_to(node: Node, term: Term, index: Index) -> Node:
     return evolve(node, unstable=moved)
 
 
-def is_same_append(ours: Term, acknowledged: Term) -> bool:
+def is_persisted_entry_current(ours: Term, acknowledged: Term) -> bool:
     """Return whether the persisted entry is still the one in the log, by comparing their terms."""
     return ours == acknowledged

@@ -5,9 +5,9 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Log, Snapshot
 from wavetank.model.raft.logger import DEBUG, INFO, WARN
-from wavetank.model.raft.membership import restore as restore_roster
+from wavetank.model.raft.membership import restore_configuration as restore_roster
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, Role, Unstable, note, send
+from wavetank.model.raft.node import NO_MEMBER, Node, Role, Unstable, log_line, send
 from wavetank.model.raft.progress import Progress, ProgressState, become_probe, become_snapshot
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.semantic_types import Index, MemberId
@@ -21,14 +21,14 @@ def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node,
     """
     if not progress.active:
         words = "ignore sending snapshot to %x since it is not recently active"
-        return note(node, DEBUG, words, peer), False
+        return log_line(node, DEBUG, words, peer), False
     snapshot = node.snapshot
     if snapshot.index == 0:
         words = "%x failed to send snapshot to %x because snapshot is temporarily unavailable"
-        return note(node, DEBUG, words, node.id, peer), False
+        return log_line(node, DEBUG, words, node.id, peer), False
     limits = node.config.inflight_limits
     if node.config.logs:
-        node = note(
+        node = log_line(
             node,
             DEBUG,
             "%x [firstindex: %d, commit: %d] sent snapshot[index: %d, term: %d] to %x [%s]",
@@ -37,7 +37,7 @@ def send_snapshot(node: Node, peer: MemberId, progress: Progress) -> tuple[Node,
         )
     progress = become_snapshot(progress, snapshot.index)
     if node.config.logs:
-        node = note(
+        node = log_line(
             node,
             DEBUG,
             "%x paused sending replication messages to %x [%s]",
@@ -55,7 +55,7 @@ def receive_snapshot(node: Node, message: Message) -> Node:
     snapshot = message.snapshot or Snapshot()
     restored = restore_snapshot(node, snapshot)
     taken = restored.unstable is not node.unstable
-    node = note(
+    node = log_line(
         restored,
         INFO,
         f"%x [commit: %d] {'restored' if taken else 'ignored'} snapshot [index: %d, term: %d]",
@@ -78,10 +78,10 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         return node
     if node.role is not Role.FOLLOWER:
         words = "%x attempted to restore snapshot as leader; should never happen"
-        return become_follower(note(node, WARN, words, node.id), node.term + 1, NONE)
+        return become_follower(log_line(node, WARN, words, node.id), node.term + 1, NO_MEMBER)
     configuration = snapshot.configuration
     if node.id not in configuration.members():
-        return note(
+        return log_line(
             node,
             WARN,
             "%x attempted to restore snapshot but it is not in the ConfState %s; "
@@ -89,11 +89,11 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
             *(node.id, configuration.protobuf_sentence()),
         )
     if is_fast_forward(node.log, snapshot):
-        node = _noted(node, "fast-forwarded commit to snapshot", snapshot)
+        node = _log_snapshot_event(node, "fast-forwarded commit to snapshot", snapshot)
         return evolve(node, commit=snapshot.index)
     unstable = node.unstable
     following = snapshot.index + 1
-    node = note(
+    node = log_line(
         node,
         INFO,
         "log [committed=%d, applied=%d, applying=%d, unstable.offset=%d, "
@@ -112,14 +112,14 @@ def restore_snapshot(node: Node, snapshot: Snapshot) -> Node:
         progress=roster.progress,
     )
     if node.config.logs:
-        node = note(
+        node = log_line(
             node, INFO, "%x switched to configuration %s", node.id, configuration.sentence()
         )
-    return _noted(node, "restored snapshot", snapshot)
+    return _log_snapshot_event(node, "restored snapshot", snapshot)
 
 
-def _noted(node: Node, what: str, snapshot: Snapshot) -> Node:
-    return note(
+def _log_snapshot_event(node: Node, what: str, snapshot: Snapshot) -> Node:
+    return log_line(
         node,
         INFO,
         f"%x [commit: %d, lastindex: %d, lastterm: %d] {what} [index: %d, term: %d]",
@@ -139,7 +139,7 @@ def receive_snapshot_status(node: Node, message: Message) -> Node:
     else:
         progress = become_probe(progress)
     if node.config.logs:
-        node = note(
+        node = log_line(
             node,
             DEBUG,
             f"%x snapshot {'failed' if message.reject else 'succeeded'}, "

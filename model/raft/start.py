@@ -4,14 +4,22 @@ from __future__ import annotations
 
 from wavetank.model.raft.configure import switch_to_configuration
 from wavetank.model.raft.logger import INFO
-from wavetank.model.raft.membership import restore
-from wavetank.model.raft.node import NONE, Applying, Node, NodeConfig, Stable, Unstable, note
+from wavetank.model.raft.membership import restore_configuration
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    ApplyProgress,
+    Node,
+    NodeConfig,
+    PersistentState,
+    Unstable,
+    log_line,
+)
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.semantic_types import Index, MemberId
 
 
 def start_node(
-    node_id: MemberId, config: NodeConfig, stable: Stable, applied: Index | None = None
+    node_id: MemberId, config: NodeConfig, stable: PersistentState, applied: Index | None = None
 ) -> Node:
     """Return a follower with no known leader, using the configuration in its snapshot.
 
@@ -30,15 +38,17 @@ def start_node(
         unstable=Unstable(following, following),
         commit=max(stable.commit, done),
         applied=done,
-        applying=Applying(done),
+        applying=ApplyProgress(done),
         snapshot=snapshot,
     )
-    node = switch_to_configuration(node, restore(snapshot.configuration, log.last_index))
-    node = become_follower(node, node.term, NONE)
+    node = switch_to_configuration(
+        node, restore_configuration(snapshot.configuration, log.last_index)
+    )
+    node = become_follower(node, node.term, NO_MEMBER)
     if not config.logs:
         return node
     peers = ",".join(f"{peer:x}" for peer in node.configuration.all_voters())
-    return note(
+    return log_line(
         node,
         INFO,
         "newRaft %x [peers: [%s], term: %d, commit: %d, applied: %d, lastindex: %d, lastterm: %d]",

@@ -11,16 +11,16 @@ from collections.abc import Callable, Mapping
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.acknowledgement import (
-    of_a_member,
+    ignore_non_members,
     receive_append_response,
     receive_heartbeat_response,
     receive_unreachable,
 )
-from wavetank.model.raft.apply import applied_entries, applied_to
-from wavetank.model.raft.election import note_vote, receive_vote, receive_vote_response
+from wavetank.model.raft.apply import applied_to, mark_entries_applied
+from wavetank.model.raft.election import log_vote_decision, receive_vote, receive_vote_response
 from wavetank.model.raft.logger import INFO
-from wavetank.model.raft.message import TRANSFER, Message, MessageType
-from wavetank.model.raft.node import NONE, Node, Role, note, send
+from wavetank.model.raft.message import CAMPAIGN_TRANSFER, Message, MessageType
+from wavetank.model.raft.node import NO_MEMBER, Node, Role, log_line, send
 from wavetank.model.raft.proposal import propose_entries
 from wavetank.model.raft.read import (
     forward_read_index,
@@ -50,65 +50,71 @@ from wavetank.model.raft.transfer import (
 
 Handler = Callable[[Node, Message], Node]
 
-FROM_LEADER = (MessageType.APP, MessageType.HEARTBEAT, MessageType.SNAP)
-VOTES = (MessageType.VOTE, MessageType.PRE_VOTE)
+FROM_LEADER_TYPES = (MessageType.APP, MessageType.HEARTBEAT, MessageType.SNAP)
+VOTE_REQUEST_TYPES = (MessageType.VOTE, MessageType.PRE_VOTE)
 
 
 def step(node: Node, message: Message) -> Node:
     """Process ``message`` and return the updated node."""
     term = message.term
     if term > node.term:
-        met = meet_newer_term(node, message)
+        met = handle_higher_term(node, message)
         if met is None:
-            return node if not node.config.logs else note_lease(node, message)
+            return node if not node.config.logs else log_vote_ignored_in_lease(node, message)
         node = met
     elif 0 < term < node.term:
-        return answer_older_term(node, message)
-    handler = OF_EVERYBODY.get(message.type) or BY_ROLE[node.role].get(message.type)
+        return handle_lower_term(node, message)
+    handler = COMMON_HANDLERS.get(message.type) or HANDLERS_BY_ROLE[node.role].get(message.type)
     return node if handler is None else handler(node, message)
 
 
-def holds_lease(node: Node) -> bool:
+def is_in_leader_lease(node: Node) -> bool:
     """Return whether the node heard from a leader recently enough to ignore vote requests."""
     config = node.config
     return (
         config.check_quorum
-        and node.leader != NONE
+        and node.leader != NO_MEMBER
         and node.election_elapsed < config.election_timeout
     )
 
 
-def meet_newer_term(node: Node, message: Message) -> Node | None:
+def handle_higher_term(node: Node, message: Message) -> Node | None:
     """Handle a message's higher term, usually by adopting it. Return None to ignore the message.
 
     A vote request for a leadership transfer bypasses the lease, because the leader initiated it.
     """
     kind = message.type
-    if kind in VOTES and message.context != TRANSFER and holds_lease(node):
+    if (
+        kind in VOTE_REQUEST_TYPES
+        and message.context != CAMPAIGN_TRANSFER
+        and is_in_leader_lease(node)
+    ):
         return None
     if kind is MessageType.PRE_VOTE:
         return node  # the sender has not entered that term yet
     if kind is MessageType.PRE_VOTE_RESP and not message.reject:
         return node  # a granted pre-vote carries this node's future term
-    node = note(
+    node = log_line(
         node,
         INFO,
         "%x [term: %d] received a %s message with higher term from %x [term: %d]",
         *(node.id, node.term, kind.value, message.source, message.term),
     )
-    return become_follower(node, message.term, message.source if kind in FROM_LEADER else NONE)
+    return become_follower(
+        node, message.term, message.source if kind in FROM_LEADER_TYPES else NO_MEMBER
+    )
 
 
-def note_lease(node: Node, message: Message) -> Node:
+def log_vote_ignored_in_lease(node: Node, message: Message) -> Node:
     """Log that a vote request was ignored because the lease has not expired."""
     left = node.config.election_timeout - node.election_elapsed
-    noted = note_vote(node, "ignored %s from", message)
+    noted = log_vote_decision(node, "ignored %s from", message)
     last = noted.notes[-1]
     words = f"{last.words}: lease is not expired (remaining ticks: %d)"
     return evolve(node, notes=(*node.notes, type(last)(last.level, words, (*last.values, left))))
 
 
-def answer_older_term(node: Node, message: Message) -> Node:
+def handle_lower_term(node: Node, message: Message) -> Node:
     """Ignore a message from an older term, unless its sender needs a response to make progress.
 
     A leader deposed during a partition, or a candidate that ran ahead and rejoined, learns this
@@ -122,14 +128,14 @@ def answer_older_term(node: Node, message: Message) -> Node:
     ):
         return send(node, Message(MessageType.APP_RESP, node.id, message.source, node.term))
     if kind is MessageType.PRE_VOTE:
-        node = note_vote(node, "rejected %s from", message)
+        node = log_vote_decision(node, "rejected %s from", message)
         response = Message(
             MessageType.PRE_VOTE_RESP, node.id, message.source, node.term, reject=True
         )
         return send(node, response)
     if kind is MessageType.STORAGE_APPEND_RESP:
-        return stored(node, message)
-    return note(
+        return receive_storage_append_response(node, message)
+    return log_line(
         node,
         INFO,
         "%x [term: %d] ignored a %s message with lower term from %x [term: %d]",
@@ -137,7 +143,7 @@ def answer_older_term(node: Node, message: Message) -> Node:
     )
 
 
-def stored_snapshot(node: Node, message: Message) -> Node:
+def mark_snapshot_applied(node: Node, message: Message) -> Node:
     """Mark the snapshot in a storage response, if there is one, as persisted and applied."""
     snapshot = message.snapshot
     if snapshot is None:
@@ -145,7 +151,7 @@ def stored_snapshot(node: Node, message: Message) -> Node:
     return applied_to(stable_snapshot_to(node, snapshot.index), snapshot.index, 0)
 
 
-def still_attests_entries(node: Node, message: Message) -> bool:
+def is_storage_response_current(node: Node, message: Message) -> bool:
     """Return whether a storage response still describes the entries in the log.
 
     In a later term another leader may have overwritten them, and even restored them, while later
@@ -154,26 +160,26 @@ def still_attests_entries(node: Node, message: Message) -> bool:
     return message.term == node.term
 
 
-def stored(node: Node, message: Message) -> Node:
+def receive_storage_append_response(node: Node, message: Message) -> Node:
     """Handle a MsgStorageAppendResp: the append thread has finished a write."""
-    if message.index and still_attests_entries(node, message):
+    if message.index and is_storage_response_current(node, message):
         node = stable_to(node, message.log_term, message.index)
     elif message.index:
-        node = note(
+        node = log_line(
             node,
             INFO,
             "%x [term: %d] ignored entry appends from a %s message with lower term [term: %d]",
             *(node.id, node.term, message.type.value, message.term),
         )
-    return stored_snapshot(node, message)
+    return mark_snapshot_applied(node, message)
 
 
-def applied(node: Node, message: Message) -> Node:
+def receive_storage_apply_response(node: Node, message: Message) -> Node:
     """Handle a MsgStorageApplyResp: the apply thread has applied entries."""
-    return applied_entries(node, message.entries) if message.entries else node
+    return mark_entries_applied(node, message.entries) if message.entries else node
 
 
-def _follow_then(handler: Handler) -> Handler:
+def _follow_sender_then(handler: Handler) -> Handler:
     """Wrap the handler of a leader-only message so that the node first follows the sender."""
 
     def follow(node: Node, message: Message) -> Node:
@@ -191,18 +197,18 @@ def _drop_proposal(node: Node, message: Message) -> Node:
 
 
 # The lambdas resolve handlers at call time, so that an injected defect can replace them.
-OF_EVERYBODY: Mapping[MessageType, Handler] = {
+COMMON_HANDLERS: Mapping[MessageType, Handler] = {
     MessageType.HUP: lambda node, m: campaign(node),
     MessageType.VOTE: lambda node, m: receive_vote(node, m),
     MessageType.PRE_VOTE: lambda node, m: receive_vote(node, m),
     MessageType.PROP: lambda node, m: _drop_proposal(node, m),
-    MessageType.STORAGE_APPEND_RESP: lambda node, m: stored(node, m),
-    MessageType.STORAGE_APPLY_RESP: lambda node, m: applied(node, m),
+    MessageType.STORAGE_APPEND_RESP: lambda node, m: receive_storage_append_response(node, m),
+    MessageType.STORAGE_APPLY_RESP: lambda node, m: receive_storage_apply_response(node, m),
 }
 """Handlers that apply in every role, by message type."""
 
-FOR_OTHERS = (
-    *FROM_LEADER,
+IGNORED_BY_LEADER = (
+    *FROM_LEADER_TYPES,
     MessageType.VOTE_RESP,
     MessageType.PRE_VOTE_RESP,
     MessageType.TIMEOUT_NOW,
@@ -210,31 +216,33 @@ FOR_OTHERS = (
 )
 """Message types that a leader ignores, apart from logging a sender that is not a member."""
 
-OF_LEADER: Mapping[MessageType, Handler] = {
-    **{kind: of_a_member(lambda node, m: node) for kind in FOR_OTHERS},
+LEADER_HANDLERS: Mapping[MessageType, Handler] = {
+    **{kind: ignore_non_members(lambda node, m: node) for kind in IGNORED_BY_LEADER},
     MessageType.BEAT: lambda node, m: broadcast_heartbeat(node),
     MessageType.CHECK_QUORUM: lambda node, m: check_quorum(node),
     MessageType.READ_INDEX: lambda node, m: receive_read_index(node, m),
-    MessageType.APP_RESP: of_a_member(lambda node, m: receive_append_response(node, m)),
-    MessageType.HEARTBEAT_RESP: of_a_member(lambda node, m: receive_heartbeat_response(node, m)),
-    MessageType.SNAP_STATUS: of_a_member(lambda node, m: receive_snapshot_status(node, m)),
-    MessageType.UNREACHABLE: of_a_member(lambda node, m: receive_unreachable(node, m)),
+    MessageType.APP_RESP: ignore_non_members(lambda node, m: receive_append_response(node, m)),
+    MessageType.HEARTBEAT_RESP: ignore_non_members(
+        lambda node, m: receive_heartbeat_response(node, m)
+    ),
+    MessageType.SNAP_STATUS: ignore_non_members(lambda node, m: receive_snapshot_status(node, m)),
+    MessageType.UNREACHABLE: ignore_non_members(lambda node, m: receive_unreachable(node, m)),
     MessageType.TRANSFER_LEADER: lambda node, m: receive_transfer(node, m),
 }
 
-OF_CANDIDATE: Mapping[MessageType, Handler] = {
-    MessageType.APP: _follow_then(lambda node, m: receive_append(node, m)),
-    MessageType.HEARTBEAT: _follow_then(lambda node, m: receive_heartbeat(node, m)),
-    MessageType.SNAP: _follow_then(lambda node, m: receive_snapshot(node, m)),
+CANDIDATE_HANDLERS: Mapping[MessageType, Handler] = {
+    MessageType.APP: _follow_sender_then(lambda node, m: receive_append(node, m)),
+    MessageType.HEARTBEAT: _follow_sender_then(lambda node, m: receive_heartbeat(node, m)),
+    MessageType.SNAP: _follow_sender_then(lambda node, m: receive_snapshot(node, m)),
     MessageType.VOTE_RESP: lambda node, m: receive_vote_response(node, m),
     MessageType.PRE_VOTE_RESP: lambda node, m: receive_vote_response(node, m),
     MessageType.TIMEOUT_NOW: lambda node, m: ignore_timeout_now(node, m),
 }
 
-OF_FOLLOWER: Mapping[MessageType, Handler] = {
-    MessageType.APP: _follow_then(lambda node, m: receive_append(node, m)),
-    MessageType.HEARTBEAT: _follow_then(lambda node, m: receive_heartbeat(node, m)),
-    MessageType.SNAP: _follow_then(lambda node, m: receive_snapshot(node, m)),
+FOLLOWER_HANDLERS: Mapping[MessageType, Handler] = {
+    MessageType.APP: _follow_sender_then(lambda node, m: receive_append(node, m)),
+    MessageType.HEARTBEAT: _follow_sender_then(lambda node, m: receive_heartbeat(node, m)),
+    MessageType.SNAP: _follow_sender_then(lambda node, m: receive_snapshot(node, m)),
     MessageType.TRANSFER_LEADER: lambda node, m: forward_transfer(node, m),
     MessageType.FORGET_LEADER: lambda node, m: forget_leader(node),
     MessageType.TIMEOUT_NOW: lambda node, m: receive_timeout_now(node, m),
@@ -242,10 +250,10 @@ OF_FOLLOWER: Mapping[MessageType, Handler] = {
     MessageType.READ_INDEX_RESP: lambda node, m: receive_read_index_response(node, m),
 }
 
-BY_ROLE: Mapping[Role, Mapping[MessageType, Handler]] = {
-    Role.LEADER: OF_LEADER,
-    Role.CANDIDATE: OF_CANDIDATE,
-    Role.PRE_CANDIDATE: OF_CANDIDATE,
-    Role.FOLLOWER: OF_FOLLOWER,
+HANDLERS_BY_ROLE: Mapping[Role, Mapping[MessageType, Handler]] = {
+    Role.LEADER: LEADER_HANDLERS,
+    Role.CANDIDATE: CANDIDATE_HANDLERS,
+    Role.PRE_CANDIDATE: CANDIDATE_HANDLERS,
+    Role.FOLLOWER: FOLLOWER_HANDLERS,
 }
 """Handlers by role and message type. Messages without a handler are ignored."""

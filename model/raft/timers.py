@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.election import Campaign, hup, is_promotable
+from wavetank.model.raft.election import CampaignType, hup, is_promotable
 from wavetank.model.raft.logger import WARN
-from wavetank.model.raft.node import NONE, Node, Role, note
+from wavetank.model.raft.node import NO_MEMBER, Node, Role, log_line
 from wavetank.model.raft.quorum import joint_has_quorum
 from wavetank.model.raft.replication import broadcast_heartbeat
 from wavetank.model.raft.roles import become_follower
@@ -14,10 +14,10 @@ from wavetank.model.raft.transfer import abort_transfer
 
 def campaign(node: Node) -> Node:
     """Start an election, or a pre-election if PreVote is enabled."""
-    return hup(node, Campaign.PRE_ELECTION if node.config.pre_vote else Campaign.ELECTION)
+    return hup(node, CampaignType.PRE_ELECTION if node.config.pre_vote else CampaignType.ELECTION)
 
 
-def time_out(node: Node) -> Node:
+def fire_election_timer(node: Node) -> Node:
     """Fire the election timer immediately (section 5.2)."""
     return campaign(evolve(node, election_elapsed=0))
 
@@ -28,7 +28,7 @@ def tick(node: Node) -> Node:
         return _tick_leader(node)
     node = evolve(node, election_elapsed=node.election_elapsed + 1)
     if node.election_elapsed >= node.timeout and is_promotable(node):
-        return time_out(node)
+        return fire_election_timer(node)
     return node
 
 
@@ -55,7 +55,7 @@ def check_quorum(node: Node) -> Node:
     active = [peer for peer, each in node.progress.items() if each.active or peer == node.id]
     if not joint_has_quorum(node.configuration, active):
         words = "%x stepped down to follower since quorum is not active"
-        node = become_follower(note(node, WARN, words, node.id), node.term, NONE)
+        node = become_follower(log_line(node, WARN, words, node.id), node.term, NO_MEMBER)
     progress = node.progress
     for peer, each in node.progress.items():
         if peer != node.id and each.active:

@@ -3,23 +3,23 @@
 from __future__ import annotations
 
 from wavetank.model.evolve import evolve
-from wavetank.model.raft.election import Campaign, hup
+from wavetank.model.raft.election import CampaignType, hup
 from wavetank.model.raft.logger import DEBUG, ERROR, INFO
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, ReadOnly, Role, note, send
+from wavetank.model.raft.node import NO_MEMBER, Node, ReadOnlyOption, Role, log_line, send
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.replication import send_append
 from wavetank.model.semantic_types import MemberId
 
 
-def is_ready_to_lead(node: Node, progress: Progress) -> bool:
+def is_transferee_caught_up(node: Node, progress: Progress) -> bool:
     """Return whether the follower's log is up to date, so that it can win at once (step 2)."""
     return progress.match == node.log.last_index
 
 
 def is_transferring(node: Node) -> bool:
     """Return whether a transfer is in progress, during which proposals are dropped (step 1)."""
-    return node.transferee != NONE
+    return node.transferee != NO_MEMBER
 
 
 def send_timeout_now(node: Node, peer: MemberId) -> Node:
@@ -29,7 +29,7 @@ def send_timeout_now(node: Node, peer: MemberId) -> Node:
 
 def abort_transfer(node: Node) -> Node:
     """Cancel the leadership transfer in progress, if any."""
-    return evolve(node, transferee=NONE) if node.transferee != NONE else node
+    return evolve(node, transferee=NO_MEMBER) if node.transferee != NO_MEMBER else node
 
 
 def receive_transfer(node: Node, message: Message) -> Node:
@@ -37,74 +37,74 @@ def receive_transfer(node: Node, message: Message) -> Node:
     peer = message.source
     progress: Progress | None = node.progress.get(peer)
     if progress is None:
-        return note(node, DEBUG, "%x no progress available for %x", node.id, peer)
+        return log_line(node, DEBUG, "%x no progress available for %x", node.id, peer)
     if progress.learner:
-        return note(node, DEBUG, "%x is learner. Ignored transferring leadership", node.id)
+        return log_line(node, DEBUG, "%x is learner. Ignored transferring leadership", node.id)
     before = node.transferee
     if before == peer:
-        return note(
+        return log_line(
             node,
             INFO,
             "%x [term %d] transfer leadership to %x is in progress, "
             "ignores request to same node %x",
             *(node.id, node.term, peer, peer),
         )
-    if before != NONE:
+    if before != NO_MEMBER:
         words = "%x [term %d] abort previous transferring leadership to %x"
-        node = note(abort_transfer(node), INFO, words, node.id, node.term, before)
+        node = log_line(abort_transfer(node), INFO, words, node.id, node.term, before)
     if peer == node.id:
         words = "%x is already leader. Ignored transferring leadership to self"
-        return note(node, DEBUG, words, node.id)
+        return log_line(node, DEBUG, words, node.id)
     words = "%x [term %d] starts to transfer leadership to %x"
-    node = note(node, INFO, words, node.id, node.term, peer)
+    node = log_line(node, INFO, words, node.id, node.term, peer)
     # The transfer must finish within one election timeout.
     node = evolve(node, election_elapsed=0, transferee=peer)
-    if is_ready_to_lead(node, progress):
+    if is_transferee_caught_up(node, progress):
         words = "%x sends MsgTimeoutNow to %x immediately as %x already has up-to-date log"
-        return note(send_timeout_now(node, peer), INFO, words, node.id, peer, peer)
+        return log_line(send_timeout_now(node, peer), INFO, words, node.id, peer, peer)
     return send_append(node, peer)  # if paused, the peer's next response resumes replication
 
 
 def forward_transfer(node: Node, message: Message) -> Node:
     """Forward a follower's transfer request to its leader."""
-    if node.leader == NONE:
+    if node.leader == NO_MEMBER:
         words = "%x no leader at term %d; dropping leader transfer msg"
-        return note(node, INFO, words, node.id, node.term)
+        return log_line(node, INFO, words, node.id, node.term)
     return send(node, evolve(message, target=node.leader, term=node.term))
 
 
 def receive_timeout_now(node: Node, message: Message) -> Node:
     """Handle a MsgTimeoutNow: campaign at once, skipping PreVote since the leader requested it."""
-    node = note(
+    node = log_line(
         node,
         INFO,
         "%x [term %d] received MsgTimeoutNow from %x and starts an election to get leadership.",
         *(node.id, node.term, message.source),
     )
-    return hup(node, Campaign.TRANSFER)
+    return hup(node, CampaignType.TRANSFER)
 
 
 def ignore_timeout_now(node: Node, message: Message) -> Node:
     """Ignore a MsgTimeoutNow on a node that is already campaigning."""
-    return note(
+    return log_line(
         node,
         DEBUG,
         "%x [term %d state %s] ignored MsgTimeoutNow from %x",
-        *(node.id, node.term, role_in_words(node.role), message.source),
+        *(node.id, node.term, role_display_name(node.role), message.source),
     )
 
 
-def role_in_words(role: Role) -> str:
+def role_display_name(role: Role) -> str:
     """Return etcd's name for a role, for example ``StatePreCandidate``."""
     return "State" + "".join(word.capitalize() for word in role.value.split("-"))
 
 
 def forget_leader(node: Node) -> Node:
     """Make a follower forget its leader, so that it may vote for another node in this term."""
-    if node.config.read_only is ReadOnly.LEASE_BASED:
-        return note(node, ERROR, "ignoring MsgForgetLeader due to ReadOnlyLeaseBased")
-    if node.leader == NONE:
+    if node.config.read_only is ReadOnlyOption.LEASE_BASED:
+        return log_line(node, ERROR, "ignoring MsgForgetLeader due to ReadOnlyLeaseBased")
+    if node.leader == NO_MEMBER:
         return node
     words = "%x forgetting leader %x at term %d"
-    node = note(node, INFO, words, node.id, node.leader, node.term)
-    return evolve(node, leader=NONE)
+    node = log_line(node, INFO, words, node.id, node.leader, node.term)
+    return evolve(node, leader=NO_MEMBER)

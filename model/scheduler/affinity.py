@@ -10,30 +10,32 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TypeAlias
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.scheduler.affinity_terms import (
     AWAY,
     NEAR,
     PREFERRED,
-    Namespaces,
-    Term,
-    terms_of,
+    NamespaceLabels,
+    ResolvedAffinityTerm,
+    pod_affinity_terms,
 )
-from wavetank.model.scheduler.node_aggregates import tally
-from wavetank.model.scheduler.rejection import Refusal, never
+from wavetank.model.scheduler.node_aggregates import sum_over_nodes
+from wavetank.model.scheduler.rejection import Refusal, unresolvable_rejection
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen
 
-Domains: TypeAlias = tuple[str, Mapping[str, int]]
+DomainCounts: TypeAlias = tuple[str, Mapping[str, int]]
 """A topology key, and the number of pods for each of its values."""
 
-TOO_FAR = never("node(s) didn't match pod affinity rules")
-TOO_NEAR = Refusal(("node(s) didn't match pod anti-affinity rules",))
-NOT_WANTED = Refusal(("node(s) didn't satisfy existing pods anti-affinity rules",))
+AFFINITY_MISMATCH = unresolvable_rejection("node(s) didn't match pod affinity rules")
+ANTI_AFFINITY_MISMATCH = Refusal(("node(s) didn't match pod anti-affinity rules",))
+EXISTING_ANTI_AFFINITY_MISMATCH = Refusal(
+    ("node(s) didn't satisfy existing pods anti-affinity rules",)
+)
 
 
 @frozen
-class Counts:
+class AffinityPreFilterState:
     """PreFilter state for one pod: existing pods by domain, with one entry per term.
 
     - ``forbidden``: pods whose anti-affinity matches this pod.
@@ -42,42 +44,50 @@ class Counts:
     - ``is_first``: no pod matches the affinity terms yet, and this pod matches them itself.
     """
 
-    forbidden: tuple[Domains, ...]
-    near: tuple[Domains, ...]
-    away: tuple[Domains, ...]
+    forbidden: tuple[DomainCounts, ...]
+    near: tuple[DomainCounts, ...]
+    away: tuple[DomainCounts, ...]
     is_first: bool
 
 
-def count(pod: Pod, snapshot: Snapshot) -> Counts | None:
+def pre_filter_pod_affinity(pod: Pod, snapshot: Snapshot) -> AffinityPreFilterState | None:
     """PreFilter: count the relevant pods. Return None if no required term involves this pod."""
-    own, others = terms_of(pod), _terms_about(pod, snapshot)
+    own, others = pod_affinity_terms(pod), _existing_terms_matching(pod, snapshot)
     if not own and not others:
         return None
     wanted = tuple(term for term in own if term.sort == NEAR)
-    near = tuple(_spoken_of(wanted, term.topology_key, snapshot) for term in wanted)
-    away = tuple(_spoken_of((t,), t.topology_key, snapshot) for t in own if t.sort == AWAY)
-    forbidden = tuple(_having(term, snapshot) for term in others if term.sort == AWAY)
+    near = tuple(_count_matching_pods(wanted, term.topology_key, snapshot) for term in wanted)
+    away = tuple(
+        _count_matching_pods((t,), t.topology_key, snapshot) for t in own if t.sort == AWAY
+    )
+    forbidden = tuple(_count_pods_with_term(term, snapshot) for term in others if term.sort == AWAY)
     matches_itself = all(term.is_about(pod, snapshot.namespaces) for term in wanted)
     is_first = matches_itself and not any(pods for _, pods in near)
-    return Counts(forbidden, near, away, is_first) if forbidden or near or away else None
+    return (
+        AffinityPreFilterState(forbidden, near, away, is_first)
+        if forbidden or near or away
+        else None
+    )
 
 
-def inter_pod_affinity(pod: Pod, info: NodeInfo, counts: Counts) -> Refusal | None:
+def filter_inter_pod_affinity(
+    pod: Pod, info: NodeInfo, counts: AffinityPreFilterState
+) -> Refusal | None:
     """Filter: check required affinity and anti-affinity, including that of existing pods."""
     labels = info.node.metadata.labels
     for key, pods in counts.near:
         if key not in labels or not (counts.is_first or labels[key] in pods):
-            return TOO_FAR
+            return AFFINITY_MISMATCH
     for key, pods in counts.away:
         if labels.get(key) in pods:
-            return TOO_NEAR
+            return ANTI_AFFINITY_MISMATCH
     for key, pods in counts.forbidden:
         if labels.get(key) in pods:
-            return NOT_WANTED
+            return EXISTING_ANTI_AFFINITY_MISMATCH
     return None
 
 
-def preferred_weights(
+def inter_pod_affinity_scores(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, required_weight: int
 ) -> list[int] | None:
     """Score: return each node's sum of the weights of the terms matched in its domains.
@@ -86,13 +96,16 @@ def preferred_weights(
     no term applies.
     """
     weighted = [
-        (term.weight, _spoken_of((term,), term.topology_key, snapshot))
-        for term in terms_of(pod)
+        (term.weight, _count_matching_pods((term,), term.topology_key, snapshot))
+        for term in pod_affinity_terms(pod)
         if term.sort == PREFERRED
     ]
     weighted += [
-        (required_weight if term.sort == NEAR else term.weight, _having(term, snapshot))
-        for term in _terms_about(pod, snapshot)
+        (
+            required_weight if term.sort == NEAR else term.weight,
+            _count_pods_with_term(term, snapshot),
+        )
+        for term in _existing_terms_matching(pod, snapshot)
         if term.sort != AWAY
     ]
     if not weighted:
@@ -106,37 +119,46 @@ def preferred_weights(
     return raw
 
 
-@once
-def _terms_about(pod: Pod, snapshot: Snapshot) -> list[Term]:
+@memoize_last_call
+def _existing_terms_matching(pod: Pod, snapshot: Snapshot) -> list[ResolvedAffinityTerm]:
     """Return the distinct terms of existing pods that match this pod."""
     if not snapshot.has_affinity:
         return []
-    terms, values = tally(_terms_on, None, snapshot.nodes), set(pod.metadata.labels.values())
+    terms, values = (
+        sum_over_nodes(_term_counts_on_node, None, snapshot.nodes),
+        set(pod.metadata.labels.values()),
+    )
     return [t for t in terms if t.values <= values and t.is_about(pod, snapshot.namespaces)]
 
 
-def _terms_on(_: None, info: NodeInfo) -> Iterable[tuple[Term, int]]:
+def _term_counts_on_node(_: None, info: NodeInfo) -> Iterable[tuple[ResolvedAffinityTerm, int]]:
     return info.terms.items()
 
 
-def _having(term: Term, snapshot: Snapshot) -> Domains:
+def _count_pods_with_term(term: ResolvedAffinityTerm, snapshot: Snapshot) -> DomainCounts:
     """Count the pods that have this term, by domain."""
-    return term.topology_key, tally(_having_on, term, snapshot.nodes)
+    return term.topology_key, sum_over_nodes(_pods_with_term_on_node, term, snapshot.nodes)
 
 
-def _having_on(term: Term, info: NodeInfo) -> Iterable[tuple[str, int]]:
+def _pods_with_term_on_node(
+    term: ResolvedAffinityTerm, info: NodeInfo
+) -> Iterable[tuple[str, int]]:
     number = info.terms.get(term, 0)
     domain = info.node.metadata.labels.get(term.topology_key) if number else None
     return () if domain is None else ((domain, number),)
 
 
-def _spoken_of(terms: tuple[Term, ...], key: str, snapshot: Snapshot) -> Domains:
+def _count_matching_pods(
+    terms: tuple[ResolvedAffinityTerm, ...], key: str, snapshot: Snapshot
+) -> DomainCounts:
     """Count the pods that match all of these terms, by domain."""
-    return key, tally(_spoken_of_on, (terms, key, snapshot.namespaces), snapshot.nodes)
+    return key, sum_over_nodes(
+        _matching_pods_on_node, (terms, key, snapshot.namespaces), snapshot.nodes
+    )
 
 
-def _spoken_of_on(
-    query: tuple[tuple[Term, ...], str, Namespaces], info: NodeInfo
+def _matching_pods_on_node(
+    query: tuple[tuple[ResolvedAffinityTerm, ...], str, NamespaceLabels], info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
     terms, key, namespaces = query
     pods = info.labelled(terms[0].selector)

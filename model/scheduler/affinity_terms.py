@@ -14,17 +14,17 @@ from wavetank.model.api.label_keys import affinity_with_label_keys
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.values import frozen
 
-Namespaces: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
+NamespaceLabels: TypeAlias = FrozenMap[str, FrozenMap[str, str]]
 """Namespace labels by namespace name. An unknown namespace has only its name label."""
 
 NEAR, AWAY, PREFERRED = "affinity", "anti-affinity", "preferred"
 
 
 @frozen(cache_hash=True)
-class Term:
+class ResolvedAffinityTerm:
     """A resolved pod affinity or anti-affinity term.
 
     - ``selector``: the label selector for pods.
@@ -50,7 +50,7 @@ class Term:
         )
         return frozenset((*selector.match_labels.values(), *(each.values[0] for each in single)))
 
-    def is_about(self, pod: Pod, known: Namespaces) -> bool:
+    def is_about(self, pod: Pod, known: NamespaceLabels) -> bool:
         """Return whether the term matches the pod; ``known`` holds the namespace labels."""
         namespace = pod.metadata.namespace
         if namespace not in self.namespaces:
@@ -62,7 +62,7 @@ class Term:
         return matches(self.selector, pod.metadata.labels)
 
 
-def terms_of(pod: Pod) -> tuple[Term, ...]:
+def pod_affinity_terms(pod: Pod) -> tuple[ResolvedAffinityTerm, ...]:
     """Return all of the pod's inter-pod affinity and anti-affinity terms.
 
     A planned pod, which no API server has given a generation, gets its label keys merged here.
@@ -70,22 +70,30 @@ def terms_of(pod: Pod) -> tuple[Term, ...]:
     affinity, meta = pod.spec.affinity, pod.metadata
     if affinity is None:
         return ()
-    shared = Same(affinity)
-    return _of_this(shared if meta.generation else _as_created(shared, meta.labels), meta.namespace)
+    shared = IdentityKey(affinity)
+    return _resolve_terms(
+        shared if meta.generation else _with_label_keys_merged(shared, meta.labels), meta.namespace
+    )
 
 
 @lru_cache(maxsize=8192)
-def _as_created(affinity: Same[Affinity], labels: FrozenMap[str, str]) -> Same[Affinity]:
-    return Same(affinity_with_label_keys(affinity.it, labels))
+def _with_label_keys_merged(
+    affinity: IdentityKey[Affinity], labels: FrozenMap[str, str]
+) -> IdentityKey[Affinity]:
+    return IdentityKey(affinity_with_label_keys(affinity.it, labels))
 
 
 @lru_cache(maxsize=8192)
-def _of_this(affinity: Same[Affinity], namespace: str) -> tuple[Term, ...]:
-    def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> Term:
+def _resolve_terms(
+    affinity: IdentityKey[Affinity], namespace: str
+) -> tuple[ResolvedAffinityTerm, ...]:
+    def term(spec: PodAffinityTerm, sort: str, weight: int = 0) -> ResolvedAffinityTerm:
         selector, namespace_selector = spec.label_selector, namespace_selector_of(spec)
         namespaces = spec.namespaces or ((namespace,) if namespace_selector is None else ())
-        return _the_one(
-            Term(selector, namespaces, namespace_selector, spec.topology_key, sort, weight)
+        return _intern_term(
+            ResolvedAffinityTerm(
+                selector, namespaces, namespace_selector, spec.topology_key, sort, weight
+            )
         )
 
     return (
@@ -96,6 +104,6 @@ def _of_this(affinity: Same[Affinity], namespace: str) -> tuple[Term, ...]:
 
 
 @lru_cache(maxsize=8192)
-def _the_one(term: Term) -> Term:
+def _intern_term(term: ResolvedAffinityTerm) -> ResolvedAffinityTerm:
     """Intern a term, so that equal terms are compared by identity instead of field by field."""
     return term

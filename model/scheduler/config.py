@@ -16,7 +16,7 @@ from wavetank.model.values import frozen
 
 DEFAULT_SCHEDULER = "default-scheduler"
 
-STRATEGIES = ("LeastAllocated", "MostAllocated", "RequestedToCapacityRatio")
+SCORING_STRATEGIES = ("LeastAllocated", "MostAllocated", "RequestedToCapacityRatio")
 
 
 @frozen(cache_hash=True)
@@ -52,7 +52,7 @@ class ProfileConfig:
     disabled: tuple[str, ...] = ()
     weights: FrozenMap[str, int] = FrozenMap()
     percentage_of_nodes_to_score: int = field(default=0, validator=[ge(0), le(100)])
-    scoring_strategy: str = field(default=STRATEGIES[0], validator=in_(STRATEGIES))
+    scoring_strategy: str = field(default=SCORING_STRATEGIES[0], validator=in_(SCORING_STRATEGIES))
     resources: FrozenMap[str, int] = FrozenMap({"cpu": 1, "memory": 1})
     shape: tuple[tuple[int, int], ...] = ()
     ignored_resources: tuple[str, ...] = ()

@@ -15,15 +15,15 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.untyped_fields import nested_object
 
-MAX_LENGTH = 10_240
+MAX_EXPRESSION_LENGTH = 10_240
 """The longest expression that the API server accepts."""
 
-_TOKENS = re.compile(r""""[^"\\]*"|'[^'\\]*'|&&|\|\||!(?!=)|\s+""")
-_PYTHON = {"&&": " and ", "||": " or ", "!": "~"}
+_TOKEN_RE = re.compile(r""""[^"\\]*"|'[^'\\]*'|&&|\|\||!(?!=)|\s+""")
+_CEL_TO_PYTHON_OPERATORS = {"&&": " and ", "||": " or ", "!": "~"}
 _COMPARISONS: Mapping[type, Callable[[Any, Any], Any]] = {
     ast.Eq: operator.eq,
     ast.NotEq: operator.ne,
@@ -33,7 +33,7 @@ _COMPARISONS: Mapping[type, Callable[[Any, Any], Any]] = {
     ast.GtE: operator.ge,
     ast.In: lambda item, items: item in items,
 }
-_METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
+_STRING_METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
     "startsWith": str.startswith,
     "endsWith": str.endswith,
     "contains": operator.contains,
@@ -44,49 +44,57 @@ _METHODS: Mapping[str, Callable[[Any, Any], Any]] = {
 
 
 @lru_cache(maxsize=4096)
-def selects(expression: str, driver: str, device: Rest) -> bool | None:
+def selects_device(expression: str, driver: str, device: UntypedFields) -> bool | None:
     """Return whether the expression selects a device of this driver, or None if unsupported."""
-    if len(expression) > MAX_LENGTH or "\\" in expression:
+    if len(expression) > MAX_EXPRESSION_LENGTH or "\\" in expression:
         return None
-    text = _TOKENS.sub(lambda found: _PYTHON.get(found[0], found[0].strip() or " "), expression)
+    text = _TOKEN_RE.sub(
+        lambda found: _CEL_TO_PYTHON_OPERATORS.get(found[0], found[0].strip() or " "), expression
+    )
     try:
         fields = {
             "driver": driver,
-            "attributes": _by_domain(within(device, "attributes"), driver, _attribute),
-            "capacity": _by_domain(within(device, "capacity"), driver, _capacity),
+            "attributes": _group_by_domain(
+                nested_object(device, "attributes"), driver, _attribute_value
+            ),
+            "capacity": _group_by_domain(
+                nested_object(device, "capacity"), driver, _capacity_value
+            ),
         }
         names = {"device": fields, "true": True, "false": False}
-        result = _value(ast.parse(text.strip(), mode="eval").body, names)
+        result = _evaluate_ast(ast.parse(text.strip(), mode="eval").body, names)
     except (SyntaxError, ValueError, TypeError, LookupError, RecursionError, MemoryError):
         return None
     return result if isinstance(result, bool) else None
 
 
-class _Domains(dict[str, dict[str, Any]]):
+class _ValuesByDomain(dict[str, dict[str, Any]]):
     """Values by domain. As in Kubernetes, an unknown domain is an empty map."""
 
     def __missing__(self, domain: str) -> dict[str, Any]:
         return {}
 
 
-def _by_domain(values: Rest, driver: str, convert: Callable[[Any], Any]) -> _Domains:
+def _group_by_domain(
+    values: UntypedFields, driver: str, convert: Callable[[Any], Any]
+) -> _ValuesByDomain:
     """Group qualified names by domain. The default domain is the driver's name."""
-    found = _Domains()
+    found = _ValuesByDomain()
     for key, value in values.items():
         domain, _, name = key.rpartition("/")
         found.setdefault(domain or driver, {})[name] = convert(value)
     return found
 
 
-def _attribute(value: Any) -> Any:
+def _attribute_value(value: Any) -> Any:
     return next((value[key] for key in ("string", "int", "bool") if key in value), None)
 
 
-def _capacity(value: Any) -> int:
+def _capacity_value(value: Any) -> int:
     return parse_quantity(str(value["value"]), 1000)
 
 
-def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
+def _evaluate_ast(node: ast.expr, names: Mapping[str, Any]) -> Any:
     """Evaluate a node. Raises ``ValueError`` for an unsupported one."""
     match node:
         case ast.Constant(value):
@@ -94,20 +102,24 @@ def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:
         case ast.Name(name):
             return names[name]
         case ast.List(items):
-            return [_value(each, names) for each in items]
+            return [_evaluate_ast(each, names) for each in items]
         case ast.Attribute(parent, name) | ast.Subscript(parent, ast.Constant(str(name))):
-            if (found := _value(parent, names)[name]) is not None:
+            if (found := _evaluate_ast(parent, names)[name]) is not None:
                 return found
         case ast.UnaryOp(ast.Invert(), operand):
-            return not _value(operand, names)
+            return not _evaluate_ast(operand, names)
         case ast.BoolOp(op, operands):
-            return (all if isinstance(op, ast.And) else any)(_value(e, names) for e in operands)
+            return (all if isinstance(op, ast.And) else any)(
+                _evaluate_ast(e, names) for e in operands
+            )
         case ast.Compare(left, [op], [right]):
-            return _COMPARISONS[type(op)](_value(left, names), _value(right, names))
+            return _COMPARISONS[type(op)](_evaluate_ast(left, names), _evaluate_ast(right, names))
         case ast.Call(ast.Name("quantity"), [ast.Constant(str(text))]):
             return parse_quantity(text, 1000)
         case ast.Call(ast.Name("has"), [ast.Attribute(parent, name)]):
-            return name in _value(parent, names)
+            return name in _evaluate_ast(parent, names)
         case ast.Call(ast.Attribute(receiver, method), [argument]):
-            return _METHODS[method](_value(receiver, names), _value(argument, names))
+            return _STRING_METHODS[method](
+                _evaluate_ast(receiver, names), _evaluate_ast(argument, names)
+            )
     raise ValueError("unsupported expression")

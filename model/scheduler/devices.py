@@ -19,25 +19,25 @@ from wavetank.model.api.devices import (
     DeviceClass,
     ResourceClaim,
     ResourceSlice,
-    alternatives,
     claim_references,
-    claim_spec,
+    request_alternatives,
+    resource_claim_spec,
 )
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import NodeSelectorTerm, matches_term
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.selectors import NodeSelectorTerm, matches_node_selector_term
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.rejection import Refusal, never
+from wavetank.model.scheduler.rejection import Refusal, unresolvable_rejection
 from wavetank.model.values import frozen
 
-Reference = tuple[str, str]
+ClaimReference = tuple[str, str]
 """The kind and key of a claim or template."""
 
-NO_DEVICES_LEFT = never("cannot allocate all claims")
-ELSEWHERE = never("resourceclaim not available on the node")
+CANNOT_ALLOCATE_CLAIMS = unresolvable_rejection("cannot allocate all claims")
+CLAIM_UNAVAILABLE_ON_NODE = unresolvable_rejection("resourceclaim not available on the node")
 
 
 @frozen
@@ -48,8 +48,8 @@ class Device:
     """
 
     driver: str
-    fields: Rest
-    nodes: Rest | None = None
+    fields: UntypedFields
+    nodes: UntypedFields | None = None
 
     @property
     def is_counted(self) -> bool:
@@ -58,7 +58,7 @@ class Device:
 
 
 @frozen
-class Devices:
+class DraIndex:
     """The DRA objects of a snapshot.
 
     - ``claims``: the specs of claims and templates.
@@ -66,36 +66,38 @@ class Devices:
     - ``by_node``: the devices of each node. Network-attached ones are under "".
     """
 
-    claims: Mapping[Reference, Rest] = FrozenMap()
-    classes: Mapping[str, Rest] = FrozenMap()
+    claims: Mapping[ClaimReference, UntypedFields] = FrozenMap()
+    classes: Mapping[str, UntypedFields] = FrozenMap()
     by_node: Mapping[str, Sequence[Device]] = FrozenMap()
 
-    def requests(self, reference: Reference) -> list[tuple[Rest, ...]]:
+    def requests(self, reference: ClaimReference) -> list[tuple[UntypedFields, ...]]:
         """Return the alternatives of each request of a claim or template."""
-        devices = within(self.claims.get(reference, FrozenMap()), "devices")
-        return [alternatives(each) for _, each in items_of(devices, "requests")]
+        devices = nested_object(self.claims.get(reference, FrozenMap()), "devices")
+        return [request_alternatives(each) for _, each in enumerate_list_field(devices, "requests")]
 
     def on(self, node: Node) -> list[Device]:
         """Return the devices that pods on the node can use."""
-        attached = (each for each in self.by_node.get("", ()) if _reaches(each.nodes, node))
+        attached = (
+            each for each in self.by_node.get("", ()) if _matches_node_selector(each.nodes, node)
+        )
         return [*self.by_node.get(node.metadata.name, ()), *attached]
 
-    def verdicts(self, request: Rest, device: Device) -> Iterator[bool | None]:
+    def verdicts(self, request: UntypedFields, device: Device) -> Iterator[bool | None]:
         """Yield the result of each selector of a request and its class; None if unsupported."""
-        from wavetank.model.scheduler.device_selectors import selects
+        from wavetank.model.scheduler.device_selectors import selects_device
 
-        for holder in (self.classes.get(text_of(request, "deviceClassName")), request):
-            for _, each in items_of(holder or FrozenMap(), "selectors"):
-                expression = text_of(within(each, "cel"), "expression")
-                yield selects(expression, device.driver, device.fields)
+        for holder in (self.classes.get(string_field(request, "deviceClassName")), request):
+            for _, each in enumerate_list_field(holder or FrozenMap(), "selectors"):
+                expression = string_field(nested_object(each, "cel"), "expression")
+                yield selects_device(expression, device.driver, device.fields)
 
-    def suitable(self, request: Rest, devices: Sequence[Device]) -> list[int]:
+    def suitable(self, request: UntypedFields, devices: Sequence[Device]) -> list[int]:
         """Return the indexes of the devices that a request may get."""
         return [at for at, each in enumerate(devices) if False not in self.verdicts(request, each)]
 
-    def assumptions(self, reference: Reference) -> Iterator[str]:
+    def assumptions(self, reference: ClaimReference) -> Iterator[str]:
         """Yield what is assumed, and not evaluated, about a claim or template."""
-        if within(self.claims.get(reference, FrozenMap()), "devices").get("constraints"):
+        if nested_object(self.claims.get(reference, FrozenMap()), "devices").get("constraints"):
             yield "device constraints are satisfied"
         for request in (each for ways in self.requests(reference) for each in ways):
             for device in (each for some in self.by_node.values() for each in some):
@@ -110,18 +112,22 @@ class Devices:
                     yield "device taints and shared counters restrict nothing"
 
 
-def _reaches(selection: Rest | None, node: Node) -> bool:
-    terms = items_of(within(selection or FrozenMap(), "nodeSelector"), "nodeSelectorTerms")
+def _matches_node_selector(selection: UntypedFields | None, node: Node) -> bool:
+    terms = enumerate_list_field(
+        nested_object(selection or FrozenMap(), "nodeSelector"), "nodeSelectorTerms"
+    )
     decoded = [decode(NodeSelectorTerm, thaw(each)) for _, each in terms]
-    return not decoded or any(matches_term(t, node.metadata.labels, key_of(node)) for t in decoded)
+    return not decoded or any(
+        matches_node_selector_term(t, node.metadata.labels, key_of(node)) for t in decoded
+    )
 
 
-def devices_of(objects: Iterable[Any]) -> Devices:
+def index_dra_objects(objects: Iterable[Any]) -> DraIndex:
     """Index the DRA objects among these. Only the newest generation of a pool counts."""
     claims, classes, slices = {}, {}, []
     for each in objects:
         if each.kind in CLAIM_KINDS:
-            claims[each.kind, key_of(each)] = claim_spec(each)
+            claims[each.kind, key_of(each)] = resource_claim_spec(each)
         elif each.kind == DeviceClass.kind:
             classes[each.metadata.name] = each.spec.rest
         elif each.kind == ResourceSlice.kind:
@@ -132,72 +138,80 @@ def devices_of(objects: Iterable[Any]) -> Devices:
     for spec in slices:
         driver, generation = spec["driver"], spec["pool"].get("generation") or 0
         if newest.setdefault((driver, spec["pool"]["name"]), generation) == generation:
-            for _, fields in items_of(spec, "devices"):
+            for _, fields in enumerate_list_field(spec, "devices"):
                 where = fields if spec.get("perDeviceNodeSelection") else spec
-                node = text_of(where, "nodeName")
+                node = string_field(where, "nodeName")
                 by_node.setdefault(node, []).append(Device(driver, fields, None if node else where))
-    return Devices(claims, classes, by_node)
+    return DraIndex(claims, classes, by_node)
 
 
-def references_of(pod: Pod) -> list[Reference]:
+def pod_claim_references(pod: Pod) -> list[ClaimReference]:
     """Return the claims and templates of a pod."""
     return list(claim_references(pod.metadata.namespace, pod.spec))
 
 
-def claims_wanted(pod: Pod, snapshot: Any) -> tuple[Devices, set[str]] | Refusal | None:
+def pre_filter_dynamic_resources(
+    pod: Pod, snapshot: Any
+) -> tuple[DraIndex, set[str]] | Refusal | None:
     """PreFilter: return the devices, and the nodes that hold a local claim which the pod shares."""
-    devices: Devices | None = snapshot.devices
-    if devices is None or not (references := references_of(pod)):
+    devices: DraIndex | None = snapshot.devices
+    if devices is None or not (references := pod_claim_references(pod)):
         return None
     for kind, key in references:
         if (kind, key) not in devices.claims:
-            return never(f'{kind.lower()} "{key.partition("/")[2]}" not found')
+            return unresolvable_rejection(f'{kind.lower()} "{key.partition("/")[2]}" not found')
         for request in (each for ways in devices.requests((kind, key)) for each in ways):
             if request["deviceClassName"] not in devices.classes:
-                return never(f"device class {request['deviceClassName']} does not exist")
+                return unresolvable_rejection(
+                    f"device class {request['deviceClassName']} does not exist"
+                )
     shared = {
-        each for each in references if each[0] == ResourceClaim.kind and _is_local(devices, each)
+        each
+        for each in references
+        if each[0] == ResourceClaim.kind and _is_node_local_claim(devices, each)
     }
     return devices, {
         info.name
         for info in (snapshot.nodes if shared else ())
-        if any(shared.intersection(references_of(other)) for other in info.pods)
+        if any(shared.intersection(pod_claim_references(other)) for other in info.pods)
     }
 
 
-def _is_local(devices: Devices, reference: Reference) -> bool:
+def _is_node_local_claim(devices: DraIndex, reference: ClaimReference) -> bool:
     """Return whether a claim has a request that no network-attached device suits."""
     attached = devices.by_node.get("", ())
     requests = devices.requests(reference)
     return not all(any(devices.suitable(way, attached) for way in ways) for ways in requests)
 
 
-def dynamic_resources(pod: Pod, info: Any, state: tuple[Devices, set[str]]) -> Refusal | None:
+def filter_dynamic_resources(
+    pod: Pod, info: Any, state: tuple[DraIndex, set[str]]
+) -> Refusal | None:
     """Filter: reject a node that lacks free devices for the pod's claims."""
     devices, holding = state
     if holding - {info.name}:
-        return ELSEWHERE
-    present, shared = devices.on(info.node), set[Reference]()
+        return CLAIM_UNAVAILABLE_ON_NODE
+    present, shared = devices.on(info.node), set[ClaimReference]()
     taken: dict[int, list[int]] = {}
     for each in (*info.pods, pod):
-        for reference in references_of(each):
+        for reference in pod_claim_references(each):
             if reference in shared:
                 continue
             if reference[0] == ResourceClaim.kind:
                 shared.add(reference)
             for ways in devices.requests(reference):
-                if any(_take(devices, way, present, taken) for way in ways):
+                if any(_allocate_request(devices, way, present, taken) for way in ways):
                     continue
                 if each is pod:
-                    return NO_DEVICES_LEFT
+                    return CANNOT_ALLOCATE_CLAIMS
                 # Some devices of a running pod have disappeared. It keeps the others.
                 left = [at for way in ways for at in devices.suitable(way, present)]
                 taken.update({at: [at] for at in left if at not in taken})
     return None
 
 
-def _take(
-    devices: Devices, request: Any, present: Sequence[Device], taken: dict[int, list[int]]
+def _allocate_request(
+    devices: DraIndex, request: Any, present: Sequence[Device], taken: dict[int, list[int]]
 ) -> bool:
     """Add a request's devices to the matching ``taken``, or return False and leave it unchanged.
 
@@ -212,13 +226,15 @@ def _take(
         return True
     counted = [at for at in suitable if present[at].is_counted]
     trial = dict(taken)
-    if not all(_augment(counted, trial) for _ in range(count - len(suitable) + len(counted))):
+    if not all(
+        _augment_matching(counted, trial) for _ in range(count - len(suitable) + len(counted))
+    ):
         return False
     taken.update(trial)
     return True
 
 
-def _augment(suitable: list[int], taken: dict[int, list[int]]) -> bool:
+def _augment_matching(suitable: list[int], taken: dict[int, list[int]]) -> bool:
     """Take one of the suitable devices, moving holders to other devices if necessary."""
     reached_from: dict[int, int | None] = dict.fromkeys(suitable)
     queue = list(suitable)

@@ -12,40 +12,46 @@ from functools import lru_cache
 
 from wavetank.model.api.affinity import NodeAffinity
 from wavetank.model.api.pod import ContainerPort, Pod
-from wavetank.model.api.selectors import Taint, node_affinity_matches, untolerated
-from wavetank.model.scheduler.rejection import Refusal, never
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, host_ports, pod_requests, selects
+from wavetank.model.api.selectors import Taint, find_untolerated_taint, node_affinity_matches
+from wavetank.model.scheduler.rejection import Refusal, unresolvable_rejection
+from wavetank.model.scheduler.snapshot import (
+    NodeInfo,
+    Snapshot,
+    host_ports,
+    matches_required_node_affinity,
+    pod_requests,
+)
 
-UNSCHEDULABLE = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
-NOT_SELECTED = never("node(s) didn't match Pod's node affinity/selector")
-EVERY_ADDRESS = frozenset({"", "0.0.0.0"})
+UNSCHEDULABLE_TAINT = Taint("node.kubernetes.io/unschedulable", "", "NoSchedule")
+NODE_AFFINITY_MISMATCH = unresolvable_rejection("node(s) didn't match Pod's node affinity/selector")
+WILDCARD_HOST_IPS = frozenset({"", "0.0.0.0"})
 
 
-def node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def filter_node_unschedulable(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
     """Filter: reject a cordoned node unless the pod tolerates the unschedulable taint."""
     if not info.node.spec.unschedulable:
         return None
-    tolerated = untolerated((UNSCHEDULABLE,), pod.spec.tolerations) is None
-    return None if tolerated else never("node(s) were unschedulable")
+    tolerated = find_untolerated_taint((UNSCHEDULABLE_TAINT,), pod.spec.tolerations) is None
+    return None if tolerated else unresolvable_rejection("node(s) were unschedulable")
 
 
-def node_name(pod: Pod, info: NodeInfo, name: str) -> Refusal | None:
+def filter_node_name(pod: Pod, info: NodeInfo, name: str) -> Refusal | None:
     """Filter: reject every node except the one in the pod's ``spec.nodeName``."""
     if name == info.name:
         return None
-    return never("node(s) didn't match the requested node name")
+    return unresolvable_rejection("node(s) didn't match the requested node name")
 
 
-def taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
+def filter_taint_toleration(pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
     """Filter: reject a node with an untolerated NoSchedule or NoExecute taint."""
     taints = info.node.spec.taints
-    taint = untolerated(taints, pod.spec.tolerations) if taints else None
+    taint = find_untolerated_taint(taints, pod.spec.tolerations) if taints else None
     if taint is None:
         return None
-    return never("node(s) had untolerated taint(s)")
+    return unresolvable_rejection("node(s) had untolerated taint(s)")
 
 
-def asks_for_nodes(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:
+def pre_filter_node_affinity(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:
     """PreFilter: return the profile's ``added`` affinity; None if it and the pod require
     nothing.
     """
@@ -56,32 +62,32 @@ def asks_for_nodes(pod: Pod, added: NodeAffinity) -> NodeAffinity | None:
     return added if has_requirements or added.required is not None else None
 
 
-def node_affinity(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
+def filter_node_affinity(pod: Pod, info: NodeInfo, added: NodeAffinity) -> Refusal | None:
     """Filter: check the node selector and the required node affinity."""
     if added.required is not None:
         terms = added.required.node_selector_terms
         if not node_affinity_matches({}, terms, info.node.metadata.labels, info.name):
-            return never("node(s) didn't match scheduler-enforced node affinity")
-    return None if selects(pod, info.node) else NOT_SELECTED
+            return unresolvable_rejection("node(s) didn't match scheduler-enforced node affinity")
+    return None if matches_required_node_affinity(pod, info.node) else NODE_AFFINITY_MISMATCH
 
 
-def ports_wanted(pod: Pod) -> list[ContainerPort] | None:
+def pre_filter_node_ports(pod: Pod) -> list[ContainerPort] | None:
     """PreFilter: return the pod's host ports, or None if it has none."""
     return host_ports(pod) or None
 
 
-def node_ports(pod: Pod, info: NodeInfo, wanted: Sequence[ContainerPort]) -> Refusal | None:
+def filter_node_ports(pod: Pod, info: NodeInfo, wanted: Sequence[ContainerPort]) -> Refusal | None:
     """Filter: reject a node on which a requested host port is in use on an overlapping host IP."""
     for other in info.ports:
         for port in wanted:
             if (port.host_port, port.protocol) == (other.host_port, other.protocol) and (
-                port.host_ip == other.host_ip or {port.host_ip, other.host_ip} & EVERY_ADDRESS
+                port.host_ip == other.host_ip or {port.host_ip, other.host_ip} & WILDCARD_HOST_IPS
             ):
                 return Refusal(("node(s) didn't have free ports for the requested pod ports",))
     return None
 
 
-def room_wanted(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
+def pre_filter_node_resources(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
     """PreFilter: return the pod's (resource, amount) requests, except ``ignored`` extended ones."""
     return [
         (name, amount)
@@ -90,7 +96,7 @@ def room_wanted(pod: Pod, ignored: tuple[str, ...]) -> list[tuple[str, int]]:
     ]
 
 
-def node_resources_fit(
+def filter_node_resources_fit(
     pod: Pod, info: NodeInfo, wanted: Sequence[tuple[str, int]]
 ) -> Refusal | None:
     """Filter: reject a node with too little of a resource left; unresolvable if it is too small."""
@@ -102,21 +108,21 @@ def node_resources_fit(
         if amount > capacity - requested.get(name, 0):
             insufficient += (name,)
             is_too_small = is_too_small or (amount > capacity and name != "pods")
-    return short_of(insufficient, is_too_small) if insufficient else None
+    return insufficient_rejection(insufficient, is_too_small) if insufficient else None
 
 
 @lru_cache(maxsize=256)
-def short_of(names: tuple[str, ...], unresolvable: bool = False) -> Refusal:
+def insufficient_rejection(names: tuple[str, ...], unresolvable: bool = False) -> Refusal:
     """Return the rejection for a node that has too little of these resources."""
-    return Refusal(tuple(map(lacks, in_order(names))), unresolvable)
+    return Refusal(tuple(map(insufficient_message, sort_resource_names(names))), unresolvable)
 
 
-def lacks(name: str) -> str:
+def insufficient_message(name: str) -> str:
     """Return the scheduler's message for an insufficient resource."""
     return "Too many pods" if name == "pods" else f"Insufficient {name}"
 
 
-def in_order(names: Iterable[str]) -> list[str]:
+def sort_resource_names(names: Iterable[str]) -> list[str]:
     """Sort resource names in the scheduler's order: built-in resources first, then the rest."""
     first = ("pods", "cpu", "memory", "ephemeral-storage")
     return sorted(

@@ -18,11 +18,11 @@ from wavetank.model.scheduler.plugin import Plugin
 from wavetank.model.semantic_types import Mark, Moment, NodeName, ObjectKey, Revision, Uid
 from wavetank.model.values import frozen
 
-DEFAULT = SchedulerConfig()
+DEFAULT_SCHEDULER_CONFIG = SchedulerConfig()
 
 
 @frozen
-class Assumed:
+class AssumedPod:
     """An assumed pod: it counts against its node before its binding is observed.
 
     - ``uid``: the pod's UID.
@@ -42,7 +42,7 @@ class Assumed:
 
 
 @frozen
-class Failed:
+class FailedAttempt:
     """A pod whose last scheduling attempt failed.
 
     - ``uid``: the pod's UID.
@@ -68,7 +68,7 @@ class Nominated:
 
 
 @frozen
-class Memory:
+class SchedulerMemory:
     """The state of one scheduler process.
 
     - ``assumed``: the assumed pods by key, until the cache shows them as bound.
@@ -82,8 +82,8 @@ class Memory:
     - ``last_victims``: by the UID of a preemptor, its last victim while that is being deleted.
     """
 
-    assumed: FrozenMap[ObjectKey, Assumed] = FrozenMap()
-    failed: FrozenMap[ObjectKey, Failed] = FrozenMap()
+    assumed: FrozenMap[ObjectKey, AssumedPod] = FrozenMap()
+    failed: FrozenMap[ObjectKey, FailedAttempt] = FrozenMap()
     nominated: FrozenMap[ObjectKey, Nominated] = FrozenMap()
     preempting: FrozenMap[ObjectKey, Uid] = FrozenMap()
     next_node: int = 0
@@ -93,7 +93,7 @@ class Memory:
     last_victims: FrozenMap[Uid, ObjectKey] = field(default=FrozenMap(), metadata={"digest": False})
 
 
-def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
+def nominate(memory: SchedulerMemory, key: str, pod: Pod, node_name: str) -> SchedulerMemory:
     """Return the memory with the pod nominated for the node; "" clears the nomination."""
     if not node_name:
         nominated = memory.nominated.discard(key)
@@ -102,7 +102,9 @@ def nominate(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
     return memory if nominated is memory.nominated else evolve(memory, nominated=nominated)
 
 
-def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
+def record_early_nomination(
+    memory: SchedulerMemory, key: str, pod: Pod, node_name: str
+) -> SchedulerMemory:
     """Record the nomination at decision time, before the pod's status reflects it.
 
     Kubernetes 1.13 and earlier do not (kubernetes/kubernetes#72124).
@@ -110,13 +112,13 @@ def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
     return nominate(memory, key, pod, node_name)
 
 
-def is_responsible(memory: Memory, pod: Pod) -> bool:
+def is_responsible_for_pod(memory: SchedulerMemory, pod: Pod) -> bool:
     """Return whether the pod names one of this scheduler's profiles. Others only occupy nodes."""
-    profiles = (memory.config or DEFAULT).profiles
+    profiles = (memory.config or DEFAULT_SCHEDULER_CONFIG).profiles
     return any(each.scheduler_name == pod.spec.scheduler_name for each in profiles)
 
 
-def follow(memory: Memory, event: WatchEvent) -> Memory:
+def observe_pod_event(memory: SchedulerMemory, event: WatchEvent) -> SchedulerMemory:
     """Sync the nomination with the pod's status, and clear its failure once it needs no node.
 
     A nomination made here that is not yet in the status is kept (``UpdateNominatedPod``).
@@ -132,4 +134,6 @@ def follow(memory: Memory, event: WatchEvent) -> Memory:
     elif old.status.nominated_node_name == pod.status.nominated_node_name == "":
         return memory
     nominated_node = "" if is_over else pod.status.nominated_node_name
-    return nominate(memory, event.key, pod, nominated_node if is_responsible(memory, pod) else "")
+    return nominate(
+        memory, event.key, pod, nominated_node if is_responsible_for_pod(memory, pod) else ""
+    )

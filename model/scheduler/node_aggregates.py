@@ -20,22 +20,22 @@ Q = TypeVar("Q", bound=Hashable)
 Nodes: TypeAlias = tuple[NodeInfo, ...]
 
 
-MANY_NODES = 50
+MIN_NODES_FOR_CACHING = 50
 """The number of nodes from which looking a score up is cheaper than computing it."""
 
-VERSIONS_KEPT = 20
+CACHED_SCORES_PER_NODE = 20
 """How many scores a query keeps for each node that it evaluates."""
 
 
-def tally(
+def sum_over_nodes(
     of_node: Callable[[Q, NodeInfo], Iterable[tuple[K, int]]], question: Q, nodes: Nodes
 ) -> Mapping[K, int]:
     """Sum by key the pairs that ``of_node`` returns for each node; unordered, and without zeros."""
-    last = _last(of_node, question)
+    last = _last_sums_memo(of_node, question)
     before, sums = last[0]
     if before is nodes:
         return sums
-    gone, new = changed(before, nodes)
+    gone, new = diff_nodes(before, nodes)
     if len(gone) + len(new) >= len(nodes):
         gone, new, sums = (), nodes, {}
     changes = [(key, -number) for info in gone for key, number in of_node(question, info)]
@@ -51,22 +51,22 @@ def tally(
 
 
 @lru_cache(maxsize=4096)
-def _last(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, int]]]:
+def _last_sums_memo(of_node: Hashable, question: Hashable) -> list[tuple[Nodes, dict[Any, int]]]:
     """Return a query's single-slot memo of the last nodes and their sums."""
     return [((), {})]
 
 
-def kept(
+def cached_node_scores(
     of_nodes: Callable[[Q, Sequence[NodeInfo]], list[int]], question: Q, nodes: Sequence[NodeInfo]
 ) -> list[int]:
     """Return ``of_nodes(question, nodes)``, calling it only for nodes that it has not scored.
 
     Each score must depend only on the question and on its own node.
     """
-    if len(nodes) < MANY_NODES:
+    if len(nodes) < MIN_NODES_FOR_CACHING:
         return of_nodes(question, nodes)
-    known = _known(of_nodes, question)
-    if len(known) > VERSIONS_KEPT * len(nodes):
+    known = _score_cache(of_nodes, question)
+    if len(known) > CACHED_SCORES_PER_NODE * len(nodes):
         known.clear()
     new = [info for info in nodes if id(info) not in known]
     known.update(zip(map(id, new), zip(of_nodes(question, new), new, strict=True), strict=True))
@@ -74,12 +74,12 @@ def kept(
 
 
 @lru_cache(maxsize=128)
-def _known(of_nodes: Hashable, question: Hashable) -> dict[int, tuple[int, NodeInfo]]:
+def _score_cache(of_nodes: Hashable, question: Hashable) -> dict[int, tuple[int, NodeInfo]]:
     """Return a query's scores by node identity. Keeping the node prevents reuse of its id."""
     return {}
 
 
-def changed(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
+def diff_nodes(before: Nodes, now: Nodes) -> tuple[Nodes, Nodes]:
     """Return the (removed, added) nodes that turn ``before`` into ``now``."""
     if len(before) == len(now):
         places = list(compress(range(len(now)), map(is_not, before, now)))

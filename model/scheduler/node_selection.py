@@ -11,18 +11,23 @@ from operator import add
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.preemption import Preemption
-from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
+from wavetank.model.scheduler.preemption import PreemptionEvaluator
+from wavetank.model.scheduler.profile import (
+    DEFAULT_PROFILE,
+    Profile,
+    run_filter_plugins,
+    run_pre_filter_plugins,
+)
 from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen
 
-AT_LEAST = 100
+MIN_FEASIBLE_NODES_TO_FIND = 100
 """Minimum number of feasible nodes to search for, whatever the percentage."""
 
 
 @frozen
-class Decision:
+class ScheduleResult:
     """Result of node selection for one pod.
 
     - ``node``: the selected node, or "" if the pod fits nowhere.
@@ -39,20 +44,20 @@ class Decision:
     scores: Mapping[str, int] = FrozenMap()
 
 
-def nodes_to_find(nodes: int, percentage: int) -> int:
+def num_feasible_nodes_to_find(nodes: int, percentage: int) -> int:
     """Return the number of feasible nodes at which the search stops, for this cluster size."""
-    return max(AT_LEAST, nodes * (percentage or max(5, 50 - nodes // 125)) // 100)
+    return max(MIN_FEASIBLE_NODES_TO_FIND, nodes * (percentage or max(5, 50 - nodes // 125)) // 100)
 
 
-def decide(
+def select_node(
     pod: Pod,
     snapshot: Snapshot,
     nominated: tuple[Pod, ...] = (),
-    profile: Profile = CURRENT,
+    profile: Profile = DEFAULT_PROFILE,
     *,
     among: Iterable[NodeInfo] | None = None,
     enough: int | None = None,
-) -> Decision:
+) -> ScheduleResult:
     """Select the best node for the pod, trying its nominated node first.
 
     ``nominated`` are the pods with a nominated node in their status. ``among`` gives the nodes to
@@ -60,11 +65,11 @@ def decide(
     all.
     """
     nominated_nodes = {each.status.nominated_node_name for each in nominated}
-    with_nominated = Preemption(pod, snapshot, nominated, profile=profile)
+    with_nominated = PreemptionEvaluator(pod, snapshot, nominated, profile=profile)
     chosen = snapshot.named(pod.status.nominated_node_name)
     if chosen and with_nominated.refuses(chosen) is None:
-        return Decision(chosen.name, {}, (), 0)
-    rows = prepared(profile, pod, snapshot)
+        return ScheduleResult(chosen.name, {}, (), 0)
+    rows = run_pre_filter_plugins(profile, pod, snapshot)
     refusals: dict[str, Refusal] = {}
     plugins: set[str] = set()
     feasible: list[NodeInfo] = []
@@ -72,7 +77,7 @@ def decide(
         if info.name in nominated_nodes:
             plugin, refusal = with_nominated.first_refusal(info)
         else:
-            plugin, refusal = first_refusal(rows, pod, info)
+            plugin, refusal = run_filter_plugins(rows, pod, info)
         if refusal is not None:
             refusals[info.name] = refusal
             plugins.add(plugin)
@@ -88,4 +93,6 @@ def decide(
             totals = list(map(add, totals, points))
         node = feasible[totals.index(max(totals))].name
     by_node = {each.name: total for each, total in zip(feasible, totals, strict=False)}
-    return Decision(node, refusals, tuple(sorted(plugins)), len(feasible) + len(refusals), by_node)
+    return ScheduleResult(
+        node, refusals, tuple(sorted(plugins)), len(feasible) + len(refusals), by_node
+    )

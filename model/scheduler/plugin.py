@@ -14,7 +14,7 @@ from attrs import field
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
 from wavetank.model.program import Program
 from wavetank.model.scheduler.rejection import Refusal
@@ -29,11 +29,11 @@ class Wait:
     seconds: int
 
 
-Binding: TypeAlias = Program[Ask, Any, Refusal | None]
+BindingStep: TypeAlias = Program[Effect, Any, Refusal | None]
 """A binding cycle step: yields API requests, and returns a rejection or None on success."""
 
 
-def _point() -> Any:
+def _extension_point_field() -> Any:
     """Declare an extension point field. Functions are excluded from state equality and digests."""
     return field(default=None, eq=False, repr=False, kw_only=True, metadata={"digest": False})
 
@@ -63,22 +63,28 @@ class Plugin:
     name: str
     weight: int = field(default=1, kw_only=True)
     is_local: bool = field(default=False, kw_only=True)
-    pre_enqueue: Callable[[Pod], Refusal | None] | None = _point()
-    pre_filter: Callable[[Pod, Snapshot], Any] | None = _point()
-    filter: Callable[[Pod, NodeInfo, Any], Refusal | None] | None = _point()
-    post_filter: Callable[[View, Pod, Snapshot], Program[Ask, Any, str]] | None = _point()
-    score: Callable[[Pod, Sequence[NodeInfo], Snapshot], Sequence[int] | None] | None = _point()
-    normalize: Callable[[Sequence[int]], Sequence[int]] | None = _point()
-    reserve: Callable[[Pod, NodeInfo, Snapshot], Refusal | None] | None = _point()
-    permit: Callable[[Pod, NodeInfo, Snapshot], Refusal | Wait | None] | None = _point()
-    pre_bind: Callable[[View, Pod, str], Binding] | None = _point()
-    bind: Callable[[View, Pod, str], Binding] | None = _point()
-    post_bind: Callable[[View, Pod, str], Binding] | None = _point()
-    unreserve: Callable[[View, Pod, str], Binding] | None = _point()
-    hint: Callable[[Pod, WatchEvent], bool] | None = _point()
+    pre_enqueue: Callable[[Pod], Refusal | None] | None = _extension_point_field()
+    pre_filter: Callable[[Pod, Snapshot], Any] | None = _extension_point_field()
+    filter: Callable[[Pod, NodeInfo, Any], Refusal | None] | None = _extension_point_field()
+    post_filter: Callable[[View, Pod, Snapshot], Program[Effect, Any, str]] | None = (
+        _extension_point_field()
+    )
+    score: Callable[[Pod, Sequence[NodeInfo], Snapshot], Sequence[int] | None] | None = (
+        _extension_point_field()
+    )
+    normalize: Callable[[Sequence[int]], Sequence[int]] | None = _extension_point_field()
+    reserve: Callable[[Pod, NodeInfo, Snapshot], Refusal | None] | None = _extension_point_field()
+    permit: Callable[[Pod, NodeInfo, Snapshot], Refusal | Wait | None] | None = (
+        _extension_point_field()
+    )
+    pre_bind: Callable[[View, Pod, str], BindingStep] | None = _extension_point_field()
+    bind: Callable[[View, Pod, str], BindingStep] | None = _extension_point_field()
+    post_bind: Callable[[View, Pod, str], BindingStep] | None = _extension_point_field()
+    unreserve: Callable[[View, Pod, str], BindingStep] | None = _extension_point_field()
+    hint: Callable[[Pod, WatchEvent], bool] | None = _extension_point_field()
 
 
-FUNCTIONS = ("pre_enqueue", "pre_filter", "filter", "score", "reserve", "permit")
-PROGRAMS = ("post_filter", "pre_bind", "bind", "post_bind", "unreserve")
-POINTS = (*FUNCTIONS, *PROGRAMS)
+PURE_EXTENSION_POINTS = ("pre_enqueue", "pre_filter", "filter", "score", "reserve", "permit")
+EFFECTFUL_EXTENSION_POINTS = ("post_filter", "pre_bind", "bind", "post_bind", "unreserve")
+EXTENSION_POINTS = (*PURE_EXTENSION_POINTS, *EFFECTFUL_EXTENSION_POINTS)
 """Names of all extension points."""

@@ -14,14 +14,25 @@ from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.scheduler.profile import CURRENT, Profile, first_refusal, prepared
+from wavetank.model.scheduler.profile import (
+    DEFAULT_PROFILE,
+    Profile,
+    run_filter_plugins,
+    run_pre_filter_plugins,
+)
 from wavetank.model.scheduler.rejection import Refusal
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, only_with, with_node, with_pods
+from wavetank.model.scheduler.snapshot import (
+    NodeInfo,
+    Snapshot,
+    with_node,
+    with_only_pods,
+    with_pods,
+)
 from wavetank.model.values import frozen
 
 
 @frozen
-class Candidate:
+class PreemptionCandidate:
     """A node on which the pod would fit after preemption.
 
     - ``node_name``: the node's name.
@@ -35,7 +46,7 @@ class Candidate:
 
 
 @frozen
-class Preemption:
+class PreemptionEvaluator:
     """Inputs to preemption in one scheduling cycle.
 
     - ``pod``: the pending pod.
@@ -49,7 +60,7 @@ class Preemption:
     snapshot: Snapshot
     nominated: tuple[Pod, ...] = ()
     budgets: tuple[PodDisruptionBudget, ...] = ()
-    profile: Profile = CURRENT
+    profile: Profile = DEFAULT_PROFILE
 
     def is_eligible(self) -> bool:
         """Return whether the pod may preempt.
@@ -64,7 +75,9 @@ class Preemption:
         if info is None or not self._may_help(info):
             return True
         lower_priority = (each for each in info.pods if each.spec.priority < pod.spec.priority)
-        return not any(is_leaving(each, self.profile.is_1_20) for each in lower_priority)
+        return not any(
+            is_terminating_by_preemption(each, self.profile.is_1_20) for each in lower_priority
+        )
 
     def _may_help(self, info: NodeInfo) -> bool:
         refusal = self.refuses(info)
@@ -94,7 +107,9 @@ class Preemption:
                 if expected or self._looks_around
                 else self.snapshot
             )
-            result = first_refusal(prepared(self.profile, self.pod, snapshot), self.pod, node_info)
+            result = run_filter_plugins(
+                run_pre_filter_plugins(self.profile, self.pod, snapshot), self.pod, node_info
+            )
             if result[1] is not None:
                 break
         return result
@@ -102,15 +117,17 @@ class Preemption:
     @cached_property
     def _looks_around(self) -> bool:
         """Whether removing pods from a node could change the PreFilter state."""
-        return not all(row[0].is_local for row in prepared(self.profile, self.pod, self.snapshot))
+        return not all(
+            row[0].is_local for row in run_pre_filter_plugins(self.profile, self.pod, self.snapshot)
+        )
 
-    def candidates(self) -> tuple[Candidate, ...]:
+    def candidates(self) -> tuple[PreemptionCandidate, ...]:
         """Return the nodes on which preemption would make the pod fit, sorted by name.
 
         The search stops once it has the profile's minimum number of candidates and at least one of
         them violates no PDB.
         """
-        args, found = self.profile.config, list[Candidate]()
+        args, found = self.profile.config, list[PreemptionCandidate]()
         nodes = list(filter(self._may_help, self.snapshot.nodes))
         share = len(nodes) * args.min_candidate_nodes_percentage // 100
         enough = max(share, args.min_candidate_nodes_absolute)
@@ -120,14 +137,16 @@ class Preemption:
                 break
         return tuple(found)
 
-    def _candidate(self, info: NodeInfo) -> Candidate | None:
+    def _candidate(self, info: NodeInfo) -> PreemptionCandidate | None:
         """Return the node's minimal set of victims, or None if preemption does not help there."""
         priority = self.pod.spec.priority
         kept = [each for each in info.pods if each.spec.priority >= priority]
         lower_priority = [each for each in info.pods if each.spec.priority < priority]
-        if not lower_priority or self.refuses(remaining := only_with(info, kept)) is not None:
+        if not lower_priority or self.refuses(remaining := with_only_pods(info, kept)) is not None:
             return None
-        violating, non_violating = _by_budget(sorted(lower_priority, key=_importance), self.budgets)
+        violating, non_violating = _split_by_pdb_violation(
+            sorted(lower_priority, key=_importance_sort_key), self.budgets
+        )
         victims: list[Pod] = []
         violations = 0
         for number, each in enumerate((*violating, *non_violating)):
@@ -138,11 +157,11 @@ class Preemption:
                 victims.append(each)
                 violations += number < len(violating)
         if not self.profile.is_1_20:
-            victims.sort(key=_importance)
-        return Candidate(info.name, tuple(victims), violations) if victims else None
+            victims.sort(key=_importance_sort_key)
+        return PreemptionCandidate(info.name, tuple(victims), violations) if victims else None
 
 
-PREEMPTED = Condition(
+PREEMPTED_CONDITION = Condition(
     "DisruptionTarget",
     reason="PreemptionByScheduler",
     message="default-scheduler: preempting to accommodate a higher priority pod",
@@ -150,29 +169,29 @@ PREEMPTED = Condition(
 """Condition set on a preemption victim."""
 
 
-def is_leaving(pod: Pod, whyever: bool) -> bool:
+def is_terminating_by_preemption(pod: Pod, whyever: bool) -> bool:
     """Return whether the pod is terminating due to preemption or, with ``whyever``, for any
     reason.
     """
     if pod.metadata.deletion_timestamp is None:
         return False
     return whyever or any(
-        (each.type, each.reason) == (PREEMPTED.type, PREEMPTED.reason)
+        (each.type, each.reason) == (PREEMPTED_CONDITION.type, PREEMPTED_CONDITION.reason)
         for each in pod.status.conditions
     )
 
 
-def _importance(pod: Pod) -> tuple[float, float]:
+def _importance_sort_key(pod: Pod) -> tuple[float, float]:
     """Return a sort key: higher priority first, then earlier start (``MoreImportantPod``)."""
-    return -pod.spec.priority, _started(pod)
+    return -pod.spec.priority, _pod_start_time(pod)
 
 
-def _started(pod: Pod) -> float:
+def _pod_start_time(pod: Pod) -> float:
     """Return the pod's start time. A pod that has not started sorts as the most recent."""
     return inf if pod.status.start_time is None else pod.status.start_time
 
 
-def _by_budget(
+def _split_by_pdb_violation(
     pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]
 ) -> tuple[list[Pod], list[Pod]]:
     """Split the pods into those whose deletion, in this order, violates a PDB, and the rest."""
@@ -182,14 +201,14 @@ def _by_budget(
     for pod in pods:
         violates = False
         for number, budget in enumerate(budgets):
-            if _guards(budget, pod):
+            if _pdb_covers_pod(budget, pod):
                 allowed[number] -= 1
                 violates = violates or allowed[number] < 0
         (violating if violates else non_violating).append(pod)
     return violating, non_violating
 
 
-def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
+def _pdb_covers_pod(budget: PodDisruptionBudget, pod: Pod) -> bool:
     """Return whether the PDB covers the pod. Empty selectors and already evicted pods do not
     count.
     """
@@ -203,30 +222,30 @@ def _guards(budget: PodDisruptionBudget, pod: Pod) -> bool:
     )
 
 
-SHIFT = 2**31
+PRIORITY_OFFSET = 2**31
 """Offset added to each priority before summing, so that more victims never score better."""
 
-PREFERENCES: tuple[Callable[[Candidate], float], ...] = (
+CANDIDATE_CRITERIA: tuple[Callable[[PreemptionCandidate], float], ...] = (
     lambda each: each.violations,
     lambda each: each.victims[0].spec.priority,
-    lambda each: sum(pod.spec.priority + SHIFT for pod in each.victims),
+    lambda each: sum(pod.spec.priority + PRIORITY_OFFSET for pod in each.victims),
     lambda each: len(each.victims),
-    lambda each: -_first_started(each.victims),
+    lambda each: -_earliest_victim_start_time(each.victims),
 )
 """Criteria for choosing a candidate. Lower is better, and each breaks ties of the previous one."""
 
 
-def _first_started(victims: Sequence[Pod]) -> float:
+def _earliest_victim_start_time(victims: Sequence[Pod]) -> float:
     """Return the earliest start time among the highest-priority victims."""
-    return _started(min(victims, key=_importance))
+    return _pod_start_time(min(victims, key=_importance_sort_key))
 
 
-def best(found: Sequence[Candidate]) -> tuple[str, ...]:
+def best_preemption_nodes(found: Sequence[PreemptionCandidate]) -> tuple[str, ...]:
     """Return the equally good nodes that the real scheduler may pick
     (``pickOneNodeForPreemption``).
     """
     remaining = list(found)
-    for preference in PREFERENCES:
+    for preference in CANDIDATE_CRITERIA:
         least = min(map(preference, remaining), default=None)
         remaining = [each for each in remaining if preference(each) == least]
     return tuple(each.node_name for each in remaining)

@@ -10,21 +10,21 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any, TypeAlias
 
-from wavetank.model.api.causes import nearest
+from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.scheduler.config import ProfileConfig
-from wavetank.model.scheduler.plugin import POINTS, Plugin
+from wavetank.model.scheduler.plugin import EXTENSION_POINTS, Plugin
 from wavetank.model.scheduler.plugins import PREEMPTION, default_plugins
 from wavetank.model.scheduler.rejection import Refusal
-from wavetank.model.scheduler.release_1_20 import plugins_1_20
+from wavetank.model.scheduler.release_1_20 import default_plugins_1_20
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen
 
-Filter: TypeAlias = Callable[[Pod, NodeInfo, Any], Refusal | None]
+FilterFunction: TypeAlias = Callable[[Pod, NodeInfo, Any], Refusal | None]
 
-Prepared: TypeAlias = Sequence[tuple[Plugin, Filter, Any]]
+ActiveFilters: TypeAlias = Sequence[tuple[Plugin, FilterFunction, Any]]
 """The filter plugins active in one cycle, each with its filter function and PreFilter state."""
 
 
@@ -49,19 +49,19 @@ class Profile:
         return self.config.release == "1.20"
 
     @property
-    def filters(self) -> tuple[tuple[str, Filter], ...]:
+    def filters(self) -> tuple[tuple[str, FilterFunction], ...]:
         """Each filter's name and a standalone function of (pod, node, snapshot) that runs it."""
         return tuple((each.name, partial(self._alone, each)) for each, _ in self.at["filter"])
 
     def _alone(
         self, plugin: Plugin, pod: Pod, info: NodeInfo, snapshot: Snapshot
     ) -> Refusal | None:
-        rows = [row for row in prepared(self, pod, snapshot) if row[0] is plugin]
-        return first_refusal(rows, pod, info)[1]
+        rows = [row for row in run_pre_filter_plugins(self, pod, snapshot) if row[0] is plugin]
+        return run_filter_plugins(rows, pod, info)[1]
 
     def refuses(self, pod: Pod, info: NodeInfo, snapshot: Snapshot) -> Refusal | None:
         """Return the first filter's rejection of the node, or None if the pod fits."""
-        return first_refusal(prepared(self, pod, snapshot), pod, info)[1]
+        return run_filter_plugins(run_pre_filter_plugins(self, pod, snapshot), pod, info)[1]
 
     def scores(
         self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot
@@ -86,8 +86,8 @@ class Profile:
         return by_node
 
 
-@once
-def prepared(profile: Profile, pod: Pod, snapshot: Snapshot) -> Prepared:
+@memoize_last_call
+def run_pre_filter_plugins(profile: Profile, pod: Pod, snapshot: Snapshot) -> ActiveFilters:
     """Run PreFilter. If a plugin rejects the pod, that rejection applies to every node."""
     rows = []
     for plugin, check in profile.at["filter"]:
@@ -99,7 +99,7 @@ def prepared(profile: Profile, pod: Pod, snapshot: Snapshot) -> Prepared:
     return rows
 
 
-def first_refusal(rows: Prepared, pod: Pod, info: NodeInfo) -> tuple[str, Refusal | None]:
+def run_filter_plugins(rows: ActiveFilters, pod: Pod, info: NodeInfo) -> tuple[str, Refusal | None]:
     """Run Filter. Return the first rejecting plugin's name and its rejection, or ("", None)."""
     for plugin, check, state in rows:
         refusal = check(pod, info, state)
@@ -108,7 +108,7 @@ def first_refusal(rows: Prepared, pod: Pod, info: NodeInfo) -> tuple[str, Refusa
     return "", None
 
 
-def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
+def build_profile(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
     """Build a profile, inserting the custom plugins ``own`` after the defaults and before the
     binder.
 
@@ -117,15 +117,17 @@ def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
     """
     if config.scoring_strategy == "RequestedToCapacityRatio" and not config.shape:
         raise ValueError("the scoring strategy RequestedToCapacityRatio requires a shape")
-    *stock, binder = (plugins_1_20 if config.release == "1.20" else default_plugins)(config)
+    *stock, binder = (default_plugins_1_20 if config.release == "1.20" else default_plugins)(config)
     rows = {each.name: each for each in (*stock, *own, binder)}
     for entry in (*config.disabled, *config.weights):
         point, _, name = entry.rpartition("/")
-        if point not in ("", *POINTS):
-            raise ValueError(f"unknown extension point {point!r}; choose from: {', '.join(POINTS)}")
+        if point not in ("", *EXTENSION_POINTS):
+            raise ValueError(
+                f"unknown extension point {point!r}; choose from: {', '.join(EXTENSION_POINTS)}"
+            )
         if name not in rows and entry != f"{point}/*":
             raise ValueError(
-                f"unknown plugin {name!r}{nearest(name, rows)}; choose from: {', '.join(rows)}"
+                f"unknown plugin {name!r}{did_you_mean(name, rows)}; choose from: {', '.join(rows)}"
             )
     plugins = {
         name: evolve(each, weight=config.weights.get(name, each.weight))
@@ -141,12 +143,12 @@ def profile_of(config: ProfileConfig, own: Sequence[Plugin] = ()) -> Profile:
             for name, each in plugins.items()
             if getattr(each, point) is not None and is_on(point, name)
         )
-        for point in POINTS
+        for point in EXTENSION_POINTS
     }
     if not at["bind"]:
         raise ValueError(f"profile {config.scheduler_name}: at least one bind plugin is required")
     return Profile(config, plugins, at, is_on("post_filter", PREEMPTION))
 
 
-CURRENT = profile_of(ProfileConfig())
-RELEASE_1_20 = profile_of(ProfileConfig(release="1.20"))
+DEFAULT_PROFILE = build_profile(ProfileConfig())
+PROFILE_1_20 = build_profile(ProfileConfig(release="1.20"))

@@ -23,92 +23,98 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.memory import DEFAULT, Failed, Memory
+from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG, FailedAttempt, SchedulerMemory
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.profile import Profile, profile_of
-from wavetank.model.scheduler.queueing_hints import sides
+from wavetank.model.scheduler.profile import Profile, build_profile
+from wavetank.model.scheduler.queueing_hints import old_and_new_objects
 
-FLUSH_SECONDS = 300
+MAX_UNSCHEDULABLE_SECONDS = 300
 """Seconds after which an unschedulable pod is retried even if nothing has changed."""
 
 
 @lru_cache(maxsize=32)
-def profiles(config: SchedulerConfig, own: Same[tuple[Plugin, ...]]) -> Mapping[str, Profile]:
-    """Return a scheduler's profiles by name. Raise ``ValueError`` as :func:`profile_of` does."""
-    return {each.scheduler_name: profile_of(each, own.it) for each in config.profiles}
+def profiles_by_name(
+    config: SchedulerConfig, own: IdentityKey[tuple[Plugin, ...]]
+) -> Mapping[str, Profile]:
+    """Return a scheduler's profiles by name. Raise ``ValueError`` as :func:`build_profile` does."""
+    return {each.scheduler_name: build_profile(each, own.it) for each in config.profiles}
 
 
-def profile_for(memory: Memory, pod: Pod) -> Profile | None:
+def profile_for_pod(memory: SchedulerMemory, pod: Pod) -> Profile | None:
     """Return the pod's profile, or None if it needs no scheduling or names another scheduler."""
     if pod.spec.node_name or is_deleting(pod) or is_terminal(pod):
         return None
-    return profiles(memory.config or DEFAULT, Same(memory.plugins)).get(pod.spec.scheduler_name)
+    return profiles_by_name(
+        memory.config or DEFAULT_SCHEDULER_CONFIG, IdentityKey(memory.plugins)
+    ).get(pod.spec.scheduler_name)
 
 
-def is_held_back(profile: Profile, pod: Pod) -> bool:
+def is_gated(profile: Profile, pod: Pod) -> bool:
     """Run PreEnqueue and return whether the pod is gated."""
     return any(gate(pod) is not None for _, gate in profile.at["pre_enqueue"])
 
 
-def with_failure(
-    memory: Memory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
-) -> Memory:
+def record_scheduling_failure(
+    memory: SchedulerMemory, pod: Pod, now: int, plugins: tuple[str, ...], *, is_error: bool = False
+) -> SchedulerMemory:
     """Record that these plugins rejected the pod or hit an error, and start its backoff.
 
     The backoff doubles if the previous failure was of the same kind.
     """
-    key, config = key_of(pod), memory.config or DEFAULT
+    key, config = key_of(pod), memory.config or DEFAULT_SCHEDULER_CONFIG
     before = memory.failed.get(key)
     seconds = config.pod_initial_backoff_seconds
     if before is not None and before.is_error == is_error:
         seconds = min(2 * before.backoff, config.pod_max_backoff_seconds)
-    failed = Failed(pod.metadata.uid, plugins, seconds, now + seconds, is_error)
+    failed = FailedAttempt(pod.metadata.uid, plugins, seconds, now + seconds, is_error)
     return evolve(memory, failed=memory.failed.set(key, failed))
 
 
-def backoff_left(memory: Memory, key: str, now: int) -> int:
+def remaining_backoff_seconds(memory: SchedulerMemory, key: str, now: int) -> int:
     """Return the seconds left of the pod's backoff."""
     failed = memory.failed.get(key)
     return 0 if failed is None else max(0, min(failed.until - now, failed.backoff))
 
 
-def pop(memory: Memory, view: View, keys: Sequence[Hashable]) -> Hashable:
+def pop_next_pod(memory: SchedulerMemory, view: View, keys: Sequence[Hashable]) -> Hashable:
     """Pick the next pod: active before backoff, then by priority, then FIFO (``PrioritySort``)."""
     pods = view.cache(Pod).objects
 
     def place(key: Hashable) -> tuple[int, int]:
         cached = pods.get(str(key))
-        left = backoff_left(memory, str(key), view.now)
+        left = remaining_backoff_seconds(memory, str(key), view.now)
         return left, 0 if cached is None else -cached.obj.spec.priority
 
     return min(keys, key=place)
 
 
-def own_key(view: View, event: WatchEvent) -> tuple[str, ...]:
+def keys_for_pod_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Enqueue an unbound pod when it is added or deleted, or its metadata or spec changes."""
     if event.kind != Pod.kind or event.obj.spec.node_name:
         return ()
-    was, now = (each and (each.metadata, each.spec) for each in sides(event, Pod.kind))
+    was, now = (
+        each and (each.metadata, each.spec) for each in old_and_new_objects(event, Pod.kind)
+    )
     return () if was == now else (event.key,)
 
 
-def waiting_pods(memory: Memory) -> tuple[str, ...]:
+def waiting_pods(memory: SchedulerMemory) -> tuple[str, ...]:
     """Return the keys of the assumed pods whose binding a plugin is delaying."""
     return tuple(key for key, each in memory.assumed.items() if each.waits_for)
 
 
-def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
+def pods_to_requeue(memory: SchedulerMemory, view: View, event: WatchEvent) -> tuple[str, ...]:
     """Return the waiting assumed pods, and the unschedulable pods that the event may help."""
     keys = list(waiting_pods(memory))
-    was, now = (each and each.metadata.uid for each in sides(event, Pod.kind))
+    was, now = (each and each.metadata.uid for each in old_and_new_objects(event, Pod.kind))
     arrivals = [event] if was and now and was != now and event.obj.spec.node_name else []
     if event.key in memory.assumed and was and (was != now or is_terminal(event.obj)):
-        event = _leaving(event.old, memory.assumed[event.key].node_name)
+        event = _pod_deleted_event(event.old, memory.assumed[event.key].node_name)
     for key, failed in memory.failed.items():
         pod = None if failed.is_error else view.get(Pod, key)
-        if pod and (profile := profile_for(memory, pod)):
+        if pod and (profile := profile_for_pod(memory, pod)):
             hints = [profile.plugins[name].hint for name in failed.plugins]
             events = (event, *arrivals)  # a relist can replace an assumed pod with a bound one
             if not hints or any(hint is None or hint(pod, e) for hint in hints for e in events):
@@ -116,24 +122,26 @@ def woken(memory: Memory, view: View, event: WatchEvent) -> tuple[str, ...]:
     return tuple(keys)
 
 
-def _leaving(pod: Pod, node: str) -> WatchEvent:
+def _pod_deleted_event(pod: Pod, node: str) -> WatchEvent:
     bound = evolve(pod, spec=evolve(pod.spec, node_name=node))
     return WatchEvent("DELETED", Pod.kind, key_of(pod), bound, bound)
 
 
-def woken_by_room(memory: Memory, view: View, pod: Pod, node: str) -> tuple[str, ...]:
+def pods_to_requeue_on_forget(
+    memory: SchedulerMemory, view: View, pod: Pod, node: str
+) -> tuple[str, ...]:
     """Return the pods to requeue when ``pod`` is no longer assumed on the node."""
-    return woken(memory, view, _leaving(pod, node))
+    return pods_to_requeue(memory, view, _pod_deleted_event(pod, node))
 
 
-def is_preempting(memory: Memory, pod: Pod) -> bool:
+def is_preempting(memory: SchedulerMemory, pod: Pod) -> bool:
     """Return whether the pod is held back because its preemption has not reached the last
     victim.
     """
     return memory.preempting.get(key_of(pod)) == pod.metadata.uid
 
 
-def awaits_last_victim(memory: Memory, view: View, pod: Pod) -> bool:
+def awaits_last_victim(memory: SchedulerMemory, view: View, pod: Pod) -> bool:
     """Return whether the deletion of the pod's last victim is neither answered nor in the cache.
 
     Models ``IsPodRunningPreemption`` since kubernetes/kubernetes#134730.
@@ -142,22 +150,22 @@ def awaits_last_victim(memory: Memory, view: View, pod: Pod) -> bool:
     return victim is not None and not is_deleting(victim)
 
 
-def queue_of(process: Process, view: View, pod: Pod) -> str:
+def pod_queue_state(process: Process, view: View, pod: Pod) -> str:
     """Return the pod's state in a scheduler, or "" if the scheduler does not track it.
 
     The states are active, backoff, unschedulable, gated, waiting (at Permit or for its claims) and
     binding.
     """
-    memory: Memory = process.memory
-    key, profile = key_of(pod), profile_for(memory, pod)
+    memory: SchedulerMemory = process.memory
+    key, profile = key_of(pod), profile_for_pod(memory, pod)
     if profile is None:
         return ""
-    if is_held_back(profile, pod):
+    if is_gated(profile, pod):
         return "gated"
     if key in memory.assumed:
         return "waiting" if memory.assumed[key].waits_for else "binding"
     if key in process.queue:
-        return "backoff" if backoff_left(memory, key, view.now) else "active"
+        return "backoff" if remaining_backoff_seconds(memory, key, view.now) else "active"
     if key not in memory.failed:
         return ""
     is_moved = (memory.failed[key].until, key) in process.later

@@ -10,92 +10,102 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
-from wavetank.model.api.devices import DEVICE_KINDS
-from wavetank.model.api.label_keys import narrowed
+from wavetank.model.api.devices import DRA_KINDS
+from wavetank.model.api.label_keys import merge_label_keys
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.selectors import matches
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.scheduler.affinity_terms import terms_of
-from wavetank.model.scheduler.filters import node_ports, node_resources_fit
-from wavetank.model.scheduler.snapshot import NodeInfo, host_ports, pod_requests, selects
+from wavetank.model.scheduler.affinity_terms import pod_affinity_terms
+from wavetank.model.scheduler.filters import filter_node_ports, filter_node_resources_fit
+from wavetank.model.scheduler.snapshot import (
+    NodeInfo,
+    host_ports,
+    matches_required_node_affinity,
+    pod_requests,
+)
 
-OF_STORAGE = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
+STORAGE_KINDS = ("PersistentVolumeClaim", "PersistentVolume", "StorageClass", "CSINode")
 
 
-def sides(event: WatchEvent, kind: str) -> tuple[Any, Any]:
+def old_and_new_objects(event: WatchEvent, kind: str) -> tuple[Any, Any]:
     """Return the event's (old, new) objects; each is None if absent or of another kind."""
     if event.kind != kind:
         return None, None
     return event.old, None if event.type == "DELETED" else event.obj
 
 
-def _differs(event: WatchEvent, kind: str, part: Callable[[Any], object]) -> bool:
-    was, now = (each and part(each) for each in sides(event, kind))
+def _has_field_changed(event: WatchEvent, kind: str, part: Callable[[Any], object]) -> bool:
+    was, now = (each and part(each) for each in old_and_new_objects(event, kind))
     return bool(was != now)
 
 
-def _a_node_comes(event: WatchEvent) -> bool:
+def _is_node_added(event: WatchEvent) -> bool:
     return (event.kind, event.type) == (Node.kind, "ADDED")
 
 
-def _room_of(pod: Pod | None) -> tuple[str, ...] | None:
+def _pod_placement(pod: Pod | None) -> tuple[str, ...] | None:
     if pod is None or is_terminal(pod):
         return None
     where = pod.spec.node_name, pod.status.nominated_node_name
     return (pod.metadata.uid, *where) if any(where) else None
 
 
-def a_pod_leaves(pod: Pod, event: WatchEvent) -> bool:
+def does_pod_free_resources(pod: Pod, event: WatchEvent) -> bool:
     """Return whether another pod releases resources that were unavailable to ``pod``.
 
     The other pod was either bound, or nominated with at least the priority of ``pod``.
     """
-    was, now = map(_room_of, sides(event, Pod.kind))
+    was, now = map(_pod_placement, old_and_new_objects(event, Pod.kind))
     if was in (None, now):
         return False
     return bool(event.old.spec.node_name or event.old.spec.priority >= pod.spec.priority)
 
 
-def a_node_opens(pod: Pod, event: WatchEvent, refuses: Callable[..., Any], state: Any) -> bool:
+def node_filter_hint(pod: Pod, event: WatchEvent, refuses: Callable[..., Any], state: Any) -> bool:
     """Return whether a node that failed the node-only filter ``refuses``, or is new, now passes
     it.
     """
     was, now = (
-        each and not refuses(pod, NodeInfo(each), state) for each in sides(event, Node.kind)
+        each and not refuses(pod, NodeInfo(each), state)
+        for each in old_and_new_objects(event, Node.kind)
     )
     return bool(now and not was)
 
 
-def a_port_is_free(pod: Pod, event: WatchEvent) -> bool:
+def node_ports_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a node is added, or a pod with a conflicting host port leaves."""
-    if a_pod_leaves(pod, event):
+    if does_pod_free_resources(pod, event):
         beside = NodeInfo(Node(pod.metadata), (event.old,))
-        return node_ports(pod, beside, host_ports(pod)) is not None
-    return _a_node_comes(event)
+        return filter_node_ports(pod, beside, host_ports(pod)) is not None
+    return _is_node_added(event)
 
 
-def room_grows(pod: Pod, event: WatchEvent, wanted: list[tuple[str, int]]) -> bool:
+def node_resources_hint(pod: Pod, event: WatchEvent, wanted: list[tuple[str, int]]) -> bool:
     """Return whether the event may free up the ``wanted`` resources.
 
     That is the case if a pod leaves or requests less, or if a large enough node is added or grows.
     """
-    was, now = sides(event, Pod.kind)
-    if _room_of(was):
-        return a_pod_leaves(pod, event) or _is_less(
+    was, now = old_and_new_objects(event, Pod.kind)
+    if _pod_placement(was):
+        return does_pod_free_resources(pod, event) or _has_less_of_any_resource(
             pod_requests(event.obj), pod_requests(was), wanted
         )
-    was, now = sides(event, Node.kind)
-    if now is None or node_resources_fit(pod, NodeInfo(now), wanted):
+    was, now = old_and_new_objects(event, Node.kind)
+    if now is None or filter_node_resources_fit(pod, NodeInfo(now), wanted):
         return False
-    return was is None or _is_less(was.status.allocatable, now.status.allocatable, wanted)
+    return was is None or _has_less_of_any_resource(
+        was.status.allocatable, now.status.allocatable, wanted
+    )
 
 
-def _is_less(one: Any, other: Any, wanted: list[tuple[str, int]]) -> bool:
+def _has_less_of_any_resource(one: Any, other: Any, wanted: list[tuple[str, int]]) -> bool:
     return any(one.get(name, 0) < other.get(name, 0) for name, _ in wanted)
 
 
-def _pods_change(pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[bool]]) -> bool:
+def _has_matching_pod_changed(
+    pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[bool]]
+) -> bool:
     """Return whether a pod that matches ``concerns`` is bound, leaves, or changes how it
     matches.
     """
@@ -103,12 +113,12 @@ def _pods_change(pod: Pod, event: WatchEvent, concerns: Callable[[Pod], list[boo
     def counted(other: Pod) -> list[bool] | None:
         return concerns(other) if other.spec.node_name and any(concerns(other)) else None
 
-    return _differs(event, Pod.kind, counted) or (
-        a_pod_leaves(pod, event) and any(concerns(event.old))
+    return _has_field_changed(event, Pod.kind, counted) or (
+        does_pod_free_resources(pod, event) and any(concerns(event.old))
     )
 
 
-def neighbours_change(pod: Pod, event: WatchEvent) -> bool:
+def inter_pod_affinity_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether the event changes the pods or domains relevant to inter-pod affinity."""
 
     def concerns(other: Pod) -> list[bool]:
@@ -116,16 +126,18 @@ def neighbours_change(pod: Pod, event: WatchEvent) -> bool:
         return [
             matches(t.selector, target.metadata.labels)
             for source, target in pairs
-            for t in terms_of(source)
+            for t in pod_affinity_terms(source)
         ]
 
     def domains(node: Node) -> object:
-        return [node.metadata.labels.get(each.topology_key) for each in terms_of(pod)]
+        return [node.metadata.labels.get(each.topology_key) for each in pod_affinity_terms(pod)]
 
-    return _differs(event, Node.kind, domains) or _pods_change(pod, event, concerns)
+    return _has_field_changed(event, Node.kind, domains) or _has_matching_pod_changed(
+        pod, event, concerns
+    )
 
 
-def spread_changes(pod: Pod, event: WatchEvent) -> bool:
+def topology_spread_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether the event changes the pods or domains of the pod's spread constraints.
 
     Default constraints are not known here, so without its own constraints every pod and label
@@ -133,7 +145,9 @@ def spread_changes(pod: Pod, event: WatchEvent) -> bool:
     """
     own = pod.spec.topology_spread_constraints
     labels = pod.metadata.labels
-    selectors = [narrowed(each.label_selector, each.match_label_keys, "In", labels) for each in own]
+    selectors = [
+        merge_label_keys(each.label_selector, each.match_label_keys, "In", labels) for each in own
+    ]
 
     def concerns(other: Pod) -> list[Any]:
         theirs = other.metadata.labels
@@ -141,22 +155,32 @@ def spread_changes(pod: Pod, event: WatchEvent) -> bool:
 
     def domains(node: Node) -> object:
         values = [node.metadata.labels.get(each.topology_key) for each in own]
-        return values or node.metadata.labels, node.spec.taints, selects(pod, node)
+        return (
+            values or node.metadata.labels,
+            node.spec.taints,
+            matches_required_node_affinity(pod, node),
+        )
 
-    return _differs(event, Node.kind, domains) or _pods_change(pod, event, concerns)
+    return _has_field_changed(event, Node.kind, domains) or _has_matching_pod_changed(
+        pod, event, concerns
+    )
 
 
-def volumes_move(pod: Pod, event: WatchEvent) -> bool:
+def volume_topology_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a storage object or a node's labels changed."""
-    return event.kind in OF_STORAGE or _differs(event, Node.kind, lambda it: it.metadata.labels)
+    return event.kind in STORAGE_KINDS or _has_field_changed(
+        event, Node.kind, lambda it: it.metadata.labels
+    )
 
 
-def a_volume_is_free(pod: Pod, event: WatchEvent) -> bool:
+def volume_availability_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether claims or attach limits changed, a node was added, or a pod left."""
-    return event.kind in OF_STORAGE or _a_node_comes(event) or a_pod_leaves(pod, event)
+    return (
+        event.kind in STORAGE_KINDS or _is_node_added(event) or does_pod_free_resources(pod, event)
+    )
 
 
-def a_device_is_free(pod: Pod, event: WatchEvent) -> bool:
+def dynamic_resources_hint(pod: Pod, event: WatchEvent) -> bool:
     """Return whether a DRA object or a node's labels changed, or a pod left."""
-    has_new_labels = _differs(event, Node.kind, lambda it: it.metadata.labels)
-    return event.kind in DEVICE_KINDS or has_new_labels or a_pod_leaves(pod, event)
+    has_new_labels = _has_field_changed(event, Node.kind, lambda it: it.metadata.labels)
+    return event.kind in DRA_KINDS or has_new_labels or does_pod_free_resources(pod, event)

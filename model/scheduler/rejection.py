@@ -27,12 +27,12 @@ class Refusal:
     of_the_pod: bool = False
 
 
-def never(reason: str) -> Refusal:
+def unresolvable_rejection(reason: str) -> Refusal:
     """Return a rejection that preemption cannot resolve."""
     return Refusal((reason,), unresolvable=True)
 
 
-def explain(refusals: Mapping[str, Refusal]) -> str:
+def format_fit_error(refusals: Mapping[str, Refusal]) -> str:
     """Format the scheduler's "0/N nodes are available" message, with a node count per reason."""
     counts = Counter(reason for refusal in refusals.values() for reason in refusal.reasons)
     if not refusals:

@@ -14,17 +14,17 @@ from math import sqrt
 MAX_NODE_SCORE = 100
 
 
-def least_allocated(requested: int, capacity: int) -> int:
+def least_allocated_score(requested: int, capacity: int) -> int:
     """Return the free share of one resource in percent, rounded down."""
     return max(0, capacity - requested) * MAX_NODE_SCORE // capacity if capacity else 0
 
 
-def most_allocated(requested: int, capacity: int) -> int:
+def most_allocated_score(requested: int, capacity: int) -> int:
     """Return the used share of one resource in percent, rounded down. ``capacity`` must be > 0."""
     return min(requested, capacity) * MAX_NODE_SCORE // capacity
 
 
-def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
+def interpolate_shape_score(shape: Sequence[tuple[int, int]], utilization: int) -> int:
     """Interpolate a score on the piecewise linear function through (utilization, score up to
     10).
     """
@@ -35,7 +35,7 @@ def on_shape(shape: Sequence[tuple[int, int]], utilization: int) -> int:
     return 10 * shape[-1][1]
 
 
-def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
+def balanced_resource_score(usage: Sequence[tuple[int, int]]) -> int:
     """Return 100 minus the standard deviation of the resources' utilization, in percent.
 
     ``usage`` lists (requested, capacity), including the pod. Resources without capacity are
@@ -51,7 +51,7 @@ def balanced_allocation(usage: Sequence[tuple[int, int]]) -> int:
     return int((1 - deviation) * MAX_NODE_SCORE)
 
 
-def balanced_allocation_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> int:
+def balanced_resource_score_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> int:
     """Return the 1.20 score: 0 on a full node, else 100 minus the difference in utilization."""
     if any(requested >= capacity for requested, capacity in (cpu, memory)):
         return 0
@@ -59,7 +59,7 @@ def balanced_allocation_1_20(cpu: tuple[int, int], memory: tuple[int, int]) -> i
     return int((1 - abs(shares[0] - shares[1])) * MAX_NODE_SCORE)
 
 
-def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
+def default_normalize_scores(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
     """Scale raw counts to 0..100 relative to the largest; use ``reverse`` if fewer is better."""
     if not any(raw):
         return (MAX_NODE_SCORE if reverse else 0,) * len(raw)
@@ -68,7 +68,7 @@ def normalized(raw: Sequence[int], *, reverse: bool = False) -> tuple[int, ...]:
     return tuple(MAX_NODE_SCORE - score if reverse else score for score in scaled)
 
 
-def stretched(raw: Sequence[int], least: int, most: int) -> list[int]:
+def min_max_normalize(raw: Sequence[int], least: int, most: int) -> list[int]:
     """Scale the values linearly from the range ``least``..``most`` to 0..100."""
     if most == least:
         return [0 for _ in raw]

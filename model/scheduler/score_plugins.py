@@ -12,22 +12,27 @@ from functools import lru_cache
 from typing import TypeAlias
 
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.api.selectors import matches_term, tolerates
+from wavetank.model.api.selectors import matches_node_selector_term, tolerates
 from wavetank.model.scheduler.config import ProfileConfig
-from wavetank.model.scheduler.node_aggregates import kept, tally
+from wavetank.model.scheduler.node_aggregates import cached_node_scores, sum_over_nodes
 from wavetank.model.scheduler.score_formulas import (
     MAX_NODE_SCORE,
-    balanced_allocation,
-    least_allocated,
-    most_allocated,
-    on_shape,
+    balanced_resource_score,
+    interpolate_shape_score,
+    least_allocated_score,
+    most_allocated_score,
 )
-from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot, incoming_requests, pod_requests
+from wavetank.model.scheduler.snapshot import (
+    NodeInfo,
+    Snapshot,
+    incoming_pod_scoring_requests,
+    pod_requests,
+)
 
-Usage: TypeAlias = tuple[tuple[int, int], ...]
+NodeUsage: TypeAlias = tuple[tuple[int, int], ...]
 """(used including the pod, capacity) for each of several resources on one node."""
 
-Question: TypeAlias = tuple[Mapping[str, int], ProfileConfig]
+ResourceScoreQuery: TypeAlias = tuple[Mapping[str, int], ProfileConfig]
 """All that a resource score depends on besides the node: the pod's requests, and the profile."""
 
 SMALLEST_IMAGE, LARGEST_IMAGE = 23 * 1024**2, 1000 * 1024**2
@@ -61,7 +66,7 @@ def node_affinity_scores(
         sum(
             term.weight
             for term in terms
-            if matches_term(term.preference, info.node.metadata.labels, info.name)
+            if matches_node_selector_term(term.preference, info.node.metadata.labels, info.name)
         )
         for info in nodes
     ]
@@ -71,8 +76,8 @@ def image_locality_scores(
     containers: Sequence[Container], nodes: Sequence[NodeInfo], snapshot: Snapshot
 ) -> list[int] | None:
     """Score nodes by the size of the pod's images they have, discounting images on few nodes."""
-    node_counts = tally(_images_on, None, snapshot.nodes)
-    wanted = [with_tag(container.image) for container in containers]
+    node_counts = sum_over_nodes(_images_on_node, None, snapshot.nodes)
+    wanted = [normalized_image_name(container.image) for container in containers]
     shares = [
         (name, node_counts[name] / len(snapshot.nodes)) for name in wanted if name in node_counts
     ]
@@ -83,37 +88,49 @@ def image_locality_scores(
     return [MAX_NODE_SCORE * (min(max(e, least), most) - least) // (most - least) for e in sizes]
 
 
-def _images_on(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
+def _images_on_node(_: None, info: NodeInfo) -> Iterable[tuple[str, int]]:
     return [(name, 1) for name in info.images]
 
 
-def with_tag(image: str) -> str:
+def normalized_image_name(image: str) -> str:
     """Return the image name, adding ``:latest`` if it has no tag."""
     return image if image.rfind(":") > image.rfind("/") else f"{image}:latest"
 
 
-def allocation_scores(pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig) -> list[int]:
+def resource_allocation_scores(
+    pod: Pod, nodes: Sequence[NodeInfo], args: ProfileConfig
+) -> list[int]:
     """Score each node's resource allocation with the pod, using the profile's strategy."""
-    return kept(_allocation_scores, (incoming_requests(pod), args), nodes)
+    return cached_node_scores(
+        _compute_allocation_scores, (incoming_pod_scoring_requests(pod), args), nodes
+    )
 
 
-def _allocation_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+def _compute_allocation_scores(
+    question: ResourceScoreQuery, nodes: Sequence[NodeInfo]
+) -> list[int]:
     wanted, args = question
-    rows = usage(nodes, args.resources, wanted, counted=True)
+    rows = usage_per_node(nodes, args.resources, wanted, counted=True)
     weights = tuple(args.resources.values())
-    return [_allocation(row, weights, args.scoring_strategy, args.shape) for row in rows]
+    return [_node_allocation_score(row, weights, args.scoring_strategy, args.shape) for row in rows]
 
 
 @lru_cache(maxsize=16384)
-def _allocation(row: Usage, weights: tuple[int, ...], strategy: str, shape: Usage) -> int:
+def _node_allocation_score(
+    row: NodeUsage, weights: tuple[int, ...], strategy: str, shape: NodeUsage
+) -> int:
     """Return the weighted mean score over the resources that the node has."""
     is_shaped = strategy == "RequestedToCapacityRatio"
-    formula = least_allocated if strategy == "LeastAllocated" else most_allocated
+    formula = least_allocated_score if strategy == "LeastAllocated" else most_allocated_score
     total = total_weight = 0
     for index, (used, capacity) in enumerate(row):
         if not capacity:
             continue
-        score = on_shape(shape, formula(used, capacity)) if is_shaped else formula(used, capacity)
+        score = (
+            interpolate_shape_score(shape, formula(used, capacity))
+            if is_shaped
+            else formula(used, capacity)
+        )
         if score or not is_shaped:
             total, total_weight = total + score * weights[index], total_weight + weights[index]
     if not total_weight:
@@ -128,22 +145,27 @@ def balanced_allocation_scores(
     wanted = pod_requests(pod)
     if not any(map(wanted.get, args.balanced_resources)):
         return None
-    return kept(_balance_scores, (wanted, args), nodes)
+    return cached_node_scores(_compute_balance_scores, (wanted, args), nodes)
 
 
-def _balance_scores(question: Question, nodes: Sequence[NodeInfo]) -> list[int]:
+def _compute_balance_scores(question: ResourceScoreQuery, nodes: Sequence[NodeInfo]) -> list[int]:
     wanted, args = question
-    return list(map(_balance, usage(nodes, args.balanced_resources, wanted, counted=False)))
+    return list(
+        map(
+            _node_balance_score,
+            usage_per_node(nodes, args.balanced_resources, wanted, counted=False),
+        )
+    )
 
 
 @lru_cache(maxsize=16384)
-def _balance(row: Usage) -> int:
-    return balanced_allocation(row)
+def _node_balance_score(row: NodeUsage) -> int:
+    return balanced_resource_score(row)
 
 
-def usage(
+def usage_per_node(
     nodes: Sequence[NodeInfo], names: Iterable[str], more: Mapping[str, int], *, counted: bool
-) -> Iterable[Usage]:
+) -> Iterable[NodeUsage]:
     """Return each node's (used, capacity) per resource, with the requests in ``more`` added.
 
     With ``counted``, existing pods contribute their scoring requests instead of their actual

@@ -16,7 +16,7 @@ from typing import Any
 
 from attrs import field
 
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import (
@@ -27,20 +27,24 @@ from wavetank.model.api.pod import (
     ResourceRequirements,
     is_terminal,
 )
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.resize_resources import counted_spec
-from wavetank.model.api.selectors import LabelSelector, node_affinity_matches, satisfies
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.resize_resources import effective_resource_spec
+from wavetank.model.api.selectors import LabelSelector, matches_requirement, node_affinity_matches
 from wavetank.model.api.service import Service
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
-from wavetank.model.scheduler.affinity_terms import Namespaces, Term, terms_of
-from wavetank.model.scheduler.devices import Devices, devices_of
-from wavetank.model.scheduler.storage import Storage, storage_of
+from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.scheduler.affinity_terms import (
+    NamespaceLabels,
+    ResolvedAffinityTerm,
+    pod_affinity_terms,
+)
+from wavetank.model.scheduler.devices import DraIndex, index_dra_objects
+from wavetank.model.scheduler.storage import CachedStorage, index_storage_objects
 from wavetank.model.values import frozen
 
 
-def selects(pod: Pod, node: Node) -> bool:
+def matches_required_node_affinity(pod: Pod, node: Node) -> bool:
     """Return whether the node matches the pod's node selector and required node affinity."""
     required = None if pod.spec.affinity is None else pod.spec.affinity.node
     meta = node.metadata
@@ -49,25 +53,25 @@ def selects(pod: Pod, node: Node) -> bool:
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's requests by resource, including one unit of ``pods``."""
-    return _requests_of_spec(Same(counted_spec(pod)))
+    return _requests_of_spec(IdentityKey(effective_resource_spec(pod)))
 
 
 @lru_cache(maxsize=1024)
-def _requests_of_spec(spec: Same[PodSpec]) -> FrozenMap[str, int]:
+def _requests_of_spec(spec: IdentityKey[PodSpec]) -> FrozenMap[str, int]:
     """Return a spec's requests, cached by identity because they are needed once per node."""
     pod_spec = spec.it
-    return _requests_of(
-        Same(pod_spec.containers),
-        Same(pod_spec.init_containers),
+    return _requests_of_containers(
+        IdentityKey(pod_spec.containers),
+        IdentityKey(pod_spec.init_containers),
         pod_spec.resources,
         pod_spec.overhead,
     )
 
 
 @lru_cache(maxsize=1024)
-def _requests_of(
-    containers: Same[tuple[Container, ...]],
-    init_containers: Same[tuple[Container, ...]],
+def _requests_of_containers(
+    containers: IdentityKey[tuple[Container, ...]],
+    init_containers: IdentityKey[tuple[Container, ...]],
     resources: ResourceRequirements | None,
     overhead: FrozenMap[str, int],
 ) -> FrozenMap[str, int]:
@@ -75,10 +79,10 @@ def _requests_of(
     spec = PodSpec(
         containers.it, init_containers=init_containers.it, resources=resources, overhead=overhead
     )
-    return FrozenMap({"pods": 1, **requests_of(spec)})
+    return FrozenMap({"pods": 1, **effective_requests(spec)})
 
 
-COUNTED_AT_LEAST: FrozenMap[str, int] = FrozenMap({"cpu": 100, "memory": 200 * 1024**2})
+NON_ZERO_REQUEST_DEFAULTS: FrozenMap[str, int] = FrozenMap({"cpu": 100, "memory": 200 * 1024**2})
 """Default requests used for scoring when a container has none (millicores, bytes).
 
 Without them, all such pods would land on one node. See ``pkg/scheduler/util/pod_resources.go``.
@@ -86,47 +90,53 @@ Without them, all such pods would land on one node. See ``pkg/scheduler/util/pod
 
 
 @lru_cache(maxsize=1024)
-def _counted(spec: Same[PodSpec], is_incoming: bool = False) -> FrozenMap[str, int]:
-    pod_spec, defaults = spec.it, COUNTED_AT_LEAST
+def _non_zero_requests(
+    spec: IdentityKey[PodSpec], is_incoming: bool = False
+) -> FrozenMap[str, int]:
+    pod_spec, defaults = spec.it, NON_ZERO_REQUEST_DEFAULTS
     resources = None if is_incoming else pod_spec.resources
     if resources is not None and resources.requests:
         actual = _requests_of_spec(spec)
         defaults = FrozenMap({name: each for name, each in defaults.items() if name not in actual})
     containers, init_containers = (
-        _at_least(Same(pod_spec.containers), defaults),
-        _at_least(Same(pod_spec.init_containers), defaults),
+        _with_default_requests(IdentityKey(pod_spec.containers), defaults),
+        _with_default_requests(IdentityKey(pod_spec.init_containers), defaults),
     )
-    return _requests_of(containers, init_containers, resources, pod_spec.overhead)
+    return _requests_of_containers(containers, init_containers, resources, pod_spec.overhead)
 
 
 @lru_cache(maxsize=1024)
-def _at_least(
-    containers: Same[tuple[Container, ...]], defaults: FrozenMap[str, int]
-) -> Same[tuple[Container, ...]]:
+def _with_default_requests(
+    containers: IdentityKey[tuple[Container, ...]], defaults: FrozenMap[str, int]
+) -> IdentityKey[tuple[Container, ...]]:
     def counted(container: Container) -> Container:
         requests = FrozenMap({**defaults, **container.requests})
         return evolve(container, resources=evolve(container.resources, requests=requests))
 
-    return Same(tuple(map(counted, containers.it)))
+    return IdentityKey(tuple(map(counted, containers.it)))
 
 
-def counted_requests(pod: Pod) -> FrozenMap[str, int]:
+def existing_pod_scoring_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return what a pod on a node adds to its scoring total (``PodInfo.CalculateResource``).
 
-    Containers get the :data:`COUNTED_AT_LEAST` defaults. With pod-level requests, they get them
-    only for a resource that the pod does not request at all.
+    Containers get the :data:`NON_ZERO_REQUEST_DEFAULTS` defaults. With pod-level requests, they get
+    them only for a resource that the pod does not request at all.
     """
-    return _counted(Same(counted_spec(pod)))
+    return _non_zero_requests(IdentityKey(effective_resource_spec(pod)))
 
 
-def incoming_requests(pod: Pod) -> FrozenMap[str, int]:
+def incoming_pod_scoring_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the requests by which NodeResourcesFit scores the pod that is being scheduled.
 
     Pod-level requests are left out, because ``NewFit`` passes the feature gate to the plugin's
     filter but not to its scorer.
     """
-    spec = counted_spec(pod)
-    return _counted(Same(spec)) if spec.resources is None else _counted(Same(spec), True)
+    spec = effective_resource_spec(pod)
+    return (
+        _non_zero_requests(IdentityKey(spec))
+        if spec.resources is None
+        else _non_zero_requests(IdentityKey(spec), True)
+    )
 
 
 def host_ports(pod: Pod) -> list[ContainerPort]:
@@ -168,13 +178,13 @@ class NodeInfo:
         return {name: each.size_bytes for each in self.node.status.images for name in each.names}
 
     @cached_property
-    def terms(self) -> Mapping[Term, int]:
+    def terms(self) -> Mapping[ResolvedAffinityTerm, int]:
         """The inter-pod affinity terms of the node's pods, with the number of pods that have
         each.
         """
-        counts: dict[Term, int] = {}
+        counts: dict[ResolvedAffinityTerm, int] = {}
         for pod in self.pods:
-            for term in terms_of(pod):
+            for term in pod_affinity_terms(pod):
                 counts[term] = counts.get(term, 0) + 1
         return counts
 
@@ -193,11 +203,11 @@ class NodeInfo:
         for each in selector.match_expressions:
             if each.operator == "In" and self.label_values.isdisjoint(each.values):
                 return ()
-            pods = [pod for pod in pods if satisfies(each, pod.metadata.labels)]
+            pods = [pod for pod in pods if matches_requirement(each, pod.metadata.labels)]
         return pods
 
 
-_NAME = attrgetter("node.metadata.name")
+_NODE_NAME_GETTER = attrgetter("node.metadata.name")
 
 
 @frozen(slots=False)
@@ -215,15 +225,15 @@ class Snapshot:
 
     nodes: tuple[NodeInfo, ...]
     services: tuple[Service, ...] = ()
-    storage: Storage | None = None
+    storage: CachedStorage | None = None
     owners: Mapping[tuple[str, str, str], LabelSelector | None] = FrozenMap()
-    namespaces: Namespaces = FrozenMap()
+    namespaces: NamespaceLabels = FrozenMap()
     has_affinity: bool = field(default=True, eq=False)
-    devices: Devices | None = None
+    devices: DraIndex | None = None
 
     def named(self, name: str) -> NodeInfo | None:
         """Return the node with this name, or None."""
-        at = bisect_left(self.nodes, name, key=_NAME)
+        at = bisect_left(self.nodes, name, key=_NODE_NAME_GETTER)
         return self.nodes[at] if at < len(self.nodes) and self.nodes[at].name == name else None
 
 
@@ -242,7 +252,9 @@ def take_snapshot(
         with_pods(NodeInfo(node), by_node.get(node.metadata.name, ()))
         for node in sorted(nodes, key=lambda node: node.metadata.name)
     ]
-    return Snapshot(tuple(infos), tuple(services), has_affinity=any(map(_has_affinity, infos)))
+    return Snapshot(
+        tuple(infos), tuple(services), has_affinity=any(map(_has_pods_with_affinity, infos))
+    )
 
 
 def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
@@ -254,11 +266,13 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
     for obj in objects:
         by_kind[obj.kind].append(obj)
     has_storage = not by_kind.keys().isdisjoint(("PersistentVolume", "StorageClass", "CSINode"))
-    has_devices = not by_kind.keys().isdisjoint(DEVICE_KINDS)
+    has_devices = not by_kind.keys().isdisjoint(DRA_KINDS)
     return evolve(
         take_snapshot(by_kind["Node"], by_kind["Pod"], by_kind["Service"]),
-        storage=storage_of(chain(*by_kind.values()), is_whole=False) if has_storage else None,
-        devices=devices_of(chain(*by_kind.values())) if has_devices else None,
+        storage=index_storage_objects(chain(*by_kind.values()), is_whole=False)
+        if has_storage
+        else None,
+        devices=index_dra_objects(chain(*by_kind.values())) if has_devices else None,
         owners={
             (each.kind, each.metadata.namespace, each.metadata.name): each.spec.selector
             for each in (*by_kind["ReplicaSet"], *by_kind["StatefulSet"])
@@ -267,7 +281,7 @@ def snapshot_of_objects(objects: Iterable[KubeObject]) -> Snapshot:
     )
 
 
-def with_assumed(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snapshot:
+def with_assumed_pods(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snapshot:
     """Return the snapshot with each (pod, node name) pair added."""
     by_node: dict[str, list[Pod]] = {}
     for pod, node_name in assumed:
@@ -275,7 +289,10 @@ def with_assumed(snapshot: Snapshot, assumed: Iterable[tuple[Pod, str]]) -> Snap
             by_node.setdefault(node_name, []).append(pod)
     infos = filter(None, map(snapshot.named, by_node))
     changed = {
-        info.name: _with_pods(Same(info), tuple(map(Same, by_node[info.name]))) for info in infos
+        info.name: _memoized_with_pods(
+            IdentityKey(info), tuple(map(IdentityKey, by_node[info.name]))
+        )
+        for info in infos
     }
     return with_nodes(snapshot, changed)
 
@@ -290,10 +307,12 @@ def with_nodes(snapshot: Snapshot, changed: Mapping[str, NodeInfo | None]) -> Sn
     """Return the snapshot with these nodes added, replaced or (for None) removed."""
     nodes = list(snapshot.nodes)
     for name, info in changed.items():
-        at = bisect_left(nodes, name, key=_NAME)
+        at = bisect_left(nodes, name, key=_NODE_NAME_GETTER)
         exists = at < len(nodes) and nodes[at].name == name
         nodes[at : at + exists] = () if info is None else (info,)
-    has_affinity = snapshot.has_affinity or any(map(_has_affinity, filter(None, changed.values())))
+    has_affinity = snapshot.has_affinity or any(
+        map(_has_pods_with_affinity, filter(None, changed.values()))
+    )
     return evolve(snapshot, nodes=tuple(nodes), has_affinity=has_affinity)
 
 
@@ -303,13 +322,13 @@ def without_pod(info: NodeInfo, pod: Pod) -> NodeInfo:
         {name: amount - removed.get(name, 0) for name, amount in totals.items()}
         for totals, removed in (
             (info.requested, pod_requests(pod)),
-            (info.counted, counted_requests(pod)),
+            (info.counted, existing_pod_scoring_requests(pod)),
         )
     )
     return NodeInfo(info.node, tuple([e for e in info.pods if e is not pod]), requested, counted)
 
 
-def only_with(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
+def with_only_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """Return the NodeInfo with exactly these pods."""
     return with_pods(NodeInfo(info.node), pods)
 
@@ -317,12 +336,12 @@ def only_with(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
 def with_pods(info: NodeInfo, pods: Iterable[Pod]) -> NodeInfo:
     """Return the NodeInfo with these pods added."""
     more = tuple(pods)
-    requested = _sum(info.requested, map(pod_requests, more))
-    counted = _sum(info.counted, map(counted_requests, more))
+    requested = _sum_resources(info.requested, map(pod_requests, more))
+    counted = _sum_resources(info.counted, map(existing_pod_scoring_requests, more))
     return NodeInfo(info.node, (*info.pods, *more), requested, counted)
 
 
-def _sum(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:
+def _sum_resources(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str, int]:
     total = dict(base)
     for each in more:
         for name, amount in each.items():
@@ -331,10 +350,12 @@ def _sum(base: Mapping[str, int], more: Iterable[Mapping[str, int]]) -> dict[str
 
 
 @lru_cache(maxsize=1024)
-def _with_pods(info: Same[NodeInfo], pods: tuple[Same[Pod], ...]) -> NodeInfo:
+def _memoized_with_pods(
+    info: IdentityKey[NodeInfo], pods: tuple[IdentityKey[Pod], ...]
+) -> NodeInfo:
     """Memoize :func:`with_pods`, because most nodes are unchanged from one cycle to the next."""
     return with_pods(info.it, [pod.it for pod in pods])
 
 
-def _has_affinity(info: NodeInfo) -> bool:
+def _has_pods_with_affinity(info: NodeInfo) -> bool:
     return any(pod.spec.affinity is not None for pod in info.pods)

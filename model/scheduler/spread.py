@@ -11,41 +11,46 @@ from collections.abc import Iterable, Mapping, Sequence
 from math import inf, log
 from typing import TypeAlias
 
-from wavetank.model.api.label_keys import narrowed
+from wavetank.model.api.label_keys import merge_label_keys
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
 from wavetank.model.api.selectors import (
     LabelSelector,
     NodeSelectorTerm,
     Toleration,
+    find_untolerated_taint,
     matches,
     node_affinity_matches,
-    untolerated,
 )
-from wavetank.model.api.volume_binding import ZONE
+from wavetank.model.api.volume_binding import ZONE_LABEL
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.node_aggregates import tally
-from wavetank.model.scheduler.rejection import Refusal, never
+from wavetank.model.scheduler.node_aggregates import sum_over_nodes
+from wavetank.model.scheduler.rejection import Refusal, unresolvable_rejection
 from wavetank.model.scheduler.score_formulas import MAX_NODE_SCORE
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.values import frozen
 
 Constraints: TypeAlias = tuple[TopologySpreadConstraint, ...]
 
-Limit: TypeAlias = tuple[str, Mapping[str, int], float]
+DomainLimit: TypeAlias = tuple[str, Mapping[str, int], float]
 """A topology key, pod counts by domain, and the highest count that still admits another pod."""
 
-HOSTNAME = "kubernetes.io/hostname"
+HOSTNAME_LABEL = "kubernetes.io/hostname"
 HARD, SOFT = "DoNotSchedule", "ScheduleAnyway"
-SYSTEM = (TopologySpreadConstraint(HOSTNAME, 3, SOFT), TopologySpreadConstraint(ZONE, 5, SOFT))
+SYSTEM_DEFAULT_CONSTRAINTS = (
+    TopologySpreadConstraint(HOSTNAME_LABEL, 3, SOFT),
+    TopologySpreadConstraint(ZONE_LABEL, 5, SOFT),
+)
 """System default constraints, used if neither the pod nor the profile specifies any."""
 
-SKEWED = Refusal(("node(s) didn't match pod topology spread constraints",))
-UNLABELLED = never(f"{SKEWED.reasons[0]} (missing required label)")
+SPREAD_CONSTRAINTS_MISMATCH = Refusal(("node(s) didn't match pod topology spread constraints",))
+MISSING_TOPOLOGY_LABEL = unresolvable_rejection(
+    f"{SPREAD_CONSTRAINTS_MISMATCH.reasons[0]} (missing required label)"
+)
 
 
-def constraints_of(
+def pod_spread_constraints(
     pod: Pod,
     snapshot: Snapshot,
     effect: str,
@@ -61,12 +66,14 @@ def constraints_of(
     """
     own, labels = pod.spec.topology_spread_constraints, pod.metadata.labels
     if own:
-        pairs = ((c, narrowed(c.label_selector, c.match_label_keys, "In", labels)) for c in own)
+        pairs = (
+            (c, merge_label_keys(c.label_selector, c.match_label_keys, "In", labels)) for c in own
+        )
         return tuple(
             evolve(
                 c,
                 label_selector=narrowed_selector
-                if empty_is_all or _asks_something(narrowed_selector)
+                if empty_is_all or _is_nonempty_selector(narrowed_selector)
                 else None,
             )
             for c, narrowed_selector in pairs
@@ -75,13 +82,15 @@ def constraints_of(
     if not snapshot.services and not snapshot.owners:
         return ()
     applicable = [
-        c for c in (SYSTEM if defaults is None else defaults) if c.when_unsatisfiable == effect
+        c
+        for c in (SYSTEM_DEFAULT_CONSTRAINTS if defaults is None else defaults)
+        if c.when_unsatisfiable == effect
     ]
     selector = _default_selector(pod, snapshot) if applicable else None
     return () if selector is None else tuple(evolve(c, label_selector=selector) for c in applicable)
 
 
-def _asks_something(selector: LabelSelector | None) -> bool:
+def _is_nonempty_selector(selector: LabelSelector | None) -> bool:
     return selector is not None and bool(selector.match_labels or selector.match_expressions)
 
 
@@ -103,7 +112,7 @@ def _default_selector(pod: Pod, snapshot: Snapshot) -> LabelSelector | None:
 
 
 @frozen(cache_hash=True)
-class _Over:
+class _NodeEligibility:
     """The nodes that are eligible for one spread constraint.
 
     - ``key``: the topology key.
@@ -119,9 +128,11 @@ class _Over:
     tolerations: tuple[Toleration, ...] | None
 
 
-def _over(spread: TopologySpreadConstraint, pod: Pod, needed: frozenset[str]) -> _Over:
+def _node_eligibility(
+    spread: TopologySpreadConstraint, pod: Pod, needed: frozenset[str]
+) -> _NodeEligibility:
     spec, honors = pod.spec, spread.node_affinity_policy == "Honor"
-    return _Over(
+    return _NodeEligibility(
         spread.topology_key,
         needed,
         spec.node_selector if honors else FrozenMap(),
@@ -130,7 +141,9 @@ def _over(spread: TopologySpreadConstraint, pod: Pod, needed: frozenset[str]) ->
     )
 
 
-def _domain(over: _Over, info: NodeInfo, number: int = 1) -> Iterable[tuple[str, int]]:
+def _eligible_domain_count(
+    over: _NodeEligibility, info: NodeInfo, number: int = 1
+) -> Iterable[tuple[str, int]]:
     """Return the node's domain paired with ``number``, or nothing if the node is not eligible."""
     labels, tolerations = info.node.metadata.labels, over.tolerations
     if not over.needed <= labels.keys():
@@ -139,50 +152,55 @@ def _domain(over: _Over, info: NodeInfo, number: int = 1) -> Iterable[tuple[str,
         over.node_selector, over.required, labels, info.name
     ):
         return ()
-    if tolerations is not None and untolerated(info.node.spec.taints, tolerations) is not None:
+    if (
+        tolerations is not None
+        and find_untolerated_taint(info.node.spec.taints, tolerations) is not None
+    ):
         return ()
     return ((labels.get(over.key, ""), number),)
 
 
-def _pods_on(
-    query: tuple[_Over, str, LabelSelector | None], info: NodeInfo
+def _domain_count_for_node(
+    query: tuple[_NodeEligibility, str, LabelSelector | None], info: NodeInfo
 ) -> Iterable[tuple[str, int]]:
     over, namespace, selector = query
-    number = _there(namespace, selector, info)
-    return _domain(over, info, number) if number else ()
+    number = _count_matching_pods(namespace, selector, info)
+    return _eligible_domain_count(over, info, number) if number else ()
 
 
-def _there(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> int:
+def _count_matching_pods(namespace: str, selector: LabelSelector | None, info: NodeInfo) -> int:
     number = 0
     for pod in info.labelled(selector):
         number += pod.metadata.namespace == namespace and pod.metadata.deletion_timestamp is None
     return number
 
 
-def limits(
+def pre_filter_topology_spread(
     pod: Pod,
     snapshot: Snapshot,
     defaults: Constraints | None,
     *,
     empty_is_all: bool = False,
     whole_domains: bool = False,
-) -> list[Limit] | None:
+) -> list[DomainLimit] | None:
     """PreFilter: return one limit per hard constraint, or None if there are none.
 
     Only pods on eligible nodes count. With ``whole_domains``, as in old releases, one eligible node
     makes the pods on all nodes of its domain count.
     """
-    constraints = constraints_of(pod, snapshot, HARD, defaults, empty_is_all=empty_is_all)
+    constraints = pod_spread_constraints(pod, snapshot, HARD, defaults, empty_is_all=empty_is_all)
     if not constraints:
         return None
     needed = frozenset(each.topology_key for each in constraints)
-    result: list[Limit] = []
+    result: list[DomainLimit] = []
     for spread in constraints:
-        over, selector = _over(spread, pod, needed), spread.label_selector
-        domains = len(tally(_domain, over, snapshot.nodes))
-        pods = tally(_pods_on, (over, pod.metadata.namespace, selector), snapshot.nodes)
+        over, selector = _node_eligibility(spread, pod, needed), spread.label_selector
+        domains = len(sum_over_nodes(_eligible_domain_count, over, snapshot.nodes))
+        pods = sum_over_nodes(
+            _domain_count_for_node, (over, pod.metadata.namespace, selector), snapshot.nodes
+        )
         if whole_domains:
-            pods = _pods_in_whole_domains(over, pod.metadata.namespace, selector, snapshot)
+            pods = _count_pods_in_eligible_domains(over, pod.metadata.namespace, selector, snapshot)
         has_empty = len(pods) < domains or domains < (spread.min_domains or 0)
         least = 0 if has_empty else min(pods.values(), default=inf)
         matches_itself = matches(selector, pod.metadata.labels)
@@ -190,27 +208,29 @@ def limits(
     return result
 
 
-def _pods_in_whole_domains(
-    over: _Over, namespace: str, selector: LabelSelector | None, snapshot: Snapshot
+def _count_pods_in_eligible_domains(
+    over: _NodeEligibility, namespace: str, selector: LabelSelector | None, snapshot: Snapshot
 ) -> dict[str, int]:
-    eligible = tally(_domain, over, snapshot.nodes)
-    any_node = _Over(over.key, frozenset(), FrozenMap(), None, None)
-    pods = tally(_pods_on, (any_node, namespace, selector), snapshot.nodes)
+    eligible = sum_over_nodes(_eligible_domain_count, over, snapshot.nodes)
+    any_node = _NodeEligibility(over.key, frozenset(), FrozenMap(), None, None)
+    pods = sum_over_nodes(_domain_count_for_node, (any_node, namespace, selector), snapshot.nodes)
     return {domain: count for domain, count in pods.items() if domain in eligible}
 
 
-def pod_topology_spread(pod: Pod, info: NodeInfo, state: Sequence[Limit]) -> Refusal | None:
+def filter_pod_topology_spread(
+    pod: Pod, info: NodeInfo, state: Sequence[DomainLimit]
+) -> Refusal | None:
     """Filter: reject a node whose domain would exceed a constraint's maxSkew with the pod."""
     labels = info.node.metadata.labels
     for key, pods, most in state:
         if key not in labels:
-            return UNLABELLED
+            return MISSING_TOPOLOGY_LABEL
         if pods.get(labels[key], 0) > most:
-            return SKEWED
+            return SPREAD_CONSTRAINTS_MISMATCH
     return None
 
 
-def crowding(
+def raw_spread_scores(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, soft: Constraints, *, needs_all: bool
 ) -> list[float]:
     """Return each node's raw score: the matching pods in its domains, weighted by domain count.
@@ -229,14 +249,16 @@ def crowding(
             pod.metadata.namespace,
         )
         with_key = [index for index in scored if key in labels[index]]
-        if key == HOSTNAME:
+        if key == HOSTNAME_LABEL:
             domains, counts = (
                 len(scored),
-                [_there(namespace, selector, nodes[index]) for index in with_key],
+                [_count_matching_pods(namespace, selector, nodes[index]) for index in with_key],
             )
         else:
-            pods = tally(
-                _pods_on, (_over(spread, pod, needed), namespace, selector), snapshot.nodes
+            pods = sum_over_nodes(
+                _domain_count_for_node,
+                (_node_eligibility(spread, pod, needed), namespace, selector),
+                snapshot.nodes,
             )
             domains = len({labels[index].get(key) for index in scored})
             counts = [pods.get(labels[index][key], 0) for index in with_key]
@@ -249,15 +271,17 @@ def crowding(
 def pod_topology_spread_scores(
     pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot, defaults: Constraints | None
 ) -> list[int] | None:
-    """Score: return each node's rounded :func:`crowding`, or None without soft constraints."""
-    soft = constraints_of(pod, snapshot, SOFT, defaults)
+    """Score: return each node's rounded :func:`raw_spread_scores`, or None without soft
+    constraints.
+    """
+    soft = pod_spread_constraints(pod, snapshot, SOFT, defaults)
     if not soft:
         return None
     needs_all = bool(pod.spec.topology_spread_constraints) or defaults is not None
-    return list(map(round, crowding(pod, nodes, snapshot, soft, needs_all=needs_all)))
+    return list(map(round, raw_spread_scores(pod, nodes, snapshot, soft, needs_all=needs_all)))
 
 
-def fewer_is_better(raw: Sequence[int]) -> list[int]:
+def normalize_spread_scores(raw: Sequence[int]) -> list[int]:
     """NormalizeScore: the least crowded node gets 100, and an ignored node gets 0."""
     scored = [each for each in raw if each >= 0]
     if not any(scored):

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Any
 
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -21,12 +21,12 @@ from wavetank.model.api.storage import (
     StorageClass,
     attach_limits,
 )
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.api.volume_binding import claimant, class_of, volumes_for
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.volume_binding import claim_ref_of, find_matching_volumes, storage_class_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-MIGRATED = (
+CSI_MIGRATED_VOLUME_TYPES = (
     ("awsElasticBlockStore", "volumeID", "kubernetes.io/aws-ebs", "ebs.csi.aws.com"),
     ("gcePersistentDisk", "pdName", "kubernetes.io/gce-pd", "pd.csi.storage.gke.io"),
     ("azureDisk", "diskURI", "kubernetes.io/azure-disk", "disk.csi.azure.com"),
@@ -34,11 +34,13 @@ MIGRATED = (
 )
 """In-tree volume types, as (volume source, disk ID field, provisioner, CSI driver)."""
 
-_DRIVERS = FrozenMap({provisioner: driver for _, _, provisioner, driver in MIGRATED})
+_CSI_DRIVER_BY_PROVISIONER = FrozenMap(
+    {provisioner: driver for _, _, provisioner, driver in CSI_MIGRATED_VOLUME_TYPES}
+)
 
 
 @frozen
-class Storage:
+class CachedStorage:
     """The storage objects of a snapshot.
 
     - ``claims``, ``volumes``, ``classes``: claims by key, volumes by name, and the StorageClasses.
@@ -57,13 +59,13 @@ class Storage:
     def _by_claim(self) -> Mapping[str, list[PersistentVolume]]:
         found: dict[str, list[PersistentVolume]] = {}
         for each in self.volumes.values():
-            found.setdefault(claimant(each)[0], []).append(each)
+            found.setdefault(claim_ref_of(each)[0], []).append(each)
         return found
 
     def choices(self, claim: PersistentVolumeClaim, node: Node | None) -> list[PersistentVolume]:
         """Return the volumes that the claim can bind on the node (None: any), smallest first."""
         among = (each for key in ("", key_of(claim)) for each in self._by_claim.get(key, ()))
-        return volumes_for(claim, class_of(claim, self.classes), among, node)
+        return find_matching_volumes(claim, storage_class_of(claim, self.classes), among, node)
 
     def volume_of(self, key: str) -> PersistentVolume | None:
         """Return the volume of the claim with this key, or None if it has none."""
@@ -75,20 +77,25 @@ class Storage:
         volume.
         """
         namespace = pod.metadata.namespace
-        for _, pod_volume in items_of(pod.spec.rest, "volumes"):
-            name = text_of(within(pod_volume, "persistentVolumeClaim"), "claimName")
+        for _, pod_volume in enumerate_list_field(pod.spec.rest, "volumes"):
+            name = string_field(nested_object(pod_volume, "persistentVolumeClaim"), "claimName")
             if "ephemeral" in pod_volume:
                 name = f"{pod.metadata.name}-{pod_volume.get('name')}"
             key = f"{namespace}/{name}"
             volume, claim = self.volume_of(key), self.claims.get(key)
             if volume is not None or claim is None:
-                yield from _disk(pod_volume if volume is None else volume.spec.rest)
-            elif (storage_class := class_of(claim, self.classes)) is not None:
-                yield _DRIVERS.get(storage_class.provisioner, storage_class.provisioner), key
+                yield from _csi_volume_ids(pod_volume if volume is None else volume.spec.rest)
+            elif (storage_class := storage_class_of(claim, self.classes)) is not None:
+                yield (
+                    _CSI_DRIVER_BY_PROVISIONER.get(
+                        storage_class.provisioner, storage_class.provisioner
+                    ),
+                    key,
+                )
 
 
-def storage_of(objects: Iterable[Any], *, is_whole: bool) -> Storage:
-    """Build a :class:`Storage` from objects of any kinds."""
+def index_storage_objects(objects: Iterable[Any], *, is_whole: bool) -> CachedStorage:
+    """Build a :class:`CachedStorage` from objects of any kinds."""
     by_kind: dict[str, dict[str, Any]] = defaultdict(dict)
     for each in objects:
         by_kind[each.kind][
@@ -96,13 +103,15 @@ def storage_of(objects: Iterable[Any], *, is_whole: bool) -> Storage:
         ] = each
     limits = {name: attach_limits(each) for name, each in by_kind["CSINode"].items()}
     claims, volumes = by_kind[PersistentVolumeClaim.kind], by_kind[PersistentVolume.kind]
-    return Storage(claims, volumes, tuple(by_kind[StorageClass.kind].values()), limits, is_whole)
+    return CachedStorage(
+        claims, volumes, tuple(by_kind[StorageClass.kind].values()), limits, is_whole
+    )
 
 
-def _disk(source: Rest) -> Iterator[tuple[str, str]]:
-    csi = within(source, "csi")
+def _csi_volume_ids(source: UntypedFields) -> Iterator[tuple[str, str]]:
+    csi = nested_object(source, "csi")
     if "volumeHandle" in csi:
-        yield text_of(csi, "driver"), text_of(csi, "volumeHandle")
-    for name, handle, _, driver in MIGRATED:
+        yield string_field(csi, "driver"), string_field(csi, "volumeHandle")
+    for name, handle, _, driver in CSI_MIGRATED_VOLUME_TYPES:
         if name in source:
-            yield driver, text_of(within(source, name), handle)
+            yield driver, string_field(nested_object(source, name), handle)

@@ -17,15 +17,15 @@ from wavetank.model.client.effects import Reconciled, Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.program import program
 from wavetank.model.semantic_types import Address, Namespace, ProcessName
-from wavetank.model.services.proxy import address_of, service_of
+from wavetank.model.services.proxy import service_cluster_ip, slice_service_key
 from wavetank.model.values import frozen
 
-ZONE = ".svc.cluster.local"
+SERVICE_DNS_SUFFIX = ".svc.cluster.local"
 """The DNS suffix of all Service names."""
 
 
 @frozen
-class Place:
+class SrvRecord:
     """An SRV record: the ``port`` and the ``name`` of the target host."""
 
     port: int
@@ -33,7 +33,7 @@ class Place:
 
 
 @frozen
-class Records:
+class DnsRecords:
     """The DNS records of one name.
 
     - ``addresses``: the A records, without duplicates.
@@ -44,12 +44,12 @@ class Records:
 
     addresses: tuple[Address, ...] = ()
     alias: str = ""
-    places: tuple[Place, ...] = ()
+    places: tuple[SrvRecord, ...] = ()
     are_pods: bool = False
 
 
 @program
-def _nothing_to_do(view: View, key: str) -> Reconciling:
+def _noop_dns_reconcile(view: View, key: str) -> Reconciling:
     """Do nothing: the DNS server only responds to queries."""
     yield from ()
     return Reconciled()
@@ -58,25 +58,25 @@ def _nothing_to_do(view: View, key: str) -> Reconciling:
 CLUSTER_DNS = Controller(
     name=ProcessName("cluster-dns"),
     watches=("Service", "EndpointSlice"),
-    reconcile=_nothing_to_do,
+    reconcile=_noop_dns_reconcile,
     keys=lambda view, event: (),
 )
 
 
-def looked_up(view: View, name: str, namespace: Namespace = "default") -> Records | None:
+def resolve_dns_name(view: View, name: str, namespace: Namespace = "default") -> DnsRecords | None:
     """Resolve a name for a pod in this namespace. Return None if it does not exist (NXDOMAIN).
 
     ``web`` resolves in the pod's namespace, and ``web.other`` in the namespace ``other``.
     """
-    short = name.rstrip(".").removesuffix(ZONE)
+    short = name.rstrip(".").removesuffix(SERVICE_DNS_SUFFIX)
     for each in (short, f"{short}.{namespace}"):
         labels = each.removesuffix(".svc").split(".")
-        if len(labels) > 1 and (found := _records(view, labels)) is not None:
+        if len(labels) > 1 and (found := _service_records(view, labels)) is not None:
             return found
     return None
 
 
-def _records(view: View, labels: list[str]) -> Records | None:
+def _service_records(view: View, labels: list[str]) -> DnsRecords | None:
     """Return the records of ``<hostname>.<service>.<namespace>`` or ``_<port>._<protocol>...``."""
     *first, name, namespace = labels
     key = f"{namespace}/{name}"
@@ -84,47 +84,51 @@ def _records(view: View, labels: list[str]) -> Records | None:
     if service is None or len(first) > 2:
         return None
     if service.spec.type == "ExternalName":
-        return None if first else Records(alias=str(service.spec.rest.get("externalName", "")))
+        return None if first else DnsRecords(alias=str(service.spec.rest.get("externalName", "")))
     if len(first) == 2:
-        return _places(view, service, key, *first)
+        return _srv_records(view, service, key, *first)
     if service.spec.cluster_ip != "None":
-        return None if first else Records((address_of(service),))
+        return None if first else DnsRecords((service_cluster_ip(service),))
     wanted = first[0] if first else ""
     found = (
         endpoint.addresses[0]
-        for _, endpoint in _answering(view, service, key)
-        if not wanted or wanted == host_of(endpoint)
+        for _, endpoint in _published_endpoints(view, service, key)
+        if not wanted or wanted == endpoint_hostname(endpoint)
     )
     addresses = tuple(dict.fromkeys(found))
-    return Records(addresses, are_pods=True) if addresses or not wanted else None
+    return DnsRecords(addresses, are_pods=True) if addresses or not wanted else None
 
 
-def _answering(view: View, service: Service, key: str) -> Iterator[tuple[EndpointSlice, Endpoint]]:
+def _published_endpoints(
+    view: View, service: Service, key: str
+) -> Iterator[tuple[EndpointSlice, Endpoint]]:
     """Yield the ready endpoints that a Service's name resolves to, each with its slice."""
     for each in view.list(EndpointSlice, service.metadata.namespace):
-        if service_of(each) == key:
+        if slice_service_key(each) == key:
             yield from (
-                (each, endpoint) for endpoint in each.endpoints if is_told(service, endpoint)
+                (each, endpoint)
+                for endpoint in each.endpoints
+                if is_published_in_dns(service, endpoint)
             )
 
 
-def is_told(service: Service, endpoint: Endpoint) -> bool:
+def is_published_in_dns(service: Service, endpoint: Endpoint) -> bool:
     """Return whether DNS publishes this endpoint of a headless Service."""
     ready = endpoint.conditions.ready or service.spec.publish_not_ready_addresses
     return ready and bool(endpoint.addresses)
 
 
-def host_of(endpoint: Endpoint) -> str:
+def endpoint_hostname(endpoint: Endpoint) -> str:
     """Return an endpoint's DNS label: its hostname, or else its IP address with dashes."""
     hostname = endpoint.rest.get("hostname")
     return str(hostname) if hostname else endpoint.addresses[0].replace(".", "-").replace(":", "-")
 
 
-def _places(
+def _srv_records(
     view: View, service: Service, key: str, port_name: str, protocol: str
-) -> Records | None:
+) -> DnsRecords | None:
     """Return the SRV records of a named port: for a headless Service, one per pod."""
-    fqdn = f"{service.metadata.name}.{service.metadata.namespace}{ZONE}"
+    fqdn = f"{service.metadata.name}.{service.metadata.namespace}{SERVICE_DNS_SUFFIX}"
 
     def is_meant(name: str, port_protocol: str) -> bool:
         return f"_{name}" == port_name and f"_{port_protocol.lower()}" == protocol
@@ -133,12 +137,12 @@ def _places(
         ports: Iterator[ServicePort] = (
             port for port in service.spec.ports if is_meant(port.name, port.protocol)
         )
-        places = tuple(Place(port.port, fqdn) for port in ports)
+        places = tuple(SrvRecord(port.port, fqdn) for port in ports)
     else:
         places = tuple(
-            Place(port.port, f"{host_of(endpoint)}.{fqdn}")
-            for each, endpoint in _answering(view, service, key)
+            SrvRecord(port.port, f"{endpoint_hostname(endpoint)}.{fqdn}")
+            for each, endpoint in _published_endpoints(view, service, key)
             for port in each.ports
             if port.port and is_meant(port.name, port.protocol)
         )
-    return Records(places=tuple(dict.fromkeys(places))) if places else None
+    return DnsRecords(places=tuple(dict.fromkeys(places))) if places else None

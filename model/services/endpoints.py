@@ -12,16 +12,16 @@ from wavetank.model.api.service import Endpoint, EndpointSlice
 from wavetank.model.machines.forwarding import Backend
 from wavetank.model.semantic_types import NodeName
 
-Port = tuple[str, str]
+PortKey = tuple[str, str]
 """The name and the protocol of a Service port."""
 
-Endpoints = Mapping[Backend, Endpoint]
+EndpointsByBackend = Mapping[Backend, Endpoint]
 """The endpoints of one Service port, keyed by address and port."""
 
 
-def by_port(slices: Iterable[EndpointSlice]) -> dict[Port, Endpoints]:
+def group_endpoints_by_port(slices: Iterable[EndpointSlice]) -> dict[PortKey, EndpointsByBackend]:
     """Group a Service's endpoints by port, dropping duplicates across slices."""
-    found: dict[Port, dict[Backend, Endpoint]] = {}
+    found: dict[PortKey, dict[Backend, Endpoint]] = {}
     for each in slices:
         for port in each.ports:
             if not port.port:
@@ -30,39 +30,42 @@ def by_port(slices: Iterable[EndpointSlice]) -> dict[Port, Endpoints]:
             for endpoint in each.endpoints:
                 if endpoint.addresses:
                     backend = Backend(endpoint.addresses[0], port.port)
-                    endpoints[backend] = one_of(endpoints.get(backend), endpoint)
+                    endpoints[backend] = pick_among_duplicates(endpoints.get(backend), endpoint)
     return {
-        port: dict(sorted(endpoints.items(), key=_address)) for port, endpoints in found.items()
+        port: dict(sorted(endpoints.items(), key=_backend_sort_key))
+        for port, endpoints in found.items()
     }
 
 
-def _address(item: tuple[Backend, Endpoint]) -> tuple[str, int]:
+def _backend_sort_key(item: tuple[Backend, Endpoint]) -> tuple[str, int]:
     return item[0].address, item[0].port
 
 
-def one_of(known: Endpoint | None, other: Endpoint) -> Endpoint:
+def pick_among_duplicates(known: Endpoint | None, other: Endpoint) -> Endpoint:
     """Choose between duplicate entries for one endpoint: the first wins."""
     return other if known is None else known
 
 
-def usable(endpoints: Endpoints) -> tuple[Backend, ...]:
+def usable_backends(endpoints: EndpointsByBackend) -> tuple[Backend, ...]:
     """Return the backends for new connections.
 
     These are the ready endpoints or, if there are none, the terminating ones that still serve.
     """
-    ready = _those(endpoints, lambda each: each.conditions.ready)
-    return ready or _those(endpoints, may_serve_on_its_way_out)
+    ready = _filter_backends(endpoints, lambda each: each.conditions.ready)
+    return ready or _filter_backends(endpoints, is_serving_terminating)
 
 
-def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:
+def is_serving_terminating(endpoint: Endpoint) -> bool:
     """Return whether the endpoint is a fallback: serving and terminating (KEP-1669, since 1.26)."""
     return endpoint.conditions.serving and endpoint.conditions.terminating
 
 
-def _those(endpoints: Endpoints, wanted: Callable[[Endpoint], bool]) -> tuple[Backend, ...]:
+def _filter_backends(
+    endpoints: EndpointsByBackend, wanted: Callable[[Endpoint], bool]
+) -> tuple[Backend, ...]:
     return tuple(backend for backend, endpoint in endpoints.items() if wanted(endpoint))
 
 
-def local(endpoints: Endpoints, node: NodeName) -> Endpoints:
+def node_local_endpoints(endpoints: EndpointsByBackend, node: NodeName) -> EndpointsByBackend:
     """Return the endpoints on this node."""
     return {backend: each for backend, each in endpoints.items() if each.node_name == node}

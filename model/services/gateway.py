@@ -12,14 +12,14 @@ from collections.abc import Iterable, Mapping, Sequence
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.values import frozen
 
-GROUP = "gateway.networking.k8s.io"
+GATEWAY_API_GROUP = "gateway.networking.k8s.io"
 
 NO_MATCHING_PARENT = "NoMatchingParent"
-NOT_ALLOWED = "NotAllowedByListeners"
+NOT_ALLOWED_BY_LISTENERS = "NotAllowedByListeners"
 NO_MATCHING_HOSTNAME = "NoMatchingListenerHostname"
 """The reasons of a route's condition ``Accepted=False``."""
 
-ROUTE_KINDS: Mapping[str, tuple[str, ...]] = {
+ROUTE_KINDS_BY_PROTOCOL: Mapping[str, tuple[str, ...]] = {
     "HTTP": ("HTTPRoute", "GRPCRoute"),
     "HTTPS": ("HTTPRoute", "GRPCRoute"),
     "TLS": ("TLSRoute", "TCPRoute"),
@@ -50,7 +50,7 @@ class Listener:
 
 
 @frozen
-class Attachment:
+class RouteParentRef:
     """One ``parentRef`` of a route.
 
     - ``kind``, ``namespace``, ``hostnames``: those of the route.
@@ -65,7 +65,7 @@ class Attachment:
 
 
 @frozen
-class Grant:
+class ReferenceGrantEntry:
     """One pair of ``from`` and ``to`` entries of a ReferenceGrant.
 
     - ``from_group``, ``from_kind``, ``from_namespace``: the objects that may refer.
@@ -92,7 +92,7 @@ def hostnames_intersect(one: str, other: str) -> bool:
 
 def allows_kind(listener: Listener, kind: str) -> bool:
     """Return whether the listener's protocol and ``allowedRoutes.kinds`` admit this route kind."""
-    carried = ROUTE_KINDS.get(listener.protocol, (kind,))
+    carried = ROUTE_KINDS_BY_PROTOCOL.get(listener.protocol, (kind,))
     return kind in carried and kind in (listener.kinds or carried)
 
 
@@ -122,7 +122,7 @@ def listeners_conflict(one: Listener, other: Listener) -> bool:
 
 
 def why_not_accepted(
-    route: Attachment, listeners: Sequence[Listener], labels: Mapping[str, str] | None
+    route: RouteParentRef, listeners: Sequence[Listener], labels: Mapping[str, str] | None
 ) -> tuple[str, Sequence[Listener]]:
     """Return the reason why no listener accepts the route, or "", and the listeners concerned.
 
@@ -141,21 +141,21 @@ def why_not_accepted(
         if allows_kind(each, route.kind) and allows_namespace(each, route.namespace, labels)
     ]
     if not allowing:
-        return NOT_ALLOWED, named
+        return NOT_ALLOWED_BY_LISTENERS, named
     hosts = route.hostnames or ("",)
     serving = [e for e in allowing if any(hostnames_intersect(e.hostname, host) for host in hosts)]
     return ("", serving) if serving else (NO_MATCHING_HOSTNAME, allowing)
 
 
-def is_permitted(
-    grants: Iterable[Grant], source: tuple[str, str], target: tuple[str, str, str]
+def is_reference_permitted(
+    grants: Iterable[ReferenceGrantEntry], source: tuple[str, str], target: tuple[str, str, str]
 ) -> bool:
     """Return whether a Gateway or route (kind, namespace) may refer to a core object (kind,
     namespace, name).
     """
     kind, namespace, name = target
     return source[1] == namespace or any(
-        (each.from_group, each.from_kind, each.from_namespace) == (GROUP, *source)
+        (each.from_group, each.from_kind, each.from_namespace) == (GATEWAY_API_GROUP, *source)
         and (each.to_group, each.to_kind, each.to_namespace) == ("", kind, namespace)
         and each.to_name in ("", name)
         for each in grants

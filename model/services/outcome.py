@@ -14,7 +14,7 @@ ANSWERED, REFUSED, LOST = "answered", "refused", "lost"
 
 
 @frozen
-class Outcome:
+class RequestOutcome:
     """The outcome of one request.
 
     - ``fate``: answered, refused or lost.
@@ -57,10 +57,10 @@ class Requested(Observation):
     to: str
     service: ObjectKey
     entry: NodeName
-    outcome: Outcome = Outcome(LOST)
+    outcome: RequestOutcome = RequestOutcome(LOST)
 
     def sentence(self) -> str:
-        return f"request from {_origin(self.client)} to {self.to} {self.outcome}"
+        return f"request from {_describe_origin(self.client)} to {self.to} {self.outcome}"
 
 
 @frozen
@@ -76,7 +76,7 @@ class Called(Observation):
     pod: ObjectKey
     to: str
     service: ObjectKey
-    outcome: Outcome = Outcome(LOST)
+    outcome: RequestOutcome = RequestOutcome(LOST)
 
     def sentence(self) -> str:
         if self.outcome.fate == ANSWERED and not self.outcome.pod:
@@ -98,12 +98,12 @@ class Continued(Observation):
     to: str
     service: ObjectKey
     uid: Uid
-    outcome: Outcome = Outcome(LOST)
+    outcome: RequestOutcome = RequestOutcome(LOST)
 
     def sentence(self) -> str:
         return (
             "request on the open connection from "
-            f"{_origin(self.client)} to {self.to} {self.outcome}"
+            f"{_describe_origin(self.client)} to {self.to} {self.outcome}"
         )
 
 
@@ -122,13 +122,13 @@ class Resolved(Observation):
 
     def sentence(self) -> str:
         addresses = ", ".join(self.addresses) or "no addresses"
-        return f"{who(self.client)} resolves {self.name} to {addresses}"
+        return f"{describe_client(self.client)} resolves {self.name} to {addresses}"
 
 
-def _origin(client: NodeName) -> str:
+def _describe_origin(client: NodeName) -> str:
     return client or "outside the cluster"
 
 
-def who(client: NodeName) -> str:
+def describe_client(client: NodeName) -> str:
     """Describe a client for a trace: ``a client on n1`` or ``an external client``."""
     return f"a client on {client}" if client else "an external client"

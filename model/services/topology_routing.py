@@ -11,28 +11,30 @@ from typing import Any
 
 from wavetank.model.api.node import Node
 from wavetank.model.api.service import Endpoint
-from wavetank.model.services.endpoints import Endpoints
+from wavetank.model.services.endpoints import EndpointsByBackend
 
-ZONE = "topology.kubernetes.io/zone"
+ZONE_LABEL = "topology.kubernetes.io/zone"
 
 
-def hinted(endpoint: Endpoint, of: str) -> tuple[str, ...]:
+def hint_names(endpoint: Endpoint, of: str) -> tuple[str, ...]:
     """Return the names in the endpoint's hints. ``of`` is ``forZones`` or ``forNodes``."""
     hints: Any = endpoint.rest.get("hints") if endpoint.rest else None
     return tuple(each["name"] for each in (hints or {}).get(of) or ())
 
 
-def near(endpoints: Endpoints, node: Node) -> Endpoints:
+def filter_by_topology_hints(endpoints: EndpointsByBackend, node: Node) -> EndpointsByBackend:
     """Return the endpoints hinted for the node or its zone, or all of them if no hints apply."""
     ready = [each for each in endpoints.values() if each.conditions.ready]
-    own_zone = node.metadata.labels.get(ZONE, "")
+    own_zone = node.metadata.labels.get(ZONE_LABEL, "")
     for hint_field, here in (("forNodes", node.metadata.name), ("forZones", own_zone)):
-        hints = [hinted(each, hint_field) for each in ready]
-        if here and is_followed(hints, here):
-            return {at: each for at, each in endpoints.items() if here in hinted(each, hint_field)}
+        hints = [hint_names(each, hint_field) for each in ready]
+        if here and can_use_hints(hints, here):
+            return {
+                at: each for at, each in endpoints.items() if here in hint_names(each, hint_field)
+            }
     return endpoints
 
 
-def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:
+def can_use_hints(hints: list[tuple[str, ...]], here: str) -> bool:
     """Return whether every endpoint has a hint and at least one hint names ``here``."""
     return bool(hints) and all(hints) and any(here in each for each in hints)

@@ -4,7 +4,7 @@ import json
 
 from wavetank.checks.rules import install_order, network_policies, service_calls
 from wavetank.manifests import read_manifests
-from wavetank.manifests.inventory.initial_objects import as_installed
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 
 
 def obj(api, kind, name, space="shop", annotations=None, **fields):
@@ -41,10 +41,10 @@ def policy(selects, space="shop", **spec):
     return obj("networking.k8s.io/v1", "NetworkPolicy", selects, space, spec=spec)
 
 
-def read(tmp_path, *objects):
+def read_objects(tmp_path, *objects):
     path = tmp_path / "app.yaml"
     path.write_text("\n---\n".join(map(json.dumps, objects)))
-    return as_installed(read_manifests([str(path)]))
+    return without_finished_and_hooks(read_manifests([str(path)]))
 
 
 def findings(manifests):
@@ -53,7 +53,9 @@ def findings(manifests):
 
 
 def verdicts(tmp_path, *objects):
-    return [f"{each.weight.value} {each.name}" for each in findings(read(tmp_path, *objects))]
+    return [
+        f"{each.weight.value} {each.name}" for each in findings(read_objects(tmp_path, *objects))
+    ]
 
 
 ORDERS = (app("orders"), service("orders"))

@@ -122,22 +122,22 @@ class Pair:
     is_suspected: bool = False
 
 
-def run(bad: str, good: str) -> Pair:
+def simulated_pair(bad: str, good: str) -> Pair:
     """A pair whose difference only a run shows."""
     return Pair(THREE + bad, THREE + good, is_run=True)
 
 
-def seen(bad: str, good: str) -> Pair:
+def static_pair(bad: str, good: str) -> Pair:
     """A pair whose difference can be seen."""
     return Pair(THREE + bad, THREE + good)
 
 
-def asked(bad: str, good: str) -> Pair:
+def traffic_pair(bad: str, good: str) -> Pair:
     """A pair whose difference only clients notice."""
     return Pair(THREE + bad, THREE + good, is_asked=True)
 
 
-def doing(words: str, container: str = "") -> str:
+def shop_with_behaviour(words: str, container: str = "") -> str:
     """The shop, whose container does what these words say."""
     said = f"annotations: {{behaviour.wavetank.dev/main: '{words}'}}"
     return shop(container=container).replace("metadata: {labels", f"metadata: {{{said}, labels")
@@ -147,74 +147,78 @@ ALIVE = "livenessProbe: {tcpSocket: {port: 80}}"
 PORT = "ports: [{containerPort: 80, hostPort: 80}]"
 
 PAIRS = {
-    "a drain is an outage": seen(shop("replicas: 1") + SERVICE, shop() + SERVICE),
-    "a drain of two nodes at once is an outage": run(
+    "a drain is an outage": static_pair(shop("replicas: 1") + SERVICE, shop() + SERVICE),
+    "a drain of two nodes at once is an outage": simulated_pair(
         shop() + SERVICE, shop() + SERVICE + budget("maxUnavailable: 1")
     ),
-    "a budget blocks every drain": seen(
+    "a budget blocks every drain": static_pair(
         shop() + budget("minAvailable: 2"), shop() + budget("minAvailable: 1")
     ),
-    "a drain waits for pods that fail": run(
+    "a drain waits for pods that fail": simulated_pair(
         shop() + budget("minAvailable: 1"),
         shop() + budget("minAvailable: 1, unhealthyPodEvictionPolicy: AlwaysAllow"),
     ),
-    "the loss of a node is an outage": run(
+    "the loss of a node is an outage": simulated_pair(
         shop(pod=TOGETHER) + SERVICE + budget("maxUnavailable: 1"),
         shop() + SERVICE + budget("maxUnavailable: 1"),
     ),
-    "the loss of a zone is an outage": run(
+    "the loss of a zone is an outage": simulated_pair(
         shop(pod=IN_ONE_ZONE) + SERVICE + budget("maxUnavailable: 1"),
         shop() + SERVICE + budget("maxUnavailable: 1"),
     ),
-    "the loss of a zone leaves pods without a place": run(
+    "the loss of a zone leaves pods without a place": simulated_pair(
         shop("replicas: 3", container='resources: {requests: {cpu: "3"}}'),
         shop("replicas: 3", container='resources: {requests: {cpu: "2"}}'),
     ),
-    "a rollout takes all pods at once": run(
+    "a rollout takes all pods at once": simulated_pair(
         shop("strategy: {type: Recreate}") + SERVICE, shop() + SERVICE
     ),
-    "a rollout never completes": seen(
+    "a rollout never completes": static_pair(
         shop("replicas: 3", container="", pod="hostNetwork: true"), shop("replicas: 3")
     ),
-    "requests fail during a rollout": asked(
+    "requests fail during a rollout": traffic_pair(
         shop() + SERVICE,
         shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}") + SERVICE,
     ),
-    "a service selects nobody": seen(shop() + STRAY, shop() + SERVICE),
-    "an ingress leads nowhere": seen(
+    "a service selects nobody": static_pair(shop() + STRAY, shop() + SERVICE),
+    "an ingress leads nowhere": static_pair(
         shop() + SERVICE + ingress(8080), shop() + SERVICE + ingress(80)
     ),
-    "an autoscaler scales nothing": seen(shop() + scaler(name="shpo"), shop() + scaler()),
-    "an autoscaler never scales": seen(
+    "an autoscaler scales nothing": static_pair(shop() + scaler(name="shpo"), shop() + scaler()),
+    "an autoscaler never scales": static_pair(
         shop() + scaler("minReplicas: 2, maxReplicas: 2"), shop() + scaler()
     ),
-    "an autoscaler fights the manifest": run(
+    "an autoscaler fights the manifest": simulated_pair(
         shop("replicas: 2") + scaler(), shop("minReadySeconds: 0") + scaler()
     ),
-    "an autoscaler cannot measure": seen(
+    "an autoscaler cannot measure": static_pair(
         shop(container="resources: {requests: {memory: 64Mi}}") + scaler(), shop() + scaler()
     ),
-    "a quota refuses pods": seen(
+    "a quota refuses pods": static_pair(
         shop(container="resources: {requests: {cpu: 100m}}") + QUOTA, shop() + QUOTA
     ),
-    "a pod needs what is not there": seen(
+    "a pod needs what is not there": static_pair(
         shop(pod="serviceAccountName: shop"), shop(pod="serviceAccountName: shop") + ACCOUNT
     ),
-    "pods cannot be found by name": seen(
+    "pods cannot be found by name": static_pair(
         shop("serviceName: shop", kind="StatefulSet"),
         shop("serviceName: shop", kind="StatefulSet") + SERVICE,
     ),
-    "a probe asks a port that nobody lists": seen(
+    "a probe asks a port that nobody lists": static_pair(
         shop(container="livenessProbe: {httpGet: {port: 8080}}"),
         shop(container="livenessProbe: {httpGet: {port: 80}}"),
     ),
     "a container that hangs stays": Pair(
-        doing("hangs_after=60"), doing("hangs_after=60", ALIVE), is_suspected=True
+        shop_with_behaviour("hangs_after=60"),
+        shop_with_behaviour("hangs_after=60", ALIVE),
+        is_suspected=True,
     ),
     "containers do not stay up": Pair(
-        doing("opens_after=45", ALIVE), doing("opens_after=15", ALIVE), is_suspected=True
+        shop_with_behaviour("opens_after=45", ALIVE),
+        shop_with_behaviour("opens_after=15", ALIVE),
+        is_suspected=True,
     ),
-    "nothing ends a run that hangs": run(job(), job("activeDeadlineSeconds: 600,")),
+    "nothing ends a run that hangs": simulated_pair(job(), job("activeDeadlineSeconds: 600,")),
 }
 """The outcomes that a run shows, or a look."""
 

@@ -4,7 +4,7 @@ import json
 
 from wavetank.checks.advice import review_findings
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.rules import declared
+from wavetank.checks.rules import collect_rule_declarations
 from wavetank.checks.runner import run_static_checks
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
@@ -71,11 +71,11 @@ def claim(name="data", mode="ReadWriteOnce", **spec):
     return obj("PersistentVolumeClaim", name, spec=spec)
 
 
-def mounting(name="data"):
+def claim_volumes(name="data"):
     return {"volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]}
 
 
-def declares(**behaviours):
+def behaviour_annotations(**behaviours):
     return {f"behaviour.wavetank.dev/{name}": text for name, text in behaviours.items()}
 
 
@@ -83,8 +83,12 @@ def as_text(objects):
     return "\n---\n".join(map(json.dumps, objects))
 
 
-def suspected(manifests):
-    return [each for suspect in declared("CONFIRMED_CHECKS") for each in suspect(manifests)]
+def suspected_findings(manifests):
+    return [
+        each
+        for suspect in collect_rule_declarations("CONFIRMED_CHECKS")
+        for each in suspect(manifests)
+    ]
 
 
 def findings(*objects):
@@ -92,9 +96,9 @@ def findings(*objects):
     manifests = read_manifests_text([("input.yaml", as_text(objects))])
     config, _ = build_kube_config(manifests)
     found = list(run_static_checks(manifests, config))
-    tried = (reproduce_finding(each, config) for each in suspected(manifests))
+    tried = (reproduce_finding(each, config) for each in suspected_findings(manifests))
     found += (each for each in tried if each.shown is not None)
-    for simulate in declared("SIMULATED_CHECKS"):
+    for simulate in collect_rule_declarations("SIMULATED_CHECKS"):
         found += simulate(manifests, config)
     return {each.type.id: each for each in review_findings(found, manifests, config)}
 

@@ -4,14 +4,14 @@ import pytest
 
 from tests.checks.upgrade_inputs import node, obj, service, template, workload, write
 from wavetank import check
-from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
+from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
 from wavetank.checks.findings import Severity
 from wavetank.checks.locations import object_index
 from wavetank.checks.rules.custom_kinds import check_full_surge
 from wavetank.checks.runner import run_static_checks
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests import adapters, read_manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.inventory.configuration import build_kube_config
 
 GROUP = "gateway.networking.k8s.io"
@@ -31,7 +31,7 @@ def rollout(strategy=None, **spec):
     return workload(kind="Rollout", strategy=strategy or {"canary": {}}, **spec)
 
 
-def scaled(triggers=(CPU,), kind="Deployment", target="web", **spec):
+def scaled_object(triggers=(CPU,), kind="Deployment", target="web", **spec):
     usual = {
         "scaleTargetRef": {"kind": kind, "name": target},
         "triggers": list(triggers),
@@ -87,7 +87,7 @@ OPEN = gateway()
 OPEN["spec"]["allowedListeners"] = {"namespaces": {"from": "Same"}}
 
 
-def steps(*items, **routing):
+def canary_rollout(*items, **routing):
     return [rollout({"canary": {"steps": list(items), "trafficRouting": routing or None}})]
 
 
@@ -95,9 +95,12 @@ def header(value):
     return {"setHeaderRoute": {"name": "beta", "match": [{"headerValue": value}]}}
 
 
-def analysed(**spec):
+def rollout_with_analysis(**spec):
     step = {"analysis": {"templates": [{"templateName": "errors"}]}}
-    return [*steps(step), obj("AnalysisTemplate", "errors", "argoproj.io/v1alpha1", spec=spec)]
+    return [
+        *canary_rollout(step),
+        obj("AnalysisTemplate", "errors", "argoproj.io/v1alpha1", spec=spec),
+    ]
 
 
 def modifiers(**fields):
@@ -114,47 +117,53 @@ def listener_set(meta=None, **listener):
     return obj("ListenerSet", "more", f"{GROUP}/v1", meta, spec=spec)
 
 
-def secured(name, **reference):
+def https_listener(name, **reference):
     return {"protocol": "HTTPS", "tls": {"certificateRefs": [{"name": name, **reference}]}}
 
 
 INVALID_ROLLOUTS = {
-    "setWeight and pause": steps({"setWeight": 5, "pause": {}}),
-    "without an action": steps({"pause": None}),
-    "'1d'": steps({"pause": {"duration": "1d"}}),
-    "-5": steps({"pause": {"duration": -5}}),
-    "router does not support": steps(header({"exact": "a"}), istio=None, plugins={}, **MANAGED),
-    "not in trafficRouting.managedRoutes": steps(header({"exact": "a"}), istio=SUBSETS),
-    "exact and prefix": steps(header({"exact": "a", "prefix": "b"}), istio=SUBSETS, **MANAGED),
-    "weight without traffic routing": steps({"experiment": {"templates": [{"weight": 5}]}}),
-    "maxTrafficWeight": steps(istio=SUBSETS, maxTrafficWeight=1000),
+    "setWeight and pause": canary_rollout({"setWeight": 5, "pause": {}}),
+    "without an action": canary_rollout({"pause": None}),
+    "'1d'": canary_rollout({"pause": {"duration": "1d"}}),
+    "-5": canary_rollout({"pause": {"duration": -5}}),
+    "router does not support": canary_rollout(
+        header({"exact": "a"}), istio=None, plugins={}, **MANAGED
+    ),
+    "not in trafficRouting.managedRoutes": canary_rollout(header({"exact": "a"}), istio=SUBSETS),
+    "exact and prefix": canary_rollout(
+        header({"exact": "a", "prefix": "b"}), istio=SUBSETS, **MANAGED
+    ),
+    "weight without traffic routing": canary_rollout(
+        {"experiment": {"templates": [{"weight": 5}]}}
+    ),
+    "maxTrafficWeight": canary_rollout(istio=SUBSETS, maxTrafficWeight=1000),
     "no pongService": [rollout({"canary": {"pingPong": {"pingService": "web"}}}), service()],
     "exactly one rule": [rollout({"canary": {"antiAffinity": {}}})],
     "revisionHistoryLimit 10": [
         rollout({"blueGreen": {"activeService": "web", "scaleDownDelayRevisionLimit": 11}})
     ],
-    "argument a of": analysed(args=[{"name": "a"}]),
-    "never ends": analysed(metrics=[{"name": "rate", "interval": "1m"}]),
+    "argument a of": rollout_with_analysis(args=[{"name": "a"}]),
+    "never ends": rollout_with_analysis(metrics=[{"name": "rate", "interval": "1m"}]),
 }
 REJECTED_SCALERS = {
-    "no triggers": scaled([]),
+    "no triggers": scaled_object([]),
     "it has no triggers": scaled_job([]),
-    "removed in KEDA 2.18": scaled([{"type": "cpu", "metadata": {"type": "Utilization"}}]),
-    "needs the metricType": scaled([{"type": "cpu", "metadata": {"value": "60"}}]),
-    "a fallback needs": scaled(fallback={"replicas": 1}),
-    "useCachedMetrics": scaled([CPU | {"useCachedMetrics": True}]),
-    "two triggers are named": scaled([QUEUE | {"name": "a"}] * 2),
-    "pollingInterval is 0": scaled(pollingInterval=0),
-    "no formula": scaled([QUEUE], advanced=modifiers(target="1")),
-    "positive number": scaled([QUEUE], advanced=modifiers(formula="a")),
-    "has 64 characters": scaled() | {"metadata": {"name": "a" * 55}},
+    "removed in KEDA 2.18": scaled_object([{"type": "cpu", "metadata": {"type": "Utilization"}}]),
+    "needs the metricType": scaled_object([{"type": "cpu", "metadata": {"value": "60"}}]),
+    "a fallback needs": scaled_object(fallback={"replicas": 1}),
+    "useCachedMetrics": scaled_object([CPU | {"useCachedMetrics": True}]),
+    "two triggers are named": scaled_object([QUEUE | {"name": "a"}] * 2),
+    "pollingInterval is 0": scaled_object(pollingInterval=0),
+    "no formula": scaled_object([QUEUE], advanced=modifiers(target="1")),
+    "positive number": scaled_object([QUEUE], advanced=modifiers(formula="a")),
+    "has 64 characters": scaled_object() | {"metadata": {"name": "a" * 55}},
 }
 BAD_LISTENERS = {
     "(NotAllowed)": [gateway(), listener_set(hostname="a.org")],
     "not attached": [OPEN, listener_set(EDGE, hostname="a.org")],
     "listener http of Gateway": [OPEN, listener_set()],
     "cannot carry TCPRoute": [gateway(allowedRoutes={"kinds": [{"kind": "TCPRoute"}]})],
-    "has tls": [gateway(**secured("a") | {"protocol": "HTTP"})],
+    "has tls": [gateway(**https_listener("a") | {"protocol": "HTTP"})],
     "without a certificate": [gateway(protocol="HTTPS", tls={"mode": "Terminate"})],
     "UnsupportedProtocol": [gateway(protocol="http")],
 }
@@ -168,12 +177,12 @@ FAULTS = {
     **{why: (each, "gateway-listener-invalid", why) for why, each in BAD_LISTENERS.items()},
     "backend kind": ([*WEB, route(backend={"kind": "service"})], "route-backend-missing", "Kind"),
     "certificate name": (
-        [gateway(**secured("web-tsl")), TLS_SECRET],
+        [gateway(**https_listener("web-tsl")), TLS_SECRET],
         "gateway-certificate-missing",
         "'web-tls'",
     ),
     "certificate kind": (
-        [gateway(**secured("web-tls", kind="Certificate"))],
+        [gateway(**https_listener("web-tls", kind="Certificate"))],
         "gateway-certificate-missing",
         "InvalidKind",
     ),
@@ -192,8 +201,16 @@ FAULTS = {
         "argo-rollout-invalid",
         "without traffic routing",
     ),
-    "target kind": ([workload(kind="StatefulSet"), scaled()], "hpa-target-missing", "StatefulSet"),
-    "target is a Rollout": ([rollout(), scaled()], "hpa-target-missing", "targets a Deployment"),
+    "target kind": (
+        [workload(kind="StatefulSet"), scaled_object()],
+        "hpa-target-missing",
+        "StatefulSet",
+    ),
+    "target is a Rollout": (
+        [rollout(), scaled_object()],
+        "hpa-target-missing",
+        "targets a Deployment",
+    ),
     "budget": ([rollout(), BUDGET], "pdb-blocks-drain", "pods of Rollout web"),
     "strategy": ([rollout({"canary": {}} | BLUE_GREEN), service()], "argo-rollout-invalid", "two"),
     "label": ([rollout(BLUE_GREEN), service(selector={"a": "b"})], "argo-rollout-invalid", "a=b"),
@@ -222,13 +239,29 @@ FAULTS = {
         "never scaled",
     ),
     "no template": ([rollout(template=None)], "argo-rollout-invalid", "no pod template"),
-    "minimum": ([workload(replicas=4), scaled(), BUDGET], "pdb-blocks-drain", "ScaledObject auto"),
-    "both": ([rollout(replicas=4), scaled(kind="Rollout"), BUDGET], "pdb-blocks-drain", "Rollout"),
-    "target": ([workload(), scaled(target="api")], "hpa-target-missing", "ScaledObject auto"),
-    "rival": ([workload(), scaled(), autoscaler()], "scaled-object-rejected", "already scaled"),
-    "zero": ([workload(), scaled(minReplicaCount=0)], "scaled-object-rejected", "from zero"),
+    "minimum": (
+        [workload(replicas=4), scaled_object(), BUDGET],
+        "pdb-blocks-drain",
+        "ScaledObject auto",
+    ),
+    "both": (
+        [rollout(replicas=4), scaled_object(kind="Rollout"), BUDGET],
+        "pdb-blocks-drain",
+        "Rollout",
+    ),
+    "target": (
+        [workload(), scaled_object(target="api")],
+        "hpa-target-missing",
+        "ScaledObject auto",
+    ),
+    "rival": (
+        [workload(), scaled_object(), autoscaler()],
+        "scaled-object-rejected",
+        "already scaled",
+    ),
+    "zero": ([workload(), scaled_object(minReplicaCount=0)], "scaled-object-rejected", "from zero"),
     "bounds": (
-        [workload(), scaled(maxReplicaCount=1)],
+        [workload(), scaled_object(maxReplicaCount=1)],
         "scaled-object-rejected",
         "maxReplicaCount",
     ),
@@ -260,18 +293,20 @@ SOUND = {
         service(),
         service("next"),
     ],
-    "cpu trigger of a Rollout": [rollout(), scaled(kind="Rollout", minReplicaCount=0)],
-    "worker": [workload(), scaled([QUEUE], minReplicaCount=0)],
+    "cpu trigger of a Rollout": [rollout(), scaled_object(kind="Rollout", minReplicaCount=0)],
+    "worker": [workload(), scaled_object([QUEUE], minReplicaCount=0)],
     "ScaledJob": [scaled_job([QUEUE])],
-    "pauses": steps(*({"pause": {"duration": each}} for each in (5, "5", "1h30m", "1.5s"))),
-    "scale and weight": steps({"setWeight": 5, "setCanaryScale": {}}, istio=SUBSETS),
-    "header route": steps(header({"prefix": "a"}), istio=SUBSETS, **MANAGED),
-    "analysis with defaults": analysed(args=[{"name": "a", "value": ""}]),
-    "fallback": [workload(), scaled([CPU, QUEUE], fallback={"replicas": 1})],
-    "formula": [workload(), scaled([QUEUE], advanced=modifiers(formula="a", target="1.5"))],
+    "pauses": canary_rollout(
+        *({"pause": {"duration": each}} for each in (5, "5", "1h30m", "1.5s"))
+    ),
+    "scale and weight": canary_rollout({"setWeight": 5, "setCanaryScale": {}}, istio=SUBSETS),
+    "header route": canary_rollout(header({"prefix": "a"}), istio=SUBSETS, **MANAGED),
+    "analysis with defaults": rollout_with_analysis(args=[{"name": "a", "value": ""}]),
+    "fallback": [workload(), scaled_object([CPU, QUEUE], fallback={"replicas": 1})],
+    "formula": [workload(), scaled_object([QUEUE], advanced=modifiers(formula="a", target="1.5"))],
     "ListenerSet": [*WEB, OPEN, listener_set(hostname="a.org"), route(parent=IN_SET)],
     "custom backend": [*WEB, route(backend={"kind": "Backend", "group": "example.com"})],
-    "certificate from elsewhere": [gateway(**secured("other")), TLS_SECRET],
+    "certificate from elsewhere": [gateway(**https_listener("other")), TLS_SECRET],
     "grant": [*ACROSS, grant()],
     "certificate": [*CERTIFICATE, grant("Gateway", kind="Secret")],
     "wildcard": [*WEB, gateway(hostname="*.a.org"), route(hostnames=["x.y.a.org"])],
@@ -285,12 +320,12 @@ SOUND = {
 
 
 def read(folder, objects):
-    return with_stand_ins(read_manifests([write(folder, "input", objects)]))
+    return with_adapted_objects(read_manifests([write(folder, "input", objects)]))
 
 
 def findings(manifests, rule=run_static_checks):
     found = rule(manifests, build_kube_config(manifests)[0])
-    return list(restate_for_custom_kinds(found, manifests))
+    return list(rewrite_for_custom_resources(found, manifests))
 
 
 @pytest.mark.parametrize("name", FAULTS)
@@ -302,7 +337,7 @@ def test_a_fault_names_the_custom_resource(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", SOUND)
-def test_a_sound_input_is_silent(name, tmp_path):
+def test_valid_input_has_no_findings(name, tmp_path):
     assert [each.story for each in findings(read(tmp_path, SOUND[name]))] == []
 
 

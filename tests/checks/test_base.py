@@ -22,11 +22,11 @@ LEFTOVER = service("leftover", selector={"app": "gone"}, type="NodePort")
 OTHER = workload("other", pods=template({"app": "b"}), selector={"matchLabels": {"app": "b"}})
 
 
-def idle(name="web", **container):
+def zero_replica_workload(name="web", **container):
     return workload(name, replicas=0, pods=template(**container))
 
 
-def remote(version):
+def remote_helm_release(version):
     chart = {
         "chart": "db",
         "version": version,
@@ -47,7 +47,7 @@ def git(*arguments):
     subprocess.run(("git", *who, *arguments), check=True, capture_output=True)
 
 
-def put(files):
+def write_files(files):
     for name, content in (files if isinstance(files, dict) else {"k8s/all.yaml": files}).items():
         path = Path(name)
         path.parent.mkdir(parents=True, exist_ok=True)
@@ -57,7 +57,7 @@ def put(files):
 
 
 def commit(files):
-    put(files)
+    write_files(files)
     git("add", "-A")
     git("commit", "--allow-empty", "-m", "change")
 
@@ -81,7 +81,7 @@ def run(tmp_path, monkeypatch, capsys):
 def judge(run):
     def judge(old, new, *flags):
         commit(old)
-        put(new)
+        write_files(new)
         code, text = run("--format=json", *flags)
         data = json.loads(text)
         found = {e["id"]: e["severity"] for e in data["causes"] if e["severity"] != "note"}
@@ -90,31 +90,40 @@ def judge(run):
     return judge
 
 
-def reading(name):
+def env_from_config_map(name):
     return {"envFrom": [{"configMapRef": {"name": name}}]}
 
 
 TWICE = {"env": [{"name": "A", "value": "1"}] * 2}
 
 FAULTS = {
-    "missing-dependency": ([idle()], [idle(**READS)]),
-    "upgrade-rejected": ([idle()], [workload(replicas=0, pods=TIERED, selector=TWO_LABELS)]),
+    "missing-dependency": ([zero_replica_workload()], [zero_replica_workload(**READS)]),
+    "upgrade-rejected": (
+        [zero_replica_workload()],
+        [workload(replicas=0, pods=TIERED, selector=TWO_LABELS)],
+    ),
     "upgrade-removes-used-object": (
-        {"k8s/a/web.yaml": [idle(**READS)], "k8s/b/settings.yaml": [settings()]},
+        {"k8s/a/web.yaml": [zero_replica_workload(**READS)], "k8s/b/settings.yaml": [settings()]},
         {"k8s/b/settings.yaml": None},
     ),
-    "service-selects-no-pods": ([idle()], {"k8s/untracked.yaml": [LEFTOVER]}),
+    "service-selects-no-pods": ([zero_replica_workload()], {"k8s/untracked.yaml": [LEFTOVER]}),
 }
 
 HARMLESS = {
     "renamed file": (
-        [LEFTOVER, idle()],
-        {"k8s/all.yaml": None, "k8s/new/b.yaml": [idle(image="b:2"), LEFTOVER]},
+        [LEFTOVER, zero_replica_workload()],
+        {"k8s/all.yaml": None, "k8s/new/b.yaml": [zero_replica_workload(image="b:2"), LEFTOVER]},
     ),
-    "renamed object": ([idle(**READS)], [idle("shop", **READS)]),
-    "hash suffix": ([idle(**reading("a-7b9cd2fgh4"))], [idle(**reading("a-kmt5689bcd"))]),
-    "old duplicate": ([idle(**TWICE)], [idle(image="b:2", **TWICE)]),
-    "removed together": ([settings(), idle(**READS), LEFTOVER], [LEFTOVER]),
+    "renamed object": ([zero_replica_workload(**READS)], [zero_replica_workload("shop", **READS)]),
+    "hash suffix": (
+        [zero_replica_workload(**env_from_config_map("a-7b9cd2fgh4"))],
+        [zero_replica_workload(**env_from_config_map("a-kmt5689bcd"))],
+    ),
+    "old duplicate": (
+        [zero_replica_workload(**TWICE)],
+        [zero_replica_workload(image="b:2", **TWICE)],
+    ),
+    "removed together": ([settings(), zero_replica_workload(**READS), LEFTOVER], [LEFTOVER]),
 }
 
 
@@ -131,7 +140,7 @@ def test_a_finding_of_the_base_does_not_fail(name, judge):
 
 
 @pytest.mark.slow
-def test_only_what_depends_on_the_change_is_simulated(judge):
+def test_only_workloads_affected_by_the_change_are_simulated(judge):
     old, new = ([workload(), OTHER, budget(minAvailable=number)] for number in (1, 2))
     code, found, change = judge(old, new)
     assert (code, found) == (1, {"pdb-blocks-drain": "error"})
@@ -142,11 +151,26 @@ def test_only_what_depends_on_the_change_is_simulated(judge):
     ("old", "new", "code", "part"),
     [
         ([INVALID, settings()], [INVALID, settings("2")], 0, "untouched"),
-        ([remote("1"), settings()], [remote("1"), settings("2")], 0, "untouched"),
-        ([remote("1"), settings()], [remote("2"), settings()], 3, "unread"),
-        ([remote("1"), settings()], [settings()], 3, "unread"),
+        (
+            [remote_helm_release("1"), settings()],
+            [remote_helm_release("1"), settings("2")],
+            0,
+            "untouched",
+        ),
+        (
+            [remote_helm_release("1"), settings()],
+            [remote_helm_release("2"), settings()],
+            3,
+            "unread",
+        ),
+        ([remote_helm_release("1"), settings()], [settings()], 3, "unread"),
         ([INVALID], [service("broken", ports=[{"port": 0}], type="NodePort")], 3, "unread"),
-        ([settings(), idle(**READS)], [settings(1), idle(**READS)], 2, "unread"),
+        (
+            [settings(), zero_replica_workload(**READS)],
+            [settings(1), zero_replica_workload(**READS)],
+            2,
+            "unread",
+        ),
         ([settings()], [settings(), settings("2")], 2, "unread"),
         ({".gitignore": "k8s"}, [settings()], 3, "unread"),
     ],
@@ -161,7 +185,7 @@ def test_the_merge_base_is_used_and_git_is_left_alone(run):
     commit([settings()])
     git("checkout", "-b", "topic", "HEAD^")
     commit({"README.md": "text"})
-    put([LEFTOVER])  # a new timestamp, for which git diff would rewrite the index
+    write_files([LEFTOVER])  # a new timestamp, for which git diff would rewrite the index
     before = {path: path.read_bytes() for path in Path().rglob("*") if path.is_file()}
     code, text = run()
     assert code == 0
@@ -188,8 +212,10 @@ def test_the_summary_keeps_names_as_text(run):
         "roleRef": {"kind": "Role", "name": name},
         "subjects": [{"kind": "User", "name": "u"}],
     }
-    commit([idle()])
-    put([idle(), obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", **fields)])
+    commit([zero_replica_workload()])
+    write_files(
+        [zero_replica_workload(), obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", **fields)]
+    )
     assert run("--summary=summary.md", "--fail-on=note")[0] == 1
     text = Path("summary.md").read_text()
     assert text.startswith("### wavetank: failed, 1 new ")
@@ -211,8 +237,10 @@ def chart(name, *objects):
 @pytest.mark.slow
 def test_random_values_are_no_change_and_other_charts_are_not_rendered(judge):
     secret = obj("Secret", "key", immutable=True, stringData={"a": "{{ randAlpha 9 }}"})
-    old = chart("a", secret, idle()) | chart("b", settings("{{ fail `rendered` }}"))
-    code, found, change = judge(old, chart("a", secret, idle(image="web:2")))
+    old = chart("a", secret, zero_replica_workload()) | chart(
+        "b", settings("{{ fail `rendered` }}")
+    )
+    code, found, change = judge(old, chart("a", secret, zero_replica_workload(image="web:2")))
     assert (code, found, change["untouched"]) == (0, {}, [])
     assert change["edited"] == ["Deployment default/web"]
 
@@ -220,7 +248,10 @@ def test_random_values_are_no_change_and_other_charts_are_not_rendered(judge):
 @needs_helm
 @pytest.mark.slow
 def test_a_chart_that_stops_rendering_fails_and_deletes_nothing(judge):
-    code, found, change = judge(chart("a", idle()), chart("a", idle(image="{{ .No.such }}")))
+    code, found, change = judge(
+        chart("a", zero_replica_workload()),
+        chart("a", zero_replica_workload(image="{{ .No.such }}")),
+    )
     assert (code, found, change["removed"]) == (2, {}, [])
 
 
@@ -230,7 +261,7 @@ def test_a_chart_that_stops_rendering_fails_and_deletes_nothing(judge):
 def test_only_a_chart_that_was_rendered_renders_as_before(judge, image):
     needs = [{"name": "db", "version": "1.0.0", "repository": "https://example.com"}]
     marker = {"apiVersion": "v2", "name": "a", "version": "1.0.0", "dependencies": needs}
-    old = chart("a", idle(image=image)) | {"k8s/a/Chart.yaml": [marker]}
+    old = chart("a", zero_replica_workload(image=image)) | {"k8s/a/Chart.yaml": [marker]}
     new = {"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"}
     change = judge(old, new, "--skip-remote")[2]
     assert change["without_effect"] == ([*new] if image == "web:1" else [])
@@ -240,8 +271,8 @@ def test_only_a_chart_that_was_rendered_renders_as_before(judge, image):
 @needs_helm
 @pytest.mark.slow
 def test_a_template_that_the_values_turn_off_is_named(run):
-    commit(chart("a", idle()))
-    put({"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"})
+    commit(chart("a", zero_replica_workload()))
+    write_files({"k8s/a/templates/pdb.yaml": "{{ if .Values.pdb }}kind: Wrong{{ end }}"})
     code, text = run()
     assert code == 0
     assert "(with these values): k8s/a/templates/pdb.yaml" in text
@@ -260,20 +291,20 @@ def no_pods(plane):
     yield from ("a pod exists" for _ in plane.objects("Pod"))
 """
     commit({"rule.py": rule, "k8s/all.yaml": [workload(replicas=before)]})
-    put([workload(replicas=1, pods=template(image="web:2"))])
+    write_files([workload(replicas=1, pods=template(image="web:2"))])
     result, text = run("--with=rule.py", "--user-operations=rollout", "--steps=30")
     assert result == code
     assert ("already in the base: 1 error" in text) == (code == 0)
 
 
 @pytest.mark.parametrize(("options", "code"), [([], 0), (["ServerSideApply=true"], 1)])
-def test_an_application_says_how_it_is_applied(options, code, judge):
+def test_application_determines_the_apply_method(options, code, judge):
     url = "https://example.com/shop.git"
     git("remote", "add", "origin", url)
     spec = {"source": {"repoURL": url, "path": "web"}, "syncPolicy": {"syncOptions": options}}
     application = obj("Application", "web", "argoproj.io/v1alpha1", spec=spec)
-    old = {"k8s/app.yaml": [application], "web/all.yaml": [idle()]}
-    assert judge(old, {"web/all.yaml": [idle(**TWICE)]})[0] == code
+    old = {"k8s/app.yaml": [application], "web/all.yaml": [zero_replica_workload()]}
+    assert judge(old, {"web/all.yaml": [zero_replica_workload(**TWICE)]})[0] == code
 
 
 @pytest.mark.parametrize(("tag", "value"), [("2", "1"), ("1", "2")])
@@ -283,7 +314,7 @@ def test_a_change_to_the_source_or_values_of_a_remote_chart_is_undecided(tag, va
         values = {"kind": "ConfigMap", "name": "settings", "valuesKey": "a"}
         spec = {"chartRef": {"kind": "OCIRepository", "name": "db"}, "valuesFrom": [values]}
         repository = obj("OCIRepository", "db", "source.toolkit.fluxcd.io/v1", spec=source)
-        return [remote("") | {"spec": spec}, repository, settings(f"size: {value}")]
+        return [remote_helm_release("") | {"spec": spec}, repository, settings(f"size: {value}")]
 
     assert judge(version("1", "1"), version(tag, value))[0] == 3
 
@@ -298,13 +329,13 @@ def test_a_new_rollout_in_one_release_replaces_nothing_in_another(judge):
     assert judge([settings("1", of("b"))], new)[:2] == (0, {})
 
 
-def test_removing_what_supplied_an_object_is_an_error(judge):
+def test_removing_the_supplier_of_a_dependency_is_an_error(judge):
     database = obj("Cluster", "db", "postgresql.cnpg.io/v1", spec={"instances": 2})
-    user = idle(envFrom=[{"secretRef": {"name": "db-app"}}])
+    user = zero_replica_workload(envFrom=[{"secretRef": {"name": "db-app"}}])
     assert judge([database, user], [user])[:2] == (1, {"missing-dependency": "error"})
 
 
-def mounting(volume, mount, **container):
+def workload_with_volume(volume, mount, **container):
     mounts = [{"name": "v", "mountPath": "/etc/web", **mount}] if mount is not None else []
     pod = {"volumes": [{"name": "v", **volume}]}
     return workload(replicas=0, pods=template(pod=pod, volumeMounts=mounts, **container))
@@ -320,7 +351,7 @@ def mounting(volume, mount, **container):
     ],
 )
 def test_a_renamed_key_fails_if_its_file_is_still_named(mount, argument, code, judge):
-    web = mounting({"configMap": {"name": "settings"}}, mount, args=[argument])
+    web = workload_with_volume({"configMap": {"name": "settings"}}, mount, args=[argument])
     result = judge([web, settings()], [web, obj("ConfigMap", "settings", data={"ab": "1"})])
     assert result[:2] == (code, {"upgrade-removes-used-object": "error"} if code else {})
 
@@ -334,10 +365,11 @@ def test_a_synced_secret_exists_only_while_its_volume_is_mounted(run):
         "volumeAttributes": {"secretProviderClass": "vault"},
     }
     old, new = (
-        mounting({"csi": csi}, e, envFrom=[{"secretRef": {"name": "db"}}]) for e in ({}, None)
+        workload_with_volume({"csi": csi}, e, envFrom=[{"secretRef": {"name": "db"}}])
+        for e in ({}, None)
     )
     commit([source, old])
-    put([source, new])
+    write_files([source, new])
     code, text = run("--format=json")
     assert code == 1
     assert "SecretProviderClass default/vault is no longer mounted" in text
@@ -350,25 +382,33 @@ def test_only_nearby_unread_input_excuses_a_redirected_reference(where, code, ju
         obj("Kustomization", "private", "kustomize.toolkit.fluxcd.io/v1", spec=spec),
         settings(),
     ]
-    result = judge([*rest, idle(**READS)], [*rest, idle(**reading("options"))])
+    result = judge(
+        [*rest, zero_replica_workload(**READS)],
+        [*rest, zero_replica_workload(**env_from_config_map("options"))],
+    )
     assert result[:2] == (code, {"missing-dependency": "error"} if code else {})
 
 
 def test_an_invalid_workload_is_neither_a_user_nor_simulated(judge):
-    code, found, change = judge([settings(), idle(**READS)], [idle(unknown=1)])
+    code, found, change = judge(
+        [settings(), zero_replica_workload(**READS)], [zero_replica_workload(unknown=1)]
+    )
     assert (code, found, change["simulated"]) == (2, {}, [])
 
 
 @pytest.mark.parametrize(("is_default", "count"), [(False, 1), (True, 2)])
 def test_a_class_is_simulated_with_its_users(is_default, count, judge):
     added = obj("PriorityClass", "gold", "scheduling.k8s.io/v1", value=1, globalDefault=is_default)
-    old = [idle(), idle("user", pod={"priorityClassName": "gold"})]
+    old = [
+        zero_replica_workload(),
+        zero_replica_workload("user", pod={"priorityClassName": "gold"}),
+    ]
     assert len(judge(old, [*old, added])[2]["simulated"]) == count
 
 
 def test_the_summary_names_the_changed_objects_and_a_rename(run):
-    commit([settings(), idle(**READS)])
-    put([settings(meta={"name": "options"}), idle(**READS)])
+    commit([settings(), zero_replica_workload(**READS)])
+    write_files([settings(meta={"name": "options"}), zero_replica_workload(**READS)])
     assert run("--summary=summary.md")[0] == 1
     text = Path("summary.md").read_text()
     assert "seems to rename it to ConfigMap default/options" in text
@@ -376,15 +416,17 @@ def test_the_summary_names_the_changed_objects_and_a_rename(run):
 
 
 @needs_helm
-def test_a_repaired_chart_is_said_to_have_no_upgrade(judge):
+def test_repaired_chart_is_reported_without_an_upgrade_check(judge):
     broken = chart("web") | {"k8s/web/templates/all.yaml": "{{ end }}"}
-    assert judge(broken, chart("web", idle()))[2]["repaired"] == ["chart k8s/web"]
+    assert judge(broken, chart("web", zero_replica_workload()))[2]["repaired"] == ["chart k8s/web"]
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("old", "severity"), [([settings()], "warning"), ([idle()], "error")])
+@pytest.mark.parametrize(
+    ("old", "severity"), [([settings()], "warning"), ([zero_replica_workload()], "error")]
+)
 def test_a_volume_that_may_block_a_rollout_does_not_fail_the_first_install(old, severity, judge):
-    web = mounting({"persistentVolumeClaim": {"claimName": "data"}}, {})
+    web = workload_with_volume({"persistentVolumeClaim": {"claimName": "data"}}, {})
     web["spec"]["replicas"] = 1
     found = judge(old, [web, claim(accessModes=["ReadWriteOnce"])])[1]
     assert found == {"rollout-blocked-by-volume": severity}
@@ -394,7 +436,7 @@ def test_a_volume_that_may_block_a_rollout_does_not_fail_the_first_install(old, 
 @pytest.mark.parametrize(("source", "unread"), [({"chart": "db"}, 0), ({"path": "db"}, 1)])
 def test_an_unchanged_chart_is_rendered_if_it_may_deploy_local_files(source, unread, judge):
     def web(tag):
-        return chart("web", idle(image=f"web:{tag}", args=[f"--release={tag}"]))
+        return chart("web", zero_replica_workload(image=f"web:{tag}", args=[f"--release={tag}"]))
 
     spec = {"source": {**source, "repoURL": "https://example.com/db", "helm": {}}}
     apps = chart("apps", obj("Application", "db", "argoproj.io/v1alpha1", spec=spec))
@@ -413,7 +455,7 @@ def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
     old = {
         "k8s/app.yaml": [obj("Application", "shop", "argoproj.io/v1alpha1", spec=spec)],
         "k8s/apps/kustomization.yaml": "resources: [web.yaml, shared]",
-        "k8s/apps/web.yaml": [idle(**READS)],
+        "k8s/apps/web.yaml": [zero_replica_workload(**READS)],
         "k8s/apps/shared/kustomization.yaml": "resources: [settings.yaml]",
         "k8s/apps/shared/settings.yaml": [settings(meta={"namespace": "default"})],
     }
@@ -422,17 +464,21 @@ def test_a_directory_that_is_no_longer_listed_is_pruned(judge):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("others", [[idle() | {"metadata": {"name": "a", "namespace": "b"}}], None])
+@pytest.mark.parametrize(
+    "others", [[zero_replica_workload() | {"metadata": {"name": "a", "namespace": "b"}}], None]
+)
 def test_deleting_a_whole_application_passes(judge, others):
-    user = workload(pods=template(**reading("own")))
-    application = [user, service(), obj("ConfigMap", "own"), claim(), remote("1")]
+    user = workload(pods=template(**env_from_config_map("own")))
+    application = [user, service(), obj("ConfigMap", "own"), claim(), remote_helm_release("1")]
     code, _, change = judge({"k8s/a.yaml": application, "k8s/b.yaml": others}, {"k8s/a.yaml": None})
     assert code == 0 and "Deployment default/web" in change["removed"]
 
 
 def test_deleting_an_unread_release_that_is_still_named_is_undecided(judge):
-    user = idle(args=["db.default"]) | {"metadata": {"name": "a", "namespace": "b"}}
-    assert judge([user, remote("1")], [user])[0] == 3
+    user = zero_replica_workload(args=["db.default"]) | {
+        "metadata": {"name": "a", "namespace": "b"}
+    }
+    assert judge([user, remote_helm_release("1")], [user])[0] == 3
 
 
 @pytest.mark.slow
@@ -448,9 +494,9 @@ def test_a_new_claim_may_name_a_class_of_the_cluster(judge, name, code):
 
 
 @pytest.mark.parametrize("value", ["1", "2"])
-def test_the_verdict_says_that_a_changed_remote_chart_was_not_checked(run, value):
-    commit([remote("1"), settings("1")])
-    put([remote("2"), settings(value)])
+def test_verdict_reports_a_changed_remote_chart_as_unchecked(run, value):
+    commit([remote_helm_release("1"), settings("1")])
+    write_files([remote_helm_release("2"), settings(value)])
     code, text = run("--skip-remote", "--summary=summary.md", "--format=junit")
     headline, *rest = Path("summary.md").read_text().splitlines()
     assert code == 0 and "not checked" in headline and "<skipped" in text
@@ -465,7 +511,9 @@ def test_the_verdict_says_that_a_changed_remote_chart_was_not_checked(run, value
     ("edit", "code"), [({"image": "b:2"}, 0), (READS, 1), ({"comand": ["b"]}, 2)]
 )
 def test_an_old_unknown_field_does_not_decide_the_verdict(judge, edit, code):
-    result, _, change = judge([idle(arg=["a"])], [idle(arg=["a"], **edit)])
+    result, _, change = judge(
+        [zero_replica_workload(arg=["a"])], [zero_replica_workload(arg=["a"], **edit)]
+    )
     assert result == code and "unknown field" in change["untouched"][0]["reason"]
 
 
@@ -492,7 +540,7 @@ def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
             "k8s/app.yaml": [application(deployed)],
             "k8s/other/settings.yaml": [settings()],
             "k8s/base/kustomization.yaml": "resources: [web.yaml]",
-            "k8s/base/web.yaml": [idle()],
+            "k8s/base/web.yaml": [zero_replica_workload()],
             "k8s/overlay/kustomization.yaml": "resources: [../base]",
         }
     )
@@ -505,7 +553,10 @@ def test_deleting_a_base_fails_only_for_a_deployed_overlay(run, deployed, code):
 @pytest.mark.parametrize(("container", "code"), [({}, 0), (READS, 1)])
 def test_the_files_of_a_retired_application_count_as_removed(judge, container, code):
     web, old = application("web", "shop"), application("old", "shop")
-    files = {"k8s/web/a.yaml": [idle(**container)], "k8s/old/a.yaml": [settings(), LEFTOVER]}
+    files = {
+        "k8s/web/a.yaml": [zero_replica_workload(**container)],
+        "k8s/old/a.yaml": [settings(), LEFTOVER],
+    }
     result, _, change = judge({"k8s/apps/a.yaml": [web, old], **files}, {"k8s/apps/a.yaml": [web]})
     assert (result, change["added"]) == (code, [])
     assert "ConfigMap shop/settings" in change["removed"]
@@ -524,12 +575,14 @@ def test_a_generator_that_needs_the_network_is_remote(judge, generator, code):
 @pytest.mark.parametrize(("edit", "found"), [({}, {}), (READS, {"missing-dependency": "error"})])
 def test_a_repair_is_compared_with_the_last_version_that_rendered(judge, edit, found):
     file, chart = "k8s/templates/all.yaml", "{apiVersion: v2, name: web, version: 1.0.0}"
-    commit({"k8s/Chart.yaml": chart, file: [LEFTOVER, idle()]})
-    code, new, change = judge({file: "{{ broken"}, {file: [LEFTOVER, idle(image="b:2", **edit)]})
+    commit({"k8s/Chart.yaml": chart, file: [LEFTOVER, zero_replica_workload()]})
+    code, new, change = judge(
+        {file: "{{ broken"}, {file: [LEFTOVER, zero_replica_workload(image="b:2", **edit)]}
+    )
     assert (code, new, len(change["earlier"])) == (len(found), found, 1)
 
 
-BLANK = [idle() | {"kind": "CHANGE_ME"}]
+BLANK = [zero_replica_workload() | {"kind": "CHANGE_ME"}]
 HEADLESS = "metadata: {name: web}\nspec: {}"
 
 
@@ -540,10 +593,10 @@ HEADLESS = "metadata: {name: web}\nspec: {}"
         ({"k8s/apps/a.yaml": [application("other")]}, "new-app", 0),
         ({}, "web", 3),
         ({"k8s/apps/a.yaml": [application("template")]}, "template", 3),
-        ({"k8s/template/a.yaml": [idle()]}, "template", 3),
+        ({"k8s/template/a.yaml": [zero_replica_workload()]}, "template", 3),
     ],
 )
-def test_a_file_to_fill_in_passes_only_if_nothing_deploys_it(judge, old, folder, code):
+def test_placeholder_file_passes_only_if_nothing_deploys_it(judge, old, folder, code):
     old = {"k8s/other/a.yaml": [settings()], **old}
     result, _, change = judge(old, {f"k8s/{folder}/a.yaml": BLANK})
     assert result == code and change["unread" if code else "excluded"]
@@ -552,13 +605,18 @@ def test_a_file_to_fill_in_passes_only_if_nothing_deploys_it(judge, old, folder,
 @pytest.mark.parametrize(
     ("old", "new", "code", "part"),
     [
-        ([idle()], HEADLESS, 3, "unread"),
-        ([idle()], "---\n# kind: Deployment", 0, "removed"),
+        ([zero_replica_workload()], HEADLESS, 3, "unread"),
+        ([zero_replica_workload()], "---\n# kind: Deployment", 0, "removed"),
         (None, HEADLESS, 0, "excluded"),
         (None, "apiVersion: apps/v1\nkind: Deploy\nmetdata: {}", 2, "unread"),
         ("\0GITCRYPT", None, 3, "unread"),
         ("\0GITCRYPT", [obj("Secret", "db")], 0, "uncompared"),
-        ([remote("1") | {"metadata": {"name": "db", "namespace": "db"}}], None, 0, "uncompared"),
+        (
+            [remote_helm_release("1") | {"metadata": {"name": "db", "namespace": "db"}}],
+            None,
+            0,
+            "uncompared",
+        ),
     ],
 )
 def test_a_damaged_or_removed_unread_file_is_stated(judge, old, new, code, part):

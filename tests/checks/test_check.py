@@ -16,7 +16,7 @@ def run(capsys, *arguments: str) -> tuple[int, str]:
 
 
 @pytest.mark.slow
-def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
+def test_port_example_is_feasible_and_has_no_errors(capsys, tmp_path) -> None:
     code, out = run(capsys, "feasible", str(EXAMPLES / "port"))
     assert code == 0
     assert "feasible: 3 pods" in out
@@ -36,7 +36,7 @@ def test_the_port_is_feasible_and_holds(capsys, tmp_path) -> None:
         ("anti-affinity", "a rollout never completes", "needs a surge pod, which cannot be"),
     ],
 )
-def test_what_is_broken_is_named_with_its_reason(capsys, tmp_path, name, cause, words) -> None:
+def test_broken_manifest_is_reported_with_its_cause(capsys, tmp_path, name, cause, words) -> None:
     arguments = ("check", str(EXAMPLES / "broken" / name), "--budget", "300", "--json", "--no-save")
     code, out = run(capsys, *arguments)
     assert code == 1
@@ -46,7 +46,7 @@ def test_what_is_broken_is_named_with_its_reason(capsys, tmp_path, name, cause, 
 
 
 @pytest.mark.slow
-def test_no_nodes_is_bad_input_for_feasible_and_made_up_for_check(capsys) -> None:
+def test_without_nodes_feasible_rejects_and_check_generates_nodes(capsys) -> None:
     alone = str(EXAMPLES / "port" / "harbour.yaml")
     assert main(["feasible", alone]) == 2
     assert "no Node objects in the input" in capsys.readouterr().err

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.checks.whatif.dumps import ask, cluster, decoded, node, pods, thing
+from tests.checks.whatif.dumps import cluster, decode_items, node, object_json, pods, run_whatif
 from wavetank.checks.rules.device_claims import check_device_claims
 from wavetank.cli import main
 from wavetank.core.extensions import invariants_for
@@ -14,11 +14,11 @@ from wavetank.manifests import Manifests
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.recovery import calm_round
+from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.users import DeleteObject, Scale
 from wavetank.model.scheduler import devices
-from wavetank.model.scheduler.device_selectors import selects
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.model.scheduler.device_selectors import selects_device
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
@@ -32,25 +32,25 @@ def cel(expression):
     return [{"cel": {"expression": expression}}]
 
 
-GPU = thing(
+GPU = object_json(
     "DeviceClass", "gpu", GROUP, space="", spec={"selectors": cel(f"device.driver == '{DRIVER}'")}
 )
 
 
-def gpus(on, *models, driver=DRIVER):
+def gpu_resource_slice(on, *models, driver=DRIVER):
     spec = {"driver": driver, "nodeName": on}
     spec["pool"] = {"name": on, "generation": 1, "resourceSliceCount": 1}
     spec["devices"] = [
         {"name": f"gpu-{at}", "attributes": {"model": {"string": each}}}
         for at, each in enumerate(models)
     ]
-    return thing("ResourceSlice", f"{on}-{driver}", GROUP, space="", spec=spec)
+    return object_json("ResourceSlice", f"{on}-{driver}", GROUP, space="", spec=spec)
 
 
 def claim(*requests, kind="ResourceClaimTemplate"):
     exact = [{"deviceClassName": "gpu", **each} for each in requests or [{}]]
     spec = {"devices": {"requests": [{"name": f"r{n}", "exactly": e} for n, e in enumerate(exact)]}}
-    return thing(kind, "gpu", GROUP, spec=spec if kind == "ResourceClaim" else {"spec": spec})
+    return object_json(kind, "gpu", GROUP, spec=spec if kind == "ResourceClaim" else {"spec": spec})
 
 
 def trainer(replicas, claims=OWN):
@@ -58,17 +58,17 @@ def trainer(replicas, claims=OWN):
     pod = {"containers": [{"name": "main", "image": "train:1"}], "resourceClaims": claims}
     spec = {"replicas": replicas, "selector": {"matchLabels": labels}}
     spec["template"] = {"metadata": {"labels": labels}, "spec": pod}
-    return thing("Deployment", "train", "apps", spec=spec)
+    return object_json("Deployment", "train", "apps", spec=spec)
 
 
 def schedule(*objects, **config):
     run = Run(
         KUBE,
-        KubeConfig(objects=decoded(*objects), **config),
+        KubeConfig(objects=decode_items(*objects), **config),
         Checker.of(KUBE, invariants_for(KUBE)),
     )
     for _ in range(4):
-        if run.follow(calm_round(run.world)):
+        if run.follow(recovery_round(run.state)):
             break
     return run
 
@@ -76,37 +76,64 @@ def schedule(*objects, **config):
 @pytest.mark.parametrize(
     ("objects", "nodes"),
     [
-        ((claim(), trainer(2), gpus("n2", "small")), ["", "n2"]),
-        ((claim(), trainer(1), gpus("n2", "small", driver="nic.example.com")), [""]),
-        ((claim({"count": 2}), trainer(1), gpus("n1", "a"), gpus("n2", "a")), [""]),
-        ((claim({}, {"selectors": cel(LARGE)}), trainer(1), gpus("n3", "large", "a")), ["n3"]),
-        ((claim({"allocationMode": "All"}), trainer(2), gpus("n1", "a", "b")), ["", "n1"]),
+        ((claim(), trainer(2), gpu_resource_slice("n2", "small")), ["", "n2"]),
+        ((claim(), trainer(1), gpu_resource_slice("n2", "small", driver="nic.example.com")), [""]),
         (
-            (claim(kind="ResourceClaim"), trainer(3, SHARED), gpus("n1", "a"), gpus("n2", "a")),
+            (
+                claim({"count": 2}),
+                trainer(1),
+                gpu_resource_slice("n1", "a"),
+                gpu_resource_slice("n2", "a"),
+            ),
+            [""],
+        ),
+        (
+            (
+                claim({}, {"selectors": cel(LARGE)}),
+                trainer(1),
+                gpu_resource_slice("n3", "large", "a"),
+            ),
+            ["n3"],
+        ),
+        (
+            (claim({"allocationMode": "All"}), trainer(2), gpu_resource_slice("n1", "a", "b")),
+            ["", "n1"],
+        ),
+        (
+            (
+                claim(kind="ResourceClaim"),
+                trainer(3, SHARED),
+                gpu_resource_slice("n1", "a"),
+                gpu_resource_slice("n2", "a"),
+            ),
             ["n1"] * 3,
         ),
-        ((trainer(1), gpus("n1", "a")), [""]),
+        ((trainer(1), gpu_resource_slice("n1", "a")), [""]),
     ],
 )
 def test_the_scheduler_counts_devices(objects, nodes):
     run = schedule(GPU, *objects)
-    assert sorted(pod.spec.node_name for pod in run.world.objects("Pod")) == nodes
+    assert sorted(pod.spec.node_name for pod in run.state.objects("Pod")) == nodes
     assert not run.findings
 
 
 def test_a_shared_claim_keeps_its_node_when_the_slice_is_deleted():
-    run = schedule(GPU, claim(kind="ResourceClaim"), trainer(1, SHARED), gpus("n2", "a"))
+    run = schedule(
+        GPU, claim(kind="ResourceClaim"), trainer(1, SHARED), gpu_resource_slice("n2", "a")
+    )
     assert run.try_step(DeleteObject(f"ResourceSlice n2-{DRIVER}"))
     assert run.try_step(Scale("default/train", 2))
     for _ in range(4):
-        assert not run.follow(calm_round(run.world))
-    assert not run.world.objects("ResourceSlice")
-    assert [pod.spec.node_name for pod in run.world.objects("Pod")] == ["n2", "n2"]
+        assert not run.follow(recovery_round(run.state))
+    assert not run.state.objects("ResourceSlice")
+    assert [pod.spec.node_name for pod in run.state.objects("Pod")] == ["n2", "n2"]
 
 
-def test_the_invariant_catches_a_device_given_twice(monkeypatch):
-    monkeypatch.setattr(devices, "dynamic_resources", lambda *_: None)
-    run = schedule(GPU, claim(), trainer(2), gpus("n1", "a"), nodes=KubeConfig().nodes[:1])
+def test_invariant_catches_a_device_allocated_twice(monkeypatch):
+    monkeypatch.setattr(devices, "filter_dynamic_resources", lambda *_: None)
+    run = schedule(
+        GPU, claim(), trainer(2), gpu_resource_slice("n1", "a"), nodes=KubeConfig().nodes[:1]
+    )
     assert run.findings[0].invariant.name == "scheduler_never_overcommits_devices"
 
 
@@ -123,15 +150,21 @@ def test_the_invariant_catches_a_device_given_twice(monkeypatch):
     ],
     ids=range(7),
 )
-def test_selectors(expression, expected):
+def test_cel_selectors_match_devices(expression, expected):
     device = {
         "attributes": {"model": {"string": "large"}},
         "capacity": {"memory": {"value": "40Gi"}},
     }
-    assert selects(expression, DRIVER, freeze(device)) is expected
+    assert selects_device(expression, DRIVER, freeze(device)) is expected
 
 
-NODES = (node("n1"), node("n2"), GPU, gpus("n1", "small"), gpus("n2", "large"))
+NODES = (
+    node("n1"),
+    node("n2"),
+    GPU,
+    gpu_resource_slice("n1", "small"),
+    gpu_resource_slice("n2", "large"),
+)
 
 
 def run_command(tmp_path, capsys, command, *objects):
@@ -150,7 +183,7 @@ def run_command(tmp_path, capsys, command, *objects):
         ((trainer(1),), 3),
     ],
 )
-def test_feasible(tmp_path, capsys, objects, code):
+def test_feasible_counts_device_claims(tmp_path, capsys, objects, code):
     assert run_command(tmp_path, capsys, "feasible", *NODES, *objects)[0] == code
 
 
@@ -166,7 +199,7 @@ def test_generated_nodes_have_the_claimed_devices(tmp_path, capsys):
 
 
 def test_a_claim_of_the_wrong_kind_is_an_error():
-    (found,) = check_device_claims(Manifests(decoded(claim(), trainer(1, SHARED))))
+    (found,) = check_device_claims(Manifests(decode_items(claim(), trainer(1, SHARED))))
     assert found.weight.value == "wrong"
     assert found.suggestion == "did you mean ResourceClaimTemplate default/gpu?"
 
@@ -175,18 +208,18 @@ def test_a_claim_of_the_wrong_kind_is_an_error():
     ("question", "on", "verdict"),
     [("drain n1", "n1", "works"), ("drain n1", "n1 n2", "fails"), ("lose 1", "n1 n2", "fails")],
 )
-def test_whatif(question, on, verdict):
+def test_whatif_counts_device_claims(question, on, verdict):
     base = cluster(*NODES, claim(), *pods("train", on, resourceClaims=OWN))
-    assert ask(question, base).verdict == verdict
+    assert run_whatif(question, base).verdict == verdict
 
 
 def test_a_surge_node_has_the_devices_of_its_original():
     base = cluster(*NODES, claim(), *pods("train", "n1 n2", resourceClaims=OWN))
-    assert ask("upgrade", base, surge="1").verdict == "works"
+    assert run_whatif("upgrade", base, surge="1").verdict == "works"
 
 
 def test_serve_stores_the_kinds_and_schedules_when_a_device_appears():
-    session, api = Session(empty_cluster()), f"/apis/{GROUP}/v1"
+    session, api = Session(empty_cluster_config()), f"/apis/{GROUP}/v1"
 
     def send(path, obj=None):
         body = json.dumps(obj).encode() if obj else b""
@@ -205,7 +238,7 @@ def test_serve_stores_the_kinds_and_schedules_when_a_device_appears():
     send(f"{api}/namespaces/default/resourceclaimtemplates", claim())
     send("/apis/apps/v1/namespaces/default/deployments", trainer(2))
     assert placed() == ["", ""]
-    send(f"{api}/resourceslices", gpus("n2", "small"))
+    send(f"{api}/resourceslices", gpu_resource_slice("n2", "small"))
     assert placed() == ["", "n2"]
     (stored,) = send(f"{api}/resourceclaimtemplates")["items"]
     exactly = stored["spec"]["spec"]["devices"]["requests"][0]["exactly"]

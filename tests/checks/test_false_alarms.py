@@ -6,9 +6,9 @@ from tests.checks.small_inputs import (
     as_text,
     budget,
     claim,
+    claim_volumes,
     container,
     findings,
-    mounting,
     node,
     obj,
     service,
@@ -62,7 +62,7 @@ def test_the_advice_for_a_spread_over_tainted_nodes_works():
 
 def test_a_shared_file_system_has_no_zone(checked):
     shared = claim(mode="ReadWriteMany", storageClassName="disks")
-    assert not checked(*NODES, DISKS, shared, workload(replicas=2, pod=mounting()))
+    assert not checked(*NODES, DISKS, shared, workload(replicas=2, pod=claim_volumes()))
 
 
 @pytest.mark.slow
@@ -73,7 +73,9 @@ def test_an_outage_behind_two_services_is_one_warning(checked):
 
 
 def test_a_misspelt_claim_is_one_error(checked):
-    (finding,) = checked(DISKS, claim(storageClassName="disks"), workload(pod=mounting("date")))
+    (finding,) = checked(
+        DISKS, claim(storageClassName="disks"), workload(pod=claim_volumes("date"))
+    )
     assert (finding.type.id, finding.weight) == ("missing-dependency", Severity.WRONG)
     assert "did you mean 'data'" in finding.story[0]
 
@@ -83,7 +85,7 @@ def test_a_misspelt_claim_is_one_error(checked):
     [
         ([workload()], "at least 2 replicas"),
         ([workload(container("mariadb"))], "the application's own replication"),
-        ([claim(), workload(pod=mounting())], "the application's own replication"),
+        ([claim(), workload(pod=claim_volumes())], "the application's own replication"),
         ([node("a"), workload(container(cpu="1500m"), strategy={"type": "Recreate"})], "make room"),
     ],
 )
@@ -144,7 +146,7 @@ def test_a_secret_that_an_operator_creates():
     assert severity("missing-dependency", user, operator, role("create", "secrets")) is None
 
 
-def running(name, cpu, **status):
+def running_pod(name, cpu, **status):
     spec = {"nodeName": "a", "containers": [container(cpu=cpu)]}
     pod = obj("Pod", name, spec=spec, status={"phase": "Running", **status})
     pod["metadata"]["uid"] = name
@@ -155,25 +157,25 @@ def running(name, cpu, **status):
 def test_a_daemon_preempts_and_its_victim_moves(spare, expected):
     agents = workload(container(cpu="500m"), kind="DaemonSet", pod={"priorityClassName": "agent"})
     agent = obj("PriorityClass", "agent", value=100)
-    found = findings(node("a"), node("b", spare), running("big", "1800m"), agent, agents)
+    found = findings(node("a"), node("b", spare), running_pod("big", "1800m"), agent, agents)
     assert found.pop("pod-preemption").weight is Severity.WARNING
     assert [each.weight.value for each in found.values()] == [expected] * bool(expected)
 
 
-def resized(desired, held, reason):
+def resized_pod(desired, held, reason):
     condition = {"type": "PodResizePending", "reason": reason} if reason else {}
     size = {"allocatedResources": {"cpu": held}, "resources": {"requests": {"cpu": held}}}
     status = {"name": "main", "image": "a", "imageID": "a", "ready": True, "restartCount": 0}
     conditions = [{"type": "PodResizeInProgress", "status": "True", **condition}]
-    return running("db", desired, conditions=conditions, containerStatuses=[status | size])
+    return running_pod("db", desired, conditions=conditions, containerStatuses=[status | size])
 
 
 @pytest.mark.parametrize(
     ("pod", "verdict"),
     [
-        (resized("9", "500m", "Infeasible"), "feasible"),
-        (resized("1500m", "500m", "Deferred"), "infeasible"),
-        (resized("500m", "1500m", ""), "infeasible"),
+        (resized_pod("9", "500m", "Infeasible"), "feasible"),
+        (resized_pod("1500m", "500m", "Deferred"), "infeasible"),
+        (resized_pod("500m", "1500m", ""), "infeasible"),
     ],
 )
 def test_a_resize_counts_at_its_largest_size(saved, pod, verdict):
@@ -183,7 +185,7 @@ def test_a_resize_counts_at_its_largest_size(saved, pod, verdict):
 
 
 def test_a_large_dump_keeps_the_size_of_a_resized_pod(tmp_path):
-    (tmp_path / "dump.json").write_text(as_text([resized("9", "500m", "Infeasible")]))
+    (tmp_path / "dump.json").write_text(as_text([resized_pod("9", "500m", "Infeasible")]))
     (pod,) = read_dump([str(tmp_path / "dump.json")], large=0).objects
     assert pod_requests(pod)["cpu"] == 500
 
@@ -195,7 +197,7 @@ def test_pods_that_need_a_node_each_are_not_undecided_without_nodes():
     assert "fewer than 4 nodes" in finding.story[0]
 
 
-def test_an_empty_choice_gets_its_default(saved):
+def test_empty_enum_field_gets_its_default(saved):
     members = workload(kind="StatefulSet", podManagementPolicy="")
     (found,) = read_dump(saved(members)).objects
     assert found.spec.pod_management_policy == "OrderedReady"

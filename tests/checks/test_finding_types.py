@@ -7,7 +7,7 @@ import pytest
 from wavetank.checks.acceptance import Acceptance
 from wavetank.checks.finding_types import all_finding_types, finding_type
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.operation_findings import WORDINGS
+from wavetank.checks.operation_findings import FINDING_TEMPLATES
 
 
 @pytest.mark.parametrize("kind", all_finding_types(), ids=lambda kind: kind.id)
@@ -19,7 +19,9 @@ def test_every_spelling_accepts_exactly_one_type(kind) -> None:
 
 
 def test_operation_findings_are_in_the_table() -> None:
-    assert {finding_type(each.name) for each in WORDINGS.values()} <= set(all_finding_types())
+    assert {finding_type(each.name) for each in FINDING_TEMPLATES.values()} <= set(
+        all_finding_types()
+    )
 
 
 def test_generated_nodes_keep_the_id() -> None:

@@ -10,7 +10,7 @@ from tests.checks.test_upgrades import findings as upgrade_findings
 from tests.checks.upgrade_inputs import job, node, obj, service, template, workload, write
 from wavetank.checks.findings import Severity
 from wavetank.checks.fixes.edits import Edit
-from wavetank.checks.fixes.verification import Effect, try_fix
+from wavetank.checks.fixes.verification import FixEffect, try_fix
 from wavetank.checks.runner import check
 from wavetank.checks.upgrade.plan import plan_upgrade
 from wavetank.cli import main
@@ -27,7 +27,7 @@ SCALER = obj(
 
 
 @pytest.mark.parametrize(
-    ("value", "effect"), [(1, Effect.WORKS), ("100%", Effect.NONE), (-1, Effect.NONE)]
+    ("value", "effect"), [(1, FixEffect.WORKS), ("100%", FixEffect.NONE), (-1, FixEffect.NONE)]
 )
 def test_only_a_fix_that_helps_is_verified(value, effect, tmp_path):
     objects = [workload(), small.budget(minAvailable=2)]
@@ -46,7 +46,7 @@ def test_only_a_fix_that_helps_is_verified(value, effect, tmp_path):
         ([workload(replicas=1, pods=template(image="shop/user-db:1"))], "own replication", "2 rep"),
     ],
 )
-def test_advice_for_one_pod_names_what_is_lacking(objects, advised, not_advised):
+def test_single_pod_advice_names_only_missing_settings(objects, advised, not_advised):
     suggestion = small.findings(*objects, service())["drain-outage"].suggestion
     assert advised in suggestion
     assert not_advised not in suggestion
@@ -83,9 +83,11 @@ def test_the_fixes_of_operations_are_simulated(budgets, outage, fix, tmp_path):
         ("opens_after=2 answers_in=3", "livenessProbe kills main, which answers", "timeoutSeconds"),
     ],
 )
-def test_the_fix_that_works_names_what_kills_a_container(behaviour, cause, fix):
+def test_verified_fix_names_the_cause_of_a_container_kill(behaviour, cause, fix):
     probed = small.container(livenessProbe={"httpGet": {"port": 80}})
-    found = small.findings(small.workload(probed, annotations=small.declares(main=behaviour)))
+    found = small.findings(
+        small.workload(probed, annotations=small.behaviour_annotations(main=behaviour))
+    )
     killed = found["containers-killed"]
     assert cause in killed.story[-1]
     assert fix in killed.suggestion

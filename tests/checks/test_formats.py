@@ -31,7 +31,7 @@ def test_sarif_names_rule_file_and_line(capsys) -> None:
 
 
 @pytest.mark.slow
-def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
+def test_junit_has_a_failed_case_for_each_error(capsys) -> None:
     suite = Xml.fromstring(check(capsys, "--format", "junit"))
     assert (suite.get("tests"), suite.get("failures")) == ("1", "1")
     (case,) = suite.findall("testcase")
@@ -40,7 +40,7 @@ def test_junit_has_a_failed_case_for_what_is_wrong(capsys) -> None:
 
 
 @pytest.mark.slow
-def test_faults_are_chosen(capsys) -> None:
+def test_faults_option_selects_the_injected_faults(capsys) -> None:
     out = check(capsys, "--faults", "crash node=2, cut node", "--wishes", "1", "-v")
     assert "faults per run: crash_node=2, cut_node=1\n" in out
     assert "faults per run: none" in check(capsys, "--faults", "none", "-v")
@@ -55,7 +55,7 @@ def test_faults_are_chosen(capsys) -> None:
         (("--warm-up", "5000"), "--warm-up 5000: expected a number from 0 to 100"),
     ],
 )
-def test_conditions_that_are_none_are_refused(capsys, options, complaint) -> None:
+def test_invalid_conditions_are_rejected(capsys, options, complaint) -> None:
     assert main(["check", NO_DRAIN, *options]) == 2
     assert complaint in capsys.readouterr().err
 

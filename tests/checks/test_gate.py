@@ -144,7 +144,7 @@ def test_a_bad_configuration_file_is_reported_with_its_line(check, text, message
     assert code == 2 and f".wavetank.yaml: {message}" in err
 
 
-def accepting(text, ids):
+def with_accept_annotation(text, ids):
     return text.replace(
         "{name: shop}", f"{{name: shop, annotations: {{wavetank.dev/accept: '{ids}'}}}}", 1
     )
@@ -152,7 +152,9 @@ def accepting(text, ids):
 
 @pytest.mark.slow
 def test_a_workloads_annotation_accepts_the_findings_of_its_service(check):
-    _, out, err = check(accepting(ONE_REPLICA, "drain-outage, drain-outtage"), "--json")
+    _, out, err = check(
+        with_accept_annotation(ONE_REPLICA, "drain-outage, drain-outtage"), "--json"
+    )
     report = json.loads(out)
     assert [each["id"] for each in report["accepted"]] == ["drain-outage"]
     assert "drain-outage" not in [each["id"] for each in report["causes"]]
@@ -160,7 +162,7 @@ def test_a_workloads_annotation_accepts_the_findings_of_its_service(check):
 
 
 def test_accepting_one_object_does_not_accept_those_simulated_with_it(check):
-    first = accepting(job().replace("load", "shop"), "job-deadline-missing")
+    first = with_accept_annotation(job().replace("load", "shop"), "job-deadline-missing")
     (cause,) = json.loads(check(first + job().replace("load", "zoo"), "--json")[1])["causes"]
     assert (cause["id"], cause["about"]) == ("job-deadline-missing", "Job default/zoo")
 

@@ -56,7 +56,7 @@ ANSWERS = {
 
 
 @pytest.mark.parametrize("name", ANSWERS)
-def test_check_gives_the_stated_answer(name, capsys):
+def test_check_gives_the_expected_result(name, capsys):
     old = CASES / f"{name.removesuffix('.fixed')}.old.yaml"
     options = ["--from", str(old), "--apply-with", "server-side"] if old.exists() else []
     path = str(CASES / f"{name}.yaml")
@@ -82,5 +82,5 @@ def test_feasible_leaves_a_primary_to_its_operator(capsys):
     assert "operator must release: books-1" in capsys.readouterr().out
 
 
-def test_every_case_has_an_answer():
+def test_every_case_has_an_expected_result():
     assert {each.stem.removesuffix(".old") for each in CASES.iterdir()} == set(ANSWERS)

@@ -20,7 +20,7 @@ spec:
 SETTINGS = "---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n"
 
 
-def test_a_config_map_that_only_an_init_container_names_is_missed() -> None:
+def test_missing_config_map_of_an_init_container_is_reported() -> None:
     (cause,) = check_dependencies(read_manifests_text([("f", WEB)]))
     assert "ConfigMap settings" in " ".join(cause.story)
     assert not list(check_dependencies(read_manifests_text([("f", WEB + SETTINGS)])))

@@ -5,22 +5,22 @@ import json
 import pytest
 
 from wavetank.cli import main
-from wavetank.invariants.kube.oracle.cron import every_interval, is_scheduled_at
-from wavetank.model.controllers.cron_job.schedule import schedule
-from wavetank.model.controllers.cron_job.time_zones import DAY
+from wavetank.invariants.kube.oracle.cron import is_scheduled_at, parse_every_interval
+from wavetank.model.controllers.cron_job.schedule import parse_schedule
+from wavetank.model.controllers.cron_job.time_zones import SECONDS_PER_DAY
 
 
 @pytest.mark.parametrize("text", ["@every .5h", "@every 500µs", "@every -1h", "@every 30s1.5m"])
 def test_the_oracle_knows_every_form_of_interval(text):
-    assert every_interval(text) == schedule(text).every
+    assert parse_every_interval(text) == parse_schedule(text).every
 
 
 def test_the_oracle_knows_unusual_fields():
     thursday = 0  # 1 January 1970
     assert is_scheduled_at("0,30, * * * *", None, thursday + 1800)
     assert is_scheduled_at("+0 * *-2 * 4,", None, thursday)
-    assert is_scheduled_at("+0 * *-2 * 4,", None, thursday + DAY) is False
-    assert is_scheduled_at("0 0 2, * 4", None, thursday + DAY)
+    assert is_scheduled_at("+0 * *-2 * 4,", None, thursday + SECONDS_PER_DAY) is False
+    assert is_scheduled_at("0 0 2, * 4", None, thursday + SECONDS_PER_DAY)
 
 
 def test_an_upgrade_shows_no_value_or_annotation_of_a_secret(tmp_path, capsys, monkeypatch):

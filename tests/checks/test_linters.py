@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from tests.checks.pairs import PAIRS, REFUSALS, Pair
-from tests.checks.small_inputs import suspected as all_suspected
+from tests.checks.small_inputs import suspected_findings as all_suspected
 from tests.docs.linters import PAGE, page
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.linters import (
@@ -25,7 +25,7 @@ from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 
 
-def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
+def finding_names(tmp_path: Path, pair: Pair, text: str) -> set[str]:
     """The names of the causes that are found in a text of the pair, with or without a run."""
     path = tmp_path / "shop.yaml"
     path.write_text(text)
@@ -47,32 +47,32 @@ def told(tmp_path: Path, pair: Pair, text: str) -> set[str]:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("outcome", PAIRS)
-def test_an_outcome_is_found_where_it_comes_about_and_nowhere_else(tmp_path, outcome) -> None:
+def test_finding_is_reported_only_for_the_bad_manifest(tmp_path, outcome) -> None:
     pair = PAIRS[outcome]
-    assert outcome in told(tmp_path, pair, pair.bad)
-    assert outcome not in told(tmp_path, pair, pair.good)
+    assert outcome in finding_names(tmp_path, pair, pair.bad)
+    assert outcome not in finding_names(tmp_path, pair, pair.good)
 
 
 @pytest.mark.parametrize("why", REFUSALS)
-def test_what_the_api_server_refuses_is_refused(tmp_path, why) -> None:
+def test_manifest_invalid_for_the_api_server_is_rejected(tmp_path, why) -> None:
     with pytest.raises(BadInput):
-        told(tmp_path, Pair("", ""), REFUSALS[why])
+        finding_names(tmp_path, Pair("", ""), REFUSALS[why])
 
 
 def test_each_outcome_of_the_table_has_a_pair() -> None:
     assert {*CHECKS_BY_FINDING} - {*PAIRS} == {INVALID_MANIFEST}
 
 
-def test_each_check_stands_in_the_table_once() -> None:
+def test_each_linter_check_is_listed_once() -> None:
     tables = (*CHECKS_BY_FINDING.values(), HARMLESS_CHECKS, POLICY_CHECKS)
     names = [(tool, name) for table in tables for tool, all in table.items() for name in all]
     assert len(names) == len(set(names)) == 145
 
 
-def test_a_cause_knows_what_static_checkers_call_it() -> None:
+def test_finding_maps_to_its_linter_checks() -> None:
     assert "kube-score/deployment-replicas" in linter_checks_for("a drain is an outage")
     assert linter_checks_for("containers do not run") == ()
 
 
-def test_the_page_is_that_of_the_table() -> None:
+def test_linters_page_matches_the_table() -> None:
     assert PAGE.read_text(encoding="utf-8") == page(), "run python -m tests.docs.linters"

@@ -2,17 +2,25 @@
 
 import pytest
 
-from tests.checks.call_inputs import ORDERS, app, findings, obj, policy, read, service, verdicts
+from tests.checks.call_inputs import (
+    ORDERS,
+    app,
+    findings,
+    obj,
+    policy,
+    read_objects,
+    service,
+    verdicts,
+)
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.model.assembled.network import NETWORK, NetworkConfig
-from wavetank.model.cluster import service_calls as calls
-from wavetank.model.cluster import traffic
+from wavetank.model.cluster import service_calls, traffic
 from wavetank.model.cluster.service_calls import CallService
-from wavetank.model.services.network_policy import Denial
+from wavetank.model.services.network_policy import PolicyDenial
 
 WEB = app("web", env={"ORDERS_URL": "http://orders"})
 CALL, DNS = "wrong network-policy-blocks-call", "wrong network-policy-blocks-dns"
@@ -20,11 +28,11 @@ UNREACHABLE = "wrong service-unreachable"
 UDP_53 = [{"port": 53, "protocol": "UDP"}]
 
 
-def pods(name, key="app"):
+def pod_peer(name, key="app"):
     return {"podSelector": {"matchLabels": {key: name}}}
 
 
-def spaces(name, key="kubernetes.io/metadata.name"):
+def namespace_peer(name, key="kubernetes.io/metadata.name"):
     return {"namespaceSelector": {"matchLabels": {key: name}}}
 
 
@@ -40,47 +48,52 @@ PUBLIC = {
     "ipBlock": {"cidr": "0.0.0.0/0", "except": ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"]}
 }
 CASES = [
-    (ingress(pods("web"), port="http"), None),
+    (ingress(pod_peer("web"), port="http"), None),
     (ingress(port=8000, endPort=8100), None),
-    (ingress(spaces("shop") | pods("web")), None),
-    (ingress(spaces("any", "team")), None),
+    (ingress(namespace_peer("shop") | pod_peer("web")), None),
+    (ingress(namespace_peer("any", "team")), None),
     (ingress({"ipBlock": {"cidr": "10.0.0.0/8"}}), None),
     (ingress(PUBLIC), CALL),
-    (ingress(pods("other")), CALL),
-    (ingress(spaces("other") | pods("web")), CALL),
+    (ingress(pod_peer("other")), CALL),
+    (ingress(namespace_peer("other") | pod_peer("web")), CALL),
     (ingress(port=80), UNREACHABLE),
     (ingress(port="grpc"), UNREACHABLE),
     (ingress(port=8080, protocol="UDP"), UNREACHABLE),
     (policy("orders"), UNREACHABLE),
     (policy("orders", policyTypes=["Egress"]), None),
-    (egress({"to": [pods("orders")]}, {"to": [spaces("kube-system")], "ports": UDP_53}), None),
-    (egress({"to": [pods("orders")]}), DNS),
+    (
+        egress(
+            {"to": [pod_peer("orders")]}, {"to": [namespace_peer("kube-system")], "ports": UDP_53}
+        ),
+        None,
+    ),
+    (egress({"to": [pod_peer("orders")]}), DNS),
     (egress({"ports": [{"port": 53}, {"port": 8080}]}), DNS),
-    (egress({"to": [pods("orders"), pods("kube-dns", "k8s-app")]}), DNS),
-    (egress({"to": [pods("orders"), PUBLIC]}), DNS),
+    (egress({"to": [pod_peer("orders"), pod_peer("kube-dns", "k8s-app")]}), DNS),
+    (egress({"to": [pod_peer("orders"), PUBLIC]}), DNS),
     (egress({"ports": [*UDP_53, {"port": 80}]}), CALL),
 ]
 
 
 @pytest.mark.parametrize(("rules", "expected"), CASES)
-def test_policy(tmp_path, rules, expected):
+def test_network_policy_findings(tmp_path, rules, expected):
     assert verdicts(tmp_path, *ORDERS, WEB, rules) == [expected] * bool(expected)
 
 
 def test_the_labels_of_a_defined_namespace_decide(tmp_path):
     space = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
-    assert verdicts(tmp_path, space, *ORDERS, WEB, ingress(spaces("any", "team"))) == [CALL]
+    assert verdicts(tmp_path, space, *ORDERS, WEB, ingress(namespace_peer("any", "team"))) == [CALL]
 
 
 def test_a_label_that_kube_system_usually_lacks_is_a_warning(tmp_path):
-    rules = egress({"to": [pods("orders"), spaces("kube-system", "name")]})
+    rules = egress({"to": [pod_peer("orders"), namespace_peer("kube-system", "name")]})
     assert verdicts(tmp_path, *ORDERS, WEB, rules) == ["warning network-policy-blocks-dns"]
 
 
 def test_a_shared_config_map_does_not_prove_a_call(tmp_path):
     shared = obj("v1", "ConfigMap", "urls", data={"ORDERS_URL": "http://orders"})
     web, mail = (app(n, envFrom=[{"configMapRef": {"name": "urls"}}]) for n in ("web", "mail"))
-    objects = (*ORDERS, shared, mail, ingress(pods("web")))
+    objects = (*ORDERS, shared, mail, ingress(pod_peer("web")))
     assert verdicts(tmp_path, *objects) == [CALL]
     assert verdicts(tmp_path, *objects, web) == ["note network-policy-blocks-call"]
 
@@ -91,15 +104,15 @@ def test_exposed_services_need_a_rule_for_their_clients(tmp_path):
     warning, local = ["warning service-unreachable"], ingress({"podSelector": {}})
     assert verdicts(tmp_path, *ORDERS, local) == []
     assert verdicts(tmp_path, *ORDERS, local, route) == warning
-    assert verdicts(tmp_path, *ORDERS, ingress(spaces("ingress-nginx")), route) == []
+    assert verdicts(tmp_path, *ORDERS, ingress(namespace_peer("ingress-nginx")), route) == []
     assert verdicts(tmp_path, ORDERS[0], service("orders", type="LoadBalancer"), local) == warning
 
 
 @pytest.mark.parametrize(
-    "rules", [ingress(port=80), ingress(pods("other")), egress({"to": [PUBLIC]})]
+    "rules", [ingress(port=80), ingress(pod_peer("other")), egress({"to": [PUBLIC]})]
 )
 def test_errors_have_a_trace(tmp_path, rules):
-    manifests = read(tmp_path, *ORDERS, WEB, rules)
+    manifests = read_objects(tmp_path, *ORDERS, WEB, rules)
     found = reproduce_finding(findings(manifests)[0], build_kube_config(manifests)[0])
     assert found.shown is not None
     assert "NetworkPolicy shop/" in found.happened[-1]
@@ -107,10 +120,10 @@ def test_errors_have_a_trace(tmp_path, rules):
 
 def call_in_model(tmp_path, rules):
     """Return a run of the ``network`` model with all invariants, and the outcome of web's call."""
-    config = NetworkConfig(objects=read(tmp_path, *ORDERS, WEB, rules).objects)
+    config = NetworkConfig(objects=read_objects(tmp_path, *ORDERS, WEB, rules).objects)
     run = Run(NETWORK, config, Checker.of(NETWORK, invariants_for(NETWORK)))
-    call = CallService(next(key for key in run.world.pods if "/web" in key), "orders:80")
-    (seen,) = NETWORK.step(run.world, call).observed
+    call = CallService(next(key for key in run.state.pods if "/web" in key), "orders:80")
+    (seen,) = NETWORK.step(run.state, call).observed
     assert run.try_step(call)
     return run, seen.outcome
 
@@ -129,9 +142,9 @@ def test_the_model_and_its_invariants_agree(tmp_path, rules, expected):
 @pytest.mark.parametrize(
     ("module", "name", "verdict", "rules"),
     [
-        (traffic, "find_denial", None, ingress(pods("other"))),
-        (traffic, "find_denial", Denial("Ingress", (), ""), ingress(pods("web"))),
-        (calls, "find_dns_denial", None, egress({"ports": [{"port": 8080}]})),
+        (traffic, "find_denial", None, ingress(pod_peer("other"))),
+        (traffic, "find_denial", PolicyDenial("Ingress", (), ""), ingress(pod_peer("web"))),
+        (service_calls, "find_dns_denial", None, egress({"ports": [{"port": 8080}]})),
     ],
 )
 def test_the_invariants_catch_a_wrong_verdict(tmp_path, monkeypatch, module, name, verdict, rules):

@@ -6,9 +6,9 @@ from attrs import evolve
 from tests.checks.small_inputs import (
     as_text,
     claim,
+    claim_volumes,
     container,
     job,
-    mounting,
     obj,
     service,
     workload,
@@ -18,13 +18,15 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.inventory.placeholders import generate_storage_classes
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import read_manifests_text
-from wavetank.manifests.unread import Unread
+from wavetank.manifests.unread import UnreadInput
 
 
 def static_findings(*objects, unread=None):
     manifests = read_manifests_text([("input.yaml", as_text(objects))])
     if unread:
-        release = Unread("HelmRelease x", "remote", SourceLocation("x", 1, 1), namespace=unread)
+        release = UnreadInput(
+            "HelmRelease x", "remote", SourceLocation("x", 1, 1), namespace=unread
+        )
         manifests = evolve(manifests, unread=(release,))
     found = run_static_checks(manifests, build_kube_config(manifests)[0])
     return [each for each in found if each.type.id != "drain-outage"]
@@ -34,7 +36,7 @@ def verdicts(*objects, unread=None):
     return [f"{e.weight.label} {e.type.id}" for e in static_findings(*objects, unread=unread)]
 
 
-def custom(kind, name, **spec):
+def custom_resource(kind, name, **spec):
     kind, _, group = kind.partition(".")
     return obj(kind, name, spec=spec) | {"apiVersion": f"{group}/v1"}
 
@@ -48,19 +50,21 @@ def hook(found, event="pre-install", weight=0):
     return with_metadata(found, annotations=marks)
 
 
-def reading(name="store", key="token"):
+def container_with_secret_env(name="store", key="token"):
     return container(env=[{"name": "A", "valueFrom": {"secretKeyRef": {"name": name, "key": key}}}])
 
 
-def external(**spec):
-    return custom("ExternalSecret.external-secrets.io", "store", **spec)
+def external_secret(**spec):
+    return custom_resource("ExternalSecret.external-secrets.io", "store", **spec)
 
 
 TOKEN, ALL = [{"secretKey": "token"}], [{"extract": {"key": "x"}}]
 TEMPLATE = {"data": {"url": "x"}}
 SECRET = obj("Secret", "store", stringData={"token": "x"})
-CERTIFICATE = custom("Certificate.cert-manager.io", "site", secretName="store")
-SEALED = custom("SealedSecret.bitnami.com", "store", encryptedData={"a": "x"}, template=TEMPLATE)
+CERTIFICATE = custom_resource("Certificate.cert-manager.io", "site", secretName="store")
+SEALED = custom_resource(
+    "SealedSecret.bitnami.com", "store", encryptedData={"a": "x"}, template=TEMPLATE
+)
 MAY_CREATE = (
     obj(
         "Role", "maker", rules=[{"apiGroups": [""], "resources": ["secrets"], "verbs": ["create"]}]
@@ -73,14 +77,14 @@ MAY_CREATE = (
 @pytest.mark.parametrize(
     ("source", "key", "exists"),
     [
-        (external(dataFrom=ALL), "token", True),
-        (external(dataFrom=ALL, target={"template": TEMPLATE}), "token", False),
+        (external_secret(dataFrom=ALL), "token", True),
+        (external_secret(dataFrom=ALL, target={"template": TEMPLATE}), "token", False),
         (
-            external(data=TOKEN, target={"template": TEMPLATE | {"mergePolicy": "Merge"}}),
+            external_secret(data=TOKEN, target={"template": TEMPLATE | {"mergePolicy": "Merge"}}),
             "token",
             True,
         ),
-        (external(data=TOKEN, target={"creationPolicy": "Merge"}), "other", True),
+        (external_secret(data=TOKEN, target={"creationPolicy": "Merge"}), "other", True),
         (SEALED, "url", True),
         (SEALED, "token", False),
         (CERTIFICATE, "tls.key", True),
@@ -88,7 +92,9 @@ MAY_CREATE = (
     ],
 )
 def test_generated_secret_has_the_declared_keys(source, key, exists):
-    assert verdicts(workload(reading(key=key)), source) == ["error missing-key"] * (not exists)
+    assert verdicts(workload(container_with_secret_env(key=key)), source) == [
+        "error missing-key"
+    ] * (not exists)
 
 
 @pytest.mark.parametrize(
@@ -100,13 +106,13 @@ def test_generated_secret_has_the_declared_keys(source, key, exists):
         ((obj("Secret", "store-v2"),), "default", ""),
         ((obj("Secret", "stores"),), "default", ""),
         (
-            (custom("Cluster.postgresql.cnpg.io", "store"),),
+            (custom_resource("Cluster.postgresql.cnpg.io", "store"),),
             None,
             "the operator of Cluster default/store",
         ),
-        ((custom("ServiceMonitor.monitoring.coreos.com", "store"),), None, ""),
-        ((with_metadata(external(data=TOKEN), namespace="other"),), None, ""),
-        ((external(data="of the wrong type"),), None, ""),
+        ((custom_resource("ServiceMonitor.monitoring.coreos.com", "store"),), None, ""),
+        ((with_metadata(external_secret(data=TOKEN), namespace="other"),), None, ""),
+        ((external_secret(data="of the wrong type"),), None, ""),
         ((job(cron={}), *MAY_CREATE), None, "CronJob run"),
         (
             (
@@ -120,13 +126,15 @@ def test_generated_secret_has_the_declared_keys(source, key, exists):
     ],
 )
 def test_absent_secret_is_a_note_if_something_may_supply_it(others, unread, supplier):
-    (found,) = static_findings(workload(reading()), *others, unread=unread)
+    (found,) = static_findings(workload(container_with_secret_env()), *others, unread=unread)
     assert (found.missing, found.supplier) == ("Secret default/store", supplier)
     assert found.weight.label == ("note" if supplier else "warning")
 
 
 def test_absent_secret_is_reported_once_for_all_its_users():
-    (found,) = static_findings(workload(reading()), workload(reading(), name="api"))
+    (found,) = static_findings(
+        workload(container_with_secret_env()), workload(container_with_secret_env(), name="api")
+    )
     assert (found.about, found.others) == ("Deployment default/api", ("Deployment default/web",))
 
 
@@ -140,13 +148,16 @@ def test_unread_release_may_have_pods_but_excuses_no_typo(app, severity):
     ("secret", "errors"), [(SECRET, 1), (hook(SECRET, weight=1), 1), (hook(SECRET), 0)]
 )
 def test_hook_deadlock_is_reported_once(secret, errors):
-    assert verdicts(hook(job(reading())), secret) == ["error helm-hook-deadlock"] * errors
+    assert (
+        verdicts(hook(job(container_with_secret_env())), secret)
+        == ["error helm-hook-deadlock"] * errors
+    )
 
 
 @pytest.mark.parametrize(("event", "warnings"), [("pre-install", 0), ("post-install", 1)])
 def test_secret_of_a_job_exists_from_its_phase_on(event, warnings):
     maker = hook(job(container(args=["--secret-name=store"])), event)
-    found = verdicts(workload(reading()), maker, *MAY_CREATE)
+    found = verdicts(workload(container_with_secret_env()), maker, *MAY_CREATE)
     assert found == ["warning install-waits-for-hook"] * warnings
 
 
@@ -154,10 +165,10 @@ def test_blocked_call_from_a_secret_reveals_nothing_of_it():
     secret = obj(
         "Secret", "store", stringData={"file": "url: http://me:hunter2@db.default.svc:80/x"}
     )
-    policy = custom("NetworkPolicy.networking.k8s.io", "closed", podSelector={})
+    policy = custom_resource("NetworkPolicy.networking.k8s.io", "closed", podSelector={})
     mounts = container(volumeMounts=[{"name": "v", "mountPath": "/v"}])
     caller = workload(mounts, pod={"volumes": [{"name": "v", "secret": {"secretName": "store"}}]})
-    database = custom("Database.example.com", "db"), service("db", {"app": "db"})
+    database = custom_resource("Database.example.com", "db"), service("db", {"app": "db"})
     (found,) = static_findings(caller, secret, policy, *database)
     assert found.type.id == "network-policy-blocks-call"
     assert "hunter2" not in repr(found)
@@ -170,10 +181,10 @@ def test_blocked_call_from_a_secret_reveals_nothing_of_it():
 )
 def test_rollout_waits_only_for_an_attached_volume(provisioner, errors, tmp_path):
     objects = (
-        custom("CSIDriver.storage.k8s.io", "a.example.com", attachRequired=False),
+        custom_resource("CSIDriver.storage.k8s.io", "a.example.com", attachRequired=False),
         obj("StorageClass", "fast", provisioner=provisioner),
         claim(storageClassName="fast"),
-        workload(pod=mounting()),
+        workload(pod=claim_volumes()),
     )
     (path := tmp_path / "input.yaml").write_text(as_text(objects))
     found = check([str(path)], budget="1", all_traces=False).causes
@@ -218,7 +229,8 @@ def test_migration_calls_only_the_database_of_its_shared_variables(variable, war
 )
 def test_undeployed_chart_may_be_installed_into_any_namespace(release, severity):
     user, other = (
-        with_metadata(e, namespace="shop") for e in (workload(reading()), obj("Secret", "x"))
+        with_metadata(e, namespace="shop")
+        for e in (workload(container_with_secret_env()), obj("Secret", "x"))
     )
     manifests = read_manifests_text([("input.yaml", as_text((SECRET, user, other)))])
     names = zip(manifests.places, (release, "Application web", "Application web"), strict=True)

@@ -27,18 +27,18 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.kinds import store_key_of
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.search.walks.random_walk import generate_episodes
 
 LOSE_ONE = Question(lose=1)
 
 
 @cache
-def converged():
+def converged_cluster():
     return KUBE.start(KubeConfig(warm_up=6))
 
 
-def put(plane, objects):
+def with_objects(plane, objects):
     for obj in objects:
         plane = evolve(plane, store=plane.store.put(store_key_of(obj), obj))
     return plane
@@ -49,7 +49,7 @@ def with_one_pod_per_node(plane):
         room = FrozenMap({**node.status.allocatable, "pods": 1})
         return evolve(node, status=evolve(node.status, allocatable=room))
 
-    return put(plane, map(limited, plane.objects(Node)))
+    return with_objects(plane, map(limited, plane.objects(Node)))
 
 
 def test_one_path_is_a_string_or_a_path():
@@ -58,15 +58,15 @@ def test_one_path_is_a_string_or_a_path():
     assert verdicts == {"feasible"}
 
 
-def test_something_else_is_rejected():
+def test_unsupported_argument_type_is_rejected():
     with pytest.raises(BadInput, match="expected paths of manifests or a cluster's state"):
         place(KubeConfig())
 
 
 def test_a_state_survives_the_loss_of_a_node_only_with_spare_room():
-    assert place(converged(), LOSE_ONE).why_not == ""
-    assert place(evolve(FULL.start(FullConfig()), plane=converged()), LOSE_ONE)
-    full = with_one_pod_per_node(converged())
+    assert place(converged_cluster(), LOSE_ONE).why_not == ""
+    assert place(evolve(FULL.start(FullConfig()), plane=converged_cluster()), LOSE_ONE)
+    full = with_one_pod_per_node(converged_cluster())
     assert place(full)
     report = place(full, LOSE_ONE)
     assert not report
@@ -81,38 +81,40 @@ def test_undecided_is_not_true():
     def foreign(pod):
         return evolve(pod, spec=evolve(pod.spec, scheduler_name="other"))
 
-    report = place(put(converged(), map(foreign, converged().objects(Pod))), LOSE_ONE)
+    report = place(
+        with_objects(converged_cluster(), map(foreign, converged_cluster().objects(Pod))), LOSE_ONE
+    )
     assert report.verdict == "undecided"
     assert not report
     assert "custom schedulers" in report.why_not
 
 
 def test_a_cluster_without_nodes_is_infeasible():
-    plane = converged()
+    plane = converged_cluster()
     for node in plane.objects(Node):
         plane = evolve(plane, store=plane.store.delete(store_key_of(node)))
     assert place(plane, LOSE_ONE).verdict == "infeasible"
 
 
-def test_the_answer_is_kept_while_only_time_passes():
-    later = converged()
+def test_placement_is_cached_while_only_time_passes():
+    later = converged_cluster()
     for _ in range(8):
-        later = fair_round(KUBE, later)
-    assert later.store.revision > converged().store.revision
-    assert place(later, LOSE_ONE) is place(converged(), LOSE_ONE)
+        later = run_fair_round(KUBE, later)
+    assert later.store.revision > converged_cluster().store.revision
+    assert place(later, LOSE_ONE) is place(converged_cluster(), LOSE_ONE)
 
 
 def test_one_node_to_drain_can_be_a_string():
     assert Question(drain="n1") == Question(drain=["n1"]) == Question(drain=("n1",))
-    assert place(converged(), Question(drain=["n1"]))
+    assert place(converged_cluster(), Question(drain=["n1"]))
 
 
 @pytest.mark.slow
-def test_what_the_cache_leaves_out_changes_no_verdict():
+def test_fields_omitted_from_the_cache_key_change_no_verdict():
     runs = generate_episodes(KUBE, KubeConfig(warm_up=6), Checker.of(KUBE, ()), Random(1))
     verdicts = set()
     for _, run in zip(range(25), runs, strict=False):
-        for state in (run.world, with_one_pod_per_node(run.world)):
+        for state in (run.state, with_one_pod_per_node(run.state)):
             whole = Manifests(tuple(obj for kind in KINDS for obj in state.objects(kind)))
             demand = PodDemand(whole, whole.of_kind("Node"))
             for question in (Question(), LOSE_ONE):

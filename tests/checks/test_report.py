@@ -30,15 +30,15 @@ def check(tmp_path, capsys):
     return run
 
 
-def served(name, *containers, **spec):
+def workload_with_service(name, *containers, **spec):
     return [workload(*containers, name=name, **spec), service(name, {"app": name})]
 
 
 @pytest.mark.slow
 def test_notes_name_their_workloads_and_agree_with_the_summary(check):
     init = {"initContainers": [container("init", image="example/main:1")]}
-    database = served("db", kind="StatefulSet", pod=init)
-    out = check([*served("api"), *database, budget("db", maxUnavailable=1)]).out
+    database = workload_with_service("db", kind="StatefulSet", pod=init)
+    out = check([*workload_with_service("api"), *database, budget("db", maxUnavailable=1)]).out
     notes = [" ".join(each.split()) for each in out.rpartition("no errors")[0].split("note: ")[1:]]
     assert f"no errors, {len(notes)} notes;" in out
     assert all(" would " in each and " fix: " in each and each.endswith("]") for each in notes)
@@ -77,7 +77,7 @@ def test_a_note_for_many_workloads_keeps_to_two_lines():
 @pytest.mark.slow
 def test_invalid_pods_are_reported_by_their_cause_at_the_field(check):
     mounting = container(volumeMounts=[{"name": "certs", "mountPath": "/certs"}])
-    objects = served("db", mounting, kind="StatefulSet")
+    objects = workload_with_service("db", mounting, kind="StatefulSet")
     assert "there is no volume or claim template 'certs'" in check(objects).err
     objects[0]["metadata"]["uid"] = "stored-by-an-older-release"
     text = "\n---\n".join(json.dumps(each, indent=1) for each in objects)
@@ -97,7 +97,7 @@ def test_a_reader_warning_is_a_finding_in_every_format(check, form):
     assert "duplicate" not in err
 
 
-def test_a_shortage_is_one_sentence_about_the_scarce_resource():
+def test_shortage_message_names_only_the_scarce_resource():
     large = container(resources={"requests": {"cpu": "1500m", "memory": "1Gi"}})
     found = findings(node("a"), node("b"), workload(large, replicas=3))["pods-unschedulable"]
     assert found.story == (
@@ -151,5 +151,5 @@ def test_a_namespace_selector_on_a_missing_label_is_named():
     }
     hooks = obj("ValidatingWebhookConfiguration", "check", webhooks=[hook])
     hooks["apiVersion"] = "admissionregistration.k8s.io/v1"
-    found = findings(*served("web"), hooks)["webhook-deadlock"]
+    found = findings(*workload_with_service("web"), hooks)["webhook-deadlock"]
     assert found.suggestion.startswith("label namespace default with skip=true")

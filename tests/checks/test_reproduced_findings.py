@@ -2,11 +2,11 @@
 
 import pytest
 
-from tests.checks.pairs import PAIRS, SERVICE, budget, doing, job, nodes, scaler, shop
-from tests.checks.small_inputs import suspected as all_suspected
+from tests.checks.pairs import PAIRS, SERVICE, budget, job, nodes, scaler, shop, shop_with_behaviour
+from tests.checks.small_inputs import suspected_findings as all_suspected
 from tests.checks.test_user_regressions import CLAIM, FOUND
 from wavetank.checks.linters import linter_verdicts
-from wavetank.checks.operation_findings import CHURN, merge_findings
+from wavetank.checks.operation_findings import POD_CHURN, merge_findings
 from wavetank.checks.partitions import partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import simulate_operations
@@ -23,24 +23,26 @@ def read(text: str):
     return manifests, build_kube_config(manifests)[0]
 
 
-def suspected(manifests):
+def all_suspected_findings(manifests):
     return all_suspected(manifests)
 
 
-def small(kind: str, name: str, more: str = "", version: str = "v1") -> str:
+def minimal_manifest(kind: str, name: str, more: str = "", version: str = "v1") -> str:
     return f"\n{{apiVersion: {version}, kind: {kind}, metadata: {{name: {name}}}, {more}}}\n---"
 
 
-def hook(more: str = "") -> str:
+def webhook_manifest(more: str = "") -> str:
     said = f"""webhooks: [{{name: pods.example.org, sideEffects: None, {more}
       admissionReviewVersions: [v1],
       clientConfig: {{service: {{namespace: default, name: shop, port: 80}}}},
       rules: [{{apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}}]}}]"""
-    return small("ValidatingWebhookConfiguration", "g", said, "admissionregistration.k8s.io/v1")
+    return minimal_manifest(
+        "ValidatingWebhookConfiguration", "g", said, "admissionregistration.k8s.io/v1"
+    )
 
 
 KEY = "env: [{name: A, valueFrom: {secretKeyRef: {name: keys, key: passwd}}}]"
-KEYS = small("Secret", "keys", "stringData: {password: hunter2}")
+KEYS = minimal_manifest("Secret", "keys", "stringData: {password: hunter2}")
 LEAKING = nodes(4).replace("status:", "spec: {taints: [{key: leak, effect: NoExecute}]}\nstatus:")
 STANDS = "tolerations: [{key: leak, operator: Exists, effect: NoExecute, tolerationSeconds: 600}]"
 OTHER = shop().replace("{name: shop}", "{name: other}").replace("80", "90").replace("p:1", "p:2")
@@ -48,7 +50,7 @@ SURGE = (FOUND / "report-autoscaler-and-rolling-update.yaml").read_text()
 ELSEWHERE = """namespaceSelector: {matchExpressions: [
   {key: kubernetes.io/metadata.name, operator: NotIn, values: [default]}]},"""
 LOCAL = SERVICE.replace("spec: {", "spec: {internalTrafficPolicy: Local, ")
-LIMIT = small("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
+LIMIT = minimal_manifest("LimitRange", "l", "spec: {limits: [{type: Container, max: {cpu: 50m}}]}")
 
 SHOWN = [
     (
@@ -104,12 +106,12 @@ SHOWN = [
     ),
     ("a bad version", shop(kind="StatefulSet"), "shop-1 has started but is not ready"),
     ("an autoscaler fights a rollout", SURGE, "the load is unchanged"),
-    ("a webhook keeps", shop() + SERVICE + hook(), "failed calling webhook"),
+    ("a webhook keeps", shop() + SERVICE + webhook_manifest(), "failed calling webhook"),
     ("two autoscalers", shop() + scaler() + scaler().replace("{name: shop}", "{name: b}"), "HPAs"),
     ("a budget blocks", shop("replicas: 3") + scaler() + budget("minAvailable: 2"), "still on"),
     (
         "a quota refuses man",
-        SERVICE + small("ResourceQuota", "q", "spec: {hard: {services: 0}}"),
+        SERVICE + minimal_manifest("ResourceQuota", "q", "spec: {hard: {services: 0}}"),
         "exceeded",
     ),
     ("a service has no pods", shop("replicas: 0") + SERVICE, "no endpoints"),
@@ -124,8 +126,12 @@ SHOWN = [
         job().replace("main,", "main, resources: {limits: {cpu: 1}},") + LIMIT,
         "50m",
     ),
-    ("a rollout is declared", doing("opens_after=700"), "ProgressDeadlineExceeded"),
-    ("containers do", doing("leaks=1Mi", "resources: {limits: {memory: 64Mi}}"), "OOMKilled"),
+    ("a rollout is declared", shop_with_behaviour("opens_after=700"), "ProgressDeadlineExceeded"),
+    (
+        "containers do",
+        shop_with_behaviour("leaks=1Mi", "resources: {limits: {memory: 64Mi}}"),
+        "OOMKilled",
+    ),
     ("pods are replaced", LEAKING + shop("replicas: 1", STANDS), "in an endless loop"),
 ]
 
@@ -133,7 +139,7 @@ SHOWN = [
 @pytest.mark.parametrize(("name", "text", "ends"), SHOWN, ids=[each[2] for each in SHOWN])
 def test_a_finding_is_shown_by_a_run_that_can_be_replayed(name: str, text: str, ends: str) -> None:
     manifests, config = read(text or PAIRS[name].bad)
-    found = (*run_static_checks(manifests, config), *suspected(manifests))
+    found = (*run_static_checks(manifests, config), *all_suspected_findings(manifests))
     cause = reproduce_finding(next(each for each in found if each.name.startswith(name)), config)
     assert ends in "\n".join(cause.happened)
     assert replay(cause.shown).outcome == "same"
@@ -147,7 +153,7 @@ HARMLESS = {
     + scaler(),
     "replicas by a ScaledObject": shop("minReadySeconds: 0")
     + budget("minAvailable: 1")
-    + small(
+    + minimal_manifest(
         "ScaledObject",
         "s",
         "spec: {minReplicaCount: 3, scaleTargetRef: {name: shop}}",
@@ -157,7 +163,7 @@ HARMLESS = {
     "a Secret that a Job makes": shop(container=KEY)
     + job().replace("main,", "main, args: [create, --secret-name=keys],"),
     "a Secret that an operator makes": shop(container=KEY.replace("passwd", "tls.key"))
-    + small("Certificate", "c", "spec: {secretName: keys}", "cert-manager.io/v1"),
+    + minimal_manifest("Certificate", "c", "spec: {secretName: keys}", "cert-manager.io/v1"),
     "a budget over daemons": shop("minReadySeconds: 0", kind="DaemonSet")
     + budget("minAvailable: 1"),
     "a Service of one stateful pod": shop(
@@ -169,10 +175,13 @@ HARMLESS = {
     ),
     "requests by a LimitRange": shop(container="args: []")
     + scaler()
-    + small("LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 100m}}]}"),
-    "a webhook that leaves itself out": shop() + SERVICE + hook(ELSEWHERE),
+    + minimal_manifest(
+        "LimitRange", "l", "spec: {limits: [{type: Container, default: {cpu: 100m}}]}"
+    ),
+    "a webhook that leaves itself out": shop() + SERVICE + webhook_manifest(ELSEWHERE),
     "an autoscaler that waits": SURGE + "  behavior: {scaleUp: {stabilizationWindowSeconds: 300}}",
-    "a quota of whole cpus": shop() + small("ResourceQuota", "q", "spec: {hard: {cpu: 4}}"),
+    "a quota of whole cpus": shop()
+    + minimal_manifest("ResourceQuota", "q", "spec: {hard: {cpu: 4}}"),
     "pools and devices without nodes": shop(pod="nodeSelector: {pool: a}")
     + shop("", "nodeSelector: {pool: b}", "resources: {limits: {a.org/gpu: 1}}").replace(
         "shop", "b"
@@ -183,10 +192,12 @@ HARMLESS = {
 
 
 @pytest.mark.parametrize("what", HARMLESS)
-def test_what_does_no_harm_is_not_told(what: str) -> None:
+def test_harmless_manifest_is_not_reported(what: str) -> None:
     manifests, config = read(HARMLESS[what])
     assert not list(run_static_checks(manifests, config))
-    assert not any(reproduce_finding(each, config).shown for each in suspected(manifests))
+    assert not any(
+        reproduce_finding(each, config).shown for each in all_suspected_findings(manifests)
+    )
 
 
 def test_clients_of_a_headless_service_choose_their_pod() -> None:
@@ -196,30 +207,30 @@ def test_clients_of_a_headless_service_choose_their_pod() -> None:
     )
 
 
-def test_no_world_and_so_no_trace_has_the_values_of_secrets() -> None:
+def test_states_and_traces_omit_secret_values() -> None:
     (secret,) = read(KEYS)[1].objects
     assert (dict(secret.data), dict(secret.rest)) == ({"password": "e30="}, {})
 
 
 @pytest.mark.slow
-def test_churn_is_told_and_hides_nothing_of_the_others() -> None:
+def test_pod_churn_is_reported_without_hiding_other_findings() -> None:
     pinned = shop("replicas: 1", "nodeName: w1", "resources: {requests: {cpu: 5}}")
     _, config = read(nodes(4, 4) + pinned.replace("shop", "big") + shop("replicas: 1") + SERVICE)
     causes = list(
         merge_findings((), simulate_operations(config, None, lambda progress: None).outcomes)
     )
-    assert [each.name for each in causes[:2]] == [CHURN.name, "a drain is an outage"]
+    assert [each.name for each in causes[:2]] == [POD_CHURN.name, "a drain is an outage"]
     assert "fails (OutOfcpu) on node w1" in causes[0].story[1]
 
 
-def test_workloads_that_are_alike_are_one_part() -> None:
+def test_identical_workloads_are_simulated_once() -> None:
     usual = "".join((shop() + SERVICE).replace("shop", name) for name in "abc")
     found = partition_cluster(*read(usual + shop("strategy: {type: Recreate}") + SERVICE))
     assert [each.others for each in found] == [("Deployment b", "Deployment c"), ()]
     assert [obj.metadata.name for obj in found[1].config.objects] == ["shop", "shop"]
 
 
-def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> None:
+def test_linter_verdict_needs_a_complete_simulation() -> None:
     said = linter_verdicts(run_static_checks(*read(shop("replicas: 1") + SERVICE)), is_whole=True)
     assert said["polaris/hpaMinAvailability"] == "no harm in what was explored"
     assert said["kube-score/deployment-replicas"] == "confirmed: a drain is an outage"
@@ -227,16 +238,18 @@ def test_a_static_check_is_confirmed_or_harmless_only_where_all_was_run() -> Non
     assert set(linter_verdicts([], is_whole=False).values()) == {"not explored"}
 
 
-def test_gated_pods_are_let_through() -> None:
+def test_scheduling_gates_are_removed() -> None:
     (web,) = read(shop(pod="schedulingGates: [{name: example.org/quota}]"))[1].objects
     assert "schedulingGates" not in web.spec.template.spec.rest
 
 
 def test_a_manifest_with_braces_in_a_text_is_no_template(tmp_path) -> None:
-    (tmp_path / "alerts.yaml").write_text(small("ConfigMap", "a", "data: {say: '{{ $value }}'}"))
+    (tmp_path / "alerts.yaml").write_text(
+        minimal_manifest("ConfigMap", "a", "data: {say: '{{ $value }}'}")
+    )
     assert len(read_manifests([str(tmp_path)]).objects) == 1
 
 
-def test_a_warning_is_a_problem_for_who_is_strict(tmp_path) -> None:
+def test_warning_fails_the_check_with_strict(tmp_path) -> None:
     (tmp_path / "shop.yaml").write_text(shop("paused: true"))
     assert main(["check", str(tmp_path), "--budget", "1", "--no-save", "--strict"]) == 1

@@ -8,7 +8,7 @@ import pytest
 
 from tests.checks.pairs import SERVICE, shop
 from wavetank.checks.findings import Severity
-from wavetank.checks.rules.rollout_traffic import REQUESTS_FAIL, check_rollout_traffic
+from wavetank.checks.rules.rollout_traffic import ROLLOUT_DROPS_REQUESTS, check_rollout_traffic
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 
@@ -38,22 +38,22 @@ spec:
 
 
 @pytest.mark.slow
-def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
+def test_pods_that_stop_immediately_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(SERVED.format(name="web") + SERVED.format(name="api"))
     manifests = read_manifests([str(path)])
     (cause,) = check_rollout_traffic(manifests, build_kube_config(manifests)[0])
     assert (cause.name, cause.weight, cause.about) == (
-        REQUESTS_FAIL.name,
+        ROLLOUT_DROPS_REQUESTS.name,
         Severity.WARNING,
         "Service default/web",
     )
     assert cause.story[-1] == "also affects Deployment api"
     assert "preStop" in cause.suggestion
     assert cause.shown is not None
-    told = list(cause.happened)
-    assert told[0].startswith("a user rolls out image shop/web:1-next to Deployment default/web")
-    assert "no longer exists" in told[-1]
+    output = list(cause.happened)
+    assert output[0].startswith("a user rolls out image shop/web:1-next to Deployment default/web")
+    assert "no longer exists" in output[-1]
 
 
 @pytest.mark.slow
@@ -69,7 +69,7 @@ def test_pods_that_stop_at_once_cost_requests(tmp_path: Path) -> None:
         ("startupProbe: {tcpSocket: {port: 80}}", "", "add a preStop sleep"),
     ],
 )
-def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestion) -> None:
+def test_suggestion_names_the_missing_setting(tmp_path: Path, container, pod, suggestion) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(shop(container=container, pod=pod) + SERVICE)
     manifests = read_manifests([str(path)])
@@ -80,7 +80,7 @@ def test_what_helps_is_what_is_missing(tmp_path: Path, container, pod, suggestio
         assert causes[0].suggestion.startswith(suggestion)
 
 
-def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) -> None:
+def test_pods_ready_before_they_listen_drop_requests(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     careful = shop(container="lifecycle: {preStop: {sleep: {seconds: 5}}}")
     path.write_text(careful.replace("readinessProbe: {tcpSocket: {port: 80}}", "") + SERVICE)
@@ -89,7 +89,7 @@ def test_pods_that_are_ready_before_they_listen_cost_requests(tmp_path: Path) ->
     assert cause.suggestion.startswith("add a readinessProbe")
 
 
-def test_a_rollout_that_is_an_outage_anyhow_is_not_told_here(tmp_path: Path) -> None:
+def test_rollout_outage_is_not_also_a_traffic_finding(tmp_path: Path) -> None:
     path = tmp_path / "shop.yaml"
     path.write_text(shop("strategy: {type: Recreate}") + SERVICE)
     manifests = read_manifests([str(path)])

@@ -82,7 +82,7 @@ spec: {selector: {matchLabels: {app: shop}}, minAvailable: %d}
 NODES = "".join(NODE % (n, n) for n in (1, 2))
 
 
-def day_of(tmp_path: Path, text: str) -> OperationsResult:
+def simulate_manifest_operations(tmp_path: Path, text: str) -> OperationsResult:
     path = tmp_path / "shop.yaml"
     path.write_text(text)
     config, _ = build_kube_config(read_manifests([str(path)]))
@@ -120,14 +120,14 @@ def day_of(tmp_path: Path, text: str) -> OperationsResult:
     ],
 )
 def test_an_outcome_is_shown_by_a_run_that_can_be_replayed(tmp_path, text, outcomes) -> None:
-    day = day_of(tmp_path, NODES + text)
+    day = simulate_manifest_operations(tmp_path, NODES + text)
     assert [(outcome.invariant, outcome.about) for outcome in day.outcomes] == outcomes
     assert len(day.tried) == day.possible
     assert all(replay(outcome.trace).outcome == "same" for outcome in day.outcomes)
 
 
-def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) -> None:
-    day = day_of(tmp_path, NODES + SHOP % (2, 0, "100m") + BUDGET % 2)
+def test_static_finding_keeps_its_message_and_gains_a_trace(tmp_path) -> None:
+    day = simulate_manifest_operations(tmp_path, NODES + SHOP % (2, 0, "100m") + BUDGET % 2)
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
     config, _ = build_kube_config(manifests)
     (cause,) = merge_findings(tuple(run_static_checks(manifests, config)), day.outcomes)
@@ -136,9 +136,9 @@ def test_what_was_found_by_looking_keeps_its_words_and_gets_its_run(tmp_path) ->
     assert list(cause.happened)[:2] == ["a user drains node w1", "node w1 is cordoned"]
 
 
-def test_what_only_a_run_shows_is_told_with_what_somebody_asked_for(tmp_path) -> None:
+def test_simulated_finding_names_the_user_operation(tmp_path) -> None:
     """Two pods of 3 CPUs on two nodes of 4: while one node is drained its pod has no place."""
-    day = day_of(tmp_path, NODES + SHOP % (2, 1, "3"))
+    day = simulate_manifest_operations(tmp_path, NODES + SHOP % (2, 1, "3"))
     (cause,) = merge_findings((), day.outcomes)
     assert cause.name == "a drain leaves pods without a place"
     assert cause.story[0].endswith("has too few ready pods when a user drains node w1")
@@ -168,37 +168,37 @@ ONE_A_NODE = "ports: [{containerPort: 80, hostPort: 80}], resources"
     ],
     ids=["recreate", "one-stateful-pod", "host-port"],
 )
-def test_what_is_suggested_can_be_done(tmp_path, text, names) -> None:
-    causes = list(merge_findings((), day_of(tmp_path, NODES + text).outcomes))
+def test_suggested_fixes_are_applicable(tmp_path, text, names) -> None:
+    causes = list(merge_findings((), simulate_manifest_operations(tmp_path, NODES + text).outcomes))
     assert {cause.name for cause in causes} == set(names)
     assert all(cause.suggestion.startswith(names[cause.name]) for cause in causes)
     assert all(cause.weight is Severity.WARNING for cause in causes)
 
 
-def test_a_budget_that_waits_for_pods_without_a_place_is_not_to_blame(tmp_path) -> None:
+def test_pdb_is_not_blamed_for_unschedulable_replacement_pods(tmp_path) -> None:
     """One node: whoever is evicted has nowhere to go, and the other pod is kept."""
-    day = day_of(tmp_path, NODE % (1, 1) + SHOP % (2, 1, "1") + BUDGET % 1)
+    day = simulate_manifest_operations(tmp_path, NODE % (1, 1) + SHOP % (2, 1, "1") + BUDGET % 1)
     (cause,) = merge_findings((), day.outcomes)
     assert (cause.name, cause.weight) == ("a drain never ends", Severity.WARNING)
     assert cause.story[1] == "the budget is waiting for 1 pod to be scheduled"
 
 
 @pytest.mark.slow
-def test_a_cluster_that_takes_long_to_come_up_is_not_judged_before(tmp_path) -> None:
+def test_slow_cluster_is_not_judged_before_it_converges(tmp_path) -> None:
     """Each pod has to be ready for ten minutes before the next one is made."""
     slow = DB.split("---")[0].replace("replicas: 2", "replicas: 2\n  minReadySeconds: 600")
     service = SHOP.split("---")[1].replace("shop", "db")
-    assert day_of(tmp_path, f"{NODES}{slow}---{service}").outcomes == ()
+    assert simulate_manifest_operations(tmp_path, f"{NODES}{slow}---{service}").outcomes == ()
 
 
 @pytest.mark.parametrize(("more", "names"), [("", ["a quota refuses pods"]), ("LimitRange", [])])
-def test_what_a_quota_bounds_has_to_be_said(tmp_path, more, names) -> None:
+def test_quota_requires_resources_and_is_reported_once(tmp_path, more, names) -> None:
     """The pods that are missing in the runs are that of the quota, and are not told again."""
     quota = "---\n{apiVersion: v1, kind: %s, metadata: {name: q}, spec: {%s}}\n"
     text = NODES + DB.split("---")[0] + quota % ("ResourceQuota", 'hard: {limits.cpu: "4"}')
     if more:
         text += quota % (more, "limits: [{type: Container, default: {cpu: 100m}}]")
-    day = day_of(tmp_path, text)
+    day = simulate_manifest_operations(tmp_path, text)
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
     causes = merge_findings(
         tuple(run_static_checks(manifests, build_kube_config(manifests)[0])), day.outcomes
@@ -207,13 +207,15 @@ def test_what_a_quota_bounds_has_to_be_said(tmp_path, more, names) -> None:
 
 
 @pytest.mark.slow
-def test_a_story_is_about_the_service_that_it_names(tmp_path) -> None:
+def test_outage_explanation_is_about_the_named_service(tmp_path) -> None:
     """One Service has one pod, the other two: only of the second it takes two drains."""
     alone = (SHOP % (1, 0, "100m")).replace("shop", "alone")
     nodes = "".join(NODE % (number, number) for number in (1, 2, 3))
-    day = day_of(tmp_path, nodes + alone + "---" + SHOP % (2, 0, "100m"))
-    told = {outcome.about for outcome in day.outcomes if outcome.plan.kind is OperationKind.DRAINS}
-    assert told == {"Service default/shop"}
+    day = simulate_manifest_operations(tmp_path, nodes + alone + "---" + SHOP % (2, 0, "100m"))
+    output = {
+        outcome.about for outcome in day.outcomes if outcome.plan.kind is OperationKind.DRAINS
+    }
+    assert output == {"Service default/shop"}
 
 
 CLAIMS = """
@@ -239,17 +241,17 @@ spec:
 
 
 @pytest.mark.parametrize("named", ["", "storageClassName: gp2,", "storageClassName: fast,"])
-def test_a_cluster_has_more_classes_than_the_manifests(tmp_path, named) -> None:
-    assert not day_of(tmp_path, CLAIMS % named).outcomes
+def test_storage_class_absent_from_manifests_is_assumed_to_exist(tmp_path, named) -> None:
+    assert not simulate_manifest_operations(tmp_path, CLAIMS % named).outcomes
 
 
 @pytest.mark.slow
-def test_how_many_nodes_there_are_is_not_known_without_them(tmp_path) -> None:
+def test_node_count_is_not_assumed_without_node_manifests(tmp_path) -> None:
     """Three pods that keep apart, in three generated zones: a fourth may well be there."""
     term = "{topologyKey: topology.kubernetes.io/zone, labelSelector: {matchLabels: {app: shop}}}"
     apart = f"{{podAntiAffinity: {{requiredDuringSchedulingIgnoredDuringExecution: [{term}]}}}}"
     text = SHOP.replace("containers:", f"affinity: {apart}\n      containers:")
-    day = day_of(tmp_path, text % (3, 1, "100m"))
+    day = simulate_manifest_operations(tmp_path, text % (3, 1, "100m"))
     assert "workload_reaches_desired_ready_pods" in {outcome.invariant for outcome in day.outcomes}
     manifests = read_manifests([str(tmp_path / "shop.yaml")])
     assert not [

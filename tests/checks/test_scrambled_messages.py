@@ -8,8 +8,8 @@ from tests.checks.upgrade_inputs import obj, service, template, workload, write
 from tests.checks.whatif import dumps
 from wavetank.checks.locations import object_index
 from wavetank.checks.runner import check
-from wavetank.invariants.statements import Statement
-from wavetank.model.apiserver.admission import attributes as about
+from wavetank.invariants.statements import MessageWithFacts
+from wavetank.model.apiserver.admission import attributes
 from wavetank.model.apiserver.errors import forbidden
 
 
@@ -22,8 +22,8 @@ def scramble(monkeypatch):
         return forbidden(kind, key, encode(why, "rot13"), *facts)
 
     def start():
-        monkeypatch.setattr(Statement, "__new__", staticmethod(scrambled), raising=False)
-        monkeypatch.setattr(about, "forbidden", forbid)
+        monkeypatch.setattr(MessageWithFacts, "__new__", staticmethod(scrambled), raising=False)
+        monkeypatch.setattr(attributes, "forbidden", forbid)
 
     return start
 
@@ -45,7 +45,7 @@ INPUTS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", INPUTS)
-def test_check(name, scramble, tmp_path):
+def test_check_does_not_depend_on_message_text(name, scramble, tmp_path):
     def results(tag):  # another image, so that no cached run is reused
         fields, others = INPUTS[name]
         web = workload(replicas=2, pods=template(image=f"{name}:{tag}", **fields))
@@ -65,21 +65,21 @@ def test_check(name, scramble, tmp_path):
 @pytest.mark.parametrize(
     ("items", "advice"),
     [
-        (dumps.pods("web", "n1 n2", **dumps.apart("web")), "anti-affinity"),
+        (dumps.pods("web", "n1 n2", **dumps.anti_affinity("web")), "anti-affinity"),
         (dumps.pods("web", "n1 n2", cpu=3), "lower the pod's resource requests"),
         (dumps.with_disk("db", "n1", zone="b"), "access the pod's volume"),
         (
             [
                 *dumps.pods("web", "n1 n2"),
-                dumps.thing("ResourceQuota", "team", spec={"hard": {"pods": "1"}}),
+                dumps.object_json("ResourceQuota", "team", spec={"hard": {"pods": "1"}}),
             ],
             "raise the quota",
         ),
     ],
 )
-def test_whatif(items, advice, scramble):
+def test_whatif_does_not_depend_on_message_text(items, advice, scramble):
     scramble()
     cluster = dumps.cluster(dumps.node("n1"), dumps.node("n2"), *items)
-    (problem,) = dumps.ask("drain n1", cluster).problems
+    (problem,) = dumps.run_whatif("drain n1", cluster).problems
     assert not problem.schedule[-1].why.isascii()
     assert advice in problem.advice

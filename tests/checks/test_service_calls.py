@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.checks.call_inputs import ORDERS, app, findings, obj, read, service, verdicts
+from tests.checks.call_inputs import ORDERS, app, findings, obj, read_objects, service, verdicts
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.manifests.inventory.configuration import build_kube_config
 
@@ -56,7 +56,7 @@ CALL = {"ORDERS_URL": "http://orders"}
         ({"wait": "until </dev/tcp/orders/81; do sleep 1; done"}, PORT),
     ],
 )
-def test_call(tmp_path, caller, expected):
+def test_service_call_findings(tmp_path, caller, expected):
     assert verdicts(tmp_path, *ORDERS, app("web", **caller)) == [expected] * bool(expected)
 
 
@@ -72,7 +72,7 @@ def test_call(tmp_path, caller, expected):
         ("postgres:17", {"DB_HOST": "test-web-db"}, None),
     ],
 )
-def test_a_name_with_more_or_fewer_words(tmp_path, image, env, expected):
+def test_service_name_with_extra_or_missing_parts(tmp_path, image, env, expected):
     objects = app("prod-db", image=image), service("prod-db"), app("web", env=env)
     assert verdicts(tmp_path, *objects) == [expected] * bool(expected)
 
@@ -87,7 +87,7 @@ def test_another_name_for_a_database_that_nothing_calls(tmp_path, host):
 
 def test_a_wrong_port_is_blamed_on_its_own_variable(tmp_path):
     env = {"PORT": "8080", "ORDERS_HOST": "orders", "ORDERS_PORT": "8080"}
-    (found,) = findings(read(tmp_path, *ORDERS, app("web", env=env)))
+    (found,) = findings(read_objects(tmp_path, *ORDERS, app("web", env=env)))
     assert "ORDERS_PORT" in found.story[0]
     assert found.field_path.endswith("env[2]")
 
@@ -108,14 +108,14 @@ def test_an_external_name_is_followed(tmp_path):
 
 
 def test_a_workload_without_its_service_is_named(tmp_path):
-    (found,) = findings(read(tmp_path, app("orders"), app("web", env=CALL)))
+    (found,) = findings(read_objects(tmp_path, app("orders"), app("web", env=CALL)))
     assert "no Service orders in namespace shop, although Deployment shop/orders" in found.story[0]
 
 
 def test_addresses_come_from_config_maps_and_credentials_stay_out(tmp_path):
     settings = obj("v1", "ConfigMap", "settings", data={"DB_URL": "tcp://me:hunter2@orders:81"})
     web = app("web", envFrom=[{"configMapRef": {"name": "settings"}}])
-    (found,) = findings(read(tmp_path, *ORDERS, settings, web))
+    (found,) = findings(read_objects(tmp_path, *ORDERS, settings, web))
     assert found.field_path == "spec.template.spec.containers[0].envFrom[0]"
     assert "orders:81" in found.story[0]
     assert "hunter2" not in found.story[0]
@@ -144,7 +144,7 @@ def test_pods_of_a_headless_service(tmp_path, address, expected):
     ],
 )
 def test_the_simulated_call_fails(tmp_path, caller, outcome):
-    manifests = read(tmp_path, *ORDERS, app("web", **caller))
+    manifests = read_objects(tmp_path, *ORDERS, app("web", **caller))
     found = reproduce_finding(*findings(manifests), build_kube_config(manifests)[0])
     assert found.shown is not None
     assert outcome in found.happened[-1]

@@ -7,7 +7,7 @@ from wavetank.checks.operations import OperationKind, plan_operations
 from wavetank.checks.routine_operations import simulate_operations
 from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.assembled.operations import OPERATIONS
+from wavetank.model.assembled.operations import OPERATIONS_MODEL
 
 APART = (
     "affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: "
@@ -20,7 +20,7 @@ def config_of(first, second):
     return build_kube_config(read_manifests_text([("app.yaml", text)]))[0]
 
 
-def sized(cpu, memory):
+def shop_with_requests(cpu, memory):
     return shop(container=f"resources: {{requests: {{cpu: {cpu}, memory: {memory}Gi}}}}")
 
 
@@ -28,8 +28,8 @@ def sized(cpu, memory):
     ("first", "second", "rolled_out"),
     [
         (shop(pod=APART) + SERVICE, shop(pod=APART) + SERVICE, ["cart"]),
-        (sized(2, 2), sized(1, 2), ["shop"]),
-        (sized(2, 1), sized(1, 2), ["cart", "shop"]),
+        (shop_with_requests(2, 2), shop_with_requests(1, 2), ["shop"]),
+        (shop_with_requests(2, 1), shop_with_requests(1, 2), ["cart", "shop"]),
         (shop(), shop("replicas: 3"), ["cart", "shop"]),
         (shop(), shop(pod=APART), ["cart", "shop"]),
         (shop() + SERVICE, shop(), ["cart", "shop"]),
@@ -38,7 +38,7 @@ def sized(cpu, memory):
     ids=["alike", "larger", "incomparable", "replicas", "affinity", "service", "budget"],
 )
 def test_which_workloads_are_rolled_out(first, second, rolled_out):
-    plans = plan_operations(OPERATIONS.start(config_of(first, second)))
+    plans = plan_operations(OPERATIONS_MODEL.start(config_of(first, second)))
     rollouts = [plan.actions[0].deployment for plan in plans if plan.kind is OperationKind.ROLLOUT]
     assert rollouts == [f"default/{name}" for name in rolled_out]
 

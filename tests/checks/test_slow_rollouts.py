@@ -22,7 +22,7 @@ spec:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("seconds", "code"), [(400, 0), (40_000, 3)])
-def test_it_is_undecided_only_beyond_an_hour(
+def test_slow_rollout_is_undecided_only_beyond_an_hour(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], seconds: int, code: int
 ) -> None:
     path = tmp_path / "slow.yaml"

@@ -2,9 +2,9 @@
 
 import pytest
 
-from tests.checks.pairs import SERVICE, budget, doing, job, nodes, shop
-from tests.checks.small_inputs import suspected as all_suspected
-from tests.checks.test_reproduced_findings import LIMIT, small
+from tests.checks.pairs import SERVICE, budget, job, nodes, shop, shop_with_behaviour
+from tests.checks.small_inputs import suspected_findings as all_suspected
+from tests.checks.test_reproduced_findings import LIMIT, minimal_manifest
 from wavetank.checks.isolated_trials import plan_trials
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.routine_operations import simulate_operations
@@ -12,21 +12,21 @@ from wavetank.checks.runner import run_static_checks
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.initial_objects import as_installed
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.evolve import evolve
 
 
 def read(text: str):
-    return as_installed(read_manifests_text([("all.yaml", text)]))
+    return without_finished_and_hooks(read_manifests_text([("all.yaml", text)]))
 
 
-def put_up(text: str):
+def start_cluster(text: str):
     return KUBE.start(evolve(build_kube_config(read(text))[0], warm_up=3))
 
 
-def day(text: str) -> list[str]:
+def operation_outcomes(text: str) -> list[str]:
     manifests = read(text)
     config, _ = build_kube_config(manifests)
     days = simulate_operations(config, None, lambda progress: None, plan_trials(manifests, config))
@@ -38,73 +38,83 @@ def test_a_job_of_a_dump_runs_under_its_new_uid() -> None:
     dumped = job("selector: {matchLabels: {controller-uid: u1}},").replace(
         "load}", "load, uid: u1}"
     )
-    plane = put_up(dumped.replace("template: {", f"template: {{metadata: {{labels: {labels}}}, "))
+    plane = start_cluster(
+        dumped.replace("template: {", f"template: {{metadata: {{labels: {labels}}}, ")
+    )
     assert plane.objects("Job")[0].status.succeeded == 1
 
 
-def test_what_an_operator_has_made_runs_without_it() -> None:
+def test_operator_owned_workload_runs_without_the_operator() -> None:
     owner = "{apiVersion: a.org/v1, kind: Shop, name: s, uid: u0, controller: true}"
     text = shop().replace("{name: shop}", f"{{name: shop, uid: u1, ownerReferences: [{owner}]}}")
     assert not read(text).objects[0].metadata.owner_references
-    assert len(put_up(text).objects("Pod")) == 2
+    assert len(start_cluster(text).objects("Pod")) == 2
 
 
-def test_a_volume_of_a_dump_is_kept_for_its_claim() -> None:
+def test_dumped_volume_stays_bound_to_its_claim() -> None:
     modes = "accessModes: [ReadWriteOnce]"
     claim = f"spec: {{{modes}, resources: {{requests: {{storage: 1Gi}}}}}}"
     volume = f"""spec: {{{modes}, capacity: {{storage: 1Gi}}, hostPath: {{path: /data}},
       claimRef: {{namespace: default, name: b, uid: u2}}}}"""
-    claims = "".join(small("PersistentVolumeClaim", name, claim) for name in "ab")
-    plane = put_up(small("PersistentVolume", "v, uid: u1", volume) + claims)
+    claims = "".join(minimal_manifest("PersistentVolumeClaim", name, claim) for name in "ab")
+    plane = start_cluster(minimal_manifest("PersistentVolume", "v, uid: u1", volume) + claims)
     assert plane.object("PersistentVolumeClaim", "default/b").spec.rest["volumeName"] == "v"
 
 
-def test_what_only_configures_is_read_and_hides_no_pods() -> None:
+def test_configuration_only_kinds_imply_no_extra_pods() -> None:
     found = read(
-        small("Namespace", "shop") * 2
-        + small("MutatingAdmissionPolicy", "p", version="admissionregistration.k8s.io/v1")
-        + small("CSIDriver", "d", "spec: {}", "storage.k8s.io/v1")
-        + small("ServiceMonitor", "m", version="monitoring.coreos.com/v1")
-        + small("Event", "e, uid: u, resourceVersion: '1'", "eventTime: null", "events.k8s.io/v1")
+        minimal_manifest("Namespace", "shop") * 2
+        + minimal_manifest(
+            "MutatingAdmissionPolicy", "p", version="admissionregistration.k8s.io/v1"
+        )
+        + minimal_manifest("CSIDriver", "d", "spec: {}", "storage.k8s.io/v1")
+        + minimal_manifest("ServiceMonitor", "m", version="monitoring.coreos.com/v1")
+        + minimal_manifest(
+            "Event", "e, uid: u, resourceVersion: '1'", "eventTime: null", "events.k8s.io/v1"
+        )
         + job().replace("load}", "load, annotations: {helm.sh/hook: test}}")
     )
     assert [obj.kind for obj in found.objects] == ["Namespace", "CSIDriver", "Event"]
     assert not found.may_make_more_pods
 
 
-def test_a_chart_is_to_be_rendered(tmp_path) -> None:
+def test_unrendered_chart_is_rejected_with_a_helm_hint(tmp_path) -> None:
     (tmp_path / "Chart.yaml").write_text("name: shop")
     with pytest.raises(BadInput, match="helm template"):
         read_manifests([str(tmp_path)])
 
 
-def test_a_node_port_is_for_one_service() -> None:
+def test_duplicate_node_port_is_rejected() -> None:
     service = SERVICE.replace("80}]", "80, nodePort: 30080}], type: NodePort")
     with pytest.raises(BadInput, match="30080 is already allocated to Service default/shop"):
         read(service + service.replace("shop", "other"))
 
 
-def test_a_behaviour_that_there_is_not_is_bad_input() -> None:
+def test_unknown_behaviour_annotation_is_bad_input() -> None:
     with pytest.raises(BadInput, match=r"line 2.*'opens'; choose from: opens_after"):
-        list(all_suspected(read(doing("opens=3"))))
+        list(all_suspected(read(shop_with_behaviour("opens=3"))))
 
 
-def test_who_is_refused_is_told_in_the_words_of_the_api_server() -> None:
-    (told,) = day(nodes(4) + shop(container="resources: {limits: {cpu: 1}}") + LIMIT)
-    assert told.startswith("pods are refused") and "maximum cpu usage per Container is 50m" in told
+def test_rejected_pods_are_reported_with_the_api_server_message() -> None:
+    (output,) = operation_outcomes(
+        nodes(4) + shop(container="resources: {limits: {cpu: 1}}") + LIMIT
+    )
+    assert (
+        output.startswith("pods are refused") and "maximum cpu usage per Container is 50m" in output
+    )
 
 
-def test_the_address_of_one_member_is_no_outage_while_that_is_replaced() -> None:
+def test_replacing_the_pod_of_a_per_pod_service_is_no_outage() -> None:
     its = SERVICE.replace("app: shop", "statefulset.kubernetes.io/pod-name: shop-0")
-    assert not day(nodes(4, 4) + shop("replicas: 1", kind="StatefulSet") + its)
+    assert not operation_outcomes(nodes(4, 4) + shop("replicas: 1", kind="StatefulSet") + its)
 
 
-def test_pods_that_fail_have_their_nodes() -> None:
-    told = day(shop(pod="hostNetwork: true") + budget("maxUnavailable: 1"))
-    assert "the budget is waiting for 2 pods to become ready" in told[-1]
+def test_drain_reports_pdb_waiting_for_unready_host_network_pods() -> None:
+    output = operation_outcomes(shop(pod="hostNetwork: true") + budget("maxUnavailable: 1"))
+    assert "the budget is waiting for 2 pods to become ready" in output[-1]
 
 
-def weights(text: str) -> dict[str, str]:
+def severities_by_finding(text: str) -> dict[str, str]:
     manifests = read(text)
     return {
         c.name: c.weight.value
@@ -121,25 +131,29 @@ def weights(text: str) -> dict[str, str]:
     ],
 )
 def test_a_service_may_get_its_pods_in_other_ways(name: str, selector: str, weight: str) -> None:
-    service = small("Service", name, f"spec: {{selector: {{{selector}}}, ports: [{{port: 80}}]}}")
-    assert weights(shop() + service).get("a service selects nobody") == weight
+    service = minimal_manifest(
+        "Service", name, f"spec: {{selector: {{{selector}}}, ports: [{{port: 80}}]}}"
+    )
+    assert severities_by_finding(shop() + service).get("a service selects nobody") == weight
 
 
-@pytest.mark.parametrize(("url", "is_told"), [("http://auth:81", True), ("http://+:81", False)])
-def test_the_port_of_another_host_is_not_open_here(url: str, is_told: bool) -> None:
+@pytest.mark.parametrize(("url", "is_reported"), [("http://auth:81", True), ("http://+:81", False)])
+def test_port_of_another_host_is_not_a_container_port(url: str, is_reported: bool) -> None:
     text = shop(container=f"env: [{{name: URL, value: '{url}'}}]") + SERVICE.replace("80", "81")
-    assert ("a service names a port that nobody has" in weights(text)) == is_told
+    assert ("a service names a port that nobody has" in severities_by_finding(text)) == is_reported
 
 
-def test_a_hook_cannot_use_what_is_installed_after_it() -> None:
+def test_hook_cannot_use_objects_installed_after_it() -> None:
     first, waits = (
         ", annotations: {helm.sh/hook: pre-install}",
         "an installation waits for its own hook",
     )
     hook = job().replace("load}", f"load{first}}}", 1)
     hook = hook.replace("containers:", "serviceAccountName: a, containers:")
-    assert waits in weights(hook + small("ServiceAccount", "a"))
-    assert waits not in weights(hook + small("ServiceAccount", f"a{first}"))
+    assert waits in severities_by_finding(hook + minimal_manifest("ServiceAccount", "a"))
+    assert waits not in severities_by_finding(
+        hook + minimal_manifest("ServiceAccount", f"a{first}")
+    )
 
 
 @pytest.mark.slow

@@ -11,7 +11,7 @@ from wavetank.checks.upgrade.simulation import check_upgrade
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.manifests import read_manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 
 CHART = {"labels": {"helm.sh/chart": "web-1.0.0"}}
 HOOK = {"annotations": {"helm.sh/hook": "pre-install,pre-upgrade"}}
@@ -37,7 +37,7 @@ def secret(value):
     return obj("Secret", "key", immutable=True, stringData={"password": value})
 
 
-def stateful(size="1Gi", name="web", **spec):
+def stateful_set(size="1Gi", name="web", **spec):
     volume = {"metadata": {"name": "data"}, "spec": claim(size)["spec"]}
     return workload(name, "StatefulSet", volumeClaimTemplates=[volume], **spec)
 
@@ -47,7 +47,7 @@ def binding(role):
     return obj("RoleBinding", "b", "rbac.authorization.k8s.io/v1", roleRef=ref)
 
 
-def storage(expands):
+def storage_class(expands):
     return obj(
         "StorageClass", "disk", "storage.k8s.io/v1", provisioner="a.b", allowVolumeExpansion=expands
     )
@@ -86,10 +86,10 @@ FAULTS = {
         REJECTED,
         "spec.selector",
     ),
-    "claim template": ([stateful()], [stateful("2Gi")], REJECTED, "from '1Gi' to '2Gi'"),
+    "claim template": ([stateful_set()], [stateful_set("2Gi")], REJECTED, "from '1Gi' to '2Gi'"),
     "serviceName": (
-        [stateful(serviceName="a")],
-        [stateful(serviceName="b")],
+        [stateful_set(serviceName="a")],
+        [stateful_set(serviceName="b")],
         REJECTED,
         "serviceName",
     ),
@@ -106,8 +106,8 @@ FAULTS = {
         "storageClassName",
     ),
     "no expansion": (
-        [storage(False), claim(storageClassName="disk")],
-        [storage(False), claim("3Gi", storageClassName="disk")],
+        [storage_class(False), claim(storageClassName="disk")],
+        [storage_class(False), claim("3Gi", storageClassName="disk")],
         REJECTED,
         "resize",
     ),
@@ -157,7 +157,7 @@ FAULTS = {
         "data is lost",
     ),
     "used certificate": ([secret("a"), SECURED], [SECURED], REMOVED, "Ingress default/i"),
-    "used class": ([storage(True), ON_DISK], [ON_DISK], REMOVED, "never bind"),
+    "used class": ([storage_class(True), ON_DISK], [ON_DISK], REMOVED, "never bind"),
     "called Service": ([service("db"), CALLER], [CALLER], REMOVED, "Service default/db"),
     "quota": ([quota(2), workload()], [quota(2), workload(pods=TIERED)], STALLS, "exceeded quota"),
     "capacity": (
@@ -188,7 +188,7 @@ SOUND = {
         [workload(pods=PORT_9090), service(target="http")],
     ),
     "larger claim": ([claim(), workload(pods=MOUNTS)], [claim("3Gi"), workload(pods=MOUNTS)]),
-    "StatefulSet image": ([stateful()], [stateful(pods=template(image="web:2"))]),
+    "StatefulSet image": ([stateful_set()], [stateful_set(pods=template(image="web:2"))]),
     "migration by workloadRef": (
         [workload(), service()],
         [
@@ -227,7 +227,7 @@ SOUND = {
 
 
 def findings(folder, old, new, tool="auto"):
-    manifests = with_stand_ins(read_manifests([write(folder, "new", new)]))
+    manifests = with_adapted_objects(read_manifests([write(folder, "new", new)]))
     return list(check_upgrade(plan_upgrade([write(folder, "old", old)], manifests, tool)))
 
 
@@ -240,7 +240,7 @@ def test_a_fault_is_an_error_with_its_cause(name, tmp_path):
 
 
 @pytest.mark.parametrize("name", SOUND)
-def test_a_sound_upgrade_is_silent(name, tmp_path):
+def test_valid_upgrade_has_no_findings(name, tmp_path):
     assert [each.story for each in findings(tmp_path, *SOUND[name])] == []
 
 
@@ -261,7 +261,7 @@ def test_the_tool_decides_about_deletions_and_defaulted_fields(tmp_path):
     ("old", "new", "expected"),
     [
         ([workload(replicas=3)], [workload(replicas=None)], "upgrade-resets-replicas"),
-        ([stateful()], [stateful(name="db")], "upgrade-loses-data"),
+        ([stateful_set()], [stateful_set(name="db")], "upgrade-loses-data"),
     ],
 )
 def test_side_effects_are_warnings(old, new, expected, tmp_path):
@@ -288,7 +288,7 @@ def test_a_version_in_a_selector_is_a_warning(labels, warns, tmp_path):
 
 
 @pytest.mark.slow
-def test_what_remains_in_the_cluster_is_not_reported_as_missing(tmp_path):
+def test_leftover_cluster_objects_are_not_reported_as_missing(tmp_path):
     old = [
         workload(meta=RELEASE),
         claim() | {"metadata": {"name": "data", "uid": "u"}},

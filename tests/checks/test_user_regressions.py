@@ -17,7 +17,7 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 FOUND = TESTS / "cli" / "regressions" / "manifests"
 
 
-def causes(name: str) -> dict[str, list[str]]:
+def static_findings_of(name: str) -> dict[str, list[str]]:
     """What is said of a file without running anything: name of the cause -> its stories."""
     manifests = read_manifests([str(FOUND / f"{name}.yaml")])
     config, _ = build_kube_config(manifests)
@@ -42,7 +42,7 @@ def causes(name: str) -> dict[str, list[str]]:
         ("topology-spread", "topology spread of Deployment shop: maxSkew 1 over"),
     ],
 )
-def test_what_was_called_feasible_and_is_not(name: str, reason: str) -> None:
+def test_former_false_feasible_is_infeasible(name: str, reason: str) -> None:
     placement = place([str(FOUND / f"wrong-feasible-{name}.yaml")])
     assert placement.verdict == "infeasible"
     assert reason in "\n".join(placement.answer.reasons)  # type: ignore[union-attr]
@@ -56,8 +56,8 @@ def test_what_was_called_feasible_and_is_not(name: str, reason: str) -> None:
         "replicas-left-to-the-autoscaler",
     ],
 )
-def test_what_was_an_alarm_and_is_none(name: str) -> None:
-    assert not causes(f"false-alarm-{name}")
+def test_former_false_alarm_has_no_finding(name: str) -> None:
+    assert not static_findings_of(f"false-alarm-{name}")
 
 
 @pytest.mark.parametrize(
@@ -75,8 +75,8 @@ def test_what_was_an_alarm_and_is_none(name: str) -> None:
         ("service-selects-nothing", "a service selects nobody", "app=shop, tier=web"),
     ],
 )
-def test_what_was_missed_and_is_told(name: str, cause: str, words: str) -> None:
-    found = causes(f"missed-{name}")
+def test_formerly_missed_problem_is_reported(name: str, cause: str, words: str) -> None:
+    found = static_findings_of(f"missed-{name}")
     assert words in "\n".join(found[cause])
 
 
@@ -111,7 +111,7 @@ def test_services_and_budgets_may_select_pods_that_an_operator_makes(tmp_path: P
 
 
 def test_a_rollout_that_needs_a_host_port_twice_never_completes() -> None:
-    found = causes("report-host-port-and-rolling-update")
+    found = static_findings_of("report-host-port-and-rolling-update")
     assert "host port 443/TCP" in found["a rollout never completes"][0]
 
 
@@ -141,7 +141,7 @@ spec:
 """
 
 
-def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_path: Path) -> None:
+def test_volume_deadlock_and_missing_target_port_are_reported(tmp_path: Path) -> None:
     path = tmp_path / "db.yaml"
     path.write_text(CLAIM)
     manifests = read_manifests([str(path)])
@@ -153,9 +153,9 @@ def test_a_rollout_that_waits_for_its_own_volume_and_a_port_that_nobody_has(tmp_
     assert "a pod needs what is not there" not in found
 
 
-def test_all_reasons_are_told() -> None:
-    told = causes("one-reason-of-three-is-told")["not everything can be placed"]
-    assert [story.split(" needs")[0] for story in told] == [
+def test_all_infeasibility_reasons_are_reported() -> None:
+    output = static_findings_of("one-reason-of-three-is-told")["not everything can be placed"]
+    assert [story.split(" needs")[0] for story in output] == [
         "1 pod of Deployment a",
         "1 pod of Deployment b",
         "1 pod of Deployment c",
@@ -167,18 +167,18 @@ def test_all_reasons_are_told() -> None:
 
 @pytest.mark.parametrize("name", ["01_empty", "02_only_comments"])
 @pytest.mark.parametrize("command", ["check", "feasible"])
-def test_nothing_at_all_is_bad_input(command: str, name: str) -> None:
+def test_empty_input_is_bad_input(command: str, name: str) -> None:
     assert main([command, str(FOUND / f"{name}.yaml")]) == 2
 
 
 @pytest.mark.slow
-def test_pods_that_only_a_statefulset_and_a_daemonset_ask_for_are_looked_at(capsys) -> None:
+def test_statefulset_and_daemonset_pods_are_checked(capsys) -> None:
     path = str(FOUND / "58_only_statefulset_and_daemonset.yaml")
     nodes = str(ROOT / "examples" / "port" / "ships.yaml")
     assert main(["feasible", path, nodes]) == 1
-    told = capsys.readouterr().out
-    assert "pods of DaemonSet ds" in told
-    assert "StatefulSet db" in told
+    output = capsys.readouterr().out
+    assert "pods of DaemonSet ds" in output
+    assert "StatefulSet db" in output
     assert main(["check", path, nodes, "--budget", "100", "--no-save"]) == 1
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3, "on nodes that are made up"
 
@@ -193,25 +193,25 @@ def test_pods_that_only_a_statefulset_and_a_daemonset_ask_for_are_looked_at(caps
         ("23_service_account", "ServiceAccount (1)"),
     ],
 )
-def test_where_nothing_is_run_or_looked_at_nothing_is_called_good(capsys, name, kind) -> None:
+def test_only_unsimulated_kinds_is_not_a_pass(capsys, name, kind) -> None:
     path = str(FOUND / f"{name}.yaml")
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
-    told = capsys.readouterr().out
-    assert f"only kinds that are neither simulated nor checked: {kind}" in told
-    assert told.splitlines()[-1].startswith("undecided, the check is incomplete")
-    assert "; nothing was simulated" in told.splitlines()[-1]
+    output = capsys.readouterr().out
+    assert f"only kinds that are neither simulated nor checked: {kind}" in output
+    assert output.splitlines()[-1].startswith("undecided, the check is incomplete")
+    assert "; nothing was simulated" in output.splitlines()[-1]
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
     assert f"only kinds that are not simulated: {kind}" in capsys.readouterr().err
 
 
 @pytest.mark.slow
-def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecided(capsys) -> None:
+def test_unknown_custom_resource_leaves_the_check_undecided(capsys) -> None:
     path = str(FOUND / "report-custom-resource-and-operator.yaml")
     assert main(["check", path, "--budget", "100", "--no-save"]) == 3
-    told = capsys.readouterr().out
-    assert "not modelled): SearchCluster.search.example.org (1)" in told
-    assert "SearchCluster default/logs has pods (spec.nodes) that are not simulated" in told
-    assert told.splitlines()[-1].startswith("undecided")
+    output = capsys.readouterr().out
+    assert "not modelled): SearchCluster.search.example.org (1)" in output
+    assert "SearchCluster default/logs has pods (spec.nodes) that are not simulated" in output
+    assert output.splitlines()[-1].startswith("undecided")
     assert main(["hunt", "--world", path, "--budget", "50", "--no-save"]) == 3
     assert "(unknown kinds): SearchCluster.search.example.org (1)" in capsys.readouterr().err
 
@@ -220,7 +220,7 @@ def test_a_custom_resource_beside_its_operator_is_not_run_and_leaves_it_undecide
 
 
 @pytest.mark.parametrize("name", ["15_replicas_huge", "15b_replicas_huge_pdb"])
-def test_a_billion_replicas_are_answered_at_once_and_nothing_is_run(name: str) -> None:
+def test_billion_replicas_are_undecided_without_simulation(name: str) -> None:
     stepped = small_steps_checked()
     checked = check([str(FOUND / f"{name}.yaml")], budget="1h")
     assert small_steps_checked() == stepped
@@ -232,16 +232,16 @@ def test_a_billion_replicas_are_answered_at_once_and_nothing_is_run(name: str) -
     assert checked.is_undecided
 
 
-def test_too_many_replicas_are_told_without_a_run_that_found_nothing(capsys, tmp_path) -> None:
+def test_too_many_replicas_are_reported_as_undecided(capsys, tmp_path) -> None:
     huge = (FOUND / "15_replicas_huge.yaml").read_text().replace("1000000000", "100000")
     huge = huge.replace("resources: {requests: {cpu: 100m, memory: 64Mi}}", "")
     path = tmp_path / "huge.yaml"
     path.write_text(huge)
     assert main(["check", str(path), "--no-save"]) == 3
-    told = capsys.readouterr().out
-    assert "100,000 pods of Deployment web need to run at once" in told
+    output = capsys.readouterr().out
+    assert "100,000 pods of Deployment web need to run at once" in output
     assert (
-        told.splitlines()[-1]
+        output.splitlines()[-1]
         == "undecided, the check is incomplete; checked 1 workload; nothing was simulated, seed 0"
     )
 
@@ -251,9 +251,7 @@ OLD = """{apiVersion: apps.openshift.io/v1, kind: DeploymentConfig, metadata: {n
 
 
 @pytest.mark.slow
-def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
-    tmp_path: Path, capsys
-) -> None:
+def test_hunt_refuses_a_billion_pods_and_reports_generated_nodes(tmp_path: Path, capsys) -> None:
     assert main(["hunt", "--world", str(FOUND / "15_replicas_huge.yaml")]) == 2
     assert "the limit is 3,000" in capsys.readouterr().err
     few = str(FOUND / "false-alarm-replicas-left-to-the-autoscaler.yaml")
@@ -262,13 +260,13 @@ def test_a_hunt_of_a_billion_pods_is_refused_and_made_up_nodes_are_said(
     left_out = tmp_path / "old.yaml"
     left_out.write_text(f"{Path(few).read_text()}\n---\n{OLD}")
     assert main(["hunt", "--world", str(left_out), "--budget", "50", "--no-save"]) == 3
-    told = capsys.readouterr()
-    assert "(unknown kinds): DeploymentConfig.apps.openshift.io (1)" in told.err
-    assert "Some manifests were not simulated" in told.out
+    output = capsys.readouterr()
+    assert "(unknown kinds): DeploymentConfig.apps.openshift.io (1)" in output.err
+    assert "Some manifests were not simulated" in output.out
 
 
 @pytest.mark.slow
-def test_a_budget_bounds_the_whole_answer(tmp_path: Path, timed_steps) -> None:
+def test_time_budget_bounds_the_whole_check(tmp_path: Path, timed_steps) -> None:
     large = (FOUND / "15_replicas_huge.yaml").read_text().replace("1000000000", "900")
     path = tmp_path / "large.yaml"
     path.write_text(large)
@@ -278,7 +276,7 @@ def test_a_budget_bounds_the_whole_answer(tmp_path: Path, timed_steps) -> None:
     assert checked.result.episodes or "did not complete a run" in checked.not_hunted
 
 
-def test_what_takes_too_long_is_interrupted(clock) -> None:
+def test_deadline_interrupts_slow_work(clock) -> None:
     with pytest.raises(DeadlineExceeded), deadline(5) as end:
         clock.compute(6)
     assert end.passed
@@ -287,6 +285,6 @@ def test_what_takes_too_long_is_interrupted(clock) -> None:
     assert not never.passed
 
 
-def test_replicas_beyond_what_the_api_can_hold_are_refused(capsys) -> None:
+def test_replicas_beyond_the_api_maximum_are_rejected(capsys) -> None:
     assert main(["check", str(FOUND / "15c_replicas_int32_overflow.yaml")]) == 2
     assert "replicas" in capsys.readouterr().err

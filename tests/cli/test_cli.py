@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import Done
+from tests.apart import ProcessResult
 from tests.paths import ROOT
 from wavetank.cli import COMMANDS, main
 from wavetank.core.support.errors import BadInput
@@ -32,7 +32,9 @@ def trace(folder: Path, capsys: pytest.CaptureFixture[str]) -> Path:
     return saved
 
 
-def test_a_defect_is_found_told_and_saved(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_defect_is_found_reported_and_saved(
+    folder: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["hunt", "--defect", "r3", "--budget", "5000", "--seed", "4"]) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[1].startswith("  Configuration: model raft")
@@ -44,7 +46,7 @@ def test_a_defect_is_found_told_and_saved(folder: Path, capsys: pytest.CaptureFi
     assert any(str(saved.relative_to(folder)) in line for line in lines)
 
 
-def test_nothing_broken_is_exit_code_0_and_says_what_was_covered(
+def test_clean_hunt_exits_0_and_reports_coverage(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["hunt", "--world", "raft", "--budget", "300"]) == 0
@@ -112,7 +114,7 @@ def test_an_extension_that_cannot_be_imported_is_named_with_its_line(
     assert f"mine.py:{line}: cannot be imported: " in capsys.readouterr().err
 
 
-def test_replay_tells_each_step_with_what_changed(
+def test_replay_prints_each_step_with_its_changes(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["replay", str(trace), "--verbose"]) == 1
@@ -124,13 +126,13 @@ def test_replay_tells_each_step_with_what_changed(
     assert "still violated" in out.splitlines()[-1]
 
 
-def test_replay_as_data(trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_replay_json_output(trace: Path, capsys: pytest.CaptureFixture[str]) -> None:
     main(["replay", str(trace), "--json"])
     outcome = json.loads(capsys.readouterr().out)
     assert (outcome["outcome"], outcome["drifted"]) == ("same", None)
 
 
-def test_a_step_that_is_not_possible_is_named_with_the_reason_and_rebase_finds_a_way(
+def test_disabled_step_is_explained_and_rebase_repairs_the_trace(
     trace: Path, folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     parts = json.loads(trace.read_text())
@@ -152,7 +154,7 @@ def test_show_writes_one_page_beside_the_trace(
     assert trace.with_suffix(".html").read_text().startswith("<!doctype html>")
 
 
-def test_shrink_says_when_a_trace_is_as_short_as_it_can_be(
+def test_shrink_reports_an_already_minimal_trace(
     trace: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["shrink", str(trace)]) == 1
@@ -160,7 +162,9 @@ def test_shrink_says_when_a_trace_is_as_short_as_it_can_be(
 
 
 @pytest.mark.parametrize("command", ["models", "invariants", "defects"])
-def test_lists_are_tables_and_data(command: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_listings_print_as_tables_and_json(
+    command: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main([command]) == 0
     last = capsys.readouterr().out.splitlines()[-1]
     assert main([command, "--json"]) == 0
@@ -199,8 +203,8 @@ def member_2_never_leads(group):
 
 
 @pytest.mark.slow
-def test_an_own_invariant_is_asked_and_its_trace_says_what_it_needs(
-    wavetank: Callable[..., Done], folder: Path
+def test_user_invariant_is_checked_and_its_trace_needs_the_file(
+    wavetank: Callable[..., ProcessResult], folder: Path
 ) -> None:
     (folder / "mine.py").write_text(OWN)
     own = ("--invariants", "mine.py")
@@ -215,7 +219,7 @@ def test_an_own_invariant_is_asked_and_its_trace_says_what_it_needs(
 
 
 @pytest.mark.slow
-def test_a_reader_that_goes_away_is_no_error(folder: Path) -> None:
+def test_closed_pipe_is_no_error(folder: Path) -> None:
     command = f"{sys.executable} -m wavetank defects | head -1; echo ${{PIPESTATUS[0]}}"
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     done = subprocess.run(
@@ -225,9 +229,9 @@ def test_a_reader_that_goes_away_is_no_error(folder: Path) -> None:
     assert done.stdout.splitlines()[-1] == "0"
 
 
-def test_what_a_hunt_is_to_do_without_never_strikes_in_it() -> None:
-    order = HuntRequest.of(world="full", without=("crash", "crash node"))
+def test_excluded_faults_are_never_injected() -> None:
+    order = HuntRequest.of(model="full", without=("crash", "crash node"))
     assert (order.config.raft.faults["crash"], order.config.kube.faults["crash node"]) == (0, 0)
     assert order.config.raft.faults["cut"] == 1
     with pytest.raises(BadInput, match=r"unknown fault 'crsh' .*did you mean 'crash'"):
-        HuntRequest.of(world="raft", without=("crsh",))
+        HuntRequest.of(model="raft", without=("crsh",))

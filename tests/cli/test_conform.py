@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from wavetank.cli import main
-from wavetank.cli.conform import SUITES
+from wavetank.cli.conform import SUITE_MODULES
 
 GOOD = (
     "committed cfg=(1,2) idx=(7,5)\n----\n      idx\nx>      7    (id=1)\n>       5    (id=2)\n5\n"
@@ -24,7 +24,9 @@ def folder(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def test_all_equal(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_matching_script_has_no_differences(
+    folder: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert main(["conform", "raft", str(folder / "quorum" / "testdata" / "good.txt")]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert lines[-1].startswith("1 block in 1 script agree, 0 differ, ")
@@ -39,7 +41,7 @@ def test_all_equal(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     ]
 
 
-def test_each_difference_is_shown_with_its_place(
+def test_each_difference_is_shown_with_its_location(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["conform", "raft", str(folder)]) == 1
@@ -52,7 +54,7 @@ def test_each_difference_is_shown_with_its_place(
     assert last.startswith("2 of 3 blocks in 2 scripts agree, 1 differ, ")
 
 
-def test_the_same_as_json(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_differences_are_reported_as_json(folder: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["conform", "raft", str(folder), "--json"]) == 1
     data = json.loads(capsys.readouterr().out)
     assert (data["blocks"], data["agree"], data["differ"]) == (3, 2, 1)
@@ -94,7 +96,7 @@ def test_a_failing_model_is_a_difference_not_a_traceback(
     assert all("ZeroDivisionError: nobody votes" in crash for crash in crashes)
 
 
-def test_a_script_that_is_none_is_named_and_the_others_are_run(
+def test_invalid_script_is_reported_and_the_others_run(
     folder: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = folder / "quorum" / "testdata" / "none.txt"
@@ -122,9 +124,7 @@ def test_no_scripts_are_bad_input(
     assert not output.out
 
 
-def test_a_script_that_is_no_text_is_bad_input(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_binary_script_is_bad_input(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path = tmp_path / "binary.txt"
     path.write_bytes(b"\xff\xfe")
     assert main(["conform", "raft", str(tmp_path)]) == 2
@@ -136,7 +136,7 @@ def test_without_a_suite_there_is_help(capsys: pytest.CaptureFixture[str]) -> No
         main(["conform", "--help"])
     assert ended.value.code == 0
     output = capsys.readouterr().out
-    assert all(name in output for name in SUITES)
+    assert all(name in output for name in SUITE_MODULES)
     with pytest.raises(SystemExit) as ended:
         main(["conform"])
     assert ended.value.code == 2

@@ -6,9 +6,9 @@ import re
 import pytest
 
 from wavetank.cli import _parse_arguments, main
-from wavetank.cli.hunt import _request_arguments
-from wavetank.core.extensions import invariant_named
-from wavetank.core.models import layer_named, variants_of
+from wavetank.cli.hunt import _hunt_request_kwargs
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.models import model_named, variants_of
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_limits
 from wavetank.search.explore.bounds import apply_settings, build_search_problem
 from wavetank.search.hunts import DRIVER_ALIASES, DRIVER_NAMES
@@ -33,25 +33,25 @@ def fields_of(text):
 
 
 def request(*arguments):
-    return HuntRequest.of(**_request_arguments(_parse_arguments(["hunt", *arguments])))
+    return HuntRequest.of(**_hunt_request_kwargs(_parse_arguments(["hunt", *arguments])))
 
 
 @pytest.mark.slow
-def test_models(output):
+def test_listed_models_are_accepted(output):
     names = re.findall(r"^  ([\w-]+)  ", output("models"), re.MULTILINE)
     assert {*MODELS, "served", "operations"} <= set(names)
     for name in names:
         assert output("models", name).startswith(f"{name}\n")
         assert output("invariants", "--model", name, "--quiet")
-        assert request("--model", name, "--plain").layer.name == name
+        assert request("--model", name, "--plain").model.name == name
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_faults(model, output):
+def test_listed_faults_are_accepted(model, output):
     listed = dict(
         each.split("=") for each in fields_of(output("models", model))["faults"].split(", ")
     )
-    assert fault_limits(layer_named(model).config()) == {
+    assert fault_limits(model_named(model).config()) == {
         name: int(count) for name, count in listed.items() if count != "0"
     }
     overview = output("models")
@@ -61,23 +61,25 @@ def test_faults(model, output):
         assert fault_limits(only.config) == {name: 7}
         assert name not in fault_limits(request(model, "--plain", "--without", name).config)
         assert fault_limits(request(model, "--plain", f"{name}=7").config)[name] == 7
-        assert build_search_problem(only.layer, [], [], without=[name]).without
+        assert build_search_problem(only.model, [], [], without=[name]).without
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_settings_actions_and_variants(model, output):
-    fields, layer = fields_of(output("models", model)), layer_named(model)
+def test_listed_settings_actions_and_variants_are_accepted(model, output):
+    fields, built_model = fields_of(output("models", model)), model_named(model)
     for setting in fields["settings"].split():
-        assert apply_settings(layer, [setting], layer.config()) == layer.config(), setting
+        assert (
+            apply_settings(built_model, [setting], built_model.config()) == built_model.config()
+        ), setting
     actions = fields["actions"].split(", ")
-    assert len(build_search_problem(layer, [], [], without=actions).without) == len(actions)
+    assert len(build_search_problem(built_model, [], [], without=actions).without) == len(actions)
     for name in fields["variants"].split(", "):
         for spelling in (name, name.replace(" ", "_")):
             assert request(model, "--variant", spelling).config == variants_of(model)[name]
 
 
 @pytest.mark.parametrize("model", ["kube", "network", "full"])
-def test_user_operations(model, output):
+def test_listed_user_operations_are_accepted(model, output):
     fields = fields_of(output("models", model))
     names = fields["user operations"].split(", ")
     assert names == list(USER_OPERATIONS)
@@ -88,14 +90,14 @@ def test_user_operations(model, output):
 
 
 @pytest.mark.slow
-def test_invariants_and_components(output):
+def test_listed_invariants_and_components_are_accepted(output):
     listing = output("invariants")
     names = re.findall(r"^  (\w+)", listing, re.MULTILINE)
     assert names == output("invariants", "--quiet").split()
     rows = json.loads(output("invariants", *names, "--format", "json"))
     assert [row["invariant_name"] for row in rows] == names
     for row in rows:
-        assert invariant_named(layer_named(row["models"][0]), row["name"]).doc == row["says"]
+        assert lookup_invariant(model_named(row["models"][0]), row["name"]).doc == row["says"]
     selected = set()
     for component in re.findall(r"^(\S+):$", listing, re.MULTILINE):
         selected.update(output("invariants", "--component", component, "--quiet").split())
@@ -103,7 +105,7 @@ def test_invariants_and_components(output):
 
 
 @pytest.mark.slow
-def test_defects(output):
+def test_listed_defects_are_accepted(output):
     rows = json.loads(output("defects", "--format", "json"))
     ids = [line.split()[0] for line in output("defects").splitlines()[:-1]]
     assert ids == [row["id"] for row in rows]
@@ -124,12 +126,12 @@ def test_one_entry_is_shown_with_its_source(output):
 
 
 @pytest.mark.parametrize("name", [*DRIVER_NAMES, *DRIVER_ALIASES])
-def test_drivers(name):
+def test_listed_drivers_are_accepted(name):
     assert request("--plain", "--driver", name).driver == DRIVER_ALIASES.get(name, name)
 
 
 @pytest.mark.parametrize("model, bounds", [("raft", "crash=1"), ("kube", "lose_readiness=1")])
-def test_the_bounds_that_explore_prints(model, bounds, capsys):
+def test_bounds_printed_by_explore_are_accepted(model, bounds, capsys):
     def printed(*words):
         assert main(["explore", "--model", model, *words, "--states", "1", "--no-save"]) == 3
         return capsys.readouterr().out.splitlines()[0].removeprefix("bounds: ").split()

@@ -11,8 +11,8 @@ import pytest
 from tests.compat.fixtures import RELEASES, frozen
 from wavetank.cli import COMMANDS, build_parser, main
 from wavetank.cli.command_parser import leaf_parsers
-from wavetank.cli.options import budget_of
-from wavetank.cli.serve import _random_faults
+from wavetank.cli.options import budget_from_options
+from wavetank.cli.serve import _random_fault_settings
 from wavetank.cli.terminal import wrap_line
 from wavetank.search.hunts.budget import Budget
 
@@ -92,16 +92,16 @@ def test_an_old_spelling_means_the_same(old, new):
         ("--steps 60 --timeout 1.5s", Budget(1.5, 60)),
     ],
 )
-def test_limits(arguments, budget):
-    assert budget_of(parse(f"hunt {arguments}"), "30s") == budget
+def test_limit_options_set_the_budget(arguments, budget):
+    assert budget_from_options(parse(f"hunt {arguments}"), "30s") == budget
 
 
 def test_serve_takes_a_list_of_faults_and_a_seed():
     pytest.importorskip("h11")
-    assert _random_faults(parse("serve --faults 7")) == (7, ())
-    assert _random_faults(parse("serve --faults all --seed 7")) == (7, ())
-    assert _random_faults(parse("serve --faults none"))[0] is None
-    seed, without = _random_faults(parse("serve --faults lost,conflict"))
+    assert _random_fault_settings(parse("serve --faults 7")) == (7, ())
+    assert _random_fault_settings(parse("serve --faults all --seed 7")) == (7, ())
+    assert _random_fault_settings(parse("serve --faults none"))[0] is None
+    seed, without = _random_fault_settings(parse("serve --faults lost,conflict"))
     assert seed == 0
     assert "throttled" in without
     assert not {"lost", "conflict"} & set(without)

@@ -43,7 +43,7 @@ OF_FULL = {
         ("serve -- true", SELDOM | OF_FULL),
     ],
 )
-def test_a_command_loads_nothing_that_it_can_do_without(command: str, spared: set[str]) -> None:
+def test_command_imports_only_the_modules_it_needs(command: str, spared: set[str]) -> None:
     done = subprocess.run(
         [sys.executable, "-c", LISTED, *command.split()],
         env={**os.environ, "PYTHONPATH": str(ROOT)},

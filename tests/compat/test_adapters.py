@@ -11,13 +11,13 @@ from wavetank.core.extensions import invariants_for
 from wavetank.invariants.dispatch import Dispatcher
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.step_diff import ComponentViews, StepDiff
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.pod_index import PodIndex
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.assembled.network import NetworkConfig
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.search.generation.draft import manifest, to_object
+from wavetank.search.generation.draft import build_manifest, manifest_to_object
 from wavetank.search.hunts.request import HuntRequest
 
 NODE = example_node("n1", "zone-a")
@@ -37,7 +37,7 @@ spec: {hard: {pods: "1"}}
 
 def pod(name, cpu="1", **spec):
     container = {"name": "c", "image": "c", "resources": {"requests": {"cpu": cpu}}}
-    return to_object(manifest("Pod", name, spec={"containers": [container], **spec}))
+    return manifest_to_object(build_manifest("Pod", name, spec={"containers": [container], **spec}))
 
 
 def old(module, name):
@@ -59,15 +59,15 @@ def test_the_attach_limit_takes_a_lookup_function():
 
     drivers = [{"name": "disk", "nodeID": "n1", "allocatable": {"count": 1}}]
     objects = {
-        ("CSINode", "n1"): manifest("CSINode", "n1", spec={"drivers": drivers}),
-        ("StorageClass", "fast"): manifest("StorageClass", "fast", provisioner="disk"),
+        ("CSINode", "n1"): build_manifest("CSINode", "n1", spec={"drivers": drivers}),
+        ("StorageClass", "fast"): build_manifest("StorageClass", "fast", provisioner="disk"),
     }
     for name in "ab":
-        claim = manifest("PersistentVolumeClaim", name, spec={"storageClassName": "fast"})
+        claim = build_manifest("PersistentVolumeClaim", name, spec={"storageClassName": "fast"})
         objects["PersistentVolumeClaim", f"default/{name}"] = claim
 
     def get(*key):
-        return to_object(objects[key]) if key in objects else None
+        return manifest_to_object(objects[key]) if key in objects else None
 
     over_limit = old("claims", "_over_limit")
     assert over_limit(get, mounting("a"), NODE, [mounting("b", nodeName="n1")]) == "disk"
@@ -75,7 +75,7 @@ def test_the_attach_limit_takes_a_lookup_function():
 
 
 def test_limit_range_defaults_and_quota_excess_are_still_attributes():
-    admission = Admission(read_manifests_text([("policies.yaml", POLICIES)]))
+    admission = AdmissionPolicy(read_manifests_text([("policies.yaml", POLICIES)]))
     with pytest.deprecated_call():
         assert admission.defaults == {"default": [{"cpu": 100}]}
     index = PodIndex(SchedulerConfig(), {}, {}, admission)
@@ -94,7 +94,7 @@ def test_a_branch_needs_no_spare_index():
 
 
 def test_the_dispatcher_lists_all_coverage_targets():
-    request = HuntRequest.of(world="raft")
+    request = HuntRequest.of(model="raft")
     targets = {each for each in invariants_for(request.layer) if each.kind is Kind.SOMETIMES}
     parts = {part.name: part.of for part in request.layer.components}
     sought = Dispatcher(parts, tuple(targets)).sought
@@ -103,7 +103,7 @@ def test_the_dispatcher_lists_all_coverage_targets():
 
 
 def test_quota_excess_is_still_an_argument():
-    admission = Admission(read_manifests_text([("policies.yaml", POLICIES)]))
+    admission = AdmissionPolicy(read_manifests_text([("policies.yaml", POLICIES)]))
     excess = {"shop": [(None, "pods", 1)]}
     required = SchedulerConfig(), {}, {}, admission
     for index in PodIndex(*required, excess=excess), PodIndex(*required, *[{}] * 13, excess):

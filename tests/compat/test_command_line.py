@@ -57,7 +57,7 @@ def test_pytest_has_its_options_and_fixtures(release, pytestconfig):
     for name in old["ini"]:
         pytestconfig.getini(name)
     assert all(hasattr(plugin, name) for name in old["fixtures"])
-    assert set(old["profiles"]) <= set(plugin.PROFILES)
+    assert set(old["profiles"]) <= set(plugin.HYPOTHESIS_PROFILES)
 
 
 OUTPUTS = [

@@ -7,7 +7,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from wavetank import RAFT, InvariantViolation, invariants_for, machine_for
-from wavetank.cli.options import driver_name
+from wavetank.cli.options import parse_driver_name
 from wavetank.compat.action_bytes import STEP_BYTES, ActionTable
 from wavetank.compat.hypothesis_modes import binary_test, run_binary, run_bytes
 from wavetank.core.defects.bank import defect_named, put_back
@@ -26,7 +26,11 @@ PLAIN = settings(
 @pytest.mark.parametrize("name", ["backend", "binary"])
 def test_a_former_driver_is_the_machine(name):
     (trace,) = HuntRequest.of(defect="R26", driver=name, budget="5000").carry_out().traces
-    assert (driver_name(name), trace.driver, trace.actions) == ("machine", "machine", (TimeOut(1),))
+    assert (parse_driver_name(name), trace.driver, trace.actions) == (
+        "machine",
+        "machine",
+        (TimeOut(1),),
+    )
 
 
 @pytest.mark.parametrize("calm", [True, False])

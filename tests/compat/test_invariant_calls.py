@@ -8,10 +8,10 @@ from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
 from wavetank.core.defects.bank import put_back
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.traces.replay import ReplayStep, defect_of, replay_steps
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.invariants.evaluation import drain_generator
+from wavetank.invariants.evaluation import run_monitor_step
 from wavetank.invariants.kube.apps import daemon_sets
 from wavetank.invariants.reference.apps.daemon_sets import (
     daemonset_creates_no_duplicate_pod_on_node,
@@ -25,9 +25,9 @@ from wavetank.model.cluster.users import RollOut
 from wavetank.model.controllers.expectations import Expectations
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
-from wavetank.search.generation.draft import manifest, to_object
+from wavetank.search.generation.draft import build_manifest, manifest_to_object
 
-KUBE = layer_named("kube")
+KUBE = model_named("kube")
 
 
 def old(module, name):
@@ -62,7 +62,7 @@ def observations(steps, types, by=""):
 def fold(monitor, state, observed):
     messages = []
     for seen in observed:
-        state = drain_generator(monitor(state, seen), messages)
+        state = run_monitor_step(monitor(state, seen), messages)
     return state, messages
 
 
@@ -115,7 +115,7 @@ def test_expired_expectations_are_given_up():
 
 def test_the_budget_monitor_keeps_only_the_scales():
     spec = {"selector": {"matchLabels": {"app": "web"}}, "maxUnavailable": 1}
-    budget = to_object(manifest("PodDisruptionBudget", "web", spec=spec))
+    budget = manifest_to_object(build_manifest("PodDisruptionBudget", "web", spec=spec))
     plane = KUBE.start(KubeConfig(objects=(*KubeConfig().objects, budget)))
     observed = observations(fair_steps(plane, 4), (ReconcileBegan, Asked, Answered), "disruption")
     monitor = old("budgets", "a_budget_expects_what_workloads_ask_for")
@@ -168,7 +168,7 @@ def test_a_module_with_adapters_is_otherwise_the_present_one(monkeypatch):
     with pytest.warns(DeprecationWarning) as caught:
         exec("from wavetank.invariants.kube.daemon_sets import *", names)
         exec("from wavetank.invariants.kube import daemon_sets as module", names)
-        assert names["module"].wants is daemon_sets.daemon_pod_range
+        assert names["module"].wants is daemon_sets.daemon_pod_count_range
     present = "daemon_sets.daemonset_creates_no_duplicate_pod_on_node"
     assert any(str(w.message).endswith(present) for w in caught)
     assert names["one_daemon_a_node"] is old("daemon_sets", "one_daemon_a_node")

@@ -10,7 +10,7 @@ import pytest
 from tests.compat.fixtures import SECOND
 from tests.paths import ROOT
 from wavetank.model.digest import digest
-from wavetank.model.program import Waiting
+from wavetank.model.program import SuspendedProgram
 
 REPLAY = """
 import json, sys
@@ -29,7 +29,9 @@ OLD, NEW = "wavetank.model.scheduler.binding", "wavetank.model.scheduler.moved"
 
 
 def test_a_digest_has_the_name_of_a_program_but_not_its_module():
-    here, there, other = (digest(Waiting(name, (), (), None)) for name in ("a:f", "b.c:f", "a:g"))
+    here, there, other = (
+        digest(SuspendedProgram(name, (), (), None)) for name in ("a:f", "b.c:f", "a:g")
+    )
     assert here == there != other
 
 

@@ -11,7 +11,7 @@ from importlib import import_module
 
 import pytest
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.compat.fixtures import FIRST, RELEASES, SECOND, frozen
 from tests.paths import ROOT
 from wavetank.core.support.deprecation import aliases
@@ -30,7 +30,7 @@ def run(tmp_path):
                 print(f"{each.filename}:{each.lineno}: {each.category.__name__}: {each.message}")
             return 0
 
-        done = apart(child, tmp_path)
+        done = run_in_fork(child, tmp_path)
         assert done.returncode == 0, done.stderr
         return done.stdout.splitlines()
 
@@ -84,7 +84,7 @@ def test_every_name_resolves_except_those_listed_as_removed(run):
             "wavetank.core.registration.add_rule",
         ),
         (
-            "from wavetank.model.client.view import *; View(('X',), (NOTHING,)).by_key('X', 'a')",
+            "from wavetank import FrozenMap, View; View(('X',), (FrozenMap(),)).by_key('X', 'a')",
             "View.by_key",
             "View.get(kind, key)",
         ),

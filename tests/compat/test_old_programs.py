@@ -6,7 +6,7 @@ import warnings
 
 import pytest
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, label
 from wavetank.cli import main
 from wavetank.invariants.renamed import present_name
@@ -37,7 +37,7 @@ def test_an_example_of_the_first_release_works_inside_a_program(example, tmp_pat
         options = ["--invariant", invariant, "--plain", "--budget", "20000", "--no-save"]
         return main(["hunt", "--world", model, *options])
 
-    done = apart(program, tmp_path)
+    done = run_in_fork(program, tmp_path)
     assert done.returncode == 1, done.stdout + done.stderr
     assert f"{present_name(invariant)} in " in done.stdout
 
@@ -51,7 +51,7 @@ def test_the_command_line_shows_the_warnings_of_an_extension_file(tmp_path):
 
     assert (
         "add_rule is deprecated; use wavetank.core.registration.add_rule"
-        in apart(command, tmp_path).stdout
+        in run_in_fork(command, tmp_path).stdout
     )
 
 
@@ -70,7 +70,7 @@ def test_a_program_in_the_docs_of_the_first_release_runs(name, tmp_path):
         runpy.run_path(str(FIRST / "snippets" / f"{name}.py"))
         return 0
 
-    done = apart(program, tmp_path)
+    done = run_in_fork(program, tmp_path)
     assert done.returncode == 0, done.stderr
 
 

@@ -8,7 +8,7 @@ from attrs import evolve
 from tests.compat.fixtures import EXHAUSTIVE, FIRST, RELEASES, SECOND, THIRD, frozen, label
 from tests.shipped_traces import shipped_traces
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.replay import rebase, replay
+from wavetank.core.traces.replay import rebase_trace, replay
 from wavetank.core.traces.trace import TRACE_VERSION
 from wavetank.core.traces.trace_file import dump_trace, load_trace, read_trace, trace_name
 from wavetank.invariants.renamed import released_name
@@ -82,7 +82,7 @@ def test_saving_an_old_trace_again_keeps_it_valid_and_rebasing_gives_the_present
     for release in RELEASES:
         old = read_trace(only(release, "kube-G3-*"))
         assert load_trace(dump_trace(old), "x.json") == old
-    new = rebase(read_trace(only(SECOND, "raft-R3-match*")))
+    new = rebase_trace(read_trace(only(SECOND, "raft-R3-match*")))
     assert json.loads(dump_trace(new))["version"] == TRACE_VERSION
 
 

@@ -9,7 +9,7 @@ from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.whatif import problems
 from wavetank.model.cluster.config import KubeConfig, example_node
-from wavetank.search.generation.draft import to_object
+from wavetank.search.generation.draft import manifest_to_object
 
 
 @pytest.mark.parametrize(
@@ -21,7 +21,7 @@ def test_advice_is_keyed_by_phrase(why, fix):
 
 def test_a_rejection_is_advised_on_by_its_words():
     advise = rejected_pods.advise_on_rejection
-    assert advise("maximum cpu usage per Container is 1") == rejected_pods.WITHIN_LIMITS
+    assert advise("maximum cpu usage per Container is 1") == rejected_pods.LIMIT_RANGE_ADVICE
     assert advise("no such account") == "correct what the API server objects to"
 
 
@@ -40,7 +40,7 @@ def test_an_experiment_may_expect_text(says, is_shown):
 
     web = workload(replicas=1, pods=template(pod={"nodeSelector": {"disk": "none"}}))
     web["metadata"]["namespace"] = "default"
-    experiment = Experiment(what_is_asked_for_runs, (to_object(web),), says=says)
+    experiment = Experiment(what_is_asked_for_runs, (manifest_to_object(web),), says=says)
     finding = ManifestFinding("x", ("stuck",), "", experiment=experiment)
     config = KubeConfig(nodes=(example_node("n1", "zone-a"),))
     assert bool(reproduce_finding(finding, config).shown) == is_shown

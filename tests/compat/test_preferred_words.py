@@ -12,7 +12,7 @@ import pytest
 import wavetank
 from wavetank import KUBE, RAFT, Defect, KubeConfig, Model, NetworkConfig, Transition, evolve
 from wavetank.model.digest import digest
-from wavetank.report.model_views import scene_of
+from wavetank.report.model_views import scene_for_model
 
 ROOT = Path(__file__).parents[2]
 FORMER_WORDS = {"layer", "layers", "world", "worlds", "calm", "wish", "wishes"}
@@ -214,7 +214,7 @@ def test_functions_take_the_former_keywords():
     rule = RAFT.rule_of(action)
     assert rule.allowed(world=state)
     assert action in rule.enabled(world=state)
-    assert scene_of("raft").told(world=state, action=action)
+    assert scene_for_model("raft").told(world=state, action=action)
     invariants = wavetank.invariants_for(layer=RAFT)
     assert invariants == wavetank.invariants_for(model=RAFT)
     assert wavetank.refinement_invariants(layer=RAFT)

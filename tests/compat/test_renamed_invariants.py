@@ -8,27 +8,27 @@ from types import SimpleNamespace
 
 import pytest
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.compat.fixtures import SECOND
 from tests.paths import ROOT
 from wavetank import KUBE, RAFT, Defect, Trace, always, evolve, invariants_for
 from wavetank.checks.finding_types import finding_name_for, finding_type
 from wavetank.cli import main
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.models import variants_of
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.traces.trace import MachineRecord
 from wavetank.core.traces.trace_file import dump_trace, load_trace, save_trace
 from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.proofs import PROVED_INVARIANTS
-from wavetank.invariants.renamed import present_name, released_name, renames
+from wavetank.invariants.renamed import load_rename_table, present_name, released_name
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.walks.corpus import read_corpus, write_corpus
 from wavetank.stateful.setup import _select_invariants
 
 OLD, NEW = "a_budget_tells_what_can_be_spared", "pdb_status_matches_cache"
 OLD_RAFT, NEW_RAFT = "match_is_on_the_followers_disk", "raft_match_index_is_durable_on_follower"
-ROWS = [row for section in renames().values() for row in section.items()]
+ROWS = [row for section in load_rename_table().values() for row in section.items()]
 
 
 @pytest.fixture
@@ -62,7 +62,7 @@ def test_every_former_variant_leads_to_its_configuration():
 
 
 def test_a_name_reads_as_the_present_one_and_equals_the_former_one():
-    name = invariant_named(KUBE, OLD).name
+    name = lookup_invariant(KUBE, OLD).name
     for each in (name, pickle.loads(pickle.dumps(name))):
         assert f"{each}" == NEW and each in {NEW}
         assert each == OLD and OLD in [each] and not each != OLD  # noqa: SIM202
@@ -70,20 +70,20 @@ def test_a_name_reads_as_the_present_one_and_equals_the_former_one():
 
 
 def test_an_implicit_invariant_keeps_its_former_name():
-    name = invariant_named(KUBE, "every_step_ends").name
+    name = lookup_invariant(KUBE, "every_step_ends").name
     assert str(name) == "no_step_raises" and name == "every_step_ends"
     trace = Trace("kube", KUBE.config(), (), name, ())
     assert json.loads(dump_trace(trace))["invariant"] == "every_step_ends"
 
 
 def test_a_name_of_the_first_release_is_not_the_released_name():
-    name = invariant_named(KUBE, "no_overcommit_at_bind").name
+    name = lookup_invariant(KUBE, "no_overcommit_at_bind").name
     assert str(name) == "scheduler_binds_only_to_nodes_passing_filters"
     assert released_name(name) == "the_scheduler_binds_where_the_pod_fits"
 
 
 def test_pytest_raises_matches_the_former_name():
-    invariant = invariant_named(KUBE, NEW)
+    invariant = lookup_invariant(KUBE, NEW)
     with pytest.raises(invariant.violation, match=OLD) as raised:
         raise invariant.violation(("evidence",))
     assert str(raised.value) == f"{NEW}: evidence"
@@ -95,7 +95,7 @@ def test_invariants_keep_the_order_of_their_released_names():
 
 
 def test_former_names_are_imported_with_a_warning():
-    check = invariant_named(KUBE, NEW).check
+    check = lookup_invariant(KUBE, NEW).check
     with pytest.warns(DeprecationWarning, match=f"{OLD} is deprecated; use .*{NEW}"):
         assert getattr(import_module(check.__module__), OLD) is check
     variants = import_module("wavetank.variants.kube")
@@ -124,7 +124,7 @@ def test_the_proof_of_an_invariant_is_found_by_its_former_name():
 
 
 def test_a_machine_selects_and_skips_by_former_names():
-    available = [invariant_named(KUBE, name) for name in (NEW, "no_lost_update")]
+    available = [lookup_invariant(KUBE, name) for name in (NEW, "no_lost_update")]
     only = SimpleNamespace(only_invariants=[OLD], skip_invariants=())
     skip = SimpleNamespace(only_invariants=None, skip_invariants=OLD)
     assert _select_invariants(only, available) == available[:1]
@@ -204,21 +204,21 @@ def test_listings_report_both_names(as_json):
 
 def test_a_users_invariant_keeps_a_name_that_a_built_in_one_has_got(tmp_path):
     def child():
-        built_in = invariant_named(KUBE, OLD).check
+        built_in = lookup_invariant(KUBE, OLD).check
 
         @always("kube")
         def pdb_status_matches_cache(state):
             yield from ()
 
-        assert invariant_named(KUBE, NEW).check.__wrapped__ is pdb_status_matches_cache
-        assert invariant_named(KUBE, OLD).check is built_in
-        assert [released_name(invariant_named(KUBE, each).name) for each in (OLD, NEW)] == [
+        assert lookup_invariant(KUBE, NEW).check.__wrapped__ is pdb_status_matches_cache
+        assert lookup_invariant(KUBE, OLD).check is built_in
+        assert [released_name(lookup_invariant(KUBE, each).name) for each in (OLD, NEW)] == [
             OLD,
             NEW,
         ]
         return 0
 
-    done = apart(child, tmp_path)
+    done = run_in_fork(child, tmp_path)
     assert done.returncode == 0, done.stderr
 
 

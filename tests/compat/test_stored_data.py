@@ -23,7 +23,7 @@ each_release = pytest.mark.parametrize("release", RELEASES[1:], ids=label)
 @pytest.mark.parametrize("model", ["raft", "etcd", "kube"])
 @each_release
 def test_a_corpus_opens_whole(release, model):
-    order, corpus = HuntRequest.of(world=model), read_corpus(release / "corpus", model)
+    order, corpus = HuntRequest.of(model=model), read_corpus(release / "corpus", model)
     assert len(corpus) == len(list(release.glob(f"corpus/{model}-*"))) > 0
     ways = [way for shelf in corpus.values() for each in shelf.values() for way in each]
     assert ways

@@ -15,12 +15,12 @@ TEXTS: dict[str, str] = {
 
 
 @cache
-def module(name: str) -> ast.Module:
+def parsed_module(name: str) -> ast.Module:
     """A file, parsed."""
     return ast.parse(TEXTS[name])
 
 
 @cache
-def nodes(name: str) -> tuple[ast.AST, ...]:
+def ast_nodes(name: str) -> tuple[ast.AST, ...]:
     """Everything that is in it."""
-    return tuple(ast.walk(module(name)))
+    return tuple(ast.walk(parsed_module(name)))

@@ -5,7 +5,7 @@ import gc
 
 import pytest
 
-from tests.conventions.sources import TEXTS, module, nodes
+from tests.conventions.sources import TEXTS, ast_nodes, parsed_module
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -13,17 +13,17 @@ def syntax_trees():
     """So many nodes would slow the garbage collector, here and in all later tests."""
     gc.disable()
     yield
-    nodes.cache_clear()
-    module.cache_clear()
+    ast_nodes.cache_clear()
+    parsed_module.cache_clear()
     gc.enable()
 
 
-def test_a_file_opens_with_what_it_is() -> None:
-    silent = [name for name in TEXTS if not ast.get_docstring(module(name))]
+def test_every_file_has_a_module_docstring() -> None:
+    silent = [name for name in TEXTS if not ast.get_docstring(parsed_module(name))]
     assert not silent, f"no docstring: {silent}"
 
 
-def test_no_room_is_called_utils() -> None:
+def test_no_module_is_named_util_helper_or_common() -> None:
     assert not [name for name in TEXTS if any(w in name for w in ("util", "helper", "common"))]
 
 
@@ -33,7 +33,7 @@ def test_the_model_never_iterates_over_an_unordered_set() -> None:
     for name in TEXTS:
         if not name.startswith("model/"):
             continue
-        for node in nodes(name):
+        for node in ast_nodes(name):
             if isinstance(node, ast.For | ast.comprehension):
                 over = node.iter
                 is_set = isinstance(over, ast.Set | ast.SetComp) or (
@@ -51,7 +51,7 @@ def test_private_names_stay_in_their_file() -> None:
     found = [
         f"{name}:{node.lineno}: {alias.name} of {node.module}"
         for name in TEXTS
-        for node in nodes(name)
+        for node in ast_nodes(name)
         if isinstance(node, ast.ImportFrom) and node.module != "__future__"
         for alias in node.names
         if alias.name.startswith("_") and not alias.name.startswith("__")
@@ -59,7 +59,7 @@ def test_private_names_stay_in_their_file() -> None:
     assert not found, f"give it a public name, or move it: {found}"
 
 
-def test_only_a_package_lists_its_names() -> None:
+def test_only_packages_define_dunder_all() -> None:
     """Elsewhere what begins with an underscore is private, and all else is not."""
     found = [
         name
@@ -75,7 +75,7 @@ def test_only_the_command_line_prints() -> None:
     for name in TEXTS:
         if name.startswith("wavetank/cli/"):
             continue
-        for node in nodes(name):
+        for node in ast_nodes(name):
             named = isinstance(node, ast.Call) and isinstance(node.func, ast.Name)
             if named and node.func.id == "print":
                 found.append(f"{name}:{node.lineno}: print")
@@ -89,13 +89,13 @@ def test_only_the_former_backend_imports_hypothesis_internals() -> None:
         name
         for name in TEXTS
         if "hypothesis.internal" in TEXTS[name]
-        for node in nodes(name)
+        for node in ast_nodes(name)
         if isinstance(node, ast.Import | ast.ImportFrom)
         and "hypothesis.internal" in ast.unparse(node)
     }
     assert users == {"wavetank/compat/hypothesis_modes.py"}
 
 
-def test_one_module_owns_the_alarm() -> None:
+def test_only_the_deadlines_module_uses_sigalrm() -> None:
     users = {name for name, text in TEXTS.items() if "SIGALRM" in text or "setitimer" in text}
     assert users == {"wavetank/core/support/deadlines.py"}

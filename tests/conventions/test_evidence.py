@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from tests.conventions.sources import TEXTS, nodes
+from tests.conventions.sources import TEXTS, ast_nodes
 
 STAGES = tuple(f"wavetank/{each}/" for each in ("checks", "inventory", "whatif", "manifests"))
 MESSAGES = {"message", "story", "suggestion", "evidence", "happened", "why", "reason", "rejection"}
@@ -19,7 +19,7 @@ FOREIGN = {
 }
 
 
-def searched(node):
+def searched_operands(node):
     match node:
         case ast.Call(ast.Attribute(text, name)) if name in METHODS:
             return [text]
@@ -41,8 +41,10 @@ def is_message(node):
     return False
 
 
-def parsed(tree):
-    return [ast.unparse(text) for node in tree for text in searched(node) if is_message(text)]
+def parsed_messages(tree):
+    return [
+        ast.unparse(text) for node in tree for text in searched_operands(node) if is_message(text)
+    ]
 
 
 @pytest.mark.parametrize(
@@ -50,11 +52,11 @@ def parsed(tree):
     ["'quota' in r.message", "P.search(f.story[0])", "describe(b).split()", "why.partition(':')"],
 )
 def test_parsing_is_recognized(code):
-    assert parsed(ast.walk(ast.parse(code)))
+    assert parsed_messages(ast.walk(ast.parse(code)))
 
 
 @pytest.mark.slow
 def test_no_stage_parses_a_message():
     files = [name for name in TEXTS if name.startswith(STAGES)]
     assert files
-    assert {(name, text) for name in files for text in parsed(nodes(name))} <= FOREIGN
+    assert {(name, text) for name in files for text in parsed_messages(ast_nodes(name))} <= FOREIGN

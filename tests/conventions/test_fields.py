@@ -22,18 +22,22 @@ EVERYWHERE = {"rest": "wavetank.model.api"}
 """Fields that all classes of a package have alike, and that its own docstring tells."""
 
 
-def untold(module: str) -> Iterator[str]:
+def undocumented_fields(module: str) -> Iterator[str]:
     """The fields of a module's classes that neither their class nor a class above it tells."""
     for name, cls in vars(import_module(module)).items():
         if inspect.isclass(cls) and cls.__module__ == module and attrs.has(cls):
-            told = _told_by(cls)
+            reported = _documented_fields(cls)
             for field in attrs.fields(cls):
-                known = field.name in told or field.alias in told or _is_told_above(module, field)
+                known = (
+                    field.name in reported
+                    or field.alias in reported
+                    or _is_documented_by_package(module, field)
+                )
                 if not known and not field.name.startswith("_"):
                     yield f"{name}.{field.name}"
 
 
-def _told_by(cls: type) -> set[str]:
+def _documented_fields(cls: type) -> set[str]:
     docs = " ".join(each.__doc__ or "" for each in cls.__mro__)
     around = vars(import_module(cls.__module__))
     for name in re.findall(r":class:`(\w+)`", docs):
@@ -41,16 +45,16 @@ def _told_by(cls: type) -> set[str]:
     return set(re.findall(r"``(\w+)\b", docs))
 
 
-def _is_told_above(module: str, field: attrs.Attribute[object]) -> bool:
+def _is_documented_by_package(module: str, field: attrs.Attribute[object]) -> bool:
     package = EVERYWHERE.get(field.name)
     return package is not None and module.startswith(f"{package}.")
 
 
-def test_every_field_is_told() -> None:
-    missing = [f"{module}: {field}" for module in MODULES for field in untold(module)]
+def test_every_field_is_documented() -> None:
+    missing = [f"{module}: {field}" for module in MODULES for field in undocumented_fields(module)]
     assert not missing, f"say what they are, in the class's docstring as ``name``: {missing}"
 
 
 @pytest.mark.parametrize("name", EVERYWHERE)
-def test_what_all_classes_have_is_told_by_their_package(name: str) -> None:
+def test_shared_fields_are_documented_by_their_package(name: str) -> None:
     assert f"``{name}``" in (import_module(EVERYWHERE[name]).__doc__ or "")

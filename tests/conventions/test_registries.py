@@ -8,7 +8,7 @@ import pytest
 from tests.paths import ROOT
 from tests.registries import REGISTRIES, restored_registries
 from wavetank.core.extensions import invariants_for, load_extensions
-from wavetank.core.models import all_worlds, layer_named
+from wavetank.core.models import all_models, model_named
 from wavetank.manifests.adapters import adapter, adapter_for
 
 INVARIANT = '''
@@ -21,7 +21,7 @@ def declared_by_a_test(state):
 '''
 
 
-def registered():
+def registry_contents():
     return {
         (module, name): set(getattr(import_module(module), name))
         for module, names in REGISTRIES.items()
@@ -30,23 +30,23 @@ def registered():
 
 
 def raft_invariants():
-    return {invariant.name for invariant in invariants_for(layer_named("raft"))}
+    return {invariant.name for invariant in invariants_for(model_named("raft"))}
 
 
 @pytest.mark.parametrize(
     "example", ["controller", "defect", "fault", "invariant", "proof", "model"]
 )
 def test_an_extension_file_is_unloaded_and_can_be_loaded_again(example):
-    for world in all_worlds():
-        invariants_for(layer_named(world.name))
+    for entry in all_models():
+        invariants_for(model_named(entry.name))
     with restored_registries():
         load_extensions([str(ROOT / f"examples/own_{example}.py")])
-        loaded = registered()
-    unloaded = registered()
+        loaded = registry_contents()
+    unloaded = registry_contents()
     with restored_registries():
         load_extensions([str(ROOT / f"examples/own_{example}.py")])
-        assert registered() == loaded
-    assert registered() == unloaded
+        assert registry_contents() == loaded
+    assert registry_contents() == unloaded
     changed = {module for (module, name), keys in loaded.items() if keys != unloaded[module, name]}
     assert changed > {"wavetank.core.extensions"}
 

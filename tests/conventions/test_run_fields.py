@@ -42,12 +42,12 @@ def changed_fields(text):
 @pytest.mark.parametrize(
     "source, found",
     [
-        ("x, run.world = 1, 2", ["run.world"]),
+        ("x, run.state = 1, 2", ["run.state"]),
         ("self.tank.findings += more", ["self.tank.findings"]),
         ("del run.actions[3:]", ["run.actions"]),
         ("run.actions.pop()", ["run.actions"]),
-        ("class Mine(Run[int]):\n def f(self): self.calm = None", ["self.calm"]),
-        ("self.world = run.world; run.append(run.actions[0])", []),
+        ("class Mine(Run[int]):\n def f(self): self.recovery = None", ["self.recovery"]),
+        ("self.state = run.state; run.append(run.actions[0])", []),
     ],
 )
 def test_each_way_to_change_a_field_is_recognized(source, found):

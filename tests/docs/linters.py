@@ -47,13 +47,16 @@ These checks concern permissions, isolation or conventions. Keep a linter for th
 """
 
 
-def _names(checks: ChecksByTool, tool: str) -> str:
+def _format_check_names(checks: ChecksByTool, tool: str) -> str:
     return " ".join(f"`{name}`" for name in checks.get(tool, ()))
 
 
 def _row(label: str, headline: str, name: str) -> str:
     checks = CHECKS_BY_FINDING.get(name, {})
-    return f"| {' | '.join((label, headline, *(_names(checks, tool) for tool in TOOLS)))} |"
+    return (
+        f"| "
+        f"{' | '.join((label, headline, *(_format_check_names(checks, tool) for tool in TOOLS)))} |"
+    )
 
 
 def _lines() -> Iterator[str]:
@@ -64,7 +67,7 @@ def _lines() -> Iterator[str]:
     yield _row("none (exit code 2)", "API validation rejects the manifest", INVALID_MANIFEST)
     for heading, checks in ((HARMLESS, HARMLESS_CHECKS), (POLICY, POLICY_CHECKS)):
         yield heading
-        yield from (f"- {tool}: {_names(checks, tool)}" for tool in TOOLS)
+        yield from (f"- {tool}: {_format_check_names(checks, tool)}" for tool in TOOLS)
 
 
 def page() -> str:

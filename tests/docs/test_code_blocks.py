@@ -40,7 +40,7 @@ PROGRESS_LINE = re.compile(r"(?m)^\d+ s: .*\n")
 each_page = pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)
 
 
-def normalized(line: str) -> str:
+def normalize_line(line: str) -> str:
     """Return the line without durations, rates and the padding of pytest's banners."""
     line = re.sub(r"\d[\d.,]*( ?m?s| \w+/s)\b( \(\d+:\d\d:\d\d\))?", r"N\1", line)
     return re.sub(r"([=_-])\1{2,}", r"\1\1\1", re.sub(r" +(\[ *\d+%\])", r" \1", line)).rstrip()
@@ -48,13 +48,15 @@ def normalized(line: str) -> str:
 
 def matches(shown: str, printed: str) -> bool:
     """Return whether the output shown describes the output printed."""
-    lines = [normalized(line) for line in PROGRESS_LINE.sub("", printed).strip("\n").splitlines()]
+    lines = [
+        normalize_line(line) for line in PROGRESS_LINE.sub("", printed).strip("\n").splitlines()
+    ]
     positions = {0}
     for line in shown.strip("\n").splitlines():
         if line.strip() == "...":
             positions = set(range(min(positions), len(lines) + 1))
             continue
-        pattern = re.compile(".*".join(map(re.escape, normalized(line).split("..."))))
+        pattern = re.compile(".*".join(map(re.escape, normalize_line(line).split("..."))))
         positions = {at + 1 for at in positions if at < len(lines) and pattern.fullmatch(lines[at])}
         if not positions:
             return False
@@ -161,7 +163,7 @@ def wavetank_arguments(line: str) -> Iterator[list[str]]:
             yield words[1:]
 
 
-def why_not_parsed(arguments: list[str]) -> str | None:
+def parse_error(arguments: list[str]) -> str | None:
     try:
         with redirect_stderr(StringIO()) as message:
             _parse_arguments(arguments)
@@ -184,7 +186,7 @@ def test_commands_parse(page: Path) -> None:
         for line in (*typed, *named)
         for arguments in wavetank_arguments(line)
         if line in typed or arguments[0] != "COMMAND"
-        if (why := why_not_parsed(arguments))
+        if (why := parse_error(arguments))
         if line in typed or arguments[0] not in COMMANDS or not re.search("required|expected", why)
     ]
     assert not problems

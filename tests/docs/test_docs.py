@@ -6,7 +6,7 @@ import pytest
 
 from tests.docs.pages import prose
 from tests.paths import ROOT
-from wavetank import RAFT, RaftConfig, defect_named, invariants_for, layer_named
+from wavetank import RAFT, RaftConfig, defect_named, invariants_for, model_named
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
 
@@ -34,13 +34,13 @@ def test_raft_faults_are_listed_with_their_default_limits():
 def test_every_raft_and_etcd_anomaly_is_described():
     described = {row[0] for row in table("raft-etcd-model", "Anomalies")} | {"W5"}
     anomalies = (each for each in all_defects() if isinstance(each, Anomaly))
-    assert described == {each.id for each in anomalies if each.layer in ("raft", "etcd")}
+    assert described == {each.id for each in anomalies if each.model in ("raft", "etcd")}
 
 
 @pytest.mark.parametrize("name", MODEL_PAGES)
 def test_named_invariants_and_defects_exist(name):
     text = page(name)
-    checked = {each.name for m in ("full", "served") for each in invariants_for(layer_named(m))}
+    checked = {each.name for m in ("full", "served") for each in invariants_for(model_named(m))}
     named = set(re.findall(r"`([a-z]+(?:_[a-z]+){3,})`", text))
     assert named
     assert named <= checked

@@ -10,7 +10,7 @@ from tests.paths import ROOT
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("name", "world", "broken"),
+    ("name", "model_name", "broken"),
     [
         ("own_invariant", "raft", "terms_stay_small"),
         ("own_ghost", "raft", "leadership_comes_back_to_nobody"),
@@ -19,9 +19,9 @@ from tests.paths import ROOT
     ],
 )
 def test_an_example_is_found_and_finds_something(
-    wavetank: Callable[..., Any], name: str, world: str, broken: str
+    wavetank: Callable[..., Any], name: str, model_name: str, broken: str
 ) -> None:
-    command = ["hunt", "--world", world, "--with", f"examples/{name}.py", "--no-save"]
+    command = ["hunt", "--world", model_name, "--with", f"examples/{name}.py", "--no-save"]
     done = wavetank(*command, "--budget", "60000", folder=ROOT)
     assert done.returncode == 1, done.stdout + done.stderr
     assert broken in done.stdout

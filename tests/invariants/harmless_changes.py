@@ -11,7 +11,7 @@ from attrs import frozen
 from wavetank.core.defects.defect import Defect
 from wavetank.core.defects.source_edit import SourceEdit
 from wavetank.core.extensions import invariants_for
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind, Level
 from wavetank.model.assembled.kube import KUBE
@@ -30,7 +30,7 @@ class Change:
 CHANGES = {}
 
 
-def change(name, words, *edits):
+def add_harmless_change(name, words, *edits):
     """Add a change for the subjects with one of these words. Edits are (function, old, new)."""
     subjects = tuple(each for each in all_subjects() if any(w in each for w in words.split()))
     source_edits = tuple(
@@ -38,14 +38,14 @@ def change(name, words, *edits):
         for function, old, new in edits
     )
     defect = Defect(
-        id=name, name=name, title=name, source="", layer="kube", breaks=(), edits=source_edits
+        id=name, name=name, title=name, source="", model="kube", breaks=(), edits=source_edits
     )
     CHANGES[name] = Change(defect, subjects)
 
 
 def play_scenarios(subjects, level=Level.GUARANTEE, seed=0):
     """Yield outcomes forever: the subjects' shipped seeds, alternating with new scenarios."""
-    forget_initial_states()
+    clear_initial_state_cache()
     checked = (i for i in invariants_for(KUBE) if i.level is level and i.kind is not Kind.SOMETIMES)
     search = ScenarioSearch(Checker.of(KUBE, checked), Random(seed), subjects=subjects)
     seeds = [each for each in shipped_seeds() if each.recipe.get("subject") in subjects]
@@ -58,72 +58,84 @@ PODS = "replica_set scale_down daemon_set job workload_quota"
 
 # -- order ----------------------------------------------------------------------------------------
 
-change(
+add_harmless_change(
     "create-pods-in-reverse",
     "daemon_set indexed_job",
     ("controllers.expectations:create_pods", "enumerate(pods, 1)", "enumerate(pods[::-1], 1)"),
 )
-change(
+add_harmless_change(
     "delete-pods-in-reverse",
     PODS,
     ("controllers.expectations:delete_pods", "for pod in pods:", "for pod in pods[::-1]:"),
 )
-change(
+add_harmless_change(
     "scale-down-the-newest-old-replicaset-first",
     "deployment rollout",
-    ("controllers.scaling:_reconcile_old", "_active(rollout.old)", "_active(rollout.old)[::-1]"),
+    (
+        "controllers.deployment_scaling:_reconcile_old_replica_sets",
+        "_active_replica_sets(rollout.old)",
+        "_active_replica_sets(rollout.old)[::-1]",
+    ),
 )
-change(
+add_harmless_change(
     "create-a-pod-before-its-claims",
     "stateful_set_claims",
     (
-        "controllers.stateful_set.controller:_make",
-        "failed = yield from make_claims(sync.view, owner, ordinal)",
+        "controllers.stateful_set.controller:_create_pod",
+        "failed = yield from create_missing_claims(sync.view, owner, ordinal)",
         "failed = None",
     ),
 )
-change(
+add_harmless_change(
     "prune-job-history-in-reverse",
     "cron_job",
-    ("controllers.cron_job.controller:too_old", "return excess", "return excess[::-1]"),
+    (
+        "controllers.cron_job.controller:jobs_over_history_limit",
+        "return excess",
+        "return excess[::-1]",
+    ),
 )
 
 # -- names and tie-breaking -----------------------------------------------------------------------
 
-change(
+add_harmless_change(
     "other-template-hash",
     "deployment rollout",
-    ("controllers.new_replica_set:_hash_of", "% HASHES", "% 99991"),
+    ("controllers.new_replica_set:_base_template_hash", "% TEMPLATE_HASH_BUCKETS", "% 99991"),
 )
-change(
+add_harmless_change(
     "other-revision-hash",
     "daemon_set stateful_set",
-    ("controllers.revisions:hash_of", "[:8]", "[3:13]"),
+    ("controllers.revisions:hash_controller_revision", "[:8]", "[3:13]"),
 )
-change(
+add_harmless_change(
     "other-job-names",
     "cron_",
     ("controllers.cron_job.controller:new_job", "-{due // 60}", "-t{due // 60:x}"),
 )
-change(
+add_harmless_change(
     "scheduler-picks-the-last-best-node",
     "node_capacity node_scoring affinity spread volume_scheduling",
     (
-        "scheduler.decision:decide",
+        "scheduler.node_selection:select_node",
         "totals.index(max(totals))",
         "-1 - totals[::-1].index(max(totals))",
     ),
 )
-change(
+add_harmless_change(
     "preempt-on-the-last-best-node",
     "preemption",
-    ("scheduler.preemption:best", "remaining = list(found)", "remaining = list(found)[::-1]"),
+    (
+        "scheduler.preemption:best_preemption_nodes",
+        "remaining = list(found)",
+        "remaining = list(found)[::-1]",
+    ),
 )
-change(
+add_harmless_change(
     "other-victim-among-equal-pods",
     "scale_down replica_set spread_replicas",
     (
-        "controllers.deletion_ranking:deletion_key",
+        "controllers.deletion_ranking:deletion_sort_key",
         'candidate.uid if now is not None else ""',
         "[-ord(each) for each in candidate.uid]",
     ),
@@ -131,109 +143,132 @@ change(
 
 # -- periods and back-off -------------------------------------------------------------------------
 
-change(
+add_harmless_change(
     "slower-pod-gc",
     "pod_garbage unreachable",
-    ("controllers.pod_garbage:reconcile", "Reconciled(SWEEP_SECONDS)", "Reconciled(45)"),
+    ("controllers.pod_gc:reconcile", "Reconciled(GC_CHECK_PERIOD)", "Reconciled(45)"),
 )
-change(
+add_harmless_change(
     "slower-node-monitor",
     "unreachable taint_eviction",
-    ("controllers.node_lifecycle:reconcile", "Reconciled(MONITOR_SECONDS)", "Reconciled(12)"),
+    ("controllers.node_lifecycle:reconcile", "Reconciled(NODE_MONITOR_PERIOD)", "Reconciled(12)"),
 )
-change(
+add_harmless_change(
     "slower-autoscaler",
     "autoscaler",
-    ("controllers.autoscaling.controller:_say", "Reconciled(EVERY_SECONDS,", "Reconciled(30,"),
+    (
+        "controllers.autoscaling.controller:_update_status",
+        "Reconciled(SYNC_PERIOD_SECONDS,",
+        "Reconciled(30,",
+    ),
 )
-change(
+add_harmless_change(
     "retry-after-three-seconds",
     f"{PODS} stateful_set deployment cascading namespace service_endpoints claim_binding",
-    ("client.asks:try_again", "requeue_after=0", "requeue_after=3"),
+    ("client.effects:try_again", "requeue_after=0", "requeue_after=3"),
 )
-change(
+add_harmless_change(
     "shorter-job-backoff",
     "job",
-    ("controllers.job.failures:back_off", "FIRST_BACK_OFF << doublings", "7 << doublings"),
+    (
+        "controllers.job.failures:remaining_backoff_seconds",
+        "INITIAL_BACKOFF_SECONDS << doublings",
+        "7 << doublings",
+    ),
 )
-change(
+add_harmless_change(
     "shorter-crash-loop-backoff",
     "pod_lifecycle container_probes",
-    ("kubelet.containers:next_back_off", "twice or FIRST_BACK_OFF", "twice or 3"),
+    ("kubelet.containers:next_back_off", "twice or INITIAL_BACKOFF_SECONDS", "twice or 3"),
 )
-change(
+add_harmless_change(
     "no-quota-retries",
     "quota",
-    ("apiserver.admission.quota:within_quota", "range(RETRIES + 1)", "range(1)"),
+    ("apiserver.admission.quota:charge_quota", "range(MAX_QUOTA_RETRIES + 1)", "range(1)"),
 )
 
 # -- batches and failures -------------------------------------------------------------------------
 
-change(
+add_harmless_change(
     "one-pod-per-replicaset-sync",
     "replica_set scale_down deployment",
-    ("controllers.replica_set:_sync", "min(missing, BURST_REPLICAS)", "1"),
-    ("controllers.replica_set:_sync", "min(-missing, BURST_REPLICAS)", "1"),
+    ("controllers.replica_set:_sync_replica_set", "min(missing, BURST_REPLICAS)", "1"),
+    ("controllers.replica_set:_sync_replica_set", "min(-missing, BURST_REPLICAS)", "1"),
 )
-change(
+add_harmless_change(
     "one-pod-per-daemonset-sync",
     "daemon_set",
     (
-        "controllers.daemon_set.controller:_carry_out",
+        "controllers.daemon_set.controller:_sync_nodes",
         "plan.nodes[:BURST_REPLICAS], plan.gone[:BURST_REPLICAS]",
         "plan.nodes[:1], plan.gone[:1]",
     ),
 )
-change(
+add_harmless_change(
     "stop-creating-at-the-first-failure",
     PODS,
-    ("controllers.expectations:create_pods", "if failed and ends_a_batch(sent):", "if failed:"),
+    (
+        "controllers.expectations:create_pods",
+        "if failed and ends_slow_start_batch(sent):",
+        "if failed:",
+    ),
 )
-change(
+add_harmless_change(
     "keep-empty-endpointslices",
     "service slice",
-    ("controllers.slicing:_of_ports", "elif kept or kept == each.endpoints:", "elif True:"),
     (
-        "controllers.slicing:sliced",
+        "controllers.endpoint_slice_packing:_reconcile_by_port_mapping",
+        "elif kept or kept == each.endpoints:",
+        "elif True:",
+    ),
+    (
+        "controllers.endpoint_slice_packing:plan_slice_writes",
         "[each for each in there if each.ports not in wanted]",
         "[each for each in there if each.ports not in wanted and (each.endpoints or not wanted)]",
     ),
 )
-change(
+add_harmless_change(
     "record-success-in-a-second-write",
     "cron_job",
     (
-        "controllers.cron_job.controller:_noted",
+        "controllers.cron_job.controller:_sync_active_jobs",
         "    return evolve(status, active=tuple(active), last_successful_time=last)",
-        "    if len(active) < len(status.active) and not too_old(cron, jobs):\n"
-        "        last = status.last_successful_time\n"
-        "    return evolve(status, active=tuple(active), last_successful_time=last)",
+        (
+            "    if len(active) < len(status.active) and not jobs_over_history_limit(cron, "
+            "jobs):\n"
+            "        last = status.last_successful_time\n"
+            "    return evolve(status, active=tuple(active), last_successful_time=last)"
+        ),
     ),
 )
 
 # -- other requests and inputs --------------------------------------------------------------------
 
-change(
+add_harmless_change(
     "read-the-replicaset-before-each-sync",
     "replica_set scale_down pod_adoption",
     (
-        "controllers.replica_set:_sync",
+        "controllers.replica_set:_sync_replica_set",
         "    missing = rs.spec.replicas - len(active)",
         "    from wavetank.model.apiserver.requests import Get\n"
         '    yield Get(rs.kind, f"{rs.metadata.namespace}/{rs.metadata.name}")\n'
         "    missing = rs.spec.replicas - len(active)",
     ),
 )
-change(
+add_harmless_change(
     "requeue-statefulsets-every-half-minute",
     "stateful_set",
-    ("controllers.stateful_set.controller:_sync", "Reconciled(wait,", "Reconciled(wait or 30,"),
+    (
+        "controllers.stateful_set.controller:_sync_stateful_set",
+        "Reconciled(wait,",
+        "Reconciled(wait or 30,",
+    ),
 )
-change(
+add_harmless_change(
     "patch-owner-references",
     "owner_graph cascading",
     (
-        "controllers.garbage_collector:_rewrite",
+        "controllers.garbage_collector:_update_metadata",
         "    response: Response = yield Update(obj, entry.resource_version)",
         "    from wavetank.model.api.codec import encode\n"
         "    from wavetank.model.api.json_mapping import freeze\n"
@@ -244,18 +279,22 @@ change(
         '    response = yield Patch(obj.kind, key_of(obj), freeze({"metadata": body}))',
     ),
 )
-change(
+add_harmless_change(
     "count-available-pods-instead-of-reading-status",
     "deployment rollout",
     (
-        "controllers.deployment:_step",
+        "controllers.deployment:_sync_deployment",
         "    recreates = ",
-        "    from wavetank.model.controllers.replica_set import is_active, status_of\n"
-        "    def counted(rs):\n"
-        "        pods = list(filter(is_active, view.managed_by(Pod, rs.metadata.uid)))\n"
-        "        available = status_of(rs, pods, view.now).available_replicas\n"
-        "        return evolve(_size(rs), available=min(available, rs.spec.replicas))\n"
-        "    rollout = Rollout.of(new and counted(new), map(counted, set(owned) - {new}))\n"
-        "    recreates = ",
+        (
+            "    from wavetank.model.controllers.replica_set import is_active, status_of\n"
+            "    def counted(rs):\n"
+            "        pods = list(filter(is_active, view.managed_by(Pod, rs.metadata.uid)))\n"
+            "        available = status_of(rs, pods, view.now).available_replicas\n"
+            "        return evolve(_replica_set_size(rs), available=min(available, "
+            "rs.spec.replicas))\n"
+            "    rollout = RolloutReplicaSets.of(new and counted(new), map(counted, "
+            "set(owned) - {new}))\n"
+            "    recreates = "
+        ),
     ),
 )

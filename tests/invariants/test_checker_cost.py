@@ -8,12 +8,15 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.chunks import SMALL
+from wavetank.model.chunks import MAX_UNCHUNKED_SIZE
 from wavetank.model.cluster.clock import PassTime
 
 
 def test_the_built_in_ghost_variables_fit_in_one_dict():
-    assert len({ghost.name for each in invariants_for(KUBE) for ghost in each.all_ghosts}) <= SMALL
+    assert (
+        len({ghost.name for each in invariants_for(KUBE) for ghost in each.all_ghosts})
+        <= MAX_UNCHUNKED_SIZE
+    )
 
 
 def test_needs_with_declared_fields_is_not_repeated_beside_one_without():

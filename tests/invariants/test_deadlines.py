@@ -3,7 +3,7 @@
 import pytest
 
 from wavetank import always
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
@@ -34,27 +34,27 @@ class Cluster:
             if not (holds or all_pods_serve)(*read):
                 yield "it has not recovered"
 
-        layer = layer_named(model)
+        built_model = model_named(model)
         (own,) = (each for each in declared_invariants() if each.name == "recovers_in_time")
-        config = Restrictions(True, FAULTS).apply(layer, layer.config())
-        self.run = Run(layer, config, Checker.of(layer, (own,)))
-        self.schedule = FairSchedule(layer, lambda: self.run.world)
+        config = Restrictions(True, FAULTS).apply(built_model, built_model.config())
+        self.run = Run(built_model, config, Checker.of(built_model, (own,)))
+        self.schedule = FairSchedule(built_model, lambda: self.run.state)
         self.pod = self.plane.objects("Pod")[0]
         self.key = f"default/{self.pod.metadata.name}"
 
     @property
     def plane(self):
-        return getattr(self.run.world, "plane", self.run.world)
+        return getattr(self.run.state, "plane", self.run.state)
 
     def take(self, *actions):
         return self.follow(actions)
 
     def follow(self, actions):
         for action in actions:
-            before = self.run.world
+            before = self.run.state
             if self.run.step(action):
                 return self.run.findings[0].evidence
-            self.schedule.note(before, action, self.run.world)
+            self.schedule.note(before, action, self.run.state)
         return ()
 
     def run_for(self, seconds):
@@ -122,7 +122,7 @@ def test_shrinking_keeps_the_steps_that_make_time_fair():
     assert cluster.run_for(21)
     shrunk = shrink(cluster.run).run
     assert sum(isinstance(action, PassTime) for action in shrunk.actions) > 1
-    assert not Run(shrunk.layer, shrunk.config, shrunk.checker).follow(
+    assert not Run(shrunk.model, shrunk.config, shrunk.checker).follow(
         action for action in shrunk.actions if isinstance(action, PassTime | CrashNode)
     )
 

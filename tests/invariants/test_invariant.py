@@ -6,26 +6,26 @@ from wavetank.invariants import InvariantViolation, Kind, always, history
 from wavetank.invariants.invariant import declared_invariants
 
 
-def found(name: str):
+def declared_invariant(name: str):
     return next(invariant for invariant in declared_invariants() if invariant.name == name)
 
 
-def test_the_function_itself_stays_what_it_was() -> None:
+def test_decorator_leaves_the_function_unchanged() -> None:
     @always("toy", source="this test")
-    def a_toy_is_small(world: int) -> Iterator[str]:
+    def a_toy_is_small(state: int) -> Iterator[str]:
         """A toy is small."""
-        if world > 3:
-            yield f"it is {world}"
+        if state > 3:
+            yield f"it is {state}"
 
     assert list(a_toy_is_small(4)) == ["it is 4"]
-    invariant = found("a_toy_is_small")
+    invariant = declared_invariant("a_toy_is_small")
     assert (invariant.component, invariant.kind) == ("toy", Kind.ALWAYS)
     assert invariant.doc == "A toy is small."
 
 
-def test_each_has_an_exception_class_of_its_own() -> None:
+def test_each_invariant_has_its_own_exception_class() -> None:
     @always("toy", source="this test")
-    def first_law(world: int) -> Iterator[str]:
+    def first_law(state: int) -> Iterator[str]:
         """First."""
         yield from ()
 
@@ -35,7 +35,10 @@ def test_each_has_an_exception_class_of_its_own() -> None:
         yield from ()
         return state
 
-    first, second = found("first_law").violation, found("second_law").violation
+    first, second = (
+        declared_invariant("first_law").violation,
+        declared_invariant("second_law").violation,
+    )
     assert first is not second
     assert issubclass(first, InvariantViolation)
     assert str(first(("n1 and n2",))) == "first_law: n1 and n2"
@@ -43,8 +46,8 @@ def test_each_has_an_exception_class_of_its_own() -> None:
 
 def test_the_docstring_and_the_source_are_optional() -> None:
     @always("toy")
-    def tank_is_never_empty(world: int) -> Iterator[str]:
+    def reservoir_is_never_empty(state: int) -> Iterator[str]:
         yield from ()
 
-    declared = found("tank_is_never_empty")
-    assert (declared.doc, declared.source) == ("Tank is never empty.", "")
+    declared = declared_invariant("reservoir_is_never_empty")
+    assert (declared.doc, declared.source) == ("Reservoir is never empty.", "")

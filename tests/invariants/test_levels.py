@@ -8,18 +8,18 @@ import pytest
 from attrs import evolve
 
 from tests.paths import ROOT
-from wavetank.core.extensions import invariant_named, invariants_for
-from wavetank.core.models import all_worlds, layer_named
+from wavetank.core.extensions import invariants_for, lookup_invariant
+from wavetank.core.models import all_models, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.discovery import subcomponent_of
-from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.record import build_trace
-from wavetank.core.traces.replay import level_of, replay
+from wavetank.core.traces.replay import invariant_level_of, replay
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants import ghost, trigger
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, Level
-from wavetank.invariants.kube.oracle.public_facts import clock_of, is_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up, process_clock
 from wavetank.invariants.visibility import public_facts
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client import observed
@@ -27,13 +27,13 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import Reconcile
-from wavetank.model.controllers import pod_gc as pod_garbage
-from wavetank.model.identity_cache import once
-from wavetank.report.focus import Focus
+from wavetank.model.controllers import pod_gc
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.report.focus import EventRanker
 from wavetank.report.page_data import describe_outcome
 from wavetank.report.terminal import format_counterexample
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.impact_search import search_for_harm
+from wavetank.search.hunts.impact_search import search_deviation_impact
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful.setup import _select_invariants
 
@@ -50,7 +50,7 @@ def declare(module, check=None, kind=Kind.ALWAYS, **options):
     return Invariant("example", "kube", kind, "", example, "An example.", **options)
 
 
-@once
+@memoize_last_call
 def work_queue(plane):
     return plane.processes["scheduler"].queue
 
@@ -112,7 +112,11 @@ def test_other_levels_may_read_private_state(module, level):
 
 def test_a_guarantee_may_read_objects_responses_and_public_facts():
     def check(plane):
-        if is_up(plane, "scheduler") and clock_of(plane, "scheduler") and plane.machines:
+        if (
+            is_process_up(plane, "scheduler")
+            and process_clock(plane, "scheduler")
+            and plane.machines
+        ):
             yield from plane.objects("Pod")
 
     invariant = declare(GUARANTEES, check, Kind.TRANSITION, sees=(ApiEvent, Answered))
@@ -120,17 +124,17 @@ def test_a_guarantee_may_read_objects_responses_and_public_facts():
     assert Checker.of(KUBE, [invariant]).invariants == (invariant,)
 
 
-@pytest.mark.parametrize("name", [world.name for world in all_worlds()])
+@pytest.mark.parametrize("name", [entry.name for entry in all_models()])
 def test_no_built_in_guarantee_is_refused(name):
-    layer = layer_named(name)
-    checker = Checker.of(layer, invariants_for(layer, None))
-    is_about_manifests = {each.name for each in layer.components} <= {"operations", "traffic"}
+    model = model_named(name)
+    checker = Checker.of(model, invariants_for(model, None))
+    is_about_manifests = {each.name for each in model.components} <= {"operations", "traffic"}
     assert any(each.level is Level.GUARANTEE for each in checker.invariants) != is_about_manifests
 
 
 def test_few_public_facts_are_declared_outside_their_module():
-    for world in all_worlds():
-        invariants_for(layer_named(world.name))
+    for entry in all_models():
+        invariants_for(model_named(entry.name))
     functions = [getattr(each, "fold", each) for each in public_facts.values()]
     functions = list(filter(callable, functions))
     elsewhere = {f.__name__ for f in functions if not f.__module__.endswith(".public_facts")}
@@ -150,14 +154,14 @@ def levels_violated_by_pod_garbage_collector():
         run = Run(KUBE, KubeConfig(controllers=("scheduler", "pod-garbage-collector")), checker)
         for _ in range(8):
             if not run.findings:
-                run.follow(KUBE.calm(run.world))
+                run.follow(KUBE.recovery(run.state))
         violated |= {each.invariant.level for each in run.findings or run.settle()}
     return violated
 
 
 def test_another_period_of_the_pod_garbage_collector_violates_no_guarantee(monkeypatch):
     assert levels_violated_by_pod_garbage_collector() == set()
-    monkeypatch.setattr(pod_garbage, "SWEEP_SECONDS", 15)
+    monkeypatch.setattr(pod_gc, "GC_CHECK_PERIOD", 15)
     assert levels_violated_by_pod_garbage_collector() == {Level.REFERENCE}
 
 
@@ -167,7 +171,7 @@ def levels_of(invariants):
 
 @pytest.mark.parametrize("level", [Level.GUARANTEE, Level.REFERENCE])
 def test_a_level_is_selected_by_name(level, wavetank):
-    request = HuntRequest.of(world="raft", budget=Budget(steps=1), invariant=level.selector)
+    request = HuntRequest.of(model="raft", budget=Budget(steps=1), invariant=level.selector)
     assert levels_of(request.asked) == {level}
     assert any(each.kind is Kind.SOMETIMES for each in request.asked)
 
@@ -197,19 +201,19 @@ def test_a_failure_shows_its_level(wavetank):
 
 def test_the_page_and_pytest_show_the_level_of_a_reference_check():
     trace = read_trace(next((ROOT / "traces").glob("kube-B1-*")))
-    assert describe_outcome(trace, Focus.of(trace))["level"].startswith("reference check")
+    assert describe_outcome(trace, EventRanker.of(trace))["level"].startswith("reference check")
     assert format_counterexample(trace)[-1].startswith("  level: reference check")
 
 
 def test_a_machines_own_invariant_is_custom_in_a_replay():
-    assert machine_check("web_is_available").level is Level.CUSTOM
+    assert placeholder_invariant("web_is_available").level is Level.CUSTOM
 
 
 @pytest.mark.parametrize("anomaly", ["kube-B2", "kube-K1", "kube-C3", "raft-R10"])
 def test_a_violated_anomaly_is_neither_a_guarantee_nor_a_deviation(anomaly):
     trace = read_trace(next((ROOT / "traces").glob(f"{anomaly}-*")))
     assert format_counterexample(trace)[-1].startswith("  level: anomaly (a claim that users")
-    assert search_for_harm(trace) is None
+    assert search_deviation_impact(trace) is None
 
 
 def test_an_excused_anomaly_has_the_level_of_its_folder():
@@ -228,8 +232,12 @@ def test_the_listing_marks_anomalies(wavetank):
 
 def test_the_trace_of_an_unexcused_anomaly_replays_as_violated():
     saved = read_trace(next((ROOT / "traces").glob("kube-F7-*")))
-    run = Run(KUBE, saved.config, Checker.of(KUBE, [invariant_named(KUBE, saved.invariant)]))
+    run = Run(KUBE, saved.config, Checker.of(KUBE, [lookup_invariant(KUBE, saved.invariant)]))
     run.follow(saved.actions)
     trace = build_trace(run, None, "test", 0)
-    assert (trace.defect, level_of(trace), replay(trace).outcome) == ("F7", Level.ANOMALY, "same")
-    assert level_of(evolve(trace, defect=None)) is Level.REFERENCE
+    assert (trace.defect, invariant_level_of(trace), replay(trace).outcome) == (
+        "F7",
+        Level.ANOMALY,
+        "same",
+    )
+    assert invariant_level_of(evolve(trace, defect=None)) is Level.REFERENCE

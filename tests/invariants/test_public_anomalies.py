@@ -4,7 +4,7 @@ import pytest
 from attrs import evolve
 
 from tests.shipped_traces import shipped_traces
-from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
@@ -31,7 +31,7 @@ def test_the_violated_claim_reads_only_public_state(anomaly):
 def test_an_excuse_or_a_claim_that_reads_private_state_is_not_public():
     (excused,) = [each for each in invariants_for(KUBE) if each.anomaly == "F7"]
     assert not excused.is_public
-    assert "processes" in invariant_named(KUBE, "leader_is_always_unique").private_read
+    assert "processes" in lookup_invariant(KUBE, "leader_is_always_unique").private_read
 
 
 def test_surplus_pods_are_seen_without_the_private_fields_of_a_request():

@@ -14,7 +14,7 @@ VIEWS = (attrgetter("a"), attrgetter("b.real"), attrgetter("a", "c"), lambda it:
     ("field", "places"), [("a", {1, 3}), ("b", {2}), ("c", {3}), ("d", {4}), ("unread", set())]
 )
 def test_only_the_views_of_a_changed_field_differ(field, places):
-    branches = [ComponentViews(lambda world: world, 0, tuple(enumerate(VIEWS, 1)))]
+    branches = [ComponentViews(lambda state: state, 0, tuple(enumerate(VIEWS, 1)))]
     fields = {"a": 1, "b": 2, "c": 3, "d": 4, "unread": 5}
     before, after = SimpleNamespace(**fields), SimpleNamespace(**fields | {field: 9})
     was = StepDiff(branches, None, [None] * 6, before).now

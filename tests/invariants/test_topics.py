@@ -30,7 +30,7 @@ class Ticked(Observation):
     pass
 
 
-LAYER = Model("toy", int, int, (), (Component("toy", lambda state: state),), lambda state: ())
+MODEL = Model("toy", int, int, (), (Component("toy", lambda state: state),), lambda state: ())
 
 
 @pytest.mark.parametrize("cls", [Wrote, WroteWithoutSlots])
@@ -56,7 +56,7 @@ def test_filters_apply_to_ghosts_and_invariants(cls, filters, accepted, rejected
         yield repr((observed, so_far))
 
     more = {"sees": (Observation,), "ghosts": (received,), **filters}
-    checker = Checker.of(LAYER, [Invariant("toy", "toy", Kind.TRANSITION, "", check, "", **more)])
+    checker = Checker.of(MODEL, [Invariant("toy", "toy", Kind.TRANSITION, "", check, "", **more)])
     good, bad, start = cls(**accepted), cls(**rejected), checker.start(0)[0]
     for observed in ((good, bad, Ticked()), (bad, good, Ticked())):
         _, (finding,) = checker.read(start, 0, Action(), Transition(1, observed))
@@ -68,7 +68,7 @@ def test_a_predicate_separates_observations_of_one_type():
         yield repr([each.request for each in observed])
 
     more = {"sees": (Wrote,), "only": Only(where=lambda seen: seen.request > 1)}
-    checker = Checker.of(LAYER, [Invariant("toy", "toy", Kind.TRANSITION, "", check, "", **more)])
+    checker = Checker.of(MODEL, [Invariant("toy", "toy", Kind.TRANSITION, "", check, "", **more)])
     start = checker.start(0)[0]
     for requests, expected in (((1, 2), "[2]"), ((3, 1), "[3]"), ((2, 3), "[2, 3]")):
         step = Transition(1, tuple(Wrote(request=each) for each in requests))
@@ -83,7 +83,7 @@ def test_a_transition_invariant_can_be_limited_to_action_types():
         yield "called"
 
     invariant = Invariant("toy", "toy", Kind.TRANSITION, "", check, "", actions=(Tick,))
-    checker = Checker.of(LAYER, [invariant])
+    checker = Checker.of(MODEL, [invariant])
     start = checker.start(0)[0]
     results = [checker.read(start, 0, each, Transition(1))[1] for each in (Action(), Tick())]
     assert [len(each) for each in results] == [0, 1]
@@ -105,7 +105,7 @@ def test_one_checker_follows_the_needs_of_each_run():
         Invariant("step", "toy", Kind.TRANSITION, "", check, "", needs=is_large, sees=(Ticked,)),
         Invariant("monitor", "toy", Kind.HISTORY, "", check, "", needs=is_large),
     ]
-    checker = Checker.of(LAYER, invariants)
+    checker = Checker.of(MODEL, invariants)
     for state in (0, 100, 0):
         start, initial = checker.start(state)
         after, found = checker.read(start, state, Action(), Transition(state + 1, (Ticked(),)))
@@ -128,13 +128,13 @@ def test_predicates_are_independent_and_follow_the_other_filters():
 
     even = invariant("even", by=("a",), only=Only(where=is_even))
     large = invariant("large", only=Only(where=lambda seen: seen.request > 1))
-    checker = Checker.of(LAYER, [even, large])
+    checker = Checker.of(MODEL, [even, large])
 
-    def told(**fields):
+    def reported(**fields):
         step = Transition(1, (Wrote(**fields),))
         return [each.invariant for each in checker.read(checker.start(0)[0], 0, Action(), step)[1]]
 
-    assert [told(request=n) for n in (0, 1, 2, 3, 0)] == [
+    assert [reported(request=n) for n in (0, 1, 2, 3, 0)] == [
         [even],
         [],
         [even, large],
@@ -142,5 +142,5 @@ def test_predicates_are_independent_and_follow_the_other_filters():
         [even],
     ]
     asked.clear()
-    assert told(process="b", request=2) == [large]
+    assert reported(process="b", request=2) == [large]
     assert not asked

@@ -4,9 +4,9 @@ import pytest
 from attrs import frozen
 
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.runs.run import Run
-from wavetank.invariants import about, always, trigger
+from wavetank.invariants import always, trigger, with_subject
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.api.meta import ObjectMeta
@@ -29,12 +29,12 @@ LOG = Model(
     start=lambda config: config,
     rules=(Rule(Happen, lambda log, action: Transition((*log, action.what)), lambda log: ((),)),),
     components=(Component("log", lambda log: log),),
-    calm=lambda log: (),
+    recovery=lambda log: (),
 )
 
 
 @trigger("log", initially=lambda log: "quake" in log)
-def shaken(before, seen, after):
+def leak_trigger(before, seen, after):
     """An earthquake affects everything, and a knock affects one pipe."""
     last = after[-1]
     return last == "quake" or (last.startswith("knock ") and [last.removeprefix("knock ")])
@@ -43,10 +43,10 @@ def shaken(before, seen, after):
 def no_leak(log):
     for each in log:
         if each.startswith("leak "):
-            yield about(each.removeprefix("leak "), each)
+            yield with_subject(each.removeprefix("leak "), each)
 
 
-def declare(kind=Kind.ALWAYS, unless=shaken):
+def declare(kind=Kind.ALWAYS, unless=leak_trigger):
     return Invariant("no_leak", "log", kind, "", no_leak, "", anomaly="X1", unless=unless)
 
 
@@ -100,9 +100,9 @@ def test_a_plain_function_is_not_a_trigger():
 
 def test_an_invariant_selected_by_name_is_excused_only_for_another_hunt():
     name = "endpointslices_have_no_duplicate_address"
-    assert invariant_named(KUBE, name).unless is None
-    assert invariant_named(KUBE, name, "J7") in invariants_for(KUBE, "J7")
-    assert invariant_named(KUBE, name, "") in invariants_for(KUBE)
+    assert lookup_invariant(KUBE, name).unless is None
+    assert lookup_invariant(KUBE, name, "J7") in invariants_for(KUBE, "J7")
+    assert lookup_invariant(KUBE, name, "") in invariants_for(KUBE)
 
 
 def test_a_duplicate_endpoint_without_the_trigger_is_reported():
@@ -110,16 +110,19 @@ def test_a_duplicate_endpoint_without_the_trigger_is_reported():
     config = KubeConfig(objects=(web_deployment(1), Service(ObjectMeta("web"), spec)))
     name = "endpointslice-controller"
     untracked = SourceEdit(
-        "wavetank.model.client.consistency", "not_shown", "has_seen < wrote", "False"
+        "wavetank.model.client.consistency",
+        "describe_unobserved_write",
+        "has_seen < wrote",
+        "False",
     )
 
     def findings():
         checker = Checker.of(
-            KUBE, [invariant_named(KUBE, "endpointslices_have_no_duplicate_address", "")]
+            KUBE, [lookup_invariant(KUBE, "endpointslices_have_no_duplicate_address", "")]
         )
         run = Run(KUBE, config, checker)
         for _ in range(3):
-            run.follow(each for each in KUBE.calm(run.world) if each != CatchUp(name))
+            run.follow(each for each in KUBE.recovery(run.state) if each != CatchUp(name))
         sync = [Reconcile(name), Send(name)]
         pod_event = Receive(f"{name}/Pod")
         run.follow([pod_event] * 3 + sync + [pod_event] + sync)

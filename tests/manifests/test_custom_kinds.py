@@ -38,7 +38,7 @@ def ship(spec: str) -> Any:
     return read_manifests_text([("ship.yaml", DEFINITION + spec)]).objects[1]
 
 
-def test_it_has_the_defaults_of_its_definition() -> None:
+def test_custom_resource_gets_the_defaults_of_its_crd() -> None:
     assert thaw(ship("{}").spec) == {"masts": 3}
 
 
@@ -46,12 +46,12 @@ def test_it_has_the_defaults_of_its_definition() -> None:
     ("spec", "why"),
     [("{masts: two}", "spec.masts: .* must be of type integer"), ("{oars: 2}", "unknown field")],
 )
-def test_what_breaks_the_schema_is_told_with_its_line(spec: str, why: str) -> None:
+def test_schema_violation_is_reported_with_its_line(spec: str, why: str) -> None:
     with pytest.raises(BadInput, match=rf"ship.yaml: .*Ship vasa.*line 22.*{why}"):
         ship(spec)
 
 
-def test_it_is_held_to_rules_in_cel() -> None:
+def test_custom_resource_is_validated_by_cel_rules() -> None:
     pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     ruled = DEFINITION.replace("default: 3", "x-kubernetes-validations: [{rule: self < 5}]")
     with pytest.raises(BadInput, match="masts: failed rule: self < 5"):

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests, read_manifests_text
@@ -89,12 +89,12 @@ TAKEN = {
 }
 
 
-def test_each_input_has_its_answer() -> None:
+def test_each_input_has_an_expected_result() -> None:
     assert sorted(path.name for path in INPUTS.iterdir()) == sorted({**REFUSED, **TAKEN})
 
 
 @pytest.mark.parametrize("name", REFUSED)
-def test_what_the_api_server_refuses_is_refused_in_one_line_and_at_once(name: str) -> None:
+def test_invalid_manifest_is_rejected_quickly_in_one_line(name: str) -> None:
     start = time.process_time()
     with pytest.raises(BadInput) as caught:
         read_manifests([str(INPUTS / name)])
@@ -106,7 +106,7 @@ def test_what_the_api_server_refuses_is_refused_in_one_line_and_at_once(name: st
 
 
 @pytest.mark.parametrize("name", TAKEN)
-def test_what_the_api_server_takes_is_taken(name: str) -> None:
+def test_manifest_valid_for_the_api_server_is_accepted(name: str) -> None:
     found = read_manifests([str(INPUTS / name)])
     assert [obj.kind for obj in found.objects] == TAKEN[name].split()
 
@@ -117,12 +117,12 @@ def test_a_kind_of_another_group_is_never_taken_for_a_core_kind() -> None:
     assert found.skipped == {"Service.serving.knative.dev": 1}
 
 
-def test_what_is_stored_and_not_acted_on_is_counted() -> None:
+def test_stored_but_unsimulated_kinds_are_counted() -> None:
     found = read_manifests([str(INPUTS / "23_service_account.yaml")])
     assert found.not_acted_on == {"ServiceAccount": 1}
 
 
-def test_a_claim_is_acted_on_where_somebody_looks_after_volumes() -> None:
+def test_claim_is_simulated_if_a_storage_class_is_given() -> None:
     claim = (
         "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, spec: "
         "{accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}"
@@ -141,11 +141,11 @@ def test_an_octal_number_of_yaml_1_1_is_read_as_kubectl_reads_it() -> None:
     assert web.spec.replicas == 8  # type: ignore[attr-defined]
 
 
-@needs(FOUND)
+@skip_unless_exists(FOUND)
 @pytest.mark.parametrize(
     "path", sorted(FOUND.glob("*.yaml")) if FOUND.is_dir() else (), ids=lambda path: path.stem
 )
-def test_every_valid_manifest_that_users_met_is_accepted(path: Path) -> None:
+def test_every_valid_user_manifest_is_accepted(path: Path) -> None:
     if path.stem.startswith("accepted-"):
         with pytest.raises(BadInput, match="no server has"):
             read_manifests([str(path)])
@@ -154,7 +154,7 @@ def test_every_valid_manifest_that_users_met_is_accepted(path: Path) -> None:
         assert found.objects or found.skipped
 
 
-def test_a_field_that_only_the_defaults_say_is_not_ignored() -> None:
+def test_field_set_only_by_defaults_is_not_counted_as_ignored() -> None:
     pod = "{apiVersion: v1, kind: Pod, metadata: {name: a}, spec: {%s containers: [{name: a, image: a}]}}"  # noqa: E501
     assert read_manifests_text([("a.yaml", pod % "")]).ignored == {}
     said = read_manifests_text([("a.yaml", pod % "enableServiceLinks: false,")])

@@ -28,7 +28,7 @@ def read(text: str):
     return read_manifests_text([("test.yaml", text)])
 
 
-def test_the_example_port() -> None:
+def test_port_example_is_read() -> None:
     port = read_manifests([str(ROOT / "examples/port")])
     kinds = [obj.kind for obj in port.objects]
     assert sorted(kinds) == [
@@ -46,14 +46,14 @@ def test_the_example_port() -> None:
     assert dict(container.requests.items()) == {"cpu": 500, "memory": 256 * 2**20}
 
 
-def test_a_node_as_kubectl_prints_it() -> None:
+def test_node_from_kubectl_output_is_read() -> None:
     (node,) = read(NODE).objects
     assert dict(node.status.allocatable.items()) == {"cpu": 4000, "memory": 8 * 2**30, "pods": 110}
     assert node.status.ready == "False"
     assert node.metadata.namespace == ""
 
 
-def test_a_list_object_in_json() -> None:
+def test_json_list_object_is_read() -> None:
     text = (
         '{"apiVersion": "v1", "kind": "List", "items": [{"apiVersion": "v1", "kind": "ConfigMap", '
         '"metadata": {"name": "a", "managedFields": []}, "data": {"key": "value"}}]}'
@@ -62,7 +62,7 @@ def test_a_list_object_in_json() -> None:
     assert config.data["key"] == "value"
 
 
-def test_what_the_model_does_not_know_is_counted_never_silent() -> None:
+def test_unmodelled_fields_are_counted() -> None:
     found = read("apiVersion: example.com/v1\nkind: Website\nmetadata: {name: a}\n---\n" + NODE)
     assert found.skipped == {"Website.example.com": 1}
     assert len(found.objects) == 1
@@ -71,7 +71,7 @@ def test_what_the_model_does_not_know_is_counted_never_silent() -> None:
     assert unread == {"spec.template.spec.containers.workingDir": 1}
 
 
-def test_limits_are_requests_where_none_are_given() -> None:
+def test_requests_default_to_limits() -> None:
     text = PORT.replace("requests: {cpu: 500m, memory: 256Mi}", "limits: {cpu: 1}")
     (harbour,) = read(text).of_kind("Deployment")
     assert harbour.spec.template.spec.containers[0].requests["cpu"] == 1000
@@ -106,7 +106,7 @@ def test_limits_are_requests_where_none_are_given() -> None:
         ("  minAvailable: 2", "  minAvailable: 2\n  maxUnavailable: 1", "are both given"),
     ],
 )
-def test_a_mistake_says_where_and_what_would_be_right(old: str, new: str, message: str) -> None:
+def test_error_gives_the_location_and_the_expected_form(old: str, new: str, message: str) -> None:
     assert old in PORT
     with pytest.raises(BadInput) as caught:
         read(PORT.replace(old, new, 1))
@@ -114,7 +114,7 @@ def test_a_mistake_says_where_and_what_would_be_right(old: str, new: str, messag
     assert str(caught.value).startswith("test.yaml: document ")
 
 
-def test_two_objects_of_one_name() -> None:
+def test_duplicate_object_is_rejected() -> None:
     with pytest.raises(
         BadInput, match=r"duplicate Node 'n1'; first defined in test.yaml, document 1"
     ):
@@ -126,7 +126,7 @@ def test_broken_yaml_names_the_line() -> None:
         read("a: 1\nb: [1, 2\nc: 3\n")
 
 
-def test_an_alias_bomb_ends() -> None:
+def test_alias_bomb_is_rejected() -> None:
     bomb = "a: &a [x, x, x, x, x, x, x, x, x]\n" + "".join(
         f"{n}: &{n} [{', '.join(['*' + p] * 9)}]\n"
         for p, n in zip("abcdefghi", "bcdefghij", strict=True)
@@ -135,7 +135,7 @@ def test_an_alias_bomb_ends() -> None:
         read(bomb)
 
 
-def test_a_directory_without_manifests(tmp_path: Path) -> None:
+def test_directory_without_manifests_is_rejected(tmp_path: Path) -> None:
     with pytest.raises(BadInput, match="no manifests in this directory"):
         read_manifests([str(tmp_path)])
     with pytest.raises(BadInput, match="no such file or directory"):
@@ -145,9 +145,7 @@ def test_a_directory_without_manifests(tmp_path: Path) -> None:
 @pytest.mark.slow
 @settings(max_examples=150, deadline=None)
 @given(st.integers(0, len(PORT)), st.integers(0, 12), st.text(max_size=8))
-def test_whatever_is_done_to_a_manifest_only_bad_input_comes_out(
-    at: int, cut: int, put: str
-) -> None:
+def test_mutated_manifest_raises_only_bad_input(at: int, cut: int, put: str) -> None:
     import contextlib
 
     with contextlib.suppress(BadInput):
@@ -165,7 +163,7 @@ def test_json_objects_may_follow_each_other() -> None:
         read(f"{one % 'a'}\n{one % 'B'}")
 
 
-def test_a_list_is_one_by_its_items() -> None:
+def test_list_is_recognized_by_its_items() -> None:
     listed = "apiVersion: v1\nkind: ConfigMapList\nitems:\n- metadata: {name: a}\n"
     (config,) = read(listed).objects
     assert (config.kind, config.metadata.name) == ("ConfigMap", "a")
@@ -174,7 +172,7 @@ def test_a_list_is_one_by_its_items() -> None:
     assert read(f"{lonely}items: [10.0.0.0/8]\n").skipped == read(lonely).skipped
 
 
-def test_a_file_of_a_directory_that_is_no_manifest_is_passed_over_and_told(tmp_path: Path) -> None:
+def test_non_manifest_file_in_a_directory_is_skipped_and_reported(tmp_path: Path) -> None:
     (tmp_path / "a.yaml").write_text(CONFIG % "a")
     (tmp_path / "values.yaml").write_text("replicas: 3\n")
     (tmp_path / "templated.yaml").write_text("name: {{ .Values.name }}\n")
@@ -189,7 +187,7 @@ def test_a_file_of_a_directory_that_is_no_manifest_is_passed_over_and_told(tmp_p
         read_manifests([str(tmp_path)])
 
 
-def test_an_alias_may_be_used_as_often_as_one_likes() -> None:
+def test_alias_may_be_used_many_times() -> None:
     labels = "\n".join(f"---\n{CONFIG % f'c{n}'}" for n in range(300))
     assert len(read(labels).objects) == 300
     shared = "x: &x {a: b}\n" + "".join(f"k{n}: *x\n" for n in range(2000))
@@ -197,7 +195,7 @@ def test_an_alias_may_be_used_as_often_as_one_likes() -> None:
         read(shared)
 
 
-def test_merge_keys_give_way_to_what_is_said_and_to_what_was_merged_before() -> None:
+def test_explicit_and_earlier_merged_keys_take_precedence() -> None:
     text = (
         CONFIG % "a"
         + "data:\n  <<: [{one: first, two: first}, {two: second, three: second}]\n  three: said\n"
@@ -232,7 +230,7 @@ def test_a_custom_resource_is_read_where_its_definition_is_given() -> None:
     assert encode_object(site)["spec"] == {"pages": [{"path": "/", "weight": 0.5}]}
 
 
-def test_the_namespace_that_is_not_said_is_default_or_none() -> None:
+def test_omitted_namespace_is_default_or_cluster_scoped() -> None:
     (config,) = read(CONFIG % "a").objects
     assert config.metadata.namespace == "default"
     (node,) = read(NODE.replace("{name: n1}", "{name: n1, namespace: x}")).objects
@@ -247,7 +245,7 @@ def test_a_secret_is_base64() -> None:
         read(secret % "a")
 
 
-def test_what_a_manifest_says_reaches_the_terminal_tame_and_short() -> None:
+def test_manifest_text_in_errors_is_escaped_and_truncated() -> None:
     for name in ('"\\e[31mred"', "x" * 5000):
         with pytest.raises(BadInput) as caught:
             read(CONFIG % name)
@@ -263,7 +261,7 @@ def test_an_empty_namespace_is_as_good_as_none() -> None:
     assert decode_object(encode_object(config)) == config
 
 
-def test_a_manifest_is_held_to_all_that_clients_over_http_are() -> None:
+def test_manifest_gets_the_same_validation_as_http_requests() -> None:
     text = """\
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

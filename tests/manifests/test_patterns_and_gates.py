@@ -8,20 +8,20 @@ import pytest
 
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
-from wavetank.manifests.gated_fields import feature_gates
+from wavetank.manifests.gated_fields import override_feature_gates
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.api.cron_syntax import not_a_schedule
+from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.feature_gates import FEATURE_GATES, disabled_gates
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.openapi import struct_fields
 from wavetank.model.api.structural.patterns import compile_pattern
-from wavetank.model.controllers.cron_job.schedule import schedule
+from wavetank.model.controllers.cron_job.schedule import parse_schedule
 
 
 def read(*objects):
     return read_manifests_text([("a.json", "\n".join(map(json.dumps, objects)))])
 
 
-def build(api_version, kind, name="web", **fields):
+def make_object(api_version, kind, name="web", **fields):
     return {"apiVersion": api_version, "kind": kind, "metadata": {"name": name}, **fields}
 
 
@@ -30,10 +30,10 @@ def read_site(pattern, host):
     version = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
     names = {"kind": "Site", "plural": "sites"}
     spec = {"group": "a.io", "scope": "Namespaced", "names": names, "versions": [version]}
-    definition = build(
+    definition = make_object(
         "apiextensions.k8s.io/v1", "CustomResourceDefinition", "sites.a.io", spec=spec
     )
-    return read(definition, build("a.io/v1", "Site", host=host))
+    return read(definition, make_object("a.io/v1", "Site", host=host))
 
 
 @pytest.mark.parametrize(
@@ -94,25 +94,25 @@ def test_patterns_agree_with_python_where_the_two_syntaxes_agree():
     ],
 )
 def test_unusual_schedules_that_cron_accepts(text, same):
-    assert not_a_schedule(text) is None
-    assert schedule(text) == schedule(same)
+    assert cron_schedule_error(text) is None
+    assert parse_schedule(text) == parse_schedule(same)
 
 
 @pytest.mark.parametrize("text", ["-5 * * * *", "*/0 * * * *", "1-2-3 * * * *", "@every 1d"])
 def test_schedules_that_cron_refuses(text):
-    assert not_a_schedule(text)
+    assert cron_schedule_error(text)
 
 
 def pod(container=(), **spec):
     containers = [{"name": "web", "image": "web:1", **dict(container)}]
-    return build("v1", "Pod", spec={"containers": containers, **spec})
+    return make_object("v1", "Pod", spec={"containers": containers, **spec})
 
 
 def test_each_gate_guards_fields_that_exist():
     for gate in FEATURE_GATES.values():
         assert gate.fields or gate.values
         for name, _, key in (field.rpartition(".") for field in gate.fields):
-            assert key in struct(name)
+            assert key in struct_fields(name)
     assert "ImageVolume" in disabled_gates(release="1.34") - disabled_gates()
 
 
@@ -123,7 +123,9 @@ def test_a_field_behind_a_disabled_gate_is_rejected_unless_the_gate_is_set(tmp_p
     ):
         read(stopping)
     path = tmp_path / "pod.json"
-    node = build("v1", "Node", status={"allocatable": {"cpu": "1", "memory": "1Gi", "pods": "9"}})
+    node = make_object(
+        "v1", "Node", status={"allocatable": {"cpu": "1", "memory": "1Gi", "pods": "9"}}
+    )
     path.write_text(json.dumps(stopping) + json.dumps(node))
     assert main(["feasible", str(path), "--feature-gates", "ContainerStopSignals=true"]) == 0
     assert main(["feasible", str(path), "--feature-gates", "ContainerStopSignal=true"]) == 2
@@ -132,7 +134,10 @@ def test_a_field_behind_a_disabled_gate_is_rejected_unless_the_gate_is_set(tmp_p
 
 def test_a_gate_that_is_on_by_default_can_be_turned_off():
     assert read(pod(hostUsers=False)).objects
-    with feature_gates("UserNamespacesSupport=false"), pytest.raises(BadInput, match="hostUsers"):
+    with (
+        override_feature_gates("UserNamespacesSupport=false"),
+        pytest.raises(BadInput, match="hostUsers"),
+    ):
         read(pod(hostUsers=False))
 
 
@@ -140,7 +145,7 @@ def test_a_value_behind_a_gate_is_rejected_with_its_name():
     target = {"apiVersion": "apps/v1", "kind": "Deployment", "name": "web"}
     spec = {"minReplicas": 0, "maxReplicas": 2, "scaleTargetRef": target}
     with pytest.raises(BadInput, match="HPAScaleToZero"):
-        read(build("autoscaling/v2", "HorizontalPodAutoscaler", spec=spec))
+        read(make_object("autoscaling/v2", "HorizontalPodAutoscaler", spec=spec))
     with pytest.raises(BadInput, match="TaintTolerationComparisonOperators"):
         read(pod(tolerations=[{"key": "sla", "operator": "Gt", "value": "9"}]))
 
@@ -156,7 +161,7 @@ def test_a_value_behind_a_gate_is_rejected_with_its_name():
 )
 def test_an_error_in_a_secret_does_not_quote_the_value(fields):
     with pytest.raises(BadInput, match="expected") as raised:
-        read(build("v1", "Secret", **fields))
+        read(make_object("v1", "Secret", **fields))
     assert "4711" not in str(raised.value)
 
 

@@ -25,19 +25,19 @@ from wavetank.model.api.quantity import NotAQuantity, format_bytes, format_cpu, 
         ("-1", 1, -1),
     ],
 )
-def test_what_the_api_accepts(text: str, units: int, amount: int) -> None:
+def test_valid_quantity_is_parsed(text: str, units: int, amount: int) -> None:
     assert parse_quantity(text, units) == amount
 
 
 @pytest.mark.parametrize(
     "text", ["", "1.5GiB", "one", "1 Gi", "1Ki m", "--1", "1e", "9Ei999", "0x10"]
 )
-def test_what_is_no_quantity_says_what_one_looks_like(text: str) -> None:
+def test_invalid_quantity_error_shows_the_expected_form(text: str) -> None:
     with pytest.raises(NotAQuantity, match=r"expected a value like|larger than"):
         parse_quantity(text)
 
 
-def test_too_large_is_refused() -> None:
+def test_too_large_quantity_is_rejected() -> None:
     with pytest.raises(NotAQuantity, match="larger than the largest"):
         parse_quantity("9223372036854775808")
 

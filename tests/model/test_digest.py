@@ -37,13 +37,13 @@ def test_different_values_have_different_digests(left, right) -> None:
     assert (digest(left) == digest(right)) == same
 
 
-def test_a_cache_is_no_part_of_the_value() -> None:
+def test_cache_field_is_excluded_from_the_digest() -> None:
     assert digest(Member(Role.LEADER, frozenset({1, 2}), cache=5)) == digest(
         Member(Role.LEADER, frozenset({2, 1}))
     )
 
 
-def test_a_field_that_came_later_changes_no_digest_of_before() -> None:
+def test_newly_added_field_preserves_existing_digests() -> None:
     @frozen
     class Plane:
         clock: int
@@ -65,7 +65,7 @@ def test_a_type_without_a_canonical_form_is_refused() -> None:
 
 
 @pytest.mark.parametrize("hash_seed", ["0", "1"])
-def test_it_does_not_depend_on_the_hash_seed(hash_seed: str) -> None:
+def test_digest_does_not_depend_on_the_hash_seed(hash_seed: str) -> None:
     program = (
         "from wavetank.model.digest import digest; from wavetank.model.frozen_map import FrozenMap;"
         "print(digest((FrozenMap({'b': 1, 'a': frozenset({'x', 'y', 'z'})}), 'term', 3, None)))"

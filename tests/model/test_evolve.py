@@ -22,7 +22,7 @@ class Slotted:
 
 
 @frozen(slots=False)
-class Plain:
+class Unslotted:
     """Without slots; what it has worked out is kept beside its fields."""
 
     size: int
@@ -35,14 +35,14 @@ class Plain:
 
 
 @frozen(slots=False, cache_hash=True)
-class Hashed:
+class CachedHash:
     """Keeps its hash."""
 
     size: int
 
 
 @frozen
-class Counted:
+class WithDerivedField:
     """Works out a field when it is made."""
 
     size: int
@@ -57,26 +57,26 @@ class Counted:
     [
         (Slotted(1), {"size": 2}),
         (Slotted(1), {"hidden": 2, "names": ["a"]}),
-        (Plain(1), {"size": 2}),
-        (Hashed(1), {"size": 2}),
-        (Counted(1), {"size": 2}),
+        (Unslotted(1), {"size": 2}),
+        (CachedHash(1), {"size": 2}),
+        (WithDerivedField(1), {"size": 2}),
     ],
     ids=lambda it: type(it).__name__,
 )
-def test_the_copy_is_what_attrs_would_make(value: Any, changes: dict[str, Any]) -> None:
+def test_evolve_matches_attrs_evolve(value: Any, changes: dict[str, Any]) -> None:
     hash(value)
     changed = evolve(value, **changes)
     assert changed == attrs.evolve(value, **changes) != value
     assert hash(changed) == hash(attrs.evolve(value, **changes))
 
 
-def test_what_was_worked_out_before_is_not_copied() -> None:
-    one = Plain(1)
+def test_derived_values_are_not_copied() -> None:
+    one = Unslotted(1)
     assert one.double == 2
     assert evolve(one, size=2).double == 4
 
 
-@pytest.mark.parametrize("value", [Slotted(1), Plain(1), Hashed(1)])
-def test_a_name_that_is_no_field_is_refused(value: Any) -> None:
+@pytest.mark.parametrize("value", [Slotted(1), Unslotted(1), CachedHash(1)])
+def test_unknown_field_is_rejected(value: Any) -> None:
     with pytest.raises(TypeError, match="colour"):
         evolve(value, colour="red")

@@ -17,7 +17,7 @@ CHANGES = st.lists(
 
 @given(ITEMS, CHANGES)
 @settings(max_examples=50)
-def test_it_agrees_with_tuple(items, changes) -> None:
+def test_frozen_list_agrees_with_tuple(items, changes) -> None:
     made = FrozenList(items)
     for change, what in changes:
         if change == "extend":
@@ -48,20 +48,20 @@ def test_items_by_position(items, dropped, first, last) -> None:
             made[first]
 
 
-def test_a_long_list_differs_in_one_item() -> None:
+def test_long_lists_differing_in_one_item_are_unequal() -> None:
     items = tuple(range(500))
     assert FrozenList(items) != FrozenList((*items[:300], 0, *items[301:]))
     assert repr(FrozenList("ab")) == "FrozenList(('a', 'b'))"
 
 
-def test_after_gives_what_a_bisection_finds() -> None:
+def test_after_matches_bisection() -> None:
     whole = FrozenList(range(0, 1000, 2))
     for one in (whole, whole.drop(5), whole.drop(300), whole.drop(499), FrozenList()):
         for value in (-1, 0, 9, 10, 255, 256, 600, 997, 998, 999):
             assert one.after(value, lambda item: item) == tuple(i for i in one if i > value)
 
 
-def test_what_lies_between_two_values_is_found_in_any_chunk() -> None:
+def test_range_query_works_in_any_chunk() -> None:
     for size, dropped in ((0, 0), (5, 2), (900, 0), (900, 301)):
         items = FrozenList(n // 3 for n in range(size)).drop(dropped)
         for value in range(-1, size // 3 + 1):

@@ -9,19 +9,22 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, invariant, rule, run_state_machine_as_test
 
 from wavetank.model.digest import digest
-from wavetank.model.frozen_map import SMALL, FrozenMap
+from wavetank.model.frozen_map import MAX_UNCHUNKED_SIZE, FrozenMap
 
 FEW = st.dictionaries(st.integers(0, 9), st.integers())
-KEYS = st.integers(0, 4 * SMALL)
+KEYS = st.integers(0, 4 * MAX_UNCHUNKED_SIZE)
 MANY = st.builds(
-    lambda random, size: {k: random.randint(0, 3) for k in random.sample(range(4 * SMALL), size)},
+    lambda random, size: {
+        k: random.randint(0, 3) for k in random.sample(range(4 * MAX_UNCHUNKED_SIZE), size)
+    },
     st.randoms(use_true_random=True),
-    st.integers(SMALL - 2, SMALL + 2) | st.integers(SMALL, 2 * SMALL),
+    st.integers(MAX_UNCHUNKED_SIZE - 2, MAX_UNCHUNKED_SIZE + 2)
+    | st.integers(MAX_UNCHUNKED_SIZE, 2 * MAX_UNCHUNKED_SIZE),
 )
 ENTRIES = FEW | MANY
 
 
-def made_one_by_one(pairs: Mapping[int, int]) -> FrozenMap[int, int]:
+def build_incrementally(pairs: Mapping[int, int]) -> FrozenMap[int, int]:
     made: FrozenMap[int, int] = FrozenMap()
     for key, value in pairs.items():
         made = made.set(key, value)
@@ -31,10 +34,10 @@ def made_one_by_one(pairs: Mapping[int, int]) -> FrozenMap[int, int]:
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, st.randoms(use_true_random=True))
-def test_equal_maps_are_equal_hash_equal_and_iterate_alike(entries, random) -> None:
+def test_equal_maps_have_the_same_hash_and_iteration_order(entries, random) -> None:
     pairs = list(entries.items())
     random.shuffle(pairs)
-    one_by_one, at_once = made_one_by_one(dict(pairs)), FrozenMap(entries)
+    one_by_one, at_once = build_incrementally(dict(pairs)), FrozenMap(entries)
     assert one_by_one == at_once
     assert hash(one_by_one) == hash(at_once)
     assert digest(one_by_one) == digest(at_once)
@@ -44,7 +47,7 @@ def test_equal_maps_are_equal_hash_equal_and_iterate_alike(entries, random) -> N
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, KEYS, st.integers())
-def test_it_agrees_with_dict_and_never_changes(entries, key, value) -> None:
+def test_frozen_map_agrees_with_dict_and_is_immutable(entries, key, value) -> None:
     before = FrozenMap(entries)
     with_key, without = before.set(key, value), before.discard(key)
     assert dict(before.items()) == entries
@@ -56,7 +59,7 @@ def test_it_agrees_with_dict_and_never_changes(entries, key, value) -> None:
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, KEYS, KEYS)
-def test_a_range_is_what_lies_between(entries, first, last) -> None:
+def test_items_between_returns_the_key_range(entries, first, last) -> None:
     made = FrozenMap(entries)
     assert list(made.items_from(first)) == sorted(p for p in entries.items() if p[0] >= first)
     between = sorted(p for p in entries.items() if first <= p[0] < last)
@@ -66,7 +69,7 @@ def test_a_range_is_what_lies_between(entries, first, last) -> None:
 @pytest.mark.slow
 @settings(max_examples=40)
 @given(ENTRIES, st.dictionaries(KEYS, st.integers(4, 9) | st.none(), max_size=20))
-def test_changes_from_are_what_differs(entries, changes) -> None:
+def test_changes_from_lists_differing_entries(entries, changes) -> None:
     before = now = FrozenMap(entries)
     expected = dict(entries)
     for key, value in changes.items():
@@ -100,13 +103,13 @@ def test_views_and_look_ups(entries, key) -> None:
 
 
 @pytest.mark.slow
-def test_a_history_of_changes_leaves_no_trace() -> None:
+def test_equality_and_hash_ignore_update_history() -> None:
     """Whatever was set and discarded on the way: equal to the map made at once, hash and all."""
 
     class Changes(RuleBasedStateMachine):
         def __init__(self) -> None:
             super().__init__()
-            self.entries = dict.fromkeys(range(0, 3 * SMALL, 3), 0)
+            self.entries = dict.fromkeys(range(0, 3 * MAX_UNCHUNKED_SIZE, 3), 0)
             self.map = FrozenMap(self.entries)
 
         @rule(key=KEYS, value=st.integers(0, 3))
@@ -114,13 +117,13 @@ def test_a_history_of_changes_leaves_no_trace() -> None:
             self.map = self.map.set(key, value)
             self.entries[key] = value
 
-        @rule(first=KEYS, count=st.integers(1, 2 * SMALL))
+        @rule(first=KEYS, count=st.integers(1, 2 * MAX_UNCHUNKED_SIZE))
         def set_neighbours(self, first, count) -> None:
             changes = dict.fromkeys(range(first, first + count), 1)
             self.map = self.map.update(changes)
             self.entries.update(changes)
 
-        @rule(first=KEYS, count=st.integers(1, 2 * SMALL))
+        @rule(first=KEYS, count=st.integers(1, 2 * MAX_UNCHUNKED_SIZE))
         def discard_neighbours(self, first, count) -> None:
             for key in range(first, first + count):
                 self.map = self.map.discard(key)
@@ -139,21 +142,21 @@ def test_a_history_of_changes_leaves_no_trace() -> None:
     )
 
 
-def test_setting_what_is_there_gives_the_same_object() -> None:
+def test_setting_an_unchanged_value_returns_the_same_object() -> None:
     """Untouched parts stay identical, so that checks of them can be skipped."""
     value = ("a",)
-    for size in (2, 2 * SMALL):
+    for size in (2, 2 * MAX_UNCHUNKED_SIZE):
         before = FrozenMap(dict.fromkeys(range(size), value))
         assert before.set(1, value) is before
         assert before.discard(size) is before
         assert before.update({}) is before
 
 
-def test_one_difference_in_a_large_map_is_a_difference() -> None:
-    large = FrozenMap(dict.fromkeys(range(3 * SMALL), 0))
+def test_large_maps_differing_in_one_entry_are_unequal() -> None:
+    large = FrozenMap(dict.fromkeys(range(3 * MAX_UNCHUNKED_SIZE), 0))
     changed = large.set(70, 1)
     assert changed != large
     assert changed.set(70, 0) == large
-    moved = large.discard(SMALL).set(4 * SMALL, 0)
+    moved = large.discard(MAX_UNCHUNKED_SIZE).set(4 * MAX_UNCHUNKED_SIZE, 0)
     assert moved != large
-    assert moved.discard(4 * SMALL) != large
+    assert moved.discard(4 * MAX_UNCHUNKED_SIZE) != large

@@ -2,11 +2,11 @@
 
 import pytest
 
-from wavetank.model.identity_cache import once, recent
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 
 
 def test_recent_calls_are_shared_by_identity_and_bounded():
-    remembering = recent(2)(lambda items: [*items])
+    remembering = memoize_recent_calls(2)(lambda items: [*items])
     one, equal, third = [1], [1], [2]
     first = remembering(one)
     assert remembering(equal) is not first
@@ -25,7 +25,7 @@ def test_recent_calls_are_shared_by_identity_and_bounded():
     ],
 )
 def test_the_last_call_is_shared_only_if_every_argument_is_identical(function):
-    remembering, count = once(function), function.__code__.co_argcount
+    remembering, count = memoize_last_call(function), function.__code__.co_argcount
     arguments = [[] for _ in range(count)]
     for place in range(count):
         first = remembering(*arguments)
@@ -35,4 +35,4 @@ def test_the_last_call_is_shared_only_if_every_argument_is_identical(function):
 
 
 def test_once_accepts_arguments_by_name():
-    assert once(lambda whole, part: whole - part)(part=1, whole=3) == 2
+    assert memoize_last_call(lambda whole, part: whole - part)(part=1, whole=3) == 2

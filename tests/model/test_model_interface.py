@@ -45,28 +45,28 @@ class Added(Observation):
     value: int
 
 
-def add(world: Counter, action: Add) -> Transition[Counter]:
-    value = world.value + action.amount
-    return Transition(evolve(world, value=value), (Added(value),))
+def add(state: Counter, action: Add) -> Transition[Counter]:
+    value = state.value + action.amount
+    return Transition(evolve(state, value=value), (Added(value),))
 
 
-def above_limit(world: Counter, action: Add) -> str | None:
-    if world.value + action.amount > world.config.limit:
-        return f"{world.value} + {action.amount} is above the limit of {world.config.limit}"
+def above_limit(state: Counter, action: Add) -> str | None:
+    if state.value + action.amount > state.config.limit:
+        return f"{state.value} + {action.amount} is above the limit of {state.config.limit}"
     return None
 
 
-ADD = Rule(Add, add, lambda world: ((1, 2),), above_limit)
+ADD = Rule(Add, add, lambda state: ((1, 2),), above_limit)
 RESET = fault_rule(
-    "reset", Reset, lambda world, _: Transition(evolve(world, value=0)), lambda _: ()
+    "reset", Reset, lambda state, _: Transition(evolve(state, value=0)), lambda _: ()
 )
 COUNTER = Model(
     name="counter",
     config=Config,
     start=Counter,
     rules=(ADD, RESET),
-    components=(Component("counter", lambda world: world),),
-    calm=lambda world: (Add(1),),
+    components=(Component("counter", lambda state: state),),
+    recovery=lambda state: (Add(1),),
 )
 
 
@@ -79,35 +79,35 @@ def test_enabled_lists_the_actions_in_the_order_of_the_table(start: Counter) -> 
     assert list(COUNTER.enabled(start)) == [Add(1), Add(2), Reset()]
 
 
-def test_a_step_is_a_function(start: Counter) -> None:
+def test_step_is_a_pure_function(start: Counter) -> None:
     assert COUNTER.step(start, Add(2)) == COUNTER.step(start, Add(2))
     assert COUNTER.step(start, Add(2)).observed == (Added(2),)
 
 
-def test_an_action_that_is_not_enabled_says_why_and_changes_nothing(start: Counter) -> None:
-    two = COUNTER.step(start, Add(2)).world
+def test_disabled_action_raises_with_its_reason_and_changes_nothing(start: Counter) -> None:
+    two = COUNTER.step(start, Add(2)).state
     with pytest.raises(NotEnabled, match=r"add amount=2: not enabled: 2 \+ 2 is above the limit"):
         COUNTER.step(two, Add(2))
 
 
-def test_a_fault_strikes_as_often_as_its_budget_says(start: Counter) -> None:
-    once = COUNTER.step(start, Reset()).world
+def test_fault_is_limited_by_its_budget(start: Counter) -> None:
+    once = COUNTER.step(start, Reset()).state
     assert COUNTER.why_not(once, Reset()) == "no 'reset' faults are left in this run"
 
 
-def test_draws_stand_for_values_not_for_what_is_enabled(start: Counter) -> None:
-    two = COUNTER.step(start, Add(2)).world
+def test_draws_index_domain_values_not_enabled_actions(start: Counter) -> None:
+    two = COUNTER.step(start, Add(2)).state
     assert ADD.pick(start, (1,)) == ADD.pick(two, (1,)) == Add(2)
     assert ADD.pick(start, (0,)) == Add(1)
 
 
-def test_an_action_of_another_layer_is_refused(start: Counter) -> None:
+def test_action_of_another_model_is_refused(start: Counter) -> None:
     @frozen
     class Fly(Action):
         pass
 
     assert COUNTER.why_not(start, Fly()) == "the counter model has no action 'fly'"
-    flying = COUNTER.with_rules(Rule(Fly, lambda world, _: Transition(world)))
+    flying = COUNTER.with_rules(Rule(Fly, lambda state, _: Transition(state)))
     assert flying.why_not(start, Fly()) is None
 
 
@@ -117,14 +117,14 @@ class Pair:
     seen: tuple[Observation, ...] = ()
 
 
-def test_a_rule_lifts_into_a_larger_world_that_sees_what_happened(start: Counter) -> None:
+def test_rule_lifts_into_an_enclosing_state_with_its_observations(start: Counter) -> None:
     def put(pair: Pair, inner: Transition[Counter]) -> Transition[Pair]:
-        return Transition(Pair(inner.world, pair.seen + inner.observed), inner.observed)
+        return Transition(Pair(inner.state, pair.seen + inner.observed), inner.observed)
 
     lifted = ADD.lift(lambda pair: pair.left, put)
     pair = Pair(start)
     assert list(lifted.enabled(pair)) == [Add(1), Add(2)]
-    assert lifted.step(pair, Add(2)).world == Pair(evolve(start, value=2), (Added(2),))
+    assert lifted.step(pair, Add(2)).state == Pair(evolve(start, value=2), (Added(2),))
 
 
 def test_action_kinds_have_snake_case_names() -> None:

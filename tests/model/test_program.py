@@ -11,20 +11,20 @@ import pytest
 from attrs import frozen
 
 from wavetank.model import program as programs
-from wavetank.model.canonical import canonical
+from wavetank.model.canonical import canonicalize
 from wavetank.model.digest import digest
 from wavetank.model.program import (
-    Finished,
+    FinishedProgram,
     NoProgram,
     Program,
     ProgramError,
-    Waiting,
-    begin,
-    place_of,
+    SuspendedProgram,
     program,
-    resume,
+    resume_program,
+    start_program,
+    suspension_location,
 )
-from wavetank.model.renaming import renamed
+from wavetank.model.renaming import apply_renaming
 
 
 @frozen
@@ -51,7 +51,7 @@ def slow_start(name: str, count: int) -> Program[Make, bool, int]:
 
 
 @program
-def twice(name: str, count: int) -> Program[Make, bool, int]:
+def slow_start_twice(name: str, count: int) -> Program[Make, bool, int]:
     """A program can be part of another."""
     first = yield from slow_start(name, count)
     return first + (yield from slow_start(name, count))
@@ -65,116 +65,130 @@ def divides(number: int) -> Program[str, int, int]:
 
 
 @program
-def same_as_before(number: int) -> Program[int, int, int]:
+def replaceable_program(number: int) -> Program[int, int, int]:
     """Replaced in a test."""
     first = yield number
     return first + (yield number)
 
 
 @program
-def once_or_so(name: str, count: int = 1) -> Program[Make, bool, int]:
+def program_with_default(name: str, count: int = 1) -> Program[Make, bool, int]:
     """Its last argument can be left out."""
     return count * (yield Make(name))
 
 
-def waits(step: Waiting | Finished) -> Waiting:
-    assert isinstance(step, Waiting)
+def assert_waiting(step: SuspendedProgram | FinishedProgram) -> SuspendedProgram:
+    assert isinstance(step, SuspendedProgram)
     return step
 
 
-def test_a_program_asks_hears_and_comes_to_an_end():
-    step = waits(begin(slow_start, "pod", 3))
+def test_program_yields_requests_gets_responses_and_finishes():
+    step = assert_waiting(start_program(slow_start, "pod", 3))
     assert step.asked == Make("pod")
-    step = waits(resume(step, True))
-    step = waits(resume(step, True))
-    assert resume(step, False) == Finished(2)
+    step = assert_waiting(resume_program(step, True))
+    step = assert_waiting(resume_program(step, True))
+    assert resume_program(step, False) == FinishedProgram(2)
 
 
-def test_a_program_that_need_not_ask_is_finished_at_once():
-    assert begin(slow_start, "pod", 0) == Finished(0)
+def test_program_without_requests_finishes_immediately():
+    assert start_program(slow_start, "pod", 0) == FinishedProgram(0)
 
 
 def test_equal_values_are_equal_hash_equal_and_have_one_digest():
-    one, other = (waits(resume(waits(begin(slow_start, "pod", 3)), True)) for _ in range(2))
+    one, other = (
+        assert_waiting(resume_program(assert_waiting(start_program(slow_start, "pod", 3)), True))
+        for _ in range(2)
+    )
     assert one == other and one is not other
     assert hash(one) == hash(other) and digest(one) == digest(other)
-    assert one != waits(begin(slow_start, "pod", 3))
-    assert one != waits(resume(waits(begin(slow_start, "pod", 4)), True))
+    assert one != assert_waiting(start_program(slow_start, "pod", 3))
+    assert one != assert_waiting(
+        resume_program(assert_waiting(start_program(slow_start, "pod", 4)), True)
+    )
 
 
-def test_one_can_go_back_to_an_older_value_as_often_as_one_likes():
-    start = waits(begin(slow_start, "pod", 2))
-    assert resume(start, False) == Finished(0)
-    further = waits(resume(start, True))
-    assert resume(further, True) == Finished(2)
-    assert resume(further, False) == Finished(1)
-    assert resume(start, False) == Finished(0)
+def test_earlier_program_state_can_be_resumed_repeatedly():
+    start = assert_waiting(start_program(slow_start, "pod", 2))
+    assert resume_program(start, False) == FinishedProgram(0)
+    further = assert_waiting(resume_program(start, True))
+    assert resume_program(further, True) == FinishedProgram(2)
+    assert resume_program(further, False) == FinishedProgram(1)
+    assert resume_program(start, False) == FinishedProgram(0)
 
 
-def test_a_program_that_leaves_an_argument_to_its_default_has_a_form():
-    pods, others = begin(once_or_so, "pod"), begin(once_or_so, "job")
-    assert canonical(pods, {}) == canonical(begin(once_or_so, "pod"), {}) != canonical(others, {})
-    assert renamed(pods, {str: str.upper}).arguments == ("POD",)
+def test_program_with_a_default_argument_has_a_canonical_form():
+    pods, others = (
+        start_program(program_with_default, "pod"),
+        start_program(program_with_default, "job"),
+    )
+    assert (
+        canonicalize(pods, {})
+        == canonicalize(start_program(program_with_default, "pod"), {})
+        != canonicalize(others, {})
+    )
+    assert apply_renaming(pods, {str: str.upper}).arguments == ("POD",)
 
 
-def test_it_can_be_pickled_and_goes_on_elsewhere():
-    start = waits(resume(waits(begin(slow_start, "pod", 2)), True))
+def test_waiting_program_can_be_pickled_and_resumed():
+    start = assert_waiting(
+        resume_program(assert_waiting(start_program(slow_start, "pod", 2)), True)
+    )
     elsewhere = pickle.loads(pickle.dumps(start))
     assert elsewhere == start and elsewhere.asked == Make("pod")
-    assert resume(elsewhere, True) == Finished(2)
+    assert resume_program(elsewhere, True) == FinishedProgram(2)
 
 
-def test_slow_start_of_500_stays_linear_when_it_goes_straight_on():
-    started = programs._started
+def test_slow_start_of_500_is_linear_without_backtracking():
+    started = programs._new_generator
     runs = []
-    programs._started = lambda *which: runs.append(which) or started(*which)
+    programs._new_generator = lambda *which: runs.append(which) or started(*which)
     try:
-        step = begin(slow_start, "pod", 500)
-        while isinstance(step, Waiting):
-            step = resume(step, True)
-        assert step == Finished(500)
+        step = start_program(slow_start, "pod", 500)
+        while isinstance(step, SuspendedProgram):
+            step = resume_program(step, True)
+        assert step == FinishedProgram(500)
     finally:
-        programs._started = started
+        programs._new_generator = started
     assert len(runs) == 1, "it is not run again while it goes straight on"
 
 
-def test_a_value_that_is_dropped_takes_its_generator_along():
+def test_dropping_a_program_state_frees_its_generator():
     programs._running.cache_clear()
-    step = waits(begin(slow_start, "pod", 3))
+    step = assert_waiting(start_program(slow_start, "pod", 3))
     assert len(programs._running._kept) == 1
     gone = ref(step)
     del step
     assert gone() is None and not programs._running._kept
 
 
-def test_no_more_than_a_bounded_number_of_generators_is_kept():
-    steps = [waits(begin(slow_start, "pod", n)) for n in range(1, 400)]
+def test_generator_cache_is_bounded():
+    steps = [assert_waiting(start_program(slow_start, "pod", n)) for n in range(1, 400)]
     assert len(programs._running._kept) <= 256
-    assert resume(steps[0], True) == Finished(1)
+    assert resume_program(steps[0], True) == FinishedProgram(1)
 
 
-def test_a_program_within_a_program():
-    step = begin(twice, "pod", 2)
-    while isinstance(step, Waiting):
-        assert "test_program.py" in place_of(step)
-        step = resume(step, True)
-    assert step == Finished(4)
+def test_programs_can_be_nested():
+    step = start_program(slow_start_twice, "pod", 2)
+    while isinstance(step, SuspendedProgram):
+        assert "test_program.py" in suspension_location(step)
+        step = resume_program(step, True)
+    assert step == FinishedProgram(4)
 
 
-def test_where_it_waits_is_said_with_file_and_line():
-    start = waits(begin(slow_start, "pod", 2))
-    file, _, line = place_of(start).rpartition(":")
+def test_suspension_point_is_reported_with_file_and_line():
+    start = assert_waiting(start_program(slow_start, "pod", 2))
+    file, _, line = suspension_location(start).rpartition(":")
     assert file == __file__
     text = Path(file).read_text().splitlines()[int(line) - 1]
     assert "yield Make(name)" in text
 
 
-def test_a_program_that_raises_is_told_with_file_and_line():
+def test_program_exception_is_reported_with_file_and_line():
     with pytest.raises(ProgramError, match=r"test_program\.py:\d+: divides raises ZeroDivision"):
-        resume(waits(begin(divides, 1)), 0)
+        resume_program(assert_waiting(start_program(divides, 1)), 0)
 
 
-def test_a_function_inside_another_is_no_program():
+def test_nested_function_is_rejected_as_a_program():
     with pytest.raises(NoProgram, match=r"test_program\.py:\d+: .* top level of its module"):
 
         @program
@@ -182,31 +196,31 @@ def test_a_function_inside_another_is_no_program():
             yield "?"
 
 
-def test_a_function_that_never_asks_is_no_program():
+def test_non_generator_function_is_rejected_as_a_program():
     with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish is not a generator"):
         program(slow_finish)
     with pytest.raises(NoProgram, match=r"test_program\.py:\d+: slow_finish is not a generator"):
-        begin(slow_finish, 1)
+        start_program(slow_finish, 1)
 
 
 def slow_finish(count: int) -> int:
     return count
 
 
-def another(number: int) -> Program[int, int, int]:
-    """Another version of ``same_as_before``."""
+def replacement_program(number: int) -> Program[int, int, int]:
+    """Another version of ``replaceable_program``."""
     return (yield number + 1)
 
 
-def test_it_is_looked_up_when_it_is_run_so_that_a_defect_can_replace_it():
+def test_program_is_resolved_at_run_time_so_a_defect_can_replace_it():
     module = sys.modules[__name__]
-    function = same_as_before
-    old = waits(begin(function, 5))
-    module.same_as_before = another
+    function = replaceable_program
+    old = assert_waiting(start_program(function, 5))
+    module.replaceable_program = replacement_program
     try:
-        assert waits(begin(function, 5)).asked == 6
+        assert assert_waiting(start_program(function, 5)).asked == 6
         programs._running.cache_clear()
         with pytest.raises(NoProgram, match="it yielded 5, but yields 6 when replayed"):
-            resume(old, 1)
+            resume_program(old, 1)
     finally:
-        module.same_as_before = function
+        module.replaceable_program = function

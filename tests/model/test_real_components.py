@@ -5,9 +5,9 @@ import json
 import pytest
 
 from wavetank.model.apiserver import requests as typed
-from wavetank.model.apiserver.forwarding import as_http, typed_request
+from wavetank.model.apiserver.forwarding import to_http_response, to_typed_request
 from wavetank.model.apiserver.http import HttpRequest
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.config import KubeConfig
@@ -22,7 +22,7 @@ POD["spec"] = {"containers": [{"name": "web", "image": "web:1"}]}
 CREATE = IssueRequest(NAME, "POST", PODS, body=json.dumps(POD))
 
 
-def pending():
+def state_with_pending_request():
     return KUBE.step(KUBE.start(KubeConfig(real_components=(NAME,))), CREATE).state
 
 
@@ -30,22 +30,24 @@ def test_the_models_controller_does_no_work_in_place_of_a_real_one():
     state = KUBE.start(KubeConfig(real_components=(NAME,), warm_up=2))
     assert state.objects("ReplicaSet")
     assert not state.objects("Pod")
-    assert fair_round(KUBE, state).processes[NAME].queue == ()
+    assert run_fair_round(KUBE, state).processes[NAME].queue == ()
 
 
 @pytest.mark.parametrize(
     ("action", "code", "pods"), [(Send, 201, 1), (RefuseWrite, 503, 0), (LoseAnswer, 504, 1)]
 )
 def test_faults_apply_to_a_real_request(action, code, pods):
-    assert not pending().objects("Pod")
-    step = KUBE.step(pending(), action(NAME))
+    assert not state_with_pending_request().objects("Pod")
+    step = KUBE.step(state_with_pending_request(), action(NAME))
     (answer,) = (each for each in step.observed if isinstance(each, Answered))
     assert isinstance(answer.request, typed.Create)
-    assert (as_http(answer.response).code, len(step.state.objects("Pod"))) == (code, pods)
+    assert (to_http_response(answer.response).code, len(step.state.objects("Pod"))) == (code, pods)
 
 
 def test_a_failure_of_the_program_ends_its_process():
-    process = KUBE.step(pending(), FailByItself(NAME, "crashes")).state.processes[NAME]
+    process = KUBE.step(
+        state_with_pending_request(), FailByItself(NAME, "crashes")
+    ).state.processes[NAME]
     assert not process.up
     assert not process.running
 
@@ -53,7 +55,8 @@ def test_a_failure_of_the_program_ends_its_process():
 def test_only_a_real_component_issues_requests():
     assert KUBE.why_not(KUBE.start(KubeConfig()), CREATE)
     assert (
-        KUBE.why_not(pending(), IssueRequest("scheduler")) == "the process is not a real component"
+        KUBE.why_not(state_with_pending_request(), IssueRequest("scheduler"))
+        == "the process is not a real component"
     )
 
 
@@ -74,7 +77,7 @@ def test_only_a_real_component_issues_requests():
     ],
 )
 def test_an_http_request_is_labelled_with_the_closest_typed_one(method, path, body, expected):
-    assert typed_request(HttpRequest(method, path, body=body)) == expected
+    assert to_typed_request(HttpRequest(method, path, body=body)) == expected
 
 
 @pytest.mark.parametrize("body", ["{", "[]", '{"metadata":7}', '{"spec":{"containers":3}}'])

@@ -2,20 +2,20 @@
 
 import pytest
 
-from wavetank.model.apiserver.requests import List, describe
+from wavetank.model.apiserver.requests import List, describe_request
 from wavetank.model.etcd.auth_requests import RoleRevokePermission
 from wavetank.model.etcd.client_actions import AskFor
-from wavetank.model.etcd.lease_actions import USES, UseLease
-from wavetank.model.etcd.predefined_requests import DESCRIPTIONS, WISHES
-from wavetank.model.etcd.requests import TO_THE_END, prefixed
-from wavetank.model.raft.log import Entry, unplaced
+from wavetank.model.etcd.lease_actions import LEASE_OPERATIONS, UseLease
+from wavetank.model.etcd.predefined_requests import PREDEFINED_REQUESTS, REQUEST_DESCRIPTIONS
+from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, prefix_range
+from wavetank.model.raft.log import Entry, new_proposal_entry
 from wavetank.model.raft.message import APPEND_THREAD, Message, MessageType
 
 
 def test_an_entry_labels_its_index_and_term():
     assert Entry(2, 4, "x").sentence() == "(index 4, term 2: x)"
     assert Entry(1, 1).sentence() == "(index 1, term 1: empty)"
-    assert unplaced("x").sentence() == "(x)"
+    assert new_proposal_entry("x").sentence() == "(x)"
 
 
 def test_a_storage_response_names_the_thread_that_sent_it():
@@ -26,8 +26,8 @@ def test_a_storage_response_names_the_thread_that_sent_it():
 @pytest.mark.parametrize(
     ("keys", "text"),
     [
-        (prefixed(""), "all keys"),
-        (("a", TO_THE_END), "keys from a"),
+        (prefix_range(""), "all keys"),
+        (("a", FROM_KEY_RANGE_END), "keys from a"),
         (("a", "c"), "keys [a, c)"),
         (("a", ""), "a"),
     ],
@@ -38,11 +38,15 @@ def test_a_permission_is_described_without_nul_bytes(keys, text):
 
 
 def test_every_predefined_etcd_request_has_its_own_description():
-    assert DESCRIPTIONS.keys() == WISHES.keys()
-    assert len({AskFor("client 1", 1, name).sentence() for name in WISHES}) == len(WISHES)
-    assert not any(UseLease("client 1", 1, use).sentence().endswith(use) for use in USES)
+    assert REQUEST_DESCRIPTIONS.keys() == PREDEFINED_REQUESTS.keys()
+    assert len({AskFor("client 1", 1, name).sentence() for name in PREDEFINED_REQUESTS}) == len(
+        PREDEFINED_REQUESTS
+    )
+    assert not any(
+        UseLease("client 1", 1, use).sentence().endswith(use) for use in LEASE_OPERATIONS
+    )
 
 
 def test_a_list_request_names_its_namespace():
-    assert describe(List("Pod", "shop/")) == "list Pod in namespace shop"
-    assert describe(List("Pod")) == "list Pod"
+    assert describe_request(List("Pod", "shop/")) == "list Pod in namespace shop"
+    assert describe_request(List("Pod")) == "list Pod"

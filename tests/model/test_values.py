@@ -14,7 +14,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 
-def declare(decorator):
+def declare_sample_class(decorator):
     @decorator
     class Sample:
         size: int
@@ -37,7 +37,7 @@ class Converted:
     names: tuple = field(default=(), converter=tuple)
 
 
-Ours, Theirs = declare(frozen), declare(attrs.frozen)
+Ours, Theirs = declare_sample_class(frozen), declare_sample_class(attrs.frozen)
 
 
 def test_signature_repr_and_errors_are_those_of_attrs():
@@ -125,7 +125,7 @@ def test_a_method_can_call_super():
 
 
 def test_methods_are_built_whichever_is_used_first():
-    sample = declare(frozen)
+    sample = declare_sample_class(frozen)
     restored = object.__new__(sample)
     restored.__setstate__({"size": 1, "name": "web", "note": "", "code": 255})
     assert {evolve(restored, size=2): "found"}[sample(2)] == "found"

@@ -10,12 +10,12 @@ import pytest
 
 import wavetank
 from tests.paths import ROOT
-from wavetank.model.api.kind_table import ROWS
+from wavetank.model.api.kind_table import KIND_TABLE
 
 PUBLIC_MODULES = {"wavetank", "wavetank.stateful", "wavetank.strategies"}
 
 
-def python(code):
+def run_python(code):
     command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", code]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
@@ -25,8 +25,12 @@ def python(code):
 def test_run_time_names_are_those_that_type_checkers_see():
     tree = ast.parse((ROOT / "wavetank" / "__init__.py").read_text())
     block = next(node for node in tree.body if isinstance(node, ast.If))
-    imports = [(node.module, alias) for node in block.body for alias in node.names]
-    assert sorted(alias.asname for _, alias in imports) == wavetank.__all__
+    assignments = [node for node in block.body if isinstance(node, ast.Assign)]
+    former = {node.targets[0].id: node.value.id for node in assignments}
+    statements = [node for node in block.body if node not in assignments]
+    imports = [(node.module, alias) for node in statements for alias in node.names]
+    assert sorted([*former, *(alias.asname for _, alias in imports)]) == wavetank.__all__
+    assert all(getattr(wavetank, old) is getattr(wavetank, new) for old, new in former.items())
     assert set(wavetank.__all__) <= set(dir(wavetank))
     own = import_module("wavetank.own")
     for module, alias in imports:
@@ -35,14 +39,14 @@ def test_run_time_names_are_those_that_type_checkers_see():
 
 
 def test_every_kind_is_exported():
-    missing = [row.kind for row in ROWS if getattr(wavetank, row.kind, None) is not row.cls]
+    missing = [row.kind for row in KIND_TABLE if getattr(wavetank, row.kind, None) is not row.cls]
     # These names mean a Raft member's role and a workload's template; query the kinds by name.
     assert missing == ["Role", "PodTemplate"]
 
 
 def test_names_are_imported_on_first_use():
     loaded = "print(*sorted(m for m in sys.modules if m.startswith(('wavetank.', 'attr'))))"
-    before, after = python(
+    before, after = run_python(
         f"import sys, wavetank; dir(wavetank); {loaded}; from wavetank import Pod; {loaded}"
     ).splitlines()
     assert before.replace("wavetank.", "").split() == [
@@ -54,8 +58,8 @@ def test_names_are_imported_on_first_use():
 
 
 @pytest.mark.slow
-def test_hunt_and_replay_are_functions_and_still_the_first_releases_modules():
-    python(
+def test_hunt_and_replay_are_functions_and_importable_legacy_modules():
+    run_python(
         "import inspect, wavetank.hunt, wavetank.replay\n"
         "from wavetank.hunt import Budget, hunt as old\n"
         "from wavetank import hunt, replay\n"
@@ -63,7 +67,7 @@ def test_hunt_and_replay_are_functions_and_still_the_first_releases_modules():
         "assert wavetank.hunt.hunt is hunt and wavetank.hunt.Budget is Budget\n"
         "assert wavetank.replay.Replay is wavetank.ReplayResult"
     )
-    python(
+    run_python(
         "import wavetank; hunt = wavetank.hunt\n"
         "from wavetank.hunt import hunt as old\n"
         "assert wavetank.hunt is hunt is old"

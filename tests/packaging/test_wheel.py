@@ -58,7 +58,7 @@ def project(tmp_path: Path) -> Path:
     return tmp_path / "project"
 
 
-def python(site: Path, folder: Path, *arguments: str) -> Run:
+def installed_python(site: Path, folder: Path, *arguments: str) -> Run:
     """Python in that folder, with the installed package."""
     environment = {**os.environ, "PYTHONPATH": str(site)}
     environment.pop("PYTEST_ADDOPTS", None)
@@ -68,7 +68,7 @@ def python(site: Path, folder: Path, *arguments: str) -> Run:
 
 
 @pytest.mark.slow
-def test_it_installs_one_package_and_nothing_else(site: Path) -> None:
+def test_wheel_installs_exactly_one_package(site: Path) -> None:
     names = {path.name for path in site.iterdir() if path.suffix != ".dist-info"}
     assert names - {"bin"} == {"wavetank"}
     for typed in ("", "model", "invariants"):
@@ -77,11 +77,11 @@ def test_it_installs_one_package_and_nothing_else(site: Path) -> None:
 
 
 @pytest.mark.slow
-def test_the_projects_own_tests_run_with_the_plugin_there(site: Path, project: Path) -> None:
-    done = python(site, project, "-m", "pytest", "-p", "no:cacheprovider", "tests")
+def test_projects_own_tests_run_with_the_plugin_installed(site: Path, project: Path) -> None:
+    done = installed_python(site, project, "-m", "pytest", "-p", "no:cacheprovider", "tests")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "1 passed" in done.stdout
-    assert "--tank-model=MODEL" in python(site, project, "-m", "pytest", "--help").stdout
+    assert "--tank-model=MODEL" in installed_python(site, project, "-m", "pytest", "--help").stdout
 
 
 LOADED = """
@@ -95,11 +95,11 @@ def pytest_unconfigure(config):
 
 
 @pytest.mark.slow
-def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> None:
+def test_plugin_imports_nothing_heavy_in_an_unrelated_run(site: Path, project: Path) -> None:
     """Its modules are those of the plugin itself, and of nothing that is heavy."""
     (project / "conftest.py").write_text(LOADED)
     alone = ("-p", "no:cacheprovider", "-p", "no:hypothesispytest")  # that one loads Hypothesis
-    done = python(site, project, "-m", "pytest", "-s", *alone, "tests")
+    done = installed_python(site, project, "-m", "pytest", "-s", *alone, "tests")
     assert "LOADED: []" in done.stdout, done.stdout
     plugin = ["wavetank.search.hunts", "wavetank.plugin", "wavetank.plugin.plugin"]
     plugin.append("wavetank.plugin.trace_files")
@@ -110,12 +110,12 @@ def test_the_plugin_costs_a_foreign_run_nothing(site: Path, project: Path) -> No
 TYPED = """\
 from typing import assert_type
 
-from wavetank import ControlPlane, CustomKind, CustomResource, Endpoint, FullWorld, Pod, View
+from wavetank import ControlPlane, CustomKind, CustomResource, Endpoint, FullState, Pod, View
 from wavetank import Nonsense
 from wavetank.own import RaftGroup, add_rule
 
 
-def query(cluster: ControlPlane, full: FullWorld, view: View, group: RaftGroup) -> None:
+def query(cluster: ControlPlane, full: FullState, view: View, group: RaftGroup) -> None:
     assert_type(cluster.objects(Pod, labels={"app": "web"}), tuple[Pod, ...])
     assert_type(full.objects(CustomKind("a.io/v1", "A")), tuple[CustomResource, ...])
     assert_type(view.get(Pod, "web", namespace="shop"), Pod | None)
@@ -129,7 +129,7 @@ def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) 
     pytest.importorskip("mypy")
     (tmp_path / "typed.py").write_text(TYPED)
     example = str(ROOT / "examples" / "kube_invariant.py")
-    done = python(site, tmp_path, "-m", "mypy", "--strict", "typed.py", example)
+    done = installed_python(site, tmp_path, "-m", "mypy", "--strict", "typed.py", example)
     errors = [line for line in done.stdout.splitlines() if ": error: " in line]
     assert len(errors) == 2, done.stdout + done.stderr
     assert 'no attribute "Nonsense"' in errors[0]
@@ -137,16 +137,16 @@ def test_mypy_sees_the_public_names_and_their_types(site: Path, tmp_path: Path) 
 
 
 @pytest.mark.slow
-def test_it_can_be_used_from_there(site: Path, project: Path) -> None:
-    shown = python(site, project, "-m", "wavetank", "--version")
+def test_installed_wheel_is_usable(site: Path, project: Path) -> None:
+    shown = installed_python(site, project, "-m", "wavetank", "--version")
     assert shown.stdout == f"wavetank {__version__}\n"
-    listed = python(site, project, "-m", "wavetank", "worlds")
+    listed = installed_python(site, project, "-m", "wavetank", "worlds")
     assert listed.returncode == 0, listed.stderr
     assert (
         listed.stdout.splitlines()[-1] == "5 models; show one in full with `wavetank models NAME`"
     )
     hunt = ("-p", "no:cacheprovider", "--tank-defect", "R3", "--tank-budget", "5000")
-    found = python(site, project, "-m", "pytest", *hunt)
+    found = installed_python(site, project, "-m", "pytest", *hunt)
     assert found.returncode == 1, found.stderr
     assert "saved traces" in found.stdout
 
@@ -168,14 +168,14 @@ NAMED = "traces/raft-R3-leader_completeness-cdc549ab.json"
 
 
 @pytest.mark.slow
-def test_what_the_pages_name_is_there(site: Path, project: Path) -> None:
+def test_wheel_ships_the_examples_and_traces_named_in_the_docs(site: Path, project: Path) -> None:
     """The examples and the traces, by the names that they have in a clone."""
     port = ("check", "examples/port", "--budget", "200", "--no-save")
-    assert "no errors;" in python(site, project, "-m", "wavetank", *port).stdout
+    assert "no errors;" in installed_python(site, project, "-m", "wavetank", *port).stdout
     own = ("hunt", "--with", "examples/own_invariant.py", "--budget", "5000", "--no-save")
-    assert "terms_stay_small" in python(site, project, "-m", "wavetank", *own).stdout
-    assert python(site, project, "-m", "wavetank", "replay", NAMED).returncode == 1
-    shown = python(site, project, "-m", "wavetank", "show", NAMED)
+    assert "terms_stay_small" in installed_python(site, project, "-m", "wavetank", *own).stdout
+    assert installed_python(site, project, "-m", "wavetank", "replay", NAMED).returncode == 1
+    shown = installed_python(site, project, "-m", "wavetank", "show", NAMED)
     assert shown.returncode == 0, shown.stderr
     assert (project / Path(NAMED).with_suffix(".html").name).exists()
     assert not list((site / "wavetank" / "saved").glob("*.html"))

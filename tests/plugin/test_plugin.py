@@ -7,7 +7,7 @@ import json
 
 import pytest
 
-from tests.apart import pytest_apart
+from tests.apart import run_pytest_in_fork
 from tests.paths import ROOT
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, save_trace
@@ -33,9 +33,9 @@ from hypothesis import Phase, settings
 
 from wavetank.stateful.any_model import machine_for
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 
-RAFT = layer_named("raft")
+RAFT = model_named("raft")
 ASKED = [inv for inv in invariants_for(RAFT) if inv.name == "member_2_keeps_out"]
 TestRaft = machine_for(RAFT, RAFT.config(), ASKED).TestCase
 TestRaft.settings = settings(phases=[Phase.generate], deadline=None, derandomize=True)
@@ -59,14 +59,14 @@ def session(pytester: pytest.Pytester) -> pytest.Pytester:
     return pytester
 
 
-def _run(session: pytest.Pytester, *options: str) -> pytest.RunResult:
-    return pytest_apart(session.path, *options)
+def _run_pytest(session: pytest.Pytester, *options: str) -> pytest.RunResult:
+    return run_pytest_in_fork(session.path, *options)
 
 
 @pytest.mark.slow
 def test_a_trace_with_a_defect_is_two_tests(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
-    result = _run(session, "-v")
+    result = _run_pytest(session, "-v")
     result.stdout.fnmatch_lines(
         [
             f"traces/{path.name}::R3_breaks_{found.invariant} PASSED*",
@@ -78,10 +78,12 @@ def test_a_trace_with_a_defect_is_two_tests(session: pytest.Pytester, found: Tra
 
 def test_traces_are_chosen_by_path_and_by_name(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
-    _run(session, f"traces/{path.name}", "-k", "without").assert_outcomes(passed=1, deselected=1)
+    _run_pytest(session, f"traces/{path.name}", "-k", "without").assert_outcomes(
+        passed=1, deselected=1
+    )
 
 
-def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
+def test_trace_that_no_longer_reproduces_fails_with_advice(
     session: pytest.Pytester, found: Trace
 ) -> None:
     parts = json.loads(dump_trace(found))
@@ -89,7 +91,7 @@ def test_a_trace_that_does_not_break_any_more_fails_and_says_how_to_go_on(
     parts["digests"] = []
     (session.path / "traces").mkdir()
     (session.path / "traces" / "stale.json").write_text(json.dumps(parts))
-    result = _run(session)
+    result = _run_pytest(session)
     result.assert_outcomes(failed=1, passed=1)
     result.stdout.fnmatch_lines(
         [
@@ -105,11 +107,11 @@ def test_a_trace_that_breaks_without_its_defect_fails(session: pytest.Pytester) 
     """As when a defect has got into the model: the clean model breaks it as well."""
     session.makepyfile(mine=OWN_INVARIANT)
     own = ("--tank-invariants", "mine.py")
-    _run(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
+    _run_pytest(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
     (clean,) = (session.path / "traces").iterdir()
     parts = json.loads(clean.read_text())
     (session.path / "traces" / "with.json").write_text(json.dumps({**parts, "defect": "R8"}))
-    result = _run(session, *own)
+    result = _run_pytest(session, *own)
     result.assert_outcomes(failed=2, passed=1)
     result.stdout.fnmatch_lines(
         ["*: still violated", "*member 2 is in term 1", "*is violated as well*"]
@@ -121,14 +123,14 @@ def test_a_truncated_trace_is_one_failing_test_with_one_message(
 ) -> None:
     (session.path / "traces").mkdir()
     (session.path / "traces" / "cut.json").write_text(dump_trace(found)[:200])
-    result = _run(session)
+    result = _run_pytest(session)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*cut.json: line *: not JSON*truncated*"])
     result.stdout.no_fnmatch_line("*Traceback*")
 
 
 @pytest.mark.slow
-def test_other_peoples_json_is_left_alone(session: pytest.Pytester) -> None:
+def test_unrelated_json_files_are_not_collected(session: pytest.Pytester) -> None:
     (session.path / "traces").mkdir()
     others = {
         "spans": b'{"spans": []}',
@@ -143,25 +145,27 @@ def test_other_peoples_json_is_left_alone(session: pytest.Pytester) -> None:
     }
     for name, content in others.items():
         (session.path / "traces" / f"{name}.json").write_bytes(content)
-    assert _run(session).ret == pytest.ExitCode.NO_TESTS_COLLECTED
-    assert "::" not in _run(session, "--collect-only", "-q", "traces/spans.json").stdout.str()
+    assert _run_pytest(session).ret == pytest.ExitCode.NO_TESTS_COLLECTED
+    assert (
+        "::" not in _run_pytest(session, "--collect-only", "-q", "traces/spans.json").stdout.str()
+    )
 
 
 def test_a_reformatted_trace_is_still_collected(session: pytest.Pytester, found: Trace) -> None:
     path = save_trace(found, session.path / "traces")
     path.write_text(json.dumps(json.loads(path.read_text()), sort_keys=True, separators=",:"))
-    _run(session).assert_outcomes(passed=2)
+    _run_pytest(session).assert_outcomes(passed=2)
 
 
 def test_an_emptied_trace_fails(session: pytest.Pytester, found: Trace) -> None:
     save_trace(found, session.path / "traces").write_text("")
-    _run(session).assert_outcomes(failed=1)
+    _run_pytest(session).assert_outcomes(failed=1)
 
 
 @pytest.mark.slow
-def test_options_hunt_and_nothing_else_runs(session: pytest.Pytester) -> None:
+def test_hunt_options_run_only_the_hunt(session: pytest.Pytester) -> None:
     session.makepyfile(test_other="def test_other(): assert False")
-    result = _run(session, "--tank-defect", "R3", "--tank-budget", "5000", "-v")
+    result = _run_pytest(session, "--tank-defect", "R3", "--tank-budget", "5000", "-v")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         [
@@ -178,10 +182,12 @@ def test_options_hunt_and_nothing_else_runs(session: pytest.Pytester) -> None:
 
 
 @pytest.mark.slow
-def test_a_hunt_without_a_finding_passes_and_says_what_was_covered(
+def test_hunt_without_a_finding_passes_and_reports_coverage(
     session: pytest.Pytester,
 ) -> None:
-    result = _run(session, "--tank-layer", "raft", "--tank-budget", "300", "--tank-seed", "5")
+    result = _run_pytest(
+        session, "--tank-layer", "raft", "--tank-budget", "300", "--tank-seed", "5"
+    )
     result.assert_outcomes(passed=1)
     result.stdout.fnmatch_lines(["PASSED: no violation found (model raft; *, seed 5)"])
 
@@ -189,7 +195,7 @@ def test_a_hunt_without_a_finding_passes_and_says_what_was_covered(
 @pytest.mark.slow
 def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -> None:
     session.makeini("[pytest]\ntank_budget = 300\ntank_seed = 9\ntank_save = no")
-    result = _run(session, "--tank-layer", "raft")
+    result = _run_pytest(session, "--tank-layer", "raft")
     result.stdout.fnmatch_lines(["PASSED: * (model raft; * steps*, seed 9)"])
 
 
@@ -212,16 +218,16 @@ def test_the_configuration_file_has_the_same_options(session: pytest.Pytester) -
 def test_bad_options_are_one_message(
     session: pytest.Pytester, options: tuple[str, ...], said: str
 ) -> None:
-    result = _run(session, *options)
+    result = _run_pytest(session, *options)
     assert result.ret == pytest.ExitCode.USAGE_ERROR
     result.stderr.fnmatch_lines([f"ERROR: {said}"])
     result.stderr.no_fnmatch_line("*Traceback*")
 
 
 @pytest.mark.slow
-def test_a_failed_machine_is_told_as_a_story_and_saved(session: pytest.Pytester) -> None:
+def test_failed_machine_prints_its_steps_and_saves_a_trace(session: pytest.Pytester) -> None:
     session.makepyfile(mine=OWN_INVARIANT, test_machine=MACHINE)
-    result = _run(session, "--tank-invariants", "mine.py", "test_machine.py")
+    result = _run_pytest(session, "--tank-invariants", "mine.py", "test_machine.py")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         ["member_2_keeps_out is violated in 1 step:", "* 1. *", "*member 2 is in term *", "saved *"]
@@ -232,22 +238,22 @@ def test_a_failed_machine_is_told_as_a_story_and_saved(session: pytest.Pytester)
 
 
 @pytest.mark.slow
-def test_the_trace_of_an_own_invariant_fails_where_that_is_not_loaded(
+def test_trace_of_a_custom_invariant_fails_if_that_is_not_loaded(
     session: pytest.Pytester,
 ) -> None:
     """The file's name is unique: a forked session inherits what other tests have loaded."""
     session.makepyfile(keeps_out=OWN_INVARIANT)
     own = ("--tank-invariants", "keeps_out.py")
-    _run(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
-    result = _run(session)
+    _run_pytest(session, *own, *HUNT_OWN).assert_outcomes(failed=1)
+    result = _run_pytest(session)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*the trace needs --with keeps_out.py*"])
-    _run(session, *own).stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
+    _run_pytest(session, *own).stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
     session.makeini("[pytest]\ntank_with = keeps_out.py")
-    _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
+    _run_pytest(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
     session.makeini("[pytest]")
     session.makepyfile(test_mine="import keeps_out")
-    _run(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
+    _run_pytest(session, "traces").stdout.fnmatch_lines(["member_2_keeps_out: still violated"])
 
 
 INTERRUPTED = """
@@ -261,12 +267,12 @@ shrinking._delete_chunks = interrupted
 
 
 @pytest.mark.slow
-def test_an_interrupt_while_shrinking_keeps_the_counterexample_and_ends_the_session(
+def test_interrupt_while_shrinking_saves_the_counterexample_and_exits(
     session: pytest.Pytester,
 ) -> None:
     with (session.path / "conftest.py").open("a") as conftest:
         conftest.write(INTERRUPTED)
-    result = _run(session, "--tank-defect", "R6", "--tank-budget", "20000")
+    result = _run_pytest(session, "--tank-defect", "R6", "--tank-budget", "20000")
     assert result.ret == pytest.ExitCode.INTERRUPTED
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
@@ -276,9 +282,9 @@ def test_an_interrupt_while_shrinking_keeps_the_counterexample_and_ends_the_sess
 
 
 @pytest.mark.slow
-def test_a_counterexample_that_cannot_be_written_is_told(session: pytest.Pytester) -> None:
+def test_unwritable_counterexample_is_reported(session: pytest.Pytester) -> None:
     (session.path / "traces").write_text("not a folder")
-    result = _run(session, "--tank-defect", "R3", "--tank-budget", "5000")
+    result = _run_pytest(session, "--tank-defect", "R3", "--tank-budget", "5000")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         ["*is violated in * steps:", "  1. *", "not saved: *traces: cannot *"]
@@ -287,28 +293,28 @@ def test_a_counterexample_that_cannot_be_written_is_told(session: pytest.Pyteste
 
 @pytest.mark.slow
 def test_a_defect_that_is_not_found_is_no_pass(session: pytest.Pytester) -> None:
-    result = _run(session, "--tank-defect", "E10", "--tank-budget", "100")
+    result = _run_pytest(session, "--tank-defect", "E10", "--tank-budget", "100")
     result.assert_outcomes(skipped=1)
     result.stdout.fnmatch_lines(["*E10 was not found*"])
 
 
 @pytest.mark.slow
-def test_with_workers_too(session: pytest.Pytester, found: Trace) -> None:
+def test_traces_run_under_xdist_workers(session: pytest.Pytester, found: Trace) -> None:
     pytest.importorskip("xdist")
     save_trace(found, session.path / "traces")
-    _run(session, "-n1").assert_outcomes(passed=2)
+    _run_pytest(session, "-n1").assert_outcomes(passed=2)
 
 
-def test_hypothesis_profiles_of_ours_can_be_asked_for(session: pytest.Pytester) -> None:
+def test_wavetank_hypothesis_profiles_can_be_selected(session: pytest.Pytester) -> None:
     session.makepyfile(
         "from hypothesis import settings\n"
         "def test_long(): assert settings.default.max_examples == 5000"
     )
-    _run(session, "--hypothesis-profile", "soak").assert_outcomes(passed=1)
+    _run_pytest(session, "--hypothesis-profile", "soak").assert_outcomes(passed=1)
 
 
 @pytest.mark.parametrize("asked", ["quick", "soak"])
-def test_a_projects_own_profile_is_kept(session: pytest.Pytester, asked: str) -> None:
+def test_projects_own_hypothesis_profile_is_preserved(session: pytest.Pytester, asked: str) -> None:
     with (session.path / "conftest.py").open("a") as conftest:
         conftest.write("\nfrom hypothesis import settings\n")
         conftest.write("settings.register_profile('quick', max_examples=3)\n")
@@ -318,7 +324,7 @@ def test_a_projects_own_profile_is_kept(session: pytest.Pytester, asked: str) ->
         "    assert settings.get_profile('quick').max_examples == 3\n"
         f"    assert settings.default.max_examples == {3 if asked == 'quick' else 5000}"
     )
-    _run(session, "--hypothesis-profile", asked).assert_outcomes(passed=1)
+    _run_pytest(session, "--hypothesis-profile", asked).assert_outcomes(passed=1)
 
 
 def test_the_quick_profile_shortens_every_machine(session: pytest.Pytester) -> None:
@@ -333,7 +339,7 @@ def test_the_quick_profile_shortens_every_machine(session: pytest.Pytester) -> N
                 assert used.max_examples * used.stateful_step_count <= usual / 2
         """
     )
-    _run(session, "--hypothesis-profile", "quick").assert_outcomes(passed=1)
+    _run_pytest(session, "--hypothesis-profile", "quick").assert_outcomes(passed=1)
 
 
 def test_a_hunt_that_checked_nothing_fails(session: pytest.Pytester) -> None:
@@ -343,13 +349,13 @@ def test_a_hunt_that_checked_nothing_fails(session: pytest.Pytester) -> None:
         "@sometimes('raft')\n"
         "def two_leaders_at_once(group): return len(group.leaders()) > 1"
     )
-    result = _run(session, *options, "--tank-with", "targets.py", "--tank-steps", "20")
+    result = _run_pytest(session, *options, "--tank-with", "targets.py", "--tank-steps", "20")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*a coverage target cannot be violated*"])
 
 
 def test_help_has_one_group(session: pytest.Pytester) -> None:
-    result = _run(session, "--help")
+    result = _run_pytest(session, "--help")
     result.stdout.fnmatch_lines(
         ["wavetank: simulator and model checker for Kubernetes:", "  --tank-model=MODEL *"]
     )
@@ -362,7 +368,7 @@ def test_the_root_conftest_loads_the_plugin_where_it_is_not_installed(
     root = ROOT
     session.makeconftest((root / "conftest.py").read_text())
     monkeypatch.setenv("PYTHONPATH", str(root))
-    _run(session, "--tank-layer", "raft", "--tank-budget", "100").assert_outcomes(passed=1)
+    _run_pytest(session, "--tank-layer", "raft", "--tank-budget", "100").assert_outcomes(passed=1)
 
 
 PROPERTY = """
@@ -386,4 +392,4 @@ def test_it(nothing):
 
 def test_hypothesis_takes_constants_from_the_project_only(session: pytest.Pytester) -> None:
     session.makepyfile(test_property=PROPERTY)
-    _run(session).assert_outcomes(passed=1)
+    _run_pytest(session).assert_outcomes(passed=1)

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from tests.apart import pytest_apart
+from tests.apart import run_pytest_in_fork
 from tests.paths import ROOT
 
 MANIFEST = """
@@ -55,7 +55,7 @@ def project(tmp_path):
 
 @pytest.mark.slow
 def test_fail_replay_fix_and_pass(project, wavetank):
-    result = pytest_apart(project)
+    result = run_pytest_in_fork(project)
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(
         [
@@ -73,28 +73,28 @@ def test_fail_replay_fix_and_pass(project, wavetank):
     assert wavetank("show", trace, *with_class, "-o", "page.html").returncode == 0
     without = wavetank("replay", trace)
     assert without.returncode == 2 and "--with tests/test_shop.py" in without.stderr
-    pytest_apart(project, "traces").assert_outcomes(failed=1)
+    run_pytest_in_fork(project, "traces").assert_outcomes(failed=1)
 
     (project / "k8s/web.yaml").write_text(MANIFEST.replace("Unavailable: 2", "Unavailable: 0"))
     assert wavetank("replay", trace, *with_class).returncode == 0
-    pytest_apart(project).assert_outcomes(passed=2)
+    run_pytest_in_fork(project).assert_outcomes(passed=2)
 
     (project / "tests/test_shop.py").write_text(MACHINE.replace("a_pod_serves", "renamed"))
-    result = pytest_apart(project, "traces")
+    result = run_pytest_in_fork(project, "traces")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*Shop has no invariant or rule 'a_pod_serves'*"])
 
 
 @pytest.mark.slow
 def test_a_trace_causes_no_import(project):
-    pytest_apart(project).assert_outcomes(failed=1)
+    run_pytest_in_fork(project).assert_outcomes(failed=1)
     (trace,) = (project / "traces").iterdir()
     (project / "tests/test_shop.py").unlink()
     (project / "elsewhere.py").write_text("open('imported', 'w')\n" + MACHINE)
     data = json.loads(trace.read_text())
     data["machine"]["file"] = data["made_by"]["extensions"] = "elsewhere.py"
     trace.write_text(json.dumps(data))
-    result = pytest_apart(project, "traces")
+    result = run_pytest_in_fork(project, "traces")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*the trace needs --with elsewhere.py*"])
     assert not (project / "imported").exists()
@@ -109,7 +109,7 @@ def test_replay_takes_several_files(wavetank):
 
 @pytest.mark.slow
 def test_hunts_take_a_driver_and_restrictions(tmp_path):
-    result = pytest_apart(
+    result = run_pytest_in_fork(
         tmp_path,
         *(
             "--tank-defect",

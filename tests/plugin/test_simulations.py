@@ -1,6 +1,6 @@
 """The ``tank_simulation`` fixture in a user's project."""
 
-from tests.apart import pytest_apart
+from tests.apart import run_pytest_in_fork
 
 TESTS = """
 from hypothesis.stateful import invariant
@@ -39,9 +39,9 @@ def test_typo(tank_simulation):
 """
 
 
-def test_failures_say_what_happened(tmp_path):
+def test_simulation_fixture_failures_are_explained(tmp_path):
     (tmp_path / "test_plain.py").write_text(TESTS)
-    output = pytest_apart(tmp_path, "-q", "test_plain.py").stdout.str()
+    output = run_pytest_in_fork(tmp_path, "-q", "test_plain.py").stdout.str()
     assert "4 failed" in output and "not tidy" in output
     assert "30 s  node n2 loses power" in output and "the test fails, after" in output
     assert "test_rejected tested nothing: the API server rejected all its requests" in output

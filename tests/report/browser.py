@@ -22,7 +22,7 @@ NODE_MODULES = Path(os.environ.get("WAVETANK_NODE_MODULES", ROOT / "build/node/n
 LAYOUT_CHECK = (Path(__file__).parent / "layout_check.js").read_text(encoding="utf-8")
 
 
-def missing(reason):
+def skip_for_missing_tool(reason):
     """Skip the test; fail it in CI, where .ci/run installs every tool."""
     if os.environ.get("WAVETANK_REQUIRE_BROWSER"):
         pytest.fail(reason)
@@ -31,7 +31,7 @@ def missing(reason):
 
 def node_package(name):
     if not (NODE_MODULES / name).is_dir():
-        missing(f"{name} is not installed: npm install --prefix build/node {name}")
+        skip_for_missing_tool(f"{name} is not installed: npm install --prefix build/node {name}")
     return NODE_MODULES / name
 
 
@@ -39,11 +39,11 @@ def node_package(name):
 def chromium():
     program = shutil.which("chromium") or shutil.which("chromium-browser")
     if program is None:
-        missing("chromium is not on PATH")
+        skip_for_missing_tool("chromium is not on PATH")
     try:
         from playwright.sync_api import sync_playwright
     except ImportError:
-        missing("playwright is not installed")
+        skip_for_missing_tool("playwright is not installed")
     is_root = hasattr(os, "geteuid") and os.geteuid() == 0
     with sync_playwright() as driver:
         browser = driver.chromium.launch(

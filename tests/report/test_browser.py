@@ -12,22 +12,22 @@ from wavetank.report.run_report import ReportedFinding, write_report
 MARKUP = "</script><img src=x onerror=alert(1)><b>bold</b>"
 
 
-def shipped(prefix):
+def shipped_trace(prefix):
     return read_trace(shipped_traces(prefix)[0])
 
 
-def selected(tab):
+def selected_step(tab):
     return int(tab.locator("[aria-current=step]").get_attribute("data-step"))
 
 
-def rows(tab):
+def visible_steps(tab):
     return tab.evaluate("[...document.querySelectorAll('.row')].map(r => Number(r.dataset.step))")
 
 
 @pytest.mark.slow
 def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
     tab = opened("kube-B1-")
-    assert selected(tab) == 4
+    assert selected_step(tab) == 4
     headline = tab.inner_text("#headline")
     for text in ("is violated", "Injected bug B1", "break_watch (step 3)", "Deployment web"):
         assert text in headline
@@ -41,9 +41,9 @@ def test_a_stale_cache_bug_shows_its_cause_on_opening(opened):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("address", "step"), [("#step=2", 2), ("#step=99", 15), ("#step=x", 15)])
-def test_the_address_selects_a_step(opened, address, step):
+def test_url_selects_a_step(opened, address, step):
     tab = opened("raft-R3-leader", address)
-    assert selected(tab) == step
+    assert selected_step(tab) == step
     assert tab.inner_text("#position") == f"step {step} of 15"
 
 
@@ -52,15 +52,15 @@ def test_keys_step_search_and_expand(opened):
     tab = opened("kube-B1-")
     for key, step in (("Home", 0), ("ArrowDown", 1), ("j", 2), ("k", 1), ("End", 4)):
         tab.keyboard.press(key)
-        assert selected(tab) == step
+        assert selected_step(tab) == step
     assert tab.locator(".small").count() == 0
     tab.keyboard.press("ArrowRight")
     assert tab.locator("[aria-current] .small").count() > 1
     tab.keyboard.press("/")
     tab.keyboard.type("BREAK_WATCH")
-    assert rows(tab) == [3]
+    assert visible_steps(tab) == [3]
     tab.keyboard.press("Escape")
-    assert rows(tab) == [0, 1, 2, 3, 4]
+    assert visible_steps(tab) == [0, 1, 2, 3, 4]
     tab.focus("#tab-Cluster")
     tab.keyboard.press("ArrowRight")
     assert tab.evaluate("document.activeElement.id") == "tab-Objects"
@@ -106,10 +106,10 @@ def test_a_write_can_be_followed_through_raft_and_back(opened):
 @pytest.mark.slow
 def test_routine_steps_are_collapsed_until_clicked(opened):
     tab = opened("kube-C7-")
-    before = rows(tab)
+    before = visible_steps(tab)
     assert len(before) < 50 < before[-1]
     tab.locator(".fold").last.click()
-    assert set(before) < set(rows(tab))
+    assert set(before) < set(visible_steps(tab))
 
 
 @pytest.mark.slow
@@ -119,7 +119,7 @@ def test_rule_calls_of_a_machine_are_shown_and_users_text_stays_text(opened):
         RuleCall("look", "look()", "{}", 4, 4),
     )
     machine = MachineRecord("Absent", "absent.py", 0, 4, calls)
-    tab = opened(evolve(shipped("kube-B1-"), machine=machine, driver=MARKUP))
+    tab = opened(evolve(shipped_trace("kube-B1-"), machine=machine, driver=MARKUP))
     assert tab.locator(".call").all_inner_texts() == [f"rule scale({MARKUP})", "rule look()"]
     assert tab.locator(".in-call").count() == 2
     tab.click("#tab-Config")
@@ -140,9 +140,9 @@ def test_axe_finds_nothing_serious(opened, prefix, scheme):
 @pytest.mark.slow
 def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
     findings = [
-        ReportedFinding.of_trace(shipped("kube-B1-")),
+        ReportedFinding.of_trace(shipped_trace("kube-B1-")),
         ReportedFinding("warning", MARKUP, ("no trace",)),
-        ReportedFinding.of_trace(shipped("raft-R3-leader")),
+        ReportedFinding.of_trace(shipped_trace("raft-R3-leader")),
     ]
     write_report(tmp_path / "report.html", "wavetank hunt", ["3 findings"], findings)
     tab.goto((tmp_path / "report.html").as_uri())
@@ -152,13 +152,13 @@ def test_a_report_lists_every_finding_and_opens_its_trace(tab, tmp_path):
     for link, step, invariant in ((0, 4, "no_surplus_pods"), (1, 15, "leader_completeness")):
         tab.locator("article a").nth(link).click()
         tab.wait_for_selector(f"#headline:has-text('{invariant}')")
-        assert selected(tab) == step
+        assert selected_step(tab) == step
         tab.click("#findings")
 
 
-def test_a_users_invariant_puts_the_objects_that_it_read_first(opened):
+def test_objects_read_by_a_user_invariant_are_shown_first(opened):
     pod = "Pod default/web-1-3"
-    tab = opened(evolve(shipped("kube-B1-"), objects_read=(pod,)))
+    tab = opened(evolve(shipped_trace("kube-B1-"), objects_read=(pod,)))
     headings = tab.locator("#panel h2").all_inner_texts()
     assert headings[0] == "Read by the invariant" and headings[-1] == "Stale caches"
     assert "as the API shows them" in headings[1]

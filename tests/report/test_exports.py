@@ -5,7 +5,7 @@ import json
 import pytest
 from attrs import evolve
 
-from tests.report.browser import missing, node_package
+from tests.report.browser import node_package, skip_for_missing_tool
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.traces.trace_file import read_trace
@@ -20,7 +20,7 @@ COUNT_DRAWN = """async (text) => {
 }"""
 
 
-def shipped(prefix):
+def shipped_trace(prefix):
     return read_trace(shipped_traces(prefix)[0])
 
 
@@ -36,21 +36,23 @@ def parse_itf():
     try:
         from itf_py import trace_from_json
     except ImportError:
-        missing("itf-py is not installed: pip install itf-py")
+        skip_for_missing_tool("itf-py is not installed: pip install itf-py")
     return lambda text: trace_from_json(json.loads(text))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_mermaid_parses_the_diagram(parse_mermaid, prefix):
-    text = render_mermaid(shipped(prefix))
+    text = render_mermaid(shipped_trace(prefix))
     assert parse_mermaid(text) == "sequence"
     assert 0 < text.count("->>") <= MAX_LINES
-    assert shipped(prefix).invariant in text.splitlines()[-1]
+    assert shipped_trace(prefix).invariant in text.splitlines()[-1]
 
 
 def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
-    trace = evolve(shipped("kube-B1-"), actions=(), evidence=("a; end\np0->>p0: x %% #1 <b>",))
+    trace = evolve(
+        shipped_trace("kube-B1-"), actions=(), evidence=("a; end\np0->>p0: x %% #1 <b>",)
+    )
     assert parse_mermaid(render_mermaid(trace), COUNT_DRAWN) == [1, 0]
     with pytest.raises(Exception, match=r"(?i)parse error|expect"):
         parse_mermaid("sequenceDiagram\n    Note over p0: a; end")
@@ -59,7 +61,7 @@ def test_users_text_cannot_add_mermaid_statements(parse_mermaid):
 @pytest.mark.slow
 @pytest.mark.parametrize("prefix", SPREAD)
 def test_itf_py_parses_the_trace(parse_itf, prefix):
-    trace = shipped(prefix)
+    trace = shipped_trace(prefix)
     parsed = parse_itf(render_itf(trace))
     assert [state.meta["index"] for state in parsed.states] == list(range(len(parsed.states)))
     assert all(list(state.values) == parsed.vars for state in parsed.states)
@@ -69,7 +71,7 @@ def test_itf_py_parses_the_trace(parse_itf, prefix):
 
 
 def test_itf_holds_typed_objects_and_no_bare_numbers_or_nulls(parse_itf):
-    text = render_itf(shipped("kube-B1-"))
+    text = render_itf(shipped_trace("kube-B1-"))
     last = parse_itf(text).states[-1].values
     assert last["objects"]["ReplicaSet default/web-1"]["spec"]["replicas"] == 3
     assert "Pod default/web-1-1" in last["staleCaches"]["replicaset-controller"]

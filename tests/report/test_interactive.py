@@ -15,20 +15,20 @@ from tests.paths import ROOT
 from tests.report.browser import layout_problems, serious_axe_findings
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.report.viewer.server import ViewerServer
-from wavetank.report.viewer.session import Session, empty_trace
+from wavetank.report.viewer.session import InteractiveSession, empty_trace
 
 
-def shipped(prefix):
+def shipped_trace(prefix):
     return read_trace(shipped_traces(prefix)[0])
 
 
 @contextmanager
-def serving(trace, folder):
-    with Session(trace, folder) as session, ViewerServer(session) as server:
+def viewer_server(trace, folder):
+    with InteractiveSession(trace, folder) as session, ViewerServer(session) as server:
         Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield server
         server.shutdown()
@@ -41,16 +41,16 @@ def request(port, method, path, body=None, **headers):
     return response.status, response.read().decode()
 
 
-def take(session, at, action):
-    enabled = list(session.timeline.layer.enabled(session.timeline.steps[at].world))
+def take_action(session, at, action):
+    enabled = list(session.timeline.model.enabled(session.timeline.steps[at].state))
     return session.take(at, enabled.index(action))
 
 
 def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
-    trace = shipped("kube-B1-")
-    with Session(empty_trace("kube", trace.config, "B1"), tmp_path) as session:
+    trace = shipped_trace("kube-B1-")
+    with InteractiveSession(empty_trace("kube", trace.config, "B1"), tmp_path) as session:
         for at, action in enumerate(trace.actions):
-            result = take(session, at, action)
+            result = take_action(session, at, action)
         assert result["options"]["violated"]
         assert trace.invariant in dict(result["options"]["invariants"][0][1])
         assert result["page"]["divergence"][0] == 4
@@ -66,8 +66,8 @@ def test_repeating_a_trace_by_hand_finds_its_violation_and_saves_it(tmp_path):
 
 @pytest.mark.slow
 def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
-    trace = shipped("kube-C1-")
-    with Session(trace, tmp_path) as session:
+    trace = shipped_trace("kube-C1-")
+    with InteractiveSession(trace, tmp_path) as session:
         assert not session.converge(len(trace.actions))["page"]["held"]
         session.save(session.last)
     (saved,) = map(read_trace, tmp_path.iterdir())
@@ -76,7 +76,7 @@ def test_a_livelock_found_by_converging_is_saved_as_one(tmp_path):
 
 
 def test_a_fault_limit_can_be_raised():
-    with Session(shipped("raft-R31-"), None) as session:
+    with InteractiveSession(shipped_trace("raft-R31-"), None) as session:
         assert "crash" in session.options(3)["spent"]
         options = session.allow(3, "crash")["options"]
         assert options["at"] == 3
@@ -84,7 +84,9 @@ def test_a_fault_limit_can_be_raised():
 
 
 def test_the_server_refuses_foreign_and_malformed_requests(tmp_path):
-    with serving(empty_trace("raft", layer_named("raft").config()), tmp_path / "traces") as server:
+    with viewer_server(
+        empty_trace("raft", model_named("raft").config()), tmp_path / "traces"
+    ) as server:
         address, port = server.server_address
         assert address == "127.0.0.1"
         assert request(port, "GET", "/")[0] == 200
@@ -149,65 +151,65 @@ def test_bad_arguments_get_one_error(arguments, error, capsys):
     assert error in capsys.readouterr().err
 
 
-def idle(tab):
+def position_when_idle(tab):
     tab.wait_for_selector("body[data-busy=false]")
     return tab.inner_text("#position")
 
 
 @pytest.mark.slow
 def test_branching_by_mouse(tab, tmp_path):
-    with serving(shipped("kube-B1-"), tmp_path) as server:
+    with viewer_server(shipped_trace("kube-B1-"), tmp_path) as server:
         tab.goto(server.url)
-        idle(tab)
+        position_when_idle(tab)
         assert "An invariant is violated here" in tab.inner_text("#panel")
         tab.click("[data-step='2'] .say")
-        idle(tab)
+        position_when_idle(tab)
         assert "replaces 2 later steps" in tab.inner_text("#panel")
         tab.click("#panel summary:has-text('crash_process')")
         tab.click(
             "details:has(> summary:has-text('crash_process')) "
             ".action:has-text('replicaset-controller')"
         )
-        assert idle(tab) == "step 3 of 3"
+        assert position_when_idle(tab) == "step 3 of 3"
         assert tab.inner_text("h1") == "No violation"
         assert "fault: crash_process" in tab.inner_text("[data-step='3']")
         assert serious_axe_findings(tab) == layout_problems(tab) == []
         tab.click("#tab-Invariants")
         assert "Not converged yet" in tab.inner_text("#panel")
         tab.click("#converge")
-        idle(tab)
+        position_when_idle(tab)
         assert "Converged after" in tab.inner_text("#message")
         assert "Not converged yet" not in tab.inner_text("#panel")
         tab.click("#tab-Cluster")
         assert tab.locator(".pod.Running").count() == 3
         tab.click("#save")
-        idle(tab)
+        position_when_idle(tab)
         (saved,) = tmp_path.iterdir()
         assert str(saved) in tab.inner_text("#message")
         tab.click("#reset")
-        assert idle(tab) == "step 4 of 4"
+        assert position_when_idle(tab) == "step 4 of 4"
         assert "is violated" in tab.inner_text("h1")
 
 
 @pytest.mark.slow
 @pytest.mark.slow
 def test_branching_by_keyboard(tab, tmp_path):
-    with serving(empty_trace("raft", layer_named("raft").config()), tmp_path) as server:
+    with viewer_server(empty_trace("raft", model_named("raft").config()), tmp_path) as server:
         tab.goto(server.url)
-        idle(tab)
+        position_when_idle(tab)
         tab.keyboard.press("a")
-        idle(tab)
+        position_when_idle(tab)
         tab.keyboard.type("member 2 tim")
         tab.keyboard.press("Enter")
-        assert idle(tab) == "step 1 of 1"
+        assert position_when_idle(tab) == "step 1 of 1"
         assert "member 2" in tab.inner_text("[data-step='1'] .say")
         tab.keyboard.type("member 2 sync")
         tab.keyboard.press("Enter")
-        assert idle(tab) == "step 2 of 2"
+        assert position_when_idle(tab) == "step 2 of 2"
         tab.keyboard.press("Escape")
         tab.keyboard.press("u")
-        assert idle(tab) == "step 1 of 1"
+        assert position_when_idle(tab) == "step 1 of 1"
         tab.keyboard.press("s")
-        idle(tab)
+        position_when_idle(tab)
     (saved,) = map(read_trace, tmp_path.iterdir())
     assert [(action.kind(), action.member) for action in saved.actions] == [("time_out", 2)]

@@ -8,17 +8,20 @@ from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.report.page_data import build_page_data
-from wavetank.report.relevance import Relevance
+from wavetank.report.relevance import EvidenceMatcher
 
 
-def test_a_long_list_is_told_by_its_number_and_the_named_ones_first() -> None:
+def test_long_list_shows_its_count_and_relevant_items_first() -> None:
     queue = Fact.listing("queue", [f"default/web-{number}" for number in range(40)])
-    told = Relevance(["pod default/web-31 is pending"]).text_of(queue)
-    assert told == "40, among them default/web-31, default/web-0, default/web-1"
+    reported = EvidenceMatcher(["pod default/web-31 is pending"]).text_of(queue)
+    assert reported == "40, among them default/web-31, default/web-0, default/web-1"
 
 
-def test_a_short_list_is_told_whole() -> None:
-    assert Relevance(["web-2"]).text_of(Fact.listing("queue", ["web-1", "web-2"])) == "web-1, web-2"
+def test_short_list_is_shown_in_full() -> None:
+    assert (
+        EvidenceMatcher(["web-2"]).text_of(Fact.listing("queue", ["web-1", "web-2"]))
+        == "web-1, web-2"
+    )
 
 
 def test_the_cards_of_many_objects_are_short_on_the_page() -> None:

@@ -51,7 +51,7 @@ def test_text_in_a_trace_cannot_end_the_script_or_run(trace: Trace) -> None:
     assert json.loads(embedded.group(1))["evidence"] == [evil]
 
 
-def test_every_step_has_its_sentence_and_only_what_changed(
+def test_every_step_has_a_description_and_only_its_changes(
     trace: Trace, data: dict[str, Any]
 ) -> None:
     start, *steps = data["steps"]
@@ -83,7 +83,7 @@ def test_a_raft_message_names_the_step_that_sent_it(data: dict[str, Any]) -> Non
     assert fates == {"delivered", "lost"}
 
 
-def test_a_trace_that_cannot_be_replayed_says_so_on_the_page(trace: Trace) -> None:
+def test_page_warns_if_the_trace_cannot_be_replayed(trace: Trace) -> None:
     from wavetank.model.raft.group.rules import Apply
 
     stale = evolve(trace, actions=(Apply(1), *trace.actions), digests=())
@@ -91,13 +91,13 @@ def test_a_trace_that_cannot_be_replayed_says_so_on_the_page(trace: Trace) -> No
     assert warning.startswith("Step 1 is not enabled in the current model: ")
 
 
-def test_a_trace_that_breaks_in_the_middle_of_a_schedule_has_not_drifted() -> None:
+def test_trace_violated_in_mid_schedule_is_not_reported_as_drifted() -> None:
     trace = read_trace(shipped_traces("kube-B1")[0])
     assert build_page_data(trace)["warning"] == ""
     assert replay(trace).drifted is None
 
 
-def test_where_it_cannot_be_written_is_bad_input(trace: Trace, tmp_path: Path) -> None:
+def test_unwritable_output_path_is_bad_input(trace: Trace, tmp_path: Path) -> None:
     with pytest.raises(BadInput, match="cannot be written"):
         write_page(trace, tmp_path / "no" / "such" / "folder" / "x.html")
     assert not list(tmp_path.iterdir())

@@ -8,7 +8,7 @@ import pytest
 
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.scene import Fact, Lane
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import read_trace
@@ -17,7 +17,7 @@ from wavetank.manifests.inventory.configuration import build_kube_config
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.report.page_data import build_page_data, describe_driver
-from wavetank.report.relevance import Relevance, order_lanes
+from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.settings import describe_config
 from wavetank.report.step_text import MAX_LINE_LENGTH, truncate_line
 from wavetank.report.terminal import format_counterexample
@@ -26,27 +26,27 @@ REPR = re.compile(r"\w+\(\w+=|FrozenMap|ObjectMeta")
 """What a Python value looks like when nobody has put it into words."""
 
 
-def everyday(name: str, config: Any, *kinds: str) -> Trace:
+def trace_of_first_steps(name: str, config: Any, *kinds: str) -> Trace:
     """A trace of the first step of each of these kinds that is possible then."""
-    layer = layer_named(name)
-    world = layer.start(config)
+    model = model_named(name)
+    state = model.start(config)
     actions = []
     for kind in kinds:
-        rule = next(rule for rule in layer.rules if rule.action.kind() == kind)
-        action = next(iter(rule.enabled(world)))
+        rule = next(rule for rule in model.rules if rule.action.kind() == kind)
+        action = next(iter(rule.enabled(state)))
         actions.append(action)
-        world = layer.step(world, action).world
+        state = model.step(state, action).state
     return Trace(name, config, tuple(actions), "uids_are_unique", ("made up",))
 
 
 @pytest.fixture(scope="module")
 def of_full() -> Trace:
     """Some everyday steps of ``full``: a leader, then everybody who has something to do."""
-    config = layer_named("full").config()
-    return everyday("full", config, "elect_first", *["work_off"] * 4)
+    config = model_named("full").config()
+    return trace_of_first_steps("full", config, "elect_first", *["work_off"] * 4)
 
 
-def test_the_story_of_full_says_what_is_written_and_shows_no_python(of_full: Trace) -> None:
+def test_full_model_report_names_writes_and_has_no_python_reprs(of_full: Trace) -> None:
     lines = format_counterexample(of_full)
     assert not [line for line in lines if REPR.search(line)]
     assert max(map(len, lines)) <= MAX_LINE_LENGTH
@@ -54,7 +54,7 @@ def test_the_story_of_full_says_what_is_written_and_shows_no_python(of_full: Tra
     assert re.search(r"api-1 writes ReplicaSet default/web-\w+ \(create\)", said)
 
 
-def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
+def test_full_model_page_has_no_python_reprs(of_full: Trace) -> None:
     data = build_page_data(of_full)
     texts = [text for fact in data["facts"] for text in (fact[0], fact[1], fact[4])]
     texts += [e.get(part, "") for e in data["events"] for part in ("text", "detail")]
@@ -67,9 +67,9 @@ def test_the_page_of_full_shows_no_python_either(of_full: Trace) -> None:
     assert not [text for text in texts if REPR.search(text)]
 
 
-def test_a_trace_from_manifests_has_its_configuration_in_words() -> None:
+def test_trace_from_manifests_has_a_readable_configuration() -> None:
     config, _ = build_kube_config(read_manifests([str(ROOT / "examples" / "port")]))
-    trace = everyday("kube", config, *["catch_up"] * 4)
+    trace = trace_of_first_steps("kube", config, *["catch_up"] * 4)
     said = dict(describe_config(trace.config))
     assert said["nodes"].startswith("Node aurora (cpu 2, memory 4Gi")
     assert "Deployment harbour (3 replicas, harbour/office:v1)" in said["objects"]
@@ -93,11 +93,11 @@ def test_a_livelock_shows_the_rounds_that_repeat_step_by_step() -> None:
 
 
 @pytest.mark.slow
-def test_what_is_not_reached_shows_the_last_rounds_step_by_step() -> None:
+def test_not_reached_verdict_shows_the_last_rounds_step_by_step() -> None:
     data = build_page_data(read_trace(shipped_traces("raft-R13")[0]))
-    told = [step for step in data["steps"] if step["phase"] == "calm"]
-    (abridged,) = [at for at, step in enumerate(told) if step["say"].startswith("rounds ")]
-    assert {step["round"] for step in told[abridged + 1 :]} == {79, 80, 81}
+    reported = [step for step in data["steps"] if step["phase"] == "calm"]
+    (abridged,) = [at for at, step in enumerate(reported) if step["say"].startswith("rounds ")]
+    assert {step["round"] for step in reported[abridged + 1 :]} == {79, 80, 81}
     assert " then recovery without faults: 81 rounds (501 steps)" in data["length"]
 
 
@@ -109,37 +109,37 @@ def test_what_is_not_reached_shows_the_last_rounds_step_by_step() -> None:
         ("rebase of rebase of rebase of random walk", "random walk, rebased 3 times"),
     ],
 )
-def test_how_a_trace_was_found(driver: str, words: str) -> None:
+def test_report_describes_the_driver_that_found_the_trace(driver: str, words: str) -> None:
     assert describe_driver(driver) == words
 
 
-def test_defaults_are_said_last_and_said_to_be_defaults() -> None:
+def test_default_settings_are_listed_last_and_marked() -> None:
     said = list(describe_config(KubeConfig(images=("web:9",))))
     assert said[0] == ("images that users may roll out", "web:9")
     assert all(words.endswith("(the default)") for _, words in said[1:])
 
 
-def test_what_the_evidence_names_is_drawn_first_in_a_wide_world() -> None:
+def test_lanes_named_in_the_evidence_come_first_in_a_large_cluster() -> None:
     lanes = [Lane(f"n{i}", f"node n{i}", (f"n{i}",)) for i in range(12)]
-    named = Relevance(["the pods bound to n7 request cpu 1000"])
+    named = EvidenceMatcher(["the pods bound to n7 request cpu 1000"])
     about = [lane.identity for lane in lanes if named.of_lane(lane)]
     assert about == ["n7"]
     assert order_lanes(lanes, about, ["n3", "n2"])[:4] == [7, 2, 3, 0]
     assert order_lanes(lanes[:3], ["n2"], []) == [0, 1, 2], "a small world keeps its order"
 
 
-def test_a_name_within_a_longer_name_is_not_named() -> None:
-    relevance = Relevance(["Pod default/web-0-10 is lost"])
+def test_name_inside_a_longer_name_is_not_a_match() -> None:
+    relevance = EvidenceMatcher(["Pod default/web-0-10 is lost"])
     assert relevance.of_fact(Fact("Pod default/web-0-10", about="default/web-0-10"))
     assert not relevance.of_fact(Fact("Pod default/web-0-1", about="default/web-0-1"))
 
 
-def test_a_line_that_is_too_long_is_cut_and_says_so() -> None:
+def test_overlong_line_is_truncated_with_a_marker() -> None:
     assert truncate_line("x" * 1000) == "x" * (MAX_LINE_LENGTH - 1) + "…"
     assert truncate_line("short") == "short"
 
 
-def test_equal_small_steps_that_follow_each_other_are_told_once() -> None:
+def test_consecutive_identical_small_steps_are_shown_once() -> None:
     path = shipped_traces("kube-B1")[0]
     seen = [
         [text for text, _ in step["small"]] for step in build_page_data(read_trace(path))["steps"]

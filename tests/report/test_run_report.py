@@ -25,7 +25,7 @@ spec: {maxUnavailable: 0, selector: {matchLabels: {app: web}}}
 """
 
 
-def report_in(path):
+def embedded_report(path):
     return json.loads(re.search(r'type="application/json">(.*?)</script>', path.read_text())[1])
 
 
@@ -35,7 +35,7 @@ def test_hunt_writes_its_counterexample(tmp_path, capsys):
     command = ["hunt", "--defect", "B1", "--steps", "20000", "--no-save", "--format", "json"]
     assert main([*command, "--html", str(page)]) == 1
     json.loads(capsys.readouterr().out)
-    (finding,) = report_in(page)["findings"]
+    (finding,) = embedded_report(page)["findings"]
     assert finding["trace"]["steps"][-1]["broken"]
     assert finding["trace"]["defect"]["id"] == "B1"
 
@@ -46,7 +46,7 @@ def test_check_writes_its_findings_with_their_traces(tmp_path):
     page = tmp_path / "report.html"
     command = ["check", str(tmp_path / "app.yaml"), "--budget", "100", "--no-save"]
     assert main([*command, "--html", str(page)]) == 1
-    shown = [each for each in report_in(page)["findings"] if each["trace"]]
+    shown = [each for each in embedded_report(page)["findings"] if each["trace"]]
     assert any("PodDisruptionBudget" in " ".join(each["lines"]) for each in shown)
 
 

@@ -4,7 +4,7 @@ import pytest
 from hypothesis import seed, settings
 
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.statistics import take_totals
+from wavetank.stateful.statistics import pop_totals
 
 
 def deployment(name="web", replicas=2, strategy="RollingUpdate", spread=False, pod=""):
@@ -64,7 +64,7 @@ def run_test(machine, examples=1, number=0, **more):
     try:
         case().runTest()
     finally:
-        totals = take_totals()
+        totals = pop_totals()
     return "\n".join(line for each in totals for line in each.describe())
 
 
@@ -81,5 +81,5 @@ def counterexample(machine, **more):
     return caught.value.wavetank_trace
 
 
-def kinds(trace):
+def action_type_names(trace):
     return [type(action).__name__ for action in trace.actions]

@@ -30,7 +30,7 @@ class FewPods(KubeMachine):
         assert len(self.state.objects("Pod")) <= 1
 
 
-def trace_of(machine):
+def failure_trace(machine):
     with pytest.raises(AssertionError) as failure:
         run_state_machine_as_test(machine, settings=QUICK)
     return failure.value.wavetank_trace
@@ -38,13 +38,13 @@ def trace_of(machine):
 
 @pytest.mark.slow
 def test_a_trace_replays_in_the_cluster_that_was_drawn():
-    trace = trace_of(NoJobPods)
+    trace = failure_trace(NoJobPods)
     assert "Job" in {each.kind for each in trace.config.objects}
     assert NoJobPods.replay_trace(trace).outcome == "same"
 
 
 def test_the_cluster_of_a_failure_is_simplified():
-    trace = trace_of(FewPods)
+    trace = failure_trace(FewPods)
     assert trace.config.edits == ()
     assert trace.config.api_servers == 1
     assert FewPods.replay_trace(trace).outcome == "same"

@@ -29,7 +29,7 @@ def run(machine, runs):
     case().runTest()
 
 
-def shop(folder, strategy):
+def shop_machine(folder, strategy):
     (folder / "web.yaml").write_text(MANIFEST.replace("STRATEGY", strategy))
 
     class Shop(KubeMachine):
@@ -50,7 +50,7 @@ def shop(folder, strategy):
     return Shop
 
 
-def test_a_test_case_is_made_once_and_keeps_the_users_settings():
+def test_test_case_is_created_once_and_keeps_user_settings():
     class Mine(RaftMachine):
         pass
 
@@ -60,7 +60,7 @@ def test_a_test_case_is_made_once_and_keeps_the_users_settings():
 
 @pytest.mark.slow
 def test_an_outage_is_found_and_its_trace_replays(tmp_path):
-    machine = shop(tmp_path, "Recreate")
+    machine = shop_machine(tmp_path, "Recreate")
     with pytest.raises(AssertionError, match="web is down") as caught:
         run(machine, 30)
     assert machine.replay_trace(caught.value.wavetank_trace).findings
@@ -68,7 +68,7 @@ def test_an_outage_is_found_and_its_trace_replays(tmp_path):
 
 @pytest.mark.slow
 def test_the_fixed_manifest_passes(tmp_path):
-    machine = shop(tmp_path, "RollingUpdate")
+    machine = shop_machine(tmp_path, "RollingUpdate")
     run(machine, 5)
     assert any(machine.releases)
 
@@ -99,7 +99,7 @@ def test_bundles_and_drawn_arguments_work():
 
 @pytest.mark.slow
 def test_the_machine_drives_a_hunt():
-    result = HuntRequest.of(world="raft", plain=True, driver="machine", budget="500").carry_out()
+    result = HuntRequest.of(model="raft", plain=True, driver="machine", budget="500").carry_out()
     assert result.steps >= 500
     assert not result.traces
 

@@ -13,10 +13,10 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
-from tests.stateful.apps import counterexample, deployment, kinds, run_test
+from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import within_seconds
-from wavetank.stateful.scripts import Script
+from wavetank.stateful.scripts import MachineScript
 from wavetank.stateful.strategy_values import choose_example
 
 pytestmark = pytest.mark.usefixtures("whole_search")
@@ -85,7 +85,7 @@ def drawn_in_steps(draw):
         drawn_in_steps(),
     ],
 )
-def test_an_example_is_drawn_again_without_the_choices_of_the_test_case(strategy):
+def test_example_is_redrawn_without_the_choices_of_the_test_case(strategy):
     @settings(database=None, deadline=None, suppress_health_check=list(HealthCheck))
     @given(st.none())
     def check(_):
@@ -99,7 +99,7 @@ def test_an_example_is_drawn_again_without_the_choices_of_the_test_case(strategy
     check()
 
 
-def test_pytest_fail_in_the_teardown_of_a_cut_short_run_means_nothing(app):
+def test_pytest_fail_in_teardown_of_an_aborted_run_is_ignored(app):
     class Shop(app(deployment(replicas=1))):
         start_converged = False
         max_disturbances = 1
@@ -140,7 +140,7 @@ def test_an_initializer_that_rejects_its_first_arguments_gets_others(app):
         def no_pod_is_replaced(self):
             assert len(self.state.pods_of("web")) == 2
 
-    assert "CrashNode" in kinds(counterexample(Shop))
+    assert "CrashNode" in action_type_names(counterexample(Shop))
 
 
 def test_an_assumption_in_teardown_does_not_end_the_search(app):
@@ -200,7 +200,7 @@ def test_a_rule_that_changes_an_attribute_from_before_init_is_paired(app):
         def no_pod_is_replaced_in_a_sale(self):
             assert not self.is_sale or len(self.state.pods_of("web")) == 1
 
-    assert "CrashNode" in kinds(counterexample(Shop))
+    assert "CrashNode" in action_type_names(counterexample(Shop))
 
 
 def test_a_failure_on_the_way_to_teardown_replays(app):
@@ -216,7 +216,7 @@ def test_a_failure_on_the_way_to_teardown_replays(app):
         def teardown(self):
             pass
 
-    failure = Shop.replay_script(Script((), ends=True))[0]
+    failure = Shop.replay_script(MachineScript((), ends=True))[0]
     assert Shop.replay_script(failure.script)[0].name == failure.name == "nothing_starts"
 
 
@@ -227,7 +227,7 @@ def test_without_a_recovery_phase_the_checker_stays_until_teardown(app):
         max_disturbances = 0
 
         def teardown(self):
-            assert self.tank.checker is self._setup.start.checker
+            assert self.current_run.checker is self._setup.start.checker
 
     run_test(Shop)
 

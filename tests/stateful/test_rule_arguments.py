@@ -17,7 +17,7 @@ import pytest
 
 from wavetank.model.cluster.failures import CrashNode
 from wavetank.stateful.rule_arguments import UnusableArguments, dump_arguments, load_arguments
-from wavetank.stateful.scripts import Draws
+from wavetank.stateful.scripts import DrawnValues
 
 CONSTRUCTED = []
 
@@ -68,7 +68,7 @@ VALUES = [
     *(float("nan"), Decimal("NaN"), Fraction(1, 3), complex(1, -2), UUID(int=5), Path("a/b")),
     *(datetime(2024, 2, 29, 1, tzinfo=UTC), date(2024, 1, 1), time(1, fold=1), timedelta(-1, 5)),
     *(bytearray(b"a"), b"\xff", range(1, 9, 2), deque([1], 3), IPv4Network("10.0.0.0/8")),
-    *(("<set>", [1]), Draws([Point(2), "x"])),
+    *(("<set>", [1]), DrawnValues([Point(2), "x"])),
 ]
 
 

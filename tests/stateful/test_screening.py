@@ -16,8 +16,8 @@ from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
 from wavetank.stateful import KubeMachine, screening
-from wavetank.stateful.scenario_draws import read_scenario, write_scenario
-from wavetank.stateful.statistics import take_totals
+from wavetank.stateful.scenario_draws import read_scenario_draws, write_scenario_draws
+from wavetank.stateful.statistics import pop_totals
 
 BRIEF = settings(max_examples=4, stateful_step_count=1, deadline=None, database=None)
 PLAIN = [Scenario({"subject": "deployment"}, (f"work {steps}",)) for steps in range(9)]
@@ -30,7 +30,7 @@ def corpus(monkeypatch):
     seeds = []
     monkeypatch.setattr(screening, "shuffled_seeds", lambda random: list(seeds))
     monkeypatch.setattr("wavetank.stateful.generated.shipped_seeds", lambda: PLAIN)
-    monkeypatch.setattr("wavetank.stateful.generated.SEED_OPENING_SHARE", 1)
+    monkeypatch.setattr("wavetank.stateful.generated.SEED_START_SHARE", 1)
     return seeds
 
 
@@ -76,18 +76,18 @@ def test_a_screened_failure_replays_without_the_search(corpus):
     assert first.wavetank_trace.config == printed.wavetank_trace.config
 
 
-def test_seeds_are_played_once_in_order_and_as_far_as_the_settings_allow(corpus, played):
+def test_seeds_are_played_once_in_order_within_the_settings(corpus, played):
     corpus += PLAIN
-    take_totals()
+    pop_totals()
     threshold = gc.get_threshold()
     run_state_machine_as_test(seed(1)(small_deployments()), settings=BRIEF)
     assert 1 < len(played) < len(PLAIN)
     assert played == PLAIN[: len(played)]
-    assert take_totals()[0].scenarios == len(played)
+    assert pop_totals()[0].scenarios == len(played)
     assert gc.get_threshold() == threshold
 
 
-def test_a_machine_with_its_own_set_up_is_checked_in_scenarios(corpus):
+def test_machine_with_custom_setup_is_checked_in_scenarios(corpus):
     corpus += PLAIN
     begun, checked, ended = [], set(), []
 
@@ -105,9 +105,9 @@ def test_a_machine_with_its_own_set_up_is_checked_in_scenarios(corpus):
         def teardown(self):
             ended.append(self)
 
-    take_totals()
+    pop_totals()
     run_state_machine_as_test(seed(1)(Counts), settings=BRIEF)
-    (totals,) = take_totals()
+    (totals,) = pop_totals()
     assert totals.scenarios
     assert len(checked) == len(begun) == len(ended) == totals.runs + totals.scenarios
 
@@ -124,8 +124,8 @@ def test_an_error_in_screening_is_reported_and_is_not_flaky(corpus):
 def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
     corpus.append(PLAIN[0])
     monkeypatch.setattr(screening, "MIN_GUIDED_STEPS", 1)
-    monkeypatch.setattr(screening, "FEEDBACK_PACKAGES", ("wavetank.model.client",))
-    search = screening.Screening(Checker.of(KUBE, ()), lambda config: config, Random(0))
+    monkeypatch.setattr(screening, "COVERAGE_FEEDBACK_PACKAGES", ("wavetank.model.client",))
+    search = screening.BatchedScenarioSearch(Checker.of(KUBE, ()), lambda config: config, Random(0))
     found = search.find_failure(1000, lambda outcome: any(type(x) is int for x in outcome.new))
     assert found is not None
 
@@ -133,12 +133,12 @@ def test_new_scenarios_follow_the_seeds(corpus, monkeypatch):
 @settings(max_examples=5, database=None)
 @given(st.data())
 def test_generated_choices_hold_no_scenario(data):
-    write_scenario(data.draw, RARE)
-    assert read_scenario(data.draw) is None
+    write_scenario_draws(data.draw, RARE)
+    assert read_scenario_draws(data.draw) is None
 
 
 @pytest.mark.slow
 def test_the_machine_driver_plays_seeds(played):
-    result = HuntRequest.of(world="kube", driver="machine", budget="120").carry_out()
+    result = HuntRequest.of(model="kube", driver="machine", budget="120").carry_out()
     assert played
     assert not result.traces

@@ -8,14 +8,14 @@ from tests.stateful.apps import counterexample, deployment, run_test
 from wavetank import Deployment, always, sometimes
 from wavetank.core.support.errors import BadInput
 from wavetank.stateful import FullMachine, KubeMachine, RejectedRequestWarning
-from wavetank.stateful.statistics import NothingTested, take_totals
+from wavetank.stateful.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.usefixtures("whole_search")
 
 NEW_SELECTOR = deployment().replace("app: web", "app: shop")
 
 
-def recreating(base, wait):
+def recreate_rollout_machine(base, wait):
     class Shop(base):
         max_disturbances = 1
 
@@ -40,7 +40,7 @@ def recreating(base, wait):
     ],
 )
 def test_own_invariants_are_checked_inside_a_rule(app, wait):
-    trace = counterexample(recreating(app(deployment(strategy="Recreate")), wait))
+    trace = counterexample(recreate_rollout_machine(app(deployment(strategy="Recreate")), wait))
     assert trace.invariant == "available"
 
 
@@ -50,7 +50,7 @@ def test_a_planned_outage_can_be_left_unchecked(app):
             assert machine.converge()
 
     assert "rules called: release" in run_test(
-        recreating(app(deployment(strategy="Recreate")), wait)
+        recreate_rollout_machine(app(deployment(strategy="Recreate")), wait)
     )
 
 
@@ -94,7 +94,7 @@ def test_a_machine_whose_requests_are_all_rejected_fails(app):
         run_test(Rejected)
 
 
-def test_an_expected_rejection_is_a_test(app):
+def test_expected_rejection_counts_as_tested(app):
     class Expecting(app(deployment())):
         max_disturbances = 1
 
@@ -181,7 +181,7 @@ def test_a_machine_chooses_among_the_declared_invariants(app):
         run_test(Mine)
 
 
-def test_a_machine_that_fails_at_once_is_not_also_said_to_test_nothing(app):
+def test_machine_that_fails_at_once_does_not_report_nothing_tested(app):
     class AtOnce(app(deployment())):
         @rule()
         def release(self): ...
@@ -192,6 +192,6 @@ def test_a_machine_that_fails_at_once_is_not_also_said_to_test_nothing(app):
 
     with pytest.raises(AssertionError):
         run_state_machine_as_test(AtOnce, settings=settings(database=None, deadline=None))
-    (totals,) = take_totals()
+    (totals,) = pop_totals()
     totals.raise_if_nothing_tested()
     assert totals.calls == {"release": 0}

@@ -4,7 +4,7 @@ import pytest
 from hypothesis.errors import InvalidDefinition
 from hypothesis.stateful import invariant, rule
 
-from tests.stateful.apps import counterexample, deployment, kinds, run_test
+from tests.stateful.apps import action_type_names, counterexample, deployment, run_test
 from wavetank import Deployment, KubeConfig
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
@@ -100,7 +100,7 @@ def test_bad_arguments_are_explained(tank_simulation, call, message):
         call(tank_simulation())
 
 
-def answers_within_90_s(base):
+def outage_deadline_machine(base):
     class Outage(base):
         faults = {"crash_node": 1}
 
@@ -113,9 +113,9 @@ def answers_within_90_s(base):
 
 
 def test_an_outage_misses_its_deadline_until_the_manifest_is_fixed(app):
-    trace = counterexample(answers_within_90_s(app(deployment(replicas=1))))
+    trace = counterexample(outage_deadline_machine(app(deployment(replicas=1))))
     assert "and the limit is 90 s" in " ".join(trace.evidence)
-    fixed = answers_within_90_s(app(deployment(replicas=2, spread=True)))
+    fixed = outage_deadline_machine(app(deployment(replicas=2, spread=True)))
     assert "all 3 single disturbances" in run_test(fixed)
     assert fixed.replay_trace(trace).outcome == "holds"
 
@@ -124,11 +124,11 @@ def test_an_outage_that_ends_in_time_passes(app):
     toleration = """
       tolerations:
       - {operator: Exists, effect: NoExecute, tolerationSeconds: 20}"""
-    machine = answers_within_90_s(app(deployment(replicas=1, pod=toleration)))
+    machine = outage_deadline_machine(app(deployment(replicas=1, pod=toleration)))
     assert "all 3 single disturbances" in run_test(machine, examples=5, stateful_step_count=10)
 
 
-def rolls_out_in_time(base, image):
+def rollout_deadline_machine(base, image):
     class Rollout(base):
         began = None
 
@@ -149,14 +149,16 @@ def rolls_out_in_time(base, image):
 
 @pytest.mark.slow
 def test_time_waits_for_healthy_components_in_random_runs(app):
-    machine = rolls_out_in_time(app(deployment()), "web:v2")
+    machine = rollout_deadline_machine(app(deployment()), "web:v2")
     run_test(machine, examples=25, stateful_step_count=20)
     machine.fair_time = False
-    assert "PassTime" in kinds(counterexample(machine, examples=100, stateful_step_count=20))
+    assert "PassTime" in action_type_names(
+        counterexample(machine, examples=100, stateful_step_count=20)
+    )
 
 
-def test_a_rollout_that_is_stuck_misses_a_deadline_written_with_the_clock(app):
-    trace = counterexample(rolls_out_in_time(app(deployment()), "web:v1-bad"))
+def test_stuck_rollout_misses_a_clock_based_deadline(app):
+    trace = counterexample(rollout_deadline_machine(app(deployment()), "web:v1-bad"))
     assert replay(trace).outcome == "same"
 
 

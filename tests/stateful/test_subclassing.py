@@ -17,7 +17,7 @@ from hypothesis.stateful import (
 
 from wavetank import ConfigMap, Deployment, Job, Node, Pod, RaftConfig
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
@@ -52,7 +52,7 @@ def run(machine, examples=40):
         assert Phase.shrink in wanted.phases
 
 
-def failure(machine, error=AssertionError):
+def replayable_failure_trace(machine, error=AssertionError):
     """Return the machine's trace, after checking that it replays from its file's text."""
     with pytest.raises(error) as caught:
         run(machine)
@@ -61,7 +61,7 @@ def failure(machine, error=AssertionError):
     return trace
 
 
-class Quiet(KubeMachine):
+class QuietMachine(KubeMachine):
     start_converged = True
     faults = {}
     user_operations = []
@@ -70,14 +70,14 @@ class Quiet(KubeMachine):
 
 @pytest.mark.slow
 def test_a_false_invariant_is_shrunk_to_its_cause():
-    class Rollouts(Quiet):
+    class Rollouts(QuietMachine):
         user_operations = ["rollout"]
 
         @invariant()
         def at_most_three_pods(self):
             assert len(self.state.objects(Pod)) <= 3, "a surge pod"
 
-    trace = failure(Rollouts)
+    trace = replayable_failure_trace(Rollouts)
     assert trace.invariant == "at_most_three_pods"
     assert type(trace.actions[0]).kind() == "roll_out" and len(trace.actions) <= 6
     assert trace.evidence[0].endswith('assert len(self.state.objects(Pod)) <= 3, "a surge pod"')
@@ -88,12 +88,12 @@ def test_a_false_invariant_is_shrunk_to_its_cause():
 def test_restrictions_hold_in_every_run():
     kinds = set()
 
-    class Drains(Quiet):
+    class Drains(QuietMachine):
         faults = {"crash_node": 1}
         user_operations = ["drain"]
 
         def teardown(self):
-            rows = [self.tank.layer.rule_of(action) for action in self.tank.actions]
+            rows = [self.current_run.model.rule_of(action) for action in self.current_run.actions]
             assert sum(row.fault is not None for row in rows) <= 1
             kinds.update(row.name for row in rows)
 
@@ -104,7 +104,7 @@ def test_restrictions_hold_in_every_run():
 
 @pytest.mark.slow
 def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
-    class Slow(Quiet):
+    class Slow(QuietMachine):
         only_invariants = None
 
         @initialize()
@@ -116,7 +116,7 @@ def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
 
     run(Slow, 2)
 
-    class Crashed(Quiet):
+    class Crashed(QuietMachine):
         @initialize()
         def wait(self):
             self.inject("crash_node", "n1")
@@ -133,7 +133,7 @@ def test_without_faults_no_node_is_lost_however_slow_its_kubelet_is():
 
 @pytest.mark.slow
 def test_rules_with_their_own_state_are_shrunk_and_replayed():
-    class Scaling(Quiet):
+    class Scaling(QuietMachine):
         @initialize(start=st.integers(1, 2))
         def begin(self, start):
             self.wanted = [start]
@@ -150,26 +150,26 @@ def test_rules_with_their_own_state_are_shrunk_and_replayed():
         def scaled_at_most_once(self):
             assert len(self.wanted) <= 2
 
-    trace = failure(Scaling)
+    trace = replayable_failure_trace(Scaling)
     assert [call.rule for call in trace.machine.calls] == ["begin", "scale", "scale"]
     assert len(trace.actions) <= 2
 
 
 def test_an_assert_in_a_rule_keeps_the_objects_that_it_drew():
-    class Deleting(Quiet):
+    class Deleting(QuietMachine):
         @rule(data=st.data())
         def delete_a_pod(self, data):
             pod = data.draw(st.sampled_from(self.state.objects(Pod)))
             self.kubectl.delete(pod)
             assert pod.spec.node_name != "n2"
 
-    (call,) = failure(Deleting).machine.calls
+    (call,) = replayable_failure_trace(Deleting).machine.calls
     assert call.text.startswith("delete_a_pod(data=[Pod default/web-")
 
 
 @pytest.mark.slow
 def test_shrinking_keeps_the_rule_that_fills_a_bundle():
-    class Bundles(Quiet):
+    class Bundles(QuietMachine):
         names = Bundle("names")
 
         @rule(target=names, name=st.sampled_from("ab"))
@@ -183,12 +183,15 @@ def test_shrinking_keeps_the_rule_that_fills_a_bundle():
         def is_absent(self, name):
             assert name == "a" and self.state.objects(ConfigMap)
 
-    assert [call.rule for call in failure(Bundles).machine.calls] == ["create", "is_absent"]
+    assert [call.rule for call in replayable_failure_trace(Bundles).machine.calls] == [
+        "create",
+        "is_absent",
+    ]
 
 
 @pytest.mark.slow
 def test_a_rules_own_operations_and_faults_are_outside_the_limits():
-    class Busy(Quiet):
+    class Busy(QuietMachine):
         only_invariants = None
         max_user_operations = 0
 
@@ -202,18 +205,18 @@ def test_a_rules_own_operations_and_faults_are_outside_the_limits():
             assert self.state.objects(Node)[0].spec.unschedulable
             pytest.fail("all done")
 
-    trace = failure(Busy, pytest.fail.Exception)
+    trace = replayable_failure_trace(Busy, pytest.fail.Exception)
     assert trace.evidence[-1] == "Failed: all done"
-    layer = layer_named("kube")
-    without_the_class = Run(layer, trace.config, Busy._setup_for(None).start.checker)
+    model = model_named("kube")
+    without_the_class = Run(model, trace.config, Busy._setup_for(None).start.checker)
     for action in trace.actions:
         assert not without_the_class.step(action)
-    assert without_the_class.world.objects(Job)[0].status.succeeded == 1
+    assert without_the_class.state.objects(Job)[0].status.succeeded == 1
 
 
 @pytest.mark.slow
 def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
-    class Final(Quiet):
+    class Final(QuietMachine):
         user_operations = ["scale"]
 
         def teardown(self):
@@ -221,7 +224,7 @@ def test_teardown_sees_the_converged_cluster_and_its_failure_is_shrunk():
             assert web.status.ready_replicas == web.spec.replicas
             assert web.spec.replicas == 3
 
-    trace = failure(Final)
+    trace = replayable_failure_trace(Final)
     assert trace.invariant == "teardown" and trace.evidence[0].endswith("web.spec.replicas == 3")
     assert len(trace.actions) == 1
 
@@ -232,7 +235,7 @@ def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
         defect = "R3"
         only_invariants = ["raft_match_index_is_durable_on_follower"]
 
-    trace = failure(Buggy, InvariantViolation)
+    trace = replayable_failure_trace(Buggy, InvariantViolation)
     assert trace.defect == "R3" and trace.config.members == 3 and len(trace.actions) < 15
     assert replay(attrs.evolve(trace, machine=None)).outcome == "same"
 
@@ -253,7 +256,7 @@ def test_a_built_in_invariant_finds_an_injected_bug_and_can_be_deselected():
         (FullMachine, ("crash_node", "n2")),
     ],
 )
-def test_all_machines_work_alike(base, fault):
+def test_all_machines_share_the_same_api(base, fault):
     class Mine(base):
         start_converged = True
         faults = {}
@@ -262,21 +265,21 @@ def test_all_machines_work_alike(base, fault):
         def strike(self):
             assert not self.inject(*fault)
 
-    trace = failure(Mine)
+    trace = replayable_failure_trace(Mine)
     assert trace.invariant == "strike"
     assert attrs.astuple(trace.actions[-1])[0] == fault[1]
     assert replay(attrs.evolve(trace, machine=None, invariant="no_step_raises")).outcome == "holds"
 
 
 def test_a_subclass_of_a_generated_machine_is_shrunk_too():
-    kube = layer_named("kube")
+    kube = model_named("kube")
 
     class Mine(machine_for(kube, kube.config(), invariants_for(kube))):
         @invariant()
         def at_most_one_pod(self):
-            assert len(self.tank.world.objects("Pod")) <= 1
+            assert len(self.current_run.state.objects("Pod")) <= 1
 
-    assert len(failure(Mine).actions) <= 4
+    assert len(replayable_failure_trace(Mine).actions) <= 4
 
 
 @pytest.mark.parametrize(
@@ -307,7 +310,7 @@ def test_a_misspelt_option_warns():
 
 
 def test_an_invariant_that_returns_its_verdict_is_rejected():
-    class Returns(Quiet):
+    class Returns(QuietMachine):
         @invariant()
         def has_pods(self):
             return len(self.state.objects(Pod)) > 9

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.stateful import Bundle, consumes, initialize, invariant, rule
 
-from tests.stateful.apps import BUDGET, counterexample, deployment, kinds, run_test
+from tests.stateful.apps import BUDGET, action_type_names, counterexample, deployment, run_test
 from wavetank import Deployment, Node, Pod
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
@@ -41,7 +41,7 @@ def test_a_node_crash_stays_until_its_pods_are_unready(app):
             assert len(self.state.ready_pods("web")) >= 2
 
     trace = counterexample(Crash)
-    assert kinds(trace)[0] == "CrashNode"
+    assert action_type_names(trace)[0] == "CrashNode"
     assert replay(load_trace(dump_trace(trace), "trace.json")).outcome == "same"
 
 
@@ -55,7 +55,7 @@ def test_the_other_cluster_models_have_timelines(app, machine):
         def no_pod_is_replaced(self):
             assert len(self.state.pods_of("web")) == 2
 
-    assert "CrashNode" in kinds(counterexample(Crash))
+    assert "CrashNode" in action_type_names(counterexample(Crash))
 
 
 def test_history_in_python_sees_a_replaced_pod(app):
@@ -71,7 +71,7 @@ def test_history_in_python_sees_a_replaced_pod(app):
             self.seen |= {pod.metadata.uid for pod in self.state.objects(Pod)}
             assert len(self.seen) == 2
 
-    assert kinds(counterexample(History))[0] == "CutNode"
+    assert action_type_names(counterexample(History))[0] == "CutNode"
 
 
 @pytest.mark.slow
@@ -85,7 +85,7 @@ def test_a_drain_and_a_crash_are_paired(app):
         def two_are_ready(self):
             assert len(self.state.ready_pods("web")) >= 2
 
-    assert {"Drain", "CrashNode"} <= set(kinds(counterexample(Budget)))
+    assert {"Drain", "CrashNode"} <= set(action_type_names(counterexample(Budget)))
 
 
 @pytest.mark.slow
@@ -103,7 +103,7 @@ def test_a_rule_is_called_just_before_a_timer(app):
             is_noticed = any(node.status.ready != "True" for node in self.state.objects(Node))
             assert is_noticed or silent_for < 50
 
-    assert kinds(counterexample(LastMoment))[-1] == "RollOut"
+    assert action_type_names(counterexample(LastMoment))[-1] == "RollOut"
 
 
 @pytest.mark.slow
@@ -132,7 +132,7 @@ def test_a_fault_is_healed_at_each_stage(app):
             for pod in self.state.ready_pods("web"):
                 assert not any(each.restart_count for each in pod.status.container_statuses)
 
-    assert "Restart" in kinds(counterexample(ShortOutage))
+    assert "Restart" in action_type_names(counterexample(ShortOutage))
 
 
 @pytest.mark.slow
@@ -148,7 +148,7 @@ def test_a_request_fault_hits_a_request_that_a_rule_causes(app):
         def no_surplus_pod(self):
             assert len(self.state.objects(Pod)) <= 2
 
-    assert "LoseAnswer" in kinds(counterexample(LostAnswer))
+    assert "LoseAnswer" in action_type_names(counterexample(LostAnswer))
 
 
 def test_draws_bundles_and_initializers_are_enumerated(app):
@@ -219,7 +219,7 @@ def test_a_pass_counts_the_timelines(app):
     assert "faults injected: none" in summary and "user operations: cordon" in summary
 
 
-def test_a_search_that_is_cut_short_says_so(app, monkeypatch):
+def test_truncated_search_is_reported_in_the_summary(app, monkeypatch):
     monkeypatch.setattr("wavetank.stateful.timelines.STEPS_PER_RULE", 480)
 
     class Hurried(app(deployment())):
@@ -250,7 +250,7 @@ def test_arguments_and_draws_shrink_to_the_boundary(app):
     assert call.text == "change(data=[50], replicas=8, tag='a')"
 
 
-def test_a_pass_says_which_arguments_were_only_sampled(app):
+def test_pass_reports_which_arguments_were_only_sampled(app):
     class Sampled(app(deployment())):
         max_disturbances = 1
 

@@ -8,12 +8,12 @@ from fnmatch import fnmatchcase
 from attrs import evolve, frozen
 
 from wavetank.checks.finding_types import all_finding_types
-from wavetank.checks.findings import ManifestFinding, SimilarObjects, describe_similar
+from wavetank.checks.findings import ManifestFinding, SimilarObjects, describe_similar_objects
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
 from wavetank.checks.runner import CheckResult
 from wavetank.core.support.errors import did_you_mean, truncate_name
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 
 ACCEPT_ANNOTATION = "wavetank.dev/accept"
 """A comma-separated list of the ids of findings that are accepted for this object."""
@@ -49,7 +49,7 @@ def annotated_acceptances(manifests: Manifests) -> Iterator[Acceptance]:
     annotated = [
         (kind_and_key_of(obj), place, each.metadata.annotations.get(ACCEPT_ANNOTATION, ""))
         for obj, place in zip(manifests.objects, manifests.places, strict=True)
-        for each in (obj, pod_of(obj))
+        for each in (obj, representative_pod(obj))
         if each is not None
     ]
     annotated += [
@@ -80,7 +80,7 @@ def accept_findings(checked: CheckResult, acceptances: Sequence[Acceptance]) -> 
             if finding.undecided or not _is_accepted(finding, name, acceptances, index)
         ]
         if left:
-            kept.append(_only_for(finding, left, first))
+            kept.append(_without_accepted_objects(finding, left, first))
         else:
             accepted.append(finding)
     return evolve(checked, causes=tuple(kept), accepted=tuple(accepted))
@@ -100,7 +100,9 @@ def _is_accepted(
     return any(map(is_covered, titles)) or (bool(behind) and all(map(is_covered, behind)))
 
 
-def _only_for(finding: ManifestFinding, left: Sequence[str], first: str) -> ManifestFinding:
+def _without_accepted_objects(
+    finding: ManifestFinding, left: Sequence[str], first: str
+) -> ManifestFinding:
     """Return the finding without the similar objects for which it is accepted."""
     if len(left) > len(finding.others):
         return finding
@@ -108,7 +110,7 @@ def _only_for(finding: ManifestFinding, left: Sequence[str], first: str) -> Mani
     if left[0] != first:
         story.append(f"this is accepted for {first}, but not for {left[0]}")
         finding = evolve(finding, about=left[0])
-    return evolve(finding, story=(*story, *describe_similar(left[1:])))
+    return evolve(finding, story=(*story, *describe_similar_objects(left[1:])))
 
 
 def describe_unknown_ids(

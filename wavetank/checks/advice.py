@@ -12,10 +12,10 @@ from attrs import define, evolve, field
 
 from wavetank.checks.findings import Fix, ManifestFinding, Remedy, Severity
 from wavetank.checks.fixes.choice import with_best_fix
-from wavetank.checks.fixes.proposals import PROPOSERS, Subject
-from wavetank.checks.fixes.verification import Effect, Trial, try_fix
-from wavetank.checks.rules.affinity_terms import UNSATISFIABLE
-from wavetank.checks.severities import lower_if_routine
+from wavetank.checks.fixes.proposals import FIX_PROPOSERS, FixContext
+from wavetank.checks.fixes.verification import FixEffect, FixTrial, try_fix
+from wavetank.checks.rules.affinity_terms import AFFINITY_UNSATISFIABLE
+from wavetank.checks.severities import downgrade_if_routine
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -25,15 +25,21 @@ from wavetank.manifests.inventory.workloads import (
 )
 from wavetank.model.cluster.config import KubeConfig
 
-OUTAGES = frozenset({"drain-outage", "rollout-outage", "zone-loss-outage", "node-loss-outage"})
+OUTAGE_FINDING_IDS = frozenset(
+    {"drain-outage", "rollout-outage", "zone-loss-outage", "node-loss-outage"}
+)
 
-EXPLAIN_MISSING_PODS = frozenset(
-    {UNSATISFIABLE.id, "host-port-conflict", "missing-dependency", "quorum-never-forms"}
+MISSING_POD_CAUSE_IDS = frozenset(
+    {AFFINITY_UNSATISFIABLE.id, "host-port-conflict", "missing-dependency", "quorum-never-forms"}
     | {"container-refused"}
 )
 """The findings that give the cause if their workload's pods never become ready."""
 
-PREVENT_PODS = EXPLAIN_MISSING_PODS | {"pods-rejected", "pods-never-ready", "missing-key"}
+POD_BLOCKING_FINDING_IDS = MISSING_POD_CAUSE_IDS | {
+    "pods-rejected",
+    "pods-never-ready",
+    "missing-key",
+}
 """As errors, these leave a workload without its pods, so routine findings about it do not apply."""
 
 ACCEPT_OUTAGE, MAKE_ROOM = "accept the short outage", "first make room for a second pod"
@@ -54,17 +60,23 @@ def review_findings(
     ``verify``: the lowest severity whose fixes are simulated. With None, no fix is tried at all,
     as for a finding that ``is_known``.
     """
-    subjects, adviser = _Subjects(manifests), _Adviser(manifests, config, verify, is_known)
-    return [adviser.advise(e, subjects.workload_of(e)) for e in _distinct(findings, subjects)]
+    subjects, adviser = (
+        _WorkloadResolver(manifests),
+        _FixChooser(manifests, config, verify, is_known),
+    )
+    return [
+        adviser.advise(e, subjects.workload_of(e))
+        for e in _drop_redundant_findings(findings, subjects)
+    ]
 
 
-def _distinct(
-    findings: Iterable[ManifestFinding], subjects: _Subjects
+def _drop_redundant_findings(
+    findings: Iterable[ManifestFinding], subjects: _WorkloadResolver
 ) -> Iterator[ManifestFinding]:
     findings, manifests = list(findings), subjects.manifests
-    explained = {each.about for each in findings if each.type.id in EXPLAIN_MISSING_PODS}
+    explained = {each.about for each in findings if each.type.id in MISSING_POD_CAUSE_IDS}
     errors = (each for each in findings if each.weight is Severity.WRONG)
-    podless = {each.about for each in errors if each.type.id in PREVENT_PODS}
+    podless = {each.about for each in errors if each.type.id in POD_BLOCKING_FINDING_IDS}
     seen: set[tuple[str, str]] = set()
     deadlocked = {each.about for each in findings if each.type.id == "helm-hook-deadlock"}
     for finding in findings:
@@ -74,16 +86,20 @@ def _distinct(
         if kind == "install-waits-for-hook" and finding.about in deadlocked:
             continue
         is_podless = workload is not None and kind_and_key_of(workload.template_of) in podless
-        if is_podless and not finding.others and lower_if_routine(finding, manifests) != finding:
+        if (
+            is_podless
+            and not finding.others
+            and downgrade_if_routine(finding, manifests) != finding
+        ):
             continue
-        if kind in OUTAGES and workload is not None:
+        if kind in OUTAGE_FINDING_IDS and workload is not None:
             if (kind, workload.title) in seen:  # through another of its Services
                 continue
             seen.add((kind, workload.title))
         yield finding
 
 
-class _Subjects:
+class _WorkloadResolver:
     """Finds the one workload that a finding concerns."""
 
     def __init__(self, manifests: Manifests) -> None:
@@ -102,7 +118,7 @@ class _Subjects:
 
 
 @define
-class _Adviser:
+class _FixChooser:
     """Chooses the fixes, within a number of trials for each type of finding."""
 
     manifests: Manifests
@@ -113,11 +129,11 @@ class _Adviser:
 
     def advise(self, finding: ManifestFinding, workload: Workload | None) -> ManifestFinding:
         """Return the finding with the fix that suits its workload."""
-        if workload is None or finding.undecided or finding.type.id not in PROPOSERS:
+        if workload is None or finding.undecided or finding.type.id not in FIX_PROPOSERS:
             return self._choose(finding, finding.fixes)
-        subject = Subject(finding, self.manifests, workload)
-        fixes = (*finding.fixes, *PROPOSERS[finding.type.id](subject))
-        if finding.type.id not in OUTAGES or workload.replicas != 1:
+        subject = FixContext(finding, self.manifests, workload)
+        fixes = (*finding.fixes, *FIX_PROPOSERS[finding.type.id](subject))
+        if finding.type.id not in OUTAGE_FINDING_IDS or workload.replicas != 1:
             return self._choose(finding, fixes)
         if subject.holds_state:
             text = (
@@ -131,17 +147,17 @@ class _Adviser:
 
     def _choose(self, finding: ManifestFinding, fixes: tuple[Fix, ...]) -> ManifestFinding:
         if self.is_known(finding):
-            return with_best_fix(finding, fixes, lambda fix: Trial(Effect.UNKNOWN))
-        manifests, weight = self.manifests, lower_if_routine(finding, self.manifests).weight
+            return with_best_fix(finding, fixes, lambda fix: FixTrial(FixEffect.UNKNOWN))
+        manifests, weight = self.manifests, downgrade_if_routine(finding, self.manifests).weight
         self.counts[finding.type.id, weight] += 1
         count = self.counts[finding.type.id, weight]
         most = 1 if weight is Severity.NOTE else MAX_SIMULATED
         simulate = self.verify is not None and weight.reaches(self.verify) and count <= most
         is_limited = manifests.of_kind("Node") or manifests.of_kind("ResourceQuota")
 
-        def attempt(fix: Fix) -> Trial:
+        def attempt(fix: Fix) -> FixTrial:
             if simulate or (self.verify and is_limited and count <= MAX_TRIALS):
                 return try_fix(finding, fix.edits, manifests, self.config, simulate=simulate)
-            return Trial(Effect.UNKNOWN)
+            return FixTrial(FixEffect.UNKNOWN)
 
         return with_best_fix(finding, fixes, attempt)

@@ -45,7 +45,7 @@ class Assumption(Enum):
         return () if is_evident else (self,)
 
 
-ABOUT_CLUSTER = {
+CLUSTER_ASSUMPTIONS = {
     Assumption.ATTACHED,
     Assumption.NO_PROVISIONER,
     Assumption.NODES,

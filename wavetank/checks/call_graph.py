@@ -10,37 +10,37 @@ from attrs import evolve
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
 from wavetank.invariants.network.network_policy import pod_to_service_calls_succeed
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.calls import Call, template_pod
+from wavetank.manifests.inventory.calls import NetworkCall, pod_from_template
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.service_calls import CallService
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
-from wavetank.model.machines.forwarding import destination
+from wavetank.model.machines.forwarding import format_destination
 from wavetank.model.services.resolver import search_domains, service_queries
 
 
-@once
+@memoize_last_call
 def services_by_key(manifests: Manifests) -> dict[str, Service]:
     """Return the Services of the input."""
     return {key_of(each): each for each in manifests.of_kind(Service.kind)}
 
 
-def called_service(manifests: Manifests, call: Call) -> Service | None:
+def called_service(manifests: Manifests, call: NetworkCall) -> Service | None:
     """Return the Service of the input that the call's name resolves to in cluster DNS."""
-    queries = service_queries(call.address.host, search_domains(template_pod(call.caller)))
+    queries = service_queries(call.address.host, search_domains(pod_from_template(call.caller)))
     return next(filter(None, (services_by_key(manifests).get(key) for _, key in queries)), None)
 
 
-def called_port(service: Service, call: Call) -> ServicePort | None:
+def called_port(service: Service, call: NetworkCall) -> ServicePort | None:
     """Return the Service port that the call uses. Without a number, that is the only port."""
     ports = sorted(service.spec.ports, key=lambda each: each.protocol != "TCP")
     if not call.address.port:
@@ -48,7 +48,7 @@ def called_port(service: Service, call: Call) -> ServicePort | None:
     return next((each for each in ports if each.port == call.address.port), None)
 
 
-def pod_port(workload: Workload, port: ServicePort) -> int:
+def resolve_target_port(workload: Workload, port: ServicePort) -> int:
     """Return the pod's port behind a Service port, or 0 if the pod lacks the named port."""
     if not isinstance(port.target_port, str) or not port.target_port:
         return int(port.target_port or port.port)
@@ -57,24 +57,24 @@ def pod_port(workload: Workload, port: ServicePort) -> int:
     return next((each.container_port for each in listed if each.name == port.target_port), 0)
 
 
-def is_own(manifests: Manifests, call: Call, service: Service) -> bool:
+def service_selects_caller(manifests: Manifests, call: NetworkCall, service: Service) -> bool:
     """Return whether the Service selects the caller, which may then only advertise the address."""
     return any(each.title == call.caller.title for each in selected_workloads(manifests, service))
 
 
-def is_monitoring(name: str) -> bool:
+def is_monitoring_name(name: str) -> bool:
     """Return whether a Service or port with this name is for monitoring, and not for clients."""
     return name.endswith(("metrics", "exporter", "monitoring"))
 
 
-def report_call(
+def report_failed_call(
     manifests: Manifests,
-    call: Call,
+    call: NetworkCall,
     kind: FindingType,
     why: str,
     fix: str,
     is_certain: bool,
-    says: Reason | None,
+    says: FailureReason | None,
 ) -> ManifestFinding:
     """Report a failed call. ``says`` is the reason that a simulation gives, or None for none.
 
@@ -96,7 +96,9 @@ def report_call(
     )
 
 
-def merge_alike(found: Iterable[tuple[Any, ManifestFinding]]) -> Iterator[ManifestFinding]:
+def merge_similar_findings(
+    found: Iterable[tuple[Any, ManifestFinding]],
+) -> Iterator[ManifestFinding]:
     """Yield the most severe finding of each key, with a line that names the other objects."""
     groups: dict[Any, list[ManifestFinding]] = {}
     for key, finding in found:
@@ -104,15 +106,15 @@ def merge_alike(found: Iterable[tuple[Any, ManifestFinding]]) -> Iterator[Manife
     for group in groups.values():
         first = min(group, key=lambda each: (list(Severity).index(each.weight), each.about))
         others = sorted({each.about for each in group} - {first.about})
-        yield evolve(first, story=(*first.story, *describe_similar(others)))
+        yield evolve(first, story=(*first.story, *describe_similar_objects(others)))
 
 
-def _call_experiment(manifests: Manifests, call: Call, says: Reason) -> Experiment:
+def _call_experiment(manifests: Manifests, call: NetworkCall, says: FailureReason) -> Experiment:
     """Return an experiment in which a pod of the caller makes the call."""
-    service, pod = called_service(manifests, call), template_pod(call.caller)
+    service, pod = called_service(manifests, call), pod_from_template(call.caller)
     port = service and called_port(service, call)
     number, host = call.address.port or (port.port if port else 0), call.address.host
-    to = destination(host, number, port.protocol if port else "TCP") if number else host
+    to = format_destination(host, number, port.protocol if port else "TCP") if number else host
     caller = call.caller.template_of
     if call.caller.kind in ("Job", "CronJob"):  # their pods would end before the call
         caller = evolve(pod, spec=evolve(pod.spec, restart_policy="Always"))

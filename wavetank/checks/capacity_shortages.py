@@ -7,61 +7,63 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 
-from wavetank.invariants.feasibility.messages import Capacity, TopologyRule
+from wavetank.invariants.feasibility.messages import CapacityDetails, TopologyRuleDetails
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, PodGroup
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import facts_of
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 
 
-def is_about_capacity(reasons: Sequence[str]) -> bool:
+def is_capacity_shortage(reasons: Sequence[str]) -> bool:
     """Return whether the solver names only requests and free capacity."""
-    return all(isinstance(facts_of(each).details, PodGroup | Capacity) for each in reasons)
+    return all(isinstance(facts_of(each).details, PodGroup | CapacityDetails) for each in reasons)
 
 
-def restate_reasons(reasons: Sequence[str]) -> tuple[str, ...]:
+def format_infeasibility_reasons(reasons: Sequence[str]) -> tuple[str, ...]:
     """Reword each constraint. One demand and the limit after it become one line."""
     details = [facts_of(each).details for each in reasons]
-    scarce = {each.resource for each in details if isinstance(each, Capacity)}
+    scarce = {each.resource for each in details if isinstance(each, CapacityDetails)}
     demands = [isinstance(each, PodGroup) for each in details]
     restated: list[str] = []
     for at, reason in enumerate(reasons):
         if demands[at]:
-            restated.append(_restate_demand(details[at], scarce))
+            restated.append(_format_unmet_requests(details[at], scarce))
         elif not at or not demands[at - 1]:
-            restated.append(_restate_limit(reason, len(scarce) > 1))
+            restated.append(_format_capacity_limit(reason, len(scarce) > 1))
         elif sum(demands) == 1:
-            restated[-1] += f", but {_restate_limit(reason, len(scarce) > 1)}"
+            restated[-1] += f", but {_format_capacity_limit(reason, len(scarce) > 1)}"
         else:
-            restated.append(f"but {_restate_limit(reason, len(scarce) > 1)}")
+            restated.append(f"but {_format_capacity_limit(reason, len(scarce) > 1)}")
     return tuple(restated)
 
 
-def _restate_demand(group: PodGroup, scarce: Collection[str]) -> str:
+def _format_unmet_requests(group: PodGroup, scarce: Collection[str]) -> str:
     """Name only the requests that the nodes cannot meet."""
     pods = f"{format_count(group.count, 'pod')} of {group.name}"
     needs = " and ".join(
         f"{shown} {name.replace('devices', 'device') if shown == '1' else name}"
         for name, amount in group.requests.items()
-        if name in scarce and name != "pods" and (shown := format_amount(name, amount))
+        if name in scarce and name != "pods" and (shown := format_resource_quantity(name, amount))
     )
     if group.count == 1:
         return f"{pods} needs {needs or 'a node'}"
     return f"{pods} need {needs} each" if needs else f"{pods} need to run at once"
 
 
-def _restate_limit(reason: str, names_resource: bool) -> str:
+def _format_capacity_limit(reason: str, names_resource: bool) -> str:
     limit = facts_of(reason).details
-    if isinstance(limit, Capacity):
+    if isinstance(limit, CapacityDetails):
         name, free = limit
-        total, most = (format_amount(name, each) for each in (sum(free), max(free, default=0)))
+        total, most = (
+            format_resource_quantity(name, each) for each in (sum(free), max(free, default=0))
+        )
         have = "the only node has" if len(free) == 1 else f"the {len(free):,} nodes have"
         if name == "pods":
             return f"{have} room for {total} pods"
         is_named = names_resource or not name.startswith("devices")
         each = "" if len(free) == 1 or not sum(free) else f", at most {most} on one node"
         return f"{have} {total}{f' {name}' * is_named} free{each}"
-    if not isinstance(limit, TopologyRule):
+    if not isinstance(limit, TopologyRuleDetails):
         return reason
     rule = f"the {limit.rule} of {limit.owners}"
     if limit.rule == "affinity":

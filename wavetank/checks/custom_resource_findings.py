@@ -15,35 +15,37 @@ from attrs import evolve
 from wavetank.checks.findings import (
     ManifestFinding,
     Severity,
-    reword_story,
+    map_explanation_lines,
 )
 from wavetank.checks.locations import object_index
 from wavetank.manifests import Manifests
-from wavetank.manifests.read import Extent
-from wavetank.manifests.resource import StandIn
-from wavetank.manifests.unmodelled_kinds import NODE_POOL
+from wavetank.manifests.read import InputCompleteness
+from wavetank.manifests.resource import AdaptedObject
+from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
 
 
-def restate_for_custom_kinds(
+def rewrite_for_custom_resources(
     findings: Iterable[ManifestFinding], manifests: Manifests
 ) -> Iterator[ManifestFinding]:
     """Yield the findings with each stand-in replaced by its custom resource.
 
     With a Karpenter NodePool, an error that more nodes may resolve becomes a warning.
     """
-    pools = [each.name for each in manifests.resources if each.qualified_kind == NODE_POOL]
+    pools = [
+        each.name for each in manifests.resources if each.qualified_kind == KARPENTER_NODE_POOL_KIND
+    ]
     for finding in findings:
         if manifests.stand_ins:
-            finding = _translated(finding, manifests)
+            finding = _rewrite_finding(finding, manifests)
         if pools and finding.about_nodes and finding.weight in (Severity.WRONG, Severity.UNDECIDED):
             remark = f"NodePool {pools[0]} may add nodes; `wavetank whatif` simulates that"
-            stays_open = finding.undecided and manifests.extent is Extent.PARTIAL
+            stays_open = finding.undecided and manifests.extent is InputCompleteness.PARTIAL
             weight = finding.weight if stays_open else Severity.WARNING
             finding = evolve(finding, story=(*finding.story, remark), weight=weight)
         yield finding
 
 
-def _translated(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+def _rewrite_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     involved = {finding.about, *finding.mentions}
     titles, terms = dict[str, str](), dict[str, str]()
     for each in manifests.stand_ins:
@@ -51,23 +53,25 @@ def _translated(finding: ManifestFinding, manifests: Manifests) -> ManifestFindi
         titles[each.title] = resource.title
         if resource.namespace == "default" or f" {resource.namespace}/" in finding.about:
             titles[f"{each.kind} {each.name}"] = f"{resource.kind} {resource.name}"
-        if involved.intersection(_with_target(each, manifests)):
+        if involved.intersection(_stand_in_and_scale_target(each, manifests)):
             terms.update(each.terms)
 
     def translate(text: str) -> str:
-        return titles.get(text) or _substitute(_substitute(text, titles), terms, is_field=True)
+        return titles.get(text) or _replace_whole_names(
+            _replace_whole_names(text, titles), terms, is_field=True
+        )
 
     return evolve(
         finding,
         about=titles.get(finding.about, finding.about),
-        field_path=_substitute(finding.field_path, terms, is_field=True),
-        story=reword_story(finding.story, translate),
+        field_path=_replace_whole_names(finding.field_path, terms, is_field=True),
+        story=map_explanation_lines(finding.story, translate),
         suggestion=translate(finding.suggestion),
-        happened=tuple(_substitute(line, titles) for line in finding.happened),
+        happened=tuple(_replace_whole_names(line, titles) for line in finding.happened),
     )
 
 
-def _with_target(stand_in: StandIn, manifests: Manifests) -> Iterator[str]:
+def _stand_in_and_scale_target(stand_in: AdaptedObject, manifests: Manifests) -> Iterator[str]:
     """Yield kind and key of the stand-in, and of what it scales."""
     yield stand_in.title
     if stand_in.kind == "HorizontalPodAutoscaler" and (
@@ -77,7 +81,7 @@ def _with_target(stand_in: StandIn, manifests: Manifests) -> Iterator[str]:
         yield f"{target.kind} {stand_in.resource.namespace}/{target.name}"
 
 
-def _substitute(text: str, glossary: Mapping[str, str], *, is_field: bool = False) -> str:
+def _replace_whole_names(text: str, glossary: Mapping[str, str], *, is_field: bool = False) -> str:
     """Replace whole entries, never a part of a longer name. A field may be part of a path."""
     entries = "|".join(map(re.escape, sorted(glossary, key=len, reverse=True)))
     pattern = rf"(?<![\w/-])(?:{entries})(?![\w/-])" + r"(?!\.\w)" * (not is_field)

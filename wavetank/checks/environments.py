@@ -13,46 +13,46 @@ from attrs import evolve
 from wavetank.checks.acceptance import accept_findings, annotated_acceptances
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
-from wavetank.checks.object_dependencies import neighbourhoods_of
+from wavetank.checks.object_dependencies import dependency_graph_of
 from wavetank.checks.routine_operations import OperationsResult
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests, why_not_simulated
-from wavetank.checks.upgrade.plan import plan_upgrade, with_surroundings
-from wavetank.checks.upgrade.releases import plan_releases
+from wavetank.checks.upgrade.plan import plan_upgrade, with_cluster_context
+from wavetank.checks.upgrade.releases import plan_upgrades_by_release
 from wavetank.core.extensions import loaded_extensions
 from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.documents import digest_of
 from wavetank.manifests.inventory.initial_objects import node_port_conflicts
 from wavetank.manifests.inventory.kinds import describe_unchecked_input
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import LocatedError
 from wavetank.manifests.ordering import in_canonical_order
-from wavetank.manifests.read import Extent
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.read import InputCompleteness
+from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository import Environment, Renderer, read_repository
-from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
 
 MAX_NAMED_ENVIRONMENTS = 3
 
 
-def prepare(environment: Environment) -> Manifests:
+def prepare_manifests(environment: Environment) -> Manifests:
     """Return the input of ``check_manifests``. What an adapter rejects is listed in ``unread``."""
     manifests = environment.manifests()
     exported = {obj.kind for obj in manifests.objects if obj.metadata.uid}
     is_repository = environment.is_discovered or any(each.tool for each in environment.releases)
     # Repositories keep single objects that were once exported from a cluster.
     is_dump = {"Node", "Pod"} <= exported if is_repository else bool(exported)
-    if not is_dump and (environment.is_discovered or releases_of(manifests).count > 1):
-        manifests = evolve(manifests, extent=Extent.PARTIAL)
+    if not is_dump and (environment.is_discovered or release_index_of(manifests).count > 1):
+        manifests = evolve(manifests, extent=InputCompleteness.PARTIAL)
     elif not is_dump and environment.is_nested:
-        manifests = evolve(manifests, extent=Extent.RELEASE)
+        manifests = evolve(manifests, extent=InputCompleteness.RELEASE)
     while True:
         try:
             return _without_port_conflicts(
-                in_canonical_order(with_stand_ins(manifests)), environment
+                in_canonical_order(with_adapted_objects(manifests)), environment
             )
         except LocatedError as error:
             at = error.place.file, error.place.document, error.place.release
@@ -61,7 +61,7 @@ def prepare(environment: Environment) -> Manifests:
             if not here:
                 raise
             bad = next((each for each in here if each.place.object == error.place.object), here[0])
-            found = Unread.of_error(bad.place.file, error, bad.data)
+            found = UnreadInput.of_error(bad.place.file, error, bad.data)
             found = evolve(found, title=bad.title, namespace=bad.namespace, is_invalid=True)
             kept = tuple(each for each in resources if each is not bad)
             unread = (*manifests.unread, environment.judge(found))
@@ -72,7 +72,7 @@ def _without_port_conflicts(manifests: Manifests, environment: Environment) -> M
     """List a Service whose node port is taken as invalid, so that the rest is still checked."""
     invalid = {}
     for obj, error in node_port_conflicts(manifests):
-        title, found = kind_and_key_of(obj), Unread.of_error("", error, obj)
+        title, found = kind_and_key_of(obj), UnreadInput.of_error("", error, obj)
         invalid[title] = evolve(
             found, title=title, namespace=obj.metadata.namespace, is_invalid=True
         )
@@ -101,27 +101,29 @@ def check_environments(
         prepared = []
         for environment in repository.environments:
             renderer.on_progress(f"validating {environment.name}")
-            manifests = prepare(environment)
+            manifests = prepare_manifests(environment)
             prepared.append(
                 (environment.name, evolve(manifests, passed_over=repository.passed_over))
             )
         for each in () if keep_going else (e for _, found in prepared for e in found.unread):
-            if each.obstacle is Obstacle.INVALID:
+            if each.obstacle is UnreadReason.INVALID:
                 raise BadInput(each.message)
         name, manifests = prepared[0]
         upgrade = plan_upgrade(upgrade_from, manifests, apply_with) if upgrade_from else None
     if reading.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
-    if upgrade is None or any(each.obstacle is Obstacle.INVALID for each in manifests.unread):
-        return _check_each(prepared, options, renderer)  # an invalid object would seem deleted
-    releases = list(plan_releases(upgrade.old, manifests, apply_with))
-    compared = evolve(with_surroundings(upgrade), extent=Extent.CHANGE)
+    if upgrade is None or any(each.obstacle is UnreadReason.INVALID for each in manifests.unread):
+        return _check_each_environment(
+            prepared, options, renderer
+        )  # an invalid object would seem deleted
+    releases = list(plan_upgrades_by_release(upgrade.old, manifests, apply_with))
+    compared = evolve(with_cluster_context(upgrade), extent=InputCompleteness.CHANGE)
     checked = check_manifests(compared, options, upgrades=releases)
     return _undecided_if_empty(evolve(checked, upgrade=upgrade.summary, environments=(name,)))
 
 
-def _check_each(
+def _check_each_environment(
     prepared: Sequence[tuple[str, Manifests]], options: CheckOptions, renderer: Renderer
 ) -> CheckResult:
     results: list[tuple[str, CheckResult]] = []
@@ -130,7 +132,7 @@ def _check_each(
         own, focus, result = options, None, options.empty_result()
         if len(prepared) > 1:
             renderer.on_environment(f"checking {name} ({number + 1} of {len(prepared)})")
-            focus = None if options.is_custom else _not_yet_simulated(manifests, simulated)
+            focus = None if options.is_custom else _unsimulated_objects(manifests, simulated)
             if (seconds := options.limit.seconds) is not None:  # an equal share of the rest
                 share = (options.ends - time.monotonic()) / (len(prepared) - number)
                 own = evolve(options, began=time.monotonic() + share - seconds)
@@ -145,7 +147,7 @@ def _check_each(
             except LocatedError as error:
                 if len(prepared) == 1:
                     raise
-                unread = (*manifests.unread, Unread.of_error(error.place.file, error))
+                unread = (*manifests.unread, UnreadInput.of_error(error.place.file, error))
                 why = "it was not checked, because of an invalid document"
                 result = evolve(result, manifests=Manifests((), unread=unread), not_hunted=why)
             except KeyboardInterrupt:  # keep the results of the other environments
@@ -163,14 +165,14 @@ def _undecided_if_empty(checked: CheckResult) -> CheckResult:
     return evolve(checked, not_hunted="no workload was checked: what was read contains none")
 
 
-def _not_yet_simulated(manifests: Manifests, simulated: set[str]) -> set[str] | None:
+def _unsimulated_objects(manifests: Manifests, simulated: set[str]) -> set[str] | None:
     """Return the objects that differ, with what they need, from those of earlier environments.
 
     None stands for all. Their digests are added to ``simulated``.
     """
     if manifests.of_kind("Node"):
         return None
-    around = neighbourhoods_of(manifests).around
+    around = dependency_graph_of(manifests).around
     objects = [obj for obj in manifests.objects if obj.kind != "CustomResourceDefinition"]
     own = {kind_and_key_of(obj): digest_of(obj) for obj in objects}
     whole = {name: digest_of(*map(own.get, sorted(around([name])))) for name in own}
@@ -262,5 +264,5 @@ def _merge_manifests(parts: Sequence[Manifests]) -> Manifests:
         tuple(dict.fromkeys(line for each in parts for line in each.passed_over)),
         resources=tuple({r.title: r for each in parts for r in each.resources}.values()),
         stand_ins=tuple({s.title: s for each in parts for s in each.stand_ins}.values()),
-        unread=distinct_unread(u for each in parts for u in each.unread),
+        unread=distinct_unread_inputs(u for each in parts for u in each.unread),
     )

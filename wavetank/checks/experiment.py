@@ -11,9 +11,9 @@ from typing import Any
 from attrs import field, frozen
 
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
-from wavetank.manifests.inventory.placeholders import next_image
+from wavetank.manifests.inventory.placeholders import next_rollout_image
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
@@ -21,13 +21,13 @@ from wavetank.model.api.service import Service, ServicePort
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.recovery import calm_round
-from wavetank.model.cluster.traffic import Ask, Browse, url_of
+from wavetank.model.cluster.recovery import recovery_round
+from wavetank.model.cluster.traffic import Ask, Browse, ingress_rule_url
 from wavetank.model.cluster.users import Drain, RollOut
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.machines.forwarding import destination
-from wavetank.model.services.ingress import ways_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.machines.forwarding import format_destination
+from wavetank.model.services.ingress import ingress_routes
 
 MAX_EXPERIMENT_PODS = 120
 """The most pods in an experiment. With more, the finding gets no reproduction."""
@@ -36,7 +36,7 @@ ExperimentStep = Callable[[ControlPlane], Iterable[Action]]
 """A function from the state to the next actions. Actions that are not enabled are skipped."""
 
 
-class Name(str):
+class ExpectedName(str):
     """The name of an object, a container or a Kubernetes reason, such as ``OOMKilled``."""
 
 
@@ -45,8 +45,9 @@ class Experiment:
     """A claim that ``invariant`` is violated after ``steps``, in a converged cluster of
     ``objects``.
 
-    - ``says``: the ``Reason`` or ``Name`` in the evidence's facts if the violation has the expected
-      cause. A user's invariant states no facts, so a plain string is searched for in the text.
+    - ``says``: the ``FailureReason`` or ``ExpectedName`` in the evidence's facts if the violation
+      has the expected cause. A user's invariant states no facts, so a plain string is searched for
+      in the text.
     - ``settings``: overrides of ``KubeConfig`` fields.
     - ``without``: kind and key of a dependency that the pods are denied.
     - ``whole``: whether workloads keep all their replicas.
@@ -55,20 +56,20 @@ class Experiment:
     invariant: Callable[..., Any]
     objects: tuple[Any, ...]
     steps: tuple[ExperimentStep, ...] = ()
-    says: Reason | str = ""
+    says: FailureReason | str = ""
     settings: Mapping[str, Any] = field(factory=dict)
     without: str = ""
     whole: bool = False
 
 
-def fixed_actions(*actions: Action) -> ExperimentStep:
+def step_from_actions(*actions: Action) -> ExperimentStep:
     """Return a step that takes exactly these actions."""
     return lambda plane: actions
 
 
 def fair_rounds(number: int) -> tuple[ExperimentStep, ...]:
     """Return this many fair rounds, each of ten seconds in which all components run."""
-    return (calm_round,) * number
+    return (recovery_round,) * number
 
 
 def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
@@ -78,7 +79,7 @@ def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
 
     def heartbeats(plane: ControlPlane) -> Iterator[Action]:
         yield PassTime(seconds)
-        yield from (CatchUp(kubelet_of(node)) for node in plane.nodes)
+        yield from (CatchUp(kubelet_process_name(node)) for node in plane.nodes)
 
     return (heartbeats, *fair_rounds(2))
 
@@ -86,7 +87,7 @@ def wait_seconds(seconds: int) -> tuple[ExperimentStep, ...]:
 def rollout_action(owner: Any, image: str = "") -> RollOut:
     """Return the action that rolls the workload out to this image, by default its next one."""
     name = key_of(owner) if owner.kind == "Deployment" else f"{owner.kind} {key_of(owner)}"
-    return RollOut(name, image or next_image(owner.spec.template.spec.containers[0].image))
+    return RollOut(name, image or next_rollout_image(owner.spec.template.spec.containers[0].image))
 
 
 def drain_first_node(plane: ControlPlane) -> list[Action]:
@@ -98,15 +99,15 @@ def drain_first_node(plane: ControlPlane) -> list[Action]:
 def request_service(service: Service, port: ServicePort) -> ExperimentStep:
     """Return a step in which a client sends the Service enough requests to reach each pod."""
     meta = service.metadata
-    to = destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
+    to = format_destination(f"{meta.name}.{meta.namespace}", port.port, port.protocol)
     return lambda plane: [Ask(plane.nodes[0], to, nth) for nth in range(len(plane.pods) or 1)]
 
 
 def request_ingress(service: str, port: int | str) -> ExperimentStep:
     """Return a step in which an external client requests each Ingress path to this Service port."""
     return lambda plane: [
-        Browse(url_of(way))
+        Browse(ingress_rule_url(way))
         for ingress in plane.objects(Ingress.kind)
-        for way in ways_of(ingress)
+        for way in ingress_routes(ingress)
         if (way.service, way.port) == (service, port)
     ]

@@ -9,10 +9,10 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.partitions import is_large
-from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.partitions import is_large_cluster
+from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
@@ -37,7 +37,7 @@ TIMELINE_STEPS_PER_POD = 100
 MIN_TIMELINE_STEPS = 500
 """With fewer steps per pod, or in all, hardly one timeline would end, so none is played."""
 
-GRACE_SECONDS = 0.3
+BUDGET_GRACE_SECONDS = 0.3
 """The seconds for which a run may exceed the budget before it is aborted."""
 
 
@@ -49,7 +49,7 @@ def restrict_hunt(
     timely_heartbeats = config.timely_heartbeats
     with time_limit(seconds if restrictions.start_converged else None):
         try:
-            config, why = restrictions.apply(layer_named(MANIFESTS_WORLD), config), ""
+            config, why = restrictions.apply(model_named(MANIFESTS_MODEL), config), ""
         except BadInput as error:
             why = error.reason if isinstance(error, NotConverged) else str(error)
     if not restrictions.start_converged and restrictions.user_operations is None:
@@ -71,23 +71,29 @@ def run_hunt(
     One ordinary run, or one convergence of a large cluster, can cost many times a small budget.
     Unless the user has set up the hunt (``is_custom``), such a budget gets one run of its length.
     """
-    layer, result, steps = layer_named(MANIFESTS_WORLD), None, budget.steps or inf
-    invariants = invariants_for(layer)
-    if is_large(config) or (not is_custom and steps < STEPS_PER_POD * estimate_pods(config)):
+    model, result, steps = model_named(MANIFESTS_MODEL), None, budget.steps or inf
+    invariants = invariants_for(model)
+    if is_large_cluster(config) or (
+        not is_custom and steps < STEPS_PER_POD * estimate_pod_count(config)
+    ):
         invariants = tuple(each for each in invariants if each.kind is not Kind.EVENTUALLY)
 
-    has_timelines = steps >= max(MIN_TIMELINE_STEPS, TIMELINE_STEPS_PER_POD * estimate_pods(config))
-    timelines = TimelineRuns() if has_timelines and not is_large(config) else None
+    has_timelines = steps >= max(
+        MIN_TIMELINE_STEPS, TIMELINE_STEPS_PER_POD * estimate_pod_count(config)
+    )
+    timelines = TimelineRuns() if has_timelines and not is_large_cluster(config) else None
 
     def first(checker: Checker[Any]) -> Iterator[Run[Any]]:
         if not is_custom and steps < max(EPISODE_LENGTHS):
-            run, random = Run(layer, config, checker), Random(seed)
-            sampler = ActionSampler(layer, draw_swarm_weights(layer, random, run.world))
+            run, random = Run(model, config, checker), Random(seed)
+            sampler = ActionSampler(model, draw_swarm_weights(model, random, run.state))
             yield run if run.findings else run_episode(run, sampler, random, int(steps))
 
-    with time_limit(None if budget.seconds is None else budget.seconds + GRACE_SECONDS) as end:
+    with time_limit(
+        None if budget.seconds is None else budget.seconds + BUDGET_GRACE_SECONDS
+    ) as end:
         result = hunt(
-            layer,
+            model,
             config,
             invariants,
             budget=budget,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import cache
 from typing import NamedTuple, Self
 
-from wavetank.checks.rules import declared
+from wavetank.checks.rules import collect_rule_declarations
 from wavetank.invariants.renamed import present_name, released_name
 
 GENERATED_NODES_SUFFIX = ", on the nodes that were made up"
@@ -15,13 +15,13 @@ VIOLATION_SUFFIX = ": not so"
 """Ends the name of a finding that is named after a violated invariant."""
 
 
-class _Names(NamedTuple):
+class _FindingTypeFields(NamedTuple):
     id: str
     headline: str
     name: str = ""
 
 
-class FindingType(_Names):
+class FindingType(_FindingTypeFields):
     """A type of finding.
 
     - ``id``: its stable identifier, for ``--accept``, SARIF and JUnit.
@@ -47,16 +47,16 @@ class FindingType(_Names):
         names = [self.id, self.headline, self.name]
         if invariant := invariant_of_finding(self.name):
             names += [invariant, self.headline.replace(invariant, released_name(invariant))]
-        return _slug(text) in map(_slug, filter(None, names))
+        return _slugify(text) in map(_slugify, filter(None, names))
 
 
 def all_finding_types() -> tuple[FindingType, ...]:
     """Return the types that the modules in ``rules`` declare."""
-    return declared("FINDING_TYPES")
+    return collect_rule_declarations("FINDING_TYPES")
 
 
 @cache
-def _by_name() -> dict[str, FindingType]:
+def _finding_types_by_name() -> dict[str, FindingType]:
     return {key: each for each in all_finding_types() for key in (each.id, each.name) if key}
 
 
@@ -78,10 +78,10 @@ def finding_type(name: str) -> FindingType:
         return base._replace(headline=f"{base.headline} on the generated nodes", name=name)
     if invariant := invariant_of_finding(name):
         return FindingType(
-            _slug(released_name(invariant)), f"Invariant {invariant} is violated", name
+            _slugify(released_name(invariant)), f"Invariant {invariant} is violated", name
         )
-    return _by_name().get(name) or FindingType(_slug(name), name, name)
+    return _finding_types_by_name().get(name) or FindingType(_slugify(name), name, name)
 
 
-def _slug(text: str) -> str:
+def _slugify(text: str) -> str:
     return text.strip().lower().replace(",", "").replace(" ", "-").replace("_", "-")

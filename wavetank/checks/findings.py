@@ -15,7 +15,7 @@ from wavetank.checks.operations import OperationKind
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests.located_yaml import SourceLocation
 
@@ -54,7 +54,7 @@ class Severity(Enum):
         return self.is_decided and self.rank <= level.rank
 
 
-FAIL_LEVELS = {each.label: each for each in Severity if each.is_decided}
+FAIL_ON_LEVELS = {each.label: each for each in Severity if each.is_decided}
 """The values of ``--fail-on``."""
 
 
@@ -84,7 +84,7 @@ class Fix:
     cause: str = ""
 
 
-def _name_of(kind: FindingType | str) -> str:
+def _finding_type_name(kind: FindingType | str) -> str:
     return kind if isinstance(kind, str) else kind.name or kind.id
 
 
@@ -123,7 +123,7 @@ class ManifestFinding:
     - ``is_conditional``: it depends on a fact that the input does not give, such as Helm's version.
     """
 
-    name: str = field(converter=_name_of)
+    name: str = field(converter=_finding_type_name)
     story: tuple[str, ...]
     suggestion: str
     weight: Severity = Severity.WRONG
@@ -142,7 +142,7 @@ class ManifestFinding:
     assumes: tuple[Assumption, ...] = field(default=(), kw_only=True)
     doubts: tuple[Assumption, ...] = field(default=(), kw_only=True)
     mentions: tuple[str, ...] = field(default=(), kw_only=True)
-    reasons: frozenset[Reason] = field(default=frozenset(), kw_only=True)
+    reasons: frozenset[FailureReason] = field(default=frozenset(), kw_only=True)
     remedies: tuple[Remedy, ...] = field(default=(), kw_only=True)
     operation: OperationKind | None = field(default=None, kw_only=True)
     fixes: tuple[Fix, ...] = field(default=(), kw_only=True, repr=False)
@@ -185,7 +185,9 @@ class ManifestFinding:
 
     @property
     def others(self) -> tuple[str, ...]:
-        """The similar objects that this finding also stands for (see :func:`describe_similar`)."""
+        """The similar objects that this finding also stands for (see
+        :func:`describe_similar_objects`).
+        """
         return tuple(
             n for line in self.story if isinstance(line, SimilarObjects) for n in line.names
         )
@@ -211,7 +213,7 @@ class SimilarObjects(str):
     names: tuple[str, ...] = ()
 
 
-def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
+def describe_similar_objects(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     """Return a line that names other objects with the same finding, or () if there are none."""
     more = f" and {format_count(len(others) - most, 'other')}" if len(others) > most else ""
     line = SimilarObjects(f"also affects {', '.join(others[:most])}{more}")
@@ -219,10 +221,10 @@ def describe_similar(others: Sequence[str], most: int = 3) -> tuple[str, ...]:
     return (line,) if others else ()
 
 
-def reword_story(story: Sequence[str], reword: Callable[[str], str]) -> tuple[str, ...]:
+def map_explanation_lines(story: Sequence[str], reword: Callable[[str], str]) -> tuple[str, ...]:
     """Reword each line, and keep the names of the similar objects that a line abbreviates."""
     return tuple(
-        describe_similar([*map(reword, line.names)])[0]
+        describe_similar_objects([*map(reword, line.names)])[0]
         if isinstance(line, SimilarObjects)
         else reword(line)
         for line in story

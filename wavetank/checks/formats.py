@@ -27,7 +27,7 @@ from wavetank.checks.runner import CheckResult
 from wavetank.checks.scope import encode_scope, format_scope
 from wavetank.core.traces.trace import Trace
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.unread import UnreadReason
 from wavetank.version import __version__
 
 SARIF_LEVELS = {
@@ -38,13 +38,16 @@ SARIF_LEVELS = {
 }
 """The SARIF level of each severity."""
 
-UNREAD_ENTRIES = ("skipped-input", Severity.UNDECIDED), ("invalid-document", Severity.WRONG)
+UNREAD_INPUT_ENTRY_TYPES = (
+    ("skipped-input", Severity.UNDECIDED),
+    ("invalid-document", Severity.WRONG),
+)
 """The names and severities under which unread input is reported. Neither can be accepted."""
 
 MAX_SARIF_DESCRIPTION = 1024
 """The most characters that GitHub accepts in the description of a rule."""
 
-_NOT_XML = re.compile("[^\t\n -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_INVALID_XML_CHARACTERS = re.compile("[^\t\n -~\xa0-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 
 
 @frozen
@@ -89,7 +92,7 @@ def finding_of_counterexample(trace: Trace) -> ManifestFinding:
 def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
     """Yield all findings and counterexamples, errors first, and the input that was not read."""
     for unread in (*checked.invalid, *checked.skipped):
-        name, weight = UNREAD_ENTRIES[unread.obstacle is Obstacle.INVALID]
+        name, weight = UNREAD_INPUT_ENTRY_TYPES[unread.obstacle is UnreadReason.INVALID]
         fix = unread.fix or "correct the document"
         lines = f"{unread.title}: {unread.reason}", f"fix: {fix}"
         yield ReportEntry(name, lines, weight, unread.place, unread.title, fix)
@@ -108,7 +111,7 @@ def report_entries(checked: CheckResult) -> Iterator[ReportEntry]:
         )
 
 
-def _left_out(checked: CheckResult) -> Iterator[tuple[str, str]]:
+def _unchecked_changes(checked: CheckResult) -> Iterator[tuple[str, str]]:
     """Yield each part of a change that passes unchecked, with the reason."""
     if change := checked.change:
         yield from ((each.title, each.reason) for each in change.excluded)
@@ -141,7 +144,10 @@ def format_sarif(checked: CheckResult) -> str:
             }
         )
     rules = [_sarif_rule(entries) for entries in by_rule.values()]
-    gaps = (*checked.gaps, *(f"{name} was not checked: {why}" for name, why in _left_out(checked)))
+    gaps = (
+        *checked.gaps,
+        *(f"{name} was not checked: {why}" for name, why in _unchecked_changes(checked)),
+    )
     notifications = [{"level": "warning", "message": _sarif_message(text)} for text in gaps]
     run = {
         "tool": {"driver": {"name": "wavetank", "version": __version__, "rules": rules}},
@@ -174,7 +180,7 @@ def _sarif_rule(entries: Sequence[ReportEntry]) -> dict[str, Any]:
     kind = finding_type(first.name)
     description = f"{kind.headline}. For example: {first.lines[0]}"
     accept = f"To accept this finding, add {kind.id} to the accept list in .wavetank.yaml."
-    is_acceptable = first.weight.is_decided and first.name not in dict(UNREAD_ENTRIES)
+    is_acceptable = first.weight.is_decided and first.name not in dict(UNREAD_INPUT_ENTRY_TYPES)
     rule: dict[str, Any] = {
         "id": kind.id,
         "name": kind.headline,
@@ -199,7 +205,7 @@ def _sarif_location(
     """
     file, line = place.file, place.line
     if file == STDIN_NAME:
-        file, line = (_find_template(place.template), 1) if place.template else ("stdin", line)
+        file, line = (_find_helm_template(place.template), 1) if place.template else ("stdin", line)
     uri = quote(os.fsencode(Path(os.path.relpath(file, root)).as_posix()))
     width = max(lengths(file)[line - 1 : line], default=0)
     region = {"startLine": line, "startColumn": 1, "endLine": line, "endColumn": max(width, 1) + 1}
@@ -214,7 +220,7 @@ def _line_lengths(file: str) -> list[int]:
     return []
 
 
-def _find_template(template: str) -> str:
+def _find_helm_template(template: str) -> str:
     """Return the path of a Helm template, whose name starts with that of its chart."""
     inside = template.partition("/")[2]
     candidates = (
@@ -248,7 +254,7 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     if checked.gaps:
         case = Xml.SubElement(suite, "testcase", classname=inputs, name="complete check")
         Xml.SubElement(case, "skipped", message="; ".join(checked.gaps))
-    for title, reason in _left_out(checked):
+    for title, reason in _unchecked_changes(checked):
         case = Xml.SubElement(suite, "testcase", classname=title, name="left out")
         Xml.SubElement(case, "skipped", message=reason)
     if not len(suite):
@@ -260,6 +266,8 @@ def format_junit(checked: CheckResult, fail_on: Severity = Severity.WRONG) -> st
     Xml.SubElement(suite, "system-out").text = format_scope(checked)
     Xml.indent(suite)
     # XML 1.0 cannot represent most control characters, not even as character references.
-    text = _NOT_XML.sub(lambda bad: ascii(bad[0])[1:-1], Xml.tostring(suite, encoding="unicode"))
+    text = _INVALID_XML_CHARACTERS.sub(
+        lambda bad: ascii(bad[0])[1:-1], Xml.tostring(suite, encoding="unicode")
+    )
     body = text.encode("ascii", "xmlcharrefreplace").decode()
     return f'<?xml version="1.0" encoding="UTF-8"?>\n{body}'

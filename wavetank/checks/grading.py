@@ -11,44 +11,60 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.checks.assumptions import ABOUT_CLUSTER, Assumption
+from wavetank.checks.assumptions import CLUSTER_ASSUMPTIONS, Assumption
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
-from wavetank.checks.object_dependencies import AMBIENT_KINDS
-from wavetank.checks.severities import lower_if_routine
+from wavetank.checks.object_dependencies import IMPLICIT_DEPENDENCY_KINDS
+from wavetank.checks.severities import downgrade_if_routine
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
 from wavetank.manifests.inventory.missing_objects import (
-    find_counterpart,
+    find_intended_object,
     find_unlisted_file,
-    is_own_part,
-    namesakes_of,
+    is_expected_in_release,
+    same_name_in_other_namespaces,
 )
 from wavetank.manifests.inventory.out_of_band_changes import (
-    has_unread_values,
-    is_named_by_tool,
+    has_unread_helmfile_values,
+    is_named_in_script_or_template,
     may_be_added_at_admission,
 )
-from wavetank.manifests.inventory.suppliers import find_declaration, find_supplier, find_unread_part
-from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads, split_title
-from wavetank.manifests.read import Extent
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.inventory.suppliers import (
+    find_partly_read_release,
+    find_supplier,
+    find_unchecked_declaration,
+)
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    selected_workloads,
+    split_kind_and_key,
+)
+from wavetank.manifests.read import InputCompleteness
+from wavetank.manifests.releases import release_index_of
 
-_GRANTED = {*Assumption} - {Assumption.UNREAD, Assumption.NAMESPACE, Assumption.LEASE_LOCK}
+_DEFAULT_GRANTED_ASSUMPTIONS = {*Assumption} - {
+    Assumption.UNREAD,
+    Assumption.NAMESPACE,
+    Assumption.LEASE_LOCK,
+}
 
-CORROBORATED = {
-    Extent.PARTIAL: set[Assumption](),
-    Extent.WHOLE: _GRANTED,
-    Extent.RELEASE: _GRANTED - ABOUT_CLUSTER,
-    Extent.CHANGE: {*Assumption},
+GRANTED_ASSUMPTIONS_BY_EXTENT = {
+    InputCompleteness.PARTIAL: set[Assumption](),
+    InputCompleteness.WHOLE: _DEFAULT_GRANTED_ASSUMPTIONS,
+    InputCompleteness.RELEASE: _DEFAULT_GRANTED_ASSUMPTIONS - CLUSTER_ASSUMPTIONS,
+    InputCompleteness.CHANGE: {*Assumption},
 }
 """What is granted for each type of input. For the others, the input itself gives cause to doubt."""
 
-_POLICY_TYPES = ("network-policy-blocks-call", "network-policy-blocks-dns", "service-unreachable")
-_ADMISSION_TYPES = ("quota-rejects-pods", "quota-rejects-objects", "pods-rejected")
+_NETWORK_POLICY_FINDING_IDS = (
+    "network-policy-blocks-call",
+    "network-policy-blocks-dns",
+    "service-unreachable",
+)
+_ADMISSION_FINDING_IDS = ("quota-rejects-pods", "quota-rejects-objects", "pods-rejected")
 
-RESOLVED_BY = {
-    **dict.fromkeys(_POLICY_TYPES, ("NetworkPolicy",)),
+RESOLVING_KINDS_BY_FINDING = {
+    **dict.fromkeys(_NETWORK_POLICY_FINDING_IDS, ("NetworkPolicy",)),
     "quota-rejects-pods": ("LimitRange",),
     "hpa-metric-unavailable": ("LimitRange",),
     "pdb-blocks-drain": ("HorizontalPodAutoscaler",),
@@ -58,25 +74,25 @@ RESOLVED_BY = {
 }
 """By type of finding, the kinds of which one more object, of any name, can resolve it."""
 
-_RESOLVING_FIELD = {
+_RESOLVING_FIELD_BY_FINDING = {
     **dict.fromkeys(("pods-rejected", "container-refused"), ("securityContext",)),
     **dict.fromkeys(("hpa-metric-unavailable", "quota-rejects-pods"), ("requests",)),
 }
 """By type of finding, the pod field through which an admission policy can resolve it."""
 
-_RIVALRY = ("selector-overlap", "pdb-overlap", "hpa-overlap", "host-port-conflict")
+_OVERLAP_FINDING_IDS = ("selector-overlap", "pdb-overlap", "hpa-overlap", "host-port-conflict")
 """The types that two alternative files of one directory would cause."""
 
-INTERFERENCE = (
+INTERFERENCE_FINDING_IDS = (
     *("service-selects-wrong-pods", "pdb-selects-job-pods", "install-waits-for-hook"),
-    *_RIVALRY,
-    *_POLICY_TYPES,
-    *_ADMISSION_TYPES,
+    *_OVERLAP_FINDING_IDS,
+    *_NETWORK_POLICY_FINDING_IDS,
+    *_ADMISSION_FINDING_IDS,
 )
 """The types in which objects get in each other's way, and which vanish if they never meet."""
 
 
-def grade(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+def grade_finding(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     """Return the finding as it is, or as a note that names what it assumes.
 
     Such a note is not reproduced, since an experiment would only repeat the assumption.
@@ -84,79 +100,102 @@ def grade(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     if finding.doubts or finding.undecided:
         return finding
     if finding.missing:
-        finding = _with_origin(finding, manifests)
+        finding = _with_missing_object_source(finding, manifests)
     if finding.supplier:
-        kind, _, name = split_title(finding.missing)
+        kind, _, name = split_kind_and_key(finding.missing)
         what = f"{finding.missing}, which" if name else f"a {kind} that"
         line = f"{finding.about} needs {what} is not in the input; {finding.supplier} may supply it"
         finding = evolve(finding, suggestion="make sure that the cluster has it")
-        return _as_note(finding, line, Assumption.COMPLETE)
-    if lower_if_routine(finding, manifests).weight is Severity.NOTE:
+        return _downgrade_to_note(finding, line, Assumption.COMPLETE)
+    if downgrade_if_routine(finding, manifests).weight is Severity.NOTE:
         return finding
-    assumed = dict.fromkeys((*_about_input(finding, manifests), *finding.assumes))
-    if doubts := [each for each in assumed if each not in CORROBORATED[manifests.extent]]:
-        return _as_note(finding, f"assuming that {doubts[0].value}, {finding.story[0]}", *doubts)
+    assumed = dict.fromkeys((*_input_assumptions(finding, manifests), *finding.assumes))
+    if doubts := [
+        each for each in assumed if each not in GRANTED_ASSUMPTIONS_BY_EXTENT[manifests.extent]
+    ]:
+        return _downgrade_to_note(
+            finding, f"assuming that {doubts[0].value}, {finding.story[0]}", *doubts
+        )
     return finding
 
 
-def _as_note(finding: ManifestFinding, line: str, *doubts: Assumption) -> ManifestFinding:
+def _downgrade_to_note(finding: ManifestFinding, line: str, *doubts: Assumption) -> ManifestFinding:
     story = (line, *finding.story[1:])
     return evolve(finding, story=story, weight=Severity.NOTE, experiment=None, doubts=doubts)
 
 
-def _with_origin(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+def _with_missing_object_source(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     """Add what may supply the missing object, or what was meant: the strongest evidence counts."""
     wanted = manifests, finding.missing, finding.about
     if finding.meant:
-        is_new = manifests.extent is Extent.CHANGE
+        is_new = manifests.extent is InputCompleteness.CHANGE
         if is_new:
             return finding
-        return evolve(finding, supplier=find_declaration(*wanted) or find_unread_part(*wanted))
+        return evolve(
+            finding,
+            supplier=find_unchecked_declaration(*wanted) or find_partly_read_release(*wanted),
+        )
     if file := find_unlisted_file(*wanted):
         return evolve(
             finding,
             story=(*finding.story, f"{file} defines it, but no kustomization lists that file"),
             suggestion=f"add {Path(file).name} to the resources of its kustomization",
             meant=finding.missing,
-            supplier=find_declaration(*wanted),
+            supplier=find_unchecked_declaration(*wanted),
         )
-    meant = find_counterpart(*wanted)
+    meant = find_intended_object(*wanted)
     supplier = find_supplier(*wanted, by_name=bool(meant))
     return evolve(finding, supplier=supplier, meant="" if supplier else meant)
 
 
-def _about_input(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
-    releases, kind = releases_of(manifests), finding.type.id
+def _input_assumptions(finding: ManifestFinding, manifests: Manifests) -> Iterator[Assumption]:
+    releases, kind = release_index_of(manifests), finding.type.id
     resource = manifests.resource_for(finding.about)
     if (resource.title if resource else finding.about) in manifests.unapplied:
         yield Assumption.APPLIED
-    if has_unread_values(manifests, finding.about):
+    if has_unread_helmfile_values(manifests, finding.about):
         yield Assumption.DEFAULT_VALUES
     if finding.missing:
-        others = (*namesakes_of(manifests, finding.missing), *filter(None, (finding.meant,)))
-        apart = [e for e in others if split_title(e)[1] != split_title(finding.missing)[1]]
+        others = (
+            *same_name_in_other_namespaces(manifests, finding.missing),
+            *filter(None, (finding.meant,)),
+        )
+        apart = [
+            e for e in others if split_kind_and_key(e)[1] != split_kind_and_key(finding.missing)[1]
+        ]
         floating = [e for e in (finding.about, *apart) if apart and releases.is_floating(e)]
         if floating and (
-            manifests.extent is Extent.PARTIAL or any(map(releases.is_undeployed, floating))
+            manifests.extent is InputCompleteness.PARTIAL
+            or any(map(releases.is_undeployed, floating))
         ):
             yield Assumption.NAMESPACE
-        is_expected = finding.meant or is_own_part(manifests, finding.missing, finding.about)
-        if not is_expected or is_named_by_tool(manifests, finding.missing):
+        is_expected = finding.meant or is_expected_in_release(
+            manifests, finding.missing, finding.about
+        )
+        if not is_expected or is_named_in_script_or_template(manifests, finding.missing):
             yield Assumption.COMPLETE
-    if any(_is_unread(manifests, each, finding) for each in RESOLVED_BY.get(kind, ())):
+    if any(
+        _has_unread_object_of_kind(manifests, each, finding)
+        for each in RESOLVING_KINDS_BY_FINDING.get(kind, ())
+    ):
         yield Assumption.UNREAD
-    if _may_never_meet(finding, manifests):
+    if _may_be_deployed_separately(finding, manifests):
         yield Assumption.TOGETHER
-    remedies = (*RESOLVED_BY.get(kind, ()), *_RESOLVING_FIELD.get(kind, ()))
+    remedies = (
+        *RESOLVING_KINDS_BY_FINDING.get(kind, ()),
+        *_RESOLVING_FIELD_BY_FINDING.get(kind, ()),
+    )
     if any(may_be_added_at_admission(manifests, each) for each in remedies):
         yield Assumption.NO_MUTATION
-    if kind in ("drain-outage", "node-loss-outage") and _is_by_chance(finding, manifests):
+    if kind in ("drain-outage", "node-loss-outage") and _is_accidental_colocation(
+        finding, manifests
+    ):
         yield Assumption.PLACEMENT
     if finding.about_nodes and any(not e.status.allocatable for e in manifests.of_kind("Node")):
         yield Assumption.NODES  # such a Node only sets labels or taints
 
 
-def _is_by_chance(finding: ManifestFinding, manifests: Manifests) -> bool:
+def _is_accidental_colocation(finding: ManifestFinding, manifests: Manifests) -> bool:
     """Return whether a Service's pods are of several workloads that met on a generated node."""
     service = object_index(manifests).named(finding.about)
     if service is None or service.kind != "Service" or manifests.of_kind("Node"):
@@ -164,10 +203,12 @@ def _is_by_chance(finding: ManifestFinding, manifests: Manifests) -> bool:
     return sum("Job" not in each.kind for each in selected_workloads(manifests, service)) > 1
 
 
-def _is_unread(manifests: Manifests, kind: str, finding: ManifestFinding) -> bool:
+def _has_unread_object_of_kind(manifests: Manifests, kind: str, finding: ManifestFinding) -> bool:
     """Return whether the namespace has an object of this kind that is invalid or checked apart."""
-    about, namespace = finding.about, split_title(finding.about)[1]
-    if any(split_title(e.title)[:2] in ((kind, namespace), (kind, "")) for e in manifests.unread):
+    about, namespace = finding.about, split_kind_and_key(finding.about)[1]
+    if any(
+        split_kind_and_key(e.title)[:2] in ((kind, namespace), (kind, "")) for e in manifests.unread
+    ):
         return True
     if kind == "NetworkPolicy" and any(
         each.namespace == namespace and not each.is_invalid for each in manifests.unread
@@ -176,20 +217,26 @@ def _is_unread(manifests: Manifests, kind: str, finding: ManifestFinding) -> boo
     own = set(map(kind_and_key_of, manifests.of_kind(kind)))
     others = [e for e in manifests.elsewhere.keys() - own if e.startswith(f"{kind} {namespace}/")]
     if kind == "HorizontalPodAutoscaler" and finding.mentions:  # it is named after its target
-        words = {word for each in finding.mentions for word in split_title(each)[2].split("-")}
-        others = [each for each in others if words & {*split_title(each)[2].split("-")}]
-    return bool(others) and not releases_of(manifests).is_floating(about)
+        words = {
+            word for each in finding.mentions for word in split_kind_and_key(each)[2].split("-")
+        }
+        others = [each for each in others if words & {*split_kind_and_key(each)[2].split("-")}]
+    return bool(others) and not release_index_of(manifests).is_floating(about)
 
 
-def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
+def _may_be_deployed_separately(finding: ManifestFinding, manifests: Manifests) -> bool:
     """Return whether it involves parts of the input that nothing shows to go together."""
-    releases, objects = releases_of(manifests), [*getattr(finding.experiment, "objects", ())]
-    if finding.type.id in _ADMISSION_TYPES:
+    releases, objects = release_index_of(manifests), [*getattr(finding.experiment, "objects", ())]
+    if finding.type.id in _ADMISSION_FINDING_IDS:
         limits = (*manifests.of_kind("ResourceQuota"), *manifests.of_kind("LimitRange"))
-        objects += (e for e in limits if e.metadata.namespace == split_title(finding.about)[1])
-    if finding.type.id not in INTERFERENCE:  # a loose file need not be meant for what is deployed
+        objects += (
+            e for e in limits if e.metadata.namespace == split_kind_and_key(finding.about)[1]
+        )
+    if (
+        finding.type.id not in INTERFERENCE_FINDING_IDS
+    ):  # a loose file need not be meant for what is deployed
         secrets = generated_secrets(manifests)
-        used = [each for each in objects if each.kind not in AMBIENT_KINDS]
+        used = [each for each in objects if each.kind not in IMPLICIT_DEPENDENCY_KINDS]
         used += (e.source for o in objects for e in secrets.get(kind_and_key_of(o), ()))
         is_loose = releases.place_of(finding.about) and not releases.of(finding.about)
         return bool(is_loose) and any(map(releases.is_deployed, used))
@@ -203,7 +250,8 @@ def _may_never_meet(finding: ManifestFinding, manifests: Manifests) -> bool:
         if releases.is_floating(each) or (is_global and not releases.is_deployed(each))
     )
     units = {
-        each.release or (each.file if finding.type.id in _RIVALRY else Path(each.file).parent)
+        each.release
+        or (each.file if finding.type.id in _OVERLAP_FINDING_IDS else Path(each.file).parent)
         for each in filter(None, places)
     }
     return len(units) > 1

@@ -15,10 +15,10 @@ from wavetank.model.frozen_map import FrozenMap
 
 NO_FAULTS: FrozenMap[str, int] = FrozenMap(dict.fromkeys(DEFAULT_FAULTS, 0))
 
-DEFAULT_STEPS = 40
+DEFAULT_HUNT_STEPS = 40
 """The default budget of the hunt. With built-in invariants alone, it rarely finds anything."""
 
-THOROUGH_STEPS = 5_000
+THOROUGH_HUNT_STEPS = 5_000
 """The default budget if the user has loaded an extension or set an option of the hunt."""
 
 MAX_WARM_UP = 100
@@ -37,13 +37,13 @@ class HuntOptions:
     """
 
     faults: FrozenMap[str, int] | None = None
-    wishes: int | None = None
+    max_user_operations: int | None = None
     warm_up: int | None = None
     restrictions: Restrictions = UNRESTRICTED
 
     def __attrs_post_init__(self) -> None:
         for name, value, most in (
-            ("max-user-operations", self.wishes, MAX_USER_OPERATIONS),
+            ("max-user-operations", self.max_user_operations, MAX_USER_OPERATIONS),
             ("warm-up", self.warm_up, MAX_WARM_UP),
         ):
             if value is not None and not 0 <= value <= most:
@@ -54,7 +54,9 @@ class HuntOptions:
         return evolve(
             config,
             faults=config.faults if self.faults is None else self.faults,
-            max_user_operations=config.wishes if self.wishes is None else self.wishes,
+            max_user_operations=config.max_user_operations
+            if self.max_user_operations is None
+            else self.max_user_operations,
             warm_up=config.warm_up if self.warm_up is None else self.warm_up,
         )
 

@@ -13,26 +13,26 @@ from attrs import evolve, frozen
 
 from wavetank.checks.experiment import ExperimentStep, drain_first_node
 from wavetank.checks.operations import OperationKind, RoutineOperation
-from wavetank.checks.small_cluster import isolate_objects
+from wavetank.checks.small_cluster import build_small_cluster_config
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.manifests.inventory.workloads import (
     Workload,
+    autoscaler_of,
     kind_and_key_of,
-    pod_of,
-    scaler_of,
+    representative_pod,
     selected_workloads,
+    top_level_workloads,
+    with_capped_replicas,
     with_pod_spec,
-    with_replicas_at_most,
-    workloads_of,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.rare_user_operations import loaded
+from wavetank.model.cluster.rare_user_operations import with_cpu_load
 from wavetank.model.cluster.users import Apply
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 
 WARM_UP_ROUNDS = 4
 """The fair rounds before a manifest is reapplied, by which the autoscaler has reconciled."""
@@ -40,7 +40,7 @@ WARM_UP_ROUNDS = 4
 MAX_EXTRA_REPLICAS = 8
 """The extra replicas that the simulated load requires, if the autoscaler allows that many."""
 
-REPLACING_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
+POD_REPLACING_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 MAX_DEADLINE_SECONDS = 60
 """The cap on ``activeDeadlineSeconds``. A longer deadline would end the Job just the same."""
@@ -63,8 +63,12 @@ class IsolatedTrial:
 def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTrial]:
     """Yield the trials worth running for single workloads of these manifests."""
     scaled = (
-        ((each.template_of.spec.replicas, *_bounds(scaler_of(manifests, each))), each.title, each)
-        for each in workloads_of(manifests)
+        (
+            (each.template_of.spec.replicas, *_autoscaler_settings(autoscaler_of(manifests, each))),
+            each.title,
+            each,
+        )
+        for each in top_level_workloads(manifests)
         if each.scaled_by and kind_and_key_of(each.template_of) in manifests.sized
     )
     for workload, others in group_similar(scaled):
@@ -75,11 +79,11 @@ def plan_trials(manifests: Manifests, config: KubeConfig) -> Iterator[IsolatedTr
     runs = (
         (_termination_settings(obj), kind_and_key_of(obj), obj)
         for obj in (*manifests.of_kind(Job.kind), *manifests.of_kind(CronJob.kind))
-        if controller_of(obj) is None and not obj.spec.suspend and not _declares_its_end(obj)
+        if controller_of(obj) is None and not obj.spec.suspend and not _has_job_end_annotation(obj)
     )
     for obj, others in group_similar(runs):
         yield IsolatedTrial(
-            isolate_objects(config, (_as_hanging_job(obj),)),
+            build_small_cluster_config(config, (_as_hanging_job(obj),)),
             RoutineOperation(OperationKind.RUN),
             others,
         )
@@ -96,7 +100,7 @@ def group_similar(
         yield first, tuple(name for name, _ in others)
 
 
-def _bounds(scaler: HorizontalPodAutoscaler) -> tuple[Hashable, ...]:
+def _autoscaler_settings(scaler: HorizontalPodAutoscaler) -> tuple[Hashable, ...]:
     return scaler.spec.min_replicas, scaler.spec.max_replicas, scaler.spec.metrics
 
 
@@ -106,9 +110,9 @@ def _termination_settings(obj: Any) -> Hashable:
     return getattr(obj.spec, "concurrency_policy", ""), job.active_deadline_seconds is None
 
 
-def _declares_its_end(obj: Any) -> bool:
+def _has_job_end_annotation(obj: Any) -> bool:
     """Return whether an annotation says when the Job's run ends, so that it does not hang."""
-    pod = pod_of(obj)
+    pod = representative_pod(obj)
     declared = () if pod is None else parse_behaviours(pod).values()
     return any(each.ends_after is not None for each in declared)
 
@@ -118,7 +122,7 @@ def _budgets_with_workloads(manifests: Manifests) -> Iterator[tuple[Hashable, st
         guarded = [
             w
             for w in selected_workloads(manifests, budget)
-            if w.kind in REPLACING_KINDS and w.replicas
+            if w.kind in POD_REPLACING_KINDS and w.replicas
         ]
         if guarded and budget.spec.rest.get("unhealthyPodEvictionPolicy") != "AlwaysAllow":
             sort = evolve(budget.spec, selector=None), guarded[0].replicas
@@ -129,8 +133,8 @@ def _unready_drain_trial(config: KubeConfig, budget: Any, workload: Workload) ->
     """Return a trial that drains a node while the budget's pods never become ready."""
     # An init container with a bad image would keep the pod Pending, which no budget protects.
     owner = with_pod_spec(workload.as_scaled, evolve(workload.spec, init_containers=()))
-    small = isolate_objects(
-        config, (with_replicas_at_most(owner, MAX_EXTRA_REPLICAS), budget), MAX_EXTRA_REPLICAS
+    small = build_small_cluster_config(
+        config, (with_capped_replicas(owner, MAX_EXTRA_REPLICAS), budget), MAX_EXTRA_REPLICAS
     )
     images = {container.image for container in workload.spec.containers}
     small = evolve(small, bad_images=tuple(sorted(images)), warm_up=WARM_UP_ROUNDS)
@@ -147,12 +151,12 @@ def _reapply_trials(
 ) -> Iterator[IsolatedTrial]:
     """Yield a trial that reapplies the manifest while load keeps the workload scaled up."""
     wanted = workload.template_of
-    scaler = scaler_of(manifests, workload)
+    scaler = autoscaler_of(manifests, workload)
     is_keda = manifests.resource_for(kind_and_key_of(scaler)) is not None
     if not (wanted.spec.replicas or is_keda):
         return  # 0 replicas turn a HorizontalPodAutoscaler off
     most = min(scaler.spec.max_replicas, workload.replicas + MAX_EXTRA_REPLICAS)
-    busy = loaded(wanted, scaler, most)
+    busy = with_cpu_load(wanted, scaler, most)
     if busy is None:  # its metrics are not modelled, so only minReplicas is certain
         busy, pods = wanted, scaler.spec.min_replicas
     else:
@@ -160,7 +164,7 @@ def _reapply_trials(
     if wanted.spec.replicas >= pods:
         return
     scaled = evolve(busy, spec=evolve(busy.spec, replicas=pods))
-    small = isolate_objects(config, (scaled, scaler))
+    small = build_small_cluster_config(config, (scaled, scaler))
     name = kind_and_key_of(wanted)
     yield IsolatedTrial(
         evolve(small, edits=(busy,), warm_up=WARM_UP_ROUNDS),
@@ -172,15 +176,15 @@ def _as_hanging_job(obj: Any) -> Any:
     """Return the Job, or the CronJob scheduled every minute, with containers that never exit."""
     if isinstance(obj, CronJob):
         inner = obj.spec.job_template
-        template = evolve(inner, spec=_never_finishing(inner.spec))
+        template = evolve(inner, spec=_with_hanging_containers(inner.spec))
         spec = evolve(obj.spec, schedule="* * * * *", time_zone=None, job_template=template)
         return evolve(obj, spec=spec)
-    return evolve(obj, spec=_never_finishing(obj.spec))
+    return evolve(obj, spec=_with_hanging_containers(obj.spec))
 
 
-def _never_finishing(spec: Any) -> Any:
+def _with_hanging_containers(spec: Any) -> Any:
     template, limit = spec.template, spec.active_deadline_seconds
-    annotations = template.annotations.set(EXIT_CODES, HANGS)
+    annotations = template.annotations.set(EXIT_CODES_ANNOTATION, NEVER_EXITS)
     template = evolve(template, metadata=evolve(template.metadata, annotations=annotations))
     deadline = None if limit is None else min(limit, MAX_DEADLINE_SECONDS)
     return evolve(spec, template=template, active_deadline_seconds=deadline)

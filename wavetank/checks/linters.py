@@ -20,62 +20,72 @@ INVALID_MANIFEST = "the API server refuses the manifest"
 ChecksByTool = Mapping[str, tuple[str, ...]]
 
 
-def _by_tool(kube_linter: str = "", kube_score: str = "", polaris: str = "") -> ChecksByTool:
+def _checks_by_linter(
+    kube_linter: str = "", kube_score: str = "", polaris: str = ""
+) -> ChecksByTool:
     by_tool = {KUBE_LINTER: kube_linter, KUBE_SCORE: kube_score, POLARIS: polaris}
     return {tool: tuple(names.split()) for tool, names in by_tool.items() if names}
 
 
 CHECKS_BY_FINDING: Mapping[str, ChecksByTool] = {
-    "a drain is an outage": _by_tool(
+    "a drain is an outage": _checks_by_linter(
         "minimum-three-replicas hpa-minimum-three-replicas",
         "deployment-replicas horizontalpodautoscaler-replicas",
         "deploymentMissingReplicas hpaMinAvailability",
     ),
-    "a drain of two nodes at once is an outage": _by_tool(
+    "a drain of two nodes at once is an outage": _checks_by_linter(
         "",
         "deployment-has-poddisruptionbudget statefulset-has-poddisruptionbudget",
         "missingPodDisruptionBudget",
     ),
-    "a budget blocks every drain": _by_tool(
+    "a budget blocks every drain": _checks_by_linter(
         "pdb-max-unavailable pdb-min-available",
         "poddisruptionbudget-has-policy",
         "pdbDisruptionsIsZero pdbMinAvailableGreaterThanHPAMinReplicas",
     ),
-    "a drain waits for pods that fail": _by_tool("pdb-unhealthy-pod-eviction-policy"),
-    "the loss of a node is an outage": _by_tool(
+    "a drain waits for pods that fail": _checks_by_linter("pdb-unhealthy-pod-eviction-policy"),
+    "the loss of a node is an outage": _checks_by_linter(
         "no-anti-affinity",
         "deployment-has-host-podantiaffinity statefulset-has-host-podantiaffinity",
     ),
-    "the loss of a zone is an outage": _by_tool(polaris="topologySpreadConstraint"),
-    "a rollout takes all pods at once": _by_tool(
+    "the loss of a zone is an outage": _checks_by_linter(polaris="topologySpreadConstraint"),
+    "a rollout takes all pods at once": _checks_by_linter(
         "no-rolling-update-strategy", "deployment-strategy"
     ),
-    "requests fail during a rollout": _by_tool(
+    "requests fail during a rollout": _checks_by_linter(
         "no-readiness-probe", "pod-probes", "readinessProbeMissing"
     ),
-    "a rollout never completes": _by_tool("host-network", "", "hostNetworkSet hostPortSet"),
-    "a service selects nobody": _by_tool("dangling-service", "service-targets-pod"),
-    "an ingress leads nowhere": _by_tool("dangling-ingress", "ingress-targets-service"),
-    "an autoscaler scales nothing": _by_tool(
+    "a rollout never completes": _checks_by_linter(
+        "host-network", "", "hostNetworkSet hostPortSet"
+    ),
+    "a service selects nobody": _checks_by_linter("dangling-service", "service-targets-pod"),
+    "an ingress leads nowhere": _checks_by_linter("dangling-ingress", "ingress-targets-service"),
+    "an autoscaler scales nothing": _checks_by_linter(
         "dangling-horizontalpodautoscaler", "horizontalpodautoscaler-has-target"
     ),
-    "an autoscaler never scales": _by_tool(polaris="hpaMaxAvailability"),
-    "an autoscaler fights the manifest": _by_tool(
+    "an autoscaler never scales": _checks_by_linter(polaris="hpaMaxAvailability"),
+    "an autoscaler fights the manifest": _checks_by_linter(
         "", "deployment-targeted-by-hpa-does-not-have-replicas-configured"
     ),
-    "an autoscaler cannot measure": _by_tool(
+    "an autoscaler cannot measure": _checks_by_linter(
         "unset-cpu-requirements", "container-resources", "cpuRequestsMissing"
     ),
-    "a quota refuses pods": _by_tool(
+    "a quota refuses pods": _checks_by_linter(
         "unset-memory-requirements",
         "",
         "memoryRequestsMissing memoryLimitsMissing cpuLimitsMissing",
     ),
-    "a pod needs what is not there": _by_tool("non-existent-service-account env-value-from"),
-    "pods cannot be found by name": _by_tool("", "statefulset-has-servicename"),
-    "a probe asks a port that nobody lists": _by_tool("liveness-port readiness-port startup-port"),
-    "a container that hangs stays": _by_tool("no-liveness-probe", "", "livenessProbeMissing"),
-    INVALID_MANIFEST: _by_tool(
+    "a pod needs what is not there": _checks_by_linter(
+        "non-existent-service-account env-value-from"
+    ),
+    "pods cannot be found by name": _checks_by_linter("", "statefulset-has-servicename"),
+    "a probe asks a port that nobody lists": _checks_by_linter(
+        "liveness-port readiness-port startup-port"
+    ),
+    "a container that hangs stays": _checks_by_linter(
+        "no-liveness-probe", "", "livenessProbeMissing"
+    ),
+    INVALID_MANIFEST: _checks_by_linter(
         "mismatching-selector invalid-target-ports no-extensions-v1beta restart-policy",
         "deployment-pod-selector-labels-match-template-metadata-labels "
         "statefulset-pod-selector-labels-match-template-metadata-labels "
@@ -114,7 +124,7 @@ FIELD_BY_CHECK: Mapping[str, str] = {
 causes.
 """
 
-HARMLESS_CHECKS: ChecksByTool = _by_tool(
+HARMLESS_CHECKS: ChecksByTool = _checks_by_linter(
     "latest-tag job-ttl-seconds-after-finished "
     "duplicate-env-var priority-class-name no-node-affinity dnsconfig-options "
     "dangling-networkpolicy dangling-networkpolicypeer-podselector dangling-servicemonitor",
@@ -127,7 +137,7 @@ HARMLESS_CHECKS: ChecksByTool = _by_tool(
 )
 """Checks about possible failures, none of which occurs in what is explored here."""
 
-POLICY_CHECKS: ChecksByTool = _by_tool(
+POLICY_CHECKS: ChecksByTool = _checks_by_linter(
     "access-to-create-pods access-to-secrets cluster-admin-role-binding default-service-account "
     "deprecated-service-account-field docker-sock drop-net-raw-capability env-var-secret "
     "exposed-services host-ipc host-pid no-read-only-root-fs non-isolated-pod "
@@ -190,7 +200,7 @@ def linter_verdicts(causes: Iterable[ManifestFinding], *, is_whole: bool) -> dic
     return dict(sorted(found.items()))
 
 
-FORMER_NAMES = {
+FORMER_CHECK_NAMES = {
     "polaris/pdbMinAvailableGreaterThanHPAMinReplicas": (
         "polaris/pdbMinAvailableGreaterThanOrEqualToHPAMinReplicas"
     ),
@@ -200,4 +210,4 @@ FORMER_NAMES = {
 
 def with_former_names(verdicts: Mapping[str, str]) -> dict[str, str]:
     """Return the verdicts, with those of renamed checks also under their former names."""
-    return {**verdicts, **{old: verdicts[new] for new, old in FORMER_NAMES.items()}}
+    return {**verdicts, **{old: verdicts[new] for new, old in FORMER_CHECK_NAMES.items()}}

@@ -17,43 +17,47 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, selected_workloads
-from wavetank.manifests.located_yaml import Located, SourceLocation
-from wavetank.model.identity_cache import recent
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    representative_pod,
+    selected_workloads,
+)
+from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
+from wavetank.model.identity_cache import memoize_recent_calls
 
 STDIN_NAME = "standard input"
 """The ``file`` of a location in standard input."""
 
-_STRATEGY = ("spec.strategy", "spec.updateStrategy", "spec.replicas")
-_POD_SPEC = ("spec.template.spec", "spec.jobTemplate.spec.template.spec")
-_CONTAINERS = tuple(f"{path}.containers" for path in _POD_SPEC)
-_BUDGET = ("spec.minAvailable", "spec.maxUnavailable")
+_STRATEGY_PATHS = ("spec.strategy", "spec.updateStrategy", "spec.replicas")
+_POD_SPEC_PATHS = ("spec.template.spec", "spec.jobTemplate.spec.template.spec")
+_CONTAINERS_PATHS = tuple(f"{path}.containers" for path in _POD_SPEC_PATHS)
+_PDB_LIMIT_PATHS = ("spec.minAvailable", "spec.maxUnavailable")
 
-WORKLOAD_FIELDS = {
+WORKLOAD_FIELDS_BY_FINDING = {
     "drain-outage": ("spec.replicas",),
     "drain-two-nodes-outage": ("spec.replicas",),
-    "node-loss-outage": _POD_SPEC,
-    "zone-loss-outage": _POD_SPEC,
-    "rollout-outage": _STRATEGY,
-    "rollout-drops-requests": _CONTAINERS,
+    "node-loss-outage": _POD_SPEC_PATHS,
+    "zone-loss-outage": _POD_SPEC_PATHS,
+    "rollout-outage": _STRATEGY_PATHS,
+    "rollout-drops-requests": _CONTAINERS_PATHS,
 }
 """Findings about a Service that are fixed in its workload, with the fields to look for there."""
 
-USUAL_FIELDS = WORKLOAD_FIELDS | {
+DEFAULT_FIELDS_BY_FINDING = WORKLOAD_FIELDS_BY_FINDING | {
     "deployment-paused": ("spec.paused",),
     "hpa-exceeds-capacity": ("spec.maxReplicas",),
     "hpa-fixed-replicas": ("spec.maxReplicas",),
     "hpa-replicas-conflict": ("spec.replicas",),
     "hpa-target-missing": ("spec.scaleTargetRef",),
-    "pdb-allows-all-evictions": _BUDGET,
-    "pdb-blocks-drain": _BUDGET,
+    "pdb-allows-all-evictions": _PDB_LIMIT_PATHS,
+    "pdb-blocks-drain": _PDB_LIMIT_PATHS,
     "pdb-overlap": ("spec.selector",),
     "pdb-selects-no-pods": ("spec.selector",),
-    "pods-unschedulable": _POD_SPEC,
-    "probe-port-undeclared": _CONTAINERS,
+    "pods-unschedulable": _POD_SPEC_PATHS,
+    "probe-port-undeclared": _CONTAINERS_PATHS,
     "rollback-stuck": ("spec.podManagementPolicy",),
-    "rollout-blocked-by-volume": _STRATEGY,
-    "rollout-stuck": _STRATEGY,
+    "rollout-blocked-by-volume": _STRATEGY_PATHS,
+    "rollout-stuck": _STRATEGY_PATHS,
     "selector-overlap": ("spec.selector",),
     "service-selects-no-pods": ("spec.selector",),
     "service-selects-wrong-pods": ("spec.selector",),
@@ -61,7 +65,7 @@ USUAL_FIELDS = WORKLOAD_FIELDS | {
 }
 """For a finding without a ``field_path``, by id: the first of these fields that is set is used."""
 
-_MENTION = re.compile(r"\b(?=([A-Z][A-Za-z]+ [a-z0-9](?:[\w./-]*\w)?))")
+_OBJECT_MENTION_PATTERN = re.compile(r"\b(?=([A-Z][A-Za-z]+ [a-z0-9](?:[\w./-]*\w)?))")
 
 
 class ObjectIndex:
@@ -93,7 +97,7 @@ class ObjectIndex:
 
     def mentioned(self, lines: Iterable[str]) -> Any:
         """Return the first object that the messages of a user's invariant name, or None."""
-        names = (name for line in lines for name in _MENTION.findall(line))
+        names = (name for line in lines for name in _OBJECT_MENTION_PATTERN.findall(line))
         return next((self._named[name] for name in names if name in self._named), None)
 
     def concerned(self, invariant: str, evidence: Sequence[str]) -> Any:
@@ -140,7 +144,7 @@ class ObjectIndex:
     def to_change(self, finding: ManifestFinding) -> Any:
         """Return the object in which the finding is fixed, or None."""
         subject = self.subject(finding)
-        if finding.field_path or finding.type.id not in WORKLOAD_FIELDS:
+        if finding.field_path or finding.type.id not in WORKLOAD_FIELDS_BY_FINDING:
             return subject
         behind = self.workloads_behind(subject)
         named = (obj for obj in behind if kind_and_key_of(obj) in finding.mentions)
@@ -153,13 +157,13 @@ class ObjectIndex:
         """
         if obj is None:
             objects = self._manifests.objects
-            obj = next(filter(pod_of, objects), objects[0] if objects else None)
+            obj = next(filter(representative_pod, objects), objects[0] if objects else None)
             fields = ()
         place = self._places.get(id(obj))
         if place is None or place.tree is None:
             return place
         for path in fields:
-            if _is_set(place.tree, path):
+            if _is_field_set(place.tree, path):
                 return evolve(place, line=place.tree.line_of(path), path=path)
         return place
 
@@ -168,14 +172,14 @@ class ObjectIndex:
         place = self._places.get(id(obj))
         if obj.metadata.namespace != "default" or place is None or place.tree is None:
             return True
-        return _is_set(place.tree, "metadata.namespace")
+        return _is_field_set(place.tree, "metadata.namespace")
 
     def locate(self, finding: ManifestFinding) -> SourceLocation | None:
         """Return the location of the finding, or None if the input has no objects."""
         if finding.place is not None:
             return finding.place
         obj, custom = self.to_change(finding), self._resources.get(finding.about)
-        usual = self.place_of(obj, USUAL_FIELDS.get(finding.type.id, ()))
+        usual = self.place_of(obj, DEFAULT_FIELDS_BY_FINDING.get(finding.type.id, ()))
         place = (
             custom if custom and (finding.field_path or not self.named(finding.about)) else usual
         )
@@ -185,14 +189,14 @@ class ObjectIndex:
         return place
 
 
-def _is_set(node: Located, path: str) -> bool:
+def _is_field_set(node: LocatedValue, path: str) -> bool:
     """Return whether the manifest sets the field. Keys may contain dots."""
     fields = node.value if isinstance(node.value, dict) else {}
     key, _, rest = path.partition(".")
-    return path in fields or (key in fields and _is_set(fields[key], rest))
+    return path in fields or (key in fields and _is_field_set(fields[key], rest))
 
 
-@recent(4)  # a comparison alternates between two versions
+@memoize_recent_calls(4)  # a comparison alternates between two versions
 def object_index(manifests: Manifests) -> ObjectIndex:
     """Return the index of these manifests, which is built once."""
     return ObjectIndex(manifests)

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Sequence
 
-from wavetank.checks.comparison.scope import count_by_severity, name_some
+from wavetank.checks.comparison.scope import count_by_severity, format_first_names
 from wavetank.checks.finding_types import finding_type
 from wavetank.checks.findings import Severity
 from wavetank.checks.formats import ReportEntry, report_entries
 from wavetank.checks.locations import format_location
 from wavetank.checks.runner import CheckResult
-from wavetank.checks.scope import format_scope, qualify_pass
+from wavetank.checks.scope import format_scope, pass_verdict_caveats
 from wavetank.checks.severities import ROUTINE_NOTES
 from wavetank.core.support.log_commands import escape_log_commands
 from wavetank.invariants.plurals import format_count
@@ -19,7 +19,7 @@ from wavetank.invariants.plurals import format_count
 MAX_TYPES, MAX_PER_TYPE, MAX_CHARS = 8, 3, 600
 """The most types of finding, findings of each, and characters of one statement."""
 
-_PLAIN_WORD = re.compile(r"(?!.*(www\.|gh-\d))[a-z0-9(),.;'\"%/=?-]+:?", re.IGNORECASE)
+_MARKUP_FREE_PATTERN = re.compile(r"(?!.*(www\.|gh-\d))[a-z0-9(),.;'\"%/=?-]+:?", re.IGNORECASE)
 _HEADLINES = {"skipped-input": "Could not be read", "invalid-document": "Invalid manifest"}
 
 
@@ -31,17 +31,20 @@ def format_markdown(checked: CheckResult, fail_on: Severity = Severity.WRONG) ->
     for each in entries:
         groups.setdefault((each.name, each.weight), []).append(each)
     shown = [group for group in groups.values() if group[0].weight.rank <= lowest.rank][:MAX_TYPES]
-    lines = [f"### wavetank: {_verdict(checked, entries, fail_on)}", ""]
+    lines = [f"### wavetank: {_format_verdict(checked, entries, fail_on)}", ""]
     for group in shown:
         lines += (*_format_group(group), "")
     for group in list(groups.values())[len(shown) :]:
-        lines.append(_format_briefly(group))
+        lines.append(_format_one_line(group))
     lines += ["", "**Coverage**", ""][not lines[-1] :]
-    lines += (f"- {label.capitalize()}: {_text(text)}" for label, text in _coverage(checked))
+    lines += (
+        f"- {label.capitalize()}: {_escape_markdown(text)}"
+        for label, text in _coverage_rows(checked)
+    )
     return escape_log_commands("\n".join(lines))
 
 
-def _verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:
+def _format_verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Severity) -> str:
     new = "new " * (checked.change is not None)
     weights = [each.weight for each in entries if each.weight.is_decided]
     counts = list(count_by_severity(weights, new))
@@ -49,48 +52,53 @@ def _verdict(checked: CheckResult, entries: Sequence[ReportEntry], fail_on: Seve
         return f"failed, {', '.join(counts)}"
     if checked.is_undecided or checked.result.interrupted:
         return f"undecided, part of the {'change' if new else 'input'} was not checked"
-    counts += qualify_pass(checked)
+    counts += pass_verdict_caveats(checked)
     empty = checked.change and checked.change.why_empty
     return empty or ", ".join((f"no {new}errors", *counts))
 
 
-def _heading(entry: ReportEntry) -> str:
+def _format_heading(entry: ReportEntry) -> str:
     headline = _HEADLINES.get(entry.name) or finding_type(entry.name).headline
-    return f"{entry.weight.label.capitalize()}: {_text(headline)}"
+    return f"{entry.weight.label.capitalize()}: {_escape_markdown(headline)}"
 
 
-def _format_briefly(entries: Sequence[ReportEntry]) -> str:
+def _format_one_line(entries: Sequence[ReportEntry]) -> str:
     """Return one line. A headline alone would state as a fact what a note only suspects."""
-    first, names = entries[0], name_some([each.about for each in entries if each.about])
+    first, names = entries[0], format_first_names([each.about for each in entries if each.about])
     if first.weight is not Severity.NOTE or not first.story:
-        return f"- {_heading(first)}" + f": {_text(names)}" * bool(names)
+        return f"- {_format_heading(first)}" + f": {_escape_markdown(names)}" * bool(names)
     if routine := ROUTINE_NOTES.get(finding_type(first.name).id):
-        return f"- Note: {_text(names)} {routine.problem}"
-    return f"- Note: {_text(first.story[0])}" + f" (and {len(entries) - 1:,} more)" * (
+        return f"- Note: {_escape_markdown(names)} {routine.problem}"
+    return f"- Note: {_escape_markdown(first.story[0])}" + f" (and {len(entries) - 1:,} more)" * (
         len(entries) > 1
     )
 
 
 def _format_group(entries: Sequence[ReportEntry]) -> Iterator[str]:
-    yield f"**{_heading(entries[0])}** ({_code(finding_type(entries[0].name).id)})"
+    yield f"**{_format_heading(entries[0])}** ({_code_span(finding_type(entries[0].name).id)})"
     yield ""
     shown = entries[:MAX_PER_TYPE]
-    fixes = [f"Fix{' (tried, and it works)' * e.is_verified}: {_text(e.fix)}" for e in shown]
+    fixes = [
+        f"Fix{' (tried, and it works)' * e.is_verified}: {_escape_markdown(e.fix)}" for e in shown
+    ]
     is_shared = len(set(fixes)) == 1
     for each, fix in zip(shown, fixes, strict=True):
         where = format_location(each.place, with_template=False) if each.place else "input"
         lines = (each.story or each.lines[:1])[: None if each is shown[0] or not is_shared else 1]
         story = "; ".join(line.rstrip(":") for line in lines if line)
-        yield f"- {_code(where)}: {_text(story)}"
+        yield f"- {_code_span(where)}: {_escape_markdown(story)}"
         if not is_shared:
             yield f"  - {fix}"
     if rest := entries[MAX_PER_TYPE:]:
-        yield f"- And {len(rest):,} more: {_text(name_some([each.about for each in rest]))}"
+        yield (
+            f"- And {len(rest):,} more: "
+            f"{_escape_markdown(format_first_names([each.about for each in rest]))}"
+        )
     if is_shared:
         yield from ("", fixes[0])
 
 
-def _coverage(checked: CheckResult) -> Iterator[tuple[str, str]]:
+def _coverage_rows(checked: CheckResult) -> Iterator[tuple[str, str]]:
     yield from checked.change.lines() if checked.change else [("input", format_scope(checked))]
     if checked.days.tried:
         yield "operations", f"{checked.days}" + ", on generated nodes" * checked.made_up
@@ -98,21 +106,24 @@ def _coverage(checked: CheckResult) -> Iterator[tuple[str, str]]:
         yield "fault injection", f"{format_count(hunt.steps, 'step')}, seed {hunt.seed}"
     yield from (("not checked", each) for each in checked.gaps)
     if checked.accepted:
-        yield "accepted", name_some([f"{e.type.id} for {e.about}" for e in checked.accepted])
+        yield (
+            "accepted",
+            format_first_names([f"{e.type.id} for {e.about}" for e in checked.accepted]),
+        )
 
 
-def _text(text: str) -> str:
+def _escape_markdown(text: str) -> str:
     """Put each word that could be markup, a link or a mention into a code span."""
     words = (text if len(text) <= MAX_CHARS else f"{text[:MAX_CHARS]} ...").split()
-    return " ".join(map(_word, words))
+    return " ".join(map(_escape_token, words))
 
 
-def _word(word: str) -> str:
+def _escape_token(word: str) -> str:
     core = word.lstrip("(").rstrip("),;:") or word
-    return word if _PLAIN_WORD.fullmatch(word) else word.replace(core, _code(core), 1)
+    return word if _MARKUP_FREE_PATTERN.fullmatch(word) else word.replace(core, _code_span(core), 1)
 
 
-def _code(text: str) -> str:
+def _code_span(text: str) -> str:
     text = "".join(each if each.isprintable() else ascii(each)[1:-1] for each in text)
     fence = "`" + max(re.findall("`+", text), key=len, default="")
     return f"{fence} {text} {fence}" if "`" in text else f"`{text}`"

@@ -14,13 +14,13 @@ from typing import Any, NamedTuple
 
 from attrs import frozen
 
-from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.locations import STDIN_NAME, ObjectIndex, format_location, object_index
-from wavetank.checks.severities import ROUTINE_NOTES, has_one_pod
+from wavetank.checks.severities import ROUTINE_NOTES, service_has_one_pod
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 
-ONE_POD_EVENTS = {
+SINGLE_POD_OUTAGE_EVENTS = {
     "drain-outage": "drain",
     "rollout-outage": "rollout",
     "node-loss-outage": "node loss",
@@ -30,7 +30,7 @@ ONE_POD_EVENTS = {
 
 INDENT = "  "
 
-MAX_OVERHANG = 60
+MAX_OVERFLOW_COLUMNS = 60
 """The columns by which the two lines of a note may exceed the width, rather than omit a name."""
 
 MAX_NAMES = 50
@@ -61,8 +61,8 @@ def collect_notes(findings: Iterable[ManifestFinding], manifests: Manifests) -> 
     groups: dict[str, list[ManifestFinding]] = {}
     for each in findings:
         if each.weight is Severity.NOTE:
-            is_one_pod = each.type.id in ONE_POD_EVENTS and (
-                each.type.id not in ROUTINE_NOTES or has_one_pod(each, manifests)
+            is_one_pod = each.type.id in SINGLE_POD_OUTAGE_EVENTS and (
+                each.type.id not in ROUTINE_NOTES or service_has_one_pod(each, manifests)
             )
             groups.setdefault("" if is_one_pod else each.type.headline, []).append(each)
     notes = [Note(tuple(group), is_one_pod=not key) for key, group in groups.items()]
@@ -78,47 +78,49 @@ def format_note(note: Note, manifests: Manifests, width: int) -> list[str]:
     index = object_index(manifests)
     affected = [(obj, each) for each in note.findings for obj in _workloads_of(each, index)]
     if not affected or not _is_routine(note):
-        return _format_specific(note, index, width)
+        return _format_specific_note(note, index, width)
     names = _short_names(obj for obj, _ in affected)
     by_name: dict[str, list[ManifestFinding]] = {}
     for obj, finding in affected:
         by_name.setdefault(names[kind_and_key_of(obj)], []).append(finding)
-    wording = _word_one_pod(by_name) if note.is_one_pod else _word_routine(by_name)
+    wording = _single_pod_note_text(by_name) if note.is_one_pod else _routine_note_text(by_name)
     ending = f"fix: {wording.fix} [{note.ids}]"
     place = index.locate(note.findings[0])
     starts = ["note: "]
     if place is not None and place.file != STDIN_NAME and len(by_name) == 1:
         starts.insert(0, f"note: {format_location(place, with_template=False)}: ")
-    statements = _statements(wording, len(by_name))
+    statements = _shortened_statements(wording, len(by_name))
     complete = list(islice(statements, 2))
     attempts = chain(
         product(complete, (width,)),
-        product(complete[-1:], range(width, width + MAX_OVERHANG, 10)),
-        product(chain(complete[-1:], statements), (width + MAX_OVERHANG,)),
+        product(complete[-1:], range(width, width + MAX_OVERFLOW_COLUMNS, 10)),
+        product(chain(complete[-1:], statements), (width + MAX_OVERFLOW_COLUMNS,)),
     )
     lines: list[str] = []
     for statement, columns in attempts:
-        lines = min((_lay_out(start + statement, ending, columns) for start in starts), key=len)
+        lines = min(
+            (_wrap_with_ending(start + statement, ending, columns) for start in starts), key=len
+        )
         if len(lines) <= 2:
             break
     return lines
 
 
-def _format_specific(note: Note, index: ObjectIndex, width: int) -> list[str]:
+def _format_specific_note(note: Note, index: ObjectIndex, width: int) -> list[str]:
     """Format the first finding in full, and name the objects of the others."""
     first = note.findings[0]
     place, subject = index.locate(first), index.subject_name(first)
     start = f"note: {format_location(place, with_template=False)}: " if place else "note: "
     titles = (name for each in note.findings for name in (index.subject_name(each), *each.others))
     others = [name for name in dict.fromkeys(titles) if name and name != subject]
-    more = describe_similar(others)
+    more = describe_similar_objects(others)
     if not more and len(note.findings) > 1:
         more = (f"{len(note.findings) - 1:,} more like it in --verbose",)
     statement = "; ".join((start + first.story[0], *more))
-    return _lay_out(statement, f"fix: {first.suggestion} [{note.ids}]", width)
+    return _wrap_with_ending(statement, f"fix: {first.suggestion} [{note.ids}]", width)
 
 
-def _lay_out(statement: str, ending: str, width: int) -> list[str]:
+def _wrap_with_ending(statement: str, ending: str, width: int) -> list[str]:
     """Wrap the statement, and add the ending to its last line or else start a line with it."""
     *lines, last = _wrap(statement, "", width)
     if len(joined := f"{last}; {ending}") <= width:
@@ -158,7 +160,7 @@ def _short_names(objects: Iterable[Any]) -> dict[str, str]:
     return {title: name if name and uses[name] == 1 else title for title, name in names.items()}
 
 
-class _Wording(NamedTuple):
+class _NoteText(NamedTuple):
     """What would happen, the fix, and the workloads' names by a label that the fix refers to."""
 
     problem: str
@@ -166,7 +168,7 @@ class _Wording(NamedTuple):
     names: dict[str, list[str]]
 
 
-def _word_routine(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
+def _routine_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     findings = [each for some in by_name.values() for each in some]
     note = ROUTINE_NOTES[findings[0].type.id]
     fix = note.fix
@@ -179,14 +181,16 @@ def _word_routine(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
             fix = "add a readinessProbe"
     elif all(note.remedy and note.remedy not in each.remedies for each in findings):
         fix = findings[0].suggestion  # the manifests already have what the short form advises
-    return _Wording(note.problem, fix, {"": sorted(by_name)})
+    return _NoteText(note.problem, fix, {"": sorted(by_name)})
 
 
-def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
+def _single_pod_note_text(by_name: dict[str, list[ManifestFinding]]) -> _NoteText:
     """Name the events that take the pods down, and advise by whether a workload holds state."""
     counts = Counter(kind for some in by_name.values() for kind in {f.type.id for f in some})
     events = [
-        (counts[kind], f"a {event}") for kind, event in ONE_POD_EVENTS.items() if counts[kind]
+        (counts[kind], f"a {event}")
+        for kind, event in SINGLE_POD_OUTAGE_EVENTS.items()
+        if counts[kind]
     ]
     common = " or ".join(event for count, event in events if count == len(by_name))
     also = " also" * bool(common)
@@ -201,21 +205,21 @@ def _word_one_pod(by_name: dict[str, list[ManifestFinding]]) -> _Wording:
         names.setdefault("stateful" if holds_state else "stateless", []).append(name)
         advice += [own] * (not holds_state)
     if not advice:
-        return _Wording(problem, "accept the outage, or use the application's replication", names)
+        return _NoteText(problem, "accept the outage, or use the application's replication", names)
     if len(names) > 1:
-        return _Wording(problem, "replicate the stateless, accept the rest", names)
+        return _NoteText(problem, "replicate the stateless, accept the rest", names)
     if any(Remedy.MAKE_ROOM in each for each in advice):
-        return _Wording(problem, "accept the outage, or make room for a second pod", names)
+        return _NoteText(problem, "accept the outage, or make room for a second pod", names)
     if all(Remedy.SURGE in each for each in advice):
-        return _Wording(problem, "set maxSurge: 1, if two pods can run at once", names)
+        return _NoteText(problem, "set maxSurge: 1, if two pods can run at once", names)
     strategy = " with RollingUpdate" * any(Remedy.ROLLING_UPDATE in each for each in advice)
     scaled = [Remedy.MIN_REPLICAS in each for each in advice]
     fix = "run 2 replicas" + " (minReplicas, where autoscaled)" * any(scaled)
     fix = "set the autoscaler's minimum to 2" if all(scaled) else fix
-    return _Wording(problem, f"{fix}{strategy}, if stateless", names)
+    return _NoteText(problem, f"{fix}{strategy}, if stateless", names)
 
 
-def _statements(wording: _Wording, total: int) -> Iterator[str]:
+def _shortened_statements(wording: _NoteText, total: int) -> Iterator[str]:
     """Yield ever shorter statements: all names, common prefixes written once, and fewer names."""
     groups = wording.names
     if total == 1:
@@ -224,7 +228,7 @@ def _statements(wording: _Wording, total: int) -> Iterator[str]:
 
     def statement(most: int, is_folded: bool) -> str:
         parts = (
-            ", ".join(_fold(names[:most]) if is_folded else names[:most])
+            ", ".join(_fold_common_prefix(names[:most]) if is_folded else names[:most])
             + f" and {len(names) - most:,} more" * (len(names) > most)
             + f" ({label})" * (len(groups) > 1)
             for label, names in groups.items()
@@ -235,11 +239,14 @@ def _statements(wording: _Wording, total: int) -> Iterator[str]:
     yield from (statement(most, is_folded=True) for most in range(min(total, MAX_NAMES), 0, -1))
 
 
-def _fold(names: Sequence[str]) -> list[str]:
+def _fold_common_prefix(names: Sequence[str]) -> list[str]:
     """Write the prefix that saves the most space once: ``shop-{api, web}``."""
     prefixes = Counter(n[: at + 1] for n in names for at, c in enumerate(n[:-1]) if c in "-/")
     prefix = max(prefixes, key=lambda each: (prefixes[each] - 1) * len(each), default="")
     if prefixes[prefix] < 2:
         return list(names)
     endings = ", ".join(name.removeprefix(prefix) for name in names if name.startswith(prefix))
-    return [f"{prefix}{{{endings}}}", *_fold([n for n in names if not n.startswith(prefix)])]
+    return [
+        f"{prefix}{{{endings}}}",
+        *_fold_common_prefix([n for n in names if not n.startswith(prefix)]),
+    ]

@@ -13,17 +13,17 @@ from wavetank.manifests.inventory.placeholders import config_references
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
+    representative_pod,
     selected_workloads,
 )
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.selectors import matches
-from wavetank.model.api.volume_attachment import claims_of
-from wavetank.model.identity_cache import once
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.identity_cache import memoize_last_call
 
-AMBIENT_KINDS = (
+IMPLICIT_DEPENDENCY_KINDS = (
     *("Node", "Namespace", "ResourceQuota", "LimitRange", "PriorityClass", "RuntimeClass"),
-    *("StorageClass", "PersistentVolume", "CSIDriver", *DEVICE_KINDS),
+    *("StorageClass", "PersistentVolume", "CSIDriver", *DRA_KINDS),
 )
 """The kinds that can affect any pod of their namespace, or of the cluster."""
 
@@ -33,7 +33,7 @@ def namespace_of(obj: Any) -> str:
     return str(obj.metadata.name if obj.kind == "Namespace" else obj.metadata.namespace)
 
 
-def _needs(manifests: Manifests) -> Iterator[tuple[str, str]]:
+def _dependency_edges(manifests: Manifests) -> Iterator[tuple[str, str]]:
     """Yield pairs of an object and one without which it would behave differently."""
     for obj in (*manifests.of_kind("Service"), *manifests.of_kind("PodDisruptionBudget")):
         for each in selected_workloads(manifests, obj):
@@ -45,10 +45,10 @@ def _needs(manifests: Manifests) -> Iterator[tuple[str, str]]:
         yield from ((target, kind_and_key_of(obj)), (kind_and_key_of(obj), target))
     workloads = all_pod_sources(manifests)
     for each in workloads:
-        name, pod = each.kind_and_key, pod_of(each.template_of)
+        name, pod = each.kind_and_key, representative_pod(each.template_of)
         assert pod is not None
         yield from ((name, reference.name) for reference in config_references(pod))
-        yield from ((name, f"PersistentVolumeClaim {key}") for key in claims_of(pod))
+        yield from ((name, f"PersistentVolumeClaim {key}") for key in pod_claim_keys(pod))
         for account in filter(None, ("default", each.spec.rest.get("serviceAccountName"))):
             yield name, f"ServiceAccount {each.namespace}/{account}"
         for term in affinity_of(each.spec):
@@ -59,7 +59,7 @@ def _needs(manifests: Manifests) -> Iterator[tuple[str, str]]:
         yield from ((kind_and_key_of(each), kind_and_key_of(obj)) for each in custom)
 
 
-class Neighbourhoods:
+class ObjectDependencyGraph:
     """Looks up what objects need, and what needs them, by kind and key."""
 
     def __init__(self, manifests: Manifests) -> None:
@@ -67,13 +67,13 @@ class Neighbourhoods:
         self._objects = {kind_and_key_of(obj): obj for obj in manifests.objects}
         self._workloads = all_pod_sources(manifests)
         self._needs: dict[str, set[str]] = {}
-        for name, other in _needs(manifests):
+        for name, other in _dependency_edges(manifests):
             self._needs.setdefault(name, set()).add(other)
 
     def dependents(self, names: Collection[str]) -> set[str]:
         """Return the objects that need one of these."""
         objects = filter(None, map(self._objects.get, names))
-        spaces = {namespace_of(obj) for obj in objects if obj.kind in AMBIENT_KINDS}
+        spaces = {namespace_of(obj) for obj in objects if obj.kind in IMPLICIT_DEPENDENCY_KINDS}
         found = {w.kind_and_key for w in self._workloads if spaces & {"", w.namespace}}
         return found | {name for name, needs in self._needs.items() if not needs.isdisjoint(names)}
 
@@ -91,23 +91,23 @@ class Neighbourhoods:
         spaces = {"", *(obj.metadata.namespace for obj in objects)}
         ambient = [
             obj
-            for kind in AMBIENT_KINDS
+            for kind in IMPLICIT_DEPENDENCY_KINDS
             for obj in self._manifests.of_kind(kind)
             if namespace_of(obj) in spaces
         ]
         limits = [kind_and_key_of(o) for o in ambient if o.kind in ("Node", "ResourceQuota")]
-        if with_competitors and limits and any(map(pod_of, objects)):
+        if with_competitors and limits and any(map(representative_pod, objects)):
             return self.around(found | self.dependents(limits), with_competitors=False)
         return found | set(map(kind_and_key_of, ambient))
 
 
-@once
-def neighbourhoods_of(manifests: Manifests) -> Neighbourhoods:
+@memoize_last_call
+def dependency_graph_of(manifests: Manifests) -> ObjectDependencyGraph:
     """Return the index of these manifests, which is built once."""
-    return Neighbourhoods(manifests)
+    return ObjectDependencyGraph(manifests)
 
 
-def only(manifests: Manifests, names: Collection[str]) -> Manifests:
+def restrict_manifests(manifests: Manifests, names: Collection[str]) -> Manifests:
     """Return the manifests with only these objects. Custom resources remain as they are written."""
     kept = [n for n, obj in enumerate(manifests.objects) if kind_and_key_of(obj) in names]
     return evolve(

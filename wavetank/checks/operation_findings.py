@@ -13,49 +13,49 @@ from attrs import evolve, frozen
 
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType, finding_name_for, finding_type
-from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.operations import OperationKind
-from wavetank.checks.rejected_pods import WITHIN_LIMITS, with_rejection_first
+from wavetank.checks.rejected_pods import LIMIT_RANGE_ADVICE, with_rejection_first
 from wavetank.checks.routine_operations import OperationFailure
-from wavetank.checks.rules.budgets import OPERATED, OVERLAP
+from wavetank.checks.rules.budgets import DRAIN_DEPENDS_ON_OPERATOR, PDB_OVERLAP
 from wavetank.checks.rules.claims import (
-    ADD_CLASS_OR_VOLUME,
-    NO_VOLUME,
-    SHARED_VOLUME,
+    PVC_SHARED_ACROSS_NODES,
+    PVC_UNBOUND,
+    UNBOUND_CLAIM_ADVICE,
     VOLUME_BLOCKS_ROLLOUT,
 )
 from wavetank.checks.rules.cluster_health import CONTAINERS_FAILING
 from wavetank.checks.rules.dependencies import MISSING_KEY
 from wavetank.checks.rules.operations import (
-    ADD_BUDGET,
-    ALLOW_ONE_DISRUPTION,
-    CHURN,
+    ADD_BUDGET_ADVICE,
+    ALLOW_ONE_DISRUPTION_ADVICE,
     DRAIN_BLOCKED,
     DRAIN_LOSES_PODS,
     DRAIN_OUTAGE,
     DRAIN_STUCK,
     DRAIN_UNSCHEDULABLE,
+    HPA_EXCEEDS_CAPACITY,
+    HPA_REPLICAS_CONFLICT,
+    INTEGER_BUDGET_ADVICE,
     JOB_HANGS,
-    NEVER_READY,
+    NODE_LOSS_UNSCHEDULABLE,
     NODE_OUTAGE,
-    NODE_UNSCHEDULABLE,
-    PEAK_UNSCHEDULABLE,
+    POD_CHURN,
+    PODS_NEVER_READY,
     PODS_REJECTED,
-    QUOTA_REJECTS,
-    REPLICAS_CONFLICT,
+    PODS_UNSCHEDULABLE,
+    QUOTA_REJECTS_PODS,
     ROLLOUT_OUTAGE,
     ROLLOUT_STUCK,
     SCALE_DOWN_OUTAGE,
     TWO_DRAINS_OUTAGE,
-    UNPLACEABLE,
     UNREADY_BLOCKS_DRAIN,
-    USE_INTEGER_BUDGET,
+    ZONE_LOSS_UNSCHEDULABLE,
     ZONE_OUTAGE,
-    ZONE_UNSCHEDULABLE,
-    allow_unavailable,
+    max_unavailable_advice,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
     reasons_in,
 )
@@ -67,7 +67,7 @@ from wavetank.model.api.workloads import Deployment
 
 
 @frozen
-class _Wording:
+class _FindingTemplate:
     """The wording of a failure: the finding's ``type``, its ``suggestion`` and its ``weight``."""
 
     type: FindingType
@@ -82,91 +82,91 @@ class _Wording:
         return self.type.name
 
 
-WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
-    (OperationKind.DRAIN, "service_keeps_ready_pod_during_operations"): _Wording(
+FINDING_TEMPLATES: dict[tuple[OperationKind, str], _FindingTemplate] = {
+    (OperationKind.DRAIN, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         DRAIN_OUTAGE,
         "run the Service's pods on several nodes, under a PodDisruptionBudget that keeps one",
         Severity.WARNING,
     ),
-    (OperationKind.ROLLOUT, "service_keeps_ready_pod_during_operations"): _Wording(
+    (OperationKind.ROLLOUT, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         ROLLOUT_OUTAGE, "set maxUnavailable below the number of replicas"
     ),
-    (OperationKind.DRAIN, "planned_node_drain_completes"): _Wording(
-        DRAIN_BLOCKED, ALLOW_ONE_DISRUPTION
+    (OperationKind.DRAIN, "planned_node_drain_completes"): _FindingTemplate(
+        DRAIN_BLOCKED, ALLOW_ONE_DISRUPTION_ADVICE
     ),
-    (OperationKind.REST, "workload_reaches_desired_ready_pods"): _Wording(
-        NEVER_READY, "replay the trace to see what the pods are waiting for", about_nodes=True
+    (OperationKind.REST, "workload_reaches_desired_ready_pods"): _FindingTemplate(
+        PODS_NEVER_READY, "replay the trace to see what the pods are waiting for", about_nodes=True
     ),
-    (OperationKind.ROLLOUT, "workload_reaches_desired_ready_pods"): _Wording(
+    (OperationKind.ROLLOUT, "workload_reaches_desired_ready_pods"): _FindingTemplate(
         ROLLOUT_STUCK,
         "add node capacity and quota for one more pod",
         about_nodes=True,
     ),
-    (OperationKind.DRAIN, "workload_reaches_desired_ready_pods"): _Wording(
+    (OperationKind.DRAIN, "workload_reaches_desired_ready_pods"): _FindingTemplate(
         DRAIN_UNSCHEDULABLE,
         "add a node, or relax the pods' requests, host ports, affinity or topology spread",
         Severity.WARNING,
         about_nodes=True,
     ),
-    (OperationKind.DRAIN, "drain_evicts_only_controller_managed_pods"): _Wording(
+    (OperationKind.DRAIN, "drain_evicts_only_controller_managed_pods"): _FindingTemplate(
         DRAIN_LOSES_PODS,
         "manage the pods with a Deployment: kubectl drain deletes bare pods only with --force",
         Severity.WARNING,
     ),
-    (OperationKind.DRAINS, "service_keeps_ready_pod_during_operations"): _Wording(
+    (OperationKind.DRAINS, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         TWO_DRAINS_OUTAGE,
-        f"{ADD_BUDGET}; upgrades often drain several nodes at once",
+        f"{ADD_BUDGET_ADVICE}; upgrades often drain several nodes at once",
         Severity.WARNING,
     ),
-    (OperationKind.ZONE, "service_keeps_ready_pod_during_operations"): _Wording(
+    (OperationKind.ZONE, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         ZONE_OUTAGE,
         "keep the Service's pods in several zones",
         Severity.WARNING,
     ),
-    (OperationKind.ZONE, "workload_reaches_desired_ready_pods"): _Wording(
-        ZONE_UNSCHEDULABLE,
+    (OperationKind.ZONE, "workload_reaches_desired_ready_pods"): _FindingTemplate(
+        ZONE_LOSS_UNSCHEDULABLE,
         "add spare capacity in the other zones, or relax the pods' affinity and topology "
         "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
-    (OperationKind.NODE, "service_keeps_ready_pod_during_operations"): _Wording(
+    (OperationKind.NODE, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         NODE_OUTAGE,
         "spread the pods with podAntiAffinity or topologySpreadConstraints over "
         "kubernetes.io/hostname",
         Severity.WARNING,
     ),
-    (OperationKind.SCALE, "service_keeps_ready_pod_during_operations"): _Wording(
+    (OperationKind.SCALE, "service_keeps_ready_pod_during_operations"): _FindingTemplate(
         SCALE_DOWN_OUTAGE,
         "make the Service select all pods of its workload, or delete it together with its pod",
         Severity.WARNING,
         assumes=(Assumption.SCALED_DOWN,),
     ),
-    (OperationKind.PEAK, "workload_reaches_desired_ready_pods"): _Wording(
-        PEAK_UNSCHEDULABLE,
+    (OperationKind.PEAK, "workload_reaches_desired_ready_pods"): _FindingTemplate(
+        HPA_EXCEEDS_CAPACITY,
         "add nodes (unless the cluster autoscales), raise the quota, or lower maxReplicas",
         Severity.WARNING,
         about_nodes=True,
     ),
-    (OperationKind.NODE, "workload_reaches_desired_ready_pods"): _Wording(
-        NODE_UNSCHEDULABLE,
+    (OperationKind.NODE, "workload_reaches_desired_ready_pods"): _FindingTemplate(
+        NODE_LOSS_UNSCHEDULABLE,
         "add spare capacity on the other nodes, or relax the pods' affinity and topology "
         "constraints",
         Severity.WARNING,
         about_nodes=True,
     ),
-    (OperationKind.APPLY, "apply_does_not_undo_hpa_scale_up"): _Wording(
-        REPLICAS_CONFLICT,
+    (OperationKind.APPLY, "apply_does_not_undo_hpa_scale_up"): _FindingTemplate(
+        HPA_REPLICAS_CONFLICT,
         "remove spec.replicas from the manifest",
         Severity.WARNING,
     ),
-    (OperationKind.FAILING, "planned_node_drain_completes"): _Wording(
+    (OperationKind.FAILING, "planned_node_drain_completes"): _FindingTemplate(
         UNREADY_BLOCKS_DRAIN,
         "set unhealthyPodEvictionPolicy: AlwaysAllow on the PodDisruptionBudget, so that unready "
         "pods can be evicted",
         Severity.WARNING,
     ),
-    (OperationKind.RUN, "hung_job_is_eventually_terminated"): _Wording(
+    (OperationKind.RUN, "hung_job_is_eventually_terminated"): _FindingTemplate(
         JOB_HANGS,
         "set the Job's activeDeadlineSeconds above its longest expected run time",
         Severity.WARNING,
@@ -174,7 +174,7 @@ WORDINGS: dict[tuple[OperationKind, str], _Wording] = {
 }
 """The wording by operation type and violated invariant."""
 
-BUDGET_WAITS_FOR_PODS = _Wording(
+BUDGET_WAITS_FOR_PODS = _FindingTemplate(
     DRAIN_STUCK,
     "replay the trace to see which pods are unavailable; add a node if they are unschedulable",
     Severity.WARNING,
@@ -183,18 +183,22 @@ BUDGET_WAITS_FOR_PODS = _Wording(
 """For a budget that would allow an eviction if all pods were ready. Static checks find the rest."""
 
 
-BUDGET_WITHOUT_SCALE = _Wording(DRAIN_BLOCKED, USE_INTEGER_BUDGET)
+BUDGET_WITHOUT_SCALE = _FindingTemplate(DRAIN_BLOCKED, INTEGER_BUDGET_ADVICE)
 
 
 def merge_findings(
     causes: Sequence[ManifestFinding], outcomes: Sequence[OperationFailure]
 ) -> Iterator[ManifestFinding]:
     """Yield the static findings with their reproductions, then what only a simulation found."""
-    left = {(_wording_of(outcome).name, outcome.about): outcome for outcome in outcomes}
-    stuck = {each.about: each for each in outcomes if _wording_of(each).type == NEVER_READY}
+    left = {(_template_for_failure(outcome).name, outcome.about): outcome for outcome in outcomes}
+    stuck = {
+        each.about: each
+        for each in outcomes
+        if _template_for_failure(each).type == PODS_NEVER_READY
+    }
     for cause in causes:
         outcome = left.pop((cause.name, cause.about), None)
-        if cause.is_a(UNPLACEABLE):
+        if cause.is_a(PODS_UNSCHEDULABLE):
             mentioned = (each for name, each in stuck.items() if name in cause.mentions)
             # In a run, another pod may take the capacity that was counted for a DaemonSet.
             daemons = (each for name, each in stuck.items() if name.startswith(DaemonSet.kind))
@@ -205,19 +209,19 @@ def merge_findings(
             yield evolve(cause, shown=outcome.trace, happened=outcome.happened)
     reported = list(causes)
     for outcome in left.values():
-        if not any(_explains(cause, outcome) for cause in reported):
-            reported.append(_finding_of(outcome))
+        if not any(_finding_explains_failure(cause, outcome) for cause in reported):
+            reported.append(_finding_from_failure(outcome))
             yield reported[-1]
 
 
-def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
+def _finding_explains_failure(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     """Return whether the failure is only a consequence of a finding that is already reported."""
     kind, is_same = outcome.plan.kind, cause.about == outcome.about
     if is_same and cause.is_a(PODS_REJECTED) and cause.weight is Severity.WRONG:
         return True
     if outcome.invariant == "planned_node_drain_completes":
-        is_twice = cause.is_a(OVERLAP)
-        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED, OPERATED))
+        is_twice = cause.is_a(PDB_OVERLAP)
+        return is_twice or (is_same and cause.is_a(DRAIN_BLOCKED, DRAIN_DEPENDS_ON_OPERATOR))
     if outcome.invariant == "service_keeps_ready_pod_during_operations":
         return (
             is_same
@@ -233,43 +237,47 @@ def _explains(cause: ManifestFinding, outcome: OperationFailure) -> bool:
     if kind is OperationKind.ROLLOUT and is_same and cause.is_a(VOLUME_BLOCKS_ROLLOUT):
         return True
     reasons, space = reasons_in(outcome.evidence), outcome.about.partition(" ")[2].partition("/")[0]
-    if Reason.REJECTED in reasons:
-        is_its_quota = Reason.QUOTA in reasons and cause.about.startswith(f"ResourceQuota {space}/")
-        return cause.is_a(QUOTA_REJECTS) and (is_same or is_its_quota)
-    if cause.is_a(NO_VOLUME):
+    if FailureReason.REJECTED in reasons:
+        is_its_quota = FailureReason.QUOTA in reasons and cause.about.startswith(
+            f"ResourceQuota {space}/"
+        )
+        return cause.is_a(QUOTA_REJECTS_PODS) and (is_same or is_its_quota)
+    if cause.is_a(PVC_UNBOUND):
         return any(cause.about in facts_of(each).objects for each in outcome.evidence)
-    if cause.is_a(SHARED_VOLUME):
+    if cause.is_a(PVC_SHARED_ACROSS_NODES):
         return is_same
     return (
-        kind is OperationKind.REST and cause.is_a(UNPLACEABLE) and Reason.UNSCHEDULABLE in reasons
+        kind is OperationKind.REST
+        and cause.is_a(PODS_UNSCHEDULABLE)
+        and FailureReason.UNSCHEDULABLE in reasons
     )
 
 
-def _wording_of(outcome: OperationFailure) -> _Wording:
+def _template_for_failure(outcome: OperationFailure) -> _FindingTemplate:
     if outcome.invariant == "workload_pods_are_not_replaced_endlessly":
-        return _Wording(
-            CHURN,
+        return _FindingTemplate(
+            POD_CHURN,
             "remove nodeName, so that the scheduler chooses a node that can admit the pods",
             Severity.WRONG
             if outcome.plan.kind in (OperationKind.REST, OperationKind.ROLLOUT)
             else Severity.WARNING,
             about_nodes=True,
         )
-    words = WORDINGS.get(
-        (outcome.plan.kind, outcome.invariant), _generic_wording(outcome.invariant)
+    words = FINDING_TEMPLATES.get(
+        (outcome.plan.kind, outcome.invariant), _generic_template(outcome.invariant)
     )
     return _adapt_to_strategy(outcome.owner, words) if words.type == ROLLOUT_OUTAGE else words
 
 
-def _generic_wording(invariant: str) -> _Wording:
+def _generic_template(invariant: str) -> _FindingTemplate:
     """Return the wording for an invariant that is not in the table, such as a user's own."""
-    return _Wording(
+    return _FindingTemplate(
         finding_type(finding_name_for(invariant)),
         "replay the trace to see how the invariant is violated",
     )
 
 
-def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
+def _adapt_to_strategy(owner: Any, words: _FindingTemplate) -> _FindingTemplate:
     """Adapt the advice to the update strategy. With one pod an outage is only a warning."""
     if isinstance(owner, Deployment):
         if owner.spec.strategy.type != "Recreate":
@@ -294,26 +302,32 @@ def _adapt_to_strategy(owner: Any, words: _Wording) -> _Wording:
     return words
 
 
-def _adapt_to_evidence(outcome: OperationFailure, words: _Wording) -> _Wording:
+def _adapt_to_evidence(outcome: OperationFailure, words: _FindingTemplate) -> _FindingTemplate:
     """Adapt the wording to what the pods wait for, which often does not depend on the nodes."""
     reasons = reasons_in(outcome.evidence)
     if words.type == DRAIN_BLOCKED:
-        return BUDGET_WAITS_FOR_PODS if Reason.BUDGET_WAITS in reasons else BUDGET_WITHOUT_SCALE
-    if words.type == DRAIN_OUTAGE and [each.replicas for each in _backends(outcome)] == [1]:
-        return evolve(words, suggestion=f"run at least 2 replicas, and {ADD_BUDGET}")
+        return (
+            BUDGET_WAITS_FOR_PODS if FailureReason.BUDGET_WAITS in reasons else BUDGET_WITHOUT_SCALE
+        )
+    if words.type == DRAIN_OUTAGE and [each.replicas for each in _backend_workloads(outcome)] == [
+        1
+    ]:
+        return evolve(words, suggestion=f"run at least 2 replicas, and {ADD_BUDGET_ADVICE}")
     is_at_rest = outcome.plan.kind is OperationKind.REST
-    allow = allow_unavailable(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
-    if Reason.QUOTA in reasons:
+    allow = max_unavailable_advice(outcome.owner and getattr(outcome.owner.spec, "replicas", 0))
+    if FailureReason.QUOTA in reasons:
         more = f", or {allow}" if outcome.plan.kind is OperationKind.ROLLOUT else ""
         if _lacks_replica_sets(outcome):
             more = ": a Deployment needs revisionHistoryLimit + 2 ReplicaSets"
-        return _Wording(
-            QUOTA_REJECTS if is_at_rest else words.type, f"raise the quota{more}", words.weight
+        return _FindingTemplate(
+            QUOTA_REJECTS_PODS if is_at_rest else words.type, f"raise the quota{more}", words.weight
         )
-    if Reason.REJECTED in reasons:
-        return _Wording(PODS_REJECTED, WITHIN_LIMITS)
-    if Reason.CLAIM_UNBOUND in reasons:
-        return _Wording(NO_VOLUME, ADD_CLASS_OR_VOLUME, assumes=(Assumption.NO_PROVISIONER,))
+    if FailureReason.REJECTED in reasons:
+        return _FindingTemplate(PODS_REJECTED, LIMIT_RANGE_ADVICE)
+    if FailureReason.CLAIM_UNBOUND in reasons:
+        return _FindingTemplate(
+            PVC_UNBOUND, UNBOUND_CLAIM_ADVICE, assumes=(Assumption.NO_PROVISIONER,)
+        )
     if words.type == ROLLOUT_STUCK:
         return evolve(words, suggestion=f"{allow}, or {words.suggestion}")
     return words
@@ -323,8 +337,8 @@ def _lacks_replica_sets(outcome: OperationFailure) -> bool:
     return any(getattr(facts_of(e).details, "kind", "") == "ReplicaSet" for e in outcome.evidence)
 
 
-def _finding_of(outcome: OperationFailure) -> ManifestFinding:
-    words = _adapt_to_evidence(outcome, _wording_of(outcome))
+def _finding_from_failure(outcome: OperationFailure) -> ManifestFinding:
+    words = _adapt_to_evidence(outcome, _template_for_failure(outcome))
     first = outcome.evidence[0]
     operation = outcome.plan.sentence()
     when = f" when {operation}" if operation else ""
@@ -332,7 +346,7 @@ def _finding_of(outcome: OperationFailure) -> ManifestFinding:
         when += " (simulated with a schedule of once a minute)"
     finding = ManifestFinding(
         words.type,
-        (f"{first}{when}", *outcome.evidence[1:], *describe_similar(outcome.others)),
+        (f"{first}{when}", *outcome.evidence[1:], *describe_similar_objects(outcome.others)),
         words.suggestion,
         words.weight,
         about_nodes=words.about_nodes,
@@ -358,10 +372,10 @@ def _blamed_fields(outcome: OperationFailure) -> tuple[str, ...]:
     """
     if isinstance(outcome.owner, Deployment):
         return (outcome.owner.spec.strategy.type,)
-    return tuple(each.kind for each in _backends(outcome))
+    return tuple(each.kind for each in _backend_workloads(outcome))
 
 
-def _backends(outcome: OperationFailure) -> tuple[Workload, ...]:
+def _backend_workloads(outcome: OperationFailure) -> tuple[Workload, ...]:
     objects = Manifests(outcome.trace.config.objects)
     services = (
         each for each in objects.of_kind("Service") if kind_and_key_of(each) == outcome.about

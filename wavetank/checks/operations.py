@@ -10,7 +10,7 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.checks.experiment import rollout_action
-from wavetank.checks.shapes import pod_size, workload_shapes
+from wavetank.checks.shapes import total_pod_resources, workload_shapes
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, key_of
@@ -21,7 +21,7 @@ from wavetank.model.api.service import Service
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.kubectl import WORKLOADS
+from wavetank.model.cluster.kubectl import WORKLOAD_KINDS
 from wavetank.model.cluster.rare_user_operations import SwitchOff
 from wavetank.model.cluster.users import Drain, Scale
 from wavetank.model.interface import Action
@@ -101,7 +101,7 @@ def _plan_drains(on: dict[NodeName, tuple[str, ...]]) -> Iterator[RoutineOperati
             yield RoutineOperation(OperationKind.DRAIN, (Drain(node),))
 
 
-def _representatives(
+def _representative_operations(
     operations: Iterable[tuple[RoutineOperation, Counter[str]]],
 ) -> Iterator[RoutineOperation]:
     """Yield the operations whose demands no other covers, each standing for those it covers."""
@@ -120,12 +120,12 @@ def _representatives(
 
 def _plan_rollouts(plane: ControlPlane, shapes: Mapping[str, str]) -> Iterator[RoutineOperation]:
     """Yield a rollout of the largest workloads of each shape."""
-    return _representatives(
+    return _representative_operations(
         (
             RoutineOperation(OperationKind.ROLLOUT, (rollout_action(owner),)),
-            pod_size(owner) + Counter([shapes[kind_and_key_of(owner)]]),
+            total_pod_resources(owner) + Counter([shapes[kind_and_key_of(owner)]]),
         )
-        for kind in WORKLOADS
+        for kind in WORKLOAD_KINDS
         for owner in plane.objects(kind.kind)
     )
 
@@ -185,7 +185,9 @@ def _plan_service_disruptions(
         nodes = tuple(sorted({NodeName(pod.spec.node_name) for pod in serving}))
         # Draining every node at once is not realistic.
         if len(serving) >= 2 and 0 < len(nodes) < min(3, len(plane.nodes)):
-            owners = sorted(shapes.get(_workload_of(plane, pod), key_of(pod)) for pod in serving)
+            owners = sorted(
+                shapes.get(_top_level_owner(plane, pod), key_of(pod)) for pod in serving
+            )
             at_risk.setdefault(nodes, Counter())[" ".join(owners)] = 1
     pairs = []
     for nodes, services in at_risk.items():
@@ -195,14 +197,14 @@ def _plan_service_disruptions(
             pairs.append((drains, services))
         else:
             yield RoutineOperation(OperationKind.NODE, (SwitchOff(nodes[0]),))
-    yield from _representatives(pairs)
+    yield from _representative_operations(pairs)
 
 
-def _workload_of(plane: ControlPlane, obj: Any) -> str:
+def _top_level_owner(plane: ControlPlane, obj: Any) -> str:
     """Return the kind and key of the topmost controller of an object."""
     owner = controller_of(obj)
     above = owner and plane.object(owner.kind, f"{obj.metadata.namespace}/{owner.name}")
-    return _workload_of(plane, above) if above else kind_and_key_of(obj)
+    return _top_level_owner(plane, above) if above else kind_and_key_of(obj)
 
 
 def find_single_pod_services(plane: ControlPlane) -> set[str]:

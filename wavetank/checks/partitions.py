@@ -12,15 +12,15 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.small_cluster import estimate_pods, isolate_objects
+from wavetank.checks.small_cluster import build_small_cluster_config, estimate_pod_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
     kind_and_key_of,
     selected_workloads,
-    with_replicas_at_most,
-    workloads_of,
+    top_level_workloads,
+    with_capped_replicas,
 )
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
@@ -41,9 +41,9 @@ class ClusterPartition:
     others: tuple[str, ...]
 
 
-def is_large(config: KubeConfig) -> bool:
+def is_large_cluster(config: KubeConfig) -> bool:
     """Return whether the cluster is simulated in partitions."""
-    return estimate_pods(config) + len(config.nodes) > LARGE_CLUSTER_SIZE
+    return estimate_pod_count(config) + len(config.nodes) > LARGE_CLUSTER_SIZE
 
 
 def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[ClusterPartition, ...]:
@@ -57,14 +57,16 @@ def partition_cluster(manifests: Manifests, config: KubeConfig) -> tuple[Cluster
         members, around = group[0]
         counts = any(isinstance(getattr(o.spec, "min_available", None), int) for o in around)
         owners = [
-            with_replicas_at_most(
+            with_capped_replicas(
                 each.as_scaled, LARGE_CLUSTER_SIZE if counts else MAX_PARTITION_REPLICAS
             )
             for each in members
         ]
         nodes = min(max(each.replicas for each in members), MAX_PARTITION_REPLICAS) + 2
         titles = tuple(members[0].title for members, _ in group[1:])
-        found.append(ClusterPartition(isolate_objects(config, (*owners, *around), nodes), titles))
+        found.append(
+            ClusterPartition(build_small_cluster_config(config, (*owners, *around), nodes), titles)
+        )
     return tuple(found)
 
 
@@ -76,7 +78,7 @@ def _connected_workloads(manifests: Manifests) -> Iterator[tuple[list[Workload],
         for workload in found:
             around.setdefault(workload.title, []).append((obj, found))
     done: set[str] = set()
-    for first in (*workloads_of(manifests), *daemon_sets_of(manifests)):
+    for first in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         members, objects, left = [], {}, [first]
         while left:
             workload = left.pop()

@@ -15,11 +15,11 @@ from wavetank.checks.placing.caveats import (
     find_retargeted_workloads,
     has_smaller_replacements,
     list_assumptions,
-    list_unevaluated,
+    list_unevaluated_rules,
 )
 from wavetank.checks.placing.confirm import confirm_placement
 from wavetank.checks.placing.cron_jobs import with_next_jobs
-from wavetank.checks.placing.questions import Question, solve_question
+from wavetank.checks.placing.questions import Question, solve_feasibility_question
 from wavetank.checks.placing.states import placement_inputs
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility import (
@@ -38,20 +38,20 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.manifests.inventory.initial_objects import without_idle_hooks
+from wavetank.manifests.inventory.initial_objects import without_non_install_hooks
 from wavetank.manifests.inventory.kinds import SIMULATED_KINDS, list_skipped_workloads
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.queries import ClusterQueries
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 
 MAX_CONFIRMED_PODS = 10_000
 """The number of pods up to which the model's scheduler also confirms a placement."""
 
-CACHED_STATES = 512
+MAX_CACHED_STATES = 512
 """The number of results for simulated states that are kept."""
 
 
@@ -114,9 +114,11 @@ class PlacementReport:
         return self.problem.pods
 
 
-def read_demand(paths: Sequence[str]) -> PodDemand:
+def read_pod_demand(paths: Sequence[str]) -> PodDemand:
     """Read manifests that include their nodes. Raises ``BadInput``."""
-    manifests, hooks = without_idle_hooks(in_canonical_order(with_stand_ins(read_dump(paths))))
+    manifests, hooks = without_non_install_hooks(
+        in_canonical_order(with_adapted_objects(read_dump(paths)))
+    )
     if hooks:
         manifests = evolve(manifests, passed_over=(*manifests.passed_over, *hooks))
     nodes = manifests.of_kind("Node")
@@ -140,8 +142,8 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
     """
     manifests, problem = wanted.manifests, question.problem(wanted)
     unseen, busy = list_skipped_workloads(manifests, SIMULATED_KINDS), with_next_jobs(wanted)
-    unasked, assumed = list_unevaluated(busy, question), list_assumptions(busy, question)
-    outcome, confirmed = solve_question(wanted, question, left), 0
+    unasked, assumed = list_unevaluated_rules(busy, question), list_assumptions(busy, question)
+    outcome, confirmed = solve_feasibility_question(wanted, question, left), 0
     if isinstance(outcome.answer, Infeasible):
         named = {name for each in outcome.answer.reasons for name in facts_of(each).objects}
         is_rejected = wanted.rejected or outcome.answer.by == "admission"
@@ -160,7 +162,7 @@ def decide_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> P
             )
             outcome = evolve(outcome, answer=Undecided(why))
     if isinstance(outcome.answer, Feasible) and busy is not wanted:
-        then = solve_question(busy, question, left).answer
+        then = solve_feasibility_question(busy, question, left).answer
         if not isinstance(then, Feasible):
             why = (
                 then.why
@@ -193,19 +195,21 @@ def place(
     """
     question = question or Question()
     if isinstance(paths, ClusterQueries):
-        return _place_objects(tuple(map(Same, placement_inputs(paths))), question, timeout_s)
+        return _decide_placement_of_objects(
+            tuple(map(IdentityKey, placement_inputs(paths))), question, timeout_s
+        )
     given: Any = [paths] if isinstance(paths, str | PathLike) else paths
     if not isinstance(given, Iterable):
         raise BadInput(
             f"place: expected paths of manifests or a cluster's state, found {type(given).__name__}"
         )
-    wanted = read_demand([fspath(each) for each in given])
+    wanted = read_pod_demand([fspath(each) for each in given])
     return decide_placement(wanted, question, start_deadline(timeout_s))
 
 
-@lru_cache(CACHED_STATES)
-def _place_objects(
-    kinds: tuple[Same[tuple[KubeObject, ...]], ...], question: Question, timeout_s: float
+@lru_cache(MAX_CACHED_STATES)
+def _decide_placement_of_objects(
+    kinds: tuple[IdentityKey[tuple[KubeObject, ...]], ...], question: Question, timeout_s: float
 ) -> PlacementReport:
     manifests = in_canonical_order(Manifests(tuple(obj for each in kinds for obj in each.it)))
     nodes = manifests.of_kind("Node")

@@ -7,21 +7,23 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.findings import ManifestFinding, SimilarObjects
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, RejectionDetails
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
 )
-from wavetank.manifests.inventory.workloads import pod_of
-from wavetank.model.api.untyped_fields import within
+from wavetank.manifests.inventory.workloads import representative_pod
+from wavetank.model.api.untyped_fields import nested_object
 
-WITHIN_LIMITS = "set requests and limits that the LimitRange and the quota of the namespace allow"
+LIMIT_RANGE_ADVICE = (
+    "set requests and limits that the LimitRange and the quota of the namespace allow"
+)
 
 
 def fix_for_rejection(message: str) -> str:
     """Return the fix for a rejection, by the facts of its statement."""
-    is_about_limits = facts_of(message).reasons & {Reason.LIMITS, Reason.QUOTA}
-    return WITHIN_LIMITS if is_about_limits else "correct what the API server objects to"
+    is_about_limits = facts_of(message).reasons & {FailureReason.LIMITS, FailureReason.QUOTA}
+    return LIMIT_RANGE_ADVICE if is_about_limits else "correct what the API server objects to"
 
 
 def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> ManifestFinding:
@@ -29,7 +31,9 @@ def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> Manifes
 
     ``owner`` is the workload whose pods are rejected.
     """
-    rejection = next((e for e in finding.story if isinstance(facts_of(e).details, Rejection)), None)
+    rejection = next(
+        (e for e in finding.story if isinstance(facts_of(e).details, RejectionDetails)), None
+    )
     if rejection is None:
         return finding
     similar = [each for each in finding.story if isinstance(each, SimilarObjects)]
@@ -51,16 +55,17 @@ def with_rejection_first(finding: ManifestFinding, owner: Any = None) -> Manifes
         story=(f"{first}:", *lines, *similar) if causes else (first, *similar),
         suggestion=fix,
         happened=(*before, step, last),
-        field_path=_template_path(finding.about, fields[0]) if fields else "",
+        field_path=_template_field_path(finding.about, fields[0]) if fields else "",
     )
 
 
 def _missing_volumes(owner: Any) -> list[str]:
     """Return the volumes that the workload's containers mount, and that it does not define."""
-    if (pod := pod_of(owner)) is None:
+    if (pod := representative_pod(owner)) is None:
         return []
     claims = (
-        within(each, "metadata") for each in getattr(owner.spec, "volume_claim_templates", ())
+        nested_object(each, "metadata")
+        for each in getattr(owner.spec, "volume_claim_templates", ())
     )
     defined = {each.get("name") for each in (*claims, *(pod.spec.rest.get("volumes") or ()))}
     mounted = (
@@ -72,7 +77,7 @@ def _missing_volumes(owner: Any) -> list[str]:
     return [name for name in dict.fromkeys(mounted) if name not in defined]
 
 
-def _template_path(owner: str, field: str) -> str:
+def _template_field_path(owner: str, field: str) -> str:
     """Return the path in the workload's manifest from which this field of its pods comes."""
     if owner.startswith("StatefulSet ") and field.startswith("spec.volumes["):
         field = "spec.volumes"  # the controller puts the volumes of its claims first

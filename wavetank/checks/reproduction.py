@@ -6,20 +6,24 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, Name
+from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, ExpectedName, Experiment
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.small_cluster import MAX_SMALL_CLUSTER_NODES, estimate_pods, isolate_objects
+from wavetank.checks.small_cluster import (
+    MAX_SMALL_CLUSTER_NODES,
+    build_small_cluster_config,
+    estimate_pod_count,
+)
 from wavetank.checks.timeline import summarize_run
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
 )
-from wavetank.manifests.inventory.workloads import kind_and_key_of, with_replicas_at_most
+from wavetank.manifests.inventory.workloads import kind_and_key_of, with_capped_replicas
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet
@@ -39,28 +43,28 @@ def reproduce_finding(cause: ManifestFinding, config: KubeConfig) -> ManifestFin
     if experiment is None or cause.shown is not None:
         return cause
     small = _build_experiment_config(experiment, config)
-    if estimate_pods(small) > MAX_EXPERIMENT_PODS:
+    if estimate_pod_count(small) > MAX_EXPERIMENT_PODS:
         return cause
     invariant = next(
         each for each in declared_invariants() if each.name == experiment.invariant.__name__
     )
-    layer = layer_named(invariant.component)
-    run = Run(layer, small, Checker.of(layer, (invariant,)))
+    model = model_named(invariant.component)
+    run = Run(model, small, Checker.of(model, (invariant,)))
     for step in experiment.steps:
-        if run.follow(step(run.world)):
+        if run.follow(step(run.state)):
             break
     if not run.findings:
         run.settle()
     if not run.findings or run.findings[0].invariant is not invariant:
         return cause
-    if not any(_states(each, experiment.says) for each in run.findings[0].evidence):
+    if not any(_message_mentions(each, experiment.says) for each in run.findings[0].evidence):
         return cause
     trace = build_trace(run, None, "experiment", None)
     return evolve(cause, shown=trace, happened=summarize_run(run, with_evidence=True))
 
 
-def _states(statement: str, expected: Reason | str) -> bool:
-    if not isinstance(expected, Reason | Name):
+def _message_mentions(statement: str, expected: FailureReason | str) -> bool:
+    if not isinstance(expected, FailureReason | ExpectedName):
         return expected in statement
     facts = facts_of(statement)
     return expected in (*facts.reasons, *facts.objects, *facts.names)
@@ -69,11 +73,13 @@ def _states(statement: str, expected: Reason | str) -> bool:
 def _build_experiment_config(experiment: Experiment, config: KubeConfig) -> KubeConfig:
     objects = [_without_delays(obj) for obj in experiment.objects]
     if experiment.whole:
-        wanted = estimate_pods(evolve(config, objects=tuple(objects)))
-        small = isolate_objects(config, objects, max(MAX_SMALL_CLUSTER_NODES, wanted + 2))
+        wanted = estimate_pod_count(evolve(config, objects=tuple(objects)))
+        small = build_small_cluster_config(
+            config, objects, max(MAX_SMALL_CLUSTER_NODES, wanted + 2)
+        )
     else:
-        small = isolate_objects(
-            config, [with_replicas_at_most(obj, MAX_REPLICAS) for obj in objects]
+        small = build_small_cluster_config(
+            config, [with_capped_replicas(obj, MAX_REPLICAS) for obj in objects]
         )
     in_turn = [obj.spec.replicas for obj in small.objects if isinstance(obj, StatefulSet)]
     small = evolve(

@@ -27,7 +27,7 @@ from wavetank.checks.operations import (
 from wavetank.checks.partitions import ClusterPartition
 from wavetank.checks.timeline import summarize_run
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS, hang_watchdog
@@ -42,13 +42,13 @@ from wavetank.invariants.statements import (
     facts_of,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.selectors import matches
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.kubectl import kind_and_key
+from wavetank.model.cluster.kubectl import parse_workload_name
 from wavetank.model.cluster.users import RollOut
 from wavetank.model.interface import Model
 from wavetank.search.hunts.hunt import HuntProgress
@@ -59,7 +59,7 @@ MAX_WARM_UP_ROUNDS = 20
 MAX_SHRINK_RUNS = 40
 """The number of runs spent on shrinking one counterexample."""
 
-MAX_OUTAGES = 3
+MAX_OUTAGE_RERUNS = 3
 """How many times Services with an outage are removed, to find which one fails next."""
 
 MIN_PARALLEL_WORK = 60
@@ -68,7 +68,12 @@ MIN_PARALLEL_WORK = 60
 CAPACITY_INVARIANTS = ("planned_node_drain_completes", "workload_reaches_desired_ready_pods")
 """Invariants reported for single drains only. Two drains may just remove too much capacity."""
 
-DISRUPTIONS = (OperationKind.DRAIN, OperationKind.DRAINS, OperationKind.NODE, OperationKind.ZONE)
+DISRUPTIVE_OPERATIONS = (
+    OperationKind.DRAIN,
+    OperationKind.DRAINS,
+    OperationKind.NODE,
+    OperationKind.ZONE,
+)
 
 
 @frozen
@@ -139,7 +144,7 @@ class _OperationRunner:
     jobs: int = 1
     all_traces: bool = True
     kinds: Container[OperationKind] = tuple(OperationKind)
-    layer: Model[Any] = field(factory=lambda: layer_named(OPERATIONS_WORLD))
+    model: Model[Any] = field(factory=lambda: model_named(OPERATIONS_MODEL))
     outcomes: dict[tuple[OperationKind, str, str], OperationFailure] = field(factory=dict)
     tried: list[RoutineOperation] = field(factory=list)
     possible: int = 0
@@ -160,9 +165,9 @@ class _OperationRunner:
             max_user_operations=MAX_NODES_PER_OPERATION,
             rare_user_operations=True,
         )
-        checker = build_operations_checker(self.layer, self.builtin_only)
+        checker = build_operations_checker(self.model, self.builtin_only)
         while True:
-            run = Run(self.layer, config, checker)
+            run = Run(self.model, config, checker)
             if not run.settle():
                 break
             if run.findings[0].invariant in IMPLICIT_INVARIANTS:
@@ -172,14 +177,14 @@ class _OperationRunner:
             rest = tuple(obj for obj in config.objects if kind_and_key_of(obj) not in stuck)
             if len(rest) == len(config.objects):
                 break
-            config = evolve(config, objects=_without_budgets_of(rest, config, stuck))
+            config = evolve(config, objects=_without_orphaned_budgets(rest, config, stuck))
         if not self.kinds:
             self.is_at_rest = True
             return
-        rounds = MAX_WARM_UP_ROUNDS if run.calm is None or run.findings else run.calm.rounds
-        base = Run(self.layer, evolve(config, warm_up=rounds), checker)
+        rounds = MAX_WARM_UP_ROUNDS if run.recovery is None or run.findings else run.recovery.rounds
+        base = Run(self.model, evolve(config, warm_up=rounds), checker)
         self.is_at_rest = True
-        self.of_plans(base, [e for e in plan_operations(base.world) if e.kind in self.kinds], part)
+        self.of_plans(base, [e for e in plan_operations(base.state) if e.kind in self.kinds], part)
 
     def of_plans(
         self,
@@ -192,7 +197,7 @@ class _OperationRunner:
         Results are merged in the order of the operations, so the number of jobs changes nothing.
         """
         self.possible += len(plans)
-        is_large = len(plans) * len(base.world.objects("Pod")) >= MIN_PARALLEL_WORK
+        is_large = len(plans) * len(base.state.objects("Pod")) >= MIN_PARALLEL_WORK
         simulate, further = partial(self._simulate, base, small=small), list[RoutineOperation]()
         with forked_map(simulate, plans, self.jobs if is_large else 1) as results:
             for plan, (has_failed, failures) in zip(plans, results, strict=True):
@@ -209,7 +214,7 @@ class _OperationRunner:
         self, base: Run[Any], plan: RoutineOperation, small: ClusterPartition | IsolatedTrial | None
     ) -> tuple[bool, list[OperationFailure]]:
         """Return whether the operation fails, and those failures that are not known yet."""
-        owner, runs = _rollout_target(base.world, plan), self._failing_runs(base, plan, small)
+        owner, runs = _rollout_target(base.state, plan), self._failing_runs(base, plan, small)
         by_run = [list(self._failures(plan, run, small, owner)) for run in runs]
         return bool(by_run), [each for failures in by_run for each in failures]
 
@@ -230,18 +235,18 @@ class _OperationRunner:
                 break
             yield run
             if (
-                run.calm is not None
+                run.recovery is not None
                 or isinstance(small, IsolatedTrial)
                 or plan.kind is OperationKind.DRAINS
             ):
                 break
             broken = run.findings[0]
             named = {name for name in _group_evidence(run) if name.startswith("Service ")}
-            if named and plan.kind is not OperationKind.ROLLOUT and turn < MAX_OUTAGES:
-                base = self._without(base, named | find_single_pod_services(base.world))
+            if named and plan.kind is not OperationKind.ROLLOUT and turn < MAX_OUTAGE_RERUNS:
+                base = self._without(base, named | find_single_pod_services(base.state))
                 continue
             left = [inv for inv in base.checker.invariants if inv is not broken.invariant]
-            base = Run(self.layer, base.config, Checker.of(self.layer, left))
+            base = Run(self.model, base.config, Checker.of(self.model, left))
 
     def _without(self, base: Run[Any], names: set[str]) -> Run[Any]:
         """Return the same cluster without these Services, whose outage would hide that of
@@ -250,7 +255,7 @@ class _OperationRunner:
         key = base, frozenset(names)
         if key not in self.bases:
             rest = tuple(obj for obj in base.config.objects if kind_and_key_of(obj) not in names)
-            self.bases[key] = Run(self.layer, evolve(base.config, objects=rest), base.checker)
+            self.bases[key] = Run(self.model, evolve(base.config, objects=rest), base.checker)
         return self.bases[key]
 
     def _keep(self, failures: Iterable[OperationFailure]) -> None:
@@ -273,7 +278,7 @@ class _OperationRunner:
         if not new or (small is not None and is_about_capacity):
             return
         is_minor = invariant == "service_keeps_ready_pod_during_operations" and (
-            plan.kind in DISRUPTIONS or _stops_only_pod(owner)
+            plan.kind in DISRUPTIVE_OPERATIONS or _rollout_stops_only_pod(owner)
         )
         is_saved = self.all_traces or not is_minor
         run, others = _shrink_run(run) if is_saved else run, small.others if small else ()
@@ -281,7 +286,7 @@ class _OperationRunner:
         for name in new:
             single = Run.resume(run)
             evidence = _group_evidence(run)[name]
-            single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.calm)
+            single.set_outcome((evolve(run.findings[0], evidence=evidence),), run.recovery)
             yield OperationFailure(
                 plan, name, trace, evidence, summarize_run(single), owner, others
             )
@@ -302,11 +307,15 @@ class _OperationRunner:
         )
 
 
-def _without_budgets_of(
+def _without_orphaned_budgets(
     objects: Sequence[Any], config: KubeConfig, gone: Container[str]
 ) -> tuple[Any, ...]:
     """Drop the budgets that select removed workloads, which would block drains for that alone."""
-    pods = [pod for obj in config.objects if kind_and_key_of(obj) in gone and (pod := pod_of(obj))]
+    pods = [
+        pod
+        for obj in config.objects
+        if kind_and_key_of(obj) in gone and (pod := representative_pod(obj))
+    ]
     return tuple(
         obj
         for obj in objects
@@ -315,12 +324,12 @@ def _without_budgets_of(
     )
 
 
-def build_operations_checker(layer: Model[Any], builtin_only: bool = False) -> Checker[Any]:
+def build_operations_checker(model: Model[Any], builtin_only: bool = False) -> Checker[Any]:
     """Return a checker for the invariants that apply to every routine operation."""
-    invariants = [inv for inv in invariants_for(layer) if not is_checked_in_isolation(inv)]
+    invariants = [inv for inv in invariants_for(model) if not is_checked_in_isolation(inv)]
     if builtin_only:
         invariants = [inv for inv in invariants if inv.check.__module__.startswith("wavetank.")]
-    return Checker.of(layer, invariants)
+    return Checker.of(model, invariants)
 
 
 def simulate_operations(
@@ -349,11 +358,11 @@ def simulate_operations(
             day.of_cluster(config)
         for trial in (each for each in alone if each.plan.kind in kinds) if day.is_at_rest else ():
             base = Run(
-                day.layer,
+                day.model,
                 evolve(trial.config, max_user_operations=1),
-                build_operations_checker(day.layer, builtin_only),
+                build_operations_checker(day.model, builtin_only),
             )
-            actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.world))
+            actions = trial.plan.actions if trial.step is None else tuple(trial.step(base.state))
             day.of_plans(base, [evolve(trial.plan, actions=actions)], trial)
     found = tuple(day.outcomes.values())
     return OperationsResult(
@@ -366,11 +375,11 @@ def _rollout_target(plane: ControlPlane, plan: RoutineOperation) -> Any:
         return None
     (action,) = plan.actions
     assert isinstance(action, RollOut)
-    kind, key = kind_and_key(action.deployment)
+    kind, key = parse_workload_name(action.deployment)
     return next(owner for owner in plane.objects(kind) if key_of(owner) == key)
 
 
-def _stops_only_pod(owner: Any) -> bool:
+def _rollout_stops_only_pod(owner: Any) -> bool:
     """Return whether a workload has one pod, and by design stops it before it starts the next."""
     if owner is None or getattr(owner.spec, "replicas", 0) != 1:
         return False
@@ -379,7 +388,7 @@ def _stops_only_pod(owner: Any) -> bool:
 
 def _shrink_run(run: Run[Any]) -> Run[Any]:
     """Return a shorter run with the same first line of evidence, or else the run itself."""
-    if run.calm is not None:
+    if run.recovery is not None:
         return run
     left = iter(range(MAX_SHRINK_RUNS))
     shrunk = shrink(run, enough=lambda: next(left, None) is None)

@@ -18,33 +18,42 @@ from attrs import define, evolve, field, frozen
 
 from wavetank.checks.advice import review_findings
 from wavetank.checks.comparison.scope import ChangeScope
-from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
-from wavetank.checks.fault_injection import GRACE_SECONDS, restrict_hunt, run_hunt
+from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
+from wavetank.checks.fault_injection import BUDGET_GRACE_SECONDS, restrict_hunt, run_hunt
 from wavetank.checks.finding_types import GENERATED_NODES_SUFFIX
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.grading import grade
+from wavetank.checks.grading import grade_finding
 from wavetank.checks.hunt_options import (
     DEFAULT_HUNT_OPTIONS,
-    DEFAULT_STEPS,
-    THOROUGH_STEPS,
+    DEFAULT_HUNT_STEPS,
+    THOROUGH_HUNT_STEPS,
     HuntOptions,
 )
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.object_dependencies import AMBIENT_KINDS, neighbourhoods_of, only
+from wavetank.checks.object_dependencies import (
+    IMPLICIT_DEPENDENCY_KINDS,
+    dependency_graph_of,
+    restrict_manifests,
+)
 from wavetank.checks.operation_findings import merge_findings
 from wavetank.checks.operations import OperationKind
-from wavetank.checks.partitions import is_large, partition_cluster
+from wavetank.checks.partitions import is_large_cluster, partition_cluster
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import OperationsResult, simulate_operations
-from wavetank.checks.rules import declared
-from wavetank.checks.rules.autoscalers import TWO_SCALERS
-from wavetank.checks.rules.claims import NO_VOLUME
-from wavetank.checks.rules.operations import CHURN, PODS_REJECTED, ROLLOUT_OUTAGE, TIMEOUT
-from wavetank.checks.severities import lower_if_routine
-from wavetank.checks.small_cluster import estimate_pods, with_short_jobs
+from wavetank.checks.rules import collect_rule_declarations
+from wavetank.checks.rules.autoscalers import HPA_OVERLAP
+from wavetank.checks.rules.claims import PVC_UNBOUND
+from wavetank.checks.rules.operations import (
+    POD_CHURN,
+    PODS_REJECTED,
+    ROLLOUT_OUTAGE,
+    SIMULATION_TIMEOUT,
+)
+from wavetank.checks.severities import downgrade_if_routine
+from wavetank.checks.small_cluster import estimate_pod_count, with_capped_job_completions
 from wavetank.checks.upgrade.plan import Upgrade
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.deadlines import time_limit
 from wavetank.core.support.errors import BadInput
@@ -56,38 +65,42 @@ from wavetank.manifests.inventory.configuration import (
     describe_excess_pods,
     describe_unsimulated_kinds,
 )
-from wavetank.manifests.inventory.initial_objects import as_installed
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.manifests.inventory.kinds import (
     SIMULATED_KINDS,
     describe_unchecked_input,
     list_skipped_workloads,
 )
 from wavetank.manifests.inventory.nodes import with_default_spreading
-from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of, pod_of
+from wavetank.manifests.inventory.workloads import (
+    all_pod_sources,
+    kind_and_key_of,
+    representative_pod,
+)
 from wavetank.manifests.repository import Renderer
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.hunts.budget import Budget as HuntBudget
 from wavetank.search.hunts.hunt import HuntProgress, HuntResult
 
-EXCLUDED_FROM_HUNT = (CHURN, PODS_REJECTED, NO_VOLUME, TWO_SCALERS)
+EXCLUDED_FROM_HUNT = (POD_CHURN, PODS_REJECTED, PVC_UNBOUND, HPA_OVERLAP)
 """Objects with these findings are left out of the hunt, which would only find them again."""
 
-STATIC_SECONDS = 20.0
+STATIC_CHECK_SECONDS = 20.0
 """The limit for the solvers: seconds if the budget has a time limit, else the equivalent work."""
 
-EXPERIMENT_SHARE = 0.4
-OPERATIONS_SHARE = 0.75
-REQUESTS_SHARE = 0.6
+EXPERIMENT_TIME_SHARE = 0.4
+OPERATIONS_TIME_SHARE = 0.75
+TRAFFIC_TIME_SHARE = 0.6
 """The share of the remaining time for experiments, routine operations and rollouts under traffic.
 
 The hunt gets the rest.
 """
 
-MAX_REPRODUCED = 3
+MAX_REPRODUCED_FINDINGS = 3
 """The number of findings with one headline that get their own reproduction."""
 
-SECONDS_PER_POD = 0.5
+WHOLE_CLUSTER_SECONDS_PER_POD = 0.5
 """With this much budget per pod, a large cluster is simulated whole and not in partitions."""
 
 
@@ -99,14 +112,16 @@ def run_static_checks(
     Capacity is checked only for ``part``, if ``config`` was built from that.
     """
     part = part or manifests
-    seconds = min(ends - time.monotonic(), STATIC_SECONDS)
+    seconds = min(ends - time.monotonic(), STATIC_CHECK_SECONDS)
     left = WorkLimit(seconds) if ends == inf else start_deadline(seconds)
-    about_room = (f for each in declared("CAPACITY_CHECKS") for f in each(part, config, left))
+    about_room = (
+        f for each in collect_rule_declarations("CAPACITY_CHECKS") for f in each(part, config, left)
+    )
     yield from (
         about_room if manifests.of_kind("Node") else map(_downgrade_for_generated_nodes, about_room)
     )
-    for causes in declared("STATIC_CHECKS"):
-        yield from (grade(each, manifests) for each in causes(manifests))
+    for causes in collect_rule_declarations("STATIC_CHECKS"):
+        yield from (grade_finding(each, manifests) for each in causes(manifests))
 
 
 def _downgrade_for_generated_nodes(cause: ManifestFinding) -> ManifestFinding:
@@ -173,14 +188,16 @@ class CheckResult:
         return sum(cause.weight is Severity.NOTE for cause in self.causes)
 
     @property
-    def invalid(self) -> tuple[Unread, ...]:
+    def invalid(self) -> tuple[UnreadInput, ...]:
         """The documents that a cluster rejects, and the files that cannot be read."""
-        return tuple(each for each in self.manifests.unread if each.obstacle is Obstacle.INVALID)
+        return tuple(
+            each for each in self.manifests.unread if each.obstacle is UnreadReason.INVALID
+        )
 
     @property
-    def skipped(self) -> tuple[Unread, ...]:
+    def skipped(self) -> tuple[UnreadInput, ...]:
         """The input that was not rendered, and that the user has not excluded."""
-        obstacles = Obstacle.UNAVAILABLE, Obstacle.FAILED
+        obstacles = UnreadReason.UNAVAILABLE, UnreadReason.FAILED
         return tuple(each for each in self.manifests.unread if each.obstacle in obstacles)
 
     @property
@@ -218,7 +235,7 @@ class CheckOptions:
     @property
     def limit(self) -> HuntBudget:
         """The budget, or the default number of steps."""
-        default = HuntBudget(steps=THOROUGH_STEPS if self.is_custom else DEFAULT_STEPS)
+        default = HuntBudget(steps=THOROUGH_HUNT_STEPS if self.is_custom else DEFAULT_HUNT_STEPS)
         return default if self.budget is None else HuntBudget.parse(self.budget)
 
     @property
@@ -228,7 +245,7 @@ class CheckOptions:
 
     def empty_result(self, why: str = "") -> CheckResult:
         """Return the result of checking nothing. With a reason, it is undecided."""
-        no_hunt = HuntResult(MANIFESTS_WORLD, self.seed, self.limit, None, 0, 0, 0.0, ())
+        no_hunt = HuntResult(MANIFESTS_MODEL, self.seed, self.limit, None, 0, 0, 0.0, ())
         return CheckResult(self.paths, Manifests(()), KubeConfig(), False, (), no_hunt, (), why)
 
 
@@ -293,17 +310,17 @@ def check_manifests(
     - ``is_known``: whether a finding will not be printed, and so needs no trace and no tried fix.
     - ``inject_faults``, ``operations``: whether to hunt, and the routine operations to simulate.
     """
-    manifests = part = as_installed(manifests)
+    manifests = part = without_finished_and_hooks(manifests)
     if focus is not None:
-        part = only(manifests, neighbourhoods_of(manifests).around(focus))
+        part = restrict_manifests(manifests, dependency_graph_of(manifests).around(focus))
     config, made_up = build_kube_config(part)
     config = with_default_spreading(config, part)
-    config, limit = options.conditions.of(with_short_jobs(config)), options.limit
+    config, limit = options.conditions.of(with_capped_job_completions(config)), options.limit
     restrictions = options.conditions.restrictions
     # Reject unknown names before any time is spent.
-    evolve(restrictions, start_converged=False).apply(layer_named(MANIFESTS_WORLD), config)
-    work = _Check(manifests, part, config, options, is_known, options.empty_result().result)
-    has_work = focus is None or options.is_custom or any(map(pod_of, part.objects))
+    evolve(restrictions, start_converged=False).apply(model_named(MANIFESTS_MODEL), config)
+    work = _CheckRun(manifests, part, config, options, is_known, options.empty_result().result)
+    has_work = focus is None or options.is_custom or any(map(representative_pod, part.objects))
     try:
         work.check_statically()
         work.run_experiments()
@@ -319,8 +336,8 @@ def check_manifests(
     reviewed = work.reviewed or review_findings(work.causes, manifests, config, None)
     if work.is_cut_short:
         reviewed.append(_report_timeout(limit))
-    graded = [lower_if_routine(cause, manifests) for cause in reviewed]
-    causes = restate_for_custom_kinds(graded, manifests)
+    graded = [downgrade_if_routine(cause, manifests) for cause in reviewed]
+    causes = rewrite_for_custom_resources(graded, manifests)
     traces = tuple(evolve(trace, manifests=options.paths) for trace in work.result.traces)
     return CheckResult(
         options.paths,
@@ -337,7 +354,7 @@ def check_manifests(
 
 
 @define
-class _Check:
+class _CheckRun:
     """The phases of one check, and their results so far. ``part`` is what is simulated."""
 
     manifests: Manifests
@@ -361,7 +378,7 @@ class _Check:
         """Keep the findings that are produced within this time."""
         with time_limit(seconds) as end, hang_watchdog():
             for finding in findings:
-                self.causes.append(grade(finding, self.manifests))
+                self.causes.append(grade_finding(finding, self.manifests))
         self.is_cut_short |= end.passed
 
     def check_statically(self) -> None:
@@ -369,49 +386,55 @@ class _Check:
         self.not_hunted = explain(self.part)
         seconds = self._share(1)
         findings = run_static_checks(self.manifests, self.config, self.options.ends, self.part)
-        self._collect(findings, seconds and seconds + GRACE_SECONDS)
+        self._collect(findings, seconds and seconds + BUDGET_GRACE_SECONDS)
 
     def run_experiments(self) -> None:
         """Confirm the suspected findings, and reproduce the first findings of each type."""
         confirmed = adjust_for_generated_nodes(self._simulate_checks(), self.manifests)
-        self._collect(confirmed, self._share(EXPERIMENT_SHARE))
+        self._collect(confirmed, self._share(EXPERIMENT_TIME_SHARE))
         places: dict[tuple[str, Severity], list[int]] = {}
         for place, cause in enumerate(self.causes):
-            weight = lower_if_routine(cause, self.manifests).weight
+            weight = downgrade_if_routine(cause, self.manifests).weight
             is_shown = self.options.all_traces or weight is not Severity.NOTE
             if is_shown and self._is_in_focus(cause) and not self.is_known(cause):
                 places.setdefault((cause.name, weight), []).append(place)
-        with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
-            for nth in range(MAX_REPRODUCED):
+        with time_limit(self._share(EXPERIMENT_TIME_SHARE)), hang_watchdog():
+            for nth in range(MAX_REPRODUCED_FINDINGS):
                 for place in (alike[nth] for alike in places.values() if nth < len(alike)):
                     self.causes[place] = reproduce_finding(self.causes[place], self.config)
 
     def _simulate_checks(self) -> Iterator[ManifestFinding]:
         """Yield the suspected findings that experiments confirm, then the simulated checks."""
-        for suspect in declared("CONFIRMED_CHECKS"):
+        for suspect in collect_rule_declarations("CONFIRMED_CHECKS"):
             suspected = filter(self._is_in_focus, suspect(self.manifests))
             tried = (reproduce_finding(cause, self.config) for cause in suspected)
             yield from (cause for cause in tried if cause.shown is not None)
-        for simulate in declared("SIMULATED_CHECKS"):
+        for simulate in collect_rule_declarations("SIMULATED_CHECKS"):
             yield from simulate(self.part, self.config)
 
     def _is_in_focus(self, finding: ManifestFinding) -> bool:
         if self.part is self.manifests or finding.experiment is None:
             return True
-        objects = (obj for obj in finding.experiment.objects if obj.kind not in AMBIENT_KINDS)
+        objects = (
+            obj for obj in finding.experiment.objects if obj.kind not in IMPLICIT_DEPENDENCY_KINDS
+        )
         names = {finding.about, *map(kind_and_key_of, objects)}
         return any(kind_and_key_of(obj) in names for obj in self.part.objects)
 
     def simulate_operations(self, jobs: int, kinds: Collection[OperationKind]) -> None:
         """Simulate the routine operations, and then rollouts under traffic."""
         manifests, config = self.part, self.config
-        has_time = (self.result.budget.seconds or 0) >= SECONDS_PER_POD * estimate_pods(config)
+        has_time = (
+            self.result.budget.seconds or 0
+        ) >= WHOLE_CLUSTER_SECONDS_PER_POD * estimate_pod_count(config)
         self.days = simulate_operations(
             config,
-            self._share(OPERATIONS_SHARE),
+            self._share(OPERATIONS_TIME_SHARE),
             self.options.on_progress,
             plan_trials(manifests, config),
-            partition_cluster(manifests, config) if is_large(config) and not has_time else (),
+            partition_cluster(manifests, config)
+            if is_large_cluster(config) and not has_time
+            else (),
             builtin_only=self.options.conditions.restrictions != UNRESTRICTED,
             jobs=jobs,
             kinds=kinds,
@@ -420,25 +443,27 @@ class _Check:
         self.is_cut_short |= not self.days.is_whole
         merged = merge_findings(self.causes, self.days.outcomes)
         self.causes = [
-            grade(e, self.manifests) for e in adjust_for_generated_nodes(merged, manifests)
+            grade_finding(e, self.manifests) for e in adjust_for_generated_nodes(merged, manifests)
         ]
         if self.days.is_at_rest and OperationKind.ROLLOUT in kinds:
             down = {cause.about for cause in self.causes if cause.is_a(ROLLOUT_OUTAGE)}
-            for simulate in declared("TRAFFIC_CHECKS"):
-                self._collect(simulate(manifests, config, down), self._share(REQUESTS_SHARE))
+            for simulate in collect_rule_declarations("TRAFFIC_CHECKS"):
+                self._collect(simulate(manifests, config, down), self._share(TRAFFIC_TIME_SHARE))
 
     def simulate_upgrade(self, upgrade: Upgrade) -> None:
         """Add the findings of the upgrade, in place of the warnings that it decides."""
-        from wavetank.checks.upgrade.simulation import check_upgrade, without_settled
+        from wavetank.checks.upgrade.simulation import check_upgrade, without_superseded_findings
 
         doing = f"upgrading {upgrade.release or 'the release'}"
         self.options.on_progress(HuntProgress(0, 0, time.monotonic() - self.options.began, doing))
-        self._collect(check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_SHARE))
-        self.causes = without_settled(upgrade, self.causes)
+        self._collect(
+            check_upgrade(upgrade, tuple(self.causes)), self._share(OPERATIONS_TIME_SHARE)
+        )
+        self.causes = without_superseded_findings(upgrade, self.causes)
 
     def try_fixes(self, lowest: Severity) -> None:
         """Review the findings, and simulate the fixes of those with at least this severity."""
-        with time_limit(self._share(EXPERIMENT_SHARE)), hang_watchdog():
+        with time_limit(self._share(EXPERIMENT_TIME_SHARE)), hang_watchdog():
             self.reviewed = review_findings(
                 self.causes, self.manifests, self.config, lowest, self.is_known
             )
@@ -467,7 +492,7 @@ class _Check:
 
 def _report_timeout(limit: HuntBudget) -> ManifestFinding:
     message = f"not every rollout and drain was simulated within the limit of {limit}"
-    return ManifestFinding(TIMEOUT, (message,), "increase --timeout", Severity.UNDECIDED)
+    return ManifestFinding(SIMULATION_TIMEOUT, (message,), "increase --timeout", Severity.UNDECIDED)
 
 
 def adjust_for_generated_nodes(

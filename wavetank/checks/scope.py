@@ -9,19 +9,19 @@ from typing import Any
 from wavetank.checks.runner import CheckResult
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.unmodelled_kinds import find_pod_field
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 
-def count_unread(unread: Iterable[Unread]) -> str:
+def format_unread_counts(unread: Iterable[UnreadInput]) -> str:
     """Return numbers such as ``2 releases and 1 file``, or ""."""
     distinct = {each.identity: each for each in unread}
     nouns = Counter(each.noun for each in distinct.values())
     return " and ".join(format_count(number, noun) for noun, number in nouns.most_common())
 
 
-def qualify_pass(checked: CheckResult) -> list[str]:
+def pass_verdict_caveats(checked: CheckResult) -> list[str]:
     """Return the clause that ends a passing verdict, if a part of the change was left out."""
-    parts = count_unread(checked.change.excluded if checked.change else ())
+    parts = format_unread_counts(checked.change.excluded if checked.change else ())
     return [f"but the change to {parts} was not checked"] if parts else []
 
 
@@ -32,15 +32,15 @@ def format_scope(checked: CheckResult) -> str:
     manifests, environments = checked.manifests, len(checked.environments)
     within = f" in {environments:,} environments" * (environments > 1)
     parts = [f"checked {format_count(checked.workloads, 'workload')}{within}"]
-    excluded = [each for each in manifests.unread if each.obstacle is Obstacle.EXCLUDED]
+    excluded = [each for each in manifests.unread if each.obstacle is UnreadReason.EXCLUDED]
     for verb, unread in (("skipped", checked.skipped), ("left out", excluded)):
-        parts += [f"{verb} {count_unread(unread)}"] if unread else []
-    if operated := _operated(checked):
+        parts += [f"{verb} {format_unread_counts(unread)}"] if unread else []
+    if operated := _custom_resources_with_pods(checked):
         parts.append(f"not the pods of {format_count(len(operated), 'custom resource')}")
     return ", ".join(parts)
 
 
-def _operated(checked: CheckResult) -> list[str]:
+def _custom_resources_with_pods(checked: CheckResult) -> list[str]:
     written = (each for each in checked.manifests.resources if not each.get("metadata.uid"))
     if change := checked.change:
         written = (each for each in written if each.title in change.unmodelled)
@@ -53,7 +53,7 @@ def encode_scope(checked: CheckResult) -> dict[str, Any]:
         **({"change": checked.change.as_json()} if checked.change else {}),
         "workloads": checked.workloads,
         "environments": list(checked.environments),
-        "pods_not_simulated": _operated(checked),
+        "pods_not_simulated": _custom_resources_with_pods(checked),
         "unread": [
             {
                 "name": each.title,

@@ -10,31 +10,31 @@ from attrs import evolve
 from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.manifests.inventory.workloads import (
     Workload,
-    pod_of,
+    representative_pod,
+    with_capped_replicas,
     with_pod_spec,
-    with_replicas_at_most,
 )
 from wavetank.model.api.pod import Container, Pod
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.recovery import calm_round
+from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.behaviour import Behaviour
 
 
-def _image_of(container: Container) -> str:
+def _unique_image_name(container: Container) -> str:
     """Return an image that no other container of the pod has, since scripts go by image."""
     return f"{container.image.partition('@')[0]}-{container.name}"
 
 
-def _with_own_images(workload: Workload) -> Any:
+def _with_unique_images(workload: Workload) -> Any:
     def renamed(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        return tuple(evolve(each, image=_image_of(each)) for each in containers)
+        return tuple(evolve(each, image=_unique_image_name(each)) for each in containers)
 
-    pod = pod_of(workload.template_of)
+    pod = representative_pod(workload.template_of)
     assert pod is not None
     spec = evolve(
         pod.spec,
@@ -44,24 +44,30 @@ def _with_own_images(workload: Workload) -> Any:
     return with_pod_spec(workload.template_of, spec)
 
 
-def annotations_of(workload: Workload) -> Mapping[str, str]:
+def pod_annotations_of(workload: Workload) -> Mapping[str, str]:
     """Return the annotations of the workload's pods."""
-    pod = pod_of(workload.template_of)
+    pod = representative_pod(workload.template_of)
     return {} if pod is None else pod.metadata.annotations
 
 
 def declared_behaviours(workload: Workload) -> dict[str, Behaviour]:
     """Return the behaviours that annotations declare, by container name."""
-    pod: Pod | None = pod_of(_with_own_images(workload)) if annotations_of(workload) else None
+    pod: Pod | None = (
+        representative_pod(_with_unique_images(workload)) if pod_annotations_of(workload) else None
+    )
     try:
         by_image = {} if pod is None else parse_behaviours(pod)
-    except ValueError:  # ``suspect_containers`` reports it with its location
+    except ValueError:  # ``check_container_behaviour`` reports it with its location
         return {}
     containers = (*workload.spec.init_containers, *workload.spec.containers)
-    return {c.name: by_image[_image_of(c)] for c in containers if _image_of(c) in by_image}
+    return {
+        c.name: by_image[_unique_image_name(c)]
+        for c in containers
+        if _unique_image_name(c) in by_image
+    }
 
 
-def with_scripts(
+def with_scripted_containers(
     workload: Workload, behaviours: Mapping[str, Behaviour]
 ) -> tuple[Any, dict[str, Any]]:
     """Return the workload's object with one replica, and settings that script its containers.
@@ -69,16 +75,20 @@ def with_scripts(
     ``behaviours`` is by container name.
     """
     containers = (*workload.spec.init_containers, *workload.spec.containers)
-    by_image = {_image_of(c): behaviours[c.name] for c in containers if c.name in behaviours}
-    return with_replicas_at_most(_with_own_images(workload), 1), {"behaviours": FrozenMap(by_image)}
+    by_image = {
+        _unique_image_name(c): behaviours[c.name] for c in containers if c.name in behaviours
+    }
+    return with_capped_replicas(_with_unique_images(workload), 1), {
+        "behaviours": FrozenMap(by_image)
+    }
 
 
-def catch_up(plane: ControlPlane) -> list[Action]:
+def zero_time_fair_round(plane: ControlPlane) -> list[Action]:
     """Return a fair round in which no time passes."""
-    return [each for each in calm_round(plane) if not isinstance(each, PassTime)]
+    return [each for each in recovery_round(plane) if not isinstance(each, PassTime)]
 
 
-def pass_time(plane: ControlPlane, seconds: int) -> Iterator[Action]:
+def advance_clock_actions(plane: ControlPlane, seconds: int) -> Iterator[Action]:
     """Yield the actions that advance the clock, with a heartbeat of each node."""
     yield PassTime(seconds)
-    yield from (CatchUp(kubelet_of(node)) for node in plane.nodes)
+    yield from (CatchUp(kubelet_process_name(node)) for node in plane.nodes)

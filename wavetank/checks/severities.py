@@ -48,7 +48,7 @@ ROUTINE_NOTES = {
 """The types of finding that can be routine, by id."""
 
 
-def lower_if_routine(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
+def downgrade_if_routine(finding: ManifestFinding, manifests: Manifests) -> ManifestFinding:
     """Return a routine warning as a note, and any other finding unchanged."""
     is_routine = finding.weight is Severity.WARNING and _is_routine(finding, manifests)
     return evolve(finding, weight=Severity.NOTE) if is_routine else finding
@@ -57,20 +57,20 @@ def lower_if_routine(finding: ManifestFinding, manifests: Manifests) -> Manifest
 def _is_routine(finding: ManifestFinding, manifests: Manifests) -> bool:
     kind = finding.type.id
     if kind == "zone-loss-outage":
-        return not manifests.of_kind("Node") or has_one_pod(finding, manifests)
+        return not manifests.of_kind("Node") or service_has_one_pod(finding, manifests)
     if kind == "drain-outage":
-        return has_one_pod(finding, manifests)
+        return service_has_one_pod(finding, manifests)
     if kind == "rollout-outage":
         # A rolling update of one pod needs no downtime, so maxUnavailable: 1 is a mistake there.
         owner = object_index(manifests).to_change(finding)
         is_rolling = getattr(owner, "kind", "") == "Deployment" and (
             owner.spec.strategy.type != "Recreate"
         )
-        return not is_rolling and has_one_pod(finding, manifests)
+        return not is_rolling and service_has_one_pod(finding, manifests)
     return kind in ROUTINE_NOTES
 
 
-def has_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:
+def service_has_one_pod(finding: ManifestFinding, manifests: Manifests) -> bool:
     """Return whether the finding's Service has at most one long-running replica."""
     service = object_index(manifests).named(finding.about)
     if service is None or service.kind != "Service":

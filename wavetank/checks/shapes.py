@@ -16,7 +16,7 @@ from wavetank.model.api.codec import decode
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.kubectl import WORKLOADS
+from wavetank.model.cluster.kubectl import WORKLOAD_KINDS
 
 IRRELEVANT_CONTAINER_FIELDS = frozenset(
     {"name", "image", "imagePullPolicy", "command", "args", "workingDir", "env", "envFrom"}
@@ -34,7 +34,7 @@ NODE_LOCAL_VOLUMES = frozenset({"configMap", "secret", "emptyDir", "projected", 
 
 def workload_shapes(plane: ControlPlane) -> dict[str, str]:
     """Return the shape of each workload, by kind and key."""
-    owners = {kind_and_key_of(o): o for kind in WORKLOADS for o in plane.objects(kind.kind)}
+    owners = {kind_and_key_of(o): o for kind in WORKLOAD_KINDS for o in plane.objects(kind.kind)}
     related: dict[str, list[str]] = {name: [] for name in owners}
 
     def selected(selector: LabelSelector | None, namespace: str | None) -> list[str]:
@@ -63,7 +63,7 @@ def workload_shapes(plane: ControlPlane) -> dict[str, str]:
         related.get(target, []).append(kind_and_key_of(scaler))
     specs = {name: _relevant_spec(owner) for name, owner in owners.items()}
     for name, spec in specs.items():
-        for term in _selecting_terms(spec["template"]):
+        for term in _affinity_and_spread_terms(spec["template"]):
             names = selected(decode(LabelSelector, term["labelSelector"]), None)
             if names == [name]:
                 term["labelSelector"] = "own pods"
@@ -79,7 +79,7 @@ def workload_shapes(plane: ControlPlane) -> dict[str, str]:
     }
 
 
-def pod_size(owner: Any) -> Counter[str]:
+def total_pod_resources(owner: Any) -> Counter[str]:
     """Return the requests and limits of a workload's pod, summed for each kind of container."""
     spec, size = owner.spec.template.spec, Counter[str]()
     for part, containers in (("init", spec.init_containers), ("main", spec.containers)):
@@ -91,32 +91,32 @@ def pod_size(owner: Any) -> Counter[str]:
 
 def _relevant_spec(owner: Any) -> dict[str, Any]:
     spec = encode_object(owner)["spec"]
-    pod = _without(spec["template"]["spec"], IRRELEVANT_POD_FIELDS)
+    pod = _without_keys(spec["template"]["spec"], IRRELEVANT_POD_FIELDS)
     for part in ("containers", "initContainers"):
         pod[part] = [_relevant_container(each, pod) for each in pod.get(part) or ()]
     pod["volumes"] = [each for each in pod.get("volumes") or () if not NODE_LOCAL_VOLUMES & {*each}]
     annotations = owner.spec.template.annotations.items()
     declared = {key: value for key, value in annotations if "wavetank" in key}
-    return _without(spec, {"selector", "serviceName"}) | {"template": [pod, declared]}
+    return _without_keys(spec, {"selector", "serviceName"}) | {"template": [pod, declared]}
 
 
 def _relevant_container(container: dict[str, Any], pod: dict[str, Any]) -> dict[str, Any]:
     kept = {
-        key: _without(value, PROBE_HANDLERS) if key.endswith("Probe") else value
-        for key, value in _without(container, IRRELEVANT_CONTAINER_FIELDS).items()
+        key: _without_keys(value, PROBE_HANDLERS) if key.endswith("Probe") else value
+        for key, value in _without_keys(container, IRRELEVANT_CONTAINER_FIELDS).items()
     }
     ports = container.get("ports") or ()
     return kept | {"ports": [p for p in ports if p.get("hostPort") or pod.get("hostNetwork")]}
 
 
-def _without(fields: dict[str, Any], keys: frozenset[str] | set[str]) -> dict[str, Any]:
+def _without_keys(fields: dict[str, Any], keys: frozenset[str] | set[str]) -> dict[str, Any]:
     return {key: value for key, value in fields.items() if key not in keys}
 
 
-def _selecting_terms(data: Any) -> Iterator[dict[str, Any]]:
+def _affinity_and_spread_terms(data: Any) -> Iterator[dict[str, Any]]:
     """Yield the affinity terms and spread constraints in JSON data."""
     if isinstance(data, dict) and data.get("labelSelector") is not None:
         yield data
     elif isinstance(data, dict | list):
         for each in data.values() if isinstance(data, dict) else data:
-            yield from _selecting_terms(each)
+            yield from _affinity_and_spread_terms(each)

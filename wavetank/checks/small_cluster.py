@@ -16,7 +16,11 @@ from wavetank.checks.operations import ZONE_KEY
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
 from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.placeholders import find_external_dependencies
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    representative_pod,
+    with_pod_spec,
+)
 from wavetank.model.api.batch import CronJob, Job, JobSpec
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.namespace import Namespace
@@ -33,11 +37,11 @@ ADMISSION_KINDS = ("LimitRange", "PriorityClass", "RuntimeClass", "CustomResourc
 """The kinds that affect the admission of pods and custom resources."""
 
 
-def isolate_objects(
+def build_small_cluster_config(
     config: KubeConfig, objects: Sequence[Any], nodes: int = MAX_SMALL_CLUSTER_NODES
 ) -> KubeConfig:
     """Return the configuration with only these objects, at most ``nodes`` nodes, and no faults."""
-    objects = [shorten_job(_without_unmet_affinity(obj, objects)) for obj in objects]
+    objects = [cap_job_completions(_without_unmet_affinity(obj, objects)) for obj in objects]
     spaces = {"", *(obj.metadata.namespace for obj in objects)}
     names = set(map(kind_and_key_of, objects))
     is_custom = any(isinstance(obj, CustomResource) for obj in objects)
@@ -65,10 +69,10 @@ def isolate_objects(
 
 def _without_unmet_affinity(obj: Any, objects: Sequence[Any]) -> Any:
     """Drop a required pod affinity if the pods that it refers to were left out."""
-    pod = pod_of(obj)
+    pod = representative_pod(obj)
     if pod is None or pod.spec.affinity is None:
         return obj
-    affinity, included = pod.spec.affinity, list(filter(None, map(pod_of, objects)))
+    affinity, included = pod.spec.affinity, list(filter(None, map(representative_pod, objects)))
     if all(
         any(matches(t.label_selector, p.metadata.labels) for p in included) for t in affinity.pod
     ):
@@ -82,7 +86,7 @@ def _choose_nodes(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> t
     """
     if len(nodes) <= most:
         return tuple(nodes)
-    pods = [pod for pod in map(pod_of, objects) if pod is not None]
+    pods = [pod for pod in map(representative_pod, objects) if pod is not None]
     seen: Counter[tuple[int, str]] = Counter()
 
     def rank(node: Node) -> tuple[int, int]:
@@ -100,21 +104,21 @@ def _choose_nodes(nodes: Sequence[Node], objects: Sequence[Any], most: int) -> t
     return tuple(sorted(nodes, key=rank)[:most])
 
 
-def with_short_jobs(config: KubeConfig) -> KubeConfig:
+def with_capped_job_completions(config: KubeConfig) -> KubeConfig:
     """Cap each Job's completions. Further pods only repeat what the first ones did."""
-    return evolve(config, objects=tuple(map(shorten_job, config.objects)))
+    return evolve(config, objects=tuple(map(cap_job_completions, config.objects)))
 
 
-def shorten_job(obj: Any) -> Any:
+def cap_job_completions(obj: Any) -> Any:
     """Return a Job or CronJob with a few completions beyond its parallelism, or any other as is."""
     if isinstance(obj, CronJob):
         template = obj.spec.job_template
-        template = evolve(template, spec=_with_few_completions(template.spec))
+        template = evolve(template, spec=_with_capped_completions(template.spec))
         return evolve(obj, spec=evolve(obj.spec, job_template=template))
-    return evolve(obj, spec=_with_few_completions(obj.spec)) if isinstance(obj, Job) else obj
+    return evolve(obj, spec=_with_capped_completions(obj.spec)) if isinstance(obj, Job) else obj
 
 
-def _with_few_completions(spec: JobSpec) -> JobSpec:
+def _with_capped_completions(spec: JobSpec) -> JobSpec:
     most = (spec.parallelism or 1) + MAX_EXTRA_COMPLETIONS
     if (spec.completions or 0) <= most:
         return spec
@@ -123,9 +127,9 @@ def _with_few_completions(spec: JobSpec) -> JobSpec:
     return evolve(spec, completions=most, max_failed_indexes=failed, success_policy=None)
 
 
-def estimate_pods(config: KubeConfig) -> int:
+def estimate_pod_count(config: KubeConfig) -> int:
     """Estimate the number of pods in the converged cluster."""
-    owners: list[Any] = [obj for obj in config.objects if pod_of(obj) is not None]
+    owners: list[Any] = [obj for obj in config.objects if representative_pod(obj) is not None]
     return sum(
         len(config.nodes) if obj.kind == "DaemonSet" else getattr(obj.spec, "replicas", 1)
         for obj in owners

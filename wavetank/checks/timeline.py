@@ -19,7 +19,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
     facts_of,
 )
-from wavetank.model.apiserver.requests import patched_fields
+from wavetank.model.apiserver.requests import describe_patch
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.rare_user_operations import SwitchOff
@@ -40,7 +40,7 @@ SCALED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
 SUMMARIZED_ROUNDS = 4
 
-FINAL_LINES = 5
+ALWAYS_LISTED_LAST_EVENTS = 5
 """The number of final events that are always listed. Earlier ones are collapsed."""
 
 
@@ -64,28 +64,28 @@ def summarize_run(run: Run[Any], *, with_evidence: bool = False) -> tuple[str, .
     ``with_evidence``: end with the invariant's evidence, for a finding that is worded differently.
     """
     lines: list[tuple[str, bool]] = []
-    world = Run(run.layer, run.config, run.checker).world  # cached, unlike layer.start
+    state = Run(run.model, run.config, run.checker).state  # cached, unlike layer.start
     evidence = run.findings[0].evidence
     names = (name for each in map(facts_of, evidence) for name in (each.about, *each.objects))
     named = {_workload_key(name.partition(" ")[2]) for name in names if name and not with_evidence}
-    for action in (*run.actions, *_first_rounds(run)):
-        moved = run.layer.step(world, action)
-        world = moved.world
+    for action in (*run.actions, *_first_recovery_rounds(run)):
+        moved = run.model.step(state, action)
+        state = moved.state
         if isinstance(action, USER_ACTIONS):
             lines.append((_describe_action(action, run), True))
         lines += [(line, False) for line in _describe_observations(moved.observed, named)]
     summary = [] if lines and lines[0][1] else ["the manifests are applied"]
-    for is_user_action, group in groupby(lines[:-FINAL_LINES], key=itemgetter(1)):
+    for is_user_action, group in groupby(lines[:-ALWAYS_LISTED_LAST_EVENTS], key=itemgetter(1)):
         texts = [line for line, _ in group]
         summary += (
             texts
             if is_user_action or len(texts) == 1
             else [f"... {format_count(len(texts), 'event')} omitted"]
         )
-    summary += [line for line, _ in lines[-FINAL_LINES:]]
-    if run.calm is not None:
+    summary += [line for line, _ in lines[-ALWAYS_LISTED_LAST_EVENTS:]]
+    if run.recovery is not None:
         first, *rest = evidence[1:4] or evidence
-        minutes = format_count(run.calm.rounds * SECONDS_PER_ROUND // 60, "minute")
+        minutes = format_count(run.recovery.rounds * SECONDS_PER_ROUND // 60, "minute")
         summary += [f"{minutes} later: {first}", *(rest if with_evidence else ())]
     elif evidence[0] not in summary:
         summary.append(evidence[0])
@@ -112,7 +112,7 @@ def _patched_fields(body: Any, prefix: str) -> Iterator[str]:
         elif isinstance(value, FrozenMap) and value:
             yield from _patched_fields(value, f"{prefix}{key}.")
         else:
-            text = patched_fields(FrozenMap({prefix + key: value}), "merge")
+            text = describe_patch(FrozenMap({prefix + key: value}), "merge")
             yield f"changes {prefix}{key}" if text.endswith("...") or '"$' in text else text
 
 
@@ -123,11 +123,11 @@ def _workload_key(key: str) -> str:
     return re.sub(r"(-\d+(c\d+)?)+$", "", key)
 
 
-def _first_rounds(run: Run[Any]) -> tuple[Action, ...]:
+def _first_recovery_rounds(run: Run[Any]) -> tuple[Action, ...]:
     """Return the first rounds of the recovery phase, if the finding is a liveness violation."""
-    if run.calm is None:
+    if run.recovery is None:
         return ()
-    return run.calm.actions[: max(run.calm.round_ends[:SUMMARIZED_ROUNDS], default=0)]
+    return run.recovery.actions[: max(run.recovery.round_ends[:SUMMARIZED_ROUNDS], default=0)]
 
 
 def _describe_observations(observed: tuple[Any, ...], named: set[str]) -> Iterator[str]:

@@ -25,11 +25,16 @@ from pathlib import Path
 from traceback import extract_tb, print_exception
 from typing import Any, NamedTuple
 
-from wavetank.cli.command_parser import CommandParser, finish_command, leaf_parsers, subcommands_of
-from wavetank.cli.streams import as_plain_text, discard_output, tolerate_closed_pipes
+from wavetank.cli.command_parser import (
+    CommandParser,
+    add_verbosity_and_usage,
+    leaf_parsers,
+    subcommands_of,
+)
+from wavetank.cli.streams import discard_output, escape_control_sequences, tolerate_closed_pipes
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.garbage_collection import GC_THRESHOLD as GC_THRESHOLD
-from wavetank.core.support.input_warnings import on_warning
+from wavetank.core.support.input_warnings import listen_for_warnings
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.version import __version__
 
@@ -91,7 +96,7 @@ COMMANDS = {
     "completion": Command("assistance", "Print a shell completion script"),
 }
 
-_GROUPS = {
+_COMMAND_GROUPS = {
     "test your manifests": ("check", "feasible", "whatif"),
     "search for bugs": ("hunt", "explore", "prove", "bench"),
     "inspect a counterexample": ("replay", "show", "shrink", "confirm"),
@@ -105,7 +110,7 @@ COMMAND_ALIASES = {"worlds": "models"}
 WRAPPER_COMMANDS = ("serve",)
 """Subcommands that run an external command given after ``--``."""
 
-GATED_COMMANDS = ("check", "feasible", "whatif", "hunt", "show")
+FEATURE_GATE_COMMANDS = ("check", "feasible", "whatif", "hunt", "show")
 """Subcommands that read manifests under ``--feature-gates``."""
 
 
@@ -115,10 +120,10 @@ def build_parser(*names: str) -> argparse.ArgumentParser:
     modules = (COMMANDS[COMMAND_ALIASES.get(name, name)].module for name in names)
     for module in dict.fromkeys(modules):
         command_module: Any = import_module(f"wavetank.cli.{module}")
-        command_module.add_to(commands)
+        command_module.register_command(commands)
     for name, parser in subcommands_of(top).items():
         parser.description = parser.description or f"{COMMANDS[name].help}."
-        for leaf in leaf_parsers(parser) if name in GATED_COMMANDS else ():
+        for leaf in leaf_parsers(parser) if name in FEATURE_GATE_COMMANDS else ():
             leaf.add_argument(
                 "--feature-gates",
                 dest="manifest_gates",
@@ -127,7 +132,7 @@ def build_parser(*names: str) -> argparse.ArgumentParser:
                 help="Accept or reject the manifest fields that these feature gates guard",
             )
     for parser in leaf_parsers(top) if names else ():
-        finish_command(parser)
+        add_verbosity_and_usage(parser)
     return top
 
 
@@ -150,9 +155,9 @@ def _build_base_parser() -> tuple[argparse.ArgumentParser, Any]:
     )
 
 
-def group_of(command: str) -> str:
+def command_group_of(command: str) -> str:
     """Return the heading under which ``--help`` lists a command."""
-    return next((group for group, names in _GROUPS.items() if command in names), "other")
+    return next((group for group, names in _COMMAND_GROUPS.items() if command in names), "other")
 
 
 def _format_command_groups() -> list[str]:
@@ -160,7 +165,7 @@ def _format_command_groups() -> list[str]:
     groups: dict[str, str] = {}
     width = max(map(len, COMMANDS)) + 2
     for name, command in COMMANDS.items():
-        group = group_of(name)
+        group = command_group_of(name)
         heading = groups.get(group, f"{group}:")
         groups[group] = f"{heading}\n  {name:<{width}}{command.help}"
     return list(groups.values())
@@ -190,7 +195,7 @@ def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
     first = arguments[0] if arguments else ""
     if "--" in arguments and (first in WRAPPER_COMMANDS or _has_operator_command(arguments)):
         place = list(arguments).index("--")
-        options = _parse_strictly(build_parser(first), arguments[:place])
+        options = _parse_rejecting_unknown(build_parser(first), arguments[:place])
         options.after_dashes = list(arguments[place + 1 :])
         return options
     if first in ("-q", "--quiet", "-v", "--verbose") and len(arguments) > 1:
@@ -199,11 +204,13 @@ def _parse_arguments(arguments: Sequence[str]) -> argparse.Namespace:
         return _parse_arguments([*arguments[1:end], first, *arguments[end:]])
     if first and not first.startswith("-"):
         check_command_name(first)
-        return _parse_strictly(build_parser(first), arguments)
-    return _parse_strictly(build_parser(), arguments or ["--help"])
+        return _parse_rejecting_unknown(build_parser(first), arguments)
+    return _parse_rejecting_unknown(build_parser(), arguments or ["--help"])
 
 
-def _parse_strictly(top: argparse.ArgumentParser, arguments: Sequence[str]) -> argparse.Namespace:
+def _parse_rejecting_unknown(
+    top: argparse.ArgumentParser, arguments: Sequence[str]
+) -> argparse.Namespace:
     """Parse the arguments. Reject an unknown one with a suggestion and a pointer to ``--help``."""
     options, rest = top.parse_known_args(arguments)
     if not rest:
@@ -252,10 +259,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         if isinstance(stream, TextIOWrapper):
             stream.reconfigure(errors="backslashreplace")
     with tolerate_closed_pipes():
-        return _run(sys.argv[1:] if arguments is None else arguments)
+        return _run_with_error_handling(sys.argv[1:] if arguments is None else arguments)
 
 
-def _run(arguments: Sequence[str]) -> int:
+def _run_with_error_handling(arguments: Sequence[str]) -> int:
     """Run one command, and turn each kind of failure into one line and an exit code."""
     try:
         options = _parse_arguments(arguments)
@@ -274,15 +281,15 @@ def _run(arguments: Sequence[str]) -> int:
 
 def _dispatch(options: argparse.Namespace) -> int:
     """Run the command. An ``exit()`` call in a user's extension is reported as invalid input."""
-    from wavetank.cli.terminal import Verbosity, verbosity
-    from wavetank.core.support.namespaces import default_namespace
+    from wavetank.cli.terminal import Verbosity, use_verbosity
+    from wavetank.core.support.namespaces import use_default_namespace
 
     try:
         with (
-            verbosity(Verbosity(options.verbose - options.quiet)),
-            default_namespace(getattr(options, "namespace", None)),
-            on_warning(_print_warning),
-            _feature_gates(getattr(options, "manifest_gates", "")),
+            use_verbosity(Verbosity(options.verbose - options.quiet)),
+            use_default_namespace(getattr(options, "namespace", None)),
+            listen_for_warnings(_print_warning),
+            _feature_gates_context(getattr(options, "manifest_gates", "")),
         ):
             code: int = options.run(options)
     except SystemExit as error:
@@ -293,12 +300,12 @@ def _dispatch(options: argparse.Namespace) -> int:
     return code
 
 
-def _feature_gates(settings: str) -> AbstractContextManager[None]:
+def _feature_gates_context(settings: str) -> AbstractContextManager[None]:
     if not settings:
         return nullcontext()
-    from wavetank.manifests.gated_fields import feature_gates
+    from wavetank.manifests.gated_fields import override_feature_gates
 
-    return feature_gates(settings)
+    return override_feature_gates(settings)
 
 
 MAX_MESSAGE_LENGTH = 2000
@@ -324,7 +331,7 @@ def _reject_null_characters(options: argparse.Namespace) -> None:
 def _print_error(message: str, code: int) -> int:
     """Print one line to standard error and return ``code``."""
     if sys.stderr is not None:
-        print(f"wavetank: {as_plain_text(message)}", file=sys.stderr)
+        print(f"wavetank: {escape_control_sequences(message)}", file=sys.stderr)
     return code
 
 

@@ -26,7 +26,7 @@ PATH_METAVARS = ("PATH", "FILE", "DIR", "YAML", "PROGRAM")
 """An argument whose metavar contains one of these words completes file names."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommands and their options."""
     parser = commands.add_parser("help")
     parser.add_argument(
@@ -90,10 +90,10 @@ def _values_by_metavar() -> dict[str, Sequence[str]]:
     """Return the names to offer for an argument, by its metavar."""
     from wavetank.cli.catalogue import all_invariants
     from wavetank.core.defects.bank import all_defects
-    from wavetank.core.models import layer_named, variants_of, world_names
+    from wavetank.core.models import huntable_model_names, model_named, variants_of
     from wavetank.core.variants.restrictions import USER_OPERATIONS, fault_labels
 
-    models = world_names()
+    models = huntable_model_names()
     return {
         "MODEL": models,
         "DEFECT": [defect.id for defect in all_defects()],
@@ -101,6 +101,6 @@ def _values_by_metavar() -> dict[str, Sequence[str]]:
         "VARIANT": sorted(
             {name.replace(" ", "_") for model in models for name in variants_of(model)}
         ),
-        "FAULT[=N],...": sorted({f for name in models for f in fault_labels(layer_named(name))}),
+        "FAULT[=N],...": sorted({f for name in models for f in fault_labels(model_named(name))}),
         "OPERATION,...": list(USER_OPERATIONS),
     }

@@ -12,23 +12,23 @@ from rich.table import Table
 
 from wavetank.cli import mutants
 from wavetank.cli.options import (
-    add_alias,
     add_extension_option,
     add_format_option,
+    add_hidden_option_alias,
     add_limit_options,
     add_seed_option,
-    budget_of,
-    driver_name,
+    budget_from_options,
+    parse_driver_name,
     positive_int,
 )
-from wavetank.cli.terminal import print_line, print_result, print_table, progress
+from wavetank.cli.terminal import hunt_progress_line, print_line, print_result, print_table
 from wavetank.core.defects.bank import all_defects, defect_named
 from wavetank.core.extensions import load_extensions
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import save_trace
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
-from wavetank.search.hunts import DRIVER_NAMES, WALK
+from wavetank.search.hunts import DRIVER_NAMES, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.detection_benchmark import (
     DetectionCache,
     DetectionResult,
@@ -44,9 +44,9 @@ examples:
   wavetank bench mutants --sample 20           Run mutation testing on the model
 """
 
-HELD = "held"
+HELD_VERDICT = "held"
 
-DEFAULT_LIMIT = "60s"
+DEFAULT_TIME_LIMIT = "60s"
 
 DEFECTS_EPILOG = """\
 examples:
@@ -62,11 +62,11 @@ injected bug, 2 bad input, 3 a bug was found less often
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     bench = commands.add_parser("bench", epilog=EPILOG)
     tables = bench.add_subparsers(dest="what", metavar="BENCHMARK", required=True)
-    mutants.add_to(tables)
+    mutants.register_command(tables)
     parser = tables.add_parser(
         "defects",
         help="Measure how quickly each injected bug is found",
@@ -77,16 +77,22 @@ def add_to(commands: Any) -> None:
     add("ids", nargs="*", default=[], metavar="DEFECT", help="Inject these bugs (default: all)")
     add("--seeds", type=positive_int, default=20, metavar="N", help="Try N seeds (default: 20)")
     add_seed_option(parser, "Start with this seed (default: 0)")
-    drivers: dict[str, Any] = {"nargs": "+", "type": driver_name, "choices": (*DRIVER_NAMES, "all")}
+    drivers: dict[str, Any] = {
+        "nargs": "+",
+        "type": parse_driver_name,
+        "choices": (*DRIVER_NAMES, "all"),
+    }
     add(
         "--driver",
-        default=[WALK],
+        default=[RANDOM_WALK_DRIVER],
         metavar="DRIVER",
-        help=f"Use these drivers: {', '.join(DRIVER_NAMES)}, or all (default: {WALK})",
+        help=(
+            f"Use these drivers: {', '.join(DRIVER_NAMES)}, or all (default: {RANDOM_WALK_DRIVER})"
+        ),
         **drivers,
     )
-    add_alias(parser, "--by", dest="driver", **drivers)
-    add_limit_options(parser, DEFAULT_LIMIT, "Stop each hunt")
+    add_hidden_option_alias(parser, "--by", dest="driver", **drivers)
+    add_limit_options(parser, DEFAULT_TIME_LIMIT, "Stop each hunt")
     add("--clean", action="store_true", help="Also hunt once without the bug, with the same limit")
     add("--keep", metavar="FILE", type=Path, help="Cache results in this file, and reuse them")
     add("--save", metavar="DIR", type=Path, help="Save the shortest trace of each bug in DIR")
@@ -116,7 +122,7 @@ def run(options: argparse.Namespace) -> int:
         _print_table(rows, with_clean=options.clean)
         defects = format_count(len(names), "defect")
         print_result(f"{defects}, {len(missed)} found with fewer than 90% of the seeds")
-    if any(row["false_alarms"] or row.get("clean", HELD) != HELD for row in rows):
+    if any(row["false_alarms"] or row.get("clean", HELD_VERDICT) != HELD_VERDICT for row in rows):
         return 1
     return 3 if missed else 0
 
@@ -163,7 +169,10 @@ def _measure_defect(
     """
     order = evolve(
         build_benchmark_request(
-            name, driver, budget_of(options, DEFAULT_LIMIT), hints=not options.no_hints
+            name,
+            driver,
+            budget_from_options(options, DEFAULT_TIME_LIMIT),
+            hints=not options.no_hints,
         ),
         polishes=options.save is not None,
         shrinks=not options.no_shrink,
@@ -171,7 +180,7 @@ def _measure_defect(
     traces: dict[int, tuple[Trace, ...]] = {}
 
     def hunted(order: HuntRequest, key: str) -> DetectionResult:
-        with progress(key) as on_progress:
+        with hunt_progress_line(key) as on_progress:
             result = order.carry_out(1, on_progress)
         if result.interrupted:
             raise KeyboardInterrupt
@@ -188,7 +197,7 @@ def _measure_defect(
         return shots.known[key]
 
     seeds = range(options.seed, options.seed + (1 if driver == "explore" else options.seeds))
-    row = {"id": name, "world": order.layer.name, "driver": driver}
+    row = {"id": name, "world": order.model.name, "driver": driver}
     by_seed = {seed: shot(evolve(order, seed=seed)) for seed in seeds}
     row |= summarize_detections(list(by_seed.values()))
     if options.save is not None and row["found"]:
@@ -198,5 +207,7 @@ def _measure_defect(
         for trace in traces[best]:
             save_trace(trace, options.save)
     if options.clean:
-        row["clean"] = shot(without_defect(evolve(order, seed=options.seed))).false_alarm or HELD
+        row["clean"] = (
+            shot(without_defect(evolve(order, seed=options.seed))).false_alarm or HELD_VERDICT
+        )
     return row

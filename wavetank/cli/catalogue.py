@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from attrs import frozen
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import all_worlds, layer_named
+from wavetank.core.models import all_models, model_named
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.invariants.invariant import Invariant
@@ -26,11 +26,11 @@ def all_invariants(models: Iterable[str] | None = None) -> dict[str, InvariantEn
 
     Without ``models``, all are returned, including the checks that are part of every run.
     """
-    names = [world.name for world in all_worlds()] if models is None else list(models)
+    names = [entry.name for entry in all_models()] if models is None else list(models)
     found: dict[str, InvariantEntry] = {}
     for name in names:
         implicit = IMPLICIT_INVARIANTS if models is None else ()
-        for each in (*invariants_for(layer_named(name), None), *implicit):
+        for each in (*invariants_for(model_named(name), None), *implicit):
             known = found[each.name].models if each.name in found else ()
             found[each.name] = InvariantEntry(each, (*known, name))
     return dict(sorted(found.items(), key=lambda item: _sort_key(item[1].invariant)))
@@ -45,6 +45,6 @@ def component_path(invariant: Invariant) -> str:
     return "/".join(filter(None, (invariant.component, subcomponent_of(invariant))))
 
 
-def summary_of(text: str) -> str:
+def docstring_summary(text: str) -> str:
     """Return the first paragraph of a docstring on one line."""
     return " ".join(text.strip().split("\n\n")[0].split()).replace("``", "`")

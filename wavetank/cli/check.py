@@ -18,11 +18,11 @@ from wavetank.checks.acceptance import (
     annotated_acceptances,
     describe_unknown_ids,
 )
-from wavetank.checks.config_file import CONFIG_NAME, find_config, read_config
+from wavetank.checks.config_file import CONFIG_FILE_NAME, find_config, read_config
 from wavetank.checks.finding_types import invariant_of_finding
-from wavetank.checks.findings import FAIL_LEVELS, ManifestFinding, Severity
+from wavetank.checks.findings import FAIL_ON_LEVELS, ManifestFinding, Severity
 from wavetank.checks.formats import format_junit, format_sarif
-from wavetank.checks.hunt_options import DEFAULT_STEPS, THOROUGH_STEPS, HuntOptions
+from wavetank.checks.hunt_options import DEFAULT_HUNT_STEPS, THOROUGH_HUNT_STEPS, HuntOptions
 from wavetank.checks.linters import (
     HARMLESS,
     confirmed_linter_checks,
@@ -33,7 +33,7 @@ from wavetank.checks.locations import object_index
 from wavetank.checks.markdown import format_markdown
 from wavetank.checks.runner import CheckResult, check
 from wavetank.checks.scope import encode_scope
-from wavetank.checks.upgrade.plan import TOOLS
+from wavetank.checks.upgrade.plan import APPLY_TOOLS
 from wavetank.cli.check_report import (
     SEPARATELY_SIMULATED_KINDS,
     CheckProgress,
@@ -43,37 +43,37 @@ from wavetank.cli.check_report import (
 )
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.options import (
-    add_alias,
     add_extension_option,
     add_format_option,
+    add_hidden_option_alias,
     add_jobs_option,
     add_namespace_option,
     add_restriction_options,
     add_save_options,
     add_seed_option,
     add_timeout_option,
-    budget_of,
+    budget_from_options,
     format_skipped,
     positive_int,
-    restrictions_of,
+    restrictions_from_options,
     trace_folder_of,
     warn,
     warn_if_unsaved,
 )
 from wavetank.cli.repository_options import add_repository_options, read_options_of
-from wavetank.cli.streams import as_plain_text
-from wavetank.cli.terminal import is_verbose, logged_status, print_line
+from wavetank.cli.streams import escape_control_sequences
+from wavetank.cli.terminal import is_verbose, logged_status_line, print_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.support.log_commands import escape_log_commands
-from wavetank.core.support.namespaces import default_namespace
-from wavetank.core.traces.replay import level_of
+from wavetank.core.support.namespaces import use_default_namespace
+from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_keys
+from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.manifests.repository import Renderer
-from wavetank.report.hunt_summary import covered_as_json
+from wavetank.report.hunt_summary import hunt_coverage_to_json
 from wavetank.search.hunts.budget import Budget
 
 EPILOG = """\
@@ -98,7 +98,7 @@ _VERDICT_LABELS = {HARMLESS: "no failure in the simulations"}
 """Text for linter verdicts whose JSON value is kept for compatibility."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "check",
@@ -131,7 +131,7 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--apply-with",
-        choices=("auto", *TOOLS),
+        choices=("auto", *APPLY_TOOLS),
         default="auto",
         help="The tool that applies the upgrade (default: auto, by labels and annotations)",
     )
@@ -139,7 +139,8 @@ def add_to(commands: Any) -> None:
         "--steps",
         type=positive_int,
         metavar="N",
-        help=f"Inject faults for about N steps (default: {DEFAULT_STEPS}, or {THOROUGH_STEPS:,} "
+        help=f"Inject faults for about N steps (default: "
+        f"{DEFAULT_HUNT_STEPS}, or {THOROUGH_HUNT_STEPS:,} "
         "with --with or a restriction)",
     )
     add_timeout_option(
@@ -147,16 +148,16 @@ def add_to(commands: Any) -> None:
         "Stop after this time, and without --steps inject faults until then: 30, 30s or 2m "
         "(default: none, so that the result is the same on every machine)",
     )
-    add_alias(parser, "--budget")
+    add_hidden_option_alias(parser, "--budget")
     add_jobs_option(parser, f"Use N processes (default: one per core, at most {MAX_DEFAULT_JOBS})")
     add_seed_option(parser)
     add_extension_option(parser)
-    add_format_option(parser, *FORMATS)
+    add_format_option(parser, *OUTPUT_FORMATTERS)
     add_save_options(parser)
     add("--save-all", action="store_true", help="Also save the traces of warnings and notes")
     add_html_option(parser)
     add_restriction_options(parser)
-    add_alias(parser, "--warm-up", type=int)
+    add_hidden_option_alias(parser, "--warm-up", type=int)
     add(
         "--linters",
         action="store_true",
@@ -164,7 +165,7 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--fail-on",
-        choices=tuple(FAIL_LEVELS),
+        choices=tuple(FAIL_ON_LEVELS),
         help="Exit with status 1 on findings of this severity or higher (default: error)",
     )
     add(
@@ -178,7 +179,10 @@ def add_to(commands: Any) -> None:
         "--config",
         type=Path,
         metavar="FILE",
-        help=f"Read settings and accepted findings from FILE (default: the nearest {CONFIG_NAME})",
+        help=(
+            f"Read settings and accepted findings from "
+            f"FILE (default: the nearest {CONFIG_FILE_NAME})"
+        ),
     )
     add(
         "--accept",
@@ -193,9 +197,9 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Check the manifests, print the findings and save their traces. Static findings count too."""
     conditions = HuntOptions(
-        wishes=options.max_user_operations,
+        max_user_operations=options.max_user_operations,
         warm_up=options.warm_up,
-        restrictions=restrictions_of(options),
+        restrictions=restrictions_from_options(options),
     )
     if options.apply_with != "auto" and not (options.upgrade_from or options.base):
         raise BadInput(
@@ -204,13 +208,13 @@ def run(options: argparse.Namespace) -> int:
     if "-" in options.paths and "-" in options.upgrade_from:
         raise BadInput("standard input can hold only one version; save the other to a file")
     settings = read_config(options.config or find_config())
-    fail_on = FAIL_LEVELS[options.fail_on or settings.fail_on or "error"]
+    fail_on = FAIL_ON_LEVELS[options.fail_on or settings.fail_on or "error"]
     load_extensions(options.extensions)
     folder, html = trace_folder_of(options), html_path_of(options)
     _write_summary(options.summary, "### wavetank: the check did not finish; see its log")
-    budget = budget_of(options, None)
+    budget = budget_from_options(options, None)
     namespace = options.namespace or settings.namespace
-    with default_namespace(namespace), logged_status("check: reading") as show:
+    with use_default_namespace(namespace), logged_status_line("check: reading") as show:
         progress = CheckProgress(show)
         renderer = Renderer(read_options_of(options, settings.reading), show, progress.enter)
         checked = check(
@@ -229,11 +233,15 @@ def run(options: argparse.Namespace) -> int:
             base=options.base,
         )
     for message in dict.fromkeys(each.message for each in checked.invalid):
-        print(as_plain_text(f"wavetank: {message}"), file=sys.stderr)
+        print(escape_control_sequences(f"wavetank: {message}"), file=sys.stderr)
     has_more = checked.manifests.objects or checked.causes or checked.skipped
-    if checked.invalid and not (has_more or options.summary) and options.format not in FORMATS:
+    if (
+        checked.invalid
+        and not (has_more or options.summary)
+        and options.format not in OUTPUT_FORMATTERS
+    ):
         return 2
-    checked = _accept(checked, options.accept, settings.accept)
+    checked = _apply_acceptances(checked, options.accept, settings.accept)
     wanted = [each for each in checked.causes if options.save_all or each.weight is Severity.WRONG]
     traces = (*_traces_of(wanted), *checked.result.traces)
     kept = save_traces(traces, folder)
@@ -267,7 +275,7 @@ def _default_jobs() -> int:
     return min(cores or 1, MAX_DEFAULT_JOBS)
 
 
-def _accept(
+def _apply_acceptances(
     checked: CheckResult, flags: Sequence[str], configured: Sequence[Acceptance]
 ) -> CheckResult:
     """Apply all acceptances. Warn of unknown ids, and print what each ``--accept`` matched."""
@@ -292,13 +300,13 @@ def _traces_of(findings: Sequence[ManifestFinding]) -> tuple[Trace, ...]:
     return tuple(dict.fromkeys(each.shown for each in findings if each.shown is not None))
 
 
-def reproductions_of(checked: CheckResult) -> tuple[Trace, ...]:
+def reproduction_traces(checked: CheckResult) -> tuple[Trace, ...]:
     """Return the distinct traces that reproduce a finding, in order."""
     return _traces_of(checked.causes)
 
 
 def _all_traces(checked: CheckResult) -> tuple[Trace, ...]:
-    return (*reproductions_of(checked), *checked.result.traces)
+    return (*reproduction_traces(checked), *checked.result.traces)
 
 
 def _linter_verdicts(checked: CheckResult) -> dict[str, str]:
@@ -315,8 +323,8 @@ def _print_result(
         print(escape_log_commands(format_junit(checked, fail_on), "&#{};"))
     elif options.format == "markdown":
         print(format_markdown(checked, fail_on))
-    elif options.format in FORMATS:
-        print(escape_log_commands(FORMATS[options.format](checked, kept), "\\u{:04x}"))
+    elif options.format in OUTPUT_FORMATTERS:
+        print(escape_log_commands(OUTPUT_FORMATTERS[options.format](checked, kept), "\\u{:04x}"))
     else:
         for name, verdict in _linter_verdicts(checked).items() if options.linters else ():
             print_line(f"{name}: {_VERDICT_LABELS.get(verdict, verdict)}")
@@ -363,7 +371,7 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
         "steps": result.steps,
         "seconds": round(result.seconds, 3),
         "interrupted": result.interrupted,
-        **covered_as_json(result),
+        **hunt_coverage_to_json(result),
         "not_run": list(checked.unseen),
         "not_looked_at": format_skipped(manifests, SEPARATELY_SIMULATED_KINDS),
         "not_hunted": checked.not_hunted,
@@ -373,8 +381,8 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
         "accepted": [_encode_finding(each, checked, saved) for each in checked.accepted],
         "counterexamples": [
             {
-                **invariant_keys(trace.invariant),
-                "level": level_of(trace).value,
+                **invariant_json_keys(trace.invariant),
+                "level": invariant_level_of(trace).value,
                 "verdict": trace.verdict,
                 "evidence": list(trace.evidence),
                 "story": [action.sentence() for action in trace.actions],
@@ -387,7 +395,7 @@ def _format_json(checked: CheckResult, kept: SaveResult) -> str:
     return json.dumps(data, indent=2)
 
 
-FORMATS: dict[str, Callable[[CheckResult, SaveResult], str]] = {
+OUTPUT_FORMATTERS: dict[str, Callable[[CheckResult, SaveResult], str]] = {
     "json": _format_json,
     "sarif": lambda checked, kept: format_sarif(checked),
     "junit": lambda checked, kept: format_junit(checked),

@@ -8,14 +8,19 @@ from pathlib import Path
 
 from attrs import define
 
-from wavetank.checks.comparison.scope import name_some
-from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
+from wavetank.checks.comparison.scope import format_first_names
+from wavetank.checks.findings import (
+    ManifestFinding,
+    Severity,
+    SimilarObjects,
+    describe_similar_objects,
+)
 from wavetank.checks.formats import finding_of_counterexample
 from wavetank.checks.locations import ObjectIndex, format_location, object_index
 from wavetank.checks.notes import collect_notes, format_note
-from wavetank.checks.runner import SECONDS_PER_POD, CheckResult
-from wavetank.checks.scope import count_unread, format_scope, qualify_pass
-from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.runner import WHOLE_CLUSTER_SECONDS_PER_POD, CheckResult
+from wavetank.checks.scope import format_scope, format_unread_counts, pass_verdict_caveats
+from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.cli.options import format_skipped
 from wavetank.cli.terminal import is_verbose, print_line, print_result, wrap_line
 from wavetank.core.traces.trace import Trace
@@ -24,12 +29,12 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import facts_of
 from wavetank.manifests.inventory.nodes import describe_generated_nodes
-from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
-from wavetank.report.hunt_summary import format_covered
+from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
+from wavetank.report.hunt_summary import format_hunt_coverage
 from wavetank.report.terminal import format_counterexample, replay_command
 from wavetank.search.hunts.hunt import HuntProgress
 
-WIDTH = 120
+REPORT_WIDTH = 120
 """Lines are wrapped at this width, because CI logs do not wrap them between words."""
 
 SEPARATELY_SIMULATED_KINDS = (
@@ -78,18 +83,18 @@ def print_report(checked: CheckResult, saved: SavedTraces) -> None:
         if severity is Severity.NOTE:
             _print_notes(checked, saved)
             continue
-        for group in group_causes([each for each in checked.causes if each.weight is severity]):
+        for group in group_findings([each for each in checked.causes if each.weight is severity]):
             _print_block(_format_heading(group[0]), _format_findings(group, index, saved))
         for trace in checked.result.traces:
             if (finding := finding_of_counterexample(trace)).weight is severity:
                 lines = _format_counterexample(finding, trace, index, saved)
                 _print_block(_format_heading(finding), lines, is_wrapped=True)
     for line in (*_format_unread(checked), *_format_scope(checked)):
-        print_line(wrap_line(line, WIDTH))
+        print_line(wrap_line(line, REPORT_WIDTH))
     print_result(format_summary(checked))
 
 
-def group_causes(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
+def group_findings(causes: Sequence[ManifestFinding]) -> Iterator[list[ManifestFinding]]:
     """Group findings by type and severity, in order of first appearance."""
     groups: dict[tuple[str, Severity], list[ManifestFinding]] = {}
     for cause in causes:
@@ -103,7 +108,7 @@ def _print_notes(checked: CheckResult, saved: SavedTraces) -> None:
             lines = _format_findings(note.findings, object_index(checked.manifests), saved)
             _print_block(f"note: {note.headline} [{note.ids}]", lines)
         else:
-            for line in format_note(note, checked.manifests, WIDTH):
+            for line in format_note(note, checked.manifests, REPORT_WIDTH):
                 print_line(line)
 
 
@@ -115,7 +120,9 @@ def _print_block(heading: str, lines: Iterator[str], is_wrapped: bool = False) -
     print_line(heading, style="bold")
     for line in lines:
         is_prose = not line.startswith(REPLAY_PREFIX)
-        print_line(f"  {line}" if is_wrapped else wrap_line(f"  {line}", WIDTH, is_prose=is_prose))
+        print_line(
+            f"  {line}" if is_wrapped else wrap_line(f"  {line}", REPORT_WIDTH, is_prose=is_prose)
+        )
     print_line()
 
 
@@ -133,10 +140,10 @@ def _format_findings(
                 yield format_location(place)
             for line in each.story:
                 if isinstance(line, SimilarObjects) and is_verbose():
-                    (line,) = describe_similar(line.names, len(line.names))
+                    (line,) = describe_similar_objects(line.names, len(line.names))
                 yield f"  {line}"
         omitted = dict.fromkeys(each.about or each.story[0] for each in same_fix[limit:])
-        yield from describe_similar(list(omitted), MAX_LISTED_FINDINGS)
+        yield from describe_similar_objects(list(omitted), MAX_LISTED_FINDINGS)
         yield f"fix: {suggestion}"
         for each in [each for each in same_fix if each.verified][:1]:
             yield each.verification[0] + f" ({each.about})" * (len(same_fix) > 1)
@@ -180,14 +187,14 @@ def _suggest_namespace(checked: CheckResult) -> Iterator[str]:
 
 def _format_unread(checked: CheckResult) -> Iterator[str]:
     """Yield what was skipped, grouped by its fix, and what was left out."""
-    groups: dict[str | None, list[Unread]] = {}
+    groups: dict[str | None, list[UnreadInput]] = {}
     for each in checked.skipped:
         groups.setdefault(each.fix, []).append(each)
-    if excluded := [e for e in checked.manifests.unread if e.obstacle is Obstacle.EXCLUDED]:
+    if excluded := [e for e in checked.manifests.unread if e.obstacle is UnreadReason.EXCLUDED]:
         groups[None] = excluded
     for fix, group in groups.items():
-        yield f"{'left out' if fix is None else 'skipped'} {count_unread(group)}:"
-        lines = [each.describe() for each in distinct_unread(group)]
+        yield f"{'left out' if fix is None else 'skipped'} {format_unread_counts(group)}:"
+        lines = [each.describe() for each in distinct_unread_inputs(group)]
         limit = len(lines) if is_verbose() else MAX_PRINTED_UNREAD
         yield from (f"  {line}" for line in lines[:limit])
         if lines[limit:]:
@@ -200,7 +207,9 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     """Yield what was not checked and, with ``--verbose``, what was assumed and simulated."""
     manifests, days = checked.manifests, checked.days
     if len(names := checked.environments) > 1 and (is_verbose() or not checked.change):
-        yield f"checked separately: {', '.join(names) if is_verbose() else name_some(names)}"
+        yield (
+            f"checked separately: {', '.join(names) if is_verbose() else format_first_names(names)}"
+        )
     if is_verbose():
         yield from format_skipped(manifests, SEPARATELY_SIMULATED_KINDS)
         if checked.made_up and days.is_at_rest:
@@ -215,7 +224,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
             lines = [f"{len(lines):,} files are not manifests; --verbose lists them"]
         yield from lines
     if not checked.result.traces:
-        yield from format_covered(checked.result)
+        yield from format_hunt_coverage(checked.result)
     yield from map(": ".join, checked.change.lines() if checked.change else ())
     yield from filter(None, (checked.upgrade, *checked.gaps))
     if (checked.problems or checked.warnings) and len(checked.environments) < 2:
@@ -224,7 +233,7 @@ def _format_scope(checked: CheckResult) -> Iterator[str]:
     if checked.workloads and not is_explained:
         yield "no rollout or drain was simulated: the cluster did not converge"
     if days.parts:
-        seconds = round(SECONDS_PER_POD * estimate_pods(checked.config)) + 1
+        seconds = round(WHOLE_CLUSTER_SECONDS_PER_POD * estimate_pod_count(checked.config)) + 1
         yield (
             f"this large cluster was simulated in parts, one per workload type ({days.parts:,}); "
             f"to check capacity after a drain or a zone loss, use --timeout {seconds}s"
@@ -267,7 +276,7 @@ def format_summary(checked: CheckResult) -> str:
     if checked.accepted:
         counts.append(f"{len(checked.accepted):,} accepted")
     if not (checked.problems or checked.is_undecided or result.interrupted):
-        counts += qualify_pass(checked)
+        counts += pass_verdict_caveats(checked)
     done = []
     if days.tried:
         done.append(format_count(len(days.tried), "operation"))

@@ -72,7 +72,7 @@ def leaf_parsers(parser: argparse.ArgumentParser) -> Iterator[argparse.ArgumentP
         yield from leaf_parsers(each)
 
 
-def finish_command(parser: argparse.ArgumentParser) -> None:
+def add_verbosity_and_usage(parser: argparse.ArgumentParser) -> None:
     """Add ``--quiet`` and ``--verbose`` to a command, and give it a one-line usage."""
     add = parser.add_mutually_exclusive_group().add_argument
     add("-q", "--quiet", action="store_true", help="Print only the result")

@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict
 
 from wavetank.cli.options import add_extension_option, add_format_option
-from wavetank.cli.terminal import print_line, print_result, print_stderr, status
+from wavetank.cli.terminal import print_line, print_result, print_stderr, status_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.core.variants.restrictions import parse_names
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
-from wavetank.programs.kubernetes.releases import Release, find_release
+from wavetank.programs.kubernetes.releases import KubernetesRelease, find_release
 
 if TYPE_CHECKING:
     from wavetank.programs.kubernetes.confirm import Confirmation
@@ -39,7 +39,7 @@ because no verdict says that an invariant holds.
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser("confirm", epilog=EPILOG)
     add = parser.add_argument
@@ -71,7 +71,7 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Re-enact each trace, and print its verdict."""
     require_package("confirm", "h11")
-    from wavetank.programs.kubernetes.confirm import Verdict
+    from wavetank.programs.kubernetes.confirm import ConfirmationVerdict
 
     if options.repeats < 1:
         raise BadInput(f"--repeats {options.repeats}: expected 1 or more")
@@ -99,14 +99,16 @@ def run(options: argparse.Namespace) -> int:
     if len(options.files) > 1 and options.format != "json":
         totals = ", ".join(f"{count} {label}" for label, count in counts.items())
         print_result(f"{len(options.files)} traces: {totals}")
-    return 1 if counts[Verdict.CONFIRMED.value] else 2 if counts["unreadable"] else 3
+    return 1 if counts[ConfirmationVerdict.CONFIRMED.value] else 2 if counts["unreadable"] else 3
 
 
-def _confirm_file(path: Path, release: Release, options: argparse.Namespace) -> Confirmation:
+def _confirm_file(
+    path: Path, release: KubernetesRelease, options: argparse.Namespace
+) -> Confirmation:
     from wavetank.programs.kubernetes.confirm import confirm
 
     trace, components = read_trace(path), parse_names(options.components)
-    with status(f"re-enacting {path.name}"):
+    with status_line(f"re-enacting {path.name}"):
         try:
             return confirm(trace, release, components=components, repeats=options.repeats)
         except BadInput as error:

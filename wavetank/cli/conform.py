@@ -15,7 +15,7 @@ examples:
 exit codes: 0 no difference, 1 a difference, 2 bad input, 3 undecided
 """
 
-SUITES = {
+SUITE_MODULES = {
     "raft": "conform_raft",
     "apiserver": "conform_apiserver",
     "validation": "conform_validation",
@@ -30,10 +30,10 @@ SUITES = {
 """The module that adds each suite's subcommand."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Add the command to the command line."""
     parser = commands.add_parser("conform", epilog=EPILOG)
     suites = parser.add_subparsers(dest="suite", metavar="SUITE", required=True)
-    for name in dict.fromkeys((*SUITES.values(), "conform_fresh")):
+    for name in dict.fromkeys((*SUITE_MODULES.values(), "conform_fresh")):
         module: Any = import_module(f"wavetank.cli.{name}")
-        module.add_to(suites)
+        module.register_command(suites)

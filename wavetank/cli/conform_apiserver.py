@@ -22,7 +22,7 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Replay requests recorded on a kube-apiserver"
     parser = add_suite_parser(suites, "apiserver", help, EPILOG, run)

@@ -10,14 +10,14 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import (
-    JSON_LINES,
+    RECORDING_ARGUMENT_HELP,
     add_suite_parser,
-    check_counts,
-    check_themes,
     run_suite,
+    validate_count_options,
+    validate_theme_names,
     write_recording,
 )
-from wavetank.cli.options import add_alias
+from wavetank.cli.options import add_hidden_option_alias
 from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.suite import load_suite
 
@@ -31,11 +31,11 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Replay scenarios recorded on a real control plane"
     parser = add_suite_parser(suites, "cluster", help, EPILOG, run)
-    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
+    parser.add_argument("path", type=Path, metavar="FILE", help=RECORDING_ARGUMENT_HELP)
     group = parser.add_argument_group("recording")
     group.add_argument(
         "--record",
@@ -62,7 +62,7 @@ def add_to(suites: Any) -> None:
     group.add_argument(
         "--scenarios", type=int, default=60, metavar="N", help="Generate N scenarios (default: 60)"
     )
-    add_alias(parser, "--stories", dest="scenarios", type=int)
+    add_hidden_option_alias(parser, "--stories", dest="scenarios", type=int)
     group.add_argument(
         "--rounds",
         type=int,
@@ -86,7 +86,7 @@ def _record(options: argparse.Namespace) -> None:
     if options.script:
         plots = _read_scripted_scenarios(options)
     else:
-        check_counts(options, "scenarios", "rounds")
+        validate_count_options(options, "scenarios", "rounds")
         themes = options.theme or ()
         plots = generate_scenarios(themes, options.seed, options.scenarios, options.rounds)
     stories = record_cluster(plots, options.record, options.path, options.seed)
@@ -132,6 +132,6 @@ def generate_scenarios(themes: Sequence[str], seed: int, count: int, rounds: int
     from wavetank.selftest.conformance.cluster.themes import generate_scenario, load_themes
 
     known = load_themes()
-    check_themes(themes, known)
+    validate_theme_names(themes, known)
     about = islice(cycle(themes or known), count)
     return [generate_scenario(theme, seed, at, rounds) for at, theme in enumerate(about)]

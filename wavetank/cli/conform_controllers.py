@@ -6,7 +6,7 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite
+from wavetank.cli.conform_report import RECORDING_ARGUMENT_HELP, add_suite_parser, run_suite
 from wavetank.selftest.conformance.suite import load_suite
 
 HELP = "Replay recorded decisions of Kubernetes controllers"
@@ -20,10 +20,10 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     parser = add_suite_parser(suites, "controllers", HELP, EPILOG, run)
-    parser.add_argument("path", type=Path, metavar="PATH", help=JSON_LINES)
+    parser.add_argument("path", type=Path, metavar="PATH", help=RECORDING_ARGUMENT_HELP)
 
 
 def run(options: argparse.Namespace) -> int:

@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_cluster import generate_scenarios, record_cluster
-from wavetank.cli.conform_report import check_counts, print_table
+from wavetank.cli.conform_report import print_table, validate_count_options
 from wavetank.cli.conform_scheduler import record_scheduler
 from wavetank.cli.options import add_format_option
 from wavetank.cli.record_apiserver import record_random_requests
-from wavetank.cli.terminal import print_line, print_result, status
+from wavetank.cli.terminal import print_line, print_result, status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.suite import load_suite
 
@@ -31,11 +31,11 @@ directory is replayed, not recorded again.
 exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
-UNITS = {"apiserver": "requests", "cluster": "rounds", "scheduler": "decisions"}
+AGREEMENT_UNIT_BY_SUITE = {"apiserver": "requests", "cluster": "rounds", "scheduler": "decisions"}
 """The suites that have random inputs, and what their agreement counts."""
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the command to the command line."""
     parser = suites.add_parser("fresh", help=HELP, description=f"{HELP}.", epilog=EPILOG)
     parser.add_argument(
@@ -50,7 +50,7 @@ def add_to(suites: Any) -> None:
         "--suite",
         dest="suites",
         action="append",
-        choices=UNITS,
+        choices=AGREEMENT_UNIT_BY_SUITE,
         help="Record this suite (repeatable; default: all)",
     )
     parser.add_argument(
@@ -75,7 +75,7 @@ def run(options: argparse.Namespace) -> int:
 
     if options.seed is None:
         options.seed = secrets.randbelow(10**6)
-    check_counts(options, "sequences", "scenarios", "rounds", "decisions")
+    validate_count_options(options, "sequences", "scenarios", "rounds", "decisions")
     programs = ("kube-apiserver", "kube-controller-manager", "kube-scheduler")
     require_programs(options.bin, *programs, flag="--bin")
     try:
@@ -83,15 +83,18 @@ def run(options: argparse.Namespace) -> int:
     except OSError as error:
         problem = f"--output {options.output}: {error.strerror}; expected a directory"
         raise BadInput(problem) from None
-    figures = {name: _measure(name, options) for name in dict.fromkeys(options.suites or UNITS)}
+    figures = {
+        name: _measure_agreement(name, options)
+        for name in dict.fromkeys(options.suites or AGREEMENT_UNIT_BY_SUITE)
+    }
     if options.format == "json":
         print(json.dumps({"seed": options.seed, "suites": figures}, indent=2))
     else:
-        _print_figures(figures, options.seed)
+        _print_agreement(figures, options.seed)
     return int(any(each["differences"] for each in figures.values()))
 
 
-def _measure(name: str, options: argparse.Namespace) -> dict[str, Any]:
+def _measure_agreement(name: str, options: argparse.Namespace) -> dict[str, Any]:
     path = options.output / f"{name}_{options.seed}.jsonl.gz"
     if path.exists():
         print(f"{path} exists; replaying it", file=sys.stderr)
@@ -103,19 +106,19 @@ def _measure(name: str, options: argparse.Namespace) -> dict[str, Any]:
     else:
         record_scheduler(options.bin, path, options.seed, options.decisions)
     suite = load_suite(name)
-    with status(f"replaying {path}") as progress:
+    with status_line(f"replaying {path}") as progress:
         report = suite.run_all([path], progress)
     agree, total = suite.agreement(report)
     differences = [each.location for each in report.differing]
-    counts = {"unit": UNITS[name], "agree": agree, "total": total}
+    counts = {"unit": AGREEMENT_UNIT_BY_SUITE[name], "agree": agree, "total": total}
     return counts | {"recording": str(path), "differences": differences}
 
 
-def _print_figures(figures: dict[str, Any], seed: int) -> None:
+def _print_agreement(figures: dict[str, Any], seed: int) -> None:
     print_table(
         [
             {"suite": name, **{key: each[key] for key in ("unit", "agree", "total")}}
-            | {"share": _percent(each["agree"], each["total"])}
+            | {"share": _format_percent(each["agree"], each["total"])}
             for name, each in figures.items()
         ]
     )
@@ -126,6 +129,6 @@ def _print_figures(figures: dict[str, Any], seed: int) -> None:
     print_result(f"seed {seed}: {', '.join(shares)} agree")
 
 
-def _percent(agree: int, total: int) -> str:
+def _format_percent(agree: int, total: int) -> str:
     """Format a share, rounded down so that only full agreement is 100 %."""
     return f"{1000 * agree // total / 10:.1f} %" if total else "nothing recorded"

@@ -6,8 +6,13 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, run_suite, write_recording
-from wavetank.cli.options import add_alias
+from wavetank.cli.conform_report import (
+    RECORDING_ARGUMENT_HELP,
+    add_suite_parser,
+    run_suite,
+    write_recording,
+)
+from wavetank.cli.options import add_hidden_option_alias
 from wavetank.core.support.errors import BadInput
 
 EPILOG = """\
@@ -20,18 +25,18 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Replay scenarios recorded on a real kubelet"
     parser = add_suite_parser(suites, "kubelet", help, EPILOG, run)
-    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
+    parser.add_argument("path", type=Path, metavar="FILE", help=RECORDING_ARGUMENT_HELP)
     parser.add_argument(
         "--scenario",
         default="",
         metavar="PREFIX",
         help="Use only scenarios whose name starts with PREFIX",
     )
-    add_alias(parser, "--story", dest="scenario")
+    add_hidden_option_alias(parser, "--story", dest="scenario")
     parser.add_argument(
         "--record",
         type=Path,

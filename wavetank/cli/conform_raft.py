@@ -18,7 +18,7 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Run the data-driven test scripts of etcd-io/raft"
     parser = add_suite_parser(suites, "raft", help, EPILOG, run, differences=None)

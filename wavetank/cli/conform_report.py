@@ -10,18 +10,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.options import add_format_option
-from wavetank.cli.terminal import is_verbose, print_line, print_result, status
+from wavetank.cli.terminal import is_verbose, print_line, print_result, status_line
 from wavetank.cli.terminal import print_table as show_table
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.selftest.conformance.json_lines import new_recording
+from wavetank.selftest.conformance.json_lines import recording_writer
 
 if TYPE_CHECKING:
     from wavetank.selftest.conformance.suite import Suite
 
-DEFAULT_DIFFERENCES = 5
+DEFAULT_SHOWN_DIFFERENCES = 5
 """Default number of differences in the text output."""
 
-JSON_LINES = "Read this recording (JSON Lines, plain or gzipped)"
+RECORDING_ARGUMENT_HELP = "Read this recording (JSON Lines, plain or gzipped)"
 
 
 def add_suite_parser(
@@ -30,7 +30,7 @@ def add_suite_parser(
     help: str,
     epilog: str,
     run: Callable[[argparse.Namespace], int],
-    differences: int | None = DEFAULT_DIFFERENCES,
+    differences: int | None = DEFAULT_SHOWN_DIFFERENCES,
 ) -> argparse.ArgumentParser:
     """Add a suite's subcommand. ``differences`` is the default number shown; None shows all."""
     parser: argparse.ArgumentParser = suites.add_parser(
@@ -48,7 +48,7 @@ def add_suite_parser(
     return parser
 
 
-def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
+def validate_theme_names(names: Iterable[str], known: Iterable[str]) -> None:
     """Raise :class:`BadInput` for a ``--theme`` that is not known."""
     for name in map(truncate_name, names):
         if name not in known:
@@ -58,7 +58,7 @@ def check_themes(names: Iterable[str], known: Iterable[str]) -> None:
             )
 
 
-def check_counts(options: argparse.Namespace, *names: str) -> None:
+def validate_count_options(options: argparse.Namespace, *names: str) -> None:
     """Raise :class:`BadInput` unless these options are at least 1 and ``--seed`` is in range."""
     for name in names:
         if (count := getattr(options, name)) < 1:
@@ -69,7 +69,7 @@ def check_counts(options: argparse.Namespace, *names: str) -> None:
 
 def run_suite(suite: Suite[Any, Any], paths: Iterable[Path], options: argparse.Namespace) -> int:
     """Run the suite on these files or folders, print the report, and return the exit code."""
-    with status("reading the recordings") as progress:
+    with status_line("reading the recordings") as progress:
         report = suite.run_all(paths, progress)
     if options.format == "json":
         print(json.dumps(suite.as_json(report), indent=2))
@@ -128,7 +128,11 @@ def write_recording(
     ``update`` returns the lines after each value that the recorder yields, and ``progress``
     describes them.
     """
-    with new_recording(path) as lines, status("starting to record") as show, closing(recorder):
+    with (
+        recording_writer(path) as lines,
+        status_line("starting to record") as show,
+        closing(recorder),
+    ):
         for each in recorder:
             lines[:] = update(lines, each)
             show(progress(lines))

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import (
-    JSON_LINES,
+    RECORDING_ARGUMENT_HELP,
     add_suite_parser,
-    check_counts,
     run_suite,
+    validate_count_options,
     write_recording,
 )
 from wavetank.selftest.conformance.suite import load_suite
@@ -29,10 +29,10 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     parser = add_suite_parser(suites, "scheduler", HELP, EPILOG, run)
-    parser.add_argument("path", type=Path, metavar="PATH", help=JSON_LINES)
+    parser.add_argument("path", type=Path, metavar="PATH", help=RECORDING_ARGUMENT_HELP)
     group = parser.add_argument_group("recording")
     group.add_argument(
         "--record",
@@ -51,7 +51,7 @@ def add_to(suites: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Record first if requested, then compare the model's decisions with the recorded ones."""
     if options.record is not None:
-        check_counts(options, "decisions")
+        validate_count_options(options, "decisions")
         record_scheduler(options.record, options.path, options.seed, options.decisions)
     return run_suite(load_suite("scheduler"), [options.path], options)
 

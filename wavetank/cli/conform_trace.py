@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import add_suite_parser, run_suite
-from wavetank.cli.options import add_alias
+from wavetank.cli.options import add_hidden_option_alias
 from wavetank.core.support.errors import BadInput
-from wavetank.selftest.conformance.raft_trace import MAX_STATES
+from wavetank.selftest.conformance.raft_trace import MAX_CANDIDATE_STATES
 from wavetank.selftest.conformance.suite import load_suite
 
 EPILOG = """\
@@ -25,7 +25,7 @@ exit codes: 0 the model accepts every trace, 1 it rejects one, 2 bad input, 3 un
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Validate state traces of etcd-io/raft (built with the tag with_tla)"
     parser = add_suite_parser(suites, "trace", help, EPILOG, run, differences=None)
@@ -54,7 +54,7 @@ def add_to(suites: Any) -> None:
     parser.add_argument(
         "--states",
         type=int,
-        default=MAX_STATES,
+        default=MAX_CANDIDATE_STATES,
         metavar="N",
         help="Give up if more than N node states are possible at once (default: %(default)s)",
     )
@@ -63,7 +63,7 @@ def add_to(suites: Any) -> None:
         action="store_true",
         help="Skip and count events that etcd's tracer does not define",
     )
-    add_alias(parser, "--pass-over-unknown", dest="skip_unknown", action="store_true")
+    add_hidden_option_alias(parser, "--pass-over-unknown", dest="skip_unknown", action="store_true")
 
 
 def run(options: argparse.Namespace) -> int:

@@ -7,10 +7,10 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.conform_report import (
-    JSON_LINES,
+    RECORDING_ARGUMENT_HELP,
     add_suite_parser,
-    check_counts,
     run_suite,
+    validate_count_options,
     write_recording,
 )
 from wavetank.selftest.conformance.suite import load_suite
@@ -24,11 +24,11 @@ exit codes: 0 no difference, 1 a difference, 2 bad input
 """
 
 
-def add_to(suites: Any) -> None:
+def register_command(suites: Any) -> None:
     """Add the suite to the command line."""
     help = "Compare which mutated objects the model and a kube-apiserver accept"
     parser = add_suite_parser(suites, "validation", help, EPILOG, run)
-    parser.add_argument("path", type=Path, metavar="FILE", help=JSON_LINES)
+    parser.add_argument("path", type=Path, metavar="FILE", help=RECORDING_ARGUMENT_HELP)
     add = parser.add_argument_group("recording").add_argument
     add("--record", metavar="PROGRAM", help="Start this kube-apiserver and record it into FILE")
     add("--etcd", metavar="PROGRAM", help="Use this etcd binary (default: the installed one)")
@@ -41,7 +41,7 @@ def run(options: argparse.Namespace) -> int:
     if options.record is not None:
         from wavetank.selftest.conformance.validation.recorder import record_mutations
 
-        check_counts(options, "rounds")
+        validate_count_options(options, "rounds")
         lines = record_mutations(options.record, options.etcd, options.seed, options.rounds)
         write_recording(options.path, lines, lambda done: f"{len(done)} objects")
     return run_suite(load_suite("validation"), [options.path], options)

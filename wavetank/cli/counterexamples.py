@@ -12,7 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import format_counterexample, replay_command
 
 if TYPE_CHECKING:
-    from wavetank.search.hunts.impact_search import Harm
+    from wavetank.search.hunts.impact_search import DeviationImpact
 
 
 def print_counterexample(
@@ -26,14 +26,14 @@ def print_counterexample(
     _print_steps(trace, path, with_loop=with_loop)
 
 
-def print_harm(harm: Harm) -> None:
+def print_impact_search(harm: DeviationImpact) -> None:
     """Print what the search from a failed reference check found."""
     print_line(harm.headline(), style="bold")
     if harm.trace is not None:
         _print_steps(harm.trace, harm.path)
 
 
-def harm_to_json(harm: Harm) -> dict[str, Any]:
+def impact_search_to_json(harm: DeviationImpact) -> dict[str, Any]:
     """Return the same as JSON data."""
     from wavetank.report.search_summary import counterexample_to_json  # imports the explorer
 

@@ -14,37 +14,37 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.cli.counterexamples import print_counterexample
-from wavetank.cli.explore_delays import delay_bound, run_delays
+from wavetank.cli.explore_delays import parse_delay_bound, run_delay_bounded_search
 from wavetank.cli.options import (
     MAX_JOBS,
-    add_alias,
     add_extension_option,
     add_format_option,
+    add_hidden_option_alias,
     add_jobs_option,
     add_model_option,
     add_refine_option,
     add_restriction_options,
     add_save_options,
     add_timeout_option,
-    budget_of,
+    budget_from_options,
     positive_int,
-    reject_options,
-    restrictions_of,
+    reject_unsupported_options,
+    restrictions_from_options,
     trace_folder_of,
     warn_if_unsaved,
     warn_of_unused_extensions,
 )
-from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status_line
 from wavetank.core.defects.bank import defect_named, is_applicable_to
 from wavetank.core.defects.defect import Defect
-from wavetank.core.extensions import invariant_named, invariants_for, level_named, load_extensions
-from wavetank.core.models import DEFAULT_WORLD, layer_named
+from wavetank.core.extensions import invariants_for, load_extensions, lookup_invariant, lookup_level
+from wavetank.core.models import DEFAULT_MODEL, model_named
 from wavetank.core.proofs.refinement import (
-    format_tally,
+    format_refinement_coverage,
     is_refinement,
+    pop_refinement_coverage,
     refinement_invariants,
-    summarize,
-    take_tally,
+    summarize_refinement_coverage,
 )
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.core.traces.saving import save_traces
@@ -85,7 +85,7 @@ exit codes: 0 the search is complete and found no violation, 1 counterexample, 2
 undecided (a limit stopped the search), 130 interrupted
 """
 
-FLAGS = {
+BOOLEAN_FLAG_HELP = {
     "--liveness": "Also check liveness invariants from every state",
     "--depth-first": "Search depth first, which needs less memory but gives longer counterexamples",
     "--symmetry": "Treat states as equal if they differ only in member, client, node or pod names",
@@ -104,7 +104,7 @@ PROGRESS_INTERVAL = 30.0
 """Seconds between progress lines when standard error is not a terminal."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "explore",
@@ -114,7 +114,7 @@ def add_to(commands: Any) -> None:
         epilog=EPILOG,
     )
     add = parser.add_argument
-    add("world", nargs="?", help=argparse.SUPPRESS)
+    add("model_name", metavar="world", nargs="?", help=argparse.SUPPRESS)
     add(
         "bounds",
         nargs="*",
@@ -124,7 +124,7 @@ def add_to(commands: Any) -> None:
     add_model_option(
         parser,
         "Explore this model (default: the model of the defect or trace, "
-        f"otherwise {DEFAULT_WORLD}, or kube with --delays)",
+        f"otherwise {DEFAULT_MODEL}, or kube with --delays)",
         old=["--world"],
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
@@ -143,8 +143,8 @@ def add_to(commands: Any) -> None:
         metavar="N",
         help="Stop after N distinct states (default: no limit)",
     )
-    add_alias(parser, "--steps", dest="steps", type=positive_int)
-    add_alias(parser, "--budget")
+    add_hidden_option_alias(parser, "--steps", dest="steps", type=positive_int)
+    add_hidden_option_alias(parser, "--budget")
     add(
         "--depth",
         type=positive_int,
@@ -153,7 +153,7 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--delays",
-        type=delay_bound,
+        type=parse_delay_bound,
         metavar="N",
         help="Instead of visiting every state, run each schedule with at most N delays or faults "
         "to convergence, and check liveness too (kube and network)",
@@ -176,7 +176,7 @@ def add_to(commands: Any) -> None:
     add = search.add_argument
     for name, help_text in REPEATABLE_OPTIONS.items():
         add(name, action="append", default=[], metavar="ACTION", help=help_text)
-    for name, help_text in FLAGS.items():
+    for name, help_text in BOOLEAN_FLAG_HELP.items():
         add(name, action="store_true", help=help_text)
     add_jobs_option(search, default=1, old=["--workers"])
     add("--spill", type=Path, metavar="DIR", help="Keep the visited states on disk, in DIR")
@@ -188,29 +188,29 @@ def run(options: argparse.Namespace) -> int:
     """Run the search, print the result and save any counterexample."""
     load_extensions(options.extensions)
     defect = None if options.defect is None else defect_named(options.defect)
-    question = _build_query(options, defect)
-    warn_of_unused_extensions(options, question.layer)
+    question = _build_search_problem(options, defect)
+    warn_of_unused_extensions(options, question.model)
     if options.delays is not None:
-        return run_delays(options, question, defect)
+        return run_delay_bounded_search(options, question, defect)
     if options.delay_seconds:
         raise BadInput("--delay-seconds needs --delays")
     if any(map(is_refinement, question.invariants)):
         # Each step must be checked, and counted in this process.
-        reject_options(options, "--refine", ["symmetry", "confluence", "checkpoint"])
+        reject_unsupported_options(options, "--refine", ["symmetry", "confluence", "checkpoint"])
         if options.jobs > 1:
             raise BadInput("--refine cannot be combined with --jobs; leave out one of them")
         options.plain = True
-        take_tally()
+        pop_refinement_coverage()
     if options.plain and options.symmetry:
         raise BadInput("--plain cannot be combined with --symmetry; leave out one of them")
     if options.spot_checks and not options.symmetry:
         raise BadInput("--spot-checks needs --symmetry")
     symmetry: SearchMode = "spot checks" if options.spot_checks else "symmetry"
-    budget = budget_of(options, None)
+    budget = budget_from_options(options, None)
     folder = trace_folder_of(options)
     means = SearchOptions(options.depth_first, options.jobs, options.spill, options.checkpoint)
     try:
-        with _progress(question) as on_progress:
+        with _progress_reporter(question) as on_progress:
             explored = explore(
                 question,
                 defect=defect,
@@ -229,50 +229,50 @@ def run(options: argparse.Namespace) -> int:
         print_line(
             f"Injected bug {defect.id} was not found within these bounds. It needs: {defect.faults}"
         )
-    return _report(explored, means, folder, as_json=options.format == "json")
+    return _report_search_result(explored, means, folder, as_json=options.format == "json")
 
 
-def _build_query(options: argparse.Namespace, defect: Defect | None) -> SearchProblem:
-    world, bounds = options.world, list(options.bounds)
-    if world and "=" in world:
-        world, bounds = None, [world, *bounds]
-    if world and options.model and world != options.model:
-        raise BadInput(f"{truncate_name(world)!r}: expected NAME=VALUE, such as members=3")
-    world = world or options.model
+def _build_search_problem(options: argparse.Namespace, defect: Defect | None) -> SearchProblem:
+    model_name, bounds = options.model_name, list(options.bounds)
+    if model_name and "=" in model_name:
+        model_name, bounds = None, [model_name, *bounds]
+    if model_name and options.model and model_name != options.model:
+        raise BadInput(f"{truncate_name(model_name)!r}: expected NAME=VALUE, such as members=3")
+    model_name = model_name or options.model
     prefix = None if options.after is None else _read_trace_prefix(options.after)
     origin = prefix or defect
     has_delays = options.delays is not None
-    default = "kube" if has_delays else DEFAULT_WORLD
-    layer = layer_named(world or (origin.layer if origin else default))
-    if prefix is not None and prefix.layer != layer.name:
+    default = "kube" if has_delays else DEFAULT_MODEL
+    model = model_named(model_name or (origin.model if origin else default))
+    if prefix is not None and prefix.model != model.name:
         raise BadInput(
-            f"--after {options.after}: the trace is of the {prefix.layer} model, not {layer.name}"
+            f"--after {options.after}: the trace is of the {prefix.model} model, not {model.name}"
         )
-    if defect is not None and not is_applicable_to(defect, layer):
-        raise BadInput(f"defect {defect.id} needs the {defect.layer} model, not {layer.name}")
-    level = level_named(layer, options.invariant)
+    if defect is not None and not is_applicable_to(defect, model):
+        raise BadInput(f"defect {defect.id} needs the {defect.model} model, not {model.name}")
+    level = lookup_level(model, options.invariant)
     if options.invariant is None or level is not None:
         kinds = (*SAFETY_KINDS, Kind.EVENTUALLY) if options.liveness or has_delays else SAFETY_KINDS
         invariants = [
             i
-            for i in invariants_for(layer, defect.id if defect else "")
+            for i in invariants_for(model, defect.id if defect else "")
             if i.kind in kinds and level in (None, i.level)
         ]
     else:
-        invariants = [invariant_named(layer, options.invariant)]
+        invariants = [lookup_invariant(model, options.invariant)]
         if invariants[0].kind is Kind.SOMETIMES:
             raise BadInput(
                 f"--invariant {options.invariant} is a coverage target; use `wavetank hunt`"
             )
     if options.refine:
-        invariants = list(dict.fromkeys((*invariants, *refinement_invariants(layer))))
+        invariants = list(dict.fromkeys((*invariants, *refinement_invariants(model))))
     filters = {"without": options.without, "only": options.only, "also": options.also}
     question = build_search_problem(
-        layer,
+        model,
         bounds,
         invariants,
         config=prefix and prefix.config,
-        restrictions=restrictions_of(options),
+        restrictions=restrictions_from_options(options),
         **filters,
     )
     if options.liveness and not question.of_kind(Kind.EVENTUALLY):
@@ -293,10 +293,10 @@ def _read_trace_prefix(text: str) -> Trace:
 
 
 @contextmanager
-def _progress(question: SearchProblem) -> Iterator[ProgressCallback]:
-    name, kinds, last_printed = question.layer.name, len(question.rules), monotonic()
+def _progress_reporter(question: SearchProblem) -> Iterator[ProgressCallback]:
+    name, kinds, last_printed = question.model.name, len(question.rules), monotonic()
     is_logged = not sys.stderr.isatty() and not is_quiet()
-    with status(f"{name}: exploring") as show:
+    with status_line(f"{name}: exploring") as show:
 
         def on_progress(now: SearchResult) -> None:
             nonlocal last_printed
@@ -309,14 +309,14 @@ def _progress(question: SearchProblem) -> Iterator[ProgressCallback]:
         yield on_progress
 
 
-def _report(
+def _report_search_result(
     explored: ExplorationResult, means: SearchOptions, folder: Path | None, *, as_json: bool
 ) -> int:
     trace, searched = explored.trace, explored.searched
     kept = save_traces([trace] if trace else [], folder)
-    tally = take_tally()
+    tally = pop_refinement_coverage()
     if as_json:
-        refinement = {"refinement": summarize(tally)} if tally else {}
+        refinement = {"refinement": summarize_refinement_coverage(tally)} if tally else {}
         saved = list(map(str, kept.saved))
         print(
             json.dumps({**search_result_to_json(explored), **refinement, "saved": saved}, indent=2)
@@ -325,7 +325,7 @@ def _report(
         if trace is not None:
             print_counterexample(trace, kept.paths[0], with_loop=True)
         *lines, conclusion = format_search_result(explored, means, verbose=is_verbose())
-        for line in (*lines, *(() if trace else format_tally(tally))):
+        for line in (*lines, *(() if trace else format_refinement_coverage(tally))):
             print_line(line)
         print_result(conclusion)
     warn_if_unsaved(kept)

@@ -6,8 +6,13 @@ import argparse
 import json
 
 from wavetank.cli.counterexamples import print_counterexample
-from wavetank.cli.options import budget_of, reject_options, trace_folder_of, warn_if_unsaved
-from wavetank.cli.terminal import is_verbose, logged_status, print_line, print_result
+from wavetank.cli.options import (
+    budget_from_options,
+    reject_unsupported_options,
+    trace_folder_of,
+    warn_if_unsaved,
+)
+from wavetank.cli.terminal import is_verbose, logged_status_line, print_line, print_result
 from wavetank.core.defects.defect import Defect
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.core.traces.saving import save_traces
@@ -39,7 +44,7 @@ STATE_SEARCH_OPTIONS = (
 """Options that apply only to the search of all states."""
 
 
-def delay_bound(text: str) -> int:
+def parse_delay_bound(text: str) -> int:
     """Parse the value of ``--delays``."""
     if not (text.isascii() and text.isdigit() and len(text) < 10 and int(text) <= MAX_DELAYS):
         raise argparse.ArgumentTypeError(
@@ -48,17 +53,19 @@ def delay_bound(text: str) -> int:
     return int(text)
 
 
-def run_delays(options: argparse.Namespace, question: SearchProblem, defect: Defect | None) -> int:
+def run_delay_bounded_search(
+    options: argparse.Namespace, question: SearchProblem, defect: Defect | None
+) -> int:
     """Run the search, print the result and save any counterexample. Return the exit code."""
     _check_options(options, question)
-    folder, name = trace_folder_of(options), question.layer.name
-    with logged_status(f"{name}: running the fault-free schedule") as show:
+    folder, name = trace_folder_of(options), question.model.name
+    with logged_status_line(f"{name}: running the fault-free schedule") as show:
         result = explore_delays(
             question,
             options.delays,
             delay_seconds=options.delay_seconds or 0,
             defect=defect,
-            seconds=budget_of(options, None).seconds,
+            seconds=budget_from_options(options, None).seconds,
             on_progress=lambda now: show(f"{name}: {format_delay_progress(now)}"),
         )
     trace = result.trace
@@ -86,17 +93,17 @@ def run_delays(options: argparse.Namespace, question: SearchProblem, defect: Def
 
 
 def _check_options(options: argparse.Namespace, question: SearchProblem) -> None:
-    reject_options(options, "--delays", STATE_SEARCH_OPTIONS)
-    others = {"--states": budget_of(options, None).steps, "--jobs": options.jobs > 1}
+    reject_unsupported_options(options, "--delays", STATE_SEARCH_OPTIONS)
+    others = {"--states": budget_from_options(options, None).steps, "--jobs": options.jobs > 1}
     others |= {f"{bound.name}={bound.most}": True for bound in question.at_most}
     if given := [name for name, is_given in others.items() if is_given]:
         raise BadInput(
             f"--delays cannot be combined with {', '.join(given)}; leave out one of them"
         )
-    labels = action_labels(question.layer)
+    labels = action_labels(question.model)
     filtered = {*question.without} - ({*UNBOUNDED_ACTIONS} - {*options.without})
     filtered |= {some.name for some in question.some}
-    for row in question.layer.rules:
+    for row in question.model.rules:
         if row.name in filtered and not (row.fault or is_user_operation(row)):
             raise BadInput(
                 "with --delays, --only and --without apply to faults and user operations; "

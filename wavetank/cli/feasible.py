@@ -13,10 +13,10 @@ from typing import Any
 
 from rich.table import Table
 
-from wavetank.checks.placement import PlacementReport, decide_placement, read_demand
+from wavetank.checks.placement import PlacementReport, decide_placement, read_pod_demand
 from wavetank.checks.placing.questions import ALL_WORKLOADS, Question
 from wavetank.cli.options import add_format_option, add_namespace_option, add_timeout_option
-from wavetank.cli.terminal import print_line, print_result, print_table, status
+from wavetank.cli.terminal import print_line, print_result, print_table, status_line
 from wavetank.core.support.deadlines import timer
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility import Feasible, Infeasible, PlacementStep, Undecided
@@ -50,7 +50,7 @@ MAX_LINES = 24
 """Maximum number of nodes, steps or reasons printed. The JSON output has them all."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "feasible",
@@ -102,7 +102,7 @@ def add_to(commands: Any) -> None:
 
 def run(options: argparse.Namespace) -> int:
     """Decide feasibility and print the result."""
-    seconds, question = options.timeout, _build_query(options)
+    seconds, question = options.timeout, _build_feasibility_question(options)
     if seconds is not None and not (math.isfinite(seconds) and 0 < seconds <= MAX_TIMEOUT_SECONDS):
         raise BadInput(
             f"--timeout {seconds:g}: expected more than 0 and at most {MAX_TIMEOUT_SECONDS:g} "
@@ -112,9 +112,9 @@ def run(options: argparse.Namespace) -> int:
         start_deadline(max(0.97 * seconds - OVERHEAD_SECONDS, 0.6 * seconds)) if seconds else None
     )
     try:
-        with status("reading") as show:
-            with _read_time_limit(None if left is None else max(left(), 1e-4)):
-                wanted = read_demand(options.paths)
+        with status_line("reading") as show:
+            with _alarm_timeout(None if left is None else max(left(), 1e-4)):
+                wanted = read_pod_demand(options.paths)
             show(f"searching for a placement on {format_count(len(wanted.nodes), 'node')}")
             placement = decide_placement(
                 wanted, question, left or start_deadline(DEFAULT_TIMEOUT_SECONDS)
@@ -135,7 +135,7 @@ def run(options: argparse.Namespace) -> int:
     return {"feasible": 0, "infeasible": 1, "undecided": 3}[placement.verdict]
 
 
-def _build_query(options: argparse.Namespace) -> Question:
+def _build_feasibility_question(options: argparse.Namespace) -> Question:
     lose = options.lose
     if options.not_ready and lose is None:
         raise BadInput("--not-ready requires --lose; add --lose 1 or --lose zone")
@@ -154,7 +154,7 @@ def _build_query(options: argparse.Namespace) -> Question:
 
 
 @contextmanager
-def _read_time_limit(seconds: float | None) -> Iterator[None]:
+def _alarm_timeout(seconds: float | None) -> Iterator[None]:
     """Raise ``OutOfTime`` within the block after ``seconds``, on systems that have alarms.
 
     Garbage collection is paused: reading creates no garbage, and collecting would double its time.
@@ -179,13 +179,13 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
     if isinstance(answer, Undecided):
         print_line(answer.why)
     elif isinstance(answer, Infeasible):
-        _print_reasons(answer, outcome.when)
+        _print_conflicting_constraints(answer, outcome.when)
         if placement.might_preempt and question == Question():
             print_line("lower-priority pods are running: use --preempt to allow their preemption")
     elif any(step.count < 0 for step in answer.steps):
-        _print_list([_format_step(step) for step in answer.steps], "steps")
+        _print_truncated_list([_format_step(step) for step in answer.steps], "steps")
     elif answer.steps:
-        _print_nodes(answer.steps)
+        _print_pods_by_node(answer.steps)
     for line in placement.assumed:
         print_line(f"assumed: {line}")
     if placement.unseen:
@@ -210,12 +210,12 @@ def _print_placement(placement: PlacementReport, question: Question) -> None:
     )
 
 
-def _print_reasons(answer: Infeasible, when: str) -> None:
+def _print_conflicting_constraints(answer: Infeasible, when: str) -> None:
     for reasons in (answer.reasons, *answer.further):
         print_line(
             f"No placement exists{' ' if when else ''}{when}, because these constraints conflict:"
         )
-        _print_list(reasons, "reasons")
+        _print_truncated_list(reasons, "reasons")
         if answer.summary and reasons is answer.reasons:
             print_line(f"  Summary: {answer.summary}.")
     if not answer.minimal:
@@ -226,7 +226,7 @@ def _print_reasons(answer: Infeasible, when: str) -> None:
         print_line(f"At least {answer.stay_out:,} pods cannot be scheduled.")
 
 
-def _print_list(lines: Sequence[str], what: str) -> None:
+def _print_truncated_list(lines: Sequence[str], what: str) -> None:
     if len(lines) > MAX_LINES:
         lines = [
             *lines[:8],
@@ -244,7 +244,7 @@ def _format_step(step: PlacementStep) -> str:
     return f"remove {pod} from {step.node}"
 
 
-def _print_nodes(steps: Sequence[PlacementStep]) -> None:
+def _print_pods_by_node(steps: Sequence[PlacementStep]) -> None:
     pods_by_node: dict[str, Counter[str]] = defaultdict(Counter)
     for step in steps:
         pods_by_node[step.node][step.group.name] += step.count

@@ -14,12 +14,16 @@ from attrs import evolve
 from wavetank.cli.html_report import add_html_option, html_path_of, write_html_report
 from wavetank.cli.hunt_report import format_no_findings, report_hunt
 from wavetank.cli.operator import hunt_operator
-from wavetank.cli.operator_process import add_process_options, has_command, hunt_process
+from wavetank.cli.operator_process import (
+    add_process_options,
+    has_operator_command,
+    hunt_operator_process,
+)
 from wavetank.cli.options import (
     DEFAULT_TRACE_DIR,
-    add_alias,
     add_extension_option,
     add_format_option,
+    add_hidden_option_alias,
     add_jobs_option,
     add_limit_options,
     add_model_option,
@@ -28,24 +32,24 @@ from wavetank.cli.options import (
     add_restriction_options,
     add_save_options,
     add_seed_option,
-    budget_of,
-    driver_name,
+    budget_from_options,
+    parse_driver_name,
     positive_int,
-    reject_options,
-    restrictions_of,
+    reject_unsupported_options,
+    restrictions_from_options,
     trace_folder_of,
     warn,
     warn_of_unused_extensions,
 )
 from wavetank.cli.options import MAX_JOBS as MAX_JOBS
-from wavetank.cli.real_hunt import add_real_options, hunt_real
+from wavetank.cli.real_hunt import add_real_hunt_options, hunt_real_components
 from wavetank.cli.terminal import (
+    hunt_progress_line,
     is_quiet,
-    progress,
 )
-from wavetank.cli.tour import TOUR_TRACES, run_tour
+from wavetank.cli.tour import TOUR_TRACE_DIR, run_tour
 from wavetank.core.extensions import load_extensions
-from wavetank.core.models import DEFAULT_WORLD, world_named, world_names
+from wavetank.core.models import DEFAULT_MODEL, huntable_model_names, model_entry_named
 from wavetank.core.support.bundled_files import is_existing_path
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.input_warnings import report_warning
@@ -54,8 +58,8 @@ from wavetank.core.variants.restrictions import parse_names
 from wavetank.report.hunt_summary import (
     format_hunt_summary,
 )
-from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
-from wavetank.search.hunts.coverage import ReachedConditions, report_coverage
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
+from wavetank.search.hunts.coverage import ReachedCoverageGoals, report_coverage
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks.corpus import read_corpus, write_corpus
@@ -98,7 +102,7 @@ MODEL_HUNT_OPTIONS = (
 """Options that ``--tour`` does not support. ``--operator`` supports a few of them."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "hunt",
@@ -119,7 +123,7 @@ def add_to(commands: Any) -> None:
     add_model_option(
         parser,
         "Simulate this model: raft, etcd, kube, network, full or your own (default: kube for "
-        f"manifests, the model of the defect or invariant, otherwise {DEFAULT_WORLD})",
+        f"manifests, the model of the defect or invariant, otherwise {DEFAULT_MODEL})",
         old=["--world", "--layer"],
     )
     add("--defect", metavar="DEFECT", help="Inject this bug (`wavetank defects` lists them)")
@@ -160,9 +164,9 @@ def add_to(commands: Any) -> None:
     add_format_option(parser)
     add_html_option(parser)
     add_restriction_options(parser)
-    add_alias(parser, "--without", action="append", default=[])
+    add_hidden_option_alias(parser, "--without", action="append", default=[])
     _add_search_options(parser.add_argument_group("search"))
-    add_real_options(parser)
+    add_real_hunt_options(parser)
     add_process_options(parser)
     add_namespace_option(parser)
     parser.set_defaults(run=run)
@@ -211,7 +215,7 @@ def _add_search_options(group: Any) -> None:
     )
     add(
         "--driver",
-        type=driver_name,
+        type=parse_driver_name,
         choices=DRIVER_NAMES,
         metavar="DRIVER",
         help="Choose steps with: walk (the default: mostly scenarios in kube, timelines and random "
@@ -224,14 +228,16 @@ def run(options: argparse.Namespace) -> int:
     """Run the hunt, print the result and save the counterexamples."""
     load_extensions(options.extensions)
     if options.real:
-        _check_combinations(options)
-        return hunt_real(options, _request_arguments(options), lambda: _workers_for(options))
+        _check_option_combinations(options)
+        return hunt_real_components(
+            options, _hunt_request_kwargs(options), lambda: _create_worker_pool(options)
+        )
     if options.components is not None:
         raise BadInput("--components needs --real")
     if options.plain and (options.tour or options.operator is not None):  # 0.1.0 accepted this
         warn(f"--plain has no effect with {'--tour' if options.tour else '--operator'}")
         options.plain = False
-    is_process = has_command(options)
+    is_process = has_operator_command(options)
     if is_process and options.operator:  # argparse took the first path for the option's value
         options.words.insert(0, options.operator)
     if options.operator is not None:
@@ -241,12 +247,12 @@ def run(options: argparse.Namespace) -> int:
             *(["jobs"] if is_process or options.jobs == 1 else []),
         )
         unsupported = [name for name in MODEL_HUNT_OPTIONS if name not in supported]
-        reject_options(options, "--operator", (*unsupported, "tour"))
-        options.manifests, settings = _split_words(options.words)
+        reject_unsupported_options(options, "--operator", (*unsupported, "tour"))
+        options.manifests, settings = _split_paths_and_settings(options.words)
         if settings:
             raise BadInput(f"--operator cannot be combined with the setting {settings[0]}")
         if is_process:
-            return hunt_process(options, may_fork=_is_own_process())
+            return hunt_operator_process(options, may_fork=_is_main_program())
         return hunt_operator(options)
     if options.script is not None:
         raise BadInput("--script needs --operator")
@@ -254,31 +260,31 @@ def run(options: argparse.Namespace) -> int:
         raise BadInput("--show-fault-free needs --operator")
     if options.tour:
         others = ("timeout", "steps", "budget", "faults", "without")
-        reject_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))
+        reject_unsupported_options(options, "--tour", (*MODEL_HUNT_OPTIONS, *others))
         if options.words or options.format != "text":
             given = options.words[0] if options.words else f"--format {options.format}"
             raise BadInput(f"--tour cannot be combined with {given}; leave out one of them")
-        return run_tour(options.seed, trace_folder_of(options, TOUR_TRACES))
-    _check_combinations(options)
+        return run_tour(options.seed, trace_folder_of(options, TOUR_TRACE_DIR))
+    _check_option_combinations(options)
     folder, html = trace_folder_of(options, DEFAULT_TRACE_DIR), html_path_of(options)
-    arguments, findings = _request_arguments(options), options.findings or 1
+    arguments, findings = _hunt_request_kwargs(options), options.findings or 1
     order = HuntRequest.of(**arguments)
-    if not world_named(order.layer.name).is_hunted:
-        warn(f"the {order.layer.name} model is not meant for hunts, and may give false alarms")
+    if not model_entry_named(order.model.name).is_hunted:
+        warn(f"the {order.model.name} model is not meant for hunts, and may give false alarms")
     for remark in (*(() if is_quiet() else order.made_up), *order.left_out):
         warn(remark)
-    warn_of_unused_extensions(options, order.layer)
+    warn_of_unused_extensions(options, order.model)
     if options.corpus is not None:
         why = why_not_writable(options.corpus)
         if why is not None:
             raise BadInput(f"--corpus {why}")
-        order = evolve(order, corpus=read_corpus(options.corpus, order.layer.name))
+        order = evolve(order, corpus=read_corpus(options.corpus, order.model.name))
     components = parse_names(options.coverage or "")
     if order.coverage:  # rejects unknown components before the hunt
-        report_coverage(order.layer, ReachedConditions(), components)
+        report_coverage(order.model, ReachedCoverageGoals(), components)
     early_saves = ProvisionalTraces(folder)
     gc.freeze()  # the modules stay until the end, so the collector need not traverse them
-    with progress(order.name) as show:
+    with hunt_progress_line(order.name) as show:
 
         def on_progress(now: HuntProgress) -> None:
             show(now)
@@ -288,17 +294,17 @@ def run(options: argparse.Namespace) -> int:
                 _save_corpus(options.corpus, now.learned)
 
         is_default = options.jobs is None and not options.dask
-        if is_default and not _is_worth_workers(order):
+        if is_default and not _should_parallelize(order):
             result = order.carry_out(findings, on_progress)
         else:
             from wavetank.search.hunts.parallel import ParallelHunt, run_parallel_hunt
 
             job = ParallelHunt(order, arguments, tuple(options.extensions), findings)
-            workers = _workers_for(options)[0]
+            workers = _create_worker_pool(options)[0]
             result = run_parallel_hunt(workers, job, on_progress, starts_here=is_default)
     early_saves.give_way_to(result.traces)
     reached = result.conditions
-    coverage = None if reached is None else report_coverage(order.layer, reached, components)
+    coverage = None if reached is None else report_coverage(order.model, reached, components)
     as_json = options.format == "json"
     code = report_hunt(
         result, folder, as_json=as_json, coverage=coverage, shows_harm=order.shows_harm
@@ -309,14 +315,14 @@ def run(options: argparse.Namespace) -> int:
     return code
 
 
-def _workers_for(options: argparse.Namespace) -> tuple[TaskPool | None, int]:
+def _create_worker_pool(options: argparse.Namespace) -> tuple[TaskPool | None, int]:
     """Return the pool that the options ask for, or None, and how many tasks it runs at once."""
     from wavetank.search.hunts.dask_pool import DaskPool
     from wavetank.search.hunts.process_pool import ProcessPool, usable_cores
 
     if options.dask:
         return (cluster := DaskPool(options.dask)), max(cluster.threads, 1)
-    jobs = options.jobs or (usable_cores() if _is_own_process() else 1)
+    jobs = options.jobs or (usable_cores() if _is_main_program() else 1)
     return ProcessPool(jobs) if jobs > 1 else None, jobs
 
 
@@ -328,15 +334,17 @@ def _save_corpus(folder: Path, learned: Any) -> None:
         report_warning(f"--corpus {folder}: cannot be written, so this hunt does not add to it")
 
 
-def _is_worth_workers(order: HuntRequest) -> bool:
+def _should_parallelize(order: HuntRequest) -> bool:
     """Return whether a hunt is long enough for all cores, and can be divided among them."""
     seconds, steps = order.budget.seconds, order.budget.steps
     is_short = (seconds or inf) <= SHORT_HUNT_SECONDS or (steps or inf) <= SHORT_HUNT_STEPS
-    is_divisible = order.driver == WALK and not order.own and "-" not in order.manifests
+    is_divisible = (
+        order.driver == RANDOM_WALK_DRIVER and not order.own and "-" not in order.manifests
+    )
     return is_divisible and not is_short
 
 
-def _is_own_process() -> bool:
+def _is_main_program() -> bool:
     """Return whether wavetank is the program that was started, and not called by another one.
 
     Workers would run that program again, and would lack whatever it has registered or patched.
@@ -345,52 +353,52 @@ def _is_own_process() -> bool:
     return program.name == "wavetank" or program.parts[-2:] == ("wavetank", "__main__.py")
 
 
-def _check_combinations(options: argparse.Namespace) -> None:
+def _check_option_combinations(options: argparse.Namespace) -> None:
     if options.dask == "":
         raise BadInput("--dask: expected the address of a scheduler, such as tcp://127.0.0.1:8786")
     if options.dask:
-        reject_options(options, "--dask", ["jobs"])
+        reject_unsupported_options(options, "--dask", ["jobs"])
     if options.driver == "explore":
-        reject_options(options, "--driver explore", ["jobs", "dask", "samples"])
-    if options.driver not in (None, WALK):
-        reject_options(options, f"--driver {options.driver}", ["corpus"])
+        reject_unsupported_options(options, "--driver explore", ["jobs", "dask", "samples"])
+    if options.driver not in (None, RANDOM_WALK_DRIVER):
+        reject_unsupported_options(options, f"--driver {options.driver}", ["corpus"])
     if options.plain:
-        reject_options(options, "--plain", ["variant"])
+        reject_unsupported_options(options, "--plain", ["variant"])
 
 
-def _split_words(words: list[str]) -> tuple[list[str], list[str]]:
+def _split_paths_and_settings(words: list[str]) -> tuple[list[str], list[str]]:
     """Split the positional arguments into paths and ``NAME=VALUE`` settings."""
     settings = [w for w in words if "=" in w and "/" not in w and not is_existing_path(w)]
     return [word for word in words if word not in settings], settings
 
 
-def _request_arguments(options: argparse.Namespace) -> dict[str, Any]:
+def _hunt_request_kwargs(options: argparse.Namespace) -> dict[str, Any]:
     """Return the keyword arguments for :meth:`HuntRequest.of`."""
-    model, (paths, settings) = options.model, _split_words(options.words)
+    model, (paths, settings) = options.model, _split_paths_and_settings(options.words)
     for word in [path for path in paths if path != "-" and not is_existing_path(path)]:
-        if model is None and word in world_names():  # as in `wavetank explore raft`
+        if model is None and word in huntable_model_names():  # as in `wavetank explore raft`
             model = word
             paths.remove(word)
         else:
-            hint = "" if model else did_you_mean(word, world_names())
+            hint = "" if model else did_you_mean(word, huntable_model_names())
             raise BadInput(
                 f"{truncate_name(word)}: no such file or directory{hint}; "
                 "expected manifests, or a setting such as members=5"
             )
     if "-" in paths:
-        reject_options(options, "manifests on standard input", ["jobs", "dask"])
+        reject_unsupported_options(options, "manifests on standard input", ["jobs", "dask"])
     return {
-        "world": model,
-        "budget": budget_of(options, DEFAULT_BUDGET),
+        "model": model,
+        "budget": budget_from_options(options, DEFAULT_BUDGET),
         "seed": options.seed,
         "defect": options.defect,
         "invariant": options.invariant,
         "plain": options.plain,
         "without": tuple(options.without),
         "samples": options.samples or 1,
-        "driver": options.driver or WALK,
+        "driver": options.driver or RANDOM_WALK_DRIVER,
         "settings": tuple(settings),
-        "restrictions": restrictions_of(options),
+        "restrictions": restrictions_from_options(options),
         "namespace": options.namespace,
         "manifests": tuple(paths),
         "variant": options.variant,

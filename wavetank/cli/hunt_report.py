@@ -9,7 +9,11 @@ from typing import Any
 
 from attrs import asdict
 
-from wavetank.cli.counterexamples import harm_to_json, print_counterexample, print_harm
+from wavetank.cli.counterexamples import (
+    impact_search_to_json,
+    print_counterexample,
+    print_impact_search,
+)
 from wavetank.cli.options import (
     warn_if_unsaved,
 )
@@ -18,30 +22,34 @@ from wavetank.cli.terminal import (
     print_detail,
     print_line,
     print_result,
-    status,
+    status_line,
 )
 from wavetank.core.conditions.report import ConditionReport, format_components, format_gaps
-from wavetank.core.models import layer_named
-from wavetank.core.proofs.refinement import format_tally, is_refinement, summarize
-from wavetank.core.traces.replay import level_of
+from wavetank.core.models import model_named
+from wavetank.core.proofs.refinement import (
+    format_refinement_coverage,
+    is_refinement,
+    summarize_refinement_coverage,
+)
+from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.variants.renamed import released_variant
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_keys, name_list_keys
+from wavetank.invariants.renamed import invariant_json_keys, name_list_json_keys
 from wavetank.report.hunt_summary import (
-    covered_as_json,
-    format_covered,
+    format_hunt_coverage,
     format_hunt_summary,
     format_incomplete_shrinks,
     format_unchanged_fields,
     format_unreached_targets,
     format_unused_actions,
+    hunt_coverage_to_json,
     hunt_exit_code,
 )
 from wavetank.search.explore.bounds import action_labels
 from wavetank.search.hunts.hunt import HuntResult
-from wavetank.search.hunts.impact_search import Harm, search_for_harm
+from wavetank.search.hunts.impact_search import DeviationImpact, search_deviation_impact
 
 MAX_LISTED_COMPONENTS = 5
 """With more components than this, ``--coverage`` lists unreached conditions only with ``-v``."""
@@ -57,8 +65,8 @@ def report_hunt(
 ) -> int:
     """Print a hunt's result, save its traces and return the exit code."""
     kept = save_traces(result.traces, folder)
-    harms = _search_for_harms(result, folder, shows_harm)
-    combinations, table = _combinations(result) if coverage is not None else ([], [])
+    harms = _run_impact_searches(result, folder, shows_harm)
+    combinations, table = _combination_coverage(result) if coverage is not None else ([], [])
     if as_json:
         more = (
             {}
@@ -74,7 +82,7 @@ def report_hunt(
                 notes.append(f"found {cause.times} times; actions in common: {pattern}")
             print_counterexample(cause.trace, path, notes)
             if harm is not None:
-                print_harm(harm)
+                print_impact_search(harm)
         for line in (*format_no_findings(result), *format_incomplete_shrinks(result)):
             print_line(line)
         for line in table:
@@ -82,7 +90,7 @@ def report_hunt(
         if coverage is not None:
             _print_coverage(coverage)
         if result.kinds and is_verbose():
-            labels = action_labels(layer_named(result.layer))
+            labels = action_labels(model_named(result.model))
             counts = (f"{labels.get(n, n)} {c:,}" for n, c in Counter(result.kinds).most_common())
             print_detail(f"steps by action: {', '.join(counts)}")
         print_detail(f"speed: {result.steps_a_second:,.0f} steps/s, including shrinking")
@@ -91,17 +99,19 @@ def report_hunt(
     return hunt_exit_code(result)
 
 
-def _search_for_harms(
+def _run_impact_searches(
     result: HuntResult, folder: Path | None, is_wanted: bool
-) -> list[Harm | None]:
+) -> list[DeviationImpact | None]:
     """Search on from each failed reference check, and save what is found."""
     if not is_wanted or result.interrupted or not result.traces:
         return [None] * len(result.traces)
-    with status("searching for a violated guarantee"):
-        return [harm and harm.saved_in(folder) for harm in map(search_for_harm, result.traces)]
+    with status_line("searching for a violated guarantee"):
+        return [
+            harm and harm.saved_in(folder) for harm in map(search_deviation_impact, result.traces)
+        ]
 
 
-def _combinations(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
+def _combination_coverage(result: HuntResult) -> tuple[list[dict[str, Any]], list[str]]:
     """Return the coverage of combinations, as JSON data and as the lines of a table."""
     if result.scenarios is None:
         return [], []
@@ -149,17 +159,19 @@ def format_no_findings(result: HuntResult) -> list[str]:
         first = f"{number} held in every run."
     return [
         first,
-        *format_covered(result),
-        *format_tally(result.refinement),
+        *format_hunt_coverage(result),
+        *format_refinement_coverage(result.refinement),
         *format_unreached_targets(result, names=is_verbose()),
         *format_unchanged_fields(result),
         *(format_unused_actions(result) if result.kinds else []),
     ]
 
 
-def _to_json(result: HuntResult, kept: SaveResult, harms: list[Harm | None]) -> dict[str, Any]:
+def _to_json(
+    result: HuntResult, kept: SaveResult, harms: list[DeviationImpact | None]
+) -> dict[str, Any]:
     return {
-        "world": result.layer,
+        "world": result.model,
         "defect": result.defect,
         "seed": result.seed,
         "runs": result.episodes,
@@ -167,26 +179,30 @@ def _to_json(result: HuntResult, kept: SaveResult, harms: list[Harm | None]) -> 
         "small_steps": result.small_steps,
         "seconds": round(result.seconds, 3),
         "actions": result.kinds,
-        **name_list_keys("never_reached", "unreached_targets", result.unreached),
-        **covered_as_json(result),
+        **name_list_json_keys("never_reached", "unreached_targets", result.unreached),
+        **hunt_coverage_to_json(result),
         "never_changed": list(result.unchanged),
         "interrupted": result.interrupted,
         **({"untested": result.why_untested} if result.why_untested else {}),
         "left_out": list(result.left_out),
-        **({"refinement": summarize(result.refinement)} if result.refinement else {}),
+        **(
+            {"refinement": summarize_refinement_coverage(result.refinement)}
+            if result.refinement
+            else {}
+        ),
         "counterexamples": [
             {
-                **invariant_keys(trace.invariant),
-                "level": level_of(trace).value,
+                **invariant_json_keys(trace.invariant),
+                "level": invariant_level_of(trace).value,
                 "verdict": trace.verdict,
                 "evidence": list(trace.evidence),
                 "steps": len(trace.actions),
                 "story": [action.sentence() for action in trace.actions],
                 "pattern": list(cause.pattern),
                 "times": cause.times,
-                "variant": released_variant(result.layer, cause.variant),
+                "variant": released_variant(result.model, cause.variant),
                 "variant_name": cause.variant,
-                "harm": harm and harm_to_json(harm),
+                "harm": harm and impact_search_to_json(harm),
             }
             for cause, trace, harm in zip(result.causes, result.traces, harms, strict=True)
         ],

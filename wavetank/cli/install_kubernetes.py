@@ -8,8 +8,8 @@ import shlex
 from pathlib import Path
 from typing import Any
 
-from wavetank.cli.terminal import print_line, print_result, status
-from wavetank.programs.kubernetes.install import choose_version, find_installer, install
+from wavetank.cli.terminal import print_line, print_result, status_line
+from wavetank.programs.kubernetes.install import choose_version, find_installer, install_release
 
 EPILOG = """\
 examples:
@@ -22,7 +22,7 @@ exit codes: 0 installed, 2 bad input or the installation failed
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser("install-kubernetes", epilog=EPILOG)
     parser.add_argument(
@@ -43,12 +43,12 @@ def add_to(commands: Any) -> None:
 def run(options: argparse.Namespace) -> int:
     """Install the release, and print the command that uses it."""
     installer = find_installer()
-    with status("searching conda-forge") as update:
+    with status_line("searching conda-forge") as update:
         version = choose_version(installer, options.release)
         # Unlike Path.expanduser, this leaves an unknown `~user` as it is.
         folder = Path(os.path.expanduser(options.into or f"kubernetes-{version}"))  # noqa: PTH111
         update(f"installing Kubernetes {version}")
-        release = install(installer, version, folder)
+        release = install_release(installer, version, folder)
     print_line(f"Kubernetes {release.version} is installed in {folder}. Next, run:")
     print_result(f"wavetank hunt --real {shlex.quote(str(folder))}")
     return 0

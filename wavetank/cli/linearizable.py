@@ -53,11 +53,11 @@ each line of a history is a call or its completion, in one of these forms:
 exit codes: 0 linearizable, 1 not linearizable, 2 bad input, 3 undecided within the limits
 """
 
-SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
+HISTORY_FILE_SUFFIXES = (".log", ".txt", ".edn", ".jsonl")
 TRACE_PATTERN = re.compile(r'"format"\s*:\s*"wavetank trace"')
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser("linearizable", epilog=EPILOG)
     add = parser.add_argument
@@ -123,7 +123,7 @@ def run(options: argparse.Namespace) -> int:
     """Check each history and print the verdicts."""
     began, as_json = time.perf_counter(), options.format == "json"
     files = [file for given in options.files for file in _find_history_files(given)]
-    place = options.output and _resolve_page(options.output, files[0])
+    place = options.output and _resolve_html_path(options.output, files[0])
     explain = options.explain
     if explain is None:
         explain = as_json or bool(place) or (len(files) == 1 and not is_quiet())
@@ -135,7 +135,7 @@ def run(options: argparse.Namespace) -> int:
         for file, history in zip(files, histories, strict=True):
             judged.append(_check_history(file, history, options.steps))
             if explain:
-                judged[-1] = _with_conflict(judged[-1], options.steps)
+                judged[-1] = _with_minimal_conflict(judged[-1], options.steps)
             _print_history(judged[-1], options)
             printed += 1
     for at in range(printed, len(files)):  # the time is up
@@ -147,7 +147,7 @@ def run(options: argparse.Namespace) -> int:
             )
         _print_history(judged[at], options)
     if place:
-        _write_page(place, judged)
+        _write_html_page(place, judged)
     verdicts = [each.verdict.linearizable for each in judged]
     if as_json:
         print(json.dumps([_to_json(each) for each in judged], indent=2))
@@ -169,13 +169,13 @@ def _print_history(judged: CheckedHistory, options: argparse.Namespace) -> None:
             print_line(line)
 
 
-def _resolve_page(output: Path, first: Path) -> Path:
+def _resolve_html_path(output: Path, first: Path) -> Path:
     from wavetank.report.output_file import resolve_output
 
     return resolve_output(output, first)
 
 
-def _write_page(place: Path, judged: Sequence[CheckedHistory]) -> None:
+def _write_html_page(place: Path, judged: Sequence[CheckedHistory]) -> None:
     from wavetank.report.history_page import render_history_page
     from wavetank.report.output_file import write_atomically
 
@@ -186,10 +186,12 @@ def _find_history_files(path: Path) -> Iterator[Path]:
     if not path.is_dir():
         yield path
         return
-    found = sorted(each for each in path.iterdir() if each.suffix in SUFFIXES)
+    found = sorted(each for each in path.iterdir() if each.suffix in HISTORY_FILE_SUFFIXES)
     empty = [each for each in found if each.is_file() and not each.stat().st_size]
     if len(empty) == len(found):
-        raise BadInput(f"{path}: no histories found; expected files *{' or *'.join(SUFFIXES)}")
+        raise BadInput(
+            f"{path}: no histories found; expected files *{' or *'.join(HISTORY_FILE_SUFFIXES)}"
+        )
     for each in empty:
         report_warning(f"{each}: skipped, because it is empty")
     yield from (each for each in found if each not in empty)
@@ -213,7 +215,7 @@ def _check_history(file: Path, history: History, steps: int | None) -> CheckedHi
     return CheckedHistory(file, history, verdict, (), time.perf_counter() - began)
 
 
-def _with_conflict(judged: CheckedHistory, steps: int | None) -> CheckedHistory:
+def _with_minimal_conflict(judged: CheckedHistory, steps: int | None) -> CheckedHistory:
     if judged.verdict.linearizable is not False:
         return judged
     began, history = time.perf_counter(), judged.history

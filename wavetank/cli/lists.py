@@ -17,7 +17,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, summary_of
+from wavetank.cli.catalogue import InvariantEntry, all_invariants, component_path, docstring_summary
 from wavetank.cli.options import add_extension_option, add_format_option, add_model_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wrap_line
 from wavetank.core.defects.bank import all_defects, defect_named, is_applicable_to
@@ -29,12 +29,12 @@ from wavetank.core.defects.confirmations import (
 from wavetank.core.defects.defect import Anomaly, Defect
 from wavetank.core.extensions import load_extensions
 from wavetank.core.models import (
-    World,
-    all_worlds,
-    layer_named,
+    ModelEntry,
+    all_models,
+    huntable_model_names,
+    model_entry_named,
+    model_named,
     variants_of,
-    world_named,
-    world_names,
 )
 from wavetank.core.support.discovery import subcomponent_of
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
@@ -48,7 +48,7 @@ from wavetank.core.variants.restrictions import (
 from wavetank.invariants.invariant import Invariant, Kind, Level
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.proofs import PROVED_PARTS
-from wavetank.invariants.renamed import name_list_keys, present_name, released_name
+from wavetank.invariants.renamed import name_list_json_keys, present_name, released_name
 from wavetank.search.explore.bounds import action_labels, default_settings
 
 MODELS_EPILOG = """\
@@ -69,7 +69,7 @@ examples:
   wavetank defects R3             Show one bug with its source and the invariants that detect it
 """
 
-KIND_MEANINGS = {
+INVARIANT_KIND_DESCRIPTIONS = {
     Kind.ALWAYS: "must hold in every state",
     Kind.TRANSITION: "must hold for every step",
     Kind.HISTORY: "must hold for the whole history of a run",
@@ -81,11 +81,11 @@ MAX_WIDTH = 110
 """Maximum width of an entry that is shown in full."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommands and their options."""
     models = commands.add_parser("models", aliases=["worlds"], epilog=MODELS_EPILOG)
     models.add_argument("names", nargs="*", metavar="MODEL", help="Show these models in full")
-    models.set_defaults(run=list_worlds)
+    models.set_defaults(run=list_models)
 
     invariants = commands.add_parser("invariants", epilog=INVARIANTS_EPILOG)
     invariants.add_argument(
@@ -115,70 +115,70 @@ def add_to(commands: Any) -> None:
         add_format_option(parser)
 
 
-def list_worlds(options: argparse.Namespace) -> int:
+def list_models(options: argparse.Namespace) -> int:
     """List the models, including the user's own."""
     load_extensions(options.extensions)
-    selected = [world_named(name) for name in options.names or world_names()]
+    selected = [model_entry_named(name) for name in options.names or huntable_model_names()]
     if options.format == "json":
         return _print_json(map(_model_to_json, selected))
     if is_quiet():
-        return _print_names(world.name for world in selected)
+        return _print_names(entry.name for entry in selected)
     if options.names or is_verbose():
-        for world in selected:
-            _print_entry(world.name, _describe_model(world))
+        for entry in selected:
+            _print_entry(entry.name, _describe_model(entry))
     else:
         _print_model_overview(selected)
     return _print_count(len(selected), "model", options)
 
 
-def _model_to_json(world: World) -> dict[str, Any]:
-    layer = layer_named(world.name)
+def _model_to_json(entry: ModelEntry) -> dict[str, Any]:
+    model = model_named(entry.name)
     return {
-        "world": world.name,
-        "summary": world.summary,
-        "actions": [row.name for row in layer.rules if row.fault is None],
-        "faults": [row.name for row in layer.rules if row.fault is not None],
-        "fault_limits": _default_fault_limits(world),
-        "user_operations": _user_operations(world),
-        "configuration": [field.name for field in attrs.fields(layer.config)],
-        "settings": default_settings(layer),
-        "variants": [released_variant(world.name, name) for name in variants_of(world.name)],
-        "variant_names": list(variants_of(world.name)),
+        "world": entry.name,
+        "summary": entry.summary,
+        "actions": [row.name for row in model.rules if row.fault is None],
+        "faults": [row.name for row in model.rules if row.fault is not None],
+        "fault_limits": _default_fault_limits(entry),
+        "user_operations": _user_operations(entry),
+        "configuration": [field.name for field in attrs.fields(model.config)],
+        "settings": default_settings(model),
+        "variants": [released_variant(entry.name, name) for name in variants_of(entry.name)],
+        "variant_names": list(variants_of(entry.name)),
     }
 
 
-def _default_fault_limits(world: World) -> dict[str, int]:
-    layer = layer_named(world.name)
-    limits = fault_limits(UNRESTRICTED.apply(layer, layer.config()))
-    return {label: limits.get(label, 0) for label in fault_labels(layer)}
+def _default_fault_limits(entry: ModelEntry) -> dict[str, int]:
+    model = model_named(entry.name)
+    limits = fault_limits(UNRESTRICTED.apply(model, model.config()))
+    return {label: limits.get(label, 0) for label in fault_labels(model)}
 
 
-def _user_operations(world: World) -> list[str]:
-    actions = {row.name for row in layer_named(world.name).rules}
+def _user_operations(entry: ModelEntry) -> list[str]:
+    actions = {row.name for row in model_named(entry.name).rules}
     has_users = "roll_out" in actions  # Raft also has an action named apply
     return [name for name, action in USER_OPERATIONS.items() if has_users and action in actions]
 
 
-def _describe_model(world: World) -> dict[str, str]:
-    layer = layer_named(world.name)
-    limits, settings = _default_fault_limits(world), default_settings(layer)
+def _describe_model(entry: ModelEntry) -> dict[str, str]:
+    model = model_named(entry.name)
+    limits, settings = _default_fault_limits(entry), default_settings(model)
     return {
-        "": world.summary,
+        "": entry.summary,
         "settings": " ".join(f"{name}={value}" for name, value in settings.items()),
         "faults": ", ".join(f"{name}={count}" for name, count in limits.items()),
-        "user operations": ", ".join(_user_operations(world)),
-        "variants": ", ".join(variants_of(world.name)),
-        "actions": ", ".join(action_labels(layer).values()),
+        "user operations": ", ".join(_user_operations(entry)),
+        "variants": ", ".join(variants_of(entry.name)),
+        "actions": ", ".join(action_labels(model).values()),
     }
 
 
-def _print_model_overview(worlds: Sequence[World]) -> None:
-    others = [world for world in all_worlds() if not world.is_hunted]
-    for heading, group in (("models (--model)", worlds), ("used by other commands", others)):
+def _print_model_overview(entries: Sequence[ModelEntry]) -> None:
+    others = [entry for entry in all_models() if not entry.is_hunted]
+    for heading, group in (("models (--model)", entries), ("used by other commands", others)):
         print_line(f"{heading}:", style="bold")
-        _print_columns([(f"  {world.name}", world.summary) for world in group])
-    faults = {world.name: fault_labels(layer_named(world.name)) for world in worlds}
-    operations = {world.name: _user_operations(world) for world in worlds}
+        _print_columns([(f"  {entry.name}", entry.summary) for entry in group])
+    faults = {entry.name: fault_labels(model_named(entry.name)) for entry in entries}
+    operations = {entry.name: _user_operations(entry) for entry in entries}
     for heading, names in (
         ("faults (--faults)", faults),
         ("user operations (--user-operations)", operations),
@@ -197,12 +197,12 @@ def list_invariants(options: argparse.Namespace) -> int:
     if options.model is not None:
         entries = all_invariants([options.model])
     else:
-        entries = all_invariants(None if names else world_names())
+        entries = all_invariants(None if names else huntable_model_names())
     selected = _filter_by_component(list(entries.values()), options.component)
     if options.names:
         known = {entry.invariant.name: entry for entry in selected}
         selected = [entry for entry in selected if _level_of(entry.invariant) in levels.values()]
-        selected += [_entry_named(name, known) for name in names]
+        selected += [_lookup_invariant(name, known) for name in names]
     if options.format == "json":
         return _print_json(map(_invariant_to_json, selected))
     if not names:  # JSON keeps the order of the released names
@@ -216,7 +216,10 @@ def list_invariants(options: argparse.Namespace) -> int:
     else:
         for path, group in groupby((each.invariant for each in selected), component_path):
             print_line(f"{path}:", style="bold")
-            rows = [(f"  {each.name}", _marks(each) + summary_of(each.doc)) for each in group]
+            rows = [
+                (f"  {each.name}", _format_invariant_tags(each) + docstring_summary(each.doc))
+                for each in group
+            ]
             _print_columns(rows)
     return _print_count(len(selected), "invariant", options)
 
@@ -226,14 +229,14 @@ def _level_of(invariant: Invariant) -> Level | None:
     return None if invariant.kind is Kind.SOMETIMES else invariant.unexcused.level
 
 
-def _marks(invariant: Invariant) -> str:
+def _format_invariant_tags(invariant: Invariant) -> str:
     marks = {Level.REFERENCE: "[reference] ", Level.ANOMALY: f"[anomaly {invariant.anomaly}] "}
     level = _level_of(invariant)
     proved = PROVED_PARTS.get(invariant.name)
     return (marks.get(level, "") if level else "") + (f"{proved.mark()} " if proved else "")
 
 
-def _entry_named(name: str, known: Mapping[str, InvariantEntry]) -> InvariantEntry:
+def _lookup_invariant(name: str, known: Mapping[str, InvariantEntry]) -> InvariantEntry:
     found = known.get(name) or known.get(present_name(name))
     if found is None:
         raise BadInput(
@@ -269,7 +272,7 @@ def _describe_invariant(entry: InvariantEntry) -> dict[str, str]:
     proved = PROVED_PARTS.get(invariant.name)
     return {
         "": " ".join(invariant.doc.split()).replace("``", "`"),
-        "kind": f"{invariant.kind.value} ({KIND_MEANINGS[invariant.kind]})",
+        "kind": f"{invariant.kind.value} ({INVARIANT_KIND_DESCRIPTIONS[invariant.kind]})",
         "level": level.label if (level := _level_of(invariant)) else "",
         "anomaly": invariant.anomaly,
         "component": component_path(invariant),
@@ -306,8 +309,8 @@ def list_defects(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     selected = [defect_named(name) for name in options.names] or list(all_defects())
     if options.model is not None:
-        layer = layer_named(options.model)
-        selected = [defect for defect in selected if is_applicable_to(defect, layer)]
+        model = model_named(options.model)
+        selected = [defect for defect in selected if is_applicable_to(defect, model)]
     if options.format == "json":
         return _print_json(map(_defect_to_json, selected))
     if is_quiet():
@@ -316,7 +319,7 @@ def list_defects(options: argparse.Namespace) -> int:
         for defect in selected:
             _print_entry(f"{defect.id} {defect.name}", _describe_defect(defect))
     else:
-        _print_columns([(each.id, each.layer, title_with_confirmation(each)) for each in selected])
+        _print_columns([(each.id, each.model, title_with_confirmation(each)) for each in selected])
     return _print_count(len(selected), "defect", options)
 
 
@@ -325,8 +328,8 @@ def _defect_to_json(defect: Defect) -> dict[str, Any]:
         "id": defect.id,
         "name": defect.name,
         "kind": "live anomaly" if isinstance(defect, Anomaly) else "defect",
-        "world": defect.layer,
-        **name_list_keys("breaks", "invariant_names", defect.breaks),
+        "world": defect.model,
+        **name_list_json_keys("breaks", "invariant_names", defect.breaks),
         "what": defect.title,
         "source": defect.source,
         "confirmations": [
@@ -341,7 +344,7 @@ def _describe_defect(defect: Defect) -> dict[str, str]:
         "": defect.title,
         "kind": "anomaly (the real system behaves this way today)" if is_anomaly else "bug",
         "status": describe_confirmation(defect),
-        "model": defect.layer,
+        "model": defect.model,
         "violates": ", ".join(defect.breaks),
         "triggered by": "" if defect.faults == "none" else defect.faults,
         "source": defect.source,

@@ -12,13 +12,13 @@ from attrs import asdict
 from rich.table import Table
 
 from wavetank.cli.options import (
-    add_alias,
     add_format_option,
+    add_hidden_option_alias,
     add_seed_option,
     add_timeout_option,
     positive_int,
 )
-from wavetank.cli.terminal import print_line, print_result, print_table, status
+from wavetank.cli.terminal import print_line, print_result, print_table, status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 
@@ -46,7 +46,7 @@ REQUIRED_KILL_RATE = 0.9
 """Fraction of mutants that must be detected for exit code 0."""
 
 
-def add_to(tables: Any) -> None:
+def register_command(tables: Any) -> None:
     """Register the subcommand under ``wavetank bench``."""
     parser = tables.add_parser(
         "mutants",
@@ -108,7 +108,7 @@ def add_to(tables: Any) -> None:
         action="store_true",
         help="Stop at the first detector that detects a mutant, in the order of --by",
     )
-    add_alias(parser, "--until-noticed", dest="until_detected", action="store_true")
+    add_hidden_option_alias(parser, "--until-noticed", dest="until_detected", action="store_true")
     add_format_option(parser)
     parser.set_defaults(run=run)
 
@@ -123,7 +123,7 @@ def run(options: argparse.Namespace) -> int:
         sample_mutations,
     )
     from wavetank.selftest.mutants.oracles import SKIPPED_TRIAL_PREFIX
-    from wavetank.selftest.mutants.recorded import recordings_in
+    from wavetank.selftest.mutants.recorded import find_recordings
     from wavetank.selftest.mutants.requests import MutationTestRequest
 
     judges = options.by or [*(["recordings"] if options.recordings else []), "invariants"]
@@ -133,7 +133,7 @@ def run(options: argparse.Namespace) -> int:
         for path in options.tests or [Path("tests")]:
             if not Path(str(path).partition("::")[0]).exists():
                 raise BadInput(f"--by tests: {path} does not exist; use --tests PATH")
-    recordings = tuple(file for path in options.recordings for file in recordings_in(path))
+    recordings = tuple(file for path in options.recordings for file in find_recordings(path))
     mutations = sample_mutations(find_model_files(options.files), options.sample, options.seed)
     case = MutationTestRequest(
         judge="",
@@ -148,7 +148,7 @@ def run(options: argparse.Namespace) -> int:
     failing: list[str] = []
     interrupted = False
     try:
-        with status("running the unmutated model") as set_status:
+        with status_line("running the unmutated model") as set_status:
             results = VerdictCache(options.keep)
             for each in run_campaign(case, judges, results, options.until_detected):
                 if isinstance(each, str):

@@ -14,27 +14,32 @@ from attrs import asdict, evolve
 
 from wavetank.cli.operator_manifests import (
     load_cluster,
-    missing_rules_to_json,
-    print_missing_rules,
+    missing_rbac_rules_to_json,
+    print_missing_rbac_rules,
 )
-from wavetank.cli.options import budget_of, parse_fault_kinds, trace_folder_of, warn
-from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status
-from wavetank.core.extensions import invariant_named, invariants_for, level_named, loaded_extensions
-from wavetank.core.models import layer_named
+from wavetank.cli.options import budget_from_options, parse_fault_kinds, trace_folder_of, warn
+from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, status_line
+from wavetank.core.extensions import (
+    invariants_for,
+    loaded_extensions,
+    lookup_invariant,
+    lookup_level,
+)
+from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_keys
+from wavetank.invariants.renamed import invariant_json_keys
 from wavetank.report.terminal import replay_command
-from wavetank.report.verdicts import VERDICTS
+from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts import DEFAULT_BUDGET
 
 MAX_TIMELINE_LINES = 24
 """Maximum number of timeline lines printed. Those near faults and user operations are kept."""
 
-MAX_CYCLE_LINES = 6
+MAX_RETRY_LOOP_LINES = 6
 """Length of the longest retry loop that is printed only once."""
 
 
@@ -60,19 +65,19 @@ def hunt_operator(options: argparse.Namespace) -> int:
     from wavetank.programs.operators.script import read_script
 
     without = excluded_faults(options)
-    budget = budget_of(options, DEFAULT_BUDGET)
+    budget = budget_from_options(options, DEFAULT_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster(options)
     user = None if options.script is None else read_script(options.script, config)
     hunt = runner.OperatorHunt(
-        _python_runner(options.operator, options.old_operator),
+        _build_python_runner(options.operator, options.old_operator),
         config,
         without,
         user=user,
         invariants=selected_invariants(options.invariant),
         has_upgrade=options.old_operator is not None,
     )
-    with status(f"{options.operator}: starting") as show:
+    with status_line(f"{options.operator}: starting") as show:
         result = hunt.go(
             budget,
             options.seed,
@@ -91,7 +96,7 @@ def hunt_operator(options: argparse.Namespace) -> int:
     return _exit_code(result)
 
 
-def _python_runner(operator: str, old: str | None) -> Any:
+def _build_python_runner(operator: str, old: str | None) -> Any:
     from wavetank.programs.operators.program import OperatorProgram
     from wavetank.programs.operators.runner import PythonRunner
 
@@ -114,12 +119,12 @@ def selected_invariants(text: str | None) -> tuple[str, ...] | None:
     """Return the invariants in a comma-separated list, or None for all. Raises ``BadInput``."""
     if text is None:
         return None
-    layer, names = layer_named("served"), []
+    model, names = model_named("served"), []
     for name in map(str.strip, text.split(",")):
-        if level := level_named(layer, name):
-            names += [each.name for each in invariants_for(layer) if each.level is level]
+        if level := lookup_level(model, name):
+            names += [each.name for each in invariants_for(model) if each.level is level]
         else:
-            names.append(invariant_named(layer, name).name)
+            names.append(lookup_invariant(model, name).name)
     return tuple(names)
 
 
@@ -135,14 +140,14 @@ def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None)
     from wavetank.programs.operators.request_text import format_names
 
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
-        _print_output(found.outcome.output)
-        print_timeline(found.outcome.tank.story)
+        _print_operator_output(found.outcome.output)
+        print_timeline(found.outcome.cluster.story)
         print_violation(found.trace.invariant, found.trace.evidence)
         if path is not None:
             command = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {command}")
-            retest = with_old_operator(with_mocks(command), found.plan, old)
+            retest = with_old_operator_argument(with_mock_arguments(command), found.plan, old)
             print_line(f"  retest after a fix: {retest} --operator {operator}")
     if result.fault_free is not None:
         print_line(f"entry point: {result.fault_free.entry_point}")
@@ -151,9 +156,9 @@ def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None)
             "the operator can reach only the API server and mocks; blocked its attempts to "
             + format_names(result.refused)
         )
-    print_untested(result)
+    print_coverage_gaps(result)
     if result.undecided and not result.found:
-        why = why_unanswered(result.unanswered) or "the operator sent too many requests"
+        why = explain_missing_responses(result.unanswered) or "the operator sent too many requests"
         print_line(
             f"the final state of {format_count(result.undecided, 'run')} was not judged: {why}"
         )
@@ -163,20 +168,20 @@ def _print_result(operator: str, result: Any, kept: SaveResult, old: str | None)
             style="bold",
         )
     print_result(
-        f"{VERDICTS[_exit_code(result)]}: {result.summary} (operator {operator}; "
+        f"{VERDICT_BY_EXIT_CODE[_exit_code(result)]}: {result.summary} (operator {operator}; "
         f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
         f"{result.seconds:.1f} s)"
     )
 
 
-def why_unanswered(attempts: Sequence[str]) -> str:
+def explain_missing_responses(attempts: Sequence[str]) -> str:
     """Return the reason and the remedy if the operator's calls got no answer, otherwise ""."""
-    from wavetank.programs.operators.request_text import describe_no_answer
+    from wavetank.programs.operators.request_text import describe_failed_attempts
 
-    return f"the operator {describe_no_answer(attempts)}" if attempts else ""
+    return f"the operator {describe_failed_attempts(attempts)}" if attempts else ""
 
 
-def with_mocks(command: str) -> str:
+def with_mock_arguments(command: str) -> str:
     """Return a replay command with the files of the mocks, which only a retest needs."""
     from wavetank.programs.operators.mocks import has_mocks
 
@@ -185,20 +190,24 @@ def with_mocks(command: str) -> str:
     return " --with ".join((command, *missing))
 
 
-def with_old_operator(command: str, plan: Any, old: str | None) -> str:
+def with_old_operator_argument(command: str, plan: Any, old: str | None) -> str:
     """Return a replay command with ``--from``, if the plan has an upgrade."""
-    from wavetank.programs.operators.lifecycle import UPGRADE
+    from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 
-    return f"{command} --from {shlex.quote(old)}" if old and UPGRADE in plan.errands else command
+    return (
+        f"{command} --from {shlex.quote(old)}"
+        if old and UPGRADE_OPERATION in plan.operations
+        else command
+    )
 
 
-def plan_to_retest(trace: Trace, path: Path, old: str | None) -> Any:
+def load_retest_plan(trace: Trace, path: Path, old: str | None) -> Any:
     """Return the plan of a trace. Raises ``BadInput`` if it needs an old operator."""
-    from wavetank.programs.operators.lifecycle import UPGRADE
-    from wavetank.programs.operators.plan import plan_of
+    from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
+    from wavetank.programs.operators.plan import plan_from_trace
 
-    plan = plan_of(trace, str(path))
-    if UPGRADE in plan.errands and not old:
+    plan = plan_from_trace(trace, str(path))
+    if UPGRADE_OPERATION in plan.operations and not old:
         raise BadInput(f"{path}: this run upgrades the operator; give the old one with --from")
     return plan
 
@@ -207,15 +216,15 @@ def print_fault_free_run(result: Any, options: argparse.Namespace) -> None:
     """With ``--show-fault-free``, print the whole timeline of the first fault-free run."""
     if options.show_fault_free and result.fault_free is not None:
         print_line("the first run without faults:")
-        _print_output(result.fault_free.output)
-        print_timeline(result.fault_free.tank.story, is_whole=True)
+        _print_operator_output(result.fault_free.output)
+        print_timeline(result.fault_free.cluster.story, is_whole=True)
 
 
-def print_untested(result: Any) -> None:
+def print_coverage_gaps(result: Any) -> None:
     """If nothing was found, print what was covered, and the signs that it was not enough."""
     from wavetank.programs.operators.request_text import format_names
 
-    print_missing_rules(result.missing_rules)
+    print_missing_rbac_rules(result.missing_rules)
     for note in result.coverage.notes:
         print_line(note)
     if result.found:
@@ -236,7 +245,7 @@ def print_untested(result: Any) -> None:
         )
 
 
-def _print_output(lines: Sequence[str]) -> None:
+def _print_operator_output(lines: Sequence[str]) -> None:
     if lines and is_verbose():
         print_line("the operator printed:")
         for line in lines:
@@ -246,7 +255,7 @@ def _print_output(lines: Sequence[str]) -> None:
 def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = False) -> None:
     """Print the timeline of events, in simulated seconds."""
     if not is_verbose():
-        timeline = _without_retries(_without_bookkeeping(timeline))
+        timeline = _collapse_retry_loops(_without_kopf_internal_writes(timeline))
     lines = [f"{when:8.1f} s  {text}" for when, text in timeline]
     shown = set(range(len(lines)))
     if len(lines) > MAX_TIMELINE_LINES and not (is_whole or is_verbose()):
@@ -263,24 +272,24 @@ def print_timeline(timeline: Sequence[tuple[float, str]], *, is_whole: bool = Fa
             print_line(line)
 
 
-def _without_bookkeeping(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
+def _without_kopf_internal_writes(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
     """Leave out kopf's own writes, unless a fault hit them or they come last."""
-    from wavetank.programs.operators.request_text import KOPF_STATE
+    from wavetank.programs.operators.request_text import KOPF_STATE_DESCRIPTION
 
     following = (*(text for _, text in timeline[1:]), "  !")
     return [
         event
         for event, after in zip(timeline, following, strict=False)
-        if not event[1].endswith(KOPF_STATE) or after.startswith("  !")
+        if not event[1].endswith(KOPF_STATE_DESCRIPTION) or after.startswith("  !")
     ]
 
 
-def _without_retries(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
+def _collapse_retry_loops(timeline: Sequence[tuple[float, str]]) -> list[tuple[float, str]]:
     """Replace the repetitions of a retry loop by their count."""
     texts, start = [text for _, text in timeline], 0
     kept: list[tuple[float, str]] = []
     while start < len(texts):
-        for length in range(1, MAX_CYCLE_LINES + 1):
+        for length in range(1, MAX_RETRY_LOOP_LINES + 1):
             cycle, end = texts[start : start + length], start + length
             while texts[end : end + length] == cycle:
                 end += length
@@ -297,7 +306,7 @@ def _without_retries(timeline: Sequence[tuple[float, str]]) -> list[tuple[float,
 
 
 def print_violation(name: str, evidence: Sequence[str]) -> None:
-    invariant = invariant_named(layer_named("served"), name)
+    invariant = lookup_invariant(model_named("served"), name)
     print_line(f"{name} is violated: {invariant.doc}", style="bold red")
     for sentence in evidence:
         print_line(f"    {sentence}")
@@ -308,10 +317,10 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
     first = result.fault_free if show_fault_free else None
     found = [
         {
-            **invariant_keys(each.trace.invariant),
-            "level": level_of(each.trace).value,
+            **invariant_json_keys(each.trace.invariant),
+            "level": invariant_level_of(each.trace).value,
             "evidence": list(each.trace.evidence),
-            "story": [words for _, words in each.outcome.tank.story],
+            "story": [words for _, words in each.outcome.cluster.story],
         }
         for each in result.counterexamples
     ]
@@ -326,11 +335,11 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
         "unanswered": list(result.unanswered),
         "entry_point": result.fault_free.entry_point if result.fault_free else "",
         "idle": result.is_idle,
-        "missing_rules": missing_rules_to_json(result.missing_rules),
+        "missing_rules": missing_rbac_rules_to_json(result.missing_rules),
         "not_found": list(result.never_found),
         "doubts": list(result.doubts),
         "coverage": asdict(result.coverage),
-        **({"fault_free_story": [words for _, words in first.tank.story]} if first else {}),
+        **({"fault_free_story": [words for _, words in first.cluster.story]} if first else {}),
         "counterexample": found[0] if found else None,
         "counterexamples": found,
         "saved": [str(path) for path in kept.saved],
@@ -340,12 +349,12 @@ def result_to_json(result: Any, kept: SaveResult, show_fault_free: bool = False)
 def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = None) -> int:
     """Run the operator through the events of a trace, and compare its requests with the trace."""
     runner = import_runner()
-    plan = plan_to_retest(trace, path, old)
-    if any(each.what == "failover" for each in plan.oddities):
+    plan = load_retest_plan(trace, path, old)
+    if any(each.what == "failover" for each in plan.faults):
         raise BadInput(f"{path}: a failover needs the operator as a command after --")
-    rerun = runner.replay_with_operator(_python_runner(operator, old), trace, plan)
-    _print_output(rerun.outcome.output)
-    print_timeline(rerun.outcome.tank.story)
+    rerun = runner.replay_with_operator(_build_python_runner(operator, old), trace, plan)
+    _print_operator_output(rerun.outcome.output)
+    print_timeline(rerun.outcome.cluster.story)
     if rerun.differs:
         print_line(f"the operator's requests differ from the trace: {rerun.differs}", style="bold")
     else:
@@ -358,7 +367,7 @@ def replay_operator(trace: Trace, path: Path, operator: str, old: str | None = N
             print_result(f"{path}: {rerun.broken} is violated")
         return 1
     if not rerun.is_decided:
-        why = why_unanswered([*rerun.outcome.tank.refused])
+        why = explain_missing_responses([*rerun.outcome.cluster.refused])
         print_result(f"{path}: undecided: {why or 'the operator did not finish'}")
         return 3
     print_result(f"{path}: {trace.invariant} holds now")

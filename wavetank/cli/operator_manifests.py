@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from wavetank.programs.operators.permissions import MissingRule
 
 
-def add_manager_options(parser: argparse.ArgumentParser) -> None:
+def add_operator_manifest_options(parser: argparse.ArgumentParser) -> None:
     """Add the options about the operator's Deployment and role."""
     parser.add_argument(
         "--deployment",
@@ -33,31 +33,31 @@ def add_manager_options(parser: argparse.ArgumentParser) -> None:
 def load_cluster(options: argparse.Namespace) -> KubeConfig:
     """Load the manifests, and print whom the operator runs as. Raises ``BadInput``."""
     from wavetank.programs.operators.installation import load_operator_cluster
-    from wavetank.programs.operators.manager import manager_of, operator_user
+    from wavetank.programs.operators.manager import manager_in_config, operator_user
 
     notes: list[str] = []
     config = load_operator_cluster(
         options.manifests, options.manifest_gates, options.deployment, notes.append
     )
-    manager, user = manager_of(config), operator_user(config)
+    manager, user = manager_in_config(config), operator_user(config)
     if user is None and options.strict_rbac:
         raise BadInput("--strict-rbac needs the operator's role and its binding in the manifests")
     if options.format != "json" and (manager or user):
         print_line(f"the operator runs as {manager.title}" if manager else "the operator's role:")
         account = user and "/".join(user.name.split(":")[2:])
         rbac = f"ServiceAccount {account}" if user else "not enforced; no role is bound to it"
-        print_taken(options, [f"RBAC: {rbac}"])
-    print_taken(options, notes)
+        print_settings_from_manifests(options, [f"RBAC: {rbac}"])
+    print_settings_from_manifests(options, notes)
     return config
 
 
-def print_taken(options: argparse.Namespace, lines: Sequence[str]) -> None:
+def print_settings_from_manifests(options: argparse.Namespace, lines: Sequence[str]) -> None:
     """Print what the operator gets from its manifests."""
     for line in lines if options.format != "json" else ():
         print_line(f"  {line}")
 
 
-def print_missing_rules(missing: Collection[MissingRule]) -> None:
+def print_missing_rbac_rules(missing: Collection[MissingRule]) -> None:
     """Print the rules that the operator's role lacks, as YAML."""
     from wavetank.programs.operators.permissions import describe_missing_rules
 
@@ -65,6 +65,6 @@ def print_missing_rules(missing: Collection[MissingRule]) -> None:
         print_line(line)
 
 
-def missing_rules_to_json(missing: Collection[MissingRule]) -> list[dict[str, Any]]:
+def missing_rbac_rules_to_json(missing: Collection[MissingRule]) -> list[dict[str, Any]]:
     """Return the rules that the operator's role lacks, as JSON data."""
     return [each._asdict() for each in sorted(missing)]

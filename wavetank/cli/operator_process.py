@@ -14,34 +14,38 @@ from attrs import evolve
 
 from wavetank.cli.operator import (
     excluded_faults,
+    explain_missing_responses,
     import_runner,
-    plan_to_retest,
+    load_retest_plan,
+    print_coverage_gaps,
     print_fault_free_run,
     print_timeline,
-    print_untested,
     print_violation,
     result_to_json,
     selected_invariants,
-    why_unanswered,
-    with_mocks,
-    with_old_operator,
+    with_mock_arguments,
+    with_old_operator_argument,
 )
-from wavetank.cli.operator_manifests import add_manager_options, load_cluster, print_taken
+from wavetank.cli.operator_manifests import (
+    add_operator_manifest_options,
+    load_cluster,
+    print_settings_from_manifests,
+)
 from wavetank.cli.options import (
-    budget_of,
+    budget_from_options,
+    parse_timeout_seconds,
     positive_int,
-    seconds,
     trace_folder_of,
     warn,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import logged_status, print_line, print_result
+from wavetank.cli.terminal import logged_status_line, print_line, print_result
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.saving import SaveResult, save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.terminal import replay_command
-from wavetank.report.verdicts import VERDICTS
+from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.hunt import OperatorHuntResult
@@ -55,7 +59,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
     add = parser.add_argument_group("with --operator -- COMMAND").add_argument
     add(
         "--patience",
-        type=seconds,
+        type=parse_timeout_seconds,
         metavar="TIME",
         help="If the operator runs on real time, judge a wrong final state after it has been idle "
         "for this long. Below 2m, one that a later retry could fix is undecided (default: 10s)",
@@ -68,7 +72,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         "Python file or module if the operator is one",
     )
     if is_hunt:
-        add_manager_options(parser)
+        add_operator_manifest_options(parser)
         add(
             "--runs",
             type=positive_int,
@@ -78,7 +82,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
         )
         add(
             "--idle",
-            type=seconds,
+            type=parse_timeout_seconds,
             metavar="TIME",
             help="If the operator runs on simulated time, let this much pass at the end of one "
             "fault-free run, to reach resyncs and expiring certificates (default: 400d)",
@@ -92,7 +96,7 @@ def add_process_options(parser: argparse.ArgumentParser, *, is_hunt: bool = True
     parser.set_defaults(after_dashes=[])
 
 
-def has_command(options: argparse.Namespace) -> bool:
+def has_operator_command(options: argparse.Namespace) -> bool:
     """Return whether the operator is a command. Raises ``BadInput`` if the options do not fit."""
     if options.old_operator is not None and options.operator is None:
         raise BadInput("--from needs --operator")
@@ -111,13 +115,16 @@ def has_command(options: argparse.Namespace) -> bool:
     return False
 
 
-def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
+def hunt_operator_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
     """Hunt for a bug in the command, print the result and save any counterexample.
 
     With ``may_fork``, it uses all cores by default.
     """
     import_runner()
-    from wavetank.programs.operators.process.hunt import DEFAULT_IDLE_S, DEFAULT_PATIENCE_S
+    from wavetank.programs.operators.process.hunt import (
+        DEFAULT_IDLE_PERIOD_S,
+        DEFAULT_IDLE_TIMEOUT_S,
+    )
     from wavetank.programs.operators.process.parallel import ParallelProcessHunt
     from wavetank.programs.operators.script import read_script
     from wavetank.programs.serve.controller_selection import with_controllers
@@ -125,28 +132,30 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
 
     if any(path.endswith(".py") for path in options.manifests):
         raise BadInput("--operator takes either a Python file or a command after --, not both")
-    without, old_command = excluded_faults(options), _old_command(options)
-    budget = budget_of(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
+    without, old_command = excluded_faults(options), _parse_old_operator_command(options)
+    budget = budget_from_options(options, None if options.runs else DEFAULT_PROCESS_BUDGET)
     folder = trace_folder_of(options)
     config = load_cluster(options)
     if options.controllers is not None:
         config = with_controllers(config, options.controllers)
-    jobs = (options.jobs or (usable_cores() if may_fork else 1)) if _isolate() else 1
+    jobs = (
+        (options.jobs or (usable_cores() if may_fork else 1)) if _check_network_isolation() else 1
+    )
     hunt = ParallelProcessHunt(
         options.after_dashes,
         config,
         without,
         user=None if options.script is None else read_script(options.script, config),
         invariants=selected_invariants(options.invariant),
-        patience=options.patience or DEFAULT_PATIENCE_S,
+        patience=options.patience or DEFAULT_IDLE_TIMEOUT_S,
         max_runs=options.runs,
         jobs=jobs,
-        idle=options.idle or DEFAULT_IDLE_S,
+        idle=options.idle or DEFAULT_IDLE_PERIOD_S,
         old_command=old_command,
     )
-    hunt.process.on_first_start = partial(print_taken, options)
+    hunt.process.on_first_start = partial(print_settings_from_manifests, options)
     label = f"{hunt.runner.name}, seed {options.seed}"
-    with logged_status(f"{label}: starting") as show:
+    with logged_status_line(f"{label}: starting") as show:
         hunt.on_run = lambda phase: show(f"{label}: {phase}, {format_count(hunt.runs, 'run')}")
         result = hunt.go(budget, options.seed, options.findings or 1)
     result = evolve(result, is_rbac_strict=options.strict_rbac)
@@ -164,7 +173,7 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
         print_fault_free_run(result, options)
         _print_details(hunt, result, kept, options.after_dashes)
         print_result(
-            f"{VERDICTS[code]}: {result.summary} (operator {label}; "
+            f"{VERDICT_BY_EXIT_CODE[code]}: {result.summary} (operator {label}; "
             f"{format_count(result.runs, 'run')}, {format_count(result.steps, 'step')}, "
             f"{result.seconds:.1f} s)"
         )
@@ -172,7 +181,7 @@ def hunt_process(options: argparse.Namespace, *, may_fork: bool = False) -> int:
     return code
 
 
-def _old_command(options: argparse.Namespace) -> list[str]:
+def _parse_old_operator_command(options: argparse.Namespace) -> list[str]:
     try:
         words = shlex.split(options.old_operator or "")
     except ValueError as error:
@@ -182,7 +191,7 @@ def _old_command(options: argparse.Namespace) -> list[str]:
     return words
 
 
-def _isolate() -> bool:
+def _check_network_isolation() -> bool:
     """Return whether each run gets its own network, and warn if not."""
     from wavetank.programs.operators.process.isolation import prepare_isolation
 
@@ -195,7 +204,7 @@ def _print_details(
     hunt: ProcessHunt, result: OperatorHuntResult, kept: SaveResult, command: list[str]
 ) -> None:
     for found, path in zip(result.counterexamples, kept.paths, strict=True):
-        print_timeline(found.outcome.tank.story)
+        print_timeline(found.outcome.cluster.story)
         print_violation(found.trace.invariant, found.trace.evidence)
         for reason in found.outcome.ended[-1:]:
             for line in reason.splitlines():
@@ -205,15 +214,17 @@ def _print_details(
             replay = replay_command(found.trace, path)
             print_line(f"  saved: {path}")
             print_line(f"  replay it: {replay}")
-            replay = with_old_operator(replay, found.plan, shlex.join(hunt.process.old_command))
-            retest = f"{with_mocks(replay)} --operator -- {shlex.join(command)}"
+            replay = with_old_operator_argument(
+                replay, found.plan, shlex.join(hunt.process.old_command)
+            )
+            retest = f"{with_mock_arguments(replay)} --operator -- {shlex.join(command)}"
             print_line(f"  retest after a fix: {retest}")
-    print_untested(result)
-    _print_clock(hunt)
+    print_coverage_gaps(result)
+    _print_clock_mode(hunt)
     for each in dict.fromkeys(hunt.unrepeated):
         print_line(f"seen in one run, but in none of its repetitions: {each}")
     if result.undecided:
-        why = why_unanswered(result.unanswered) or (
+        why = explain_missing_responses(result.unanswered) or (
             "the operator did not become idle in time; try a larger --patience"
         )
         print_line(
@@ -221,7 +232,7 @@ def _print_details(
         )
 
 
-def _print_clock(hunt: ProcessHunt) -> None:
+def _print_clock_mode(hunt: ProcessHunt) -> None:
     from wavetank.programs.operators.lifecycle import format_duration
 
     if not hunt.why_real_time:
@@ -236,24 +247,24 @@ def _print_clock(hunt: ProcessHunt) -> None:
         print_line(f"undecided, since a later retry could fix it (--patience 2m decides): {each}")
 
 
-def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:
+def replay_operator_process(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     """Run the command several times with the user operations and faults of a trace."""
     import_runner()
-    from wavetank.programs.operators.process.hunt import DEFAULT_PATIENCE_S, ProcessHunt
+    from wavetank.programs.operators.process.hunt import DEFAULT_IDLE_TIMEOUT_S, ProcessHunt
     from wavetank.programs.operators.script import ScriptedUser
 
     if options.operator:
         raise BadInput("--operator takes either a Python file or a command after --, not both")
-    plan = plan_to_retest(trace, path, options.old_operator)
-    _isolate()
+    plan = load_retest_plan(trace, path, options.old_operator)
+    _check_network_isolation()
     hunt = ProcessHunt(
         options.after_dashes,
         trace.config,
-        user=ScriptedUser(plan.errands, trace.config.objects),
-        old_command=_old_command(options),
-        patience=options.patience or DEFAULT_PATIENCE_S,
+        user=ScriptedUser(plan.operations, trace.config.objects),
+        old_command=_parse_old_operator_command(options),
+        patience=options.patience or DEFAULT_IDLE_TIMEOUT_S,
     )
-    with logged_status(f"{hunt.runner.name}: starting") as show:
+    with logged_status_line(f"{hunt.runner.name}: starting") as show:
         hunt.on_run = lambda _: show(f"{hunt.runner.name}: {format_count(hunt.runs, 'run')}")
         name, outcome = trace.invariant, hunt.repeat(plan, trace.invariant)
         if outcome is None and hunt.other_violations:
@@ -261,15 +272,17 @@ def replay_process(trace: Trace, path: Path, options: argparse.Namespace) -> int
             outcome = hunt.repeat(plan, name)
     count = hunt.repetitions[name, plan]
     if outcome is not None:
-        print_timeline(outcome.tank.story)
-        print_violation(name, outcome.tank.evidence(name))
+        print_timeline(outcome.cluster.story)
+        print_violation(name, outcome.cluster.evidence(name))
         print_result(f"{path}: {name} is violated in {count} runs")
         return 1
     if hunt.skipped_fault:
         print_result(f"{path}: undecided: there was no failover, because {hunt.skipped_fault}")
         return 3
     if hunt.undecided:
-        why = why_unanswered([*hunt.refused]) or "the operator did not become idle in time"
+        why = (
+            explain_missing_responses([*hunt.refused]) or "the operator did not become idle in time"
+        )
         print_result(f"{path}: undecided: {why}")
         return 3
     if hunt.other_violations:

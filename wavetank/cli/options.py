@@ -1,7 +1,7 @@
 """Options that several commands share. Each concept has one spelling in every command.
 
-Earlier spellings are hidden aliases (:func:`add_alias`). Every command also gets ``--quiet`` and
-``--verbose``, from :mod:`wavetank.cli.command_parser`.
+Earlier spellings are hidden aliases (:func:`add_hidden_option_alias`). Every command also gets
+``--quiet`` and ``--verbose``, from :mod:`wavetank.cli.command_parser`.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from wavetank.cli.streams import as_plain_text
+from wavetank.cli.streams import escape_control_sequences
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.search.hunts import DRIVER_ALIASES
 from wavetank.search.hunts.budget import Budget, parse_seconds
@@ -30,7 +30,7 @@ MAX_JOBS = 256
 """Maximum number of worker processes."""
 
 
-def add_alias(parser: argparse.ArgumentParser, *flags: str, **details: Any) -> None:
+def add_hidden_option_alias(parser: argparse.ArgumentParser, *flags: str, **details: Any) -> None:
     """Add old spellings, hidden from ``--help``. ``details`` are as for ``add_argument``.
 
     With ``dest=`` of a current option, the alias sets that option and leaves its default alone.
@@ -47,10 +47,10 @@ def add_model_option(
 ) -> None:
     """Add ``--model NAME`` as ``options.model``. ``old`` lists its earlier spellings."""
     parser.add_argument("--model", metavar="MODEL", help=help, **details)
-    add_alias(parser, *old, dest="model", choices=details.get("choices"))
+    add_hidden_option_alias(parser, *old, dest="model", choices=details.get("choices"))
 
 
-def seconds(text: str) -> float:
+def parse_timeout_seconds(text: str) -> float:
     """Parse the value of ``--timeout``: ``30``, ``30s``, ``2m`` or ``1h``."""
     value = parse_seconds(text)
     if value is None:
@@ -81,12 +81,17 @@ def add_timeout_option(
     old: Sequence[str] = (),
 ) -> None:
     """Add ``--timeout`` as ``options.timeout``, in seconds. ``help`` should state the default."""
-    parser.add_argument("--timeout", type=seconds, default=default, metavar="TIME", help=help)
-    add_alias(parser, *old, dest="timeout", type=seconds)
+    parser.add_argument(
+        "--timeout", type=parse_timeout_seconds, default=default, metavar="TIME", help=help
+    )
+    add_hidden_option_alias(parser, *old, dest="timeout", type=parse_timeout_seconds)
 
 
 def add_limit_options(parser: argparse.ArgumentParser, default: str, what: str = "Stop") -> None:
-    """Add ``--timeout``, ``--steps`` and the old ``--budget``. Read them with :func:`budget_of`."""
+    """Add ``--timeout``, ``--steps`` and the old ``--budget``.
+
+    Read them with :func:`budget_from_options`.
+    """
     add_timeout_option(
         parser, f"{what} after this time: 30, 30s or 2m (default: {default}; none with --steps)"
     )
@@ -96,17 +101,17 @@ def add_limit_options(parser: argparse.ArgumentParser, default: str, what: str =
         metavar="N",
         help=f"{what} after N steps, which gives the same result on every machine",
     )
-    add_alias(parser, "--budget")
+    add_hidden_option_alias(parser, "--budget")
 
 
-def budget_of(options: argparse.Namespace, default: str | None) -> Budget:
+def budget_from_options(options: argparse.Namespace, default: str | None) -> Budget:
     """Return the limits that the user gave, or else ``default`` (such as ``"30s"``; None: none)."""
     old = Budget() if options.budget is None else Budget.parse(options.budget)
     given = Budget(options.timeout or old.seconds, options.steps or old.steps)
     return Budget.parse(default) if given == Budget() and default is not None else given
 
 
-def _job_count(text: str) -> int:
+def _parse_job_count(text: str) -> int:
     if not (text.isascii() and text.isdigit() and len(text) < 10 and 1 <= int(text) <= MAX_JOBS):
         raise argparse.ArgumentTypeError(
             f"expected a number from 1 to {MAX_JOBS}; found {truncate_name(text)!r}"
@@ -122,8 +127,8 @@ def add_jobs_option(
     old: Sequence[str] = (),
 ) -> None:
     """Add ``--jobs N`` as ``options.jobs``."""
-    parser.add_argument("--jobs", type=_job_count, default=default, metavar="N", help=help)
-    add_alias(parser, *old, dest="jobs", type=_job_count)
+    parser.add_argument("--jobs", type=_parse_job_count, default=default, metavar="N", help=help)
+    add_hidden_option_alias(parser, *old, dest="jobs", type=_parse_job_count)
 
 
 def add_format_option(parser: argparse.ArgumentParser, *others: str) -> None:
@@ -134,7 +139,7 @@ def add_format_option(parser: argparse.ArgumentParser, *others: str) -> None:
         default="text",
         help="Print the result in this format (default: text)",
     )
-    add_alias(parser, "--json", dest="format", action="store_const", const="json")
+    add_hidden_option_alias(parser, "--json", dest="format", action="store_const", const="json")
 
 
 def add_output_option(
@@ -142,7 +147,7 @@ def add_output_option(
 ) -> None:
     """Add ``--output PATH`` and ``-o`` as ``options.output``."""
     parser.add_argument("-o", "--output", type=Path, metavar="PATH", help=help)
-    add_alias(parser, *old, dest="output", type=Path)
+    add_hidden_option_alias(parser, *old, dest="output", type=Path)
 
 
 def add_seed_option(
@@ -164,8 +169,9 @@ def add_namespace_option(parser: argparse.ArgumentParser, also: str = "") -> Non
 
 
 def add_restriction_options(parser: argparse.ArgumentParser) -> None:
-    """Add the options that restrict what happens in a run. Read them with :func:`restrictions_of`.
+    """Add the options that restrict what happens in a run.
 
+    Read them with :func:`restrictions_from_options`.
     They are ``--start-converged``, ``--faults``, ``--user-operations``, and
     ``--max-user-operations`` with its old spelling ``--wishes``.
     """
@@ -188,10 +194,10 @@ def add_restriction_options(parser: argparse.ArgumentParser) -> None:
         metavar="N",
         help="Allow at most N user operations per run (default: the model's own limit)",
     )
-    add_alias(parser, "--wishes", dest="max_user_operations", type=int)
+    add_hidden_option_alias(parser, "--wishes", dest="max_user_operations", type=int)
 
 
-def restrictions_of(options: argparse.Namespace) -> Restrictions:
+def restrictions_from_options(options: argparse.Namespace) -> Restrictions:
     """Return the restrictions that the user gave. Raises ``BadInput``."""
     from wavetank.core.variants.restrictions import Restrictions, parse_fault_limits, parse_names
 
@@ -223,12 +229,14 @@ def parse_fault_kinds(text: str, known: Collection[str]) -> tuple[str, ...]:
     return tuple(labelled[fault_label(name)] for name in names)
 
 
-def driver_name(text: str) -> str:
+def parse_driver_name(text: str) -> str:
     """Parse a driver, also by the name under which a trace records it (``random walk``)."""
     return DRIVER_ALIASES.get(text.replace("_", " ").replace("-", " "), text)
 
 
-def reject_options(options: argparse.Namespace, mode: str, names: Iterable[str]) -> None:
+def reject_unsupported_options(
+    options: argparse.Namespace, mode: str, names: Iterable[str]
+) -> None:
     """Raise ``BadInput`` if the user gave one of the options ``names``, which ``mode`` ignores."""
     values = {name: getattr(options, name) for name in names}
     given = [
@@ -251,7 +259,7 @@ def add_extension_option(parser: argparse.ArgumentParser) -> None:
         help="Load your invariants, faults, controllers or models from this Python file or module "
         "(repeatable)",
     )
-    add_alias(parser, "--invariants", dest="extensions", action="append")
+    add_hidden_option_alias(parser, "--invariants", dest="extensions", action="append")
 
 
 def add_refine_option(parser: argparse.ArgumentParser) -> None:
@@ -293,21 +301,21 @@ def trace_folder_of(options: argparse.Namespace, usual: Path = DEFAULT_TRACE_DIR
     return folder
 
 
-def warn_of_unused_extensions(options: argparse.Namespace, layer: Model[Any]) -> None:
+def warn_of_unused_extensions(options: argparse.Namespace, model: Model[Any]) -> None:
     """Warn of each ``--with`` file of which nothing applies to the model."""
     from wavetank.core.defects.bank import defect_named, is_user_defect
-    from wavetank.core.extensions import why_unused
+    from wavetank.core.extensions import why_extension_is_unused
     from wavetank.manifests.adapters import has_user_adapters
     from wavetank.programs.operators.mocks import has_mocks
 
     defect = getattr(options, "defect", None)
     if has_user_adapters() or (defect and is_user_defect(defect_named(defect))):
         return  # these may come from any of the files
-    if has_mocks() and layer.name == "served":
+    if has_mocks() and model.name == "served":
         return
     for name in options.extensions:
-        if why := why_unused(name, layer):
-            warn(f"--with {name}: nothing in it applies to the {layer.name} model: {why}")
+        if why := why_extension_is_unused(name, model):
+            warn(f"--with {name}: nothing in it applies to the {model.name} model: {why}")
 
 
 def warn_if_unsaved(kept: SaveResult) -> None:
@@ -319,7 +327,7 @@ def warn_if_unsaved(kept: SaveResult) -> None:
 def warn(text: str) -> None:
     """Print a line to standard error."""
     sys.stdout.flush()
-    print(f"wavetank: {as_plain_text(text)}", file=sys.stderr)
+    print(f"wavetank: {escape_control_sequences(text)}", file=sys.stderr)
 
 
 def format_skipped(manifests: Manifests, looked_at: tuple[str, ...] = ()) -> list[str]:

@@ -13,7 +13,7 @@ from wavetank.cli.options import (
     add_seed_option,
     add_timeout_option,
 )
-from wavetank.cli.terminal import print_detail, print_line, print_result, status
+from wavetank.cli.terminal import print_detail, print_line, print_result, status_line
 from wavetank.core.extensions import load_extensions
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named, proof_names
 from wavetank.core.support.errors import BadInput, truncate_name
@@ -37,7 +37,7 @@ vacuous), 130 interrupted
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "prove",
@@ -65,13 +65,13 @@ def run(options: argparse.Namespace) -> int:
     load_extensions(options.extensions)
     proofs = [proof_named(name) for name in dict.fromkeys(options.names or proof_names())]
     if options.defect is not None:
-        proofs = _with_defect(proofs, options.defect)
+        proofs = _proofs_with_defect(proofs, options.defect)
     results = []
     for proof in proofs:
-        with status(f"proving {proof.name}"):
+        with status_line(f"proving {proof.name}"):
             results.append(prove(proof, timeout=options.timeout, seed=options.seed))
         if options.format == "text":
-            _print(results[-1])
+            _print_proof_result(results[-1])
     verdicts = Counter(result.verdict for result in results)
     seconds = sum(result.seconds for result in results)
     if options.format == "json":
@@ -83,7 +83,7 @@ def run(options: argparse.Namespace) -> int:
     return 1 if verdicts["refuted"] else 3 if verdicts["unknown"] else 0
 
 
-def _with_defect(proofs: list[Proof], name: str) -> list[Proof]:
+def _proofs_with_defect(proofs: list[Proof], name: str) -> list[Proof]:
     bugs = [(proof, bug) for proof in proofs for bug in proof.bugs]
     try:
         altered = [proof.with_bug(bug) for proof, bug in bugs if bug.id.lower() == name.lower()]
@@ -97,7 +97,7 @@ def _with_defect(proofs: list[Proof], name: str) -> list[Proof]:
     return altered
 
 
-def _print(result: ProofResult) -> None:
+def _print_proof_result(result: ProofResult) -> None:
     proof = result.proof
     name = proof.name + (f" with {proof.injected.id}" if proof.injected else "")
     discharged = format_count(result.obligations, "valid obligation")

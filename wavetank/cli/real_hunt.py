@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from wavetank.cli.counterexamples import print_counterexample
-from wavetank.cli.options import reject_options, trace_folder_of, warn
-from wavetank.cli.terminal import logged_status, print_line, print_result
+from wavetank.cli.options import reject_unsupported_options, trace_folder_of, warn
+from wavetank.cli.terminal import logged_status_line, print_line, print_result
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.extras import require_package
 from wavetank.core.traces.saving import ProvisionalTraces, save_traces
@@ -21,17 +21,17 @@ from wavetank.search.hunts.request import HuntRequest
 
 if TYPE_CHECKING:
     from wavetank.programs.kubernetes.findings import RealFinding
-    from wavetank.programs.kubernetes.hunt import RealHunt, Tally
+    from wavetank.programs.kubernetes.hunt import RealHuntRequest, TrialStats
     from wavetank.search.hunts.parallel import TaskPool
 
-_UNSUPPORTED = (
+_UNSUPPORTED_OPTIONS = (
     *("defect", "variant", "plain", "samples", "driver", "corpus", "html", "refine", "no_hints"),
     *("coverage", "operator", "script", "tour", "steps", "budget", "patience", "controllers"),
 )
-_ONLY_FOR_MANIFESTS = ("faults", "start_converged", "user_operations", "max_user_operations")
+_MANIFEST_ONLY_OPTIONS = ("faults", "start_converged", "user_operations", "max_user_operations")
 
 
-def add_real_options(parser: argparse.ArgumentParser) -> None:
+def add_real_hunt_options(parser: argparse.ArgumentParser) -> None:
     """Add the options of a hunt of real binaries."""
     add = parser.add_argument_group("real Kubernetes").add_argument
     add(
@@ -49,7 +49,7 @@ def add_real_options(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def hunt_real(
+def hunt_real_components(
     options: argparse.Namespace,
     words: dict[str, Any],
     workers: Callable[[], tuple[TaskPool | None, int]],
@@ -59,13 +59,13 @@ def hunt_real(
     from wavetank.programs.kubernetes.hunt import run_real_hunt
 
     folder, began = trace_folder_of(options), time.monotonic()
-    hunt, request = _hunt_of(options, words)
+    hunt, request = _build_real_hunt(options, words)
     paths: dict[Any, Path | None] = {}
     early_saves = ProvisionalTraces(folder)
     has_warned = False
-    with logged_status(f"Kubernetes {_versions(hunt)}: starting") as show:
+    with logged_status_line(f"Kubernetes {_format_release_versions(hunt)}: starting") as show:
 
-        def on_tally(tally: Tally) -> None:
+        def on_tally(tally: TrialStats) -> None:
             nonlocal has_warned
             if tally.why_real_time and not has_warned:
                 has_warned = True
@@ -74,9 +74,14 @@ def hunt_real(
                 if cause not in paths:
                     (paths[cause],) = save_traces((finding.trace,), folder).paths
                     if options.format != "json":
-                        print_counterexample(finding.trace, paths[cause], _notes(finding))
+                        print_counterexample(
+                            finding.trace, paths[cause], _format_finding_notes(finding)
+                        )
             found = format_count(len(tally.findings), "finding")
-            show(f"Kubernetes {_versions(hunt)}: {format_count(tally.judged, 'run')}, {found}")
+            show(
+                f"Kubernetes {_format_release_versions(hunt)}: "
+                f"{format_count(tally.judged, 'run')}, {found}"
+            )
 
         tally = run_real_hunt(hunt, *workers(), on_tally, early_saves.save)
     if not tally.is_interrupted:
@@ -85,58 +90,61 @@ def hunt_real(
     if options.format == "json":
         print(json.dumps(_to_json(hunt, tally, paths, invariants), indent=2))
     else:
-        for line in _summary(hunt, tally, invariants):
+        for line in _format_summary(hunt, tally, invariants):
             print_line(line)
         runs, seconds = format_count(tally.judged, "run"), time.monotonic() - began
         found = format_count(len(tally.findings), "finding")
         print_result(
-            f"Kubernetes {_versions(hunt)}: {found} in {runs}, {seconds:.0f} s, seed {options.seed}"
+            f"Kubernetes {_format_release_versions(hunt)}: {found} "
+            f"in {runs}, {seconds:.0f} s, seed {options.seed}"
         )
     if tally.findings or tally.is_interrupted:
         return 1 if tally.findings else 130
     return 3 if tally.undecided or tally.alarms or request.left_out or not tally.judged else 0
 
 
-def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHunt, HuntRequest]:
-    from wavetank.programs.kubernetes.cluster import obstacle_to, replaceable_components
-    from wavetank.programs.kubernetes.hunt import RealHunt
+def _build_real_hunt(
+    options: argparse.Namespace, words: dict[str, Any]
+) -> tuple[RealHuntRequest, HuntRequest]:
+    from wavetank.programs.kubernetes.cluster import replaceable_components, why_cannot_be_real
+    from wavetank.programs.kubernetes.hunt import RealHuntRequest
     from wavetank.programs.kubernetes.invariants import is_always_checked
     from wavetank.programs.kubernetes.programs import PROGRAMS
-    from wavetank.programs.kubernetes.releases import find_release, holds_release
-    from wavetank.programs.kubernetes.trials import seeds_by_subject
+    from wavetank.programs.kubernetes.releases import contains_release, find_release
+    from wavetank.programs.kubernetes.trials import seeds_round_robin_by_subject
 
-    reject_options(options, "--real", _UNSUPPORTED)
-    folders = [*options.real, *filter(holds_release, words["manifests"])]
+    reject_unsupported_options(options, "--real", _UNSUPPORTED_OPTIONS)
+    folders = [*options.real, *filter(contains_release, words["manifests"])]
     words = words | {"manifests": tuple(each for each in words["manifests"] if each not in folders)}
     if len(folders) > 2:
         raise BadInput("--real: expected one folder, or two to compare")
-    if words["world"] not in (None, "kube") or "-" in words["manifests"]:
+    if words["model"] not in (None, "kube") or "-" in words["manifests"]:
         raise BadInput("--real needs the kube model, and manifests in files")
     if not words["manifests"]:
-        reject_options(options, "--real without manifests", _ONLY_FOR_MANIFESTS)
+        reject_unsupported_options(options, "--real without manifests", _MANIFEST_ONLY_OPTIONS)
         if words["settings"]:
             raise BadInput(f"--real: the setting {words['settings'][0]} needs manifests")
     releases = tuple(map(find_release, folders))
-    words["world"] = "kube"
+    words["model"] = "kube"
     request = HuntRequest.of(**words)
     has_manifests = bool(request.manifests)
-    known = replaceable_components(request.layer, request.config) if has_manifests else [*PROGRAMS]
+    known = replaceable_components(request.model, request.config) if has_manifests else [*PROGRAMS]
     components = tuple(parse_names(options.components or ""))
     for name in (each for each in components if each not in known):
-        if has_manifests and (why := obstacle_to(name, request.layer.start(request.config))):
+        if has_manifests and (why := why_cannot_be_real(name, request.model.start(request.config))):
             raise BadInput(f"--components: {name} cannot be real in this cluster: {why}")
         raise BadInput(
             f"--components: no real program can stand in for {truncate_name(name)!r}"
             f"{did_you_mean(name, known)}; choose from: {', '.join(known)}"
         )
-    if not has_manifests and not seeds_by_subject(*components):
+    if not has_manifests and not seeds_round_robin_by_subject(*components):
         raise BadInput(
             f"--components: no seed is about {components[0]}; give manifests that use it"
         )
     for remark in request.left_out:
         warn(remark)
     limits = options.timeout, options.runs, options.findings
-    hunt = RealHunt(releases, words, tuple(options.extensions), components, *limits)
+    hunt = RealHuntRequest(releases, words, tuple(options.extensions), components, *limits)
     if request.invariant and all(map(is_always_checked, hunt.checker(request).invariants)):
         raise BadInput(
             f"--invariant {request.invariant} cannot judge a real program; name a guarantee "
@@ -145,11 +153,11 @@ def _hunt_of(options: argparse.Namespace, words: dict[str, Any]) -> tuple[RealHu
     return hunt, request
 
 
-def _versions(hunt: RealHunt) -> str:
+def _format_release_versions(hunt: RealHuntRequest) -> str:
     return " and ".join(each.version for each in hunt.releases)
 
 
-def _notes(finding: RealFinding) -> Iterator[str]:
+def _format_finding_notes(finding: RealFinding) -> Iterator[str]:
     from wavetank.core.defects.bank import defect_named
     from wavetank.programs.kubernetes.findings import REPEATS
 
@@ -161,8 +169,8 @@ def _notes(finding: RealFinding) -> Iterator[str]:
     yield f"Scenario: {'; '.join(finding.trial.scenario.script) or 'no disturbance'}"
 
 
-def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
-    from wavetank.programs.kubernetes.trials import seeds_by_subject
+def _format_summary(hunt: RealHuntRequest, tally: TrialStats, invariants: int) -> Iterator[str]:
+    from wavetank.programs.kubernetes.trials import seeds_round_robin_by_subject
 
     if not tally.judged:
         yield "Nothing was checked: no run with a request from a real component could be judged."
@@ -181,7 +189,7 @@ def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
     if hunt.words["manifests"]:
         yield f"Covered: {new}."
     else:
-        seeds = len(seeds_by_subject(*hunt.components))
+        seeds = len(seeds_round_robin_by_subject(*hunt.components))
         yield f"Covered: {tally.seeds:,} of {seeds:,} seeds, and {new}."
     for name, runs_of in sorted(tally.runs.items()):
         requests = format_count(tally.requests[name], "request")
@@ -193,7 +201,7 @@ def _summary(hunt: RealHunt, tally: Tally, invariants: int) -> Iterator[str]:
 
 
 def _to_json(
-    hunt: RealHunt, tally: Tally, paths: dict[Any, Path | None], invariants: int
+    hunt: RealHuntRequest, tally: TrialStats, paths: dict[Any, Path | None], invariants: int
 ) -> dict[str, Any]:
     from wavetank.programs.kubernetes.findings import REPEATS
 

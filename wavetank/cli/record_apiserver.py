@@ -8,11 +8,11 @@ from collections.abc import Callable, Generator
 from contextlib import closing
 from pathlib import Path
 
-from wavetank.cli.conform_report import check_counts, check_themes
-from wavetank.cli.terminal import status
+from wavetank.cli.conform_report import validate_count_options, validate_theme_names
+from wavetank.cli.terminal import status_line
 from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.release import Release
-from wavetank.selftest.conformance.json_lines import new_recording, read_json_lines
+from wavetank.selftest.conformance.json_lines import read_json_lines, recording_writer
 
 
 def add_record_options(parser: argparse.ArgumentParser) -> None:
@@ -63,7 +63,7 @@ def record(options: argparse.Namespace) -> None:
         record_cases,
     )
     from wavetank.selftest.conformance.kubernetes.record.real_server import (
-        release_of,
+        binary_release,
         run_api_server,
     )
     from wavetank.selftest.conformance.kubernetes.record.themes import THEMES, record_sequences
@@ -71,12 +71,12 @@ def record(options: argparse.Namespace) -> None:
     path: Path = options.paths[0]
     if len(options.paths) > 1 or path.exists() or not path.parent.is_dir():
         raise BadInput(f"{path}: --record needs exactly one new file, in an existing directory")
-    check_counts(options, "sequences")
-    check_themes(options.theme or (), THEMES)
+    validate_count_options(options, "sequences")
+    validate_theme_names(options.theme or (), THEMES)
     themes = options.theme or [name for name in THEMES if options.etcd or name != "watches"]
     if "watches" in themes and not options.etcd:
         raise BadInput("--theme watches needs --etcd PROGRAM, version 3.5.13 or later")
-    if release_of(options.record) == "1.20":
+    if binary_release(options.record) == "1.20":
         if set(options.theme or ()) - {"lives"}:
             raise BadInput("--theme: Kubernetes 1.20 supports only the theme lives")
         themes = ["lives"]
@@ -111,7 +111,7 @@ def record_random_requests(folder: Path, path: Path, seed: int, count: int) -> N
 
 
 def _append_lines(path: Path, lines: Generator[str, None, None], total: str) -> None:
-    with status("starting kube-apiserver") as progress, closing(lines) as recorded_lines:
+    with status_line("starting kube-apiserver") as progress, closing(lines) as recorded_lines:
         for done, line in enumerate(recorded_lines, 1):
             with path.open("ab") as file:
                 file.write(gzip.compress(line.encode()) if path.suffix == ".gz" else line.encode())
@@ -120,14 +120,14 @@ def _append_lines(path: Path, lines: Generator[str, None, None], total: str) -> 
 
 def write_baseline(paths: list[Path], new: Path, release_named: Callable[[str], Release]) -> None:
     """Write a copy of these recordings with baseline marks."""
-    from wavetank.selftest.conformance.kubernetes.baseline import mark_responses
+    from wavetank.selftest.conformance.kubernetes.baseline import mark_response_agreement
     from wavetank.selftest.conformance.kubernetes.recording import parse_sequence
 
     marked = []
-    with new_recording(new) as lines:
+    with recording_writer(new) as lines:
         for path in paths:
             for number, data in read_json_lines(path, "one recorded sequence"):
-                mark_responses(
+                mark_response_agreement(
                     data, release_named(parse_sequence(data, f"{path}:{number}").release)
                 )
                 marked.append(data)

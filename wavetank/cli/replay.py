@@ -9,7 +9,11 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.operator import replay_operator
-from wavetank.cli.operator_process import add_process_options, has_command, replay_process
+from wavetank.cli.operator_process import (
+    add_process_options,
+    has_operator_command,
+    replay_operator_process,
+)
 from wavetank.cli.options import add_extension_option, add_format_option
 from wavetank.cli.terminal import is_quiet, is_verbose, print_line, print_result, wait_for_enter
 from wavetank.core.defects.bank import put_back
@@ -25,19 +29,24 @@ from wavetank.core.traces.replay import (
     ReplayResult,
     ReplayStep,
     defect_of,
-    rebase,
+    rebase_trace,
     replay,
-    replay_clean,
     replay_steps,
+    replay_without_defect,
     run_enabled_steps,
 )
 from wavetank.core.traces.trace import Trace
-from wavetank.core.traces.trace_file import read_trace, refresh_trace, save_trace
+from wavetank.core.traces.trace_file import read_trace, refresh_trace_digests, save_trace
 from wavetank.invariants.plurals import format_count
 from wavetank.report.configuration import format_configuration
-from wavetank.report.model_views import scene_of
-from wavetank.report.step_text import describe_calm_phase, format_rule_calls, truncate_line
-from wavetank.report.terminal import STALE_TRACE_ADVICE, VERDICT_TEXT, format_loop, is_folded
+from wavetank.report.model_views import scene_for_model
+from wavetank.report.step_text import describe_recovery_phase, format_rule_calls, truncate_line
+from wavetank.report.terminal import (
+    STALE_TRACE_ADVICE,
+    VERDICT_TEXT,
+    format_loop,
+    should_fold_steps,
+)
 
 EPILOG = """\
 examples:
@@ -51,7 +60,7 @@ exit codes: 0 the invariant holds, 1 it is still violated, 2 invalid file,
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "replay",
@@ -93,13 +102,15 @@ def run(options: argparse.Namespace) -> int:
             codes.append(2)
     if options.format != "json":
         counts = (
-            f"{codes.count(code)} {label}" for code, label in _TOTALS.items() if code in codes
+            f"{codes.count(code)} {label}"
+            for code, label in _LABEL_BY_EXIT_CODE.items()
+            if code in codes
         )
         print_result(f"{len(codes)} traces: {', '.join(counts)}")
-    return next(code for code in _TOTALS if code in codes)
+    return next(code for code in _LABEL_BY_EXIT_CODE if code in codes)
 
 
-_TOTALS = {1: "violated", 2: "unreadable", 3: "not replayable", 0: "passed"}
+_LABEL_BY_EXIT_CODE = {1: "violated", 2: "unreadable", 3: "not replayable", 0: "passed"}
 """Labels by exit code. With several files, the first code that occurs is the command's."""
 
 
@@ -111,9 +122,9 @@ def _replay_file(path: Path, options: argparse.Namespace) -> int:
 
 def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     if options.rebase:
-        return _rebase(trace, path)
-    if has_command(options):
-        return replay_process(trace, path, options)
+        return _rebase_trace(trace, path)
+    if has_operator_command(options):
+        return replay_operator_process(trace, path, options)
     if options.operator:
         return replay_operator(trace, path, options.operator, options.old_operator)
     outcome = replay(trace)
@@ -138,7 +149,7 @@ def _replay_trace(trace: Trace, path: Path, options: argparse.Namespace) -> int:
     elif is_alone:
         _print_header(trace)
         _print_key_steps(trace, outcome)
-    clean = replay_clean(trace) if is_alone else None
+    clean = replay_without_defect(trace) if is_alone else None
     if clean is not None:
         print_line(f"without {trace.defect}: {clean.why}")
     if is_alone and trace.has_real_components:
@@ -178,14 +189,18 @@ def _print_header(trace: Trace) -> None:
 
 
 def _print_key_steps(trace: Trace, outcome: ReplayResult) -> None:
-    from wavetank.report.focus import Focus
+    from wavetank.report.focus import EventRanker
     from wavetank.report.folded_steps import format_folded_steps
     from wavetank.report.short_replay import format_key_steps
 
-    focus = Focus.of(trace)
-    for line, is_title in (format_folded_steps if is_folded(trace) else format_key_steps)(focus):
+    focus = EventRanker.of(trace)
+    for line, is_title in (format_folded_steps if should_fold_steps(trace) else format_key_steps)(
+        focus
+    ):
         print_line(line, style="bold" if is_title else None)
-    for line in format_loop(focus.timeline.calm) if trace.loop and focus.timeline.calm else ():
+    for line in (
+        format_loop(focus.timeline.recovery) if trace.loop and focus.timeline.recovery else ()
+    ):
         print_line(line)
     _print_violation(trace, outcome)
     if focus.divergence is not None:
@@ -210,21 +225,22 @@ def _print_violation(trace: Trace, outcome: ReplayResult) -> None:
 
 
 def _print_steps(trace: Trace, *, pause: bool) -> None:
-    scene = scene_of(trace.layer)
+    scene = scene_for_model(trace.model)
     with put_back(defect_of(trace)):
         for moment in replay_steps(trace):
             if not isinstance(moment, ReplayStep):
                 print_line(
-                    f"then recovery without faults: {describe_calm_phase(moment)}, {moment.verdict}"
+                    f"then recovery without faults: "
+                    f"{describe_recovery_phase(moment)}, {moment.verdict}"
                 )
                 for line in format_loop(moment) if trace.loop else ():
                     print_line(line)
                 continue
             for line in format_rule_calls(trace, moment.number - 1):
                 print_line(line.strip())
-            description = scene.told(moment.before, moment.action)
+            description = scene.describe_action(moment.before, moment.action)
             print_line(truncate_line(f"{moment.number:>3}. {description}"), style="bold")
-            after = scene.cards(moment.transition.world)
+            after = scene.cards(moment.transition.state)
             for change in diff_cards(scene.cards(moment.before), after):
                 print_line(truncate_line(f"       {change.sentence()}"))
             for observation in filter(None, map(scene.said, moment.transition.observed)):
@@ -235,19 +251,19 @@ def _print_steps(trace: Trace, *, pause: bool) -> None:
         print_line(line.strip())
 
 
-def _rebase(trace: Trace, path: Path) -> int:
-    found = rebase(trace)
+def _rebase_trace(trace: Trace, path: Path) -> int:
+    found = rebase_trace(trace)
     if found is None:
         with put_back(defect_of(trace)):
             run = run_enabled_steps(trace, trace.config, ())
-        untested = why_nothing_is_tested(run.layer, trace.actions, run.actions)
+        untested = why_nothing_is_tested(run.model, trace.actions, run.actions)
         result = f"{trace.invariant} holds now"
         if len(run.actions) < len(trace.actions):
             result += f" in the {len(run.actions)} of {len(trace.actions)} steps that can be taken"
         print_result(f"{path}: no equivalent trace found: {untested or result}")
         return 3 if untested else 0
     if (found.actions, found.config) == (trace.actions, trace.config) and not is_bundled(path):
-        refresh_trace(found, path)
+        refresh_trace_digests(found, path)
         print_result(
             f"{path}: the same {format_count(len(found.actions), 'step')}, "
             "with updated state digests"

@@ -32,7 +32,7 @@ def add_repository_options(parser: argparse.ArgumentParser) -> None:
 def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> ReadOptions:
     """Add the command line's options to those of the configuration file. Raises ``BadInput``."""
     values = [(chart, file) for each in options.values for chart, _, file in [each.rpartition("=")]]
-    sources = _pairs("--source", "URL=DIRECTORY", options.source)
+    sources = _parse_key_value_pairs("--source", "URL=DIRECTORY", options.source)
     for chart, file in values:
         if not Path(file).is_file():
             raise BadInput(f"--values {file}: no such file")
@@ -47,12 +47,15 @@ def read_options_of(options: argparse.Namespace, configured: ReadOptions) -> Rea
         options.download,
         options.enable_plugins,
         (*configured.values, *values),
-        {**configured.variables, **_pairs("--variable", "NAME=VALUE", options.variable)},
+        {
+            **configured.variables,
+            **_parse_key_value_pairs("--variable", "NAME=VALUE", options.variable),
+        },
         {**configured.sources, **sources},
     )
 
 
-def _pairs(flag: str, form: str, texts: Sequence[str]) -> dict[str, str]:
+def _parse_key_value_pairs(flag: str, form: str, texts: Sequence[str]) -> dict[str, str]:
     for text in texts:
         if text.find("=") < 1:
             raise BadInput(f"{flag} {truncate_name(text)!r}: expected {form}")

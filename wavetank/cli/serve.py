@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.cli.options import (
-    add_alias,
     add_extension_option,
+    add_hidden_option_alias,
     add_model_option,
     add_namespace_option,
     add_save_options,
@@ -28,7 +28,7 @@ from wavetank.core.extensions import load_extensions
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
 from wavetank.core.support.interrupts import defer_interrupts
-from wavetank.core.support.watchdog import release, watch
+from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
 from wavetank.invariants.plurals import format_count
 
 MODEL_NAMES = {"kube": "kube", "full": "full", "served": "kube", "served-full": "full"}
@@ -50,7 +50,7 @@ interrupted.
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "serve",
@@ -142,7 +142,7 @@ def add_to(commands: Any) -> None:
         "(default: none)",
     )
     add("--seed", type=int, metavar="N", help="Seed the random faults (default: 0)")
-    add_alias(parser, "--without", action="append", default=[])
+    add_hidden_option_alias(parser, "--without", action="append", default=[])
     add(
         "--fault",
         action="append",
@@ -189,7 +189,7 @@ def run(options: argparse.Namespace) -> int:
             warn(f"saved: {broken.path}")
 
     faults = tuple(map(parse_fault, options.fault))
-    seed, without = _random_faults(options)
+    seed, without = _random_fault_settings(options)
     session = None if options.again is None else read_session(options.again)
     if session is not None:
         if options.paths or seed is not None or faults or options.feature_gates:
@@ -197,8 +197,8 @@ def run(options: argparse.Namespace) -> int:
                 "--again takes its cluster and faults from the recording; "
                 "leave out manifests, --feature-gates, --faults and --fault"
             )
-        faults = session.oddities
-    client = _fault_client(options, seed) if session is None else session.fault_client
+        faults = session.faults
+    client = _fault_target_client(options, seed) if session is None else session.fault_client
     without = (*validate_fault_names(options.without), *without)
     tls = options.tls or (options.service_account, options.service_account_dir) != (None, None)
     time_mode, controllers = ("1", "none") if options.envtest else ("quiet", "*")
@@ -206,7 +206,7 @@ def run(options: argparse.Namespace) -> int:
         serving(
             *options.paths,
             config=None if session is None else session.config,
-            model=session.world if session is not None else MODEL_NAMES[options.model],
+            model=session.state if session is not None else MODEL_NAMES[options.model],
             time=time_mode if options.time is None else options.time,
             faults=FaultOptions(seed, faults, without, client),
             port=options.port,
@@ -271,7 +271,7 @@ def run(options: argparse.Namespace) -> int:
     return code or (1 if broken else 3 if differences or is_untested else 0)
 
 
-def _fault_client(options: argparse.Namespace, seed: int | None) -> str:
+def _fault_target_client(options: argparse.Namespace, seed: int | None) -> str:
     """Return the name of the only client that gets faults, or "" for all."""
     if options.fault_client is None:
         return "manager" if options.envtest and seed is not None else ""
@@ -280,9 +280,9 @@ def _fault_client(options: argparse.Namespace, seed: int | None) -> str:
     return "" if options.fault_client == "*" else str(options.fault_client)
 
 
-def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, ...]]:
+def _random_fault_settings(options: argparse.Namespace) -> tuple[int | None, tuple[str, ...]]:
     """Return the seed of the random faults (None for no faults), and the faults to leave out."""
-    from wavetank.programs.serve.fault_schedule import FAULT_TYPES, LEADER_LOSS, USER
+    from wavetank.programs.serve.fault_schedule import FAULT_TYPES, LEADER_LOSS, USER_CATEGORY
     from wavetank.programs.serve.faults import OPERATOR_ONLY_FAULTS
 
     if options.faults is None:
@@ -292,7 +292,7 @@ def _random_faults(options: argparse.Namespace) -> tuple[int | None, tuple[str, 
     if options.seed is None:
         with suppress(ValueError):
             return int(options.faults), ()  # the old spelling, --faults SEED
-    types = (each for sort, group in FAULT_TYPES.items() if sort != USER for each in group)
+    types = (each for sort, group in FAULT_TYPES.items() if sort != USER_CATEGORY for each in group)
     known = sorted({each.what for each in types if each.is_drawn} - set(OPERATOR_ONLY_FAULTS))
     wanted = parse_fault_kinds(options.faults, known)
     is_named = options.faults.strip() != "all" and LEADER_LOSS.what in wanted
@@ -312,7 +312,7 @@ def _run_client_command(command: list[str], environment: dict[str, str]) -> tupl
             raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
         is_interrupted = False
         try:
-            watch(child.pid)
+            register_cleanup(child.pid)
             starting.close()
             if interrupts:
                 raise KeyboardInterrupt
@@ -321,7 +321,7 @@ def _run_client_command(command: list[str], environment: dict[str, str]) -> tupl
             is_interrupted = True
             _stop_client(child)
         finally:
-            release(child.pid)
+            unregister_cleanup(child.pid)
     return child.returncode if child.returncode >= 0 else 128 - child.returncode, is_interrupted
 
 

@@ -14,13 +14,13 @@ from wavetank.cli.options import (
     add_output_option,
     add_restriction_options,
     add_save_options,
-    restrictions_of,
+    restrictions_from_options,
     trace_folder_of,
     warn,
 )
 from wavetank.cli.terminal import print_line, print_result
 from wavetank.core.extensions import load_extensions
-from wavetank.core.models import layer_named, world_names
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.bundled_files import is_bundled, resolve_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
@@ -42,11 +42,11 @@ examples:
 The page is one file that needs no network. An existing file is replaced only if wavetank wrote it.
 """
 
-SUFFIXES = {"html": ".html", "mermaid": ".mmd", "itf": ".itf.json"}
+SUFFIX_BY_FORMAT = {"html": ".html", "mermaid": ".mmd", "itf": ".itf.json"}
 """The default file suffix of each format."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "show",
@@ -63,7 +63,7 @@ def add_to(commands: Any) -> None:
     )
     add(
         "--format",
-        choices=tuple(SUFFIXES),
+        choices=tuple(SUFFIX_BY_FORMAT),
         default="html",
         help="Write this format (default: html)",
     )
@@ -91,18 +91,18 @@ def run(options: argparse.Namespace) -> int:
     """Validate all output paths, then write each trace; or serve the interactive page."""
     load_extensions(options.extensions)
     if options.interactive:
-        return _serve(options)
-    if _describes_a_start(options) or options.port or options.save or options.no_save:
+        return _serve_viewer(options)
+    if _has_initial_state_options(options) or options.port or options.save or options.no_save:
         raise BadInput("--model, --defect, --port, --save and the restrictions need --interactive")
     if not options.files:
         raise BadInput("expected a trace file: wavetank show traces/FILE.json")
-    suffix, is_stdout = SUFFIXES[options.format], options.output == Path("-")
+    suffix, is_stdout = SUFFIX_BY_FORMAT[options.format], options.output == Path("-")
     if options.output is not None and len(options.files) > 1 and not options.output.is_dir():
         raise BadInput(f"-o {options.output}: expected a directory for {len(options.files)} files")
     if is_stdout:
         sys.stdout.write(_render(read_trace(options.files[0], to_view=True), options.format)[0])
         return 0
-    jobs = [(file, options.output or _default_path(file, suffix)) for file in options.files]
+    jobs = [(file, options.output or _default_output_path(file, suffix)) for file in options.files]
     places = [resolve_output(output, resolve_bundled(file), suffix) for file, output in jobs]
     for (file, output), place in zip(jobs, places, strict=True):
         trace = read_trace(file, to_view=True)
@@ -117,7 +117,7 @@ def run(options: argparse.Namespace) -> int:
 
 def _render(trace: Trace, format: str) -> tuple[str, str]:
     """Return the output, and the verdict of a replay."""
-    from wavetank.report.page_data import build_page_data, present_verdict
+    from wavetank.report.page_data import build_page_data, describe_current_verdict
 
     with only_needed_controllers(trace):
         if format == "html":
@@ -125,7 +125,9 @@ def _render(trace: Trace, format: str) -> tuple[str, str]:
 
             data = build_page_data(trace)
             return render_page(trace, data), data["verdict"]
-        verdict = present_verdict(trace, None if needs_users_code(trace) else replay(trace))
+        verdict = describe_current_verdict(
+            trace, None if needs_users_code(trace) else replay(trace)
+        )
         if format == "mermaid":
             from wavetank.report.mermaid import render_mermaid
 
@@ -135,7 +137,7 @@ def _render(trace: Trace, format: str) -> tuple[str, str]:
         return render_itf(trace), verdict
 
 
-def _default_path(file: Path, suffix: str) -> Path:
+def _default_output_path(file: Path, suffix: str) -> Path:
     """Return the default output: next to the trace, or in the working directory if bundled.
 
     An ITF file goes there too, because every JSON file among traces is taken for a trace.
@@ -144,21 +146,23 @@ def _default_path(file: Path, suffix: str) -> Path:
     return Path(output.name) if is_bundled(file) or output.suffix == ".json" else output
 
 
-def _describes_a_start(options: argparse.Namespace) -> bool:
-    return bool(options.model or options.defect) or restrictions_of(options) != UNRESTRICTED
+def _has_initial_state_options(options: argparse.Namespace) -> bool:
+    return (
+        bool(options.model or options.defect) or restrictions_from_options(options) != UNRESTRICTED
+    )
 
 
-def _serve(options: argparse.Namespace) -> int:
+def _serve_viewer(options: argparse.Namespace) -> int:
     from wavetank.core.support.interrupts import sigterm_as_interrupt
     from wavetank.report.viewer.server import ViewerServer
-    from wavetank.report.viewer.session import Session
+    from wavetank.report.viewer.session import InteractiveSession
 
     if options.output is not None or options.format != "html":
         raise BadInput("--interactive serves a page; it takes neither --output nor --format")
     trace, folder = _starting_trace(options), trace_folder_of(options)
     with (
         only_needed_controllers(trace),
-        Session(trace, folder) as session,
+        InteractiveSession(trace, folder) as session,
         ViewerServer(session, options.port) as server,
     ):
         try:
@@ -171,7 +175,7 @@ def _serve(options: argparse.Namespace) -> int:
     return 0
 
 
-def _is_trace(path: Path) -> bool:
+def _is_trace_file(path: Path) -> bool:
     """Return whether a file is meant as a trace: it is JSON, and not a Kubernetes manifest."""
     if path.suffix != ".json":
         return False
@@ -188,44 +192,51 @@ def _starting_trace(options: argparse.Namespace) -> Trace:
     from wavetank.report.viewer.session import empty_trace
 
     files, model = list(options.files), options.model
-    if any(map(_is_trace, files)):
-        if len(files) > 1 or _describes_a_start(options):
+    if any(map(_is_trace_file, files)):
+        if len(files) > 1 or _has_initial_state_options(options):
             raise BadInput(
                 "--interactive takes one trace, which has its own model, "
                 "bug and limits; remove the other arguments"
             )
         return read_trace(files[0])
-    if len(files) == 1 and not model and str(files[0]) in world_names() and not files[0].exists():
+    if (
+        len(files) == 1
+        and not model
+        and str(files[0]) in huntable_model_names()
+        and not files[0].exists()
+    ):
         model = str(files.pop())
     defect = None if options.defect is None else defect_named(options.defect)
     if not (files or model or defect):
         raise BadInput(
             "--interactive needs a trace, manifests, "
-            f"or --model (choose from: {', '.join(world_names())})"
+            f"or --model (choose from: {', '.join(huntable_model_names())})"
         )
-    layer = layer_named(model or ("kube" if files or defect is None else defect.layer))
-    if defect is not None and not is_applicable_to(defect, layer):
+    built_model = model_named(model or ("kube" if files or defect is None else defect.model))
+    if defect is not None and not is_applicable_to(defect, built_model):
         raise BadInput(
-            f"bug {defect.id} is not in the {layer.name} model; use --model {defect.layer}"
+            f"bug {defect.id} is not in the {built_model.name} model; use --model {defect.model}"
         )
-    config = layer.config()
+    config = built_model.config()
     if files:
-        config = _config_of_manifests(config, [str(file) for file in files], layer.name)
-    elif defect is not None and isinstance(defect.config, layer.config):
+        config = _config_of_manifests(config, [str(file) for file in files], built_model.name)
+    elif defect is not None and isinstance(defect.config, built_model.config):
         config = defect.config
     with put_back(defect):
-        config = restrictions_of(options).apply(layer, config)
-    return empty_trace(layer.name, config, defect.id if defect else None, [str(f) for f in files])
+        config = restrictions_from_options(options).apply(built_model, config)
+    return empty_trace(
+        built_model.name, config, defect.id if defect else None, [str(f) for f in files]
+    )
 
 
 def _config_of_manifests(default: Any, paths: list[str], model: str) -> Any:
     from attrs import evolve
 
-    from wavetank.manifests.inventory.configuration import load_manifest_world
+    from wavetank.manifests.inventory.configuration import load_manifest_model
 
     if cluster_config(default) is None:
         raise BadInput(f"the {model} model does not run manifests; use kube, network or full")
-    found = load_manifest_world(paths)
+    found = load_manifest_model(paths)
     for remark in (*found.made_up, *found.left_out):
         warn(remark)
     return evolve(default, kube=found.config) if hasattr(default, "kube") else found.config

@@ -12,8 +12,8 @@ from attrs import evolve
 from wavetank.cli.options import add_extension_option, add_format_option, warn_if_unsaved
 from wavetank.cli.terminal import print_line, print_result
 from wavetank.core.defects.bank import put_back
-from wavetank.core.extensions import invariant_named, load_extensions
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import load_extensions, lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.errors import BadInput
@@ -36,7 +36,7 @@ exit codes: 1 the shrunk trace still violates its invariant, 2 bad input or no v
 """
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser("shrink", epilog=EPILOG)
     parser.add_argument("file", type=Path, metavar="FILE", help="Shrink this trace")
@@ -89,11 +89,11 @@ def _shrink_trace(trace: Trace) -> tuple[Trace, bool]:
     if (machine := machine_of(trace)) is not None:
         with put_back(defect_of(trace)):
             return machine.shrink_trace(trace), False
-    layer = layer_named(trace.layer)
-    checker = Checker.of(layer, (invariant_named(layer, trace.invariant, trace.defect or ""),))
+    model = model_named(trace.model)
+    checker = Checker.of(model, (lookup_invariant(model, trace.invariant, trace.defect or ""),))
     defect = defect_of(trace)
     with put_back(defect):
-        run = Run(layer, trace.config, checker)
+        run = Run(model, trace.config, checker)
         if not run.follow(trace.actions):
             run.settle()
         shrunk = shrink(run, canonical=True)

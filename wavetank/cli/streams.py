@@ -15,7 +15,7 @@ from typing import Any, TextIO
 
 from wavetank.core.support.log_commands import escape_log_commands
 
-CONTROL_ESCAPES = {
+CONTROL_CHARACTER_ESCAPES = {
     **{code: f"\\x{code:02x}" for code in (*range(9), *range(11, 32), *range(127, 160))},
     **{code: f"\\u{code:04x}" for code in (*range(0x202A, 0x202F), *range(0x2066, 0x206A))},
 }
@@ -25,9 +25,9 @@ Tab and line feed pass through.
 """
 
 
-def as_plain_text(text: str) -> str:
+def escape_control_sequences(text: str) -> str:
     """Escape what a terminal or a CI runner would take as a command."""
-    return escape_log_commands(text.translate(CONTROL_ESCAPES))
+    return escape_log_commands(text.translate(CONTROL_CHARACTER_ESCAPES))
 
 
 def discard_output(stream: TextIO) -> None:

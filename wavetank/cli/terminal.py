@@ -21,8 +21,8 @@ from enum import IntEnum
 from functools import cache
 from typing import TYPE_CHECKING
 
-from wavetank.cli.streams import CONTROL_ESCAPES as CONTROL_ESCAPES
-from wavetank.cli.streams import as_plain_text
+from wavetank.cli.streams import CONTROL_CHARACTER_ESCAPES as CONTROL_CHARACTER_ESCAPES
+from wavetank.cli.streams import escape_control_sequences
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -37,7 +37,7 @@ INDENT_PATTERN = re.compile(r"\s*(\d+\. |> |- )?")
 """Matches the indentation of a line, including a step number or bullet."""
 
 LOG_INTERVAL_SECONDS = 5.0
-"""The default time until :func:`logged_status` logs its first line."""
+"""The default time until :func:`logged_status_line` logs its first line."""
 
 
 class Verbosity(IntEnum):
@@ -52,7 +52,7 @@ _levels = [Verbosity.NORMAL]
 
 
 @contextmanager
-def verbosity(level: Verbosity) -> Iterator[None]:
+def use_verbosity(level: Verbosity) -> Iterator[None]:
     """Print at this level within the block."""
     _levels.append(level)
     try:
@@ -97,7 +97,7 @@ def wrap_line(line: str, width: int, *, is_prose: bool = False) -> str:
     )
 
 
-def _is_printed_verbatim(text: str) -> bool:
+def _can_print_without_rich(text: str) -> bool:
     """Return whether rich would add no style and change nothing, so that its import is needless."""
     is_styled = sys.stdout.isatty() or os.environ.keys() & {"FORCE_COLOR", "TTY_COMPATIBLE"}
     is_plain = text.isascii() and text.isprintable() and not text.endswith(" ")
@@ -109,8 +109,8 @@ def print_result(text: str = "", style: str | None = None) -> None:
 
     In a terminal, long lines wrap between words. In a pipe or file they are not wrapped.
     """
-    text = as_plain_text(text)
-    if _is_printed_verbatim(text):
+    text = escape_control_sequences(text)
+    if _can_print_without_rich(text):
         print(text, flush=True)
         return
     console = _console()
@@ -148,18 +148,18 @@ def wait_for_enter(prompt: str) -> bool:
 
 
 @contextmanager
-def status(first: str) -> Iterator[Callable[[str], None]]:
+def status_line(first: str) -> Iterator[Callable[[str], None]]:
     """Show a live status line, and yield a function that updates it. Does nothing without a TTY."""
     if is_quiet() or not sys.stderr.isatty():
         yield lambda _: None
         return
-    with _console(stderr=True).status(as_plain_text(first)) as shown:
-        yield lambda text: shown.update(as_plain_text(text))
+    with _console(stderr=True).status(escape_control_sequences(first)) as shown:
+        yield lambda text: shown.update(escape_control_sequences(text))
 
 
 @contextmanager
-def logged_status(first: str, every: float | None = None) -> Iterator[Callable[[str], None]]:
-    """Like :func:`status`, but without a TTY log a line after ``every`` seconds, then less
+def logged_status_line(first: str, every: float | None = None) -> Iterator[Callable[[str], None]]:
+    """Like :func:`status_line`, but without a TTY log a line after ``every`` seconds, then less
     often.
     """
     interval = LOG_INTERVAL_SECONDS if every is None else every
@@ -171,22 +171,22 @@ def logged_status(first: str, every: float | None = None) -> Iterator[Callable[[
             due = seconds + max(interval, seconds / 4)
             print_stderr(f"{seconds:.0f} s: {text}")
 
-    with status(first) as show:
+    with status_line(first) as show:
         yield show if is_quiet() or sys.stderr.isatty() else log
 
 
 def print_stderr(text: str) -> None:
     """Print a line to standard error, above any status line."""
-    _console(stderr=True).print(as_plain_text(text))
+    _console(stderr=True).print(escape_control_sequences(text))
 
 
 @contextmanager
-def progress(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
+def hunt_progress_line(hunted: str) -> Iterator[Callable[[HuntProgress], None]]:
     """Show a hunt's progress in a status line. Does nothing without a TTY.
 
     ``hunted`` is the hunt's name, as in ``HuntRequest.name``.
     """
-    with status(f"{hunted}: searching") as set_status:
+    with status_line(f"{hunted}: searching") as set_status:
 
         def update(now: HuntProgress) -> None:
             text = f"{hunted}: {now.doing}: {now.episodes:,} runs, {now.steps:,} steps, "

@@ -17,20 +17,26 @@ from attrs import define, evolve, field
 
 from wavetank.cli.counterexamples import print_counterexample
 from wavetank.cli.options import warn_if_unsaved
-from wavetank.cli.terminal import is_verbose, print_detail, print_line, print_result, progress
+from wavetank.cli.terminal import (
+    hunt_progress_line,
+    is_verbose,
+    print_detail,
+    print_line,
+    print_result,
+)
 from wavetank.core.defects.confirmations import title_with_confirmation
-from wavetank.core.models import world_named, world_names
+from wavetank.core.models import huntable_model_names, model_entry_named
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.plurals import format_count
 from wavetank.model.values import frozen
 from wavetank.report.hunt_summary import describe_defect, format_hunt_summary
-from wavetank.report.verdicts import VERDICTS
+from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.hunt import HuntResult
 from wavetank.search.hunts.request import HuntRequest
 
-CLEAN_SECONDS = 20.0
+BASELINE_HUNT_SECONDS = 20.0
 """Time limit for an unmodified model. The step limit normally applies first, so the figures are the
 same on all but very slow machines.
 """
@@ -38,16 +44,16 @@ same on all but very slow machines.
 TOUR_SECONDS = 105.0
 """Time limit for the whole tour, on an idle machine."""
 
-DEFECT_SECONDS = 40.0
+MIN_SECONDS_PER_DEFECT = 40.0
 """Minimum time for each defect, including shrinking, however long earlier hunts took."""
 
 TOUR_DEFECTS = ("B2", "R2", "R3", "R6", "E5", "G3")
 """Defects that are quick to find and have short traces. The first one's is printed."""
 
-TOUR_TRACES = Path("traces/tour")
+TOUR_TRACE_DIR = Path("traces/tour")
 """Directory for the tour's traces. It is separate from saved traces, so pytest ignores it."""
 
-EXAMPLE = "examples/port"
+EXAMPLE_MANIFESTS_PATH = "examples/port"
 """The bundled manifests from the README's tutorial. The path resolves from any directory."""
 
 
@@ -92,8 +98,10 @@ class _Tour:
 
     def visit(self, order: HuntRequest, seconds: float, steps: int | None = None) -> bool:
         """Run one hunt, print it and save its traces. Return False if it was interrupted."""
-        left = min(seconds, max(DEFECT_SECONDS, TOUR_SECONDS - (time.monotonic() - self.began)))
-        with progress(order.name) as on_progress:
+        left = min(
+            seconds, max(MIN_SECONDS_PER_DEFECT, TOUR_SECONDS - (time.monotonic() - self.began))
+        )
+        with hunt_progress_line(order.name) as on_progress:
             result = evolve(order, budget=Budget(left, steps)).carry_out(1, on_progress)
         kept = save_traces(result.traces, self.folder)
         stop = TourHunt(order, result, kept.saved)
@@ -113,8 +121,15 @@ class _Tour:
 
 
 def _baseline_hunts(seed: int) -> list[HuntRequest]:
-    worlds = [*world_names(), *([EXAMPLE] if resolve_bundled(Path(EXAMPLE)).is_dir() else [])]
-    return [HuntRequest.of(world=world, seed=seed) for world in worlds]
+    model_names = [
+        *huntable_model_names(),
+        *(
+            [EXAMPLE_MANIFESTS_PATH]
+            if resolve_bundled(Path(EXAMPLE_MANIFESTS_PATH)).is_dir()
+            else []
+        ),
+    ]
+    return [HuntRequest.of(model=model_name, seed=seed) for model_name in model_names]
 
 
 def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFECTS) -> int:
@@ -122,7 +137,7 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     tour = _Tour(seed, folder)
     bugs = [HuntRequest.of(defect=name, seed=seed) for name in defects]
     is_running = all(tour.visit(order, TOUR_SECONDS) for order in bugs) and all(
-        tour.visit(order, CLEAN_SECONDS, world_named(order.layer.name).look)
+        tour.visit(order, BASELINE_HUNT_SECONDS, model_entry_named(order.model.name).look)
         for order in _baseline_hunts(seed)
     )
     for stop in tour.stops:
@@ -131,7 +146,7 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     unmodified = [stop.result for stop in tour.stops if stop.order.defect is None]
     found = [str(result.defect) for result in injected if result.traces]
     passed = [
-        ", ".join(result.manifests) or result.layer
+        ", ".join(result.manifests) or result.model
         for result in unmodified
         if not result.traces and not result.interrupted
     ]
@@ -144,7 +159,8 @@ def run_tour(seed: int, folder: Path | None, defects: Sequence[str] = TOUR_DEFEC
     code = 1 if violated else 130 if not is_running else 3 if len(found) < len(bugs) else 0
     steps = sum(stop.result.steps for stop in tour.stops)
     print_result(
-        f"{VERDICTS[code]}: found {len(found)} of {format_count(len(bugs), 'real bug')}, "
+        f"{VERDICT_BY_EXIT_CODE[code]}: found {len(found)} "
+        f"of {format_count(len(bugs), 'real bug')}, "
         f"{format_count(violated, 'other violation')} ({format_count(steps, 'step')}, "
         f"{time.monotonic() - tour.began:.0f} s, seed {seed})"
     )

@@ -12,7 +12,7 @@ from typing import Any
 
 import attrs
 
-from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.load import load_cluster
 from wavetank.checks.whatif.questions import (
     VERBS,
@@ -25,29 +25,29 @@ from wavetank.checks.whatif.result import ScheduleStep, WhatIfResult, abbreviate
 from wavetank.checks.whatif.simulation import CannotRun
 from wavetank.checks.whatif.time_estimate import TooSlow
 from wavetank.cli.options import (
-    add_alias,
     add_extension_option,
     add_format_option,
+    add_hidden_option_alias,
     add_namespace_option,
     add_save_options,
     add_timeout_option,
     trace_folder_of,
     warn_if_unsaved,
 )
-from wavetank.cli.terminal import logged_status, print_line, print_result, print_stderr
+from wavetank.cli.terminal import logged_status_line, print_line, print_result, print_stderr
 from wavetank.core.extensions import load_extensions
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deadlines import deadline
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.saving import save_traces
 from wavetank.invariants.plurals import format_count
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump import read_dump
-from wavetank.manifests.files import SUFFIXES
+from wavetank.manifests.files import MANIFEST_SUFFIXES
 from wavetank.manifests.ordering import in_canonical_order
 from wavetank.manifests.scheduler_config import read_scheduler_config
 from wavetank.model.program import NoProgram
-from wavetank.model.scheduler.memory import DEFAULT
+from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG
 from wavetank.report.terminal import replay_command
 
 EPILOG = """\
@@ -69,13 +69,13 @@ examples:
 exit codes: 0 the operation works, 1 it fails, 2 bad input, 3 undecided
 """
 
-INTERRUPTED = "the evaluation was interrupted"
+INTERRUPTED_MESSAGE = "the evaluation was interrupted"
 
-MAX_PRINTED = 10
+MAX_PRINTED_ITEMS = 10
 """Number of problems, steps and waves printed without ``--verbose``."""
 
 
-def add_to(commands: Any) -> None:
+def register_command(commands: Any) -> None:
     """Register the subcommand and its options."""
     parser = commands.add_parser(
         "whatif",
@@ -117,7 +117,7 @@ def add_to(commands: Any) -> None:
     add("--scheduler-config", metavar="FILE", type=Path, help="Use this KubeSchedulerConfiguration")
     add_timeout_option(parser, "Stop after this time: 30, 30s or 2m (default: 10m)", default=600.0)
     add("--plan-only", action="store_true", help="Compute the plan without simulating the drains")
-    add_alias(parser, "--steps", action="store_true")
+    add_hidden_option_alias(parser, "--steps", action="store_true")
     add_format_option(parser)
     add_extension_option(parser)
     add_save_options(parser)
@@ -136,7 +136,7 @@ def add_to(commands: Any) -> None:
 def _is_path(word: str) -> bool:
     if word in VERBS or word.isdecimal() or max(map(len, word.split("/"))) > 200:
         return False
-    return word == "-" or word.endswith(SUFFIXES) or resolve_bundled(Path(word)).exists()
+    return word == "-" or word.endswith(MANIFEST_SUFFIXES) or resolve_bundled(Path(word)).exists()
 
 
 def run(options: argparse.Namespace) -> int:
@@ -159,7 +159,7 @@ def run(options: argparse.Namespace) -> int:
         )
     load_extensions(options.extensions)
     folder, began = trace_folder_of(options), time.monotonic()
-    answer, assumed, size = _evaluate(question, paths, options)
+    answer, assumed, size = _evaluate_scenario(question, paths, options)
     kept = save_traces([answer.trace] if answer.trace else [], folder)
     warn_if_unsaved(kept)
     if options.format == "json":
@@ -171,7 +171,7 @@ def run(options: argparse.Namespace) -> int:
                     answer,
                     assumed,
                     kept.saved,
-                    None if options.steps or options.verbose else MAX_PRINTED,
+                    None if options.steps or options.verbose else MAX_PRINTED_ITEMS,
                 )
             )
         )
@@ -179,28 +179,33 @@ def run(options: argparse.Namespace) -> int:
             filter(None, (answer.figures, size, f"{time.monotonic() - began:.1f} s"))
         )
         print_result(f"{answer.verdict}: {question}: {figures}")
-    if answer.undecided == INTERRUPTED:
+    if answer.undecided == INTERRUPTED_MESSAGE:
         return 130
     return {"works": 0, "fails": 1, "undecided": 3}[answer.verdict]
 
 
-def _evaluate(
+def _evaluate_scenario(
     question: WhatIfQuestion, paths: Sequence[str], options: argparse.Namespace
 ) -> tuple[WhatIfResult, list[str], str]:
     """Return the result (partial after a timeout), its assumptions and the cluster's size."""
     config = (
-        read_scheduler_config(options.scheduler_config) if options.scheduler_config else DEFAULT
+        read_scheduler_config(options.scheduler_config)
+        if options.scheduler_config
+        else DEFAULT_SCHEDULER_CONFIG
     )
     answer, end, size = WhatIfResult(str(question)), time.monotonic() + options.timeout, ""
     assumed: dict[str, list[str]] = {}
-    with deadline(options.timeout) as limit, logged_status("reading the cluster") as set_status:
+    with (
+        deadline(options.timeout) as limit,
+        logged_status_line("reading the cluster") as set_status,
+    ):
         try:
-            base = load_cluster(in_canonical_order(with_stand_ins(read_dump(paths))), config)
+            base = load_cluster(in_canonical_order(with_adapted_objects(read_dump(paths))), config)
             assumed, nodes = base.facts.assumptions, len(base.snapshot.nodes)
             size = f"{format_count(nodes, 'node')}, {format_count(len(base.facts.pods), 'pod')}"
             set_status(str(question))
             work = resolve_question(question, base)
-            inquiry = Evaluation(
+            inquiry = WhatIfEvaluation(
                 base, answer, options.force, lambda: end - time.monotonic(), set_status
             )
             inquiry.runs, inquiry.records = not options.plan_only, not options.no_save
@@ -218,7 +223,9 @@ def _evaluate(
                 raise
             if answer.verdict == "undecided":
                 answer.undecided = (
-                    _format_timeout_hint(answer, options.timeout) if is_late else INTERRUPTED
+                    _format_timeout_hint(answer, options.timeout)
+                    if is_late
+                    else INTERRUPTED_MESSAGE
                 )
     return (
         answer,

@@ -60,7 +60,7 @@ def split_into_steps(data: bytes) -> list[bytes]:
 def run_bytes(run: Run[Any], menu: ActionTable[Any], data: bytes) -> Run[Any]:
     """Take the steps that ``data`` encodes, skipping disabled actions."""
     for chunk in split_into_steps(data):
-        chosen = menu.pick(run.world, chunk)
-        if chosen and chosen[0].why_not(run.world, chosen[1]) is None and run.take(*chosen):
+        chosen = menu.pick(run.state, chunk)
+        if chosen and chosen[0].why_not(run.state, chosen[1]) is None and run.take(*chosen):
             break
     return run

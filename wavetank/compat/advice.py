@@ -9,8 +9,8 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rejected_pods import fix_for_rejection, with_rejection_first
 from wavetank.checks.whatif.problems import ADVICE_BY_REASON, DEFAULT_ADVICE
-from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, Rejection
-from wavetank.invariants.statements import Reason, state
+from wavetank.invariants.operations.diagnosis import REJECTION_PREFIX, RejectionDetails
+from wavetank.invariants.statements import FailureReason, attach_facts
 from wavetank.model.api.causes import INVALID, Cause
 
 REPLACEMENTS = {
@@ -20,18 +20,18 @@ REPLACEMENTS = {
 }
 
 _PHRASES = {
-    "podsecurity": Reason.POD_SECURITY,
-    "exceeded quota": Reason.QUOTA_EXCEEDED,
-    "failed quota": Reason.QUOTA_UNSPECIFIED,
-    **dict.fromkeys(("usage per", "ratio per", ".resources."), Reason.LIMITS),
-    "limits of nodepool": Reason.POOL_LIMIT,
-    "cannot be created": Reason.REJECTED,
-    "topology spread": Reason.SPREAD,
-    "anti-affinity": Reason.ANTI_AFFINITY,
-    "max volume count": Reason.ATTACH_LIMIT,
-    "volume": Reason.VOLUME_INACCESSIBLE,
-    "insufficient": Reason.NO_CAPACITY,
-    "orderedready": Reason.ORDERED_READY,
+    "podsecurity": FailureReason.POD_SECURITY,
+    "exceeded quota": FailureReason.QUOTA_EXCEEDED,
+    "failed quota": FailureReason.QUOTA_UNSPECIFIED,
+    **dict.fromkeys(("usage per", "ratio per", ".resources."), FailureReason.LIMITS),
+    "limits of nodepool": FailureReason.POOL_LIMIT,
+    "cannot be created": FailureReason.REJECTED,
+    "topology spread": FailureReason.SPREAD,
+    "anti-affinity": FailureReason.ANTI_AFFINITY,
+    "max volume count": FailureReason.ATTACH_LIMIT,
+    "volume": FailureReason.VOLUME_INACCESSIBLE,
+    "insufficient": FailureReason.NO_CAPACITY,
+    "orderedready": FailureReason.ORDERED_READY,
 }
 
 ADVICE = (
@@ -43,13 +43,13 @@ ADVICE = (
 _LIMITS = re.compile(r"LimitRange|usage per|limit to request|\.resources\b|\blimits?\b")
 
 
-def _reason_in(message: str) -> Reason | None:
-    return Reason.LIMITS if _LIMITS.search(message) else None
+def _reason_in(message: str) -> FailureReason | None:
+    return FailureReason.LIMITS if _LIMITS.search(message) else None
 
 
 def advise_on_rejection(message: str) -> str:
     """Return the fix for a rejection. Limits are mentioned only if the API server names them."""
-    return fix_for_rejection(state(message, _reason_in(message)))
+    return fix_for_rejection(attach_facts(message, _reason_in(message)))
 
 
 def explain_rejection(finding: ManifestFinding) -> ManifestFinding:
@@ -61,7 +61,9 @@ def explain_rejection(finding: ManifestFinding) -> ManifestFinding:
     invalid = re.fullmatch(r"(?s)Pod \S+ is invalid: (.+)", message)
     parts = re.split(r"; (?=(?:spec|metadata)\.\S+: )", invalid[1]) if invalid else []
     causes = tuple(Cause(at, INVALID, why) for at, _, why in (e.partition(": ") for e in parts))
-    stated = state(line, _reason_in(message), details=Rejection(kind, message, causes))
+    stated = attach_facts(
+        line, _reason_in(message), details=RejectionDetails(kind, message, causes)
+    )
     found = with_rejection_first(evolve(finding, story=(stated, *finding.story)))
     if volumes := ", ".join(dict.fromkeys(re.findall(r"the pod has no volume '(.+?)'", message))):
         fix = f"add {volumes} to the pod's volumes, or remove the mounts"

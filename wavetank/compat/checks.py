@@ -6,16 +6,22 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.capacity_shortages import restate_reasons
+from wavetank.checks.capacity_shortages import format_infeasibility_reasons
 from wavetank.checks.findings import ManifestFinding
-from wavetank.checks.rules import containers, declared, misconfigurations, missing_pods, rollouts
+from wavetank.checks.rules import (
+    collect_rule_declarations,
+    containers,
+    misconfigurations,
+    missing_pods,
+    rollouts,
+)
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.runtime_objects import has_named_creator
+from wavetank.manifests.inventory.runtime_objects import has_configured_creator
 
-REPLACEMENTS = {"": "wavetank.checks.rules:declared"}
+REPLACEMENTS = {"": "wavetank.checks.rules:collect_rule_declarations"}
 
-FINDING_TYPES = tuple(each for each in declared("FINDING_TYPES") if each.name)
-STATIC_CHECKS = declared("STATIC_CHECKS")
+FINDING_TYPES = tuple(each for each in collect_rule_declarations("FINDING_TYPES") if each.name)
+STATIC_CHECKS = collect_rule_declarations("STATIC_CHECKS")
 
 MAX_TRIAL_OBJECTS, TRIAL_SECONDS = 500, 5.0
 """Former limits on the trial of a fix. Nothing reads them."""
@@ -30,9 +36,9 @@ def suspect_misconfigurations(manifests: Manifests) -> Iterator[ManifestFinding]
 
 def explain_shortage(finding: ManifestFinding) -> ManifestFinding:
     """Return the finding with the solver's constraints restated, as the checks now yield it."""
-    return evolve(finding, story=restate_reasons(finding.story))
+    return evolve(finding, story=format_infeasibility_reasons(finding.story))
 
 
 def is_created_at_runtime(manifests: Manifests, kind: str, name: str) -> bool:
     """Return whether something creates a Secret or ConfigMap of this name, in any namespace."""
-    return name in manifests.promised or has_named_creator(manifests, f"{kind} /{name}")
+    return name in manifests.promised or has_configured_creator(manifests, f"{kind} /{name}")

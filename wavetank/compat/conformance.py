@@ -13,17 +13,26 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.cli import conform_controllers, conform_scheduler
-from wavetank.cli.conform_report import JSON_LINES, add_suite_parser, print_table, run_suite
+from wavetank.cli.conform_report import (
+    RECORDING_ARGUMENT_HELP,
+    add_suite_parser,
+    print_table,
+    run_suite,
+)
 from wavetank.selftest.conformance.controllers.decision import (
     DecisionCase,
     DecisionKind,
     DecisionResult,
 )
 from wavetank.selftest.conformance.controllers.decision_files import DECISION_KINDS
-from wavetank.selftest.conformance.controllers.suite import ControllersSuite, Row, rows_by_kind
+from wavetank.selftest.conformance.controllers.suite import (
+    AgreementRow,
+    ControllersSuite,
+    rows_by_kind,
+)
 from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION
 from wavetank.selftest.conformance.scheduler.suite import rows_by_plugin
-from wavetank.selftest.conformance.suite import Report, load_suite
+from wavetank.selftest.conformance.suite import SuiteReport, load_suite
 
 
 @frozen
@@ -35,7 +44,7 @@ class Suite:
     epilog: str
     recordings: tuple[DecisionKind, ...]
     by: str
-    rows: Callable[[Sequence[DecisionResult]], Mapping[str, Row]]
+    rows: Callable[[Sequence[DecisionResult]], Mapping[str, AgreementRow]]
 
     def _suite(self) -> ControllersSuite:
         suite = ControllersSuite()
@@ -45,7 +54,7 @@ class Suite:
     def add_to(self, suites: Any) -> None:
         """Add the subcommand."""
         parser = add_suite_parser(suites, self.name, self.help, self.epilog, self.run)
-        parser.add_argument("path", type=Path, metavar="DIR_OR_FILE", help=JSON_LINES)
+        parser.add_argument("path", type=Path, metavar="DIR_OR_FILE", help=RECORDING_ARGUMENT_HELP)
 
     def run(self, options: argparse.Namespace) -> int:
         """Run the subcommand and return its exit code."""
@@ -62,8 +71,8 @@ class Suite:
 
 def _as_report(
     outcomes: Sequence[DecisionResult], seconds: float
-) -> Report[DecisionCase, DecisionResult]:
-    return Report(tuple((each.case, [each]) for each in outcomes), seconds)
+) -> SuiteReport[DecisionCase, DecisionResult]:
+    return SuiteReport(tuple((each.case, [each]) for each in outcomes), seconds)
 
 
 CONTROLLERS_SUITE = Suite(

@@ -26,7 +26,7 @@ _FORMER_MODULES = ("wavetank.hunt", "wavetank.replay")
 """Modules of release 07ac9cd9 whose names now belong to public functions."""
 
 _CATALOGUE = ("wavetank.invariants.", "wavetank.core.variants.", "wavetank.variants.")
-"""Packages whose modules also give their former names to ``import *``."""
+"""Packages of invariants and variants, whose former names are in ``invariants/renamed.txt``."""
 
 _UNMOVED = tuple(
     f"wavetank.{package}."
@@ -55,7 +55,7 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
 
     A module that calls this from its own ``__getattr__`` passes ``callers=2``.
     """
-    if name == "__all__" and module.startswith(_CATALOGUE) and (former := _former_members(module)):
+    if name == "__all__" and (former := _former_members(module)):
         return [*(each for each in vars(sys.modules[module]) if not each.startswith("_")), *former]
     if not name.startswith("__"):
         for old in (f"{module}:{name}", f"{module}.{name}"):
@@ -74,11 +74,11 @@ def deprecated_attribute(module: str, name: str, callers: int = 1) -> Any:
 
 def _former_members(module: str) -> list[str]:
     """Return the public names that were moved out of a module, or renamed in it."""
-    from wavetank.invariants.renamed import renames
+    from wavetank.invariants.renamed import load_rename_table
 
     present, prefix = vars(sys.modules[module]), f"{module}:"
     names = {old.removeprefix(prefix) for old in aliases() if old.startswith(prefix)}
-    for section in renames().values():
+    for section in load_rename_table().values():
         for old, new in section.items():
             if new.rpartition("/")[2] in present:
                 names.add(old.rpartition("/")[2])
@@ -89,10 +89,10 @@ def _renamed_invariant(module: str, name: str) -> str | None:
     """Return the present name of a module's invariant, trigger or variant, given a former one."""
     if not module.startswith((*_CATALOGUE, "wavetank.compat.")):
         return None
-    from wavetank.invariants.renamed import renames
+    from wavetank.invariants.renamed import load_rename_table
 
     names = [name]
-    for section in renames().values():
+    for section in load_rename_table().values():
         names += [
             new.rpartition("/")[2]
             for old, new in section.items()
@@ -150,7 +150,7 @@ class _AdaptedModule(ModuleType):
 
     def __init__(self, name: str, present: ModuleType, adapted: list[str]) -> None:
         super().__init__(name, present.__doc__)
-        former = _former_members(present.__name__) if name.startswith(_CATALOGUE) else ()
+        former = _former_members(present.__name__)
         public = [each for each in (*vars(present), *adapted, *former) if not each.startswith("_")]
         vars(self).update(__wrapped__=present, __spec__=present.__spec__, __all__=public)
         vars(self).update(__getattr__=partial(deprecated_attribute, name), _overwritten={})

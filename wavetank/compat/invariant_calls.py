@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.invariants.kube.oracle.daemon_sets import daemon_pod_range, target_node
+from wavetank.invariants.kube.oracle.daemon_sets import daemon_pod_count_range, target_node
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.reference.apps import daemon_sets, replica_set_expectations
 from wavetank.invariants.reference.apps.daemon_sets import FailedPodDeletions
@@ -24,8 +24,11 @@ from wavetank.invariants.reference.kubelet import admission
 from wavetank.invariants.reference.policy import disruption_budgets
 from wavetank.invariants.reference.policy.disruption_budgets import ScaleReads
 from wavetank.invariants.reference.scheduler import preemption
-from wavetank.invariants.reference.scheduler.preemption_cascades import Cascade, record_preemption
-from wavetank.invariants.triggers import about
+from wavetank.invariants.reference.scheduler.preemption_cascades import (
+    PreemptionCascade,
+    record_preemption,
+)
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.batch import Job
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.kinds import store_prefix
@@ -37,7 +40,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Answered, Asked, MakesRoom, ReconcileBegan
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Observation
@@ -153,7 +156,7 @@ def pdb_expected_pods_sums_desired_replicas(
 ) -> Generator[str, None, ScaleReads]:
     """``read`` holds the scales that the current sync has read."""
     view: Any = getattr(seen, "view", None)  # a response has none, and needs none
-    syncs = disruption_budgets.Syncs().set(seen.process, (view, read))
+    syncs = disruption_budgets.SyncReadsByProcess().set(seen.process, (view, read))
     after = yield from disruption_budgets.pdb_expected_pods_sums_desired_replicas(syncs, seen)
     return after[seen.process][1] if seen.process in after else read
 
@@ -175,14 +178,14 @@ def daemonset_replaces_failed_pods_with_backoff(
     if pod is None or owner is None or pod.status.phase != "Failed":
         return gone
     node, revision = view.get(Node, target_node(pod)), daemon_sets._revision_fields
-    if node is None or not daemon_pod_range(owner, node)[1]:
+    if node is None or not daemon_pod_count_range(owner, node)[1]:
         return gone
     if revision(owner.spec.template) != revision(pod):
         return gone
     place = f"{seen.process} {owner.metadata.uid} {target_node(pod)}"
     last, times = gone.get(place, (0, 0))
     elapsed = view.now - last
-    times = 0 if elapsed > daemon_sets.BACKOFF_RESET else times
+    times = 0 if elapsed > daemon_sets.BACKOFF_RESET_SECONDS else times
     backoff = min(2 ** (times - 1), 900) if times else 0
     if elapsed < backoff:
         yield f"{seen.sentence()} {elapsed} s after the previous one; the backoff is {backoff} s"
@@ -250,7 +253,7 @@ def delete_never_hits_recreated_object(
         key = f"{seen.by} {seen.kind} {seen.key}"
         uid = wanted.get(key)
         if uid is not None and uid != seen.uid:
-            yield about(
+            yield with_subject(
                 seen.by,
                 f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
                 f"the recreated object of that name with UID {seen.uid}",
@@ -267,7 +270,9 @@ def preemption_respects_pdbs(nothing: None, seen: MakesRoom) -> Iterator[str]:  
         )
 
 
-def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[str, None, Cascade]:
+def preemption_does_not_cascade(
+    so_far: PreemptionCascade, seen: MakesRoom
+) -> Generator[str, None, PreemptionCascade]:
     """The replacement of a preemption victim does not preempt other pods."""
     so_far, depth = record_preemption(so_far, seen)
     if depth > 1:
@@ -275,7 +280,7 @@ def preemption_does_not_cascade(so_far: Cascade, seen: MakesRoom) -> Generator[s
     return so_far
 
 
-def etcd_watches_catch_up(world: EtcdWorld) -> Iterator[str]:
+def etcd_watches_catch_up(world: EtcdState) -> Iterator[str]:
     """Every watch on a running server has sent all of that server's events."""
     for name, client in world.clients.items():
         for watch_id in client.watches:

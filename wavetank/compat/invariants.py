@@ -8,8 +8,8 @@ from typing import Any
 from wavetank.invariants.evaluation import (
     EvidenceList,
     NamedValues,
-    drain_generator,
     ghost_arguments,
+    run_monitor_step,
 )
 from wavetank.invariants.invariant import Invariant
 from wavetank.invariants.kube.oracle.claims import CLAIM, CLASS, VOLUME, StorageObjects
@@ -69,7 +69,7 @@ def advance_monitors(
         state, sentences = monitors.get(invariant.name, invariant.start), list[str]()
         for place in places:
             ghosts = ghost_arguments(invariant, along[place]) if invariant.ghosts else ()
-            state = drain_generator(invariant.check(state, observed[place], *ghosts), sentences)
+            state = run_monitor_step(invariant.check(state, observed[place], *ghosts), sentences)
         said += ((invariant, sentence) for sentence in sentences)
         monitors = monitors.set(invariant.name, state)
     return monitors

@@ -17,7 +17,7 @@ from wavetank.core.support.discovery import invariant_modules
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.model.client.controller import Controller
 from wavetank.model.custom_faults import custom_fault_rule
-from wavetank.model.faults import BUILT_IN_FAULTS, Strike
+from wavetank.model.faults import BUILT_IN_FAULTS, FaultStep
 from wavetank.model.interface import Model, Row, Rule
 from wavetank.model.values import frozen
 
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 @frozen
-class World:
+class ModelEntry:
     """A registry entry for one model.
 
     - ``name``: the model's name, which is also that of its ``Model``.
@@ -66,11 +66,11 @@ def import_object(reference: str) -> Any:
     return getattr(import_module(module), name)
 
 
-def _fixed_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
+def _fixed_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     return lambda controllers: import_object(reference)
 
 
-def _controller_factory(
+def _model_factory_with_controllers(
     module: str, stock: str, make: str
 ) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     """Return a factory that uses the layer ``stock``, or calls ``make`` for custom controllers."""
@@ -81,23 +81,23 @@ def _controller_factory(
     )
 
 
-def _served_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
+def _served_model_factory(reference: str) -> Callable[[tuple[Controller, ...]], Model[Any]]:
     """Return a factory for a served model. The layer without custom controllers is cached."""
-    default_layer = cache(lambda: _build_served_layer(reference, ()))
+    default_model = cache(lambda: _build_served_model(reference, ()))
     return lambda controllers: (
-        _build_served_layer(reference, controllers) if controllers else default_layer()
+        _build_served_model(reference, controllers) if controllers else default_model()
     )
 
 
-def _build_served_layer(reference: str, controllers: tuple[Controller, ...]) -> Model[Any]:
+def _build_served_model(reference: str, controllers: tuple[Controller, ...]) -> Model[Any]:
     """Build a served model that validates writes against CEL rules, if CEL is installed."""
-    from wavetank.core.support.cel import cel_rules
+    from wavetank.core.support.cel import load_cel_evaluator
     from wavetank.model.apiserver.admission.config import Admission
 
-    layer: Model[Any] = import_object(reference)(
-        controllers, admission=Admission(rules=cel_rules())
+    model: Model[Any] = import_object(reference)(
+        controllers, admission=Admission(rules=load_cel_evaluator())
     )
-    return layer
+    return model
 
 
 RAFT_INVARIANTS = ("wavetank.invariants.raft",)
@@ -108,10 +108,10 @@ SERVED_INVARIANTS = (*KUBE_INVARIANTS, "wavetank.invariants.served")
 FULL_INVARIANTS = (*ETCD_INVARIANTS, *KUBE_INVARIANTS, "wavetank.invariants.full")
 OPERATIONS_INVARIANTS = ("wavetank.invariants.operations",)
 
-BUILT_IN_WORLDS = (
-    World(
+BUILT_IN_MODELS = (
+    ModelEntry(
         "raft",
-        _fixed_factory("wavetank.model.assembled.raft:RAFT"),
+        _fixed_model_factory("wavetank.model.assembled.raft:RAFT"),
         RAFT_INVARIANTS,
         "wavetank.report.model_views.raft",
         look=20_000,
@@ -119,9 +119,9 @@ BUILT_IN_WORLDS = (
         swarm="wavetank.core.variants.raft:random_config",
         summary="A Raft group, as in etcd-io/raft",
     ),
-    World(
+    ModelEntry(
         "etcd",
-        _fixed_factory("wavetank.model.assembled.etcd:ETCD"),
+        _fixed_model_factory("wavetank.model.assembled.etcd:ETCD"),
         ETCD_INVARIANTS,
         "wavetank.report.model_views.etcd",
         look=15_000,
@@ -129,9 +129,9 @@ BUILT_IN_WORLDS = (
         swarm="wavetank.core.variants.etcd:random_config",
         summary="An etcd cluster on Raft, with clients, watches and leases",
     ),
-    World(
+    ModelEntry(
         "kube",
-        _controller_factory("wavetank.model.assembled.kube", "KUBE", "kube_layer"),
+        _model_factory_with_controllers("wavetank.model.assembled.kube", "KUBE", "kube_model"),
         KUBE_INVARIANTS,
         "wavetank.report.model_views.kube",
         has_controllers=True,
@@ -139,9 +139,11 @@ BUILT_IN_WORLDS = (
         swarm="wavetank.core.variants.kube_swarm:random_config",
         summary="API servers, controllers, scheduler and kubelets, with etcd as a single store",
     ),
-    World(
+    ModelEntry(
         "network",
-        _controller_factory("wavetank.model.assembled.network", "NETWORK", "network_layer"),
+        _model_factory_with_controllers(
+            "wavetank.model.assembled.network", "NETWORK", "network_model"
+        ),
         NETWORK_INVARIANTS,
         "wavetank.report.model_views.network",
         has_controllers=True,
@@ -151,9 +153,9 @@ BUILT_IN_WORLDS = (
         summary="The kube model with kube-proxy, DNS, Ingress and client requests",
         faults_of="kube",
     ),
-    World(
+    ModelEntry(
         "full",
-        _controller_factory("wavetank.model.assembled.full", "FULL", "full_layer"),
+        _model_factory_with_controllers("wavetank.model.assembled.full", "FULL", "full_model"),
         FULL_INVARIANTS,
         "wavetank.report.model_views.full",
         has_controllers=True,
@@ -162,12 +164,12 @@ BUILT_IN_WORLDS = (
         swarm="wavetank.search.generation.full:random_config",
         summary="The kube model on a replicated etcd cluster",
         faults_of="kube",
-        lift="wavetank.model.assembled.full:_lifted",
+        lift="wavetank.model.assembled.full:_lift_control_plane_rule",
     ),
-    World(
+    ModelEntry(
         "operations",
-        _controller_factory(
-            "wavetank.model.assembled.operations", "OPERATIONS", "operations_layer"
+        _model_factory_with_controllers(
+            "wavetank.model.assembled.operations", "OPERATIONS_MODEL", "operations_model"
         ),
         OPERATIONS_INVARIANTS,
         "wavetank.report.model_views.kube",
@@ -175,18 +177,20 @@ BUILT_IN_WORLDS = (
         is_hunted=False,
         summary="Rollouts and drains without faults, for `check` and `whatif`",
     ),
-    World(
+    ModelEntry(
         "traffic",
-        _controller_factory("wavetank.model.assembled.traffic", "TRAFFIC", "traffic_layer"),
+        _model_factory_with_controllers(
+            "wavetank.model.assembled.traffic", "TRAFFIC_MODEL", "traffic_model"
+        ),
         OPERATIONS_INVARIANTS,
         "wavetank.report.model_views.network",
         has_controllers=True,
         is_hunted=False,
         summary="Client requests during rollouts and drains, for `check`",
     ),
-    World(
+    ModelEntry(
         "served",
-        _served_factory("wavetank.model.assembled.served:served_layer"),
+        _served_model_factory("wavetank.model.assembled.served:served_model"),
         SERVED_INVARIANTS,
         "wavetank.report.model_views.served",
         has_controllers=True,
@@ -194,9 +198,9 @@ BUILT_IN_WORLDS = (
         variants="wavetank.core.variants.served:VARIANTS",
         summary="The kube model with external clients, for `serve` and `hunt --operator`",
     ),
-    World(
+    ModelEntry(
         "served-full",
-        _served_factory("wavetank.model.assembled.served_full:served_full_layer"),
+        _served_model_factory("wavetank.model.assembled.served_full:served_full_model"),
         FULL_INVARIANTS,
         "wavetank.report.model_views.served_full",
         has_controllers=True,
@@ -206,13 +210,13 @@ BUILT_IN_WORLDS = (
 )
 """The built-in models, smallest first."""
 
-DEFAULT_WORLD = BUILT_IN_WORLDS[0].name
+DEFAULT_MODEL = BUILT_IN_MODELS[0].name
 """The default model for hunts."""
 
-MANIFESTS_WORLD = "kube"
+MANIFESTS_MODEL = "kube"
 """The model that is built from manifests."""
 
-OPERATIONS_WORLD = "operations"
+OPERATIONS_MODEL = "operations"
 """The model that simulates rollouts and drains of manifests without faults."""
 
 
@@ -224,37 +228,37 @@ class _Registration:
     place: str
 
 
-_worlds: dict[str, World] = {world.name: world for world in BUILT_IN_WORLDS}
+_worlds: dict[str, ModelEntry] = {entry.name: entry for entry in BUILT_IN_MODELS}
 _world_locations: dict[str, str] = {}
 _rules: dict[str, tuple[_Registration, ...]] = {}
 _controllers: dict[str, _Registration] = {}
 
 
-def worlds() -> tuple[World, ...]:
+def huntable_models() -> tuple[ModelEntry, ...]:
     """Return the models that can be hunted: built-in ones first, smallest first, then custom
     ones.
     """
-    return tuple(world for world in _worlds.values() if world.is_hunted)
+    return tuple(entry for entry in _worlds.values() if entry.is_hunted)
 
 
-def all_worlds() -> tuple[World, ...]:
+def all_models() -> tuple[ModelEntry, ...]:
     """Return every model, including those that only other commands than ``hunt`` run."""
     return tuple(_worlds.values())
 
 
-def world_names() -> tuple[str, ...]:
-    """Return the names of the models that can be hunted, in the order of :func:`worlds`."""
-    return tuple(world.name for world in worlds())
+def huntable_model_names() -> tuple[str, ...]:
+    """Return the names of the models that can be hunted, in the order of ``huntable_models``."""
+    return tuple(entry.name for entry in huntable_models())
 
 
-def invariants_of(name: str) -> tuple[str, ...]:
+def invariant_modules_of(name: str) -> tuple[str, ...]:
     """Return the modules that declare a model's invariants; none for an unregistered layer."""
-    world = _worlds.get(name)
-    places = () if world is None else world.invariants
+    entry = _worlds.get(name)
+    places = () if entry is None else entry.invariants
     return tuple(module for place in places for module in invariant_modules(place))
 
 
-def world_named(name: str) -> World:
+def model_entry_named(name: str) -> ModelEntry:
     """Return the entry for a model. Raises ``BadInput`` with suggestions for an unknown name."""
     if name not in _worlds:
         raise BadInput(
@@ -266,14 +270,14 @@ def world_named(name: str) -> World:
 
 def variants_of(name: str) -> Mapping[str, Any]:
     """Return a model's named variants: configurations that make rare behaviour frequent."""
-    place = world_named(name).variants
+    place = model_entry_named(name).variants
     found: Mapping[str, Any] = import_object(place) if place else {}
     return found
 
 
-def swarm_of(name: str) -> Callable[[Any], Any] | None:
+def config_sampler_of(name: str) -> Callable[[Any], Any] | None:
     """Return the function that draws a random configuration for a model, or None."""
-    place = world_named(name).swarm
+    place = model_entry_named(name).swarm
     return import_object(place) if place else None
 
 
@@ -282,79 +286,76 @@ def model_named(name: str) -> Model[Any]:
 
     Raises ``BadInput`` if the model is unknown or an extension is incompatible with it.
     """
-    world = world_named(name)
-    added = tuple(_controllers.values()) if world.has_controllers else ()
+    entry = model_entry_named(name)
+    added = tuple(_controllers.values()) if entry.has_controllers else ()
     try:
-        layer = world.make(tuple(each.what for each in added))
+        model = entry.make(tuple(each.what for each in added))
     except ValueError as error:
         locations = ", ".join(each.place for each in added) or name
         raise BadInput(f"{locations}: {error}") from None
     for each in _added_rules(name):
         is_inherited = each not in _rules.get(name, ())
-        if is_inherited and any(row.name == each.what.name for row in layer.rules):
+        if is_inherited and any(row.name == each.what.name for row in model.rules):
             continue
         try:
-            layer = layer.with_rules(_adapted(each.what, world, layer))
+            model = model.with_rules(_adapt_rule_to_model(each.what, entry, model))
         except ValueError as error:
             raise BadInput(f"{each.place}: {error}") from None
-    return layer
-
-
-layer_named = model_named
+    return model
 
 
 def is_fault_rule(rule: Row[Any]) -> bool:
     """Return whether ``fault_rule`` made this rule."""
-    return isinstance(rule, Rule) and isinstance(rule.step, Strike)
+    return isinstance(rule, Rule) and isinstance(rule.step, FaultStep)
 
 
-def _adapted(rule: Row[Any], world: World, layer: Model[Any]) -> Row[Any]:
+def _adapt_rule_to_model(rule: Row[Any], entry: ModelEntry, model: Model[Any]) -> Row[Any]:
     """Return a custom rule as a row of ``layer``. A fault can then take that model's actions."""
     if not isinstance(rule, Rule) or not is_fault_rule(rule):
         return rule
-    if not world.lift:
-        return custom_fault_rule(rule, layer)
-    lifted: Row[Any] = import_object(world.lift)(
-        custom_fault_rule(rule, layer_named(world.faults_of))
+    if not entry.lift:
+        return custom_fault_rule(rule, model)
+    lifted: Row[Any] = import_object(entry.lift)(
+        custom_fault_rule(rule, model_named(entry.faults_of))
     )
     return lifted
 
 
 def _added_rules(name: str) -> tuple[_Registration, ...]:
     """Return the rules that were added to a model, and the custom faults that it inherits."""
-    own, world = _rules.get(name, ()), _worlds.get(name)
+    own, entry = _rules.get(name, ()), _worlds.get(name)
     inherited = (
         each
-        for each in _rules.get(world.faults_of if world else "", ())
+        for each in _rules.get(entry.faults_of if entry else "", ())
         if is_fault_rule(each.what) and all(each.what.action is not it.what.action for it in own)
     )
     return (*own, *inherited)
 
 
-def custom_faults(layer: Model[Any]) -> tuple[str, ...]:
+def custom_faults(model: Model[Any]) -> tuple[str, ...]:
     """Return the names of a model's custom faults that have a limit of their own."""
-    rules = (each.what for each in _added_rules(layer.name) if is_fault_rule(each.what))
+    rules = (each.what for each in _added_rules(model.name) if is_fault_rule(each.what))
     added = {rule.action: rule.fault for rule in rules if rule.fault not in BUILT_IN_FAULTS}
     if not added:
         return ()
-    shared = {row.fault for row in layer.rules if row.action not in added}
-    own = {row.fault for row in layer.rules if row.fault and row.action in added}
+    shared = {row.fault for row in model.rules if row.action not in added}
+    own = {row.fault for row in model.rules if row.fault and row.action in added}
     return tuple(sorted(own - shared))
 
 
-def is_extended(name: str) -> bool:
+def has_user_extensions(name: str) -> bool:
     """Return whether the model is user-defined, or has custom rules or controllers."""
-    world = _worlds.get(name)
-    has_own_controllers = world is not None and world.has_controllers and bool(_controllers)
+    entry = _worlds.get(name)
+    has_own_controllers = entry is not None and entry.has_controllers and bool(_controllers)
     return name in _world_locations or bool(_added_rules(name)) or has_own_controllers
 
 
-def registrations() -> set[tuple[str, str]]:
+def registered_extensions() -> set[tuple[str, str]]:
     """Return (model, name) for each custom model, and each custom rule and controller in one."""
     found = {(name, "") for name in _world_locations}
-    for name, world in _worlds.items():
+    for name, entry in _worlds.items():
         found.update((name, f"rule {each.what.name}") for each in _added_rules(name))
-        found.update((name, f"controller {each}") for each in _controllers if world.has_controllers)
+        found.update((name, f"controller {each}") for each in _controllers if entry.has_controllers)
     return found
 
 
@@ -382,7 +383,7 @@ def without_controllers(names: Collection[str]) -> Iterator[None]:
         _controllers.update(restored)
 
 
-def custom_plugins() -> tuple[Any, ...]:
+def custom_scheduler_plugins() -> tuple[Any, ...]:
     """Return the custom scheduler plugins."""
     built = (each.what for each in _controllers.values() if each.what.configured is not None)
     return tuple(plugin for each in built for plugin in each.start.plugins)
@@ -414,10 +415,10 @@ def register_controller(controller: Controller, place: str) -> None:
     _controllers[controller.name] = _Registration(controller, place)
 
 
-def register_world(world: World, place: str) -> None:
+def register_model(entry: ModelEntry, place: str) -> None:
     """Register a model. Raises ``ValueError`` if its name was registered from another location."""
-    if world.name in _worlds and _world_locations.get(world.name) != place:
-        known = _world_locations.get(world.name, "wavetank")
-        raise ValueError(f"model {world.name!r} is already defined by {known}; choose another name")
-    _worlds[world.name] = world
-    _world_locations[world.name] = place
+    if entry.name in _worlds and _world_locations.get(entry.name) != place:
+        known = _world_locations.get(entry.name, "wavetank")
+        raise ValueError(f"model {entry.name!r} is already defined by {known}; choose another name")
+    _worlds[entry.name] = entry
+    _world_locations[entry.name] = place

@@ -13,26 +13,26 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import register_defect
 from wavetank.core.defects.defect import Defect
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.extensions.scheduler_plugins import validate_plugin
 from wavetank.core.extensions.validation import (
     caller_location,
     check_controller,
-    check_layer,
+    check_model,
     check_new_fault_name,
     check_rule,
     check_scene_and_invariants,
     exercise_rule,
 )
 from wavetank.core.models import (
-    World,
+    ModelEntry,
     custom_faults,
+    huntable_model_names,
     is_fault_rule,
-    layer_named,
+    model_named,
     register_controller,
+    register_model,
     register_rule,
-    register_world,
-    world_names,
 )
 from wavetank.core.scene import Scene
 from wavetank.core.support.discovery import invariant_modules
@@ -45,10 +45,10 @@ from wavetank.model.faults import fault_label, snake_case
 from wavetank.model.interface import Model, Row, Rule
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.scheduler import scheduler
+from wavetank.model.scheduler.scheduler import build_scheduler
 from wavetank.model.semantic_types import ProcessName
 
-STOCK_CHECKS = invariant_modules("wavetank.invariants.own")
+CUSTOM_CONTROLLER_INVARIANTS = invariant_modules("wavetank.invariants.own")
 """Modules with the invariants for any custom controller; loaded when the first one is added."""
 
 
@@ -62,29 +62,31 @@ def add_rule(model: str, rule: Row[Any]) -> None:
     place = caller_location()
     check_rule(model, rule, place)
     if isinstance(rule, Rule) and is_fault_rule(rule):
-        rule = evolve(rule, fault=_budget_for(layer_named(model), rule, place))
+        rule = evolve(rule, fault=_fault_budget_for(model_named(model), rule, place))
     register_rule(model, rule, place)
-    layer = layer_named(model)
-    row = next(each for each in layer.rules if each.action is rule.action)
-    if row.fault in custom_faults(layer):  # or the rule would be disabled, and not be exercised
-        start = layer.start(UNRESTRICTED.apply(layer, layer.config()))
-        layer = evolve(layer, start=lambda config: start)
-    exercise_rule(layer, row, place)
+    built_model = model_named(model)
+    row = next(each for each in built_model.rules if each.action is rule.action)
+    if row.fault in custom_faults(
+        built_model
+    ):  # or the rule would be disabled, and not be exercised
+        start = built_model.start(UNRESTRICTED.apply(built_model, built_model.config()))
+        built_model = evolve(built_model, start=lambda config: start)
+    exercise_rule(built_model, row, place)
 
 
-def _budget_for(layer: Model[Any], rule: Rule[Any], place: str) -> str:
+def _fault_budget_for(model: Model[Any], rule: Rule[Any], place: str) -> str:
     """Return the budget that a custom fault spends: an existing one by any spelling, or its own."""
     name = str(rule.fault)
-    others = [row.fault for row in layer.rules if row.fault and row.action is not rule.action]
+    others = [row.fault for row in model.rules if row.fault and row.action is not rule.action]
     known = {each: fault for fault in others for each in (snake_case(fault), fault_label(fault))}
-    config = layer.config()
+    config = model.config()
     if snake_case(name) in known:
         return known[snake_case(name)]
     limits = getattr(getattr(config, "kube", config), "faults", None)
     if limits is None or name in limits:
         return name
     what = f"{place}: the rule for {rule.action.__name__}"
-    check_new_fault_name(layer.name, name, {*map(fault_label, others)}, what)
+    check_new_fault_name(model.name, name, {*map(fault_label, others)}, what)
     return snake_case(name)
 
 
@@ -109,17 +111,17 @@ def add_controller(
     except ValueError as error:
         raise BadInput(f"{place}: {error}") from None
     register_kinds(controller.kinds)
-    for module in STOCK_CHECKS:
+    for module in CUSTOM_CONTROLLER_INVARIANTS:
         import_module(module)
     track_controller(controller, periodic=periodic, singleton=singleton)
-    for name in world_names():
-        layer_named(name)
+    for name in huntable_model_names():
+        model_named(name)
 
 
 def add_plugin(plugin: Plugin) -> None:
     """Add a custom plugin to every scheduler. A profile can list it in ``disabled``."""
     place = caller_location()
-    built = scheduler(plugins=(validate_plugin(plugin, place),))
+    built = build_scheduler(plugins=(validate_plugin(plugin, place),))
     try:
         register_controller(
             evolve(built, name=ProcessName(f"scheduler plugin {plugin.name}")), place
@@ -138,11 +140,11 @@ def add_defect(defect: Defect) -> None:
     try:
         if not isinstance(defect, Defect):
             raise ValueError(f"expected a Defect, found {type(defect).__name__}")
-        layer = layer_named(defect.layer)
-        if defect.config is not None and not isinstance(defect.config, layer.config):
-            raise ValueError(f"config: expected a {layer.config.__name__}, or None")
+        model = model_named(defect.model)
+        if defect.config is not None and not isinstance(defect.config, model.config):
+            raise ValueError(f"config: expected a {model.config.__name__}, or None")
         for name in defect.breaks:
-            invariant_named(layer, name)
+            lookup_invariant(model, name)
         register_defect(defect, place)
     except (ValueError, BadInput) as error:
         raise BadInput(f"{place}: {error}") from None
@@ -160,15 +162,12 @@ def add_model(
       listed.
     """
     place = caller_location()
-    check_layer(model, place)
+    check_model(model, place)
     check_scene_and_invariants(scene, invariants, place)
     try:
-        register_world(World(model.name, lambda _: model, invariants, scene), place)
+        register_model(ModelEntry(model.name, lambda _: model, invariants, scene), place)
     except ValueError as error:
         raise BadInput(f"{place}: {error}") from None
     for rule in model.rules:
         check_rule(model.name, rule, place)
         exercise_rule(model, rule, place)
-
-
-add_world = add_model

@@ -39,7 +39,7 @@ class Fate(Enum):
     REJECTED = "rejected"
 
 
-class Traffic(Enum):
+class MessageKind(Enum):
     """The kind of a message, which determines how its arrow is drawn."""
 
     MESSAGE = "message"
@@ -142,7 +142,7 @@ class Arrow:
     word: str = ""
     fate: Fate = Fate.DELIVERED
     is_news: bool = False
-    traffic: Traffic = Traffic.MESSAGE
+    traffic: MessageKind = MessageKind.MESSAGE
     detail: str = ""
     reply: str = ""
     about: tuple[str, ...] = ()
@@ -189,17 +189,17 @@ class FactChange:
         return f"{self.lane.title} {self.label}: {was} -> {now}"
 
 
-def no_arrow(_world: Any, _action: Action) -> Arrow | None:
+def no_arrow(_state: Any, _action: Action) -> Arrow | None:
     """Return None. The default for models without messages between lanes."""
     return None
 
 
-def none_in_flight(_world: Any) -> Iterable[Arrow]:
+def no_in_flight_arrows(_state: Any) -> Iterable[Arrow]:
     """Return no arrows. The default for models in which messages arrive immediately."""
     return ()
 
 
-def no_actors(_action: Action) -> tuple[str, ...]:
+def no_actor_lanes(_action: Action) -> tuple[str, ...]:
     """Return no lanes. The default for models whose actions belong to no lane."""
     return ()
 
@@ -226,8 +226,8 @@ class Scene:
 
     cards: Callable[[Any], tuple[Card, ...]]
     arrow: Callable[[Any, Action], Arrow | None] = no_arrow
-    in_flight: Callable[[Any], Iterable[Arrow]] = none_in_flight
-    actors: Callable[[Action], tuple[str, ...]] = no_actors
+    in_flight: Callable[[Any], Iterable[Arrow]] = no_in_flight_arrows
+    actors: Callable[[Action], tuple[str, ...]] = no_actor_lanes
     said: Callable[[Observation], str] = describe_observation
     legend: str = ""
     events: Callable[[Any, Action, Transition[Any]], Iterable[Event]] | None = None
@@ -245,11 +245,11 @@ class Scene:
         yield from (Note(lane, text) for text in map(self.said, done.observed) if text)
 
     @keyword_aliases(world="state")
-    def told(self, state: Any, action: Action) -> str:
+    def describe_action(self, state: Any, action: Action) -> str:
         """Describe an action, including the message that it carries in the given state."""
         moved = self.arrow(state, action)
-        told = action.sentence()
-        return told if moved is None or not moved.is_news else f"{told}: {moved.message}"
+        text = action.sentence()
+        return text if moved is None or not moved.is_news else f"{text}: {moved.message}"
 
 
 def diff_cards(before: Iterable[Card], after: Iterable[Card]) -> Iterator[FactChange]:

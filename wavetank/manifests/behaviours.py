@@ -7,7 +7,7 @@ from typing import Any
 from attrs import fields_dict
 
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import NotAQuantity, parse_amount
+from wavetank.model.api.quantity import NotAQuantity, parse_resource_quantity
 from wavetank.model.machines.behaviour import Behaviour
 
 BEHAVIOUR_ANNOTATION_PREFIX = "behaviour.wavetank.dev/"
@@ -31,11 +31,13 @@ def parse_behaviours(pod: Pod) -> dict[str, Behaviour]:
             image = images.get(key.removeprefix(BEHAVIOUR_ANNOTATION_PREFIX))
             if image is None:
                 raise ValueError(f"{key}: no such container; choose from: {', '.join(images)}")
-            behaviours[image] = Behaviour(**dict(_parse_field(key, word) for word in text.split()))
+            behaviours[image] = Behaviour(
+                **dict(_parse_behaviour_setting(key, word) for word in text.split())
+            )
     return behaviours
 
 
-def _parse_field(key: str, word: str) -> tuple[str, Any]:
+def _parse_behaviour_setting(key: str, word: str) -> tuple[str, Any]:
     name, _, value = word.partition("=")
     if name not in fields_dict(Behaviour):
         raise ValueError(
@@ -44,7 +46,7 @@ def _parse_field(key: str, word: str) -> tuple[str, Any]:
     try:
         if name in ("ports", "binds"):
             return name, tuple(map(int, value.split(",")))
-        return name, parse_amount("memory", value) if name in BYTE_FIELDS else int(value)
+        return name, parse_resource_quantity("memory", value) if name in BYTE_FIELDS else int(value)
     except (ValueError, NotAQuantity):
         expected = "a quantity such as 300Mi" if name in BYTE_FIELDS else "an integer"
         raise ValueError(f"{key}: {word!r}: expected {expected}") from None

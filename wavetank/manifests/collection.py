@@ -13,11 +13,11 @@ from wavetank.manifests.located_yaml import (
     ReaderWarning,
     SourceLocation,
 )
-from wavetank.manifests.resource import Problem, Resource, StandIn
+from wavetank.manifests.resource import AdaptedObject, Problem, Resource
 from wavetank.manifests.unmodelled_kinds import may_create_pods
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.values import frozen
 
@@ -25,7 +25,7 @@ _STORAGE_KINDS = ("StorageClass", "PersistentVolume", "PersistentVolumeClaim")
 """Kinds that the volume controllers act on if the cluster starts with either of the first two."""
 
 
-class Extent(Enum):
+class InputCompleteness(Enum):
     """How far manifests can be taken for all that there is.
 
     - ``WHOLE``: the user gave one release, or a dump of a cluster.
@@ -79,15 +79,15 @@ class Manifests:
     stood_in: int = 0
     warnings: tuple[ReaderWarning, ...] = field(default=(), kw_only=True)
     resources: tuple[Resource, ...] = field(default=(), kw_only=True)
-    stand_ins: tuple[StandIn, ...] = field(default=(), kw_only=True)
+    stand_ins: tuple[AdaptedObject, ...] = field(default=(), kw_only=True)
     problems: tuple[tuple[Resource, Problem], ...] = field(default=(), kw_only=True)
-    unread: tuple[Unread, ...] = field(default=(), kw_only=True)
+    unread: tuple[UnreadInput, ...] = field(default=(), kw_only=True)
     elsewhere: dict[str, SourceLocation] = field(factory=dict, kw_only=True, repr=False)
     unseen_pods: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
     unlisted: tuple[Document, ...] = field(default=(), kw_only=True, repr=False)
     unapplied: frozenset[str] = field(default=frozenset(), kw_only=True, repr=False)
     other_texts: dict[str, str] = field(factory=dict, kw_only=True, repr=False)
-    extent: Extent = field(default=Extent.WHOLE, kw_only=True)
+    extent: InputCompleteness = field(default=InputCompleteness.WHOLE, kw_only=True)
     _by_kind: dict[str, tuple[Any, ...]] = field(factory=dict, init=False, eq=False, repr=False)
 
     def of_kind(self, kind: str) -> tuple[Any, ...]:
@@ -100,14 +100,16 @@ class Manifests:
         """Return the custom resource for which this object stands in, or None."""
         return next((each.resource for each in self.stand_ins if each.title == title), None)
 
-    def unread_source(self, kind: str, namespace: str, name: str = "") -> Unread | None:
+    def unread_source(self, kind: str, namespace: str, name: str = "") -> UnreadInput | None:
         """Return unread input that may contain such an object. An empty argument matches any."""
         # An object in the default namespace may be installed in any.
         other = "*" if namespace in ("", current_namespace()) else current_namespace()
         for key in (f"{namespace}/{name}", f"{other}/{name}"):
             if place := self.elsewhere.get(f"{kind} {key}") or self.elsewhere.get(""):
                 title = place.release or f"file {place.file}"
-                return Unread(title, "it is checked separately", place, obstacle=Obstacle.EXCLUDED)
+                return UnreadInput(
+                    title, "it is checked separately", place, obstacle=UnreadReason.EXCLUDED
+                )
         return next((each for each in self.unread if each.may_supply(kind, namespace, name)), None)
 
     @property
@@ -122,6 +124,6 @@ class Manifests:
         counts: dict[str, int] = {}
         binds = any(obj.kind in ("StorageClass", "PersistentVolume") for obj in self.objects)
         for obj in self.objects:
-            if not (kind_named(obj.kind).acted_on or (binds and obj.kind in _STORAGE_KINDS)):
+            if not (kind_by_name(obj.kind).acted_on or (binds and obj.kind in _STORAGE_KINDS)):
                 counts[obj.kind] = counts.get(obj.kind, 0) + 1
         return counts

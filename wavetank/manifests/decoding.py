@@ -12,48 +12,58 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
-from wavetank.manifests.documents import string_of
-from wavetank.manifests.gated_fields import assumed_fields, disabled_fields, gates_turned_off
+from wavetank.manifests.documents import string_or_empty
+from wavetank.manifests.gated_fields import (
+    current_disabled_gates,
+    disabled_field_errors,
+    off_by_default_field_warnings,
+)
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
-    Defect,
-    Located,
+    InputErrorType,
     LocatedError,
+    LocatedValue,
     ReaderWarning,
     SourceLocation,
 )
 from wavetank.model.api.causes import (
     INVALID,
     REQUIRED,
-    UNKNOWN,
+    UNKNOWN_FIELD,
     Cause,
-    EvaluationCause,
-    GatedCause,
+    CelEvaluationCause,
+    FeatureGateCause,
     UnknownFieldCause,
 )
 from wavetank.model.api.codec import Undecodable
-from wavetank.model.api.conversion import to_kept
+from wavetank.model.api.conversion import convert_to_storage_version
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.kind_table import KINDS, Kind
-from wavetank.model.api.kinds import causes_of, defined_kinds
-from wavetank.model.api.object_codec import Defined, as_stored, decode_object
+from wavetank.model.api.kinds import kinds_from_crd, validate_object
+from wavetank.model.api.object_codec import CustomKindTable, decode_object, prepare_for_storage
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.structural.patterns import unchecked_values
-from wavetank.model.api.structural.prune_and_default import read
+from wavetank.model.api.structural.patterns import values_with_unsupported_pattern
+from wavetank.model.api.structural.prune_and_default import prune_and_default_object
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.body_decoding import as_decoded, with_distinct_owners
-from wavetank.model.apiserver.custom_resources import as_defined, custom_causes
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.strict_validation import causes_of_manifest
+from wavetank.model.apiserver.body_decoding import (
+    deduplicate_owner_references,
+    normalize_zero_values,
+)
+from wavetank.model.apiserver.custom_resources import (
+    prune_and_default_resource,
+    validate_custom_resource,
+)
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.strict_validation import validate_manifest_object
 
 ErrorFilter = Callable[[Cause], bool]
 """A predicate that returns True for a validation error that should be tolerated."""
 
 
-def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLocation]:
+def read_built_in_object(item: LocatedValue, place: SourceLocation) -> tuple[Any, SourceLocation]:
     """Read one object of a built-in kind. Errors name the object that ``place`` names."""
     row = resolve_kind(item, place, {})
     if row is None:
@@ -66,7 +76,7 @@ def read_built_in(item: Located, place: SourceLocation) -> tuple[Any, SourceLoca
     return obj, evolve(found, object=place.object)
 
 
-def has_field(item: Located, path: Sequence[str]) -> bool:
+def has_field(item: LocatedValue, path: Sequence[str]) -> bool:
     """Return whether the manifest sets the field explicitly, as opposed to by server defaulting."""
     if isinstance(item.value, list):
         return any(has_field(each, path) for each in item.value)
@@ -82,30 +92,33 @@ def has_field(item: Located, path: Sequence[str]) -> bool:
     )
 
 
-def find_custom_kinds(found: Sequence[tuple[Located, SourceLocation]]) -> Defined:
+def find_custom_kinds(found: Sequence[tuple[LocatedValue, SourceLocation]]) -> CustomKindTable:
     """Return the custom kinds that CRDs among the manifests define."""
     defined: dict[tuple[str, str], Kind] = {}
     row = KINDS[CustomResourceDefinition.kind]
     for item, place in found:
-        type_meta = (string_of(item.value.get("apiVersion")), string_of(item.value.get("kind")))
+        type_meta = (
+            string_or_empty(item.value.get("apiVersion")),
+            string_or_empty(item.value.get("kind")),
+        )
         if type_meta == (row.api_version, row.kind):
             with suppress(BadInput):  # it is reported when it is read as an object
-                defined.update(defined_kinds(read_object(row, item, place, {})[0]))
+                defined.update(kinds_from_crd(read_object(row, item, place, {})[0]))
     return defined
 
 
 def read_object(
     row: Kind,
-    item: Located,
+    item: LocatedValue,
     place: SourceLocation,
-    defined: Defined,
+    defined: CustomKindTable,
     excused: ErrorFilter | None = None,
 ) -> tuple[Any, SourceLocation]:
     """Decode, default and validate an object as the API server would. Also return its location."""
     metadata = item.value.get("metadata")
     name = ""
     if metadata is not None and isinstance(metadata.value, dict):
-        name = string_of(metadata.value.get("name")) or string_of(
+        name = string_or_empty(metadata.value.get("name")) or string_or_empty(
             metadata.value.get("generateName")
         )
     place = evolve(place, path="", object=f"{row.kind} {name}".strip(), tree=item)
@@ -113,48 +126,58 @@ def read_object(
         message = f"expected a valid JSON number, found {number.text}"
         raise _located_error(Cause(path, INVALID, message), item, place)
     data = item.plain()
-    struct = openapi.struct_of(string_of(item.value["apiVersion"]), row.kind)
+    struct = openapi.struct_name_of(string_or_empty(item.value["apiVersion"]), row.kind)
     is_dumped = has_field(item, ("metadata", "uid")) and has_field(
         item, ("metadata", "resourceVersion")
     )
     is_event = is_dumped and row.kind == "Event"  # may follow the other Event group's rules
     if struct is not None and not is_dumped:
-        data = as_decoded(data, struct)
+        data = normalize_zero_values(data, struct)
     if struct is not None and not is_event:
-        for cause in openapi.check(data, struct, strict=is_dumped):
+        for cause in openapi.validate_against_openapi(data, struct, strict=is_dumped):
             if is_dumped and isinstance(cause, UnknownFieldCause) and not cause.near:
                 continue  # written by a different Kubernetes release
             if excused is None or not excused(cause):
                 raise _located_error(cause, item, place)
-    for cause in disabled_fields(data, struct) if struct is not None and not is_dumped else ():
+    for cause in (
+        disabled_field_errors(data, struct) if struct is not None and not is_dumped else ()
+    ):
         raise _located_error(cause, item, place)
     if metadata is None or metadata.value is None:
         raise LocatedError(
-            evolve(place, path="metadata"), "the field is missing", Defect.INCOMPLETE
+            evolve(place, path="metadata"), "the field is missing", InputErrorType.INCOMPLETE
         )
     try:
         is_converted = row.kind == "Event" and not is_dumped
-        obj = decode_object(to_kept(data, row.api_version) if is_converted else data, defined)
+        obj = decode_object(
+            convert_to_storage_version(data, row.api_version) if is_converted else data, defined
+        )
     except Undecodable as error:
         raise _located_error(Cause(error.path, error.reason, error.message), item, place) from None
     namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""
     obj = evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
-    obj = as_stored(with_distinct_owners(obj))
+    obj = prepare_for_storage(deduplicate_owner_references(obj))
     if is_event:
         return obj, place
-    sent = causes_of_manifest(obj, data["apiVersion"], gates_turned_off())
-    for cause in causes_of(obj) if obj.metadata.uid else sent:
+    sent = validate_manifest_object(obj, data["apiVersion"], current_disabled_gates())
+    for cause in validate_object(obj) if obj.metadata.uid else sent:
         if excused is None or not excused(cause):
-            raise _located_error(_explained(cause, data, struct), item, place)
+            raise _located_error(_prefer_schema_error(cause, data, struct), item, place)
     return _apply_crd_schema(obj, row, item, place), place
 
 
-def warnings_about(row: Kind, item: Located, place: SourceLocation) -> list[ReaderWarning]:
+def field_warnings(row: Kind, item: LocatedValue, place: SourceLocation) -> list[ReaderWarning]:
     """Return warnings about the fields of a valid object that a cluster may treat differently."""
     if row.schema is not None:
-        id, found = "pattern-not-understood", unchecked_values(item.plain(), row.schema.root)
+        id, found = (
+            "pattern-not-understood",
+            values_with_unsupported_pattern(item.plain(), row.schema.root),
+        )
     elif row.kind == "StatefulSet" and not has_field(item, ("metadata", "uid")):
-        id, found = "feature-gate-assumed", assumed_fields(item.plain(), "apps/v1/StatefulSet")
+        id, found = (
+            "feature-gate-assumed",
+            off_by_default_field_warnings(item.plain(), "apps/v1/StatefulSet"),
+        )
     else:
         return []
     return [
@@ -163,33 +186,37 @@ def warnings_about(row: Kind, item: Located, place: SourceLocation) -> list[Read
     ]
 
 
-def _apply_crd_schema(obj: Any, row: Kind, item: Located, place: SourceLocation) -> Any:
+def _apply_crd_schema(obj: Any, row: Kind, item: LocatedValue, place: SourceLocation) -> Any:
     """Validate a custom resource against its CRD's schema and return it as it would be stored."""
     if row.schema is None:
         return obj
-    for path in read(item.plain(), row.schema)[1]:
-        raise _located_error(Cause(path, UNKNOWN, "unknown field"), item, place)
-    obj = as_defined(obj, row)
-    terms = Terms(row=row, admission=Admission(rules=None if obj.metadata.uid else cel_rules()))
-    for cause in custom_causes(obj, None, terms):
-        if not isinstance(cause, EvaluationCause):  # may be a limit of our CEL evaluator
+    for path in prune_and_default_object(item.plain(), row.schema)[1]:
+        raise _located_error(Cause(path, UNKNOWN_FIELD, "unknown field"), item, place)
+    obj = prune_and_default_resource(obj, row)
+    terms = HandlerOptions(
+        row=row, admission=Admission(rules=None if obj.metadata.uid else load_cel_evaluator())
+    )
+    for cause in validate_custom_resource(obj, None, terms):
+        if not isinstance(cause, CelEvaluationCause):  # may be a limit of our CEL evaluator
             raise _located_error(cause, item, place)
     return obj
 
 
-def _explained(cause: Cause, data: Any, struct: str | None) -> Cause:
+def _prefer_schema_error(cause: Cause, data: Any, struct: str | None) -> Cause:
     """Return the schema's error for the same field if it has one, which suggests a valid value."""
-    for each in openapi.check(data, struct) if struct else ():
+    for each in openapi.validate_against_openapi(data, struct) if struct else ():
         if cause.field in (each.field, each.field.rpartition(".")[0]):
             return each
     return cause
 
 
-def _located_error(cause: Cause, item: Located, place: SourceLocation) -> BadInput:
+def _located_error(cause: Cause, item: LocatedValue, place: SourceLocation) -> BadInput:
     """Return a ``BadInput`` for a validation error, with the line of the offending field."""
     at = evolve(place, path=cause.field, line=item.line_of(cause.field))
-    defects = {UNKNOWN: Defect.UNKNOWN_FIELD, REQUIRED: Defect.INCOMPLETE}
-    defect = defects.get(cause.reason, Defect.OTHER)
+    defects = {UNKNOWN_FIELD: InputErrorType.UNKNOWN_FIELD, REQUIRED: InputErrorType.INCOMPLETE}
+    defect = defects.get(cause.reason, InputErrorType.OTHER)
     return LocatedError(
-        at, cause.message, Defect.FEATURE_GATE if isinstance(cause, GatedCause) else defect
+        at,
+        cause.message,
+        InputErrorType.FEATURE_GATE if isinstance(cause, FeatureGateCause) else defect,
     )

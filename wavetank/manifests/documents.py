@@ -12,10 +12,15 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.helm_sources import HelmSources
-from wavetank.manifests.located_yaml import Located, SourceLocation, Warn, parse_documents
+from wavetank.manifests.located_yaml import (
+    LocatedValue,
+    SourceLocation,
+    WarningCallback,
+    parse_documents,
+)
 from wavetank.model.api.kind_table import KINDS
 
-ENCRYPTED = "ENC["
+SOPS_ENCRYPTED_PREFIX = "ENC["
 """How a value starts that SOPS has encrypted."""
 
 
@@ -23,15 +28,15 @@ ENCRYPTED = "ENC["
 class Document:
     """One object of the input as it is written, with its location."""
 
-    item: Located
+    item: LocatedValue
     place: SourceLocation
 
     @classmethod
     def of(cls, data: Mapping[str, Any], place: SourceLocation) -> Document:
         """Return plain data as a document whose fields are all at ``place``."""
-        return cls(relocate(data, None, place.line), place)
+        return cls(copy_line_numbers(data, None, place.line), place)
 
-    def _node(self, path: str, of_type: type) -> Located | None:
+    def _node(self, path: str, of_type: type) -> LocatedValue | None:
         found: Any = self.item
         for name in path.split("."):
             found = found.value.get(name) if found and isinstance(found.value, dict) else None
@@ -44,16 +49,16 @@ class Document:
 
     def part(self, path: str) -> Document:
         """Return the mapping at a dotted path, which is empty if there is none."""
-        return Document(self._node(path, dict) or Located({}, self.item.line), self.place)
+        return Document(self._node(path, dict) or LocatedValue({}, self.item.line), self.place)
 
     def each(self, path: str) -> list[Document]:
         """Return the mappings in the list at a dotted path."""
         items = found.value if (found := self._node(path, list)) else ()
         return [Document(each, self.place) for each in items if isinstance(each.value, dict)]
 
-    def moved_to(self, place: SourceLocation, like: Located | None = None) -> Document:
+    def moved_to(self, place: SourceLocation, like: LocatedValue | None = None) -> Document:
         """Return it at another location, with the lines that its fields have in ``like``."""
-        return Document(relocate(self.item.plain(), like, place.line), place)
+        return Document(copy_line_numbers(self.item.plain(), like, place.line), place)
 
     def with_metadata(self, name: str, value: Any) -> Document:
         """Return it with a field of its metadata set, or removed if the value is empty."""
@@ -61,9 +66,9 @@ class Document:
             return self
         fields = dict(metadata.value)
         old = fields.pop(name, None)
-        fields |= {name: relocate(value, old, metadata.line)} if value else {}
-        item = self.item.value | {"metadata": Located(fields, metadata.line)}
-        return Document(Located(item, self.item.line), self.place)
+        fields |= {name: copy_line_numbers(value, old, metadata.line)} if value else {}
+        item = self.item.value | {"metadata": LocatedValue(fields, metadata.line)}
+        return Document(LocatedValue(item, self.item.line), self.place)
 
     def in_namespace(self, namespace: str) -> Document:
         """Return it in this namespace, unless it names one or is cluster-scoped."""
@@ -124,47 +129,55 @@ def digest_of(*parts: object) -> str:
     return digest.hexdigest()[:24]
 
 
-def split_documents(name: str, text: str, warn: Warn = lambda warning: None) -> Iterator[Document]:
+def split_documents(
+    name: str, text: str, warn: WarningCallback = lambda warning: None
+) -> Iterator[Document]:
     """Yield the objects of a text, with lists expanded. Raises ``BadInput``."""
     sources, first = HelmSources(text), getattr(text, "line", 1)
     for number, document in parse_documents(text, name, warn):
         for item, place in _expand_lists(document, SourceLocation(name, number, document.line)):
             template = sources.template_at(place.line - first + 1)
-            yield Document(_without_sops(item), evolve(place, template=template))
+            yield Document(_with_sops_placeholders(item), evolve(place, template=template))
 
 
-def _without_sops(item: Located) -> Located:
+def _with_sops_placeholders(item: LocatedValue) -> LocatedValue:
     """Return an object that SOPS has encrypted with its keys, and placeholders for their values."""
     fields = dict(item.value)
     if "sops" not in fields or not isinstance(fields.pop("sops").value, dict):
         return item
     for name, blank in (("data", "e30="), ("stringData", "{}")):
-        if string_of(fields.get("kind")) == "Secret" and name in fields:
+        if string_or_empty(fields.get("kind")) == "Secret" and name in fields:
             values = fields[name].value
             if isinstance(values, dict):
                 values = {
-                    key: Located(blank, each.line) if string_of(each)[:4] == ENCRYPTED else each
+                    key: LocatedValue(blank, each.line)
+                    if string_or_empty(each)[:4] == SOPS_ENCRYPTED_PREFIX
+                    else each
                     for key, each in values.items()
                 }
-                fields[name] = Located(values, fields[name].line)
-    return Located(fields, item.line)
+                fields[name] = LocatedValue(values, fields[name].line)
+    return LocatedValue(fields, item.line)
 
 
-def relocate(value: Any, like: Located | None, line: int) -> Located:
+def copy_line_numbers(value: Any, like: LocatedValue | None, line: int) -> LocatedValue:
     """Give each field the line of the same field in ``like``, or else that of its parent."""
     line, parts = (line, None) if like is None else (like.line, like.value)
     if isinstance(value, Mapping):
         fields = parts if isinstance(parts, dict) else {}
-        return Located({k: relocate(v, fields.get(k), line) for k, v in value.items()}, line)
+        return LocatedValue(
+            {k: copy_line_numbers(v, fields.get(k), line) for k, v in value.items()}, line
+        )
     if isinstance(value, list | tuple):
         items = dict(enumerate(parts if isinstance(parts, list) else ()))
-        return Located([relocate(each, items.get(n), line) for n, each in enumerate(value)], line)
-    return Located(value, line)
+        return LocatedValue(
+            [copy_line_numbers(each, items.get(n), line) for n, each in enumerate(value)], line
+        )
+    return LocatedValue(value, line)
 
 
 def _expand_lists(
-    document: Located, place: SourceLocation, path: str = ""
-) -> Iterator[tuple[Located, SourceLocation]]:
+    document: LocatedValue, place: SourceLocation, path: str = ""
+) -> Iterator[tuple[LocatedValue, SourceLocation]]:
     """Yield the document, or each item if it is a list, with its location.
 
     Lists have no name, so a named document is an object even if its kind is like ``AllowList``.
@@ -177,7 +190,7 @@ def _expand_lists(
             else "expected an object with apiVersion, kind and metadata"
         )
         raise evolve(place, path=path, line=document.line).error(message)
-    kind, items = string_of(value.get("kind")), value.get("items")
+    kind, items = string_or_empty(value.get("kind")), value.get("items")
     base = kind.removesuffix("List")
     metadata = value.get("metadata")
     named = metadata is not None and isinstance(metadata.value, dict) and "name" in metadata.value
@@ -188,14 +201,17 @@ def _expand_lists(
         raise evolve(place, path="items").error("expected a list of objects")
     for number, item in enumerate(items.value):
         if base and isinstance(item.value, dict) and "kind" not in item.value:
-            inherited = {"kind": Located(base, item.line), "apiVersion": value.get("apiVersion")}
-            item = Located(
+            inherited = {
+                "kind": LocatedValue(base, item.line),
+                "apiVersion": value.get("apiVersion"),
+            }
+            item = LocatedValue(
                 {**{k: v for k, v in inherited.items() if v is not None}, **item.value}, item.line
             )
         at = f"{path}.items[{number}]".lstrip(".")
         yield from _expand_lists(item, place, at)
 
 
-def string_of(given: Located | None) -> str:
+def string_or_empty(given: LocatedValue | None) -> str:
     """Return the value if it is a string, else ""."""
     return given.value if given is not None and isinstance(given.value, str) else ""

@@ -24,7 +24,7 @@ from wavetank.manifests.fast_parser import (
     UnsupportedSyntax,
     parse_items,
 )
-from wavetank.manifests.located_yaml import Excerpt, SourceLocation
+from wavetank.manifests.located_yaml import FileExcerpt, SourceLocation
 from wavetank.manifests.read import (
     Manifests,
     check_unique_names,
@@ -32,16 +32,16 @@ from wavetank.manifests.read import (
 )
 from wavetank.manifests.repository.one_cluster import read_rendered
 from wavetank.manifests.resource import Resource
-from wavetank.manifests.unmodelled_kinds import NODE_POOL
+from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
 from wavetank.model.api.causes import (
     REQUIRED,
     Cause,
     UnknownFieldCause,
 )
 from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.kinds import causes_of, find_kind
+from wavetank.model.api.kinds import find_kind, validate_object
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.pod import Pod, PodSpec, PodStatus
 from wavetank.model.api.schema import openapi
 from wavetank.model.evolve import evolve
@@ -50,9 +50,9 @@ LARGE_DUMP_CHARS = 200_000
 """Minimum length, in characters, at which a text is read as a dump."""
 
 _PER_POD_METADATA = frozenset({"name", "uid", "creationTimestamp", "annotations", *SKIPPED_FIELDS})
-_KEPT_ANNOTATIONS = ("kubernetes.io/config.mirror", "karpenter.sh/do-not-disrupt")
+_RETAINED_ANNOTATIONS = ("kubernetes.io/config.mirror", "karpenter.sh/do-not-disrupt")
 _OPTIONAL_IN_DUMP = re.compile(r"(\.resources\.limits|ontainers\[\d+]\.image)$")
-_NEEDED_STATUS = {"allocatable", "capacity", "conditions", "phase", "status", "type"}
+_RETAINED_STATUS_FIELDS = {"allocatable", "capacity", "conditions", "phase", "status", "type"}
 
 
 def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
@@ -61,18 +61,18 @@ def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
     The fast path skips custom resources that have no adapter, and does not list ignored fields.
     Raises ``BadInput``.
     """
-    dumps: list[_Dump] = []
+    dumps: list[_ParsedDump] = []
 
     def is_read(name: str, text: str) -> bool:
         if len(text) < large:
             return False
         try:
-            dumps.append(_Dump(name, text))
+            dumps.append(_ParsedDump(name, text))
         except UnsupportedSyntax:
             return False
         return bool(dumps[-1].objects or dumps[-1].skipped)
 
-    manifests = read_rendered(paths, is_read, _is_ignorable)
+    manifests = read_rendered(paths, is_read, _is_ignorable_error)
     if not dumps:
         return manifests
     objects = (*manifests.objects, *(obj for dump in dumps for obj in dump.objects))
@@ -86,7 +86,7 @@ def read_dump(paths: Sequence[str], large: int = LARGE_DUMP_CHARS) -> Manifests:
     )
 
 
-class _Dump:
+class _ParsedDump:
     """One parsed dump: its ``objects``, their ``places`` and the counts of ``skipped`` kinds."""
 
     def __init__(self, name: str, text: str) -> None:
@@ -118,9 +118,11 @@ class _Dump:
         if "kind" not in item.data and not self.objects:
             raise UnsupportedSyntax
         if kind not in self._unknown:
-            excerpt = Excerpt(item.text, place.document, place.line)
-            found = read_manifests_text([(place.file, excerpt)], _is_ignorable)
-            is_used = any(each == NODE_POOL or adapter_for(each) for each in found.skipped)
+            excerpt = FileExcerpt(item.text, place.document, place.line)
+            found = read_manifests_text([(place.file, excerpt)], _is_ignorable_error)
+            is_used = any(
+                each == KARPENTER_NODE_POOL_KIND or adapter_for(each) for each in found.skipped
+            )
             if found.objects or is_used or kind.endswith("List"):
                 self.resources += found.resources
                 self.skipped.update(found.skipped)
@@ -141,7 +143,7 @@ class _Dump:
             raise UnsupportedSyntax  # its size is in the container statuses, which are skipped here
         meta = {key: value for key, value in metadata.items() if key not in _PER_POD_METADATA}
         if given := metadata.get("annotations"):
-            mirror, protected = _KEPT_ANNOTATIONS
+            mirror, protected = _RETAINED_ANNOTATIONS
             if mirror in given:
                 meta["annotations"] = {mirror: ""}
             elif protected in given:
@@ -155,7 +157,11 @@ class _Dump:
             whole = {**data, "metadata": {"name": "pod"}, "spec": spec, "status": {}}
             self._specs[spec_key] = _decode_builtin(whole).spec
         if meta_key not in self._metadata:
-            if any(openapi.check({"metadata": meta}, openapi.struct_of("v1", "Pod") or "")):
+            if any(
+                openapi.validate_against_openapi(
+                    {"metadata": meta}, openapi.struct_name_of("v1", "Pod") or ""
+                )
+            ):
                 raise UnsupportedSyntax
             namespace = meta.get("namespace") or current_namespace()
             self._metadata[meta_key] = decode(ObjectMeta, {**meta, "namespace": namespace})
@@ -179,13 +185,15 @@ class _Dump:
         return self._statuses[key]
 
 
-def _is_ignorable(cause: Cause) -> bool:
+def _is_ignorable_error(cause: Cause) -> bool:
     """Return whether a validation error concerns a field that the scheduler does not read.
 
     Dumps may be trimmed, or come from a newer Kubernetes release.
     """
     if isinstance(cause, UnknownFieldCause):
-        return cause.field.startswith("status.") and _NEEDED_STATUS.isdisjoint(cause.near[:1])
+        return cause.field.startswith("status.") and _RETAINED_STATUS_FIELDS.isdisjoint(
+            cause.near[:1]
+        )
     return cause.reason == REQUIRED and _OPTIONAL_IN_DUMP.search(cause.field) is not None
 
 
@@ -214,12 +222,14 @@ def _decode_builtin(data: dict[str, Any]) -> Any:
     data = dict(data)
     for part in ("metadata", "status") if data.get("status") else ("metadata",):
         data[part] = {key: value for key, value in data[part].items() if key not in SKIPPED_FIELDS}
-    struct = openapi.struct_of(version, row.kind)
-    if struct is not None and not all(map(_is_ignorable, openapi.check(data, struct))):
+    struct = openapi.struct_name_of(version, row.kind)
+    if struct is not None and not all(
+        map(_is_ignorable_error, openapi.validate_against_openapi(data, struct))
+    ):
         raise UnsupportedSyntax
     obj: Any = decode_object(data)
     namespace = (obj.metadata.namespace or current_namespace()) if row.namespaced else ""
-    obj = as_stored(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
-    if not all(map(_is_ignorable, causes_of(obj))):
+    obj = prepare_for_storage(evolve(obj, metadata=evolve(obj.metadata, namespace=namespace)))
+    if not all(map(_is_ignorable_error, validate_object(obj))):
         raise UnsupportedSyntax
     return obj

@@ -13,27 +13,32 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.round_robin import interleave
 from wavetank.manifests.field_values import (
-    Path,
+    FieldPath,
     alternative_values,
-    field_name,
     is_removable,
+    last_field_name,
     walk_fields,
-    with_value,
+    with_value_at_path,
 )
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.structural.cel_validation import unlooked
-from wavetank.model.api.structural.prune_and_default import completed_as
-from wavetank.model.api.structural.schema import NOTHING_SAID, RULES, Node, of_field
+from wavetank.model.api.structural.cel_validation import unsupported_cel_rules
+from wavetank.model.api.structural.prune_and_default import apply_schema_defaults
+from wavetank.model.api.structural.schema import (
+    EMPTY_SCHEMA,
+    X_VALIDATIONS,
+    SchemaNode,
+    property_schema,
+)
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.custom_resources import custom_causes
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.custom_resources import validate_custom_resource
+from wavetank.model.apiserver.handler_options import HandlerOptions
 
 MAX_EDITS = 100
 """Maximum number of edits per object. Every field gets one edit before any gets a second."""
@@ -48,13 +53,13 @@ class ResourceEdits:
 
     def __init__(self, obj: CustomResource, objects: Sequence[KubeObject]) -> None:
         definitions = (each for each in objects if isinstance(each, CustomResourceDefinition))
-        row = dict(chain(*map(defined_kinds, definitions))).get((obj.api_version, obj.custom_kind))
+        row = dict(chain(*map(kinds_from_crd, definitions))).get((obj.api_version, obj.custom_kind))
         schema = None if row is None else row.schema
-        rules = cel_rules() if schema and schema.has_rules else None
-        self._terms = Terms(row=row, admission=Admission(rules=rules))
-        self._root = schema.root if schema else NOTHING_SAID
-        self._node = of_field(self._root, "spec") or NOTHING_SAID
-        self._obj, self.spec = obj, completed_as(thaw(obj.spec), self._node)
+        rules = load_cel_evaluator() if schema and schema.has_rules else None
+        self._terms = HandlerOptions(row=row, admission=Admission(rules=rules))
+        self._root = schema.root if schema else EMPTY_SCHEMA
+        self._node = property_schema(self._root, "spec") or EMPTY_SCHEMA
+        self._obj, self.spec = obj, apply_schema_defaults(thaw(obj.spec), self._node)
         self._obj = self._having(self.spec)
         self.fields = {
             path: (value, node) for path, value, node in walk_fields(self.spec, self._node)
@@ -76,12 +81,12 @@ class ResourceEdits:
         same host, for example, would be a user error.
         """
         second: CustomResource = _with_name(self._obj, f"second-{self._obj.metadata.name}")
-        if self._is_guarded(self._root) or custom_causes(second, None, self._terms):
+        if self._is_guarded(self._root) or validate_custom_resource(second, None, self._terms):
             return None
         for path, (value, _) in self.fields.items():
             for other in self._far_others(path) if type(value) in (str, int, float) else ():
-                spec = with_value(thaw(second.spec), self._node, path, other)
-                if not custom_causes(self._having(spec), None, self._terms):
+                spec = with_value_at_path(thaw(second.spec), self._node, path, other)
+                if not validate_custom_resource(self._having(spec), None, self._terms):
                     second = evolve(second, spec=freeze(spec))
                     break
         return second
@@ -96,10 +101,10 @@ class ResourceEdits:
         for obj in self._named:
             if isinstance(obj, ConfigMap):
                 obj = evolve(obj, data=obj.data.set("other", "1"))
-            names = alternative_values(obj.metadata.name, NOTHING_SAID, "")
+            names = alternative_values(obj.metadata.name, EMPTY_SCHEMA, "")
             yield from (_with_name(obj, name) for name in names if name in texts)
 
-    def _versions_at(self, path: Path) -> Iterator[CustomResource]:
+    def _versions_at(self, path: FieldPath) -> Iterator[CustomResource]:
         value, node = self.fields[path]
         tries_all_values = "enum" in node or type(value) is int or node.get("type") == "boolean"
         allowed = (each for other in self._others(path) for each in self._edited(path, other))
@@ -108,13 +113,13 @@ class ResourceEdits:
         if is_set and self._is_free(path) and is_removable(path, self.fields[path[:-1]][1]):
             yield from self._edited(path, ABSENT)
 
-    def _others(self, path: Path) -> Iterator[Any]:
+    def _others(self, path: FieldPath) -> Iterator[Any]:
         value, node = self.fields[path]
         keys = [key for each in self._named for key in getattr(each, "data", ())]
         if self._is_free(path) and value not in keys:
-            yield from alternative_values(value, node, field_name(path))
+            yield from alternative_values(value, node, last_field_name(path))
 
-    def _far_others(self, path: Path) -> Iterator[Any]:
+    def _far_others(self, path: FieldPath) -> Iterator[Any]:
         """Yield values two edits away first, so that no edit of the first object collides with
         them.
         """
@@ -122,31 +127,39 @@ class ResourceEdits:
         near = list(self._others(path))
         if all(each.metadata.name != value for each in self._named):
             far = (
-                other for each in near for other in alternative_values(each, node, field_name(path))
+                other
+                for each in near
+                for other in alternative_values(each, node, last_field_name(path))
             )
             yield from (each for each in far if each not in (value, *near))
         yield from near
 
-    def _edited(self, path: Path, value: Any) -> Iterator[CustomResource]:
+    def _edited(self, path: FieldPath, value: Any) -> Iterator[CustomResource]:
         """Yield the object with this value, if it differs and the update is valid in both
         directions.
         """
-        old, new = self._obj, self._having(with_value(self.spec, self._node, path, value))
+        old, new = self._obj, self._having(with_value_at_path(self.spec, self._node, path, value))
         if not new.spec and self._node.get("required"):
             return  # an empty spec is omitted when encoded, which bypasses required fields
         updates = ((new, old), (old, new))
-        if new != old and not any(custom_causes(*update, self._terms) for update in updates):
+        if new != old and not any(
+            validate_custom_resource(*update, self._terms) for update in updates
+        ):
             yield new
 
     def _having(self, spec: Any) -> CustomResource:
-        return evolve(self._obj, spec=freeze(completed_as(spec, self._node)))
+        return evolve(self._obj, spec=freeze(apply_schema_defaults(spec, self._node)))
 
-    def _is_free(self, path: Path) -> bool:
+    def _is_free(self, path: FieldPath) -> bool:
         above = (self.fields[path[:length]][1] for length in range(len(path) + 1))
         return not any(map(self._is_guarded, (self._root, *above)))
 
-    def _is_guarded(self, node: Node) -> bool:
-        return any(unlooked({RULES: node.get(RULES)}, self._terms.admission.rules))
+    def _is_guarded(self, node: SchemaNode) -> bool:
+        return any(
+            unsupported_cel_rules(
+                {X_VALIDATIONS: node.get(X_VALIDATIONS)}, self._terms.admission.rules
+            )
+        )
 
 
 def _with_name(obj: Any, name: str) -> Any:

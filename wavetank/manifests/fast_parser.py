@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import ReaderWarning, parse_documents
-from wavetank.manifests.scalars import KEYWORDS, resolve_json_number, resolve_scalar
+from wavetank.manifests.scalars import YAML_KEYWORD_VALUES, resolve_json_number, resolve_scalar
 
 
 class UnsupportedSyntax(Exception):
@@ -36,16 +36,16 @@ class ParsedItem(NamedTuple):
     document: int
 
 
-_BLANK = re.compile(r"\s*")
-_KEY = re.compile(r'\s*[{,]\s*"(\w+)"\s*:\s*')
-_COMMA = re.compile(r"\s*([\[,])\s*(?=\{)")
-_DOCUMENT = re.compile(r"\n--- *(?=\n)")
-_ITEMS = re.compile(r"^items: *\n( *)- ", re.MULTILINE)
-_FIELD = re.compile(
+_WHITESPACE = re.compile(r"\s*")
+_JSON_KEY = re.compile(r'\s*[{,]\s*"(\w+)"\s*:\s*')
+_JSON_ITEM_SEPARATOR = re.compile(r"\s*([\[,])\s*(?=\{)")
+_YAML_DOCUMENT_SEPARATOR = re.compile(r"\n--- *(?=\n)")
+_YAML_ITEMS_START = re.compile(r"^items: *\n( *)- ", re.MULTILINE)
+_YAML_FIELD_LINE = re.compile(
     r" *([a-zA-Z][\w./-]*):(?: ([a-z0-9]+-[a-z0-9.-]*[a-z0-9])$|\n( +)[a-zA-Z]| |\n)"
 )
-_TIMES = re.compile(r"(last\w+Time): .*")
-_TOKEN = re.compile(r"kube-api-access-\w{5}\b")
+_TIMESTAMP_FIELD = re.compile(r"(last\w+Time): .*")
+_TOKEN_VOLUME_NAME = re.compile(r"kube-api-access-\w{5}\b")
 
 SKIPPED_FIELDS = frozenset(
     {
@@ -62,14 +62,14 @@ def parse_items(text: str) -> Iterator[ParsedItem]:
     try:
         yield from (
             _parse_json(text)
-            if text.startswith("{", _skip(text, 0))
+            if text.startswith("{", _skip_whitespace_and_mark(text, 0))
             else _BlockYamlParser().items(text)
         )
     except (ValueError, RecursionError, BadInput):
         raise UnsupportedSyntax from None
 
 
-def _leave_to_regular_reader(_warning: ReaderWarning) -> None:
+def _fall_back_to_regular_reader(_warning: ReaderWarning) -> None:
     """Give up, because only the regular reader knows the line of a warning."""
     raise UnsupportedSyntax
 
@@ -81,9 +81,9 @@ def _parse_float(text: str) -> int | float:
     return number
 
 
-def _skip(text: str, at: int, mark: str = "") -> int:
+def _skip_whitespace_and_mark(text: str, at: int, mark: str = "") -> int:
     """Return the offset after any whitespace and ``mark``."""
-    blank = _BLANK.match(text, at)
+    blank = _WHITESPACE.match(text, at)
     if blank is None or not text.startswith(mark, blank.end()):
         raise UnsupportedSyntax
     return blank.end() + len(mark)
@@ -92,21 +92,21 @@ def _skip(text: str, at: int, mark: str = "") -> int:
 def _parse_json(text: str) -> Iterator[ParsedItem]:
     decode = json.JSONDecoder(parse_constant=int, parse_float=_parse_float).raw_decode
     at, number = 0, 0
-    while (starts := _skip(text, at)) < len(text):
+    while (starts := _skip_whitespace_and_mark(text, at)) < len(text):
         fields: dict[str, Any] = {}
         number, is_list = number + 1, False
-        while key := _KEY.match(text, at):
+        while key := _JSON_KEY.match(text, at):
             at = key.end()
-            if key[1] != "items" or not _COMMA.match(text, at):
+            if key[1] != "items" or not _JSON_ITEM_SEPARATOR.match(text, at):
                 fields[key[1]], at = decode(text, at)
                 continue
-            while comma := _COMMA.match(text, at):
+            while comma := _JSON_ITEM_SEPARATOR.match(text, at):
                 data, at = decode(text, comma.end())
                 yield ParsedItem(
                     _with_list_kind(data, fields), text[comma.end() : at], comma.end(), number
                 )
-            at, is_list = _skip(text, at, "]"), True
-        at = _skip(text, at, "}")
+            at, is_list = _skip_whitespace_and_mark(text, at, "]"), True
+        at = _skip_whitespace_and_mark(text, at, "}")
         if not is_list:
             yield ParsedItem(fields, text[starts:at], starts, number)
         elif not str(fields.get("kind")).endswith("List"):
@@ -136,9 +136,9 @@ class _BlockYamlParser:
 
     def items(self, text: str) -> Iterator[ParsedItem]:
         starts, number = 4 if text.startswith("---\n") else 0, 0
-        for mark in (*_DOCUMENT.finditer(text), None):
+        for mark in (*_YAML_DOCUMENT_SEPARATOR.finditer(text), None):
             ends, number = mark.start() if mark else len(text), number + 1
-            if listed := _ITEMS.search(text, starts, ends):
+            if listed := _YAML_ITEMS_START.search(text, starts, ends):
                 yield from self._listed(text, listed, number)
             elif data := self._mapping(text[starts:ends], 0):
                 yield ParsedItem(data, text[starts:ends], starts, number)
@@ -154,7 +154,9 @@ class _BlockYamlParser:
         while at < ends:
             until = found if (found := text.find(dash, at, ends)) >= 0 else ends
             item_text = f"{listed[1]}  {text[at:until]}"
-            data = self._mapping(_TOKEN.sub("kube-api-access", item_text), len(dash) - 1)
+            data = self._mapping(
+                _TOKEN_VOLUME_NAME.sub("kube-api-access", item_text), len(dash) - 1
+            )
             yield ParsedItem(_with_list_kind(data, fields), item_text, at, number)
             at = until + len(dash)
 
@@ -172,13 +174,13 @@ class _BlockYamlParser:
         return found
 
     def _field(self, block: str, indent: int, inside: str) -> dict[str, Any]:
-        if match := _FIELD.match(block):
+        if match := _YAML_FIELD_LINE.match(block):
             key, name, deeper = match.groups()
             if match.start(1) != indent:
                 raise UnsupportedSyntax
             if key in SKIPPED_FIELDS and inside in ("metadata", "status"):
                 return {}
-            if name and key not in KEYWORDS:
+            if name and key not in YAML_KEYWORD_VALUES:
                 return {key: resolve_scalar(name) if name[0].isdigit() else name}
             if (
                 deeper
@@ -189,10 +191,10 @@ class _BlockYamlParser:
             if key == "creationTimestamp" and block.endswith(('Z"', "Z'")):
                 return {key: block[match.end() + 1 : -1]}
             if key == "conditions" and inside == "status":
-                block = _TIMES.sub(r"\1: null", block)
+                block = _TIMESTAMP_FIELD.sub(r"\1: null", block)
         if block not in self.met:
             values = [
-                each for _, each in parse_documents(block + "\n", "", _leave_to_regular_reader)
+                each for _, each in parse_documents(block + "\n", "", _fall_back_to_regular_reader)
             ]
             if values[1:] or any(
                 not isinstance(v.value, dict) or any(v.not_json()) for v in values

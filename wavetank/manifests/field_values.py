@@ -11,9 +11,14 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.json_mapping import ABSENT
-from wavetank.model.api.structural.schema import NOTHING_SAID, Node, of_field, of_items
+from wavetank.model.api.structural.schema import (
+    EMPTY_SCHEMA,
+    SchemaNode,
+    items_schema,
+    property_schema,
+)
 
-Path = tuple[str | int, ...]
+FieldPath = tuple[str | int, ...]
 """A sequence of field names and list indexes."""
 
 KNOWN_ENUMS = (
@@ -31,35 +36,35 @@ KNOWN_ENUMS = (
 )
 """Kubernetes enums that CRDs often declare as plain strings."""
 
-UNSET_DEPTH = 2
+MAX_UNSET_FIELD_DEPTH = 2
 """Number of levels of unset fields to visit below the fields that a manifest sets."""
 
-_FIXED_FIELD = re.compile("(namespaces?|^kind|apiVersion|apiGroup|^operator|timeZone)$", re.I)
-_UNGUESSABLE_FIELD = re.compile(
+_UNVARIED_FIELD = re.compile("(namespaces?|^kind|apiVersion|apiGroup|^operator|timeZone)$", re.I)
+_REFERENCE_LIKE_FIELD = re.compile(
     "(name|ref|secret|configMap|class|schedule|type|policy|protocol)s?$", re.I
 )
 _MAP_FIELD = re.compile("(labels|annotations)$", re.I)
 
 
 def walk_fields(
-    value: Any, node: Node, path: Path = (), depth: int = UNSET_DEPTH
-) -> Iterator[tuple[Path, Any, Node]]:
+    value: Any, node: SchemaNode, path: FieldPath = (), depth: int = MAX_UNSET_FIELD_DEPTH
+) -> Iterator[tuple[FieldPath, Any, SchemaNode]]:
     """Yield (path, value or ``ABSENT``, schema) for a value and each field it has or could have."""
     yield path, value, node
     if isinstance(value, list):
         for position, item in enumerate(value):
-            yield from walk_fields(item, of_items(node), (*path, position))
+            yield from walk_fields(item, items_schema(node), (*path, position))
     elif depth:
         present = value if isinstance(value, dict) else {}
         for name in {**present, **node.get("properties", {})}:
             child, remaining_depth = (
-                of_field(node, name) or NOTHING_SAID,
+                property_schema(node, name) or EMPTY_SCHEMA,
                 depth - (name not in present),
             )
             yield from walk_fields(present.get(name, ABSENT), child, (*path, name), remaining_depth)
 
 
-def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
+def with_value_at_path(data: Any, node: SchemaNode, path: FieldPath, value: Any) -> Any:
     """Return ``data`` with ``value`` at ``path``, creating parents. ``ABSENT`` removes the
     field.
     """
@@ -67,34 +72,38 @@ def with_value(data: Any, node: Node, path: Path, value: Any) -> Any:
         return value
     first, rest = path[0], path[1:]
     if isinstance(first, int):
-        item = with_value(data[first], of_items(node), rest, value)
+        item = with_value_at_path(data[first], items_schema(node), rest, value)
         return [*data[:first], *([] if item is ABSENT else [item]), *data[first + 1 :]]
     data = data if isinstance(data, dict) else _minimal_object(node)
-    item = with_value(data.get(first), of_field(node, first) or NOTHING_SAID, rest, value)
+    item = with_value_at_path(
+        data.get(first), property_schema(node, first) or EMPTY_SCHEMA, rest, value
+    )
     return {name: each for name, each in {**data, first: item}.items() if each is not ABSENT}
 
 
-def field_name(path: Path) -> str:
+def last_field_name(path: FieldPath) -> str:
     """Return the last field name in ``path``. A list item takes the name of its list."""
     return next((each for each in reversed(path) if isinstance(each, str)), "")
 
 
-def is_removable(path: Path, parent: Node) -> bool:
+def is_removable(path: FieldPath, parent: SchemaNode) -> bool:
     """Return whether the field may be removed. A field with no schema is assumed to be required."""
     last = path[-1]
     if isinstance(last, int):
-        return bool(last or of_items(parent))
-    return of_field(parent, last) is not None or bool(_MAP_FIELD.search(field_name(path[:-1])))
+        return bool(last or items_schema(parent))
+    return property_schema(parent, last) is not None or bool(
+        _MAP_FIELD.search(last_field_name(path[:-1]))
+    )
 
 
-def alternative_values(value: Any, node: Node, name: str) -> Iterator[Any]:
+def alternative_values(value: Any, node: SchemaNode, name: str) -> Iterator[Any]:
     """Yield alternative values for the field ``name``, closest first."""
     if "enum" in node:
         yield from (each for each in node["enum"] if each != value)
-    elif _FIXED_FIELD.search(name) and not isinstance(value, bool):
+    elif _UNVARIED_FIELD.search(name) and not isinstance(value, bool):
         return
     elif value is ABSENT or value is None:
-        yield from _initial_values(node, name)
+        yield from _values_for_unset_field(node, name)
     elif isinstance(value, bool):
         yield not value
     elif isinstance(value, int | float):
@@ -107,11 +116,17 @@ def alternative_values(value: Any, node: Node, name: str) -> Iterator[Any]:
     elif isinstance(value, str):
         yield from _alternative_strings(value)
     elif isinstance(value, list):
-        items = of_items(node)
-        more = [_distinct_item(value[-1], items, name)] if value else _initial_values(items, name)
+        items = items_schema(node)
+        more = (
+            [_distinct_list_item(value[-1], items, name)]
+            if value
+            else _values_for_unset_field(items, name)
+        )
         yield from ([*value, item] for item in more if item not in value)
     elif node.get("additionalProperties") and name not in ("limits", "requests"):
-        more = [*value.values()][:1] or _initial_values(of_field(node, "other") or {}, name)
+        more = [*value.values()][:1] or _values_for_unset_field(
+            property_schema(node, "other") or {}, name
+        )
         yield from ({**value, "other": item} for item in more)
 
 
@@ -130,14 +145,17 @@ def _alternative_strings(text: str) -> Iterator[str]:
         yield x + text
 
 
-def _distinct_item(item: Any, node: Node, name: str) -> Any:
+def _distinct_list_item(item: Any, node: SchemaNode, name: str) -> Any:
     """Return a new list item that differs in every scalar field, since any may be the list key."""
     if not isinstance(item, dict):
         return next(alternative_values(item, node, name), item)
-    return {key: _distinct_item(each, of_field(node, key) or {}, key) for key, each in item.items()}
+    return {
+        key: _distinct_list_item(each, property_schema(node, key) or {}, key)
+        for key, each in item.items()
+    }
 
 
-def _initial_values(node: Node, name: str) -> Iterator[Any]:
+def _values_for_unset_field(node: SchemaNode, name: str) -> Iterator[Any]:
     """Yield values for an unset field. ``"1"`` is valid as a name, a number and a quantity."""
     yield from node.get("enum", ())
     if "example" in node:
@@ -155,14 +173,16 @@ def _initial_values(node: Node, name: str) -> Iterator[Any]:
                 if node.get("required")
                 else alternative_values({}, node, name)
             )
-        case _ if not (_UNGUESSABLE_FIELD.search(name) or _FIXED_FIELD.search(name)):
+        case _ if not (_REFERENCE_LIKE_FIELD.search(name) or _UNVARIED_FIELD.search(name)):
             yield from ("1", "other", "other.example.com", "https://example.com", "1s")
 
 
-def _minimal_object(node: Node) -> dict[str, Any]:
+def _minimal_object(node: SchemaNode) -> dict[str, Any]:
     """Return an object with its required fields, as far as values can be generated for them."""
     return {
         name: value
         for name in node.get("required", ())
-        for value in [*_initial_values(of_field(node, name) or NOTHING_SAID, name)][:1]
+        for value in [*_values_for_unset_field(property_schema(node, name) or EMPTY_SCHEMA, name)][
+            :1
+        ]
     }

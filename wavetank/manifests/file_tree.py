@@ -10,10 +10,10 @@ from pathlib import Path
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_files import read_bytes
 
-SUFFIXES = (".yaml", ".yml", ".json")
+MANIFEST_SUFFIXES = (".yaml", ".yml", ".json")
 
-_FOREIGN_DIRECTORIES = (".git", ".hg", ".terraform", ".tox", ".venv", "node_modules", "__pycache__")
-_MAX_LINKS = 40
+_IGNORED_DIRECTORIES = (".git", ".hg", ".terraform", ".tox", ".venv", "node_modules", "__pycache__")
+_MAX_SYMLINK_HOPS = 40
 
 
 class FileTree:
@@ -39,7 +39,7 @@ class FileTree:
             parent, name = os.path.split(os.path.join(os.getcwd(), path).rstrip("/") or "/")
             real = os.path.normpath(f"{self.resolve(parent, links)}/{name}") if name else "/"
             real = "/" + real.lstrip("/")
-            if (target := self._link_target(real)) and links < _MAX_LINKS:
+            if (target := self._link_target(real)) and links < _MAX_SYMLINK_HOPS:
                 real = self.resolve(os.path.join(os.path.dirname(real), target), links + 1)
             self._real[path] = real
         return self._real[path]
@@ -104,10 +104,14 @@ class FileTree:
             for name in names:
                 path, is_link = os.path.join(folder, name), self._link_target(f"{real}/{name}")
                 if self.is_dir(path):
-                    if name not in _FOREIGN_DIRECTORIES:
+                    if name not in _IGNORED_DIRECTORIES:
                         (queue if is_link else below).append(path)
                 elif self.is_file(path):
                     yield path, ""
-                elif is_link and name[0] != "." and (name.endswith(SUFFIXES) or "." not in name):
+                elif (
+                    is_link
+                    and name[0] != "."
+                    and (name.endswith(MANIFEST_SUFFIXES) or "." not in name)
+                ):
                     yield path, "it is a symbolic link to no file or directory"
             queue.extendleft(reversed(below))

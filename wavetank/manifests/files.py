@@ -9,7 +9,7 @@ from pathlib import Path
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_files import MAX_FILE_BYTES, decode_text, read_stream
-from wavetank.manifests.file_tree import SUFFIXES as SUFFIXES
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES as MANIFEST_SUFFIXES
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.located_yaml import read_text
 
@@ -30,7 +30,7 @@ def _read_stdin(limit: int) -> str:
     return decode_text(read_stream(binary, "standard input", limit), "standard input", lenient=True)
 
 
-def read_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, str]]:
+def read_manifest_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, str]]:
     """Yield (name, text) for a file, each manifest in a directory, or ``-``. Raises
     ``BadInput``.
     """
@@ -43,11 +43,13 @@ def read_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, st
         for name, problem in FileTree().walk(str(found)):
             if problem:
                 raise BadInput(f"{name}: cannot be read: {problem}")
-            if name.endswith(SUFFIXES):
+            if name.endswith(MANIFEST_SUFFIXES):
                 files.append(Path(name))
         files.sort()
         if not files:
-            raise BadInput(f"{path}: no manifests in this directory ({', '.join(SUFFIXES)})")
+            raise BadInput(
+                f"{path}: no manifests in this directory ({', '.join(MANIFEST_SUFFIXES)})"
+            )
         for file in files:
             yield str(file), read_text(file, limit)
         return
@@ -56,7 +58,7 @@ def read_texts(path: str, limit: int = MAX_FILE_BYTES) -> Iterator[tuple[str, st
     yield path, read_text(found, limit)
 
 
-def render_hint(paths: Sequence[str]) -> str:
+def render_command_hint(paths: Sequence[str]) -> str:
     """Return a hint on rendering a chart or kustomization found in ``paths``, or "" if none is."""
     for folder in filter(Path.is_dir, map(Path, paths)):
         for name, command in RENDER_COMMANDS.items():

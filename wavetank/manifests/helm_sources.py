@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from bisect import bisect_right
 
-_MARK = re.compile(r"^(?:---(?!\S)|# Source: (\S+))", re.MULTILINE)
+_SEPARATOR_OR_SOURCE_COMMENT = re.compile(r"^(?:---(?!\S)|# Source: (\S+))", re.MULTILINE)
 
 
 class HelmSources:
@@ -14,7 +14,7 @@ class HelmSources:
     def __init__(self, text: str) -> None:
         self._lines, self._templates = [0], [""]
         line, counted = 1, 0
-        for mark in _MARK.finditer(text) if "# Source: " in text else ():
+        for mark in _SEPARATOR_OR_SOURCE_COMMENT.finditer(text) if "# Source: " in text else ():
             line, counted = line + text.count("\n", counted, mark.start()), mark.start()
             self._lines.append(line)
             self._templates.append(mark[1] or "")

@@ -6,13 +6,13 @@ from difflib import SequenceMatcher, get_close_matches
 
 from attrs import evolve
 
-from wavetank.manifests.documents import string_of
-from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.documents import string_or_empty
+from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 from wavetank.manifests.unmodelled_kinds import PODLESS_BUILTIN_KINDS
-from wavetank.model.api.causes import nearest
+from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.kind_table import KINDS, Kind
 from wavetank.model.api.kinds import find_kind
-from wavetank.model.api.object_codec import Defined
+from wavetank.model.api.object_codec import CustomKindTable
 
 GROUPS_WITHOUT_DOT = ("", "apps", "autoscaling", "batch", "extensions", "policy")
 """Only built-in API groups lack a dot, because a CRD's group must have one."""
@@ -20,10 +20,10 @@ GROUPS_WITHOUT_DOT = ("", "apps", "autoscaling", "batch", "extensions", "policy"
 MIN_MISSPELLING_RATIO = 0.9
 
 
-def qualified_kind(item: Located) -> str:
+def qualified_kind(item: LocatedValue) -> str:
     """Return the kind with its API group: ``Website.example.com``."""
-    group, slash, _ = string_of(item.value.get("apiVersion")).rpartition("/")
-    kind = string_of(item.value.get("kind"))
+    group, slash, _ = string_or_empty(item.value.get("apiVersion")).rpartition("/")
+    kind = string_or_empty(item.value.get("kind"))
     return f"{kind}.{group}" if slash and "." in group else kind
 
 
@@ -33,16 +33,19 @@ def is_misspelt_kind(kind: str) -> bool:
     return bool(get_close_matches(kind[:100].lower(), known, 1, 0.85))
 
 
-def resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind | None:
+def resolve_kind(
+    item: LocatedValue, place: SourceLocation, defined: CustomKindTable
+) -> Kind | None:
     """Return the object's :class:`Kind`, or None if the model does not know the kind."""
     kind, api = item.value.get("kind"), item.value.get("apiVersion")
-    if not string_of(kind):
+    if not string_or_empty(kind):
         raise place.error("the field kind is missing; expected a kind such as Deployment")
-    if not string_of(api):
+    if not string_or_empty(api):
         raise place.error(
-            f"{string_of(kind)}: the field apiVersion is missing; expected a version such as v1"
+            f"{string_or_empty(kind)}: the field apiVersion "
+            f"is missing; expected a version such as v1"
         )
-    name, api_version = string_of(kind), string_of(api)
+    name, api_version = string_or_empty(kind), string_or_empty(api)
     row = find_kind(api_version, name, defined)
     if row is not None:
         if api_version in row.gone:
@@ -57,12 +60,12 @@ def resolve_kind(item: Located, place: SourceLocation, defined: Defined) -> Kind
             raise at.error(
                 f'no matches for kind "{name}" in version "{api_version}"; use {known.api_version}'
             )
-        raise at.error(f"unknown kind {name!r} in {api_version}{nearest(name, KINDS)}")
-    _check_group(name, api_version, evolve(place, line=api.line, path="apiVersion"))
+        raise at.error(f"unknown kind {name!r} in {api_version}{did_you_mean(name, KINDS)}")
+    _check_api_group(name, api_version, evolve(place, line=api.line, path="apiVersion"))
     return None
 
 
-def _check_group(kind: str, api_version: str, place: SourceLocation) -> None:
+def _check_api_group(kind: str, api_version: str, place: SourceLocation) -> None:
     """Raise ``BadInput`` unless a CRD, or another Kubernetes release, may serve the kind."""
     group, _, version = api_version.rpartition("/")
     problem, known = f'no matches for kind "{kind}" in version "{api_version}"', KINDS.get(kind)

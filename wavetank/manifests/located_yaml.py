@@ -37,12 +37,12 @@ _Loader = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
 
 _NON_SPACE = re.compile(r"\S")
 _JSON_TOKEN = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|[\[\]{}\n]|[^\s"\[\]{},:]+')
-_LATER_BOM = re.compile(r"^(---.*\n)\ufeff", re.MULTILINE)
+_BOM_AFTER_SEPARATOR = re.compile(r"^(---.*\n)\ufeff", re.MULTILINE)
 _TEXT_AFTER_SEPARATOR = re.compile(r"\n---[ \t]*[^\s#]")
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
-def _printable(text: str, limit: int = 80) -> str:
+def _sanitize_for_terminal(text: str, limit: int = 80) -> str:
     """Make manifest text safe for a terminal: escape control characters and truncate it."""
     plain = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
     return plain if len(plain) <= limit else f"{plain[: limit - 20]}... ({len(plain)} characters)"
@@ -62,7 +62,7 @@ class SourceLocation:
     path: str = ""
     object: str = ""
     template: str = ""
-    tree: Located | None = field(default=None, eq=False, repr=False)
+    tree: LocatedValue | None = field(default=None, eq=False, repr=False)
     release: str = field(default="", kw_only=True)
 
     def error(self, message: str) -> BadInput:
@@ -71,13 +71,13 @@ class SourceLocation:
 
     def describe(self, message: str) -> str:
         """Return ``message`` with this location prefixed."""
-        what = f" ({_printable(self.object)})" if self.object else ""
-        path = f"{_printable(self.path, 300)}: " if self.path else ""
+        what = f" ({_sanitize_for_terminal(self.object)})" if self.object else ""
+        path = f"{_sanitize_for_terminal(self.path, 300)}: " if self.path else ""
         where = f"{self.file}: document {self.document}{what}, line {self.line}: "
-        return f"{where}{path}{_printable(message, 600)}"
+        return f"{where}{path}{_sanitize_for_terminal(message, 600)}"
 
 
-class Defect(Enum):
+class InputErrorType(Enum):
     """The types of bad input that a reader of repositories treats differently."""
 
     SYNTAX = auto()
@@ -91,10 +91,12 @@ class Defect(Enum):
 class LocatedError(BadInput):
     """Bad input at a known ``place``. ``problem`` is the message without that location."""
 
-    def __init__(self, place: SourceLocation, problem: str, defect: Defect = Defect.OTHER) -> None:
+    def __init__(
+        self, place: SourceLocation, problem: str, defect: InputErrorType = InputErrorType.OTHER
+    ) -> None:
         super().__init__(place.describe(problem))
         self.defect = defect
-        self.place, self.problem = place, _printable(problem, 600)
+        self.place, self.problem = place, _sanitize_for_terminal(problem, 600)
 
     def __reduce__(self) -> tuple[Any, ...]:
         return BadInput, self.args
@@ -118,7 +120,7 @@ class ReaderWarning:
         return self.place.describe("; ".join(filter(None, (self.message, self.fix))))
 
 
-class Excerpt(str):
+class FileExcerpt(str):
     """Part of a file, which starts at the given document number and line."""
 
     document: int
@@ -131,8 +133,8 @@ class Excerpt(str):
 
 
 @frozen
-class Located:
-    """A value and its line. ``value`` is a scalar, or a dict or list of ``Located``."""
+class LocatedValue:
+    """A value and its line. ``value`` is a scalar, or a dict or list of ``LocatedValue``."""
 
     value: Any
     line: int
@@ -162,7 +164,7 @@ class Located:
         """
         return self.find(path)[0].line
 
-    def find(self, path: str) -> tuple[Located, str]:
+    def find(self, path: str) -> tuple[LocatedValue, str]:
         """Return the field at ``path`` or its nearest parent, and the rest of the path."""
         current, rest = self, path
         while rest:
@@ -190,19 +192,19 @@ class Located:
         return current, rest
 
 
-Warn = Callable[[ReaderWarning], object]
+WarningCallback = Callable[[ReaderWarning], object]
 
 
 def parse_documents(
-    text: str, file: str, warn: Warn = lambda warning: None, *, is_stream: bool = True
-) -> Iterator[tuple[int, Located]]:
+    text: str, file: str, warn: WarningCallback = lambda warning: None, *, is_stream: bool = True
+) -> Iterator[tuple[int, LocatedValue]]:
     """Yield the non-empty documents of a YAML or JSON text, with their numbers counted from 1.
 
     ``is_stream``: the text is a file, which kubectl splits at ``---``, and not a request body.
     """
     if len(text) > input_files.MAX_FILE_BYTES:
-        raise input_files.too_large(file, input_files.MAX_FILE_BYTES)
-    start = (text.document, text.line) if isinstance(text, Excerpt) else (1, 1)
+        raise input_files.too_large_error(file, input_files.MAX_FILE_BYTES)
+    start = (text.document, text.line) if isinstance(text, FileExcerpt) else (1, 1)
     text = text.removeprefix("\ufeff")
     is_json = _is_json(text)
     parser = (_JsonParser if is_json else _YamlParser)(file, *start, warn)
@@ -210,25 +212,25 @@ def parse_documents(
         text = _check_separators(text, file, start[1])
     for count, found in enumerate(parser.documents(text), 1):
         if count > MAX_DOCUMENTS:
-            raise _too_many_documents(file)
+            raise _too_many_documents_error(file)
         if found.value is not None:
             yield parser.number, found
 
 
 def _syntax_error(file: str, line: int, problem: str) -> BadInput:
-    error = LocatedError(SourceLocation(file, 1, line), problem, Defect.SYNTAX)
+    error = LocatedError(SourceLocation(file, 1, line), problem, InputErrorType.SYNTAX)
     error.args = (f"{file}: line {line}: {problem}",)
     return error
 
 
-def _too_many_documents(file: str) -> BadInput:
+def _too_many_documents_error(file: str) -> BadInput:
     return BadInput(f"{file}: more than the limit of {MAX_DOCUMENTS:,} documents; split the input")
 
 
 def _check_separators(text: str, file: str, first_line: int) -> str:
     """Check the ``---`` lines. Return the text without the byte order marks that follow them."""
     if text.count("\n---") > MAX_DOCUMENTS:
-        raise _too_many_documents(file)
+        raise _too_many_documents_error(file)
     if found := _TEXT_AFTER_SEPARATOR.search("\n" + text):
         line = first_line + text.count("\n", 0, found.start())
         raise _syntax_error(
@@ -237,7 +239,7 @@ def _check_separators(text: str, file: str, first_line: int) -> str:
             "invalid YAML document separator; kubectl accepts only a "
             "comment after ---, so start a new line",
         )
-    return _LATER_BOM.sub(r"\1", text) if "\ufeff" in text else text
+    return _BOM_AFTER_SEPARATOR.sub(r"\1", text) if "\ufeff" in text else text
 
 
 def _is_json(text: str) -> bool:
@@ -253,13 +255,13 @@ def _is_json(text: str) -> bool:
     return True
 
 
-class _Parser:
+class _BaseParser:
     """The position in a file, and the rules that YAML and JSON share."""
 
-    def __init__(self, file: str, document: int, line: int, warn: Warn) -> None:
+    def __init__(self, file: str, document: int, line: int, warn: WarningCallback) -> None:
         self.file, self.number, self.line, self.warn = file, document - 1, line, warn
 
-    def documents(self, text: str) -> Iterator[Located]:
+    def documents(self, text: str) -> Iterator[LocatedValue]:
         raise NotImplementedError
 
     def _error(self, line: int, message: str) -> BadInput:
@@ -284,14 +286,14 @@ class _Parser:
         lines[key] = line
 
 
-class _JsonParser(_Parser):
-    """Converts a text that is known to be valid JSON to :class:`Located` values.
+class _JsonParser(_BaseParser):
+    """Converts a text that is known to be valid JSON to :class:`LocatedValue` values.
 
     A YAML 1.1 parser cannot do this: it rejects surrogate-pair escapes and some characters that
     JSON strings may contain.
     """
 
-    def documents(self, text: str) -> Iterator[Located]:
+    def documents(self, text: str) -> Iterator[LocatedValue]:
         self.tokens = self._tokenize(text)
         for token in self.tokens:
             self.number += 1
@@ -304,20 +306,20 @@ class _JsonParser(_Parser):
             else:
                 yield match[0]
 
-    def _value(self, token: str, depth: int) -> Located:
+    def _value(self, token: str, depth: int) -> LocatedValue:
         line = self.line
         self._check_depth(line, depth)
         if token == "[":
             items = iter(self.tokens.__next__, "]")
-            return Located([self._value(item, depth + 1) for item in items], line)
+            return LocatedValue([self._value(item, depth + 1) for item in items], line)
         if token != "{":
-            return Located(_parse_json_scalar(token), line)
-        fields: dict[str, Located] = {}
+            return LocatedValue(_parse_json_scalar(token), line)
+        fields: dict[str, LocatedValue] = {}
         lines: dict[str, int] = {}
         for key in map(_parse_json_scalar, iter(self.tokens.__next__, "}")):
             self._note_key(lines, key, self.line)
             fields[key] = self._value(next(self.tokens), depth + 1)
-        return Located(fields, line)
+        return LocatedValue(fields, line)
 
 
 def _parse_json_scalar(token: str) -> Any:
@@ -328,28 +330,28 @@ def _parse_json_scalar(token: str) -> Any:
 
 
 @frozen
-class _Anchored:
+class _AnchorValue:
     """An anchor's value, with its number of values and its depth after alias expansion."""
 
-    located: Located
+    located: LocatedValue
     size: int
     height: int
 
 
-class _YamlParser(_Parser):
-    """Builds :class:`Located` values from YAML events.
+class _YamlParser(_BaseParser):
+    """Builds :class:`LocatedValue` values from YAML events.
 
     PyYAML's composer is not used: it rejects an anchor that is defined twice, and recurses in C
     without a limit.
     """
 
-    def documents(self, text: str) -> Iterator[Located]:
+    def documents(self, text: str) -> Iterator[LocatedValue]:
         try:
             self.next_event: Callable[[], Any] = _Loader(text).get_event
             while type(event := self.next_event()) is not yaml.StreamEndEvent:
                 if type(event) is yaml.DocumentStartEvent:
                     self.number += 1
-                    self.anchors: dict[str, _Anchored | None] = {}
+                    self.anchors: dict[str, _AnchorValue | None] = {}
                     self.written = self.expanded = self.deepest = 0
                     yield self._value(self.next_event(), 0)
         except yaml.MarkedYAMLError as error:
@@ -362,7 +364,7 @@ class _YamlParser(_Parser):
             problem = "control characters are not allowed; write them as escapes in double quotes"
             raise _syntax_error(self.file, line, f"invalid YAML: {problem}") from None
 
-    def _value(self, event: Any, depth: int) -> Located:
+    def _value(self, event: Any, depth: int) -> LocatedValue:
         line = self.line + event.start_mark.line
         if event.anchor is None:
             return self._node(event, line, depth)
@@ -373,17 +375,17 @@ class _YamlParser(_Parser):
         located = self._node(event, line, depth)
         if self.anchors[event.anchor] is None:  # otherwise a nested anchor has taken the name
             size = self.written + self.expanded - before
-            self.anchors[event.anchor] = _Anchored(located, size, self.deepest - depth)
+            self.anchors[event.anchor] = _AnchorValue(located, size, self.deepest - depth)
         self.deepest = max(outer, self.deepest)
         return located
 
-    def _alias(self, name: str, line: int, depth: int) -> Located:
+    def _alias(self, name: str, line: int, depth: int) -> LocatedValue:
         if name not in self.anchors:
             raise LocatedError(
                 SourceLocation(self.file, self.number, line),
                 "invalid YAML: undefined alias; define its anchor earlier in this document, or "
                 "quote a value that starts with *",
-                Defect.SYNTAX,
+                InputErrorType.SYNTAX,
             )
         anchored = self.anchors[name]
         if anchored is None:
@@ -396,19 +398,19 @@ class _YamlParser(_Parser):
         self._check_depth(line, self.deepest)
         return anchored.located
 
-    def _node(self, event: Any, line: int, depth: int) -> Located:
+    def _node(self, event: Any, line: int, depth: int) -> LocatedValue:
         self.written += 1
         if depth > self.deepest:
             self.deepest = depth
             self._check_depth(line, depth)
         if type(event) is yaml.ScalarEvent:
-            return Located(self._scalar(event, line, resolve_scalar), line)
+            return LocatedValue(self._scalar(event, line, resolve_scalar), line)
         if type(event) is yaml.MappingStartEvent:
-            return Located(self._mapping(depth + 1), line)
+            return LocatedValue(self._mapping(depth + 1), line)
         items = []
         while type(event := self.next_event()) is not yaml.SequenceEndEvent:
             items.append(self._value(event, depth + 1))
-        return Located(items, line)
+        return LocatedValue(items, line)
 
     def _scalar(self, event: Any, line: int, resolve: Callable[[str, str | None], Any]) -> Any:
         if event.style and event.tag is None:
@@ -418,8 +420,8 @@ class _YamlParser(_Parser):
         except ValueError as error:
             raise self._error(line, str(error)) from None
 
-    def _mapping(self, depth: int) -> dict[str, Located]:
-        fields: dict[str, Located] = {}
+    def _mapping(self, depth: int) -> dict[str, LocatedValue]:
+        fields: dict[str, LocatedValue] = {}
         lines: dict[str, int] = {}
         while type(event := self.next_event()) is not yaml.MappingEndEvent:
             line = self.line + event.start_mark.line
@@ -449,10 +451,10 @@ class _YamlParser(_Parser):
         raise self._error(line, f"expected a string as the field name{hint}")
 
     def _merge(
-        self, fields: dict[str, Located], lines: dict[str, int], given: Located, line: int
+        self, fields: dict[str, LocatedValue], lines: dict[str, int], given: LocatedValue, line: int
     ) -> None:
         """Add the fields of a merge key. Among several mappings, the first wins."""
-        merged: dict[str, Located] = {}
+        merged: dict[str, LocatedValue] = {}
         for each in given.value if isinstance(given.value, list) else [given]:
             if not isinstance(each.value, dict):
                 message = "expected a mapping or a list of mappings after the merge key <<"

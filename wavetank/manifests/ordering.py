@@ -16,13 +16,18 @@ PREREQUISITE_KINDS = (
 )
 """Kinds that come before all others, in this order, because other objects need them."""
 
-_RANKS = {kind: rank for rank, kind in enumerate(PREREQUISITE_KINDS)}
+_RANK_BY_KIND = {kind: rank for rank, kind in enumerate(PREREQUISITE_KINDS)}
 
 
 def _sort_key(obj: Any) -> tuple[int, str, str, str]:
     """Objects with ``generateName`` have no name yet, and are told apart by their content."""
     meta = obj.metadata
-    return _RANKS.get(obj.kind, len(_RANKS)), obj.kind, meta.namespace, meta.name or repr(obj)
+    return (
+        _RANK_BY_KIND.get(obj.kind, len(_RANK_BY_KIND)),
+        obj.kind,
+        meta.namespace,
+        meta.name or repr(obj),
+    )
 
 
 def in_canonical_order(manifests: Manifests) -> Manifests:

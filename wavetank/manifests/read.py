@@ -19,33 +19,33 @@ from wavetank.manifests.approximations import (
     generated_secret_names,
     keda_min_replicas,
 )
-from wavetank.manifests.collection import Extent as Extent
+from wavetank.manifests.collection import InputCompleteness as InputCompleteness
 from wavetank.manifests.collection import Manifests as Manifests
 from wavetank.manifests.decoding import ErrorFilter as ErrorFilter
-from wavetank.manifests.decoding import find_custom_kinds, has_field, read_object, warnings_about
-from wavetank.manifests.decoding import read_built_in as read_built_in
+from wavetank.manifests.decoding import field_warnings, find_custom_kinds, has_field, read_object
+from wavetank.manifests.decoding import read_built_in_object as read_built_in_object
 from wavetank.manifests.documents import Document, split_documents
-from wavetank.manifests.files import read_texts, render_hint
+from wavetank.manifests.files import read_manifest_texts, render_command_hint
 from wavetank.manifests.kind_lookup import qualified_kind, resolve_kind
 from wavetank.manifests.located_yaml import (
-    Defect,
+    InputErrorType,
     LocatedError,
     ReaderWarning,
     SourceLocation,
     parse_documents,
 )
 from wavetank.manifests.resource import Resource
-from wavetank.manifests.unread import Unread
-from wavetank.model.api.codec import unread
+from wavetank.manifests.unread import UnreadInput
+from wavetank.model.api.codec import uninterpreted_field_paths
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.quota import LimitRange, ResourceQuota
 
 _FULLY_READ_CLASSES = (
-    *(KINDS[kind].cls for kind in (*DEVICE_KINDS, "NetworkPolicy")),
+    *(KINDS[kind].cls for kind in (*DRA_KINDS, "NetworkPolicy")),
     CustomResourceDefinition,
     LimitRange,
     PodDisruptionBudget,
@@ -64,7 +64,7 @@ _USED_UNTYPED_FIELDS = re.compile(
 )
 """Untyped fields that the kubelet, kube-proxy, the scheduler or admission reads."""
 
-_REPEATABLE_KINDS = (
+_KINDS_ALLOWING_DUPLICATES = (
     *("Namespace", "ServiceAccount", "ConfigMap", "Secret"),
     *("Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding", "PriorityClass", "StorageClass"),
 )
@@ -89,7 +89,7 @@ def read_manifests(
     passed_over: list[str] = []
     taken = False
     for path in paths:
-        for name, text in read_texts(path, MAX_DUMP_BYTES if is_read else MAX_FILE_BYTES):
+        for name, text in read_manifest_texts(path, MAX_DUMP_BYTES if is_read else MAX_FILE_BYTES):
             if is_read is not None and is_read(name, text):
                 taken = True
                 continue
@@ -98,7 +98,7 @@ def read_manifests(
                 texts.append((name, edit(name, text) if edit else text))
             else:
                 passed_over.append(f"{name}: {reason}")
-    advice = render_hint(paths)
+    advice = render_command_hint(paths)
     try:
         manifests = read_manifests_text(texts, excused, rendered)
     except BadInput as error:
@@ -131,10 +131,10 @@ def read_documents(
 ) -> Manifests:
     """Decode and validate documents. Raises ``BadInput`` for the first error.
 
-    With ``keep_going``, each invalid document is listed in ``unread`` instead.
+    With ``keep_going``, each invalid document is listed in ``uninterpreted_field_paths`` instead.
     """
     warnings: list[ReaderWarning] = []
-    invalid: list[Unread] = []
+    invalid: list[UnreadInput] = []
 
     @contextmanager
     def reading(document: Document) -> Iterator[None]:
@@ -143,7 +143,7 @@ def read_documents(
         except BadInput as error:
             if not keep_going:
                 raise
-            invalid.append(Unread.of_invalid(document, error))
+            invalid.append(UnreadInput.of_invalid(document, error))
 
     items = [(each.item, each.place) for each in documents]
     skipped: dict[str, int] = {}
@@ -167,14 +167,14 @@ def read_documents(
                 skipped[kind] = skipped.get(kind, 0) + 1
                 continue
             found, place = read_object(row, item, place, defined, excused)
-            warnings += warnings_about(row, item, place)
+            warnings += field_warnings(row, item, place)
             if row is not KINDS.get(row.kind):
                 resources.append(Resource.of(item, document.place))
             known = first.setdefault((found.kind, key_of(found)), found)
             if known is not found and (
                 found.kind in ("Event", "CustomResourceDefinition")  # Helm skips a CRD that exists
-                or (found.kind in _REPEATABLE_KINDS and known == found)
-                or _is_other_version(known, found)
+                or (found.kind in _KINDS_ALLOWING_DUPLICATES and known == found)
+                or _differs_in_api_version(known, found)
             ):
                 continue  # files may repeat a Namespace; Events are listed in two API groups
             _check_unique_name(found, place, seen)
@@ -191,7 +191,9 @@ def read_documents(
         if has_field(item, ("spec", "replicas")) and not obj.metadata.uid:
             sized.append(f"{obj.kind} {key_of(obj)}")
         for path in (
-            unread(obj) if row.acted_on and not isinstance(obj, _FULLY_READ_CLASSES) else ()
+            uninterpreted_field_paths(obj)
+            if row.acted_on and not isinstance(obj, _FULLY_READ_CLASSES)
+            else ()
         ):
             if _USED_UNTYPED_FIELDS.search(path) or path.startswith("status."):
                 continue
@@ -211,7 +213,7 @@ def read_documents(
     )
 
 
-def _is_other_version(one: Any, other: Any) -> bool:
+def _differs_in_api_version(one: Any, other: Any) -> bool:
     """Return whether a custom resource is given in two versions, as in kubebuilder's samples."""
     return getattr(one, "api_version", "") != getattr(other, "api_version", "")
 
@@ -256,5 +258,5 @@ def _check_unique_name(
             f"duplicate {obj.kind} {meta.name!r}; first defined in {first.file}, document "
             f"{first.document}, line {first.line}; remove one of them, or compare two versions "
             "with `wavetank check NEW --from OLD`",
-            Defect.OTHER if first.file == place.file else Defect.CONFLICT,
+            InputErrorType.OTHER if first.file == place.file else InputErrorType.CONFLICT,
         )

@@ -15,56 +15,65 @@ from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.read import Manifests
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import key_of
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
-INSTANCE = "app.kubernetes.io/instance"
+INSTANCE_LABEL = "app.kubernetes.io/instance"
 
-_Marks = Mapping[str, Any]
-_Name = tuple[str, str]
+_LabelsOrAnnotations = Mapping[str, Any]
+_KindAndKey = tuple[str, str]
 
 
-class Releases:
+class ReleaseIndex:
     """Looks up the release of an object, a ``Resource``, or a name such as ``Secret shop/db``."""
 
     def __init__(self, manifests: Manifests) -> None:
-        members: list[tuple[_Name, SourceLocation, _Marks, _Marks]] = [
-            (_name_of(obj), place, obj.metadata.labels, obj.metadata.annotations)
+        members: list[
+            tuple[_KindAndKey, SourceLocation, _LabelsOrAnnotations, _LabelsOrAnnotations]
+        ] = [
+            (_kind_and_key(obj), place, obj.metadata.labels, obj.metadata.annotations)
             for obj, place in zip(manifests.objects, manifests.places, strict=False)
         ]
         members += [
-            (_name_of(each), each.place, _marks(each, "labels"), _marks(each, "annotations"))
+            (
+                _kind_and_key(each),
+                each.place,
+                _metadata_string_map(each, "labels"),
+                _metadata_string_map(each, "annotations"),
+            )
             for each in manifests.resources
         ]
         members.sort(key=lambda each: (each[1].file, each[1].line))
         instances: dict[tuple[str, str], set[str]] = {}
         first: dict[tuple[str, str], str] = {}
         for _, place, labels, _ in members:
-            if place.template and INSTANCE in labels:
+            if place.template and INSTANCE_LABEL in labels:
                 instances.setdefault((_chart_of(place), place.template), set()).add(
-                    labels[INSTANCE]
+                    labels[INSTANCE_LABEL]
                 )
-                first.setdefault((place.file, _chart_of(place)), labels[INSTANCE])
+                first.setdefault((place.file, _chart_of(place)), labels[INSTANCE_LABEL])
         repeated = {chart for (chart, _), names in instances.items() if len(names) > 1}
-        self._names: dict[_Name, str] = {}
+        self._names: dict[_KindAndKey, str] = {}
         latest = dict(first)
         for name, place, labels, notes in members:
             chart = _chart_of(place)
-            release = place.release or _marked_release(labels, notes)
+            release = place.release or _release_from_metadata(labels, notes)
             if not release and chart in repeated:  # unlabelled objects go with their neighbours
                 where = place.file, chart
-                latest[where] = labels.get(INSTANCE) or latest.get(where, chart)
+                latest[where] = labels.get(INSTANCE_LABEL) or latest.get(where, chart)
                 release = f"Helm release {latest[where]}"
             elif not release and chart:
                 release = f"chart {chart}"
             elif not release and labels.get("app.kubernetes.io/managed-by") == "Helm":
-                release = f"Helm release {labels[INSTANCE]}" if INSTANCE in labels else ""
+                release = (
+                    f"Helm release {labels[INSTANCE_LABEL]}" if INSTANCE_LABEL in labels else ""
+                )
             self._names.setdefault(name, release)
         self._places = {name: place for name, place, _, _ in members}
         self.count = len(set(self._names.values()) - {""})
 
     def of(self, obj: Any) -> str:
         """Return the name of the release, such as ``HelmRelease shop/web``, or "" if unknown."""
-        return self._names.get(_name_of(obj), "")
+        return self._names.get(_kind_and_key(obj), "")
 
     def are_separate(self, first: Any, second: Any) -> bool:
         """Return whether the two are known to belong to different releases."""
@@ -93,7 +102,7 @@ class Releases:
 
     def is_floating(self, obj: Any) -> bool:
         """Return whether it is in ``default``, for which whoever applies it may choose another."""
-        return _name_of(obj)[1].startswith("default/") and not self.is_deployed(obj)
+        return _kind_and_key(obj)[1].startswith("default/") and not self.is_deployed(obj)
 
     def are_together(self, first: Any, second: Any) -> bool:
         """Return whether the two belong to one release or, as plain files, to one directory."""
@@ -104,21 +113,25 @@ class Releases:
 
     def place_of(self, obj: Any) -> SourceLocation | None:
         """Return where it is written, or None if the input lacks it."""
-        return self._places.get(_name_of(obj))
+        return self._places.get(_kind_and_key(obj))
 
 
-@once
-def releases_of(manifests: Manifests) -> Releases:
+@memoize_last_call
+def release_index_of(manifests: Manifests) -> ReleaseIndex:
     """Return the releases of these manifests, which are worked out once."""
-    return Releases(manifests)
+    return ReleaseIndex(manifests)
 
 
-def annotations_of(obj: Any) -> _Marks:
+def annotations_of(obj: Any) -> _LabelsOrAnnotations:
     """Return the annotations of an object or a ``Resource``."""
-    return _marks(obj, "annotations") if isinstance(obj, Resource) else obj.metadata.annotations
+    return (
+        _metadata_string_map(obj, "annotations")
+        if isinstance(obj, Resource)
+        else obj.metadata.annotations
+    )
 
 
-def _name_of(obj: Any) -> _Name:
+def _kind_and_key(obj: Any) -> _KindAndKey:
     if isinstance(obj, str | Resource):
         kind, _, key = (obj if isinstance(obj, str) else obj.title).partition(" ")
         return kind, key
@@ -130,13 +143,13 @@ def _chart_of(place: SourceLocation) -> str:
     return place.template.partition("/")[0]
 
 
-def _marks(resource: Resource, name: str) -> _Marks:
+def _metadata_string_map(resource: Resource, name: str) -> _LabelsOrAnnotations:
     metadata = resource.data.get("metadata")
     found = metadata.get(name) if isinstance(metadata, dict) else None
     return {k: v for k, v in found.items() if isinstance(v, str)} if isinstance(found, dict) else {}
 
 
-def _marked_release(labels: _Marks, annotations: _Marks) -> str:
+def _release_from_metadata(labels: _LabelsOrAnnotations, annotations: _LabelsOrAnnotations) -> str:
     """Return the release that Helm, Flux or Argo CD has recorded on an object, or ""."""
     if name := annotations.get("meta.helm.sh/release-name"):
         return f"Helm release {annotations.get('meta.helm.sh/release-namespace', '')}/{name}"

@@ -9,7 +9,7 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
-from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 
 _PATH_PART = re.compile(r"\[(\d+)]|([^.\[]+)")
 _TYPE_NAMES = {
@@ -40,7 +40,7 @@ class Resource:
     place: SourceLocation
 
     @classmethod
-    def of(cls, item: Located, place: SourceLocation) -> Resource:
+    def of(cls, item: LocatedValue, place: SourceLocation) -> Resource:
         """Return the resource for a parsed document."""
         found = cls(item.plain(), "", evolve(place, path="", tree=item))
         place = evolve(found.place, object=f"{found.kind} {found.name}".strip())
@@ -121,7 +121,7 @@ class Problem:
 
 
 @frozen
-class StandIn:
+class AdaptedObject:
     """A built-in object that is simulated in place of a custom resource.
 
     - ``kind``, ``name``: those of the object, which is in the resource's namespace.

@@ -24,19 +24,19 @@ class NonJsonNumber:
     text: str
 
 
-def _spellings(*words: str) -> list[str]:
+def _case_variants(*words: str) -> list[str]:
     return [form for word in words for form in (word, word.capitalize(), word.upper())]
 
 
-KEYWORDS: dict[str, Any] = {
-    **dict.fromkeys(_spellings("y", "yes", "true", "on"), True),
-    **dict.fromkeys(_spellings("n", "no", "false", "off"), False),
-    **dict.fromkeys(("", "~", *_spellings("null"))),
+YAML_KEYWORD_VALUES: dict[str, Any] = {
+    **dict.fromkeys(_case_variants("y", "yes", "true", "on"), True),
+    **dict.fromkeys(_case_variants("n", "no", "false", "off"), False),
+    **dict.fromkeys(("", "~", *_case_variants("null"))),
     **{f".{word}": NonJsonNumber(".nan") for word in ("nan", "NaN", "NAN")},
     **{
         f"{sign}.{word}": NonJsonNumber(f"{sign.strip('+')}.inf")
         for sign in ("", "+", "-")
-        for word in _spellings("inf")
+        for word in _case_variants("inf")
     },
 }
 """The values of the plain scalars that are neither strings nor written with digits."""
@@ -51,15 +51,15 @@ _TAG_TYPES = {"bool": (bool,), "int": (int,), "float": (int, float, NonJsonNumbe
 
 def resolve_scalar(text: str, tag: str | None = None) -> Any:
     """Resolve a plain or tagged scalar. Raises ``ValueError`` if the tag does not fit."""
-    value = _resolve(text) if tag is None else _resolve_tagged(text, tag)
+    value = _resolve_plain_scalar(text) if tag is None else _resolve_tagged(text, tag)
     if type(value) is float or (type(value) is int and value >= 2**63):
-        return _as_sent(float(value))
+        return _int_if_integral(float(value))
     return value
 
 
 def resolve_key(text: str, tag: str | None = None) -> str:
     """Return the field name that a plain or tagged key becomes. Raises ``ValueError``."""
-    value = _resolve(text) if tag is None else _resolve_tagged(text, tag)
+    value = _resolve_plain_scalar(text) if tag is None else _resolve_tagged(text, tag)
     if isinstance(value, str):
         return value
     if value is None or (isinstance(value, int) and value >= 2**63):
@@ -75,17 +75,17 @@ def resolve_json_number(text: str) -> int | float | NonJsonNumber:
         return int(text)
     number = float(text)
     if isfinite(number):
-        return _as_sent(number)
+        return _int_if_integral(number)
     return NonJsonNumber(text if len(text) < 40 else f"a number of {len(text)} digits")
 
 
-def _as_sent(number: float) -> int | float:
+def _int_if_integral(number: float) -> int | float:
     return int(Decimal(repr(number))) if number.is_integer() and abs(number) < 1e21 else number
 
 
-def _resolve(text: str) -> Any:
-    if text in KEYWORDS:
-        return KEYWORDS[text]
+def _resolve_plain_scalar(text: str) -> Any:
+    if text in YAML_KEYWORD_VALUES:
+        return YAML_KEYWORD_VALUES[text]
     if text[0] not in "0123456789+-." or (text[0] == "." and not _FRACTION.fullmatch(text)):
         return text
     digits = text.replace("_", "")
@@ -107,9 +107,9 @@ def _resolve_tagged(text: str, tag: str) -> Any:
             return b64decode(text.replace("\n", ""), validate=True).decode(errors="replace")
         except ValueError:
             raise ValueError("expected base64 after !!binary") from None
-    if name in _TAG_TYPES and type(value := _resolve(text)) in _TAG_TYPES[name]:
+    if name in _TAG_TYPES and type(value := _resolve_plain_scalar(text)) in _TAG_TYPES[name]:
         return value
-    if name == "null" and _resolve(text) is None:
+    if name == "null" and _resolve_plain_scalar(text) is None:
         return None
     if name in (*_TAG_TYPES, "null") or (name == "timestamp" and not _DATE.fullmatch(text)):
         raise ValueError(f"the value does not fit its tag !!{name}")

@@ -11,7 +11,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from wavetank.core.models import custom_plugins
+from wavetank.core.models import custom_scheduler_plugins
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.located_yaml import parse_documents, read_text
 from wavetank.model.api.affinity import NodeAffinity
@@ -19,10 +19,10 @@ from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.pod import TopologySpreadConstraint
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
-from wavetank.model.scheduler.plugin import POINTS
-from wavetank.model.scheduler.profile import CURRENT, profile_of
+from wavetank.model.scheduler.plugin import EXTENSION_POINTS
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE, build_profile
 
-KIND = "KubeSchedulerConfiguration"
+SCHEDULER_CONFIG_KIND = "KubeSchedulerConfiguration"
 
 PLUGIN_ARGUMENTS: Mapping[str, tuple[str, Callable[[Any], Any]]] = {
     "scoringStrategy.type": ("scoring_strategy", str),
@@ -53,8 +53,12 @@ UNMODELLED_PLUGINS = ("PrioritySort",)
 def read_scheduler_config(path: Path) -> SchedulerConfig:
     """Read the configuration from a file. Raises ``BadInput`` naming the invalid profile."""
     parsed = [document.plain() for _, document in parse_documents(read_text(path), str(path))]
-    if len(parsed) != 1 or not isinstance(parsed[0], dict) or parsed[0].get("kind") != KIND:
-        raise BadInput(f"{path}: expected exactly one object of kind {KIND}")
+    if (
+        len(parsed) != 1
+        or not isinstance(parsed[0], dict)
+        or parsed[0].get("kind") != SCHEDULER_CONFIG_KIND
+    ):
+        raise BadInput(f"{path}: expected exactly one object of kind {SCHEDULER_CONFIG_KIND}")
     return parse_scheduler_config(parsed[0], str(path))
 
 
@@ -72,7 +76,7 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
         for number, each in enumerate(whole.get("profiles") or [{}]):
             at = f"profiles[{number}]"
             profiles.append(_parse_profile(each, whole.get("percentageOfNodesToScore", 0)))
-            profile_of(profiles[-1], custom_plugins())
+            build_profile(profiles[-1], custom_scheduler_plugins())
         at = "podInitialBackoffSeconds, podMaxBackoffSeconds"
         backoff = whole.get("podInitialBackoffSeconds", 1), whole.get("podMaxBackoffSeconds", 10)
         return SchedulerConfig(tuple(profiles), *backoff)
@@ -81,7 +85,7 @@ def parse_scheduler_config(whole: Any, path: str) -> SchedulerConfig:
     except (ValueError, Undecodable) as error:
         raise BadInput(f"{path}: {at}: {error.args[0]}") from None
     except (TypeError, AttributeError):
-        raise BadInput(f"{path}: {at}: does not match the {KIND} schema") from None
+        raise BadInput(f"{path}: {at}: does not match the {SCHEDULER_CONFIG_KIND} schema") from None
 
 
 def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
@@ -115,11 +119,13 @@ def _parse_profile(data: Mapping[str, Any], percentage: int) -> ProfileConfig:
 
 def _parse_plugins(data: Mapping[str, Any]) -> tuple[tuple[str, ...], dict[str, int]]:
     """Return the disabled plugins and the weights. Extension points override ``multiPoint``."""
-    known = [*CURRENT.plugins, *(each.name for each in custom_plugins())]
+    known = [*DEFAULT_PROFILE.plugins, *(each.name for each in custom_scheduler_plugins())]
     disabled: set[str] = set()
     weights = {}
     for key in sorted(data.keys() - {"queueSort", "preScore"}, key=lambda key: key != "multiPoint"):
-        points = POINTS if key == "multiPoint" else (re.sub("(?=[A-Z])", "_", key).lower(),)
+        points = (
+            EXTENSION_POINTS if key == "multiPoint" else (re.sub("(?=[A-Z])", "_", key).lower(),)
+        )
         for name in (each["name"] for each in data[key].get("disabled") or ()):
             names = known if name == "*" else {name}.difference(UNMODELLED_PLUGINS)
             disabled |= {f"{point}/{each}" for point in points for each in names}

@@ -10,16 +10,16 @@ from attrs import evolve
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.custom_resources import custom_causes
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.custom_resources import validate_custom_resource
+from wavetank.model.apiserver.handler_options import HandlerOptions
 
 SpecChange = tuple[tuple[str, ...], Any]
 """A field path under ``spec`` and a new value for that field."""
 
-MAX_VERSIONS = 6
+MAX_SPEC_VARIANTS = 6
 """Maximum number of modified versions per custom resource, apart from scaling to zero."""
 
 
@@ -51,33 +51,35 @@ def _version_and_list_changes(spec: Any, path: tuple[str, ...] = ()) -> Iterator
 _VERSION_FIELD = re.compile("(image|tag|(?<!api)version)$", re.IGNORECASE)
 
 
-def generate_versions(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
+def generate_spec_variants(objects: Sequence[KubeObject]) -> Iterator[CustomResource]:
     """Yield modified versions of the custom resources that their CRDs accept."""
     defined = {
         names: row
         for obj in objects
         if isinstance(obj, CustomResourceDefinition)
-        for names, row in defined_kinds(obj)
+        for names, row in kinds_from_crd(obj)
     }
     for obj in objects:
         if not isinstance(obj, CustomResource):
             continue
-        terms = Terms(row=defined.get((obj.api_version, obj.custom_kind)))
+        terms = HandlerOptions(row=defined.get((obj.api_version, obj.custom_kind)))
         spec = encode_object(obj).get("spec", {})
         to_zero: list[SpecChange] = (
             [(("replicas",), 0)] if isinstance(spec, dict) and spec.get("replicas") else []
         )
         versions = (
-            evolve(obj, spec=freeze(_replace_at(spec, *change)))
-            for change in [*_version_and_list_changes(spec), *scalar_changes(spec)][:MAX_VERSIONS]
+            evolve(obj, spec=freeze(_with_value_at_path(spec, *change)))
+            for change in [*_version_and_list_changes(spec), *scalar_changes(spec)][
+                :MAX_SPEC_VARIANTS
+            ]
             + to_zero
         )
-        yield from (each for each in versions if not custom_causes(each, obj, terms))
+        yield from (each for each in versions if not validate_custom_resource(each, obj, terms))
 
 
-def _replace_at(spec: Any, path: tuple[str, ...], value: Any) -> Any:
+def _with_value_at_path(spec: Any, path: tuple[str, ...], value: Any) -> Any:
     """Return a copy of ``spec`` with ``value`` at ``path``."""
     if not path:
         return value
     first, *rest = path
-    return {**spec, first: _replace_at(spec[first], tuple(rest), value)}
+    return {**spec, first: _with_value_at_path(spec[first], tuple(rest), value)}

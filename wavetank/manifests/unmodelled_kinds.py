@@ -21,7 +21,7 @@ PODLESS_BUILTIN_KINDS = frozenset(
 )
 """Built-in Kubernetes kinds that neither create nor move pods."""
 
-NODE_POOL = "NodePool.karpenter.sh"
+KARPENTER_NODE_POOL_KIND = "NodePool.karpenter.sh"
 
 _CONFIG_ONLY_GROUPS = (
     *(".cert-manager.io", ".external-secrets.io", ".networking.istio.io", ".security.istio.io"),
@@ -30,7 +30,7 @@ _CONFIG_ONLY_GROUPS = (
 )
 """API groups whose kinds only hold configuration."""
 
-_CONFIG_ONLY_NAME = re.compile(
+_CONFIG_ONLY_KIND_SUFFIX = re.compile(
     r"(Monitor|Probe|Rules?|Secret|Route|Policy|Params|Parameters|Class|Configuration"
     r"|Template|Binding|Grant|Issuer|Certificate|Dashboard|Constraints|Profile|Middleware"
     r"|(?<!^Deployment)Config|VerticalPodAutoscaler)$"
@@ -38,7 +38,9 @@ _CONFIG_ONLY_NAME = re.compile(
 """The endings of kinds that, by convention, only hold configuration."""
 
 _POD_FIELD = re.compile(r"containers|image(Name)?|podTemplate")
-_COUNT_FIELD = re.compile(r"replicas|replicaCount|instances|members|nodes|size|count|\w+Replicas")
+_REPLICA_COUNT_FIELD = re.compile(
+    r"replicas|replicaCount|instances|members|nodes|size|count|\w+Replicas"
+)
 
 
 def may_create_pods(kind: str) -> bool:
@@ -46,11 +48,11 @@ def may_create_pods(kind: str) -> bool:
     name, _, group = kind.partition(".")
     if name in PODLESS_BUILTIN_KINDS and (not group or group.endswith(".k8s.io")):
         return False
-    is_config = kind.endswith(_CONFIG_ONLY_GROUPS) or _CONFIG_ONLY_NAME.search(name)
+    is_config = kind.endswith(_CONFIG_ONLY_GROUPS) or _CONFIG_ONLY_KIND_SUFFIX.search(name)
     return not is_config and adapter_for(kind) is None
 
 
-def is_delivery_kind(kind: str) -> bool:
+def is_gitops_kind(kind: str) -> bool:
     """Return whether Flux or Argo CD installs releases with it. Those are read or listed unread."""
     return kind.endswith(".toolkit.fluxcd.io") or (
         kind.startswith("App") and kind.endswith(".argoproj.io")
@@ -59,18 +61,18 @@ def is_delivery_kind(kind: str) -> bool:
 
 def find_pod_field(resource: Resource) -> str:
     """Return the path of a field that shows that the resource has pods of its own, or ""."""
-    if not may_create_pods(resource.qualified_kind) or is_delivery_kind(resource.qualified_kind):
+    if not may_create_pods(resource.qualified_kind) or is_gitops_kind(resource.qualified_kind):
         return ""
-    return next(_pod_fields(resource.data.get("spec"), "spec"), "")
+    return next(_pod_field_paths(resource.data.get("spec"), "spec"), "")
 
 
-def _pod_fields(value: Any, path: str) -> Iterator[str]:
+def _pod_field_paths(value: Any, path: str) -> Iterator[str]:
     if isinstance(value, list):
         for number, item in enumerate(value):
-            yield from _pod_fields(item, f"{path}[{number}]")
+            yield from _pod_field_paths(item, f"{path}[{number}]")
     elif isinstance(value, dict):
         for name, item in value.items():
-            is_count = type(item) is int and _COUNT_FIELD.fullmatch(name)
+            is_count = type(item) is int and _REPLICA_COUNT_FIELD.fullmatch(name)
             if item and (is_count or _POD_FIELD.fullmatch(name)):
                 yield f"{path}.{name}"
-            yield from _pod_fields(item, f"{path}.{name}")
+            yield from _pod_field_paths(item, f"{path}.{name}")

@@ -9,10 +9,10 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, digest_of
-from wavetank.manifests.located_yaml import Defect, LocatedError, SourceLocation
+from wavetank.manifests.located_yaml import InputErrorType, LocatedError, SourceLocation
 
 
-class Obstacle(Enum):
+class UnreadReason(Enum):
     """Why something was not read.
 
     - ``EXCLUDED``: the user said so.
@@ -29,7 +29,7 @@ class Obstacle(Enum):
 
 
 @frozen
-class Unread:
+class UnreadInput:
     """A release that was not rendered, or a file or document that is invalid.
 
     - ``title``: what it is: ``HelmRelease shop/web``, ``chart charts/web``, ``Secret shop/db``.
@@ -49,23 +49,23 @@ class Unread:
     namespace: str = ""
     is_invalid: bool = False
     digest: str = ""
-    obstacle: Obstacle = field(default=Obstacle.UNAVAILABLE, kw_only=True)
+    obstacle: UnreadReason = field(default=UnreadReason.UNAVAILABLE, kw_only=True)
     message: str = field(default="", kw_only=True)
-    defect: Defect = field(default=Defect.OTHER, kw_only=True)
+    defect: InputErrorType = field(default=InputErrorType.OTHER, kw_only=True)
     kinds: tuple[str, ...] = field(default=(), kw_only=True)
 
     @classmethod
-    def of_error(cls, file: str, error: BadInput, content: object = "") -> Unread:
+    def of_error(cls, file: str, error: BadInput, content: object = "") -> UnreadInput:
         """Return the record of a file, or of a part of it, that cannot be read or parsed."""
         place, reason = SourceLocation(file, 1, 1), str(error).removeprefix(f"{file}: ")
         if isinstance(error, LocatedError):
             place, reason = error.place, ": ".join(filter(None, (error.place.path, error.problem)))
         found = cls(f"file {file}", reason, place, digest=digest_of(content or reason))
-        defect = error.defect if isinstance(error, LocatedError) else Defect.OTHER
-        return evolve(found, obstacle=Obstacle.INVALID, message=str(error), defect=defect)
+        defect = error.defect if isinstance(error, LocatedError) else InputErrorType.OTHER
+        return evolve(found, obstacle=UnreadReason.INVALID, message=str(error), defect=defect)
 
     @classmethod
-    def of_invalid(cls, document: Document, error: BadInput) -> Unread:
+    def of_invalid(cls, document: Document, error: BadInput) -> UnreadInput:
         """Return the record of an object that a cluster rejects."""
         found = cls.of_error(document.place.file, error, document.text)
         return evolve(found, title=document.title, namespace=document.namespace, is_invalid=True)
@@ -100,6 +100,6 @@ class Unread:
         return kind in ("", own_kind) and name in ("", key.rpartition("/")[2])
 
 
-def distinct_unread(unread: Iterable[Unread]) -> tuple[Unread, ...]:
+def distinct_unread_inputs(unread: Iterable[UnreadInput]) -> tuple[UnreadInput, ...]:
     """Return each part once for each reason, however many environments contain it."""
     return tuple({(e.identity, e.reason, e.obstacle): e for e in unread}.values())

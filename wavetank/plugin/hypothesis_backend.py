@@ -3,7 +3,7 @@
 import sys
 from importlib import import_module
 
-BACKEND = "wavetank"
+BACKEND_NAME = "wavetank"
 
 
 def register() -> None:
@@ -12,4 +12,4 @@ def register() -> None:
     providers = sys.modules.get("hypothesis.internal.conjecture.providers")
     backends = getattr(providers, "AVAILABLE_PROVIDERS", {})
     if "hypothesis" in backends:
-        backends[BACKEND] = backends["hypothesis"]
+        backends[BACKEND_NAME] = backends["hypothesis"]

@@ -17,7 +17,7 @@ import pytest
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import Extension, invariants_for, load_extensions
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import sigterm_as_interrupt
 from wavetank.core.traces.controllers import only_needed_controllers
@@ -27,7 +27,7 @@ from wavetank.core.traces.replay import (
     ReplayResult,
     defect_of,
     replay,
-    replay_clean,
+    replay_without_defect,
     run_enabled_steps,
 )
 from wavetank.core.traces.saving import save_traces
@@ -37,14 +37,18 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.renamed import released_name
 from wavetank.plugin.project import import_project_tests
-from wavetank.plugin.real import confirmation_of
-from wavetank.report.hunt_summary import format_covered, format_hunt_summary
+from wavetank.plugin.real import format_real_confirmation
+from wavetank.report.hunt_summary import format_hunt_coverage, format_hunt_summary
 from wavetank.report.terminal import STALE_TRACE_ADVICE, format_counterexample, replay_command
 from wavetank.search.hunts.hunt import HuntResult
-from wavetank.search.hunts.impact_search import INTERRUPT, SUBFOLDER, search_for_harm
+from wavetank.search.hunts.impact_search import (
+    IMPACT_TRACE_SUBFOLDER,
+    STOPPED_BY_INTERRUPT,
+    search_deviation_impact,
+)
 from wavetank.search.hunts.request import HuntRequest
 
-_DRIVER_TEXT = {
+_DRIVER_DESCRIPTIONS = {
     "walk": "wavetank's own search (--tank-driver machine uses Hypothesis)",
     "explore": "exhaustive search",
     "machine": "Hypothesis state machine",
@@ -124,13 +128,13 @@ class TraceItem(pytest.Item):
     def _check(self, trace: Trace) -> None:
         defect = defect_of(trace)
         if self.clean:
-            outcome = replay_clean(trace)
+            outcome = replay_without_defect(trace)
             if outcome is not None and outcome.outcome != "holds":
                 raise UnexpectedResult(_format_failure(trace, outcome.why))
             return
         outcome = replay(trace)
         if defect is None:
-            _check_open_counterexample(self.path, trace, outcome)
+            _assert_counterexample_fixed(self.path, trace, outcome)
         elif outcome.outcome != "same":
             raise UnexpectedResult(_format_stale_trace(self.path, trace, outcome))
         if outcome.is_partial:
@@ -149,15 +153,15 @@ class TraceItem(pytest.Item):
         return self.path, 0, f"{self.path.name}: {self.name.replace('_', ' ')}"
 
 
-def _check_open_counterexample(path: Path, trace: Trace, outcome: ReplayResult) -> None:
+def _assert_counterexample_fixed(path: Path, trace: Trace, outcome: ReplayResult) -> None:
     """Fail unless a trace without an injected bug holds now."""
     if outcome.outcome == "not_enabled" and trace.machine is None and _extensions_changed(trace):
         # A fixed controller or rule may no longer take the step. The remaining ones must hold.
-        run = run_enabled_steps(trace, trace.config, invariants_for(layer_named(trace.layer)))
+        run = run_enabled_steps(trace, trace.config, invariants_for(model_named(trace.model)))
         if run.findings:
             why = f"{run.findings[0].invariant.name} is violated"
             raise UnexpectedResult(_format_failure(trace, why))
-        if (untested := why_nothing_is_tested(run.layer, trace.actions, run.actions)) is None:
+        if (untested := why_nothing_is_tested(run.model, trace.actions, run.actions)) is None:
             return
         outcome = ReplayResult("not_enabled", outcome.step, untested)
     if outcome.outcome == "not_enabled":
@@ -235,10 +239,12 @@ class HuntItem(pytest.Item):
         )
         checked = sum(each.kind is not Kind.SOMETIMES for each in result.invariants)
         details = (
-            f"  driver: {_DRIVER_TEXT[self.order.driver]}; "
+            f"  driver: {_DRIVER_DESCRIPTIONS[self.order.driver]}; "
             f"{format_count(checked, 'invariant')} checked{targets}"
         )
-        details += "".join(f"\n  {each}" for each in format_covered(result) if not result.traces)
+        details += "".join(
+            f"\n  {each}" for each in format_hunt_coverage(result) if not result.traces
+        )
         self.user_properties.append(("wavetank hunt", f"{line}\n{details}"))
         if result.interrupted:
             self.session.shouldstop = line
@@ -246,9 +252,9 @@ class HuntItem(pytest.Item):
             lines = []
             for trace in result.traces:
                 lines += format_with_headline(trace)
-                lines += [] if result.interrupted else confirmation_of(self.config, trace)
+                lines += [] if result.interrupted else format_real_confirmation(self.config, trace)
                 if self.order.shows_harm and not result.interrupted:
-                    lines += report_harm(self, trace, self.folder)
+                    lines += report_deviation_impact(self, trace, self.folder)
             raise UnexpectedResult("\n".join(lines))
         if result.why_untested and not result.interrupted:
             raise UnexpectedResult(f"{line}: {result.why_untested}")
@@ -274,16 +280,16 @@ def format_with_headline(trace: Trace) -> list[str]:
     ]
 
 
-def report_harm(item: pytest.Item, trace: Trace, folder: Path | None) -> list[str]:
+def report_deviation_impact(item: pytest.Item, trace: Trace, folder: Path | None) -> list[str]:
     """Search on from a failed reference check, save what is found, and return the lines."""
-    harm = search_for_harm(trace)
+    harm = search_deviation_impact(trace)
     if harm is None:
         return []
-    if harm.stopped_by == INTERRUPT:
+    if harm.stopped_by == STOPPED_BY_INTERRUPT:
         item.session.shouldstop = "interrupted"
     if harm.trace is None:
         return [harm.headline()]
-    save_counterexample(item, harm.trace, folder and folder / SUBFOLDER)
+    save_counterexample(item, harm.trace, folder and folder / IMPACT_TRACE_SUBFOLDER)
     return [harm.headline(), *format_counterexample(harm.trace)]
 
 

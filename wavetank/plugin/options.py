@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 from attrs import evolve
 
-from wavetank.core.models import MANIFESTS_WORLD, world_names
+from wavetank.core.models import MANIFESTS_MODEL, huntable_model_names
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.traces.saving import why_not_writable
 from wavetank.core.variants.restrictions import (
@@ -16,8 +16,8 @@ from wavetank.core.variants.restrictions import (
     parse_fault_limits,
     parse_names,
 )
-from wavetank.invariants.invariant import LEVELS
-from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, WALK
+from wavetank.invariants.invariant import LEVELS_BY_SELECTOR
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, DRIVER_NAMES, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget, parse_seconds
 from wavetank.search.hunts.request import HuntRequest
 
@@ -42,7 +42,7 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
     models = set(filter(None, given)) or {config.getini(f"tank_{name}") for name in _MODEL_OPTIONS}
     if len(models := models - {""}) > 1:
         raise BadInput(f"--tank-model: give one of them, not {' and '.join(sorted(models))}")
-    driver = get_setting(config, "driver") or WALK
+    driver = get_setting(config, "driver") or RANDOM_WALK_DRIVER
     driver = DRIVER_ALIASES.get(driver, driver)
     if driver not in DRIVER_NAMES:
         raise BadInput(
@@ -55,26 +55,26 @@ def requested_hunts(config: pytest.Config) -> list[HuntRequest]:
         if why is not None:
             raise BadInput(f"--tank-save {why}")
     defect, invariant = get_setting(config, "defect"), get_setting(config, "invariant")
-    restrictions = _restrictions_of(config)
-    worlds: tuple[str | None, ...] = (next(iter(models), None),)
-    if worlds == (None,) and defect is None and invariant in (None, *LEVELS):
+    restrictions = _restrictions_from_options(config)
+    model_names: tuple[str | None, ...] = (next(iter(models), None),)
+    if model_names == (None,) and defect is None and invariant in (None, *LEVELS_BY_SELECTOR):
         needs_cluster = evolve(restrictions, faults=None) != UNRESTRICTED
-        worlds = (MANIFESTS_WORLD,) if needs_cluster else world_names()
+        model_names = (MANIFESTS_MODEL,) if needs_cluster else huntable_model_names()
     return [
         HuntRequest.of(
-            world=each,
-            budget=_budget_of(config),
-            seed=number_of(config, "seed") or 0,
+            model=each,
+            budget=_budget_from_options(config),
+            seed=get_int_setting(config, "seed") or 0,
             driver=driver,
             restrictions=restrictions,
             defect=defect,
             invariant=invariant,
         )
-        for each in worlds
+        for each in model_names
     ]
 
 
-def number_of(config: pytest.Config, name: str) -> int | None:
+def get_int_setting(config: pytest.Config, name: str) -> int | None:
     text = get_setting(config, name)
     try:
         return None if text is None else int(text)
@@ -82,7 +82,7 @@ def number_of(config: pytest.Config, name: str) -> int | None:
         raise BadInput(f"--tank-{name.replace('_', '-')} {text}: expected a whole number") from None
 
 
-def _budget_of(config: pytest.Config) -> Budget:
+def _budget_from_options(config: pytest.Config) -> Budget:
     """Return the limits of each hunt. Any limit on the command line replaces the configured
     ones.
     """
@@ -99,11 +99,11 @@ def _budget_of(config: pytest.Config) -> Budget:
     return Budget.parse(old or DEFAULT_BUDGET)
 
 
-def _restrictions_of(config: pytest.Config) -> Restrictions:
+def _restrictions_from_options(config: pytest.Config) -> Restrictions:
     faults, operations = get_setting(config, "faults"), get_setting(config, "user_operations")
     return Restrictions(
         bool(get_setting(config, "start_converged")),
         None if faults is None else parse_fault_limits(faults),
         None if operations is None else parse_names(operations),
-        number_of(config, "max_user_operations"),
+        get_int_setting(config, "max_user_operations"),
     )

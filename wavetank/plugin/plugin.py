@@ -20,11 +20,11 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from wavetank.plugin.trace_files import is_trace_file
-from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, WALK
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_NAMES, RANDOM_WALK_DRIVER
 
 if TYPE_CHECKING:
     from wavetank.plugin.items import TraceFile
-    from wavetank.plugin.simulations import Simulate
+    from wavetank.plugin.simulations import SimulationFactory
     from wavetank.programs.serve import Cluster
     from wavetank.search.hunts.request import HuntRequest
 
@@ -32,7 +32,8 @@ OPTIONS = {
     "model": ("MODEL", "Hunt in this model (raft, etcd, kube, network, full) or these manifests"),
     "driver": (
         "DRIVER",
-        f"Choose actions with this driver: {', '.join(DRIVER_NAMES)} (default {WALK}; "
+        f"Choose actions with this driver: "
+        f"{', '.join(DRIVER_NAMES)} (default {RANDOM_WALK_DRIVER}; "
         "machine is a Hypothesis state machine)",
     ),
     "defect": ("ID", "Inject this bug and hunt for it (see `wavetank defects`)"),
@@ -50,13 +51,13 @@ OPTIONS = {
     "real": ("DIR", "Run each KubeMachine with the Kubernetes binaries in this folder"),
     "confirm": ("DIR", "Confirm each counterexample with the Kubernetes binaries in this folder"),
 }
-OLD_OPTIONS = {"world": "model", "layer": "model", "budget": "timeout or tank_steps"}
+DEPRECATED_OPTIONS = {"world": "model", "layer": "model", "budget": "timeout or tank_steps"}
 """Hidden options of earlier releases, with their replacements."""
 
-HUNT_OPTIONS = ("model", "driver", "defect", "invariant", "timeout", "steps", *OLD_OPTIONS)
+HUNT_OPTIONS = ("model", "driver", "defect", "invariant", "timeout", "steps", *DEPRECATED_OPTIONS)
 """Options that start a hunt when given on the command line."""
 
-PROFILES = ("quick", "soak")
+HYPOTHESIS_PROFILES = ("quick", "soak")
 """wavetank's Hypothesis profiles, for ``--hypothesis-profile``."""
 
 _HUNTS_KEY = pytest.StashKey[list["HuntRequest"]]()
@@ -68,7 +69,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     for name, (metavar, text) in OPTIONS.items():
         group.addoption(f"--tank-{name}", metavar=metavar, default=None, help=text)
         parser.addini(f"tank_{name.replace('-', '_')}", text, default="")
-    for name, replacement in OLD_OPTIONS.items():
+    for name, replacement in DEPRECATED_OPTIONS.items():
         group.addoption(f"--tank-{name}", default=None, help=SUPPRESS)
         parser.addini(f"tank_{name}", f"Use tank_{replacement} instead", default="")
     text = "Begin each run of a hunt with all pods ready"
@@ -114,16 +115,16 @@ def pytest_configure(config: pytest.Config) -> None:
 
     Also register the requested Hypothesis profile before Hypothesis looks it up.
     """
-    if config.getoption("--hypothesis-profile", None) in PROFILES:
+    if config.getoption("--hypothesis-profile", None) in HYPOTHESIS_PROFILES:
         from wavetank.plugin.profiles import register_profiles
 
         register_profiles()
     configured = (*config.getini("tank_with"), *config.getini("tank_invariants"))
-    names = [_from_root(config, name) for name in configured]
+    names = [_resolve_from_rootdir(config, name) for name in configured]
     names += [*config.getoption("tank_with"), *config.getoption("tank_invariants")]
     hunts = any(config.getoption(f"tank_{name}") for name in HUNT_OPTIONS)
     config.stash[_HUNTS_KEY] = []
-    if not (names or hunts or _uses(config, "real") or _uses(config, "confirm")):
+    if not (names or hunts or _is_option_set(config, "real") or _is_option_set(config, "confirm")):
         return
     from wavetank.core.extensions import load_extensions
     from wavetank.core.support.errors import BadInput
@@ -139,11 +140,11 @@ def pytest_configure(config: pytest.Config) -> None:
         raise pytest.UsageError(str(error)) from None
 
 
-def _uses(config: pytest.Config, name: str) -> bool:
+def _is_option_set(config: pytest.Config, name: str) -> bool:
     return bool(config.getoption(f"tank_{name}") or config.getini(f"tank_{name}"))
 
 
-def _from_root(config: pytest.Config, name: str) -> str:
+def _resolve_from_rootdir(config: pytest.Config, name: str) -> str:
     """Resolve a file named in the configuration, when pytest runs in another folder."""
     in_root = config.rootpath / name
     return str(in_root) if not Path(name).exists() and in_root.is_file() else name
@@ -177,9 +178,9 @@ def pytest_skip_own_constants(config: pytest.Config) -> None:
     """Precede Hypothesis's plugin, which would parse a clone of wavetank as the project's code."""
     is_own_suite = config.rootpath == Path(__file__).parents[2]
     if not is_own_suite and {"hypothesis", "wavetank.model"} <= sys.modules.keys():
-        from wavetank.stateful.overhead import skip_own_constants
+        from wavetank.stateful.overhead import skip_wavetank_constant_scan
 
-        skip_own_constants()
+        skip_wavetank_constant_scan()
 
 
 def pytest_collection_modifyitems(
@@ -226,25 +227,25 @@ def tank_cluster(request: pytest.FixtureRequest) -> Generator[Cluster, None, Non
 
 
 @pytest.fixture
-def tank_simulation(request: pytest.FixtureRequest) -> Generator[Simulate, None, None]:
+def tank_simulation(request: pytest.FixtureRequest) -> Generator[SimulationFactory, None, None]:
     """Start simulated clusters for a plain test: ``cluster = tank_simulation("k8s/")``.
 
     The result is a ``KubeMachine`` with all pods ready, which only the test drives.
     Keyword arguments are its options, and ``machine=`` is another class, such as your own.
     """
-    from wavetank.plugin.simulations import Simulate
+    from wavetank.plugin.simulations import SimulationFactory
 
-    with Simulate(request.node) as simulate:
+    with SimulationFactory(request.node) as simulate:
         yield simulate
 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, None, None]:
     """Fail a test whose machines tested nothing, however it ran them."""
-    if _uses(item.config, "real"):
-        from wavetank.plugin.real import make_real
+    if _is_option_set(item.config, "real"):
+        from wavetank.plugin.real import use_real_components
 
-        make_real(item)
+        use_real_components(item)
     yield
     if statistics := sys.modules.get("wavetank.stateful.statistics"):
         if simulations := sys.modules.get("wavetank.plugin.simulations"):
@@ -259,10 +260,10 @@ def pytest_runtest_makereport(
     """Save a failed test's counterexamples, and report them in place of the Python traceback."""
     report: Any = yield
     if call.when == "call" and (statistics := sys.modules.get("wavetank.stateful.statistics")):
-        for totals in statistics.take_totals():
+        for totals in statistics.pop_totals():
             if totals.runs:
                 lines = totals.describe(is_verbose=item.config.get_verbosity() > 0)
-                if _uses(item.config, "real") and not totals.is_real:
+                if _is_option_set(item.config, "real") and not totals.is_real:
                     lines.append("  no component was real: --tank-real runs KubeMachine.TestCase")
                 item.user_properties.append(("wavetank hunt", "\n".join(lines)))
         report.user_properties = list(item.user_properties)

@@ -17,12 +17,12 @@ SUPPRESSED_HEALTH_CHECKS = (
     HealthCheck.filter_too_much,
 )
 
-RUNS_AND_RULES = {"quick": (10, 10), "soak": (5000, 200)}
+EXAMPLES_AND_STEPS_BY_PROFILE = {"quick": (10, 10), "soak": (5000, 200)}
 
 
 def register_profiles() -> None:
     """Register ``quick`` and ``soak``, unless they exist. Step duration is not under test."""
-    for name, (runs, rules) in RUNS_AND_RULES.items():
+    for name, (runs, rules) in EXAMPLES_AND_STEPS_BY_PROFILE.items():
         try:
             settings.get_profile(name)
         except InvalidArgument:

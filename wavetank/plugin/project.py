@@ -22,15 +22,15 @@ def import_project_tests(session: pytest.Session) -> list[str]:
         patterns = config.getini("testpaths")
         roots = [path for each in patterns for path in config.rootpath.glob(each)]
         top = pytest.Dir.from_parent(session, path=config.rootpath)
-        failed += _import_below(top, roots or [config.rootpath])
+        failed += _import_collector_tree(top, roots or [config.rootpath])
     return session.stash[_ERRORS_KEY]
 
 
-def _import_below(collector: pytest.Collector, roots: list[Path]) -> Iterator[str]:
+def _import_collector_tree(collector: pytest.Collector, roots: list[Path]) -> Iterator[str]:
     report = collector.ihook.pytest_make_collect_report(collector=collector)
     if report.failed:
         yield collector.path.name
     for child in report.result if isinstance(collector, pytest.Directory) else ():
         is_wanted = any(child.path.is_relative_to(r) or r.is_relative_to(child.path) for r in roots)
         if is_wanted and isinstance(child, pytest.Directory | pytest.Module):
-            yield from _import_below(child, roots)
+            yield from _import_collector_tree(child, roots)

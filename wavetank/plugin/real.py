@@ -10,23 +10,23 @@ import pytest
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.extras import require_package
-from wavetank.plugin.options import get_setting, number_of
+from wavetank.plugin.options import get_int_setting, get_setting
 
 if TYPE_CHECKING:
     from wavetank.core.traces.trace import Trace
-    from wavetank.programs.kubernetes.releases import Release
+    from wavetank.programs.kubernetes.releases import KubernetesRelease
 
-EXAMPLES_PER_RUN = 20
+EXAMPLES_PER_REAL_RUN = 20
 """The ``max_examples`` that buy one random run with real components, which takes seconds."""
 
-_RELEASES = pytest.StashKey[dict[str, "Release"]]()
+_RELEASES_KEY = pytest.StashKey[dict[str, "KubernetesRelease"]]()
 
 
 def find_releases(config: pytest.Config) -> None:
     """Find the binaries that the two options name. Raises ``BadInput``."""
     from wavetank.programs.kubernetes.releases import find_release
 
-    releases = config.stash[_RELEASES] = {}
+    releases = config.stash[_RELEASES_KEY] = {}
     for name in filter(partial(get_setting, config), ("real", "confirm")):
         folder = config.getoption(f"tank_{name}") or config.getini(f"tank_{name}")
         if not config.getoption(f"tank_{name}") and not folder.startswith("~"):
@@ -36,12 +36,12 @@ def find_releases(config: pytest.Config) -> None:
         except BadInput as error:
             raise BadInput(f"--tank-{name}: {error}") from None
         require_package(f"--tank-{name}", "h11")
-    number_of(config, "seed")
+    get_int_setting(config, "seed")
 
 
-def make_real(item: Any) -> None:
+def use_real_components(item: Any) -> None:
     """Replace the test of a ``KubeMachine`` by its runs with real components."""
-    release = item.config.stash.get(_RELEASES, {}).get("real")
+    release = item.config.stash.get(_RELEASES_KEY, {}).get("real")
     machine = getattr(getattr(item, "obj", None), "wavetank_machine", None)
     if release is None or machine is None:
         return
@@ -53,13 +53,15 @@ def make_real(item: Any) -> None:
     for option in ("defect", "clusters"):
         if getattr(machine, option) is not None:
             pytest.skip(f"--tank-real cannot run a machine that sets `{option}`")
-    runs = ceil(item.cls.settings.max_examples / EXAMPLES_PER_RUN)
-    item.obj = partial(run_machine, machine, release, number_of(item.config, "seed") or 0, runs)
+    runs = ceil(item.cls.settings.max_examples / EXAMPLES_PER_REAL_RUN)
+    item.obj = partial(
+        run_machine, machine, release, get_int_setting(item.config, "seed") or 0, runs
+    )
 
 
-def confirmation_of(config: pytest.Config, trace: Trace) -> list[str]:
+def format_real_confirmation(config: pytest.Config, trace: Trace) -> list[str]:
     """Return the lines of a counterexample's verdict, or none without ``--tank-confirm``."""
-    if (release := config.stash.get(_RELEASES, {}).get("confirm")) is None:
+    if (release := config.stash.get(_RELEASES_KEY, {}).get("confirm")) is None:
         return []
     from wavetank.programs.kubernetes.confirm import confirm
 

@@ -14,19 +14,19 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.model.cluster.clock import PassTime
 from wavetank.stateful import ClusterMachine, KubeMachine
-from wavetank.stateful.script_replay import initialize_directly
+from wavetank.stateful.script_replay import initialize_without_hypothesis
 from wavetank.stateful.statistics import NothingTested
 
-_MACHINES = pytest.StashKey[list[ClusterMachine[Any]]]()
+_MACHINES_KEY = pytest.StashKey[list[ClusterMachine[Any]]]()
 
 
-class Simulate(ExitStack):
+class SimulationFactory(ExitStack):
     """Starts the machines of one test, and runs their ``teardown`` at its end."""
 
     def __init__(self, item: pytest.Item) -> None:
         super().__init__()
         self._module = getattr(getattr(item, "module", None), "__name__", __name__)
-        self._machines = item.stash.setdefault(_MACHINES, [])
+        self._machines = item.stash.setdefault(_MACHINES_KEY, [])
 
     def __call__(
         self,
@@ -50,7 +50,7 @@ class Simulate(ExitStack):
         instance: ClusterMachine[Any] = subclass()
         self.callback(_clean_up, instance)
         self._machines.append(instance)
-        initialize_directly(instance)
+        initialize_without_hypothesis(instance)
         return instance
 
 
@@ -61,7 +61,7 @@ def _clean_up(machine: ClusterMachine[Any]) -> None:
 
 def finish_simulations(item: pytest.Item) -> None:
     """End the machines of a test that has passed. Fail it if all their requests were rejected."""
-    for machine in item.stash.get(_MACHINES, ()):
+    for machine in item.stash.get(_MACHINES_KEY, ()):
         requests = machine._kubectl_calls
         if requests.rejected and not requests.accepted:
             raise NothingTested(f"{item.name} tested nothing: {requests.describe_rejections()}")
@@ -71,14 +71,14 @@ def finish_simulations(item: pytest.Item) -> None:
 
 def report_sections(item: pytest.Item) -> list[tuple[str, str]]:
     """Return what happened in each machine of a failed test."""
-    machines = item.stash.get(_MACHINES, ())
-    return [("simulated cluster", "\n".join(_events_of(each))) for each in machines]
+    machines = item.stash.get(_MACHINES_KEY, ())
+    return [("simulated cluster", "\n".join(_describe_machine_events(each))) for each in machines]
 
 
-def _events_of(machine: ClusterMachine[Any]) -> Iterator[str]:
-    run, seconds = machine.tank, 0
+def _describe_machine_events(machine: ClusterMachine[Any]) -> Iterator[str]:
+    run, seconds = machine.current_run, 0
     for action in run.actions:
-        row = run.layer.rule_of(action)
+        row = run.model.rule_of(action)
         if isinstance(action, PassTime):
             seconds += action.seconds
         elif row is not None and (row.fault or row.name in USER_OPERATIONS.values()):

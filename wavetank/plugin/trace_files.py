@@ -6,11 +6,11 @@ import json
 import re
 from pathlib import Path
 
-TRACE_MARK = '"format": "wavetank trace"'
+TRACE_FORMAT_MARKER = '"format": "wavetank trace"'
 """The field that identifies a trace, as wavetank writes it."""
 
-_MARK = re.compile(TRACE_MARK.replace(": ", r"\s*:\s*"))
-_SAVED_NAME = re.compile(r"(?P<model>[\w-]+?)-[\w.-]+-[0-9a-f]{8}(-\d+)?\.json")
+_TRACE_MARKER_PATTERN = re.compile(TRACE_FORMAT_MARKER.replace(": ", r"\s*:\s*"))
+_TRACE_FILE_NAME = re.compile(r"(?P<model>[\w-]+?)-[\w.-]+-[0-9a-f]{8}(-\d+)?\.json")
 
 
 def is_trace_file(path: Path) -> bool:
@@ -27,20 +27,20 @@ def is_trace_file(path: Path) -> bool:
     except BadInput:
         return _has_trace_name(path)
     text = content.decode(json.detect_encoding(content), errors="replace")
-    if not _MARK.search(text) and not _has_trace_name(path):
+    if not _TRACE_MARKER_PATTERN.search(text) and not _has_trace_name(path):
         return False
     try:
         data = json.loads(text)
     except (ValueError, RecursionError):
-        return bool(_MARK.search(text[:400])) or _has_trace_name(path)
+        return bool(_TRACE_MARKER_PATTERN.search(text[:400])) or _has_trace_name(path)
     return isinstance(data, dict) and data.get("format") == "wavetank trace"
 
 
 def _has_trace_name(path: Path) -> bool:
     """Return whether the name is one that wavetank gives: ``MODEL-INVARIANT-DIGEST.json``."""
-    match = _SAVED_NAME.fullmatch(path.name)
+    match = _TRACE_FILE_NAME.fullmatch(path.name)
     if match is None:
         return False
-    from wavetank.core.models import BUILT_IN_WORLDS
+    from wavetank.core.models import BUILT_IN_MODELS
 
-    return any(match["model"] == world.name for world in BUILT_IN_WORLDS)
+    return any(match["model"] == entry.name for entry in BUILT_IN_MODELS)

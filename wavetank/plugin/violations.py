@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.errors import BadInput
@@ -16,9 +16,9 @@ from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.invariant import InvariantViolation, Level
 from wavetank.invariants.plurals import format_count
-from wavetank.plugin.items import format_with_headline, report_harm, save_counterexample
+from wavetank.plugin.items import format_with_headline, report_deviation_impact, save_counterexample
 from wavetank.plugin.options import trace_folder_of
-from wavetank.plugin.real import confirmation_of
+from wavetank.plugin.real import format_real_confirmation
 
 
 def report_violations(item: pytest.Item, error: BaseException, report: Any) -> None:
@@ -56,11 +56,13 @@ def _save_and_format(item: pytest.Item, violation: Any) -> str:
         return "\n".join(format_run(violation))
     folder = trace_folder_of(item.config)
     save_counterexample(item, trace, folder)
-    harm = report_harm(item, trace, folder) if _shows_harm(trace) else []
-    return "\n".join([*format_with_headline(trace), *confirmation_of(item.config, trace), *harm])
+    harm = report_deviation_impact(item, trace, folder) if _wants_impact_search(trace) else []
+    return "\n".join(
+        [*format_with_headline(trace), *format_real_confirmation(item.config, trace), *harm]
+    )
 
 
-def _shows_harm(trace: Trace) -> bool:
+def _wants_impact_search(trace: Trace) -> bool:
     """Return whether the trace is of a machine that does not select its invariants by name."""
     machine = trace.machine and find_machine(trace.machine)
     only = getattr(machine, "only_invariants", ())
@@ -74,13 +76,13 @@ def shrink_to_trace(run: Run[Any]) -> Trace | None:
     the unmodified model passes (the test injected a defect that has since been removed).
     """
     try:
-        layer = layer_named(run.layer.name)
+        model = model_named(run.model.name)
     except BadInput:
         return None
-    replayed = Run(layer, run.config, run.checker)
+    replayed = Run(model, run.config, run.checker)
     violated = {finding.invariant.name for finding in run.findings}
     replayed.follow(run.actions)
-    if not replayed.findings and run.calm is not None:
+    if not replayed.findings and run.recovery is not None:
         replayed.settle()
     if violated.isdisjoint(finding.invariant.name for finding in replayed.findings):
         return None

@@ -15,7 +15,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.report.hunt_summary import describe_defect
 
-_WIDTH = 160
+_LINE_WIDTH = 160
 
 MAX_NAMED_OBJECTS = 4
 """With more objects than this, only their number is given for each kind."""
@@ -27,13 +27,13 @@ def format_configuration(trace: Trace) -> list[str]:
 
     config, cluster = trace.config, cluster_config(trace.config)
     raft = getattr(config, "raft", config)
-    parts = [f"model {trace.layer}"]
+    parts = [f"model {trace.model}"]
     if isinstance(raft, RaftConfig):
         parts.append(format_count(raft.members, "member"))
     if cluster is not None:
         parts += _describe_cluster(cluster)
     else:
-        parts += _changed_settings(config)
+        parts += _non_default_settings(config)
     if trace.defect is not None:
         parts.append(describe_defect(trace.defect))
     if cluster is not None and cluster.real_components:
@@ -47,7 +47,7 @@ def format_configuration(trace: Trace) -> list[str]:
         ]
         limits.append(f"user operations {', '.join(names) or 'none'}")
     lines = (f"  Configuration: {', '.join(parts)}", f"  Allowed: {'; '.join(limits)}")
-    return [row for line in lines for row in wrap(line, _WIDTH, subsequent_indent="    ")]
+    return [row for line in lines for row in wrap(line, _LINE_WIDTH, subsequent_indent="    ")]
 
 
 def _describe_cluster(config: KubeConfig) -> Iterator[str]:
@@ -64,7 +64,7 @@ def _describe_cluster(config: KubeConfig) -> Iterator[str]:
         yield "already running"
 
 
-def _changed_settings(config: Any) -> Iterator[str]:
+def _non_default_settings(config: Any) -> Iterator[str]:
     """Yield the switches that differ from their defaults."""
     for field in attrs.fields(type(config)):
         value = getattr(config, field.name)

@@ -8,25 +8,27 @@ from typing import Any
 from wavetank.core.traces.codec import to_json_data
 from wavetank.core.variants.restrictions import fault_label, fault_limits
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import name_list_keys
+from wavetank.invariants.renamed import name_list_json_keys
 from wavetank.report.search_summary import (
     STOP_REASONS,
     counterexample_to_json,
     format_configuration_bounds,
 )
-from wavetank.search.explore.delays.search import DelayResult
+from wavetank.search.explore.delays.search import DelaySearchResult
 
 
-def format_delay_progress(now: DelayResult) -> str:
+def format_delay_progress(now: DelaySearchResult) -> str:
     """Format the bound that is being searched, and how far the search has come."""
     if now.trace is not None:
         return f"shrinking a counterexample of {format_count(len(now.trace.actions), 'step')}"
     bound = len(now.schedules) - 1
     position = f", at step {now.position:,} of {now.length:,}" if bound else ""
-    return f"{_deviations(bound)}: {format_count(now.schedules[-1], 'schedule')}{position}"
+    return (
+        f"{_format_deviation_count(bound)}: {format_count(now.schedules[-1], 'schedule')}{position}"
+    )
 
 
-def format_delay_result(result: DelayResult, *, verbose: bool = False) -> Iterator[str]:
+def format_delay_result(result: DelaySearchResult, *, verbose: bool = False) -> Iterator[str]:
     """Yield the report lines: the set of schedules, statistics and, last, the conclusion."""
     question = result.question
     yield format_configuration_bounds(question)
@@ -51,29 +53,29 @@ def format_delay_result(result: DelayResult, *, verbose: bool = False) -> Iterat
         )
     counts = ", ".join(f"{count:,} with {bound}" for bound, count in enumerate(result.schedules))
     yield (
-        f"{question.layer.name}: {format_count(sum(result.schedules), 'schedule')} "
+        f"{question.model.name}: {format_count(sum(result.schedules), 'schedule')} "
         f"(by deviations: {counts}), {format_count(result.steps, 'step')}, {result.seconds:.1f} s"
     )
     yield _format_conclusion(result)
 
 
-def _deviations(count: int) -> str:
+def _format_deviation_count(count: int) -> str:
     return format_count(count, "deviation")
 
 
-def _injected_faults(result: DelayResult) -> list[str]:
+def _injected_faults(result: DelaySearchResult) -> list[str]:
     return sorted(map(fault_label, result.faults))
 
 
-def _unused_faults(result: DelayResult) -> list[str]:
+def _unused_faults(result: DelaySearchResult) -> list[str]:
     return sorted(fault_limits(result.question.config).keys() - _injected_faults(result))
 
 
-def _format_conclusion(result: DelayResult) -> str:
+def _format_conclusion(result: DelaySearchResult) -> str:
     trace, count = result.trace, len(result.question.invariants)
     hold = f"{format_count(count, 'invariant')} {'holds' if count == 1 else 'hold'}"
     if trace is not None:
-        where = f"in a schedule with {_deviations(len(result.deviations))}"
+        where = f"in a schedule with {_format_deviation_count(len(result.deviations))}"
         if trace.verdict == "not_reached":
             return f"Undecided: {trace.invariant} exceeded its bound {where}, but no state repeats."
         return f"{trace.invariant} is violated {where}."
@@ -85,17 +87,17 @@ def _format_conclusion(result: DelayResult) -> str:
         )
     if result.finished is None:
         return f"Undecided, {STOP_REASONS[result.stopped]}: the fault-free run did not finish."
-    covered = f"{hold} in every schedule with at most {_deviations(result.finished)}"
+    covered = f"{hold} in every schedule with at most {_format_deviation_count(result.finished)}"
     if result.stopped:
         return f"Undecided, {STOP_REASONS[result.stopped]}: {covered}, and in the others so far."
     return f"Search complete: {covered}."
 
 
-def delay_result_to_json(result: DelayResult) -> dict[str, Any]:
+def delay_result_to_json(result: DelaySearchResult) -> dict[str, Any]:
     """Return the search result as JSON data."""
     question, trace = result.question, result.trace
     return {
-        "world": question.layer.name,
+        "world": question.model.name,
         "config": to_json_data(question.config, terse=True),
         "after": [action.sentence() for action in question.after],
         "only": [str(some) for some in question.some if some.only],
@@ -114,7 +116,7 @@ def delay_result_to_json(result: DelayResult) -> dict[str, Any]:
         "steps": result.steps,
         "seconds": round(result.seconds, 3),
         "collision": result.collision,
-        **name_list_keys(
+        **name_list_json_keys(
             "invariants", "invariant_names", (inv.name for inv in question.invariants)
         ),
         "counterexample": trace

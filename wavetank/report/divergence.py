@@ -16,7 +16,7 @@ from attrs import frozen
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.scene import Event, diff_cards
-from wavetank.core.support.differences import Pair, differences
+from wavetank.core.support.differences import Difference, find_differences
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.report.timeline import Step, Timeline, describe_event
@@ -59,22 +59,26 @@ def find_divergence(trace: Trace, buggy: Timeline) -> Divergence | None:
     defect = defect_of(trace)
     if defect is None or isinstance(defect, Anomaly):
         return None
-    correct = Timeline(trace.layer, trace.config)
+    correct = Timeline(trace.model, trace.config)
     for number, step in enumerate(buggy.steps):
         if number:
             if step.action is None:
                 break
-            why = why_not_enabled(correct.layer, correct.world, step.action)
+            why = why_not_enabled(correct.model, correct.state, step.action)
             if why is not None:
                 return Divergence(number, (step.text,), (f"this step is not possible: {why}",))
-            done = correct.layer.transitions(correct.world, step.action)
+            done = correct.model.transitions(correct.state, step.action)
             is_cut_short = step.violated and step.small and step.phase == "trace"
             correct.add(step.action, list(islice(done, len(step.small) if is_cut_short else None)))
         if (found := _visible_difference(number, buggy, step, correct)) is not None:
             return found
     for number, (one, two) in enumerate(zip(buggy.steps, correct.steps, strict=False)):
-        for path, was, wanted in differences("state", one.world, two.world, _split_state):
-            return Divergence(number, (f"{path}: {_short(was)}",), (f"{path}: {_short(wanted)}",))
+        for path, was, wanted in find_differences("state", one.state, two.state, _pair_state_parts):
+            return Divergence(
+                number,
+                (f"{path}: {_format_short_value(was)}",),
+                (f"{path}: {_format_short_value(wanted)}",),
+            )
     return None
 
 
@@ -103,7 +107,7 @@ def _visible_difference(
     return Divergence(number, mine_, theirs_, tuple(n for n in step.changes if n.lane in lanes))
 
 
-def _split_state(path: str, one: Any, two: Any) -> list[Pair] | None:
+def _pair_state_parts(path: str, one: Any, two: Any) -> list[Difference] | None:
     """Pair the parts of two values of the model, ignoring functions."""
     if callable(one):
         return []
@@ -117,6 +121,6 @@ def _split_state(path: str, one: Any, two: Any) -> list[Pair] | None:
     return None
 
 
-def _short(value: Any) -> str:
+def _format_short_value(value: Any) -> str:
     text = "none" if value in (None, "") else str(value)
     return text if len(text) <= _MAX_VALUE_LENGTH and not attrs.has(type(value)) else "set"

@@ -14,35 +14,35 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.scene import Arrow, Event, Fact, Fate, Note, Traffic
+from wavetank.core.scene import Arrow, Event, Fact, Fate, MessageKind, Note
 from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
 from wavetank.report.divergence import Divergence, find_divergence
 from wavetank.report.model_views.object_changes import (
+    describe_actual_pod_state,
     describe_object,
     describe_object_changes,
-    real_state,
 )
 from wavetank.report.model_views.objects import brief_name, object_name
-from wavetank.report.relevance import Relevance
+from wavetank.report.relevance import EvidenceMatcher
 from wavetank.report.timeline import Step, Timeline, event_lanes
 
 MAX_EVENTS_PER_STEP = 5
 """The number of lines in the summary of a step, apart from those of the violation itself."""
 
-_ESSENTIAL = 100
-_NAMED = 4
-_SHOWN_BY_DEFAULT = 5
-_HEARTBEAT = "Lease kube-node-lease/"
-_MAX_MERGED = 4
-_MAX_READ = 12
-_SHORT_TRACE = 12
-_VERY_SHORT_TRACE = 6
+_ESSENTIAL_SCORE = 100
+_NAMED_IN_EVIDENCE_SCORE = 4
+_MIN_SHOWN_SCORE = 5
+_NODE_LEASE_PREFIX = "Lease kube-node-lease/"
+_MAX_MERGED_EVENTS = 4
+_MAX_READ_OBJECTS = 12
+_SHORT_TRACE_STEPS = 12
+_VERY_SHORT_TRACE_STEPS = 6
 
 
 @frozen
-class Highlight:
+class ScoredEvent:
     """An event in a step's summary, and its ``score``; a higher one is more important."""
 
     event: Event
@@ -51,10 +51,10 @@ class Highlight:
     @property
     def is_essential(self) -> bool:
         """Whether it is part of the violation or of the first difference from the correct model."""
-        return self.score >= _ESSENTIAL
+        return self.score >= _ESSENTIAL_SCORE
 
 
-class Focus:
+class EventRanker:
     """Ranks the events of a timeline by their relevance to its evidence.
 
     ``read`` are the objects that a user's invariant read. For such an invariant
@@ -72,7 +72,7 @@ class Focus:
         self.is_users_check = timeline.scene.cluster is not None and (
             bool(read) or timeline.is_own_check
         )
-        self.relevance = Relevance(evidence)
+        self.relevance = EvidenceMatcher(evidence)
         self._has_evidence = bool(evidence)
         self._is_named: dict[str, bool] = {}
         self.lanes = {
@@ -87,14 +87,14 @@ class Focus:
         self.objects = {name for name in owners if self._names(name)}
         if self.is_users_check and read:
             self.objects = self._narrowed(set(read))
-            self.relevance = Relevance((*evidence, *self.objects))
+            self.relevance = EvidenceMatcher((*evidence, *self.objects))
             self._is_named.clear()
         if not self.objects:
-            self.objects = {n for e in self._final if not _is_staleness(e) for n in e.about}
-        self.related = _connected(self.objects, owners)
+            self.objects = {n for e in self._final if not _is_staleness_event(e) for n in e.about}
+        self.related = _with_owners_and_dependents(self.objects, owners)
 
     @classmethod
-    def of(cls, trace: Trace) -> Focus:
+    def of(cls, trace: Trace) -> EventRanker:
         """Replay a trace with its defect and without it, and rank its events."""
         with put_back(defect_of(trace)):
             timeline = Timeline.of(trace)
@@ -104,16 +104,18 @@ class Focus:
     def _planes(self, first: int, last: int) -> tuple[Any, Any]:
         cluster, steps = self.timeline.scene.cluster, self.timeline.steps
         assert cluster is not None
-        return cluster(steps[first].world), cluster(steps[last].world)
+        return cluster(steps[first].state), cluster(steps[last].state)
 
     def _narrowed(self, read: set[str]) -> set[str]:
         """Of many objects read, keep those in the evidence, or else those that have changed."""
-        if len(read) <= _MAX_READ:
+        if len(read) <= _MAX_READ_OBJECTS:
             return read
         first, last = self._planes(0, -1)
         changes = last.store.keys.changes_from(first.store.keys)
         changed = {object_name((new or old).value) for _, old, new in changes}
-        changed |= {object_name(pod) for pod in last.objects("Pod") if real_state(last, pod)}
+        changed |= {
+            object_name(pod) for pod in last.objects("Pod") if describe_actual_pod_state(last, pod)
+        }
         return read & self.objects or read & changed or read
 
     def object_changes(self, number: int) -> list[str]:
@@ -143,7 +145,7 @@ class Focus:
             return owners
         seen: Any = None
         for step in self.timeline.steps:
-            keys = cluster(step.world).store.keys
+            keys = cluster(step.state).store.keys
             stored = (
                 keys.values() if seen is None else (each[2] for each in keys.changes_from(seen))
             )
@@ -159,7 +161,7 @@ class Focus:
     def _names(self, name: str) -> bool:
         if name not in self._is_named:
             key = name.rpartition(" ")[2]
-            if name.startswith(_HEARTBEAT):  # named after its node, which is what is meant
+            if name.startswith(_NODE_LEASE_PREFIX):  # named after its node, which is what is meant
                 key = name
             self._is_named[name] = (
                 self.relevance.names(key)
@@ -183,28 +185,30 @@ class Focus:
         )
         if self.is_users_check and is_unrelated:
             is_node = all(name.startswith("Node ") for name in event.about)
-            if not is_node or _is_staleness(event):
+            if not is_node or _is_staleness_event(event):
                 return 0
             is_unrelated = False
         is_final = step.violated and any(event is each for each in self._final)
-        if _is_staleness(event) and self._is_routine_lag(step, event, is_final=is_final):
+        if _is_staleness_event(event) and self._is_routine_lag(step, event, is_final=is_final):
             return 0
         if is_final:
-            return 0 if is_unrelated and _is_staleness(event) else _ESSENTIAL + 1
+            return 0 if is_unrelated and _is_staleness_event(event) else _ESSENTIAL_SCORE + 1
         first = self.divergence
         if first and first.step == number and any(event is each for each in first.events[-2:]):
             is_sent_later = step.is_compound and getattr(event, "fate", None) is Fate.FLYING
-            return 0 if is_sent_later else _ESSENTIAL
+            return 0 if is_sent_later else _ESSENTIAL_SCORE
         is_heartbeat = (
-            event.about and event.about[0].startswith(_HEARTBEAT) and not self.names(event)
+            event.about and event.about[0].startswith(_NODE_LEASE_PREFIX) and not self.names(event)
         )
         if step.is_compound and (event.minor or is_heartbeat):
             return 0
-        if _is_staleness(event) and is_unrelated:
+        if _is_staleness_event(event) and is_unrelated:
             return 0
         lanes = event_lanes(event)
         score = (
-            _base_score(event) + _NAMED * self.names(event) + 2 * (not self.lanes.isdisjoint(lanes))
+            _base_score(event)
+            + _NAMED_IN_EVIDENCE_SCORE * self.names(event)
+            + 2 * (not self.lanes.isdisjoint(lanes))
         )
         if (
             step.is_compound
@@ -213,7 +217,7 @@ class Focus:
             and any(event is each for each in step.changes)
         ):
             return score if lanes[0] in self.lanes else 1
-        if is_unrelated and step.phase != "trace" and score < _SHOWN_BY_DEFAULT:
+        if is_unrelated and step.phase != "trace" and score < _MIN_SHOWN_SCORE:
             return 0
         return max(score - 3, 1) if is_unrelated else score
 
@@ -230,38 +234,38 @@ class Focus:
             return False
         return written.issuperset(matters)
 
-    def summary(self, number: int) -> list[Highlight]:
+    def summary(self, number: int) -> list[ScoredEvent]:
         """Return the most important events of a step, in order, with similar ones merged."""
         step = self.timeline.steps[number]
-        scored = (Highlight(event, self._score(step, number, event)) for event in step.events())
-        merged = list(_merge([each for each in scored if each.score]))
+        scored = (ScoredEvent(event, self._score(step, number, event)) for event in step.events())
+        merged = list(_merge_watch_events([each for each in scored if each.score]))
         ranked = sorted(range(len(merged)), key=lambda at: (-merged[at].score, -at))
         essential = sum(each.is_essential for each in merged)
         chosen = ranked[: max(MAX_EVENTS_PER_STEP, min(essential, 2 * MAX_EVENTS_PER_STEP) + 2)]
-        if self._has_evidence and ranked and merged[ranked[0]].score >= _SHOWN_BY_DEFAULT:
+        if self._has_evidence and ranked and merged[ranked[0]].score >= _MIN_SHOWN_SCORE:
             chosen = [at for at in chosen if merged[at].score > 1 or not step.is_compound]
         return [merged[at] for at in sorted(chosen)]
 
-    def is_key(self, number: int, summary: Sequence[Highlight]) -> bool:
+    def is_key(self, number: int, summary: Sequence[ScoredEvent]) -> bool:
         """Return whether the evidence depends on a step, as far as names and owners show."""
         step = self.timeline.steps[number]
         if step.violated or step.faults or (self.divergence and self.divergence.step == number):
             return True
-        if step.action is not None and is_disturbance(self.timeline.layer, step.action):
+        if step.action is not None and is_disturbance(self.timeline.model, step.action):
             return True
         if self.is_users_check:
             return bool(self.object_changes(number))
         if not self._has_evidence or not (self.objects or self.lanes):
-            return step.phase != "calm" or any(each.score >= _SHOWN_BY_DEFAULT for each in summary)
+            return step.phase != "calm" or any(each.score >= _MIN_SHOWN_SCORE for each in summary)
         if self.timeline.scene.cluster is None:
             return bool(summary) and (
                 step.phase != "calm" or number + 20 > len(self.timeline.steps)
             )
         if summary and len(self.timeline.steps) <= (
-            _VERY_SHORT_TRACE if step.is_compound else _SHORT_TRACE
+            _VERY_SHORT_TRACE_STEPS if step.is_compound else _SHORT_TRACE_STEPS
         ):
             return True
-        least = _SHOWN_BY_DEFAULT if step.phase == "trace" else _SHOWN_BY_DEFAULT + 1
+        least = _MIN_SHOWN_SCORE if step.phase == "trace" else _MIN_SHOWN_SCORE + 1
         return any(
             each.score >= least or getattr(each.event, "source", "") == "users" for each in summary
         )
@@ -273,21 +277,21 @@ def current_evidence(trace: Trace, timeline: Timeline) -> tuple[str, ...]:
     return next(found, trace.evidence)
 
 
-def _is_staleness(event: Event) -> bool:
+def _is_staleness_event(event: Event) -> bool:
     if isinstance(event, Note):
         return event.warning and bool(event.detail)
-    return event.traffic is Traffic.WATCH and event.fate is Fate.DELAYED
+    return event.traffic is MessageKind.WATCH and event.fate is Fate.DELAYED
 
 
 def _base_score(event: Event) -> int:
     if isinstance(event, Note):
         return (4 if event.detail else 8) if event.warning else 3 if event.flows else 2
     if event.fate is not Fate.DELIVERED:
-        return 3 if _is_staleness(event) else 5
-    return 1 if event.traffic is Traffic.WATCH else 3
+        return 3 if _is_staleness_event(event) else 5
+    return 1 if event.traffic is MessageKind.WATCH else 3
 
 
-def _connected(named: set[str], owners: dict[str, set[str]]) -> set[str]:
+def _with_owners_and_dependents(named: set[str], owners: dict[str, set[str]]) -> set[str]:
     """Return the named objects with their owners and their dependents, transitively."""
     dependents: dict[str, set[str]] = {}
     for name, its_owners in owners.items():
@@ -303,27 +307,35 @@ def _connected(named: set[str], owners: dict[str, set[str]]) -> set[str]:
     return found
 
 
-def _merge(highlights: Sequence[Highlight]) -> Iterator[Highlight]:
+def _merge_watch_events(highlights: Sequence[ScoredEvent]) -> Iterator[ScoredEvent]:
     """Merge consecutive watch events on one link that have the same fate."""
-    run: list[Highlight] = []
+    run: list[ScoredEvent] = []
     for each in (*highlights, None):
         if run and (
-            each is None or _link(each.event) is None or _link(each.event) != _link(run[0].event)
+            each is None
+            or _watch_link_key(each.event) is None
+            or _watch_link_key(each.event) != _watch_link_key(run[0].event)
         ):
             texts = list(
                 dict.fromkeys(h.event.message for h in sorted(run, key=lambda h: -h.score))
             )
-            more = [f"and {len(texts) - _MAX_MERGED:,} more"] if len(texts) > _MAX_MERGED else []
+            more = (
+                [f"and {len(texts) - _MAX_MERGED_EVENTS:,} more"]
+                if len(texts) > _MAX_MERGED_EVENTS
+                else []
+            )
             about = tuple(dict.fromkeys(name for h in run for name in h.event.about))
-            event = evolve(run[0].event, message=", ".join(texts[:_MAX_MERGED] + more), about=about)
-            yield run[0] if len(run) == 1 else Highlight(event, max(h.score for h in run))
+            event = evolve(
+                run[0].event, message=", ".join(texts[:_MAX_MERGED_EVENTS] + more), about=about
+            )
+            yield run[0] if len(run) == 1 else ScoredEvent(event, max(h.score for h in run))
             run = []
         if each is not None:
             run.append(each)
 
 
-def _link(event: Event) -> tuple[str, str, Fate] | None:
-    is_watch = isinstance(event, Arrow) and event.traffic is Traffic.WATCH
+def _watch_link_key(event: Event) -> tuple[str, str, Fate] | None:
+    is_watch = isinstance(event, Arrow) and event.traffic is MessageKind.WATCH
     return (
         (event.source, event.target, event.fate) if is_watch and isinstance(event, Arrow) else None
     )

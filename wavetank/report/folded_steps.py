@@ -10,15 +10,15 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Send
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.report.focus import Focus
-from wavetank.report.step_text import describe_calm_phase, truncate_line
+from wavetank.report.focus import EventRanker
+from wavetank.report.step_text import describe_recovery_phase, truncate_line
 from wavetank.report.timeline import describe_event
 
-MAX_DETAILS = 6
+MAX_DETAIL_LINES = 6
 """Maximum number of lines under one step, and in the list of objects that were read."""
 
 
-def format_folded_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
+def format_folded_steps(focus: EventRanker) -> Iterator[tuple[str, bool]]:
     """Yield each line, and whether it is the title of a step.
 
     Disturbances, rule calls and changes to the emphasised objects are shown. Each run of other
@@ -27,11 +27,11 @@ def format_folded_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
     timeline = focus.timeline
     steps, cluster = timeline.steps, timeline.scene.cluster
     assert cluster is not None
-    clocks = [cluster(step.world).clock for step in steps]
+    clocks = [cluster(step.state).clock for step in steps]
     numbers = [n for n in range(1, len(steps)) if steps[n].phase == "trace"]
     width, folded = len(str(len(numbers))), 0
     indent = " " * (width + 4)
-    details = {n: _details(focus, n) for n in numbers}
+    details = {n: _step_detail_lines(focus, n) for n in numbers}
 
     def elapsed(first: int, last: int) -> str:
         seconds, total = clocks[last] - clocks[first - 1], clocks[last] - clocks[0]
@@ -53,9 +53,9 @@ def format_folded_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
             if clocks[number] != clocks[number - 1]:
                 text += f" ({clocks[number] - clocks[0]} s in all)"
             yield truncate_line(f"  {number:>{width}}. {text}"), True
-            yield from _listed(details[number] or (), f"{indent}> ")
-    if timeline.calm is not None:
-        yield f"  then recovery without faults: {describe_calm_phase(timeline.calm)}", False
+            yield from _truncated_lines(details[number] or (), f"{indent}> ")
+    if timeline.recovery is not None:
+        yield f"  then recovery without faults: {describe_recovery_phase(timeline.recovery)}", False
     yield from ((f"  {call}", False) for call in timeline.final_calls)
     if folded:
         count = f"{folded} of {len(numbers)} steps folded"
@@ -63,10 +63,10 @@ def format_folded_steps(focus: Focus) -> Iterator[tuple[str, bool]]:
     states = [f"{name}: {text}" for name, text in focus.states_read(len(steps) - 1)]
     if states and not timeline.ends_in_teardown:  # which sees a later state
         yield "  the invariant read:", False
-        yield from _listed(states, "    ")
+        yield from _truncated_lines(states, "    ")
 
 
-def _details(focus: Focus, number: int) -> list[str] | None:
+def _step_detail_lines(focus: EventRanker, number: int) -> list[str] | None:
     """Return the lines under a step, or None if it is routine."""
     if not focus.timeline.steps[number].violated and _is_routine_with_real_components(
         focus, number
@@ -80,11 +80,11 @@ def _details(focus: Focus, number: int) -> list[str] | None:
     return [describe_event(focus.timeline, each.event) for each in summary]
 
 
-def _is_routine_with_real_components(focus: Focus, number: int) -> bool:
+def _is_routine_with_real_components(focus: EventRanker, number: int) -> bool:
     """Return whether a step of a run with real components neither writes nor is rejected."""
     cluster, step = focus.timeline.scene.cluster, focus.timeline.steps[number]
     assert cluster is not None
-    before, after = cluster(focus.timeline.steps[number - 1].world), cluster(step.world)
+    before, after = cluster(focus.timeline.steps[number - 1].state), cluster(step.state)
     is_passed_on = isinstance(step.action, IssueRequest | Receive | ServerReceives | Send | CatchUp)
     if not (after.config.real_components and is_passed_on and after.store is before.store):
         return False
@@ -92,8 +92,8 @@ def _is_routine_with_real_components(focus: Focus, number: int) -> bool:
     return not any(rejected) or step.text.endswith("/status")  # a conflict that is retried at once
 
 
-def _listed(lines: Sequence[str], prefix: str) -> Iterator[tuple[str, bool]]:
-    shown = lines if len(lines) <= MAX_DETAILS else lines[: MAX_DETAILS - 1]
+def _truncated_lines(lines: Sequence[str], prefix: str) -> Iterator[tuple[str, bool]]:
+    shown = lines if len(lines) <= MAX_DETAIL_LINES else lines[: MAX_DETAIL_LINES - 1]
     yield from ((truncate_line(prefix + line), False) for line in shown)
     if len(shown) < len(lines):
         yield f"{prefix}and {len(lines) - len(shown)} more", False

@@ -16,7 +16,7 @@ from wavetank.report.output_file import GENERATOR_TAG
 MAX_OPERATIONS_SHOWN = 200
 """Maximum number of operations drawn in addition to the conflicting ones."""
 
-_STYLE = """
+_PAGE_CSS = """
 body { font: 14px system-ui, sans-serif; margin: 2em; color: #222; background: #fff }
 .lanes { display: grid; gap: 5px 0; overflow-x: auto; padding-bottom: 1em; white-space: nowrap;
   grid-auto-columns: minmax(max-content, 14px) }
@@ -85,5 +85,5 @@ def render_history_page(sections: Iterable[tuple[str, str]]) -> str:
     body = "\n".join(f"<h2>{escape(heading)}</h2>{drawing}" for heading, drawing in sections)
     return (
         f'<!doctype html>\n<html lang="en"><meta charset="utf-8">{GENERATOR_TAG}'
-        f"<title>Histories</title><style>{_STYLE}</style>\n{body}</html>\n"
+        f"<title>Histories</title><style>{_PAGE_CSS}</style>\n{body}</html>\n"
     )

@@ -8,11 +8,11 @@ from typing import Any
 
 from wavetank.core.defects.bank import all_defects
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.models import custom_rules, layer_named
+from wavetank.core.models import custom_rules, model_named
 from wavetank.invariants.invariant import is_user_declared
 from wavetank.invariants.plurals import format_count
 from wavetank.model.faults import fault_label
-from wavetank.report.verdicts import VERDICTS
+from wavetank.report.verdicts import VERDICT_BY_EXIT_CODE
 from wavetank.search.hunts.hunt import HuntResult
 
 
@@ -28,22 +28,22 @@ def format_unreached_targets(result: HuntResult, *, names: bool = True) -> list[
     return [f"{count} not reached{detail}"]
 
 
-def faults_injected(result: HuntResult) -> dict[str, int]:
+def injected_fault_counts(result: HuntResult) -> dict[str, int]:
     """Return how often each fault was injected, the most frequent first."""
     counts: Counter[str] = Counter()
-    for row in layer_named(result.layer).rules:
+    for row in model_named(result.model).rules:
         if row.fault and row.name in result.kinds:
             counts[fault_label(row.fault)] += result.kinds[row.name]
     return dict(counts.most_common())
 
 
-def own_targets_missed(result: HuntResult) -> list[str]:
+def unreached_user_targets(result: HuntResult) -> list[str]:
     """Return the user's own coverage targets that no run reached."""
     own = {inv.name for inv in result.invariants if is_user_declared(inv)}
     return [name for name in result.unreached if name in own]
 
 
-def format_covered(result: HuntResult) -> list[str]:
+def format_hunt_coverage(result: HuntResult) -> list[str]:
     """Report the seeds, or the timelines and faults, that a hunt played, and missed own targets."""
     lines = []
     if (covered := result.scenarios) is not None:
@@ -56,28 +56,28 @@ def format_covered(result: HuntResult) -> list[str]:
         )
     if result.timelines is not None:
         more = "" if result.timelines.is_complete else "; a longer search tries more"
-        faults = ", ".join(f"{name} {n:,}" for name, n in faults_injected(result).items())
+        faults = ", ".join(f"{name} {n:,}" for name, n in injected_fault_counts(result).items())
         lines.append(f"timelines: {result.timelines.describe()}{more}")
         lines.append(f"faults injected: {faults or 'none'}")
-    if missed := own_targets_missed(result):
+    if missed := unreached_user_targets(result):
         lines.append(f"your coverage targets that were missed: {', '.join(missed)}")
     return lines
 
 
-def covered_as_json(result: HuntResult) -> dict[str, Any]:
-    """Return the same facts as :func:`format_covered`, as keys of a JSON report."""
+def hunt_coverage_to_json(result: HuntResult) -> dict[str, Any]:
+    """Return the same facts as :func:`format_hunt_coverage`, as keys of a JSON report."""
     timelines = None
     if (covered := result.timelines) is not None:
-        from wavetank.search.timelines.search import Stage  # not needed for Raft
+        from wavetank.search.timelines.search import SearchStage  # not needed for Raft
 
-        played = {**covered.played, Stage.SINGLES: len(covered.singles)}
+        played = {**covered.played, SearchStage.SINGLES: len(covered.singles)}
         timelines = {"summary": covered.describe(), "complete": covered.is_complete} | {
             stage.name.lower(): {
                 "played": played.get(stage, 0),
                 "left": covered.left[stage],
                 "left_is_estimate": stage in covered.is_estimate,
             }
-            for stage in Stage
+            for stage in SearchStage
         }
     scenarios = None
     if (seen := result.scenarios) is not None:
@@ -90,8 +90,8 @@ def covered_as_json(result: HuntResult) -> dict[str, Any]:
     return {
         "scenarios": scenarios,
         "timelines": timelines,
-        "faults_injected": faults_injected(result),
-        "own_targets_missed": own_targets_missed(result),
+        "faults_injected": injected_fault_counts(result),
+        "own_targets_missed": unreached_user_targets(result),
     }
 
 
@@ -106,7 +106,7 @@ def format_unchanged_fields(result: HuntResult, most: int = 20) -> list[str]:
 
 def format_unused_actions(result: HuntResult) -> list[str]:
     """Report the user-defined action types that no run took; they may never be enabled."""
-    added = custom_rules(result.layer).items()
+    added = custom_rules(result.model).items()
     undone = [f"{name} ({place})" for name, place in added if not result.kinds.get(name)]
     if not undone:
         return []
@@ -148,7 +148,7 @@ def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
         found = "nothing was checked"
     else:
         found = f"{result.defect} was not found" if result.is_missed else "no violation found"
-    subject = [f"model {result.layer}", *result.manifests]
+    subject = [f"model {result.model}", *result.manifests]
     if result.defect or result.traces:
         subject.append(describe_defect(result.defect) if result.defect else "no injected bug")
     figures = [
@@ -159,4 +159,4 @@ def format_hunt_summary(result: HuntResult, saved: Sequence[Any]) -> str:
         *([f"{len(saved)} saved"] if result.traces else []),
         *(["interrupted"] if result.interrupted and code != 130 else []),
     ]
-    return f"{VERDICTS[code]}: {found} ({', '.join(subject)}; {', '.join(figures)})"
+    return f"{VERDICT_BY_EXIT_CODE[code]}: {found} ({', '.join(subject)}; {', '.join(figures)})"

@@ -27,13 +27,15 @@ def render_itf(trace: Trace) -> str:
     with put_back(defect_of(trace)):
         timeline = Timeline.of(trace, every_round=True)
         objects: dict[str, Any] = {}
-        states = [_state(timeline, number, objects) for number in range(len(timeline.steps))]
+        states = [
+            _encode_itf_state(timeline, number, objects) for number in range(len(timeline.steps))
+        ]
     reproduces = trace.verdict == "held" or bool(timeline.findings)
     meta = {
         "generator": "wavetank",
         "format": "ITF",
         "format-description": "https://apalache-mc.org/docs/adr/015adr-trace.html",
-        "source": trace.layer,
+        "source": trace.model,
         "status": "violation" if timeline.findings else "ok",
         "description": "; ".join((trace.invariant, *current_evidence(trace, timeline)))
         if reproduces
@@ -41,40 +43,43 @@ def render_itf(trace: Trace) -> str:
     }
     document = {"#meta": meta, "vars": [name for name in states[0] if name != "#meta"]}
     cycle = [number for number, step in enumerate(timeline.steps) if step.phase == "cycle"]
-    loop = {"loop": cycle[0]} if cycle and timeline.calm and timeline.calm.certain else {}
+    loop = {"loop": cycle[0]} if cycle and timeline.recovery and timeline.recovery.certain else {}
     head = json.dumps(document | loop).removesuffix("}")
     body = ",\n".join(json.dumps(state, separators=(",", ":")) for state in states)
     return f'{head}, "states": [\n{body}\n]}}\n'
 
 
-def _state(timeline: Timeline, number: int, objects: dict[str, Any]) -> dict[str, Any]:
+def _encode_itf_state(timeline: Timeline, number: int, objects: dict[str, Any]) -> dict[str, Any]:
     """Return one state. ``objects`` holds the encoded API objects, and is updated."""
     step = timeline.steps[number]
     action: Any = step.action
     arguments = {} if action is None else attrs.asdict(action, recurse=False)
     picks = {
-        _identifier(name): {"tag": "Some", "value": str(value)} for name, value in arguments.items()
+        _safe_field_name(name): {"tag": "Some", "value": str(value)}
+        for name, value in arguments.items()
     }
     return {
         "#meta": {"index": number},
-        "mbt::actionTaken": "init" if action is None else timeline.layer.name_of(action),
+        "mbt::actionTaken": "init" if action is None else timeline.model.name_of(action),
         "mbt::nondetPicks": picks,
         "action": {"description": step.text, "arguments": to_itf(arguments)},
-        **_model_state(timeline, step, timeline.steps[number - 1] if number else None, objects),
+        **_encode_model_state(
+            timeline, step, timeline.steps[number - 1] if number else None, objects
+        ),
     }
 
 
-def _model_state(
+def _encode_model_state(
     timeline: Timeline, step: Step, before: Step | None, objects: dict[str, Any]
 ) -> dict[str, Any]:
     cluster = timeline.scene.cluster
     if cluster is None:
-        return {"state": to_itf(step.world)}
+        return {"state": to_itf(step.state)}
     from wavetank.report.model_views.cluster import cache_status, changed_objects
 
-    plane = cluster(step.world)
+    plane = cluster(step.state)
     for name, manifest in changed_objects(
-        None if before is None else cluster(before.world), plane
+        None if before is None else cluster(before.state), plane
     ).items():
         if manifest is None:
             del objects[name]
@@ -111,21 +116,25 @@ def to_itf(value: Any) -> Any:
             for f in attrs.fields(type(value))
             if f.eq and f.name != "config"
         )
-        return {_identifier(name): to_itf(item) for name, item in fields if item is not None}
+        return {_safe_field_name(name): to_itf(item) for name, item in fields if item is not None}
     if isinstance(value, Mapping):
-        return {"#map": [[_key(key), to_itf(item)] for key, item in value.items()]}
+        return {"#map": [[_encode_map_key(key), to_itf(item)] for key, item in value.items()]}
     if isinstance(value, Set):
-        return {"#set": sorted(map(_key, value), key=json.dumps)}
+        return {"#set": sorted(map(_encode_map_key, value), key=json.dumps)}
     if isinstance(value, tuple | list):
         return [to_itf(item) for item in value]
     return {"#unserializable": stored_name(type(value))}
 
 
-def _key(value: Any) -> Any:
-    return {"#tup": [_key(item) for item in value]} if isinstance(value, tuple) else to_itf(value)
+def _encode_map_key(value: Any) -> Any:
+    return (
+        {"#tup": [_encode_map_key(item) for item in value]}
+        if isinstance(value, tuple)
+        else to_itf(value)
+    )
 
 
-def _identifier(name: str) -> str:
+def _safe_field_name(name: str) -> str:
     """Return a field name that every parser accepts and none mistakes for a variant's ``tag``."""
     name = name.lstrip("_")
     return f"{name}_" if keyword.iskeyword(name) or name == "tag" else name

@@ -6,12 +6,12 @@ import re
 from collections.abc import Iterator
 from textwrap import wrap
 
-from wavetank.core.scene import Arrow, Event, Fate, Traffic
+from wavetank.core.scene import Arrow, Event, Fate, MessageKind
 from wavetank.core.traces.trace import Trace
-from wavetank.report.focus import Focus, current_evidence
+from wavetank.report.focus import EventRanker, current_evidence
 from wavetank.report.output_file import MERMAID_TAG
 from wavetank.report.terminal import VERDICT_TEXT
-from wavetank.report.timeline import FATE_TEXT, event_lanes
+from wavetank.report.timeline import DELIVERY_STATUS_TEXT, event_lanes
 
 MAX_LINES = 80
 """Maximum number of steps, arrows and notes. A longer diagram keeps the last steps."""
@@ -21,7 +21,7 @@ _LINE_WIDTH = 60
 
 def render_mermaid(trace: Trace) -> str:
     """Return the diagram of the steps that matter. Omitted steps are counted in a note."""
-    focus = Focus.of(trace)
+    focus = EventRanker.of(trace)
     timeline = focus.timeline
     chosen = _choose_steps(focus)
     used = {lane for events in chosen.values() for event in events for lane in event_lanes(event)}
@@ -43,7 +43,7 @@ def render_mermaid(trace: Trace) -> str:
             )
             lines.append(f"Note over {everyone}: ({steps} omitted)")
         fault = f" [fault: {', '.join(step.faults)}]" if step.faults else ""
-        body = [f"Note over {everyone}: {_wrap(f'{number}. {step.text}{fault}')}"]
+        body = [f"Note over {everyone}: {_wrap_label(f'{number}. {step.text}{fault}')}"]
         body += [line for event in events for line in _event_lines(event, ids, everyone)]
         lines += ["rect rgba(255, 0, 0, 0.12)", *body, "end"] if step.violated else body
         previous = number
@@ -55,11 +55,11 @@ def render_mermaid(trace: Trace) -> str:
     if trace.verdict != "held" and not timeline.findings:
         verdict = f"the saved violation of {trace.invariant} does not reproduce"
     outcome = (verdict, *current_evidence(trace, timeline)[:3])
-    lines.append(f"Note over {everyone}: {'<br/>'.join(map(_wrap, outcome))}")
+    lines.append(f"Note over {everyone}: {'<br/>'.join(map(_wrap_label, outcome))}")
     return "\n".join(("sequenceDiagram", *(f"    {line}" for line in (MERMAID_TAG, *lines)), ""))
 
 
-def _choose_steps(focus: Focus) -> dict[int, list[Event]]:
+def _choose_steps(focus: EventRanker) -> dict[int, list[Event]]:
     """Return the events to draw, by step."""
     chosen: dict[int, list[Event]] = {}
     room = MAX_LINES
@@ -76,20 +76,20 @@ def _choose_steps(focus: Focus) -> dict[int, list[Event]]:
 
 
 def _event_lines(event: Event, ids: dict[str, str], everyone: str) -> Iterator[str]:
-    detail = "".join(f"<br/>{_wrap(line)}" for line in event.detail.splitlines())
+    detail = "".join(f"<br/>{_wrap_label(line)}" for line in event.detail.splitlines())
     if not isinstance(event, Arrow):
-        yield f"Note over {ids.get(event.lane, everyone)}: {_wrap(event.message)}{detail}"
+        yield f"Note over {ids.get(event.lane, everyone)}: {_wrap_label(event.message)}{detail}"
         return
     source, target = ids[event.source], ids[event.target]
-    line = "--" if event.traffic in (Traffic.RESPONSE, Traffic.WATCH) else "-"
+    line = "--" if event.traffic in (MessageKind.RESPONSE, MessageKind.WATCH) else "-"
     head = {Fate.LOST: "x", Fate.DELAYED: ")", Fate.FLYING: ")"}.get(event.fate, ">>")
-    tag = f"[{FATE_TEXT[event.fate]}] " if FATE_TEXT[event.fate] else ""
-    yield f"{source}{line}{head}{target}: {_wrap(tag + event.message)}{detail}"
+    tag = f"[{DELIVERY_STATUS_TEXT[event.fate]}] " if DELIVERY_STATUS_TEXT[event.fate] else ""
+    yield f"{source}{line}{head}{target}: {_wrap_label(tag + event.message)}{detail}"
     if event.reply:
-        yield f"{target}-->>{source}: {_wrap(event.reply)}"
+        yield f"{target}-->>{source}: {_wrap_label(event.reply)}"
 
 
-def _wrap(text: str) -> str:
+def _wrap_label(text: str) -> str:
     lines = wrap(text, _LINE_WIDTH, break_on_hyphens=False)
     return "<br/>".join(map(_escape, lines)) or "#32;"
 

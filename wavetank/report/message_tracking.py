@@ -35,11 +35,11 @@ class TrackedMessage:
 class MessageTracker:
     """All messages of a run so far."""
 
-    def __init__(self, in_flight: Callable[[Any], Iterable[Arrow]], world: Any) -> None:
+    def __init__(self, in_flight: Callable[[Any], Iterable[Arrow]], state: Any) -> None:
         self._in_flight = in_flight
         self._links: dict[Link, list[TrackedMessage]] = {}
         self._all: list[TrackedMessage] = []
-        self._depart(0, world)
+        self._depart(0, state)
 
     def __iter__(self) -> Iterator[TrackedMessage]:
         """Iterate over the messages in the order in which they were sent."""
@@ -49,14 +49,14 @@ class MessageTracker:
         """Discard messages both sent and ended in ``step``; they would overcrowd its row."""
         self._all = [each for each in self._all if not each.sent == each.ended == step]
 
-    def follow(self, step: int, world: Any, moved: Arrow | None) -> list[TrackedMessage]:
+    def follow(self, step: int, state: Any, moved: Arrow | None) -> list[TrackedMessage]:
         """Update from the state after ``step``. ``moved`` is the message that the step acted on.
 
         Returns the messages that ended: ``moved``, unless it was duplicated, then any lost ones.
         """
         arrives = moved is not None and moved.fate is not Fate.DOUBLED
         arrived = [self._arrive(step, moved)] if moved is not None and arrives else []
-        return arrived + self._depart(step, world)
+        return arrived + self._depart(step, state)
 
     def copy(self) -> MessageTracker:
         """Return an independent tracker that knows only the messages still in flight."""
@@ -77,10 +77,10 @@ class MessageTracker:
         self._all.append(TrackedMessage(moved, step, step, moved.fate))
         return self._all[-1]
 
-    def _depart(self, step: int, world: Any) -> list[TrackedMessage]:
+    def _depart(self, step: int, state: Any) -> list[TrackedMessage]:
         lost: list[TrackedMessage] = []
         now: dict[Link, list[Arrow]] = {}
-        for arrow in self._in_flight(world):
+        for arrow in self._in_flight(state):
             now.setdefault((arrow.source, arrow.target), []).append(arrow)
         for link in sorted({*now, *self._links}):
             known, arrows = self._links.get(link, []), now.get(link, [])

@@ -22,7 +22,7 @@ def render_page(trace: Trace, data: dict[str, Any] | None = None) -> str:
     """Return the complete HTML page for a trace. ``data`` is its page data, if that is known."""
     data = data or build_page_data(trace)
     defect = f" with {trace.defect}" if trace.defect else ""
-    return render_html(f"{trace.invariant} · {trace.layer}{defect}", data)
+    return render_html(f"{trace.invariant} · {trace.model}{defect}", data)
 
 
 def render_html(title: str, data: dict[str, Any], *, interactive: bool = False) -> str:

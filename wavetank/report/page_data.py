@@ -16,19 +16,19 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.run import state_after
-from wavetank.core.scene import Arrow, Card, Event, Fact, Traffic
+from wavetank.core.scene import Arrow, Card, Event, Fact, MessageKind
 from wavetank.core.traces.drift import DriftDetector
-from wavetank.core.traces.replay import ReplayResult, defect_of, level_label_of, replay
+from wavetank.core.traces.replay import ReplayResult, defect_of, invariant_level_label, replay
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code
 from wavetank.core.variants.restrictions import USER_OPERATIONS
 from wavetank.invariants.plurals import format_count
-from wavetank.report.focus import Focus, Highlight, current_evidence
-from wavetank.report.relevance import Relevance, order_lanes
+from wavetank.report.focus import EventRanker, ScoredEvent, current_evidence
+from wavetank.report.relevance import EvidenceMatcher, order_lanes
 from wavetank.report.settings import describe_config, summarize_config
-from wavetank.report.step_text import describe_calm_phase
+from wavetank.report.step_text import describe_recovery_phase
 from wavetank.report.terminal import VERDICT_TEXT as VERDICT_TEXT
-from wavetank.report.timeline import FATE_TEXT, Step, Timeline
+from wavetank.report.timeline import DELIVERY_STATUS_TEXT, Step, Timeline
 from wavetank.report.timeline import LAST_ROUNDS_SHOWN as LAST_ROUNDS_SHOWN
 
 MAX_SUBSTEPS_SHOWN = 500
@@ -37,28 +37,28 @@ MAX_SUBSTEPS_SHOWN = 500
 
 def build_page_data(trace: Trace) -> dict[str, Any]:
     """Replay ``trace`` with its defect injected and return all the data for its page."""
-    focus = Focus.of(trace)
-    outcome = present_outcome(trace, focus.timeline)
+    focus = EventRanker.of(trace)
+    outcome = current_replay_result(trace, focus.timeline)
     return {
         **describe_outcome(trace, focus),
-        "verdict": present_verdict(trace, outcome),
-        "warning": _warning(trace, focus.timeline, outcome),
+        "verdict": describe_current_verdict(trace, outcome),
+        "warning": _build_drift_warning(trace, focus.timeline, outcome),
         **StepEncoder(focus).encode_from(0),
     }
 
 
-def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
+def describe_outcome(trace: Trace, focus: EventRanker) -> dict[str, Any]:
     """Return the headline of a page: the violation, the injected bug and the configuration."""
     timeline, defect, first = focus.timeline, defect_of(trace), focus.divergence
-    known = {inv.name: inv for inv in invariants_for(timeline.layer, None)}
-    if trace.invariant in refinement_names(timeline.layer):
+    known = {inv.name: inv for inv in invariants_for(timeline.model, None)}
+    if trace.invariant in refinement_names(timeline.model):
         known[trace.invariant] = refinement_invariant(trace.invariant)
     invariant = None if trace.verdict == "held" else known.get(trace.invariant)
     own_check = trace.machine.description if trace.machine and trace.machine.is_own_check else ""
     return {
-        "layer": trace.layer,
+        "layer": trace.model,
         "invariant": trace.invariant,
-        "level": "" if trace.verdict == "held" else level_label_of(trace),
+        "level": "" if trace.verdict == "held" else invariant_level_label(trace),
         "says": own_check or ("" if invariant is None else invariant.doc),
         "finalCalls": list(timeline.final_calls),
         "source": "" if invariant is None else invariant.source,
@@ -92,13 +92,13 @@ def describe_outcome(trace: Trace, focus: Focus) -> dict[str, Any]:
 def describe_length(timeline: Timeline) -> str:
     """Describe the length of a run in steps and recovery rounds."""
     text = format_count(sum(step.phase == "trace" for step in timeline.steps[1:]), "step")
-    if timeline.calm is None:
+    if timeline.recovery is None:
         return text
-    return f"{text}, then recovery without faults: {describe_calm_phase(timeline.calm)}"
+    return f"{text}, then recovery without faults: {describe_recovery_phase(timeline.recovery)}"
 
 
 def _provenance_rows(trace: Trace) -> list[list[str]]:
-    about = [["model", trace.layer]]
+    about = [["model", trace.model]]
     if trace.manifests:
         about.append(["manifests", ", ".join(trace.manifests)])
     if trace.driver:
@@ -113,19 +113,19 @@ def _provenance_rows(trace: Trace) -> list[list[str]]:
     return about
 
 
-REBASED = "rebase of "
+REBASED_DRIVER_PREFIX = "rebase of "
 
 
 def describe_driver(driver: str) -> str:
     """Describe the driver that produced a trace, such as ``random walk, rebased twice``."""
     rebases = 0
-    while driver.startswith(REBASED):
-        driver, rebases = driver.removeprefix(REBASED), rebases + 1
+    while driver.startswith(REBASED_DRIVER_PREFIX):
+        driver, rebases = driver.removeprefix(REBASED_DRIVER_PREFIX), rebases + 1
     times = {0: "", 1: ", rebased", 2: ", rebased twice"}.get(rebases, f", rebased {rebases} times")
     return driver + times
 
 
-def present_outcome(trace: Trace, timeline: Timeline) -> ReplayResult | None:
+def current_replay_result(trace: Trace, timeline: Timeline) -> ReplayResult | None:
     """Return the result of a replay, unless the timeline shows it or the user's code is missing."""
     steps = sum(step.phase == "trace" for step in timeline.steps)
     is_complete = trace.verdict == "held" and steps > len(trace.actions)
@@ -133,7 +133,7 @@ def present_outcome(trace: Trace, timeline: Timeline) -> ReplayResult | None:
     return None if is_shown or needs_users_code(trace) else replay(trace)
 
 
-def present_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
+def describe_current_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
     """Return what to say after the invariant's name. It agrees with ``wavetank replay``."""
     saved = VERDICT_TEXT[trace.verdict]
     if outcome is None:
@@ -150,16 +150,16 @@ def present_verdict(trace: Trace, outcome: ReplayResult | None) -> str:
 
 def drift_warning(trace: Trace, timeline: Timeline) -> str:
     """Return a warning if the current model no longer reproduces the saved trace, else ""."""
-    return _warning(trace, timeline, present_outcome(trace, timeline))
+    return _build_drift_warning(trace, timeline, current_replay_result(trace, timeline))
 
 
-def _warning(trace: Trace, timeline: Timeline, outcome: ReplayResult | None) -> str:
+def _build_drift_warning(trace: Trace, timeline: Timeline, outcome: ReplayResult | None) -> str:
     steps = [step for step in timeline.steps if step.phase == "trace"]
     if outcome is None:
-        states = [step.world for step in steps]
+        states = [step.state for step in steps]
         if steps[-1].violated and steps[-1].action is not None and trace.digests:
             with put_back(defect_of(trace)):
-                states[-1] = state_after(timeline.layer, states[-2], steps[-1].action)
+                states[-1] = state_after(timeline.model, states[-2], steps[-1].action)
         drifted = _find_drift(trace, states)
         if drifted is None:
             return ""
@@ -198,10 +198,10 @@ def _find_drift(trace: Trace, states: Sequence[Any]) -> int | None:
     return differs
 
 
-class _FactTable:
+class _CardLineTable:
     """A table of distinct card lines, each referenced by its index."""
 
-    def __init__(self, relevance: Relevance) -> None:
+    def __init__(self, relevance: EvidenceMatcher) -> None:
         self._relevance = relevance
         self._numbers: dict[Fact, int] = {}
         self.rows: list[list[Any]] = []
@@ -220,9 +220,9 @@ class _FactTable:
 class StepEncoder:
     """Encodes the steps of a timeline. It can be called again after the timeline has changed."""
 
-    def __init__(self, focus: Focus) -> None:
+    def __init__(self, focus: EventRanker) -> None:
         self._focus, self._timeline = focus, focus.timeline
-        self._facts = _FactTable(focus.relevance)
+        self._facts = _CardLineTable(focus.relevance)
         self._events: dict[tuple[Any, ...], int] = {}
         self._event_rows: list[dict[str, Any]] = []
         self._flows: dict[str, int] = {}
@@ -281,19 +281,19 @@ class StepEncoder:
             **self._left_out(step, summary),
             **self._users_view(number),
             "count": len(step.small) if step.is_compound else 0,
-            "small": list(_small_steps(step, indexes)),
+            "small": list(_encode_small_steps(step, indexes)),
             "changes": [indexes[id(note)] for note in step.changes],
             "now": self._changed_cards(() if before is None else before.cards, step.cards),
             **self._cluster(before, step),
         }
 
-    def _left_out(self, step: Step, summary: Sequence[Highlight]) -> dict[str, Any]:
+    def _left_out(self, step: Step, summary: Sequence[ScoredEvent]) -> dict[str, Any]:
         """Return the objects whose writes the step's summary leaves out, if there are any."""
         shown = {id(each.event) for each in summary}
         names = dict.fromkeys(
             name
             for event in step.events()
-            if isinstance(event, Arrow) and event.traffic is Traffic.REQUEST
+            if isinstance(event, Arrow) and event.traffic is MessageKind.REQUEST
             if id(event) not in shown and not event.minor
             for name in event.about[:1]
         )
@@ -322,7 +322,7 @@ class StepEncoder:
                     "reply": event.reply,
                     "sent": event.sent,
                 }
-                row |= {"fate": event.fate.name.lower(), "tag": FATE_TEXT[event.fate]}
+                row |= {"fate": event.fate.name.lower(), "tag": DELIVERY_STATUS_TEXT[event.fate]}
             else:
                 ends = {"from": event.lane}
                 row |= {**ends, "warning": event.warning}
@@ -339,7 +339,7 @@ class StepEncoder:
 
     def _flow_numbers(self, event: Event) -> tuple[int, ...]:
         """Number an event's flows. Flow IDs recur, so each new request gets a new number."""
-        if event.flows and isinstance(event, Arrow) and event.traffic is Traffic.REQUEST:
+        if event.flows and isinstance(event, Arrow) and event.traffic is MessageKind.REQUEST:
             first, *others = event.flows
             if not others or first not in self._flows:
                 self._flow_count += 1
@@ -372,11 +372,15 @@ class StepEncoder:
             nodes_with_pods,
         )
 
-        old = None if before is None else cluster(before.world)
-        plane = cluster(step.world)
+        old = None if before is None else cluster(before.state)
+        plane = cluster(step.state)
         data = {"objects": changed_objects(old, plane), "clock": plane.clock}
-        if old is not None and step.action is not None and plane.wishes < old.wishes:
-            data["operation"] = _operation_label(self._timeline.layer.name_of(step.action))
+        if (
+            old is not None
+            and step.action is not None
+            and plane.user_operations_left < old.user_operations_left
+        ):
+            data["operation"] = _operation_label(self._timeline.model.name_of(step.action))
         for name, view, inputs in (
             ("nodes", nodes_with_pods, ("store", "machines", "cut", "processes")),
             ("caches", cache_status, ("store", "servers", "informers", "connections")),
@@ -402,7 +406,7 @@ def _operation_label(action: str) -> str:
     return next((name for name, kind in USER_OPERATIONS.items() if kind == action), action)
 
 
-def _small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:
+def _encode_small_steps(step: Step, indexes: dict[int, int]) -> Iterator[list[Any]]:
     """Yield [text, events] for each small step. Repeats of one action are listed once."""
     for text, run in groupby(step.small[-MAX_SUBSTEPS_SHOWN:], key=lambda each: each.text):
         repeats = list(run)

@@ -22,7 +22,7 @@ LISTED_SAMPLE_SIZE = 3
 """The number of names shown from a longer list."""
 
 
-class Relevance:
+class EvidenceMatcher:
     """Matches lanes and facts against the names that appear in the evidence."""
 
     def __init__(self, evidence: Iterable[str]) -> None:

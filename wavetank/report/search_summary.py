@@ -9,13 +9,13 @@ from typing import Any
 from attrs import asdict
 
 from wavetank.core.traces.codec import to_json_data
-from wavetank.core.traces.replay import level_of
+from wavetank.core.traces.replay import invariant_level_of
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.renamed import invariant_keys, name_list_keys
-from wavetank.search.explore.bounds import DELAY_MODELS, SETTING_LABELS, action_labels
+from wavetank.invariants.renamed import invariant_json_keys, name_list_json_keys
+from wavetank.search.explore.bounds import DELAY_SEARCH_MODELS, SETTING_LABELS, action_labels
 from wavetank.search.explore.explore import ExplorationResult
 from wavetank.search.explore.search import SearchOptions, SearchResult
 from wavetank.search.explore.space import SearchProblem
@@ -48,7 +48,7 @@ def format_search_result(
     question, searched, method = explored.question, explored.searched, explored.method
     yield from _format_bounds(question)
     if explored.trace is None and (never := _unused_actions(explored)):
-        labels = action_labels(question.layer)
+        labels = action_labels(question.model)
         yield f"actions never taken: {', '.join(labels.get(name, name) for name in never)}"
     yield from (*method.given_up, *searched.remarks)
     if verbose:
@@ -57,12 +57,12 @@ def format_search_result(
         yield f"resumed from {means.checkpoint} with {format_count(searched.resumed, 'state')}"
     if searched.stopped and means.checkpoint is not None:
         yield f"Run the same command again to resume from {means.checkpoint}."
-    if searched.stopped and explored.trace is None and question.layer.name in DELAY_MODELS:
+    if searched.stopped and explored.trace is None and question.model.name in DELAY_SEARCH_MODELS:
         yield (
             "A cluster has too many interleavings to finish. For a search that runs to "
             "convergence and is complete for its bound, use --delays 1."
         )
-    yield f"{question.layer.name}: {format_search_stats(searched, len(question.rules))}"
+    yield f"{question.model.name}: {format_search_stats(searched, len(question.rules))}"
     yield _format_conclusion(explored, means)
 
 
@@ -70,13 +70,13 @@ def _format_method(explored: ExplorationResult) -> Iterator[str]:
     question, checks, method = explored.question, explored.searched.checks, explored.method
     yield f"method: {explored.how.replace('world', 'state')}"  # JSON keeps the released text
     if method.symmetry:
-        layer = question.layer
-        start = layer.start(question.config)
+        model = question.model
+        start = model.start(question.config)
         yield (
             f"symmetry of {' and '.join(method.symmetry)} ({explored.renamings} permutations): "
             f"verified in this run on {format_count(checks.get('symmetry', 0), 'state')}"
         )
-        if any(each.name in method.symmetry and each.tidy(start) for each in layer.symmetries):
+        if any(each.name in method.symmetry and each.tidy(start) for each in model.symmetries):
             yield (
                 "fields that the symmetry ignores were verified to have no effect on a sample only"
             )
@@ -105,7 +105,7 @@ def _format_bounds(question: SearchProblem) -> Iterator[str]:
         yield f"starting after {format_count(len(question.after), 'step')} of the trace"
     if only := [str(some) for some in question.some if some.only]:
         yield f"restricted to: {'; '.join(only)}"
-    labels = action_labels(question.layer)
+    labels = action_labels(question.model)
     left_out = [labels.get(name, name) for name in question.without]
     left_out += [str(some) for some in question.some if not some.only]
     if not question.of_kind(Kind.EVENTUALLY):
@@ -181,7 +181,7 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
     """Return the search result as JSON data."""
     question, searched, trace = explored.question, explored.searched, explored.trace
     return {
-        "world": question.layer.name,
+        "world": question.model.name,
         "config": to_json_data(question.config, terse=True),
         "at_most": {bound.name: bound.most for bound in question.at_most},
         "after": [action.sentence() for action in question.after],
@@ -201,7 +201,7 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
         "remarks": searched.remarks,
         "collision": explored.collision,
         "never_taken": _unused_actions(explored),
-        **name_list_keys(
+        **name_list_json_keys(
             "invariants", "invariant_names", (inv.name for inv in question.invariants)
         ),
         "counterexample": trace and counterexample_to_json(trace),
@@ -211,8 +211,8 @@ def search_result_to_json(explored: ExplorationResult) -> dict[str, Any]:
 def counterexample_to_json(trace: Trace) -> dict[str, Any]:
     """Return a search's counterexample as JSON data."""
     return {
-        **invariant_keys(trace.invariant),
-        "level": level_of(trace).value,
+        **invariant_json_keys(trace.invariant),
+        "level": invariant_level_of(trace).value,
         "verdict": trace.verdict,
         "evidence": list(trace.evidence),
         "story": [action.sentence() for action in trace.actions],

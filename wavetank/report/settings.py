@@ -13,7 +13,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import Taint
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.frozen_map import FrozenMap
@@ -38,7 +38,7 @@ FIELD_LABELS = {
 }
 """Display labels for fields whose names are unclear to a reader who does not know the model."""
 
-MAX_LISTED = 40
+MAX_LISTED_OBJECTS = 40
 """Maximum number of objects listed by name."""
 
 
@@ -57,7 +57,7 @@ def describe_config(config: Any) -> Iterator[tuple[str, str]]:
     yield from defaults
 
 
-MAX_SUMMARIZED = 3
+MAX_SUMMARIZED_OBJECTS = 3
 """Maximum number of objects in the one-line summary."""
 
 
@@ -70,7 +70,9 @@ def summarize_config(config: Any, first: Collection[str] = ()) -> str:
     parts = []
     if isinstance(nodes := getattr(cluster, "nodes", None), tuple) and hasattr(cluster, "objects"):
         preferred = [each for each in cluster.objects if object_name(each) in first]
-        objects = [_format_item(each) for each in (preferred or cluster.objects)[:MAX_SUMMARIZED]]
+        objects = [
+            _format_item(each) for each in (preferred or cluster.objects)[:MAX_SUMMARIZED_OBJECTS]
+        ]
         more = len(cluster.objects) - len(objects)
         parts += [format_count(len(nodes), "node"), *objects]
         parts += [format_count(more, "more object")] if more else []
@@ -78,7 +80,8 @@ def summarize_config(config: Any, first: Collection[str] = ()) -> str:
         parts.append(format_count(members, "Raft member"))
     if not parts:
         parts = [
-            f"{name}: {text}" for name, text in islice(describe_config(config), MAX_SUMMARIZED)
+            f"{name}: {text}"
+            for name, text in islice(describe_config(config), MAX_SUMMARIZED_OBJECTS)
         ]
     return ", ".join(parts)
 
@@ -105,9 +108,9 @@ def _format_value(value: Any) -> str:
 
 
 def _format_list(values: tuple[Any, ...]) -> str:
-    parts = [_format_item(each) for each in values[:MAX_LISTED]]
-    if len(values) > MAX_LISTED:
-        parts.append(f"and {format_count(len(values) - MAX_LISTED, 'other')}")
+    parts = [_format_item(each) for each in values[:MAX_LISTED_OBJECTS]]
+    if len(values) > MAX_LISTED_OBJECTS:
+        parts.append(f"and {format_count(len(values) - MAX_LISTED_OBJECTS, 'other')}")
     return "; ".join(parts) or "none"
 
 
@@ -123,7 +126,9 @@ def _summarize_spec(obj: Any) -> Iterator[str]:
     match obj:
         case Node():
             allocatable = obj.status.allocatable
-            yield from (f"{name} {format_amount(name, n)}" for name, n in allocatable.items())
+            yield from (
+                f"{name} {format_resource_quantity(name, n)}" for name, n in allocatable.items()
+            )
             yield from (f"taint {taint.key}:{taint.effect}" for taint in obj.spec.taints)
         case Deployment() | ReplicaSet():
             yield format_count(obj.spec.replicas, "replica")

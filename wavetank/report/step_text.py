@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 
@@ -22,14 +22,14 @@ def format_rule_calls(trace: Trace, position: int) -> list[str]:
     return lines
 
 
-def describe_calm_phase(verdict: CalmResult[Any]) -> str:
+def describe_recovery_phase(verdict: RecoveryResult[Any]) -> str:
     """Describe the recovery phase: ``32 rounds (213 steps), the last 2 repeat forever``."""
     rounds = format_count(verdict.rounds, "round")
     text = f"{rounds} ({format_count(len(verdict.actions), 'step')})"
     return f"{text}, {describe_cycle(verdict)}" if verdict.findings and verdict.cycle else text
 
 
-def describe_cycle(verdict: CalmResult[Any]) -> str:
+def describe_cycle(verdict: RecoveryResult[Any]) -> str:
     """Describe the cycle: ``the last one repeats forever``, or ``seems to`` if it is not
     proven.
     """

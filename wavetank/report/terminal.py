@@ -10,19 +10,19 @@ from typing import Any
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import Extension, loaded_extensions
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.scene import Scene
 from wavetank.core.support.log_commands import escape_log_commands
-from wavetank.core.traces.replay import ReplayStep, defect_of, level_label_of, replay_steps
+from wavetank.core.traces.replay import ReplayStep, defect_of, invariant_level_label, replay_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
 from wavetank.report.configuration import format_configuration
-from wavetank.report.focus import Focus
+from wavetank.report.focus import EventRanker
 from wavetank.report.folded_steps import format_folded_steps
-from wavetank.report.model_views import scene_of
+from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import (
-    describe_calm_phase,
+    describe_recovery_phase,
     format_rule_calls,
     truncate_line,
 )
@@ -50,33 +50,33 @@ def format_counterexample(trace: Trace, *, with_loop: bool = False) -> list[str]
     """
     steps = _format_all_steps(trace, with_loop=with_loop)
     shows_loop = bool(trace.loop) or (with_loop and trace.verdict != "violated")
-    if len(steps) > MAX_UNFOLDED_LINES and not shows_loop and is_folded(trace):
-        steps = [line for line, _ in format_folded_steps(Focus.of(trace))]
+    if len(steps) > MAX_UNFOLDED_LINES and not shows_loop and should_fold_steps(trace):
+        steps = [line for line, _ in format_folded_steps(EventRanker.of(trace))]
     return [
         *format_configuration(trace),
         *steps,
         f"  {trace.invariant} {VERDICT_TEXT[trace.verdict]}:",
         *(f"    {escape_log_commands(sentence)}" for sentence in trace.evidence),
-        *([] if trace.verdict == "held" else [f"  level: {level_label_of(trace)}"]),
+        *([] if trace.verdict == "held" else [f"  level: {invariant_level_label(trace)}"]),
     ]
 
 
-def is_folded(trace: Trace) -> bool:
+def should_fold_steps(trace: Trace) -> bool:
     """Return whether a trace comes from a user's machine or invariant, and has a cluster."""
     is_users = trace.machine is not None or bool(trace.objects_read) or trace.has_real_components
-    return is_users and scene_of(trace.layer).cluster is not None
+    return is_users and scene_for_model(trace.model).cluster is not None
 
 
 def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
     lines: list[str] = []
     width = len(str(len(trace.actions)))
-    scene = scene_of(trace.layer)
+    scene = scene_for_model(trace.model)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
     with put_back(defect_of(trace)):
         for moment in replay_steps(trace):
             if isinstance(moment, ReplayStep):
                 lines += format_rule_calls(trace, moment.number - 1)
-                description = scene.told(moment.before, moment.action)
+                description = scene.describe_action(moment.before, moment.action)
                 lines.append(truncate_line(f"  {moment.number:>{width}}. {description}"))
                 observations = filter(None, map(scene.said, moment.transition.observed))
                 lines.extend(
@@ -86,7 +86,7 @@ def _format_all_steps(trace: Trace, *, with_loop: bool) -> list[str]:
                 if not is_own_check and (violating := describe_violating_step(moment, scene)):
                     lines.append(truncate_line(f"  {'':>{width}}  {violating}"))
             else:
-                lines.append(f"  then recovery without faults: {describe_calm_phase(moment)}")
+                lines.append(f"  then recovery without faults: {describe_recovery_phase(moment)}")
                 lines.extend(format_loop(moment) if with_loop or trace.loop else ())
     return lines + format_rule_calls(trace, len(trace.actions))
 
@@ -97,8 +97,11 @@ def describe_violating_step(step: ReplayStep, scene: Scene) -> str:
         return ""
     if step.findings[0].invariant in IMPLICIT_INVARIANTS:  # the failing small step is not recorded
         return ""
-    before = step.small[-2][1].world if len(step.small) > 1 else step.before
-    return f"violated at its small step {len(step.small)}: {scene.told(before, step.small[-1][0])}"
+    before = step.small[-2][1].state if len(step.small) > 1 else step.before
+    return (
+        f"violated at its small step {len(step.small)}: "
+        f"{scene.describe_action(before, step.small[-1][0])}"
+    )
 
 
 def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
@@ -108,7 +111,7 @@ def collapse_repeats(lines: Iterable[str]) -> Iterator[str]:
         yield line if times == 1 else f"{line} ({times:,} times)"
 
 
-def format_loop(verdict: CalmResult[Any]) -> list[str]:
+def format_loop(verdict: RecoveryResult[Any]) -> list[str]:
     """Return lines for the steps that repeat forever, if there are any."""
     loop = verdict.actions[(0, *verdict.round_ends)[-verdict.cycle - 1] :]
     return [f"    repeats: {each}" for each in collapse_repeats(a.sentence() for a in loop)]

@@ -10,8 +10,8 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.models import layer_named
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.models import model_named
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.scene import (
     Arrow,
     Card,
@@ -22,17 +22,17 @@ from wavetank.core.scene import (
     Note,
     Standing,
     diff_cards,
-    none_in_flight,
+    no_in_flight_arrows,
 )
-from wavetank.core.traces.machines import machine_check
-from wavetank.core.traces.replay import ReplayStep, is_checked_elsewhere, replay_steps
+from wavetank.core.traces.machines import placeholder_invariant
+from wavetank.core.traces.replay import ReplayStep, is_invariant_external, replay_steps
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import fault_label
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action, Transition
 from wavetank.report.message_tracking import MessageTracker
-from wavetank.report.model_views import scene_of
+from wavetank.report.model_views import scene_for_model
 from wavetank.report.step_text import format_rule_calls
 
 LAST_ROUNDS_SHOWN = 3
@@ -42,11 +42,11 @@ MAX_RECOVERY_STEPS = 300
 """The number of steps shown from the start of a recovery phase. Later rounds become one step."""
 
 _MAX_LOG_ENTRIES = 2
-_MAX_OLD_VALUE = 24
-_CLEARED_FACTS = {"process": "process: running", "not synced": "nothing left to sync"}
+_MAX_OLD_VALUE_LENGTH = 24
+_CLEARED_FACT_TEXT = {"process": "process: running", "not synced": "nothing left to sync"}
 """What to say when a fact with this label disappears from a card."""
 
-Done = Sequence[tuple[Action, Transition[Any]]]
+SmallStepTransitions = Sequence[tuple[Action, Transition[Any]]]
 """The small steps of one action, each with its transition."""
 
 
@@ -77,7 +77,7 @@ class Step:
 
     action: Action | None
     text: str
-    world: Any
+    state: Any
     cards: tuple[Card, ...]
     phase: str = "trace"
     round: int = 0
@@ -110,31 +110,31 @@ class Timeline:
     """
 
     def __init__(self, model: str, config: Any) -> None:
-        self.layer = layer_named(model)
-        self.scene = scene_of(model)
-        world = self.layer.start(config)
-        self.steps = [Step(None, "initial state", world, self.scene.cards(world))]
+        self.model = model_named(model)
+        self.scene = scene_for_model(model)
+        state = self.model.start(config)
+        self.steps = [Step(None, "initial state", state, self.scene.cards(state))]
         self.findings: tuple[Finding, ...] = ()
-        self.calm: CalmResult[Any] | None = None
+        self.recovery: RecoveryResult[Any] | None = None
         self.lanes: dict[str, Lane] = {
             card.lane.identity: card.lane for card in self.steps[0].cards
         }
         self.final_calls: tuple[str, ...] = ()
         self.is_own_check = self.ends_in_teardown = False
-        self._trackers = [MessageTracker(self.scene.in_flight, world)]
+        self._trackers = [MessageTracker(self.scene.in_flight, state)]
 
     @classmethod
     def of(cls, trace: Trace, *, every_round: bool = False) -> Timeline:
         """Replay a trace. With ``every_round``, a long recovery phase is not abridged."""
-        timeline = cls(trace.layer, trace.config)
+        timeline = cls(trace.model, trace.config)
         for moment in replay_steps(trace):
             if isinstance(moment, ReplayStep):
                 timeline.add(moment.action, moment.small)
             else:
                 timeline.add_recovery(moment, every_round=every_round)
             timeline.end_with(moment.findings)
-        if not trace.actions and is_checked_elsewhere(trace):
-            timeline.end_with((Finding(machine_check(trace.invariant), trace.evidence),))
+        if not trace.actions and is_invariant_external(trace):
+            timeline.end_with((Finding(placeholder_invariant(trace.invariant), trace.evidence),))
         if trace.machine is not None:
             timeline._mark_calls(trace)
         return timeline
@@ -150,9 +150,9 @@ class Timeline:
         self.final_calls = tuple(map(str.strip, format_rule_calls(trace, len(trace.actions))))
 
     @property
-    def world(self) -> Any:
+    def state(self) -> Any:
         """The state after the last step."""
-        return self.steps[-1].world
+        return self.steps[-1].state
 
     def lane(self, identity: str) -> Lane:
         """Return the lane with this ID. One without a card is named after its ID."""
@@ -174,36 +174,38 @@ class Timeline:
     def truncate(self, last: int) -> None:
         """Remove the steps after step ``last``, and forget the outcome."""
         del self.steps[last + 1 :], self._trackers[last + 1 :]
-        self.findings, self.calm, self.final_calls = (), None, ()
+        self.findings, self.recovery, self.final_calls = (), None, ()
         self.is_own_check = self.ends_in_teardown = False
         self.steps[-1] = evolve(self.steps[-1], violated=False)
 
-    def add(self, action: Action, done: Done, phase: str = "trace", round: int = 0) -> None:
+    def add(
+        self, action: Action, done: SmallStepTransitions, phase: str = "trace", round: int = 0
+    ) -> None:
         """Append an action, given its small steps."""
-        world, tracker = self.world, self._trackers[-1].copy()
+        state, tracker = self.state, self._trackers[-1].copy()
         small = []
         for each, transition in done:
-            events = tuple(self._events(tracker, world, each, transition))
+            events = tuple(self._events(tracker, state, each, transition))
             small.append(SmallStep(each, each.sentence(), events, self._fault(each)))
-            world = transition.world
+            state = transition.state
         faults = [each.fault for each in small if each.fault] or filter(None, [self._fault(action)])
         self._append(
             tracker,
             action,
             action.sentence(),
-            world,
+            state,
             phase=phase,
             round=round,
             small=tuple(small),
             faults=tuple(faults),
         )
 
-    def add_recovery(self, calm: CalmResult[Any], *, every_round: bool = False) -> None:
+    def add_recovery(self, recovery: RecoveryResult[Any], *, every_round: bool = False) -> None:
         """Append the rounds of a recovery phase."""
-        self.calm = calm
-        ends = (0, *calm.round_ends)
+        self.recovery = recovery
+        ends = (0, *recovery.round_ends)
         total = len(ends) - 1
-        cycle = calm.cycle if calm.findings else 0
+        cycle = recovery.cycle if recovery.findings else 0
         final = total - (cycle or LAST_ROUNDS_SHOWN)
         omitted = [
             n for n in range(max(final, 0)) if ends[n] >= MAX_RECOVERY_STEPS and not every_round
@@ -211,53 +213,53 @@ class Timeline:
         for number in range(total):
             if number not in omitted:
                 phase = "cycle" if cycle and number >= final else "calm"
-                for action in calm.actions[ends[number] : ends[number + 1]]:
-                    self.add(action, self._small_steps(action, calm), phase, number + 1)
+                for action in recovery.actions[ends[number] : ends[number + 1]]:
+                    self.add(action, self._small_steps(action, recovery), phase, number + 1)
             elif number == omitted[0]:
-                actions = calm.actions[ends[number] : ends[final]]
-                world = self.world
+                actions = recovery.actions[ends[number] : ends[final]]
+                state = self.state
                 for action in actions:
-                    world = self.layer.step(world, action).world
+                    state = self.model.step(state, action).state
                 text = f"rounds {number + 1} to {final} ({format_count(len(actions), 'step')})"
-                tracker = MessageTracker(self.scene.in_flight, world)
-                self._append(tracker, None, text, world, phase="calm", round=final)
+                tracker = MessageTracker(self.scene.in_flight, state)
+                self._append(tracker, None, text, state, phase="calm", round=final)
 
-    def _small_steps(self, action: Action, calm: CalmResult[Any]) -> Done:
+    def _small_steps(self, action: Action, recovery: RecoveryResult[Any]) -> SmallStepTransitions:
         """Return the small steps of a recovery action. The last one may have raised an error."""
         done: list[tuple[Action, Transition[Any]]] = []
         try:
-            for each in self.layer.transitions(self.world, action):
+            for each in self.model.transitions(self.state, action):
                 done.append(each)
         except Exception:
-            if calm.verdict != "violated":
+            if recovery.verdict != "violated":
                 raise
         return done
 
     def _append(
-        self, tracker: MessageTracker, action: Action | None, text: str, world: Any, **fields: Any
+        self, tracker: MessageTracker, action: Action | None, text: str, state: Any, **fields: Any
     ) -> None:
         before = self.steps[-1]
-        cards = before.cards if world is before.world else self.scene.cards(world)
+        cards = before.cards if state is before.state else self.scene.cards(state)
         for card in cards:
             self.lanes.setdefault(card.lane.identity, card.lane)
         changes = tuple(_change_notes(before.cards, cards))
-        self.steps.append(Step(action, text, world, cards, changes=changes, **fields))
+        self.steps.append(Step(action, text, state, cards, changes=changes, **fields))
         self._trackers.append(tracker)
 
     def _fault(self, action: Action) -> str:
-        rule = self.layer.rule_of(action)
+        rule = self.model.rule_of(action)
         return fault_label(rule.fault) if rule is not None and rule.fault else ""
 
     def _events(
-        self, tracker: MessageTracker, world: Any, action: Action, done: Transition[Any]
+        self, tracker: MessageTracker, state: Any, action: Action, done: Transition[Any]
     ) -> Iterator[Event]:
         """Yield a small step's events, with the step that sent each message and any lost ones."""
-        events = self.scene.events_of(world, action, done)
-        if self.scene.in_flight is none_in_flight:
+        events = self.scene.events_of(state, action, done)
+        if self.scene.in_flight is no_in_flight_arrows:
             yield from events
             return
-        number, moved = len(self.steps), self.scene.arrow(world, action)
-        ended = tracker.follow(number, done.world, moved)
+        number, moved = len(self.steps), self.scene.arrow(state, action)
+        ended = tracker.follow(number, done.state, moved)
         own = ended.pop(0) if moved is not None and moved.fate is not Fate.DOUBLED else None
         for event in events:
             if (
@@ -293,7 +295,7 @@ def _change_notes(before: Iterable[Card], after: Sequence[Card]) -> Iterator[Not
 def _describe_change(change: FactChange) -> str:
     was, now = change.was, change.now
     if now is None:
-        return _CLEARED_FACTS.get(change.label) or (
+        return _CLEARED_FACT_TEXT.get(change.label) or (
             f"{(was and was.brief_label) or change.label}: "
             f"{'gone' if was and was.about else 'none'}"
         )
@@ -304,10 +306,12 @@ def _describe_change(change: FactChange) -> str:
     old = "" if was is None else was.brief or was.words
     if was is not None and old == text:
         old, text = was.words, now.words
-    return f"{label}: {old} → {text}" if 0 < len(old) <= _MAX_OLD_VALUE else f"{label}: {text}"
+    return (
+        f"{label}: {old} → {text}" if 0 < len(old) <= _MAX_OLD_VALUE_LENGTH else f"{label}: {text}"
+    )
 
 
-FATE_TEXT = {
+DELIVERY_STATUS_TEXT = {
     Fate.FLYING: "not sent yet",
     Fate.DELIVERED: "",
     Fate.DOUBLED: "duplicated",
@@ -329,7 +333,9 @@ def event_label(event: Event) -> str:
     text = event.message
     if isinstance(event, Arrow):
         text += (
-            f" [{tag}]" if (tag := FATE_TEXT[event.fate]) and event.fate is not Fate.FLYING else ""
+            f" [{tag}]"
+            if (tag := DELIVERY_STATUS_TEXT[event.fate]) and event.fate is not Fate.FLYING
+            else ""
         )
     detail = event.detail.replace("\n", "; ")
     return f"{text} ({detail})" if detail else text

@@ -1,4 +1,4 @@
 """The word that starts a command's last line of output."""
 
-VERDICTS = {0: "PASSED", 1: "FAILED", 3: "UNDECIDED", 130: "INTERRUPTED"}
+VERDICT_BY_EXIT_CODE = {0: "PASSED", 1: "FAILED", 3: "UNDECIDED", 130: "INTERRUPTED"}
 """The verdict, by exit code."""

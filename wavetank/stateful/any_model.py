@@ -19,28 +19,28 @@ from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.deprecation import warn_deprecated
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Model, Row
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.plugin.hypothesis_backend import register
-from wavetank.search.walks.corpus import read_corpus, sequences_for
+from wavetank.search.walks.corpus import corpus_sequences, read_corpus
 from wavetank.search.walks.pool import RunPool
 from wavetank.stateful.base import ModelMachine
-from wavetank.stateful.scripted_machine import violation_of
-from wavetank.stateful.scripts import Failure
-from wavetank.stateful.setup import Setup, setup_from
+from wavetank.stateful.scripted_machine import build_violation_error
+from wavetank.stateful.scripts import MachineFailure
+from wavetank.stateful.setup import MachineSetup, setup_from_run
 
 register()  # needed when Hypothesis's plugin loading is disabled
 
 
-def _ignore(run: Run[Any]) -> None:
+def _noop_on_run(run: Run[Any]) -> None:
     pass
 
 
-@once
-def _openings(start: Run[Any], folder: Path) -> list[tuple[Action, ...]]:
+@memoize_last_call
+def _corpus_action_prefixes(start: Run[Any], folder: Path) -> list[tuple[Action, ...]]:
     """Return a corpus's counterexample if one still fails, and otherwise all its sequences."""
-    sequences = sequences_for(read_corpus(folder, start.layer.name), start.layer, start.config)
+    sequences = corpus_sequences(read_corpus(folder, start.model.name), start.model, start.config)
     runs = [RunPool[Any](Random(0)).follow(Run.resume(start), each) for each in sequences]
     failing = [run for run in runs if run.findings]
     return [tuple(run.actions) for run in failing[:1] or (start, *runs)]
@@ -49,8 +49,8 @@ def _openings(start: Run[Any], folder: Path) -> list[tuple[Action, ...]]:
 class AnyModelMachine(ModelMachine[Any]):
     """The base of the classes that :func:`machine_for` returns, with its arguments."""
 
-    layer: ClassVar[Model[Any]]
-    layer_config: ClassVar[Any]
+    tested_model: ClassVar[Model[Any]]
+    model_config: ClassVar[Any]
     checker: ClassVar[Checker[Any]]
     corpus: ClassVar[Path | None]
     on_run: staticmethod[[Run[Any]], None]
@@ -60,20 +60,20 @@ class AnyModelMachine(ModelMachine[Any]):
     def __init__(self) -> None:
         super().__init__()
         if self.corpus is not None and currently_in_test_context() and not self._is_replay:
-            openings = _openings(self._setup.start, self.corpus)
+            openings = _corpus_action_prefixes(self._setup.start, self.corpus)
             self._opening = current_build_context().data.draw(st.sampled_from(openings))
 
     @classmethod
-    def _new_setup(cls) -> Setup:
-        return setup_from(Run(cls.layer, cls.layer_config, cls.checker))
+    def _new_setup(cls) -> MachineSetup:
+        return setup_from_run(Run(cls.tested_model, cls.model_config, cls.checker))
 
     @classmethod
     def _has_assertions(cls) -> bool:
-        return cls.on_run is not _ignore or super()._has_assertions()
+        return cls.on_run is not _noop_on_run or super()._has_assertions()
 
     def is_enabled(self, number: int) -> bool:
         """Return whether the model's rule ``number`` has an enabled action."""
-        return self._any_enabled([self.layer.rules[number]])
+        return self._any_enabled([self.tested_model.rules[number]])
 
     def act(self, row: Row[Any], action: Action) -> None:
         """Take one step. If it violates an invariant, raise that invariant's exception."""
@@ -82,7 +82,7 @@ class AnyModelMachine(ModelMachine[Any]):
 
     def __getattr__(self, name: str) -> Any:
         """Give each kind of action a method, as in ``state.time_out(action=TimeOut(1))``."""
-        for row in type(self).layer.rules:
+        for row in type(self).tested_model.rules:
             if row.name.replace(".", "_") == name.removesuffix("_"):
                 return partial(self.act, row)
         raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
@@ -91,15 +91,15 @@ class AnyModelMachine(ModelMachine[Any]):
         if not self._is_replay:
             self.on_run(finished)
 
-    def _report_failure(self, found: Failure) -> NoReturn:
+    def _report_failure(self, found: MachineFailure) -> NoReturn:
         self.on_run(found.run)
         super()._report_failure(found)
 
-    def _shrink(self, found: Failure) -> Failure:
+    def _shrink(self, found: MachineFailure) -> MachineFailure:
         """Without the user's code the run is only actions, and is shrunk and saved as a hunt's."""
         if self._definitions.rules or self._definitions.invariants or not found.is_built_in:
             return super()._shrink(found)
-        return evolve(found, error=violation_of(shrink(found.run, canonical=True).run))
+        return evolve(found, error=build_violation_error(shrink(found.run, canonical=True).run))
 
 
 @keyword_aliases(layer="model")
@@ -109,7 +109,7 @@ def machine_for(
     invariants: Sequence[Invariant],
     *,
     corpus: str | Path | None = None,
-    on_run: Callable[[Run[Any]], None] = _ignore,
+    on_run: Callable[[Run[Any]], None] = _noop_on_run,
 ) -> type[AnyModelMachine]:
     """Return a ``ModelMachine`` for any model; its ``TestCase`` is an ordinary Hypothesis test.
 
@@ -118,8 +118,8 @@ def machine_for(
     """
     body = {
         "model": model.name,
-        "layer": model,
-        "layer_config": config,
+        "tested_model": model,
+        "model_config": config,
         "checker": Checker.of(model, invariants),
         "corpus": None if corpus is None else Path(corpus),
         "on_run": staticmethod(on_run),

@@ -8,62 +8,67 @@ from typing import Any
 from hypothesis.stateful import Bundle
 
 from wavetank.model.interface import Action
-from wavetank.stateful.scripts import Attempt, Call, Draws
+from wavetank.stateful.scripts import DrawnValues, RuleInvocation, ShrinkAttempt
 from wavetank.stateful.strategy_values import simplest_value
 
-Entries = tuple[Action | Call, ...]
+ScriptEntries = tuple[Action | RuleInvocation, ...]
 
-MAX_PASSES = 3
+MAX_SHRINK_PASSES = 3
 """Most passes over all arguments. A simpler value can make an earlier argument simpler too."""
 
 
 def shrink_arguments(
-    entries: Entries, rules: Mapping[str, Any], attempt: Attempt, has_budget: Callable[[], bool]
-) -> Entries:
+    entries: ScriptEntries,
+    rules: Mapping[str, Any],
+    attempt: ShrinkAttempt,
+    has_budget: Callable[[], bool],
+) -> ScriptEntries:
     """Return the entries with the simplest arguments and draws with which they still fail."""
-    for _ in range(MAX_PASSES):
+    for _ in range(MAX_SHRINK_PASSES):
         before, count = repr(entries), 0
         for position in range(len(entries)):
-            for name, index, strategy in _arguments_of(entries[position], rules):
+            for name, index, strategy in _shrinkable_arguments(entries[position], rules):
                 count += 1
-                entries = _simplified(entries, position, name, index, strategy, attempt, has_budget)
+                entries = _shrink_one_argument(
+                    entries, position, name, index, strategy, attempt, has_budget
+                )
         if count < 2 or repr(entries) == before:
             break
     return entries
 
 
-def _arguments_of(
-    entry: Action | Call, rules: Mapping[str, Any]
+def _shrinkable_arguments(
+    entry: Action | RuleInvocation, rules: Mapping[str, Any]
 ) -> Iterator[tuple[str, int | None, Any]]:
     """Yield the name of each argument, the index of each of its draws or None, and the strategy."""
-    if isinstance(entry, Call):
+    if isinstance(entry, RuleInvocation):
         for name, strategy in rules[entry.rule].arguments.items():
             value = entry.arguments[name]
-            if isinstance(value, Draws):
+            if isinstance(value, DrawnValues):
                 yield from ((name, index, each) for index, each in enumerate(value.strategies))
             elif not isinstance(strategy, Bundle):
                 yield name, None, strategy
 
 
-def _simplified(
-    entries: Entries,
+def _shrink_one_argument(
+    entries: ScriptEntries,
     position: int,
     name: str,
     index: int | None,
     strategy: Any,
-    attempt: Attempt,
+    attempt: ShrinkAttempt,
     has_budget: Callable[[], bool],
-) -> Entries:
+) -> ScriptEntries:
     call = entries[position]
-    assert isinstance(call, Call)
+    assert isinstance(call, RuleInvocation)
     known: dict[str, bool] = {}
 
-    def replaced(value: Any) -> Entries:
+    def replaced(value: Any) -> ScriptEntries:
         if index is not None:
             draws = call.arguments[name]
-            value = Draws((*draws[:index], value, *draws[index + 1 :]))
+            value = DrawnValues((*draws[:index], value, *draws[index + 1 :]))
             value.strategies = list(draws.strategies)
-        simpler = Call(call.rule, {**call.arguments, name: value})
+        simpler = RuleInvocation(call.rule, {**call.arguments, name: value})
         return (*entries[:position], simpler, *entries[position + 1 :])
 
     def fails(value: Any) -> bool:

@@ -21,40 +21,40 @@ from hypothesis.control import cleanup, current_build_context, currently_in_test
 from hypothesis.stateful import precondition, rule
 
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.runs.recovery import run_calm_phase
+from wavetank.core.runs.recovery import run_recovery_phase
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.core.variants.convergence import MAX_ROUNDS, pending_work
 from wavetank.core.variants.restrictions import fault_named
 from wavetank.model.interface import Action, Row
-from wavetank.stateful.budgets import grant_fault
+from wavetank.stateful.budgets import allow_extra_fault
 from wavetank.stateful.machine_shrinking import without_shrinking
-from wavetank.stateful.overhead import rare_collections, skip_own_constants
-from wavetank.stateful.real_steps import Turns
-from wavetank.stateful.script_replay import rerun
+from wavetank.stateful.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
+from wavetank.stateful.real_steps import UncachedStepRunner
+from wavetank.stateful.script_replay import rerun_script
 from wavetank.stateful.scripted_machine import ScriptedMachine
-from wavetank.stateful.scripts import Failure, InvalidScript, Script, Span
-from wavetank.stateful.setup import Setup, set_up, without_checks
+from wavetank.stateful.scripts import EntryActionSpan, InvalidScript, MachineFailure, MachineScript
+from wavetank.stateful.setup import MachineSetup, load_machine_setup, without_builtin_invariants
 from wavetank.stateful.statistics import (
-    Requests,
+    KubectlCallStats,
     count_failure,
-    count_own_code,
     count_run,
     count_scenario,
-    forget_totals,
+    count_user_code,
     raise_if_nothing_tested,
+    reset_totals,
     totals_of,
 )
 
 if TYPE_CHECKING:
-    from wavetank.stateful.generated import GeneratedStarts, Start
+    from wavetank.stateful.generated import RunStart, RunStartGenerator
 
 W = TypeVar("W")
 
 MAX_STEPS_PER_RULE = 12
 """Most actions that one call of ``take_steps`` takes."""
 
-_OPTIONS = (
+_OPTION_NAMES = (
     "manifests",
     "clusters",
     "start_converged",
@@ -113,14 +113,14 @@ class ModelMachine(ScriptedMachine[W]):
     default_rules: ClassVar[int] = 50
     """The number of rules per run (``stateful_step_count``), unless the settings give one."""
 
-    _cached_setup: ClassVar[tuple[object, Setup | str] | None] = None
-    _last_starts: ClassVar[GeneratedStarts | None] = None
+    _cached_setup: ClassVar[tuple[object, MachineSetup | str] | None] = None
+    _last_starts: ClassVar[RunStartGenerator | None] = None
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
         for name, value in vars(cls).items():
-            close = get_close_matches(name, _OPTIONS, n=1, cutoff=0.88)
-            if close and not callable(value) and name not in _OPTIONS:
+            close = get_close_matches(name, _OPTION_NAMES, n=1, cutoff=0.88)
+            if close and not callable(value) and name not in _OPTION_NAMES:
                 message = f"{cls.__name__}.{name} is not an option; did you mean {close[0]}?"
                 warnings.warn(message, stacklevel=2)
 
@@ -130,34 +130,38 @@ class ModelMachine(ScriptedMachine[W]):
         if context is not None and not self._is_replay:
             stack = ExitStack()
             cleanup(stack.close)
-            stack.enter_context(rare_collections())
+            stack.enter_context(reduced_gc_frequency())
             if self.defect is not None:
                 stack.enter_context(put_back(defect_named(self.defect)))
         self._setup = shared = self._setup_for(getattr(context, "wrapped_test", None))
         self._opening: tuple[Action, ...] = ()
-        if isinstance(self._start, Turns):
+        if isinstance(self._start, UncachedStepRunner):
             self._setup = attrs.evolve(shared, start=self._start.begin(shared), known=self._start)
         elif shared.generates is not None:
             self._starts = self._starts_for(shared)
             if self._start is None and context is not None and not self._is_replay:
-                skip_own_constants()
+                skip_wavetank_constant_scan()
                 self._start = self._starts.draw(context.data.draw)
                 self._opening = self._start.opening
-            elif isinstance(self._start, shared.start.layer.config):
+            elif isinstance(self._start, shared.start.model.config):
                 self._start = self._starts.resume(self._start)
             self._setup = shared if self._start is None else self._start.setup
         self._start_from(self._setup.start, self._setup.known)
         if context is not None and not self._is_replay and not getattr(context, "is_final", False):
-            cleanup(lambda: count_run(type(self), self._setup, self.tank, self._steps_before_calm))
-            cleanup(lambda: count_own_code(self))
+            cleanup(
+                lambda: count_run(
+                    type(self), self._setup, self.current_run, self._steps_before_recovery
+                )
+            )
+            cleanup(lambda: count_user_code(self))
         self._expected_rejections: list[str] | None = None
-        self._kubectl_calls, self._failed_waits = Requests(), Counter[str]()
-        self._steps_before_calm: int | None = None
+        self._kubectl_calls, self._failed_waits = KubectlCallStats(), Counter[str]()
+        self._steps_before_recovery: int | None = None
         if not self._is_replay:
-            skip_own_constants()
+            skip_wavetank_constant_scan()
 
     @classmethod
-    def _setup_for(cls, test: object) -> Setup:
+    def _setup_for(cls, test: object) -> MachineSetup:
         """Return the set-up, which is made once per test: manifests may change between tests."""
         cached = vars(cls).get("_cached_setup")
         if cached is None or test is None or cached[0] is not test:
@@ -171,17 +175,17 @@ class ModelMachine(ScriptedMachine[W]):
         return cached[1]
 
     @classmethod
-    def _new_setup(cls) -> Setup:
-        return set_up(cls)
+    def _new_setup(cls) -> MachineSetup:
+        return load_machine_setup(cls)
 
-    def _starts_for(self, setup: Setup) -> GeneratedStarts:
+    def _starts_for(self, setup: MachineSetup) -> RunStartGenerator:
         """Return the source of one test's starts. Only the last test's is kept."""
-        from wavetank.stateful.generated import GeneratedStarts
+        from wavetank.stateful.generated import RunStartGenerator
 
         starts = ModelMachine._last_starts
         if starts is None or starts.base is not setup:
             assert setup.generates is not None
-            starts = ModelMachine._last_starts = GeneratedStarts(
+            starts = ModelMachine._last_starts = RunStartGenerator(
                 setup,
                 setup.generates,
                 getattr(self, "clusters", None),
@@ -200,14 +204,14 @@ class ModelMachine(ScriptedMachine[W]):
             ours = settings(ours, stateful_step_count=cls.default_rules)
         return ours
 
-    def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
+    def _simpler_starts(self, failure: MachineFailure) -> Iterator[tuple[str, Any]]:
         if self._setup.generates is not None and failure.start is not None:
             yield from self._starts.simpler(failure.start, removes_objects=failure.is_built_in)
 
     @classmethod
     @contextmanager
     def _whole_test(cls) -> Iterator[None]:
-        forget_totals(cls)
+        reset_totals(cls)
         try:
             yield
         except BaseException:
@@ -215,7 +219,7 @@ class ModelMachine(ScriptedMachine[W]):
             raise
         raise_if_nothing_tested(cls)
 
-    def _report_failure(self, found: Failure) -> NoReturn:
+    def _report_failure(self, found: MachineFailure) -> NoReturn:
         totals_of(type(self), self._setup).has_failed = True
         super()._report_failure(found)
 
@@ -228,11 +232,11 @@ class ModelMachine(ScriptedMachine[W]):
         """Return whether code of the user's runs besides invariants, and may assert something."""
         return cls.has_own_rules() or cls._has_own_teardown()
 
-    def _fails_own_checks(self, start: Start) -> bool:
+    def _fails_own_checks(self, start: RunStart) -> bool:
         """Return whether one of the user's invariants fails during an opening."""
-        start = attrs.evolve(start, setup=without_checks(start.setup))
-        script = Script(start.opening, start=start, fair_time=self._fair_time)
-        return rerun(self, script) is not None
+        start = attrs.evolve(start, setup=without_builtin_invariants(start.setup))
+        script = MachineScript(start.opening, start=start, fair_time=self._fair_time)
+        return rerun_script(self, script) is not None
 
     def _play_opening(self) -> bool:
         """Take the opening's actions, once. Return whether the built-in rules may add others."""
@@ -251,7 +255,7 @@ class ModelMachine(ScriptedMachine[W]):
 
     def take(self, action: Action) -> bool:
         """Take one action of the model if it is enabled. Return whether it was."""
-        enabled = why_not_enabled(self.tank.layer, self.state, action) is None
+        enabled = why_not_enabled(self.current_run.model, self.state, action) is None
         if enabled:
             self._advance(action, as_is=True)
         return enabled
@@ -262,23 +266,23 @@ class ModelMachine(ScriptedMachine[W]):
         ``target`` is the node, process, member or pod; without it, the first possible one is hit.
         The fault does not count against ``faults``.
         """
-        row, budget = self._fault_rule(fault), fault_named(self.tank.layer, fault)
+        row, budget = self._fault_rule(fault), fault_named(self.current_run.model, fault)
         self._check_target(row, target)
-        granted = self._regranted(budget, partial(grant_fault, self.tank, budget))
-        for action in row.enabled(granted.world):
+        granted = self._regranted(budget, partial(allow_extra_fault, self.current_run, budget))
+        for action in row.enabled(granted.state):
             if attrs.astuple(action, recurse=False)[: len(target)] == target:  # type: ignore[arg-type]
-                self.tank = granted
+                self.current_run = granted
                 return self.take(action)
         return False
 
     def _fault_rule(self, fault: str) -> Row[W]:
-        layer, budget = self.tank.layer, fault_named(self.tank.layer, fault)
-        rows = [row for row in layer.rules if row.fault == budget]
+        model, budget = self.current_run.model, fault_named(self.current_run.model, fault)
+        rows = [row for row in model.rules if row.fault == budget]
         return next((row for row in rows if row.name.rpartition(".")[2] == fault), rows[0])
 
     def _regranted(self, key: Any, grant: Callable[[], Run[W]]) -> Run[W]:
         """Return the run with a higher limit. Equal runs share its state, and so cached steps."""
-        return Run.resume(self.tank, at=self.known.derive(self.tank, key, grant))
+        return Run.resume(self.current_run, at=self.known.derive(self.current_run, key, grant))
 
     def _check_target(self, row: Row[W], target: tuple[Any, ...]) -> None:
         fields = [field.name for field in attrs.fields(row.action)]  # type: ignore[arg-type]
@@ -301,7 +305,7 @@ class ModelMachine(ScriptedMachine[W]):
         """
         was_converged = False
         for _ in range(min(max_rounds, MAX_ROUNDS)):
-            self._take_all(self.tank.layer.calm(self.state))
+            self._take_all(self.current_run.model.recovery(self.state))
             is_converged = not pending_work(self.state)
             if was_converged and is_converged:
                 break
@@ -332,11 +336,11 @@ class ModelMachine(ScriptedMachine[W]):
         self._take_one_of(self._setup.faults, data)
 
     def _fair_round(self) -> Sequence[Action]:
-        return self.tank.layer.calm(self.state)
+        return self.current_run.model.recovery(self.state)
 
     def _take_all(self, actions: Iterable[Action]) -> None:
         for action in actions:
-            if why_not_enabled(self.tank.layer, self.state, action) is None:
+            if why_not_enabled(self.current_run.model, self.state, action) is None:
                 self._advance(action)
 
     def _any_enabled(self, rows: Sequence[Row[W]]) -> bool:
@@ -355,40 +359,42 @@ class ModelMachine(ScriptedMachine[W]):
     def _settle(self) -> None:
         """Stop the faults and check the ``eventually`` invariants, and the user's on the way."""
         self._play_opening()
-        run, spans = self.tank, len(self._spans)
-        count = self._steps_before_calm = len(run.actions)
+        run, spans = self.current_run, len(self._spans)
+        count = self._steps_before_recovery = len(run.actions)
         finished = Run.resume(run)
         finished.inherit(run.inherited)
 
-        def record(action: Action, world: W) -> None:
-            self._spans.append(Span(action, len(run.actions), len(run.actions) + 1))
-            before = run.world
-            run.append(action, world, run.readings, run.observed)
+        def record(action: Action, state: W) -> None:
+            self._spans.append(EntryActionSpan(action, len(run.actions), len(run.actions) + 1))
+            before = run.state
+            run.append(action, state, run.readings, run.observed)
             self._note_step(before, action)
 
-        def check(action: Action, world: W) -> None:
-            record(action, world)
+        def check(action: Action, state: W) -> None:
+            record(action, state)
             self._is_checked = False
             self._check_own_invariants()
 
-        calm = run_calm_phase(run.checker, run.readings, run.world, check, self._steps_for)
-        if calm.verdict == "violated":
-            record(calm.actions[-1], calm.world)
-        elif calm.findings:
-            run.roll_back(run.world, run.readings, count)
+        recovery = run_recovery_phase(run.checker, run.readings, run.state, check, self._steps_for)
+        if recovery.verdict == "violated":
+            record(recovery.actions[-1], recovery.state)
+        elif recovery.findings:
+            run.roll_back(run.state, run.readings, count)
             del self._spans[spans:]
             self._is_ending = True
-        run.set_outcome(calm.findings, calm if self._is_ending else run.calm)
+        run.set_outcome(recovery.findings, recovery if self._is_ending else run.recovery)
         self._raise_findings()
         self._running = ""
-        finished.set_outcome((), calm)
+        finished.set_outcome((), recovery)
         self._after_recovery(finished)
         del self._spans[spans:]
 
     def _after_recovery(self, finished: Run[W]) -> None:
         """Prepare for ``teardown``. ``finished`` is the run without the steps of its recovery."""
         if self._has_own_teardown():
-            if len(self.tank.actions) > len(finished.actions):  # they left the readings behind
-                self.tank.use_checker(self._setup.unchecked, self.tank.readings)
+            if len(self.current_run.actions) > len(
+                finished.actions
+            ):  # they left the readings behind
+                self.current_run.use_checker(self._setup.unchecked, self.current_run.readings)
             ModelMachine.converge(self)
             self._check_last_action()

@@ -18,30 +18,32 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.faults import Faults
 from wavetank.model.raft.group.config import RaftConfig
 
-_NESTED = ("config", "kube", "raft", "plane", "etcd", "group")
+_NESTED_MODEL_FIELDS = ("config", "kube", "raft", "plane", "etcd", "group")
 """The fields in which one model's state or configuration contains another's."""
 
 
-def _rewrite(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any:
+def _apply_to_nested(value: Any, change: Callable[[Any], dict[str, Any]]) -> Any:
     """Apply ``change`` to a state or configuration and to those nested in it."""
     fields = attrs.fields_dict(type(value))
-    nested = {name: getattr(value, name) for name in _NESTED if name in fields}
-    parts = {name: _rewrite(part, change) for name, part in nested.items() if part is not None}
+    nested = {name: getattr(value, name) for name in _NESTED_MODEL_FIELDS if name in fields}
+    parts = {
+        name: _apply_to_nested(part, change) for name, part in nested.items() if part is not None
+    }
     changes = {name: part for name, part in parts.items() if part is not nested[name]}
     changes |= change(value)
     return attrs.evolve(value, **changes) if changes else value
 
 
-def _granted(run: Run[Any], change: Callable[[Any], dict[str, Any]]) -> Run[Any]:
+def _with_raised_limits(run: Run[Any], change: Callable[[Any], dict[str, Any]]) -> Run[Any]:
     granted = Run.resume(run)
-    granted.reconfigure(_rewrite(run.config, change), _rewrite(run.world, change))
+    granted.reconfigure(_apply_to_nested(run.config, change), _apply_to_nested(run.state, change))
     return granted
 
 
-def grant_fault(run: Run[Any], fault: str) -> Run[Any]:
+def allow_extra_fault(run: Run[Any], fault: str) -> Run[Any]:
     """Return the run with one more of a fault allowed."""
     owners = {"": type(run.config), "kube": KubeConfig, "raft": RaftConfig}
-    owner: Any = owners[fault_owner(run.layer, run.config, fault)]
+    owner: Any = owners[fault_owner(run.model, run.config, fault)]
 
     def change(value: Any) -> dict[str, Any]:
         if isinstance(value, owner):
@@ -51,22 +53,22 @@ def grant_fault(run: Run[Any], fault: str) -> Run[Any]:
             return {"faults": Faults(left.set(fault, left.get(fault, 0) + 1))}
         return {}
 
-    return _granted(run, change)
+    return _with_raised_limits(run, change)
 
 
-def grant_operation(run: Run[Any], action: str, edits: tuple[Any, ...] = ()) -> Run[Any]:
+def allow_extra_operation(run: Run[Any], action: str, edits: tuple[Any, ...] = ()) -> Run[Any]:
     """Return the run with one more user operation allowed, and further objects to apply."""
 
     def change(value: Any) -> dict[str, Any]:
         if isinstance(value, ControlPlane):
-            return {"wishes": value.wishes + 1}
+            return {"user_operations_left": value.user_operations_left + 1}
         if not isinstance(value, KubeConfig):
             return {}
         permitted = value.user_operations
         return {
-            "wishes": value.wishes + 1,
+            "max_user_operations": value.max_user_operations + 1,
             "edits": (*value.edits, *edits),
             "user_operations": None if permitted is None else tuple(sorted({*permitted, action})),
         }
 
-    return _granted(run, change)
+    return _with_raised_limits(run, change)

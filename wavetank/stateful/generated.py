@@ -27,35 +27,35 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Action
 from wavetank.search.generation.choices import Recipe
-from wavetank.search.generation.clusters import Cluster, build_cluster
+from wavetank.search.generation.clusters import GeneratedCluster, build_cluster
 from wavetank.search.generation.strategies import generated_clusters
-from wavetank.search.scenarios.command_sequences import PhraseWriter
-from wavetank.search.scenarios.player import Player
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.command_sequences import CommandSequenceGenerator
+from wavetank.search.scenarios.player import ScenarioPlayer
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds
 from wavetank.search.scenarios.shrink import shrink_scenario, simpler_recipes
-from wavetank.stateful.overhead import skip_own_constants, untimed
-from wavetank.stateful.scenario_draws import Draw, read_scenario, write_scenario
-from wavetank.stateful.screening import Screening
-from wavetank.stateful.setup import Setup, starting_with
+from wavetank.stateful.overhead import exclude_from_deadline, skip_wavetank_constant_scan
+from wavetank.stateful.scenario_draws import DrawFunction, read_scenario_draws, write_scenario_draws
+from wavetank.stateful.screening import BatchedScenarioSearch
+from wavetank.stateful.setup import MachineSetup, setup_with_config
 
 SCREENED_STEPS_PER_RULE = 20
 """Steps of scenarios that a test screens for each rule that its settings allow."""
 
-SEED_OPENING_SHARE = 0.75
+SEED_START_SHARE = 0.75
 """Fraction of the runs that continue a seed. The others draw a cluster."""
 
-FAILURE_ATTEMPTS = 3
+FAILING_SCENARIO_ATTEMPTS = 3
 """Number of runs that are given a failing scenario, because Hypothesis may abandon one."""
 
-STARTS_KEPT = 16
+MAX_CACHED_STARTS = 16
 """Number of recent starts that are cached. Hypothesis repeats the first draws of recent runs."""
 
 _KEY_BYTES = 8
 
 
 @frozen(eq=False)
-class Start:
+class RunStart:
     """Where one run begins.
 
     - ``recipe``: the recipe of its cluster, if it has one.
@@ -63,13 +63,13 @@ class Start:
     - ``is_failing``: the opening is known to fail, so the built-in rules add nothing to it.
     """
 
-    setup: Setup
+    setup: MachineSetup
     recipe: Recipe | None = None
     opening: tuple[Action, ...] = ()
     is_failing: bool = False
 
 
-class GeneratedStarts:
+class RunStartGenerator:
     """Draws the starts of one test.
 
     - ``base``: the test's set-up.
@@ -81,28 +81,28 @@ class GeneratedStarts:
 
     def __init__(
         self,
-        base: Setup,
+        base: MachineSetup,
         restrictions: Restrictions,
         clusters: st.SearchStrategy[Any] | None,
         count: Callable[[Run[Any]], None] = lambda run: None,
-        fails_own_checks: Callable[[Start], bool] | None = None,
+        fails_own_checks: Callable[[RunStart], bool] | None = None,
     ) -> None:
         self.base, self._restrictions, self._clusters = base, restrictions, clusters
         self._count, self._fails_own_checks = count, fails_own_checks
-        self._layer = base.start.layer
-        self._has_scripts = self._layer.config is KubeConfig
+        self._model = base.start.model
+        self._has_scripts = self._model.config is KubeConfig
         self._has_built_in_checks = any(
             each.kind is not Kind.SOMETIMES for each in base.start.checker.invariants
         )
-        self._screening: Screening | None = None
+        self._screening: BatchedScenarioSearch | None = None
         self._steps_due = 0
         self._failing: list[Scenario] = []
         self._error: Exception | None = None
         self._plans: dict[bytes, Scenario | Exception | None] = {}
-        self._from_seed = lru_cache(STARTS_KEPT)(self._start_from_seed)
+        self._from_seed = lru_cache(MAX_CACHED_STARTS)(self._start_from_seed)
         self._from_failure = lru_cache(1)(self._start_from_failure)
 
-    def draw(self, draw: Draw) -> Start:
+    def draw(self, draw: DrawFunction) -> RunStart:
         """Draw a start. A cluster that cannot meet the machine's options is rejected."""
         if self._has_scripts and self._clusters is None:
             start = self._draw_scenario(draw)
@@ -112,15 +112,15 @@ class GeneratedStarts:
             reject()
         return start
 
-    def resume(self, config: Any) -> Start:
+    def resume(self, config: Any) -> RunStart:
         """Return the start of a saved trace, which has its own cluster."""
-        return Start(starting_with(self.base, config))
+        return RunStart(setup_with_config(self.base, config))
 
-    def simpler(self, start: Start, *, removes_objects: bool) -> Iterator[tuple[str, Start]]:
+    def simpler(self, start: RunStart, *, removes_objects: bool) -> Iterator[tuple[str, RunStart]]:
         """Yield starts whose cluster has one choice or object less, each with a name for that."""
         for name, recipe in simpler_recipes(start.recipe or {}):
             if setup := self._setup_of(build_cluster(recipe).config):
-                yield name, Start(setup, recipe)
+                yield name, RunStart(setup, recipe)
         config = start.setup.start.config
         cluster = getattr(config, "kube", config)
         for part in ("edits", "objects", "nodes") if removes_objects else ():
@@ -128,9 +128,9 @@ class GeneratedStarts:
             for at in reversed(range(len(items))):
                 smaller = evolve(cluster, **{part: items[:at] + items[at + 1 :]})
                 if smaller.nodes and (setup := self._setup_of(smaller)):
-                    yield f"{part} {at} {items[at].metadata.name}", Start(setup)
+                    yield f"{part} {at} {items[at].metadata.name}", RunStart(setup)
 
-    def _draw_scenario(self, draw: Draw) -> Start | None:
+    def _draw_scenario(self, draw: DrawFunction) -> RunStart | None:
         """Draw a key for the run, and return the failure that screening gave it, or any start.
 
         Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
@@ -143,13 +143,13 @@ class GeneratedStarts:
         if isinstance(scenario, Exception):
             raise scenario
         if scenario is None:
-            scenario = read_scenario(draw)
+            scenario = read_scenario_draws(draw)
         else:
-            write_scenario(draw, scenario)
+            write_scenario_draws(draw, scenario)
         if scenario is not None:
             return self._from_failure(scenario.to_json())
         random, seeds = Random(key), shipped_seeds()
-        if any(key) and seeds and random.random() < SEED_OPENING_SHARE:
+        if any(key) and seeds and random.random() < SEED_START_SHARE:
             rank = min(random.choices(range(len(seeds)), k=2))
             return self._from_seed(seeds[rank], random.random() < 0.5)
         return self._draw_phrases(draw)
@@ -163,89 +163,91 @@ class GeneratedStarts:
         if screens and self._steps_due and not self._failing and self._error is None:
             if self._screening is None:
                 checker, has_own = self.base.start.checker, self._fails_own_checks is not None
-                self._screening = Screening(checker, self._adapt, Random(key), has_own)
+                self._screening = BatchedScenarioSearch(checker, self._adapt, Random(key), has_own)
             try:
-                with untimed():
+                with exclude_from_deadline():
                     found = self._screening.find_failure(self._steps_due, self._fails)
-                self._failing = [] if found is None else [found] * FAILURE_ATTEMPTS
+                self._failing = [] if found is None else [found] * FAILING_SCENARIO_ATTEMPTS
             except Exception as error:  # from a user's extension; it must recur in the replay
                 self._error = error
-            skip_own_constants()
+            skip_wavetank_constant_scan()
         return self._failing.pop() if self._failing else self._error
 
-    def _fails(self, outcome: Outcome) -> bool:
+    def _fails(self, outcome: ScenarioOutcome) -> bool:
         self._count(outcome.run)
         if outcome.run.findings or self._fails_own_checks is None:
             return bool(outcome.run.findings)
         return self._fails_own_checks(self._start_of(outcome))
 
-    def _draw_phrases(self, draw: Draw) -> Start | None:
+    def _draw_phrases(self, draw: DrawFunction) -> RunStart | None:
         return self._start_from_phrases(self._draw_cluster(draw), draw(st.integers(0, 0xFFFF)))
 
-    def _draw_cluster(self, draw: Draw) -> Cluster:
+    def _draw_cluster(self, draw: DrawFunction) -> GeneratedCluster:
         if self._clusters is None:
-            cluster: Cluster = draw(generated_clusters())
+            cluster: GeneratedCluster = draw(generated_clusters())
             return cluster
         config = draw(self._clusters)
         if not isinstance(config, KubeConfig):
             raise BadInput(
                 f"clusters: expected a strategy for KubeConfig, which drew {config!r:.60}"
             )
-        return Cluster(config, {})
+        return GeneratedCluster(config, {})
 
     def _adapt(self, cluster: KubeConfig) -> Any:
         """Return the model's configuration for a cluster under the machine's options, or None."""
         if cluster.requests:  # an API session runs no workloads for a machine to act on
             return None
-        config = cluster if self._has_scripts else evolve(self._layer.config(), kube=cluster)
+        config = cluster if self._has_scripts else evolve(self._model.config(), kube=cluster)
         try:
-            return self._restrictions.apply(self._layer, config)
+            return self._restrictions.apply(self._model, config)
         except (BadInput, ValueError):  # it does not converge, or an object is invalid
             return None
 
-    def _setup_of(self, cluster: KubeConfig) -> Setup | None:
+    def _setup_of(self, cluster: KubeConfig) -> MachineSetup | None:
         config = self._adapt(cluster)
         try:
-            return None if config is None else starting_with(self.base, config)
+            return None if config is None else setup_with_config(self.base, config)
         except ValueError:  # the API server rejects one of the objects
             return None
 
-    def _opened(self, cluster: Cluster, play: Callable[[Player], None]) -> Start | None:
+    def _opened(
+        self, cluster: GeneratedCluster, play: Callable[[ScenarioPlayer], None]
+    ) -> RunStart | None:
         setup = self._setup_of(cluster.config)
         if setup is None or not self._has_scripts:
-            return None if setup is None else Start(setup, cluster.recipe)
-        player = Player(Run(self._layer, setup.start.config, setup.unchecked), cluster)
+            return None if setup is None else RunStart(setup, cluster.recipe)
+        player = ScenarioPlayer(Run(self._model, setup.start.config, setup.unchecked), cluster)
         play(player)
-        return Start(setup, cluster.recipe, tuple(player.run.actions))
+        return RunStart(setup, cluster.recipe, tuple(player.run.actions))
 
-    def _start_from_phrases(self, cluster: Cluster, seed: int) -> Start | None:
-        def play(player: Player) -> None:
+    def _start_from_phrases(self, cluster: GeneratedCluster, seed: int) -> RunStart | None:
+        def play(player: ScenarioPlayer) -> None:
             random = Random(seed)
             player.play("settle" if seed % 4 else "work 0")
             for _ in range(seed % 4):
-                PhraseWriter(player, random, Counter()).play_phrase()
+                CommandSequenceGenerator(player, random, Counter()).play_phrase()
 
         return self._opened(cluster, play)
 
-    def _start_from_seed(self, seed: Scenario, stops_halfway: bool) -> Start | None:
-        def play(player: Player) -> None:
+    def _start_from_seed(self, seed: Scenario, stops_halfway: bool) -> RunStart | None:
+        def play(player: ScenarioPlayer) -> None:
             for command in seed.script[: (len(seed.script) + 1) // 2 if stops_halfway else None]:
                 player.play(command)
 
         return self._opened(build_cluster(seed.recipe), play)
 
-    def _start_from_failure(self, text: str) -> Start | None:
+    def _start_from_failure(self, text: str) -> RunStart | None:
         """Return the start that plays a whole scenario, shrunk if a built-in invariant fails."""
         search = ScenarioSearch(self.base.start.checker, Random(0), adapt=self._adapt)
-        with untimed():
+        with exclude_from_deadline():
             outcome = search.play(Scenario.from_json(text))
             if outcome is None or not outcome.run.findings:
                 return None if outcome is None else self._start_of(outcome)
             run = shrink_scenario(outcome, self._adapt)
-        return Start(starting_with(self.base, run.config), None, tuple(run.actions), True)
+        return RunStart(setup_with_config(self.base, run.config), None, tuple(run.actions), True)
 
-    def _start_of(self, outcome: Outcome) -> Start:
+    def _start_of(self, outcome: ScenarioOutcome) -> RunStart:
         """Return the start whose opening is a scenario's run, including its recovery phase."""
         run = outcome.run
-        opening = (*run.actions, *(run.calm.actions if run.calm else ()))
-        return Start(starting_with(self.base, run.config), outcome.scenario.recipe, opening)
+        opening = (*run.actions, *(run.recovery.actions if run.recovery else ()))
+        return RunStart(setup_with_config(self.base, run.config), outcome.scenario.recipe, opening)

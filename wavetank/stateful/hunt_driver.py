@@ -9,10 +9,10 @@ from hypothesis import HealthCheck, Phase, Verbosity, seed, settings
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.search.hunts.other_drivers import BudgetMeter, ScenarioTurns
+from wavetank.search.hunts.other_drivers import BudgetMeter, ScenarioInterleaver
 from wavetank.stateful.any_model import machine_for, run_machine
-from wavetank.stateful.overhead import rare_collections, skip_own_constants
-from wavetank.stateful.statistics import forget_totals
+from wavetank.stateful.overhead import reduced_gc_frequency, skip_wavetank_constant_scan
+from wavetank.stateful.statistics import reset_totals
 
 
 class _StopHypothesis(BaseException):
@@ -20,7 +20,11 @@ class _StopHypothesis(BaseException):
 
 
 def drive_machine(
-    checker: Checker[Any], config: Any, number: int, meter: BudgetMeter, turns: ScenarioTurns | None
+    checker: Checker[Any],
+    config: Any,
+    number: int,
+    meter: BudgetMeter,
+    turns: ScenarioInterleaver | None,
 ) -> Run[Any] | None:
     """Run test cases from the seed ``number`` until one fails or the budget ends."""
 
@@ -29,9 +33,9 @@ def drive_machine(
             meter.count(each)
             if each.findings or meter.spent():
                 raise _StopHypothesis(each)
-        skip_own_constants()  # runs import further modules
+        skip_wavetank_constant_scan()  # runs import further modules
 
-    machine = machine_for(checker.layer, config, checker.invariants, on_run=on_run)
+    machine = machine_for(checker.model, config, checker.invariants, on_run=on_run)
     endless = settings(
         max_examples=10**9,
         stateful_step_count=machine.default_rules,
@@ -41,13 +45,13 @@ def drive_machine(
         verbosity=Verbosity.quiet,
         suppress_health_check=list(HealthCheck),
     )
-    skip_own_constants()
+    skip_wavetank_constant_scan()
     try:
-        with rare_collections():
+        with reduced_gc_frequency():
             run_machine(seed(number)(machine), endless)
     except _StopHypothesis as over:
         last: Run[Any] = over.args[0]
         return last if last.findings else None
     finally:
-        forget_totals(machine)  # the hunt has its own summary
+        reset_totals(machine)  # the hunt has its own summary
     return None

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.read import read_manifests, read_manifests_text
 from wavetank.model.api.meta import KubeObject, key_of
@@ -28,16 +28,16 @@ from wavetank.model.cluster.users import (
     RollOut,
     Scale,
     Uncordon,
-    configured,
+    configured_objects_by_name,
 )
 from wavetank.model.interface import Action, Observation
-from wavetank.stateful.budgets import grant_operation
+from wavetank.stateful.budgets import allow_extra_operation
 
 if TYPE_CHECKING:
     from wavetank.model.cluster.cluster import ControlPlane
     from wavetank.stateful.base import ModelMachine
 
-_WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet")
+_WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 
 
 class RejectedRequestWarning(UserWarning):
@@ -59,14 +59,14 @@ class Kubectl:
 
     @property
     def _plane(self) -> ControlPlane:
-        return plane_of(self._machine.state)
+        return control_plane_of(self._machine.state)
 
     def apply(self, manifest: str | os.PathLike[str] | Mapping[str, Any] | KubeObject) -> bool:
         """Create or update objects, given as YAML text, a path, a dict or a model object.
 
         The result is False if any of them is rejected, although the others are applied.
         """
-        results = [self._apply(obj) for obj in _objects_in(manifest)]
+        results = [self._apply(obj) for obj in _load_manifest_objects(manifest)]
         return None not in results and any(results)
 
     def scale(
@@ -75,13 +75,15 @@ class Kubectl:
         """Set the replica count of a Deployment or StatefulSet."""
         if type(replicas) is not int or replicas < 0:
             raise BadInput(f"scale: replicas={replicas!r}: expected a number of 0 or more")
-        return self._perform(Scale(self._workload(workload, namespace, _WORKLOADS[:2]), replicas))
+        return self._perform(
+            Scale(self._workload(workload, namespace, _WORKLOAD_KINDS[:2]), replicas)
+        )
 
     def set_image(
         self, workload: str | KubeObject, image: str, namespace: str | None = None
     ) -> bool:
         """Change the image of a workload's first container, which starts a rollout."""
-        return self._perform(RollOut(self._workload(workload, namespace, _WORKLOADS), image))
+        return self._perform(RollOut(self._workload(workload, namespace, _WORKLOAD_KINDS), image))
 
     def delete(self, obj: KubeObject, *, force: bool = False) -> bool:
         """Delete an object and its dependents. ``force`` deletes a pod without a grace period."""
@@ -117,18 +119,21 @@ class Kubectl:
             raise AssertionError(f"expected a rejection{message and f' with {message!r}'}: {found}")
 
     def _perform(self, action: Action) -> bool:
-        grant = partial(grant_operation, self._machine.tank, type(action).kind())
+        grant = partial(allow_extra_operation, self._machine.current_run, type(action).kind())
         return bool(self._take(self._machine._regranted(type(action), grant), action))
 
     def _take(self, granted: Run[Any], action: Action) -> bool | None:
         """Take the action. Return whether it changes anything, or None if it is rejected."""
         machine, requests = self._machine, self._machine._kubectl_calls
-        if why_not_enabled(granted.layer, granted.world, action) is not None:
+        if why_not_enabled(granted.model, granted.state, action) is not None:
             requests.unchanged += 1
             return False
-        machine.tank, earlier = granted, _errors_ahead(granted)
+        machine.current_run, earlier = granted, _pending_error_responses(granted)
         machine._advance(action)
-        errors = (*_errors_in(machine.tank.observed), *_errors_ahead(machine.tank))
+        errors = (
+            *_terminal_error_responses(machine.current_run.observed),
+            *_pending_error_responses(machine.current_run),
+        )
         response = next((each for each in errors if each not in earlier), None)
         if response is None or machine._expected_rejections is not None:
             requests.accepted += 1
@@ -145,15 +150,19 @@ class Kubectl:
     def _apply(self, obj: KubeObject) -> bool | None:
         granted = self._machine._regranted(obj, partial(self._grant_apply, obj))
         config = getattr(granted.config, "kube", granted.config)
-        name = next(name for name, each in configured(config).items() if each == obj)
+        name = next(
+            name for name, each in configured_objects_by_name(config).items() if each == obj
+        )
         return self._take(granted, Apply(name))
 
     def _grant_apply(self, obj: KubeObject) -> Run[Any]:
-        known = list(configured(self._plane.config).values())
-        granted = grant_operation(self._machine.tank, Apply.kind(), () if obj in known else (obj,))
+        known = list(configured_objects_by_name(self._plane.config).values())
+        granted = allow_extra_operation(
+            self._machine.current_run, Apply.kind(), () if obj in known else (obj,)
+        )
         if not any((each.kind, key_of(each)) == (obj.kind, key_of(obj)) for each in known):
             # A new object may need controllers and informers that the run did not start with.
-            actions, granted = granted.actions, Run(granted.layer, granted.config, granted.checker)
+            actions, granted = granted.actions, Run(granted.model, granted.config, granted.checker)
             granted.follow(actions)
         return granted
 
@@ -176,7 +185,7 @@ class Kubectl:
         stored = (obj for each in kinds for obj in self._plane.objects(each))
         known = {
             (obj.kind, obj.metadata.namespace, obj.metadata.name)
-            for obj in (*configured(self._plane.config).values(), *stored)
+            for obj in (*configured_objects_by_name(self._plane.config).values(), *stored)
             if obj.kind in kinds
         }
         matches = sorted(
@@ -197,7 +206,7 @@ class Kubectl:
         return f"{namespace}/{name}" if kind == "Deployment" else f"{kind} {namespace}/{name}"
 
 
-def _errors_in(observed: Iterable[Observation]) -> list[Response]:
+def _terminal_error_responses(observed: Iterable[Observation]) -> list[Response]:
     """Return the responses that end an operation. kubectl retries conflicts and evictions."""
     return [
         seen.response
@@ -209,40 +218,40 @@ def _errors_in(observed: Iterable[Observation]) -> list[Response]:
     ]
 
 
-def _errors_ahead(run: Run[Any]) -> list[Response]:
+def _pending_error_responses(run: Run[Any]) -> list[Response]:
     """Return the errors that kubectl's requests will get once a replicated etcd has answered."""
-    plane = plane_of(run.world)
-    if plane is run.world or not plane.processes[KUBECTL].running:
+    plane = control_plane_of(run.state)
+    if plane is run.state or not plane.processes[KUBECTL].running:
         return []
     from wavetank.model.assembled.full import WorkOff
     from wavetank.model.etcd.quiescence import Replicate  # slow to import
 
-    state, errors = run.world, list[Response]()
+    state, errors = run.state, list[Response]()
     for action in (Replicate(), WorkOff(KUBECTL)):
-        if run.layer.why_not(state, action) is None:
-            done = run.layer.step(state, action)
-            state, errors = done.world, [*errors, *_errors_in(done.observed)]
+        if run.model.why_not(state, action) is None:
+            done = run.model.step(state, action)
+            state, errors = done.state, [*errors, *_terminal_error_responses(done.observed)]
     return errors
 
 
-def _objects_in(manifest: Any) -> tuple[Any, ...]:
+def _load_manifest_objects(manifest: Any) -> tuple[Any, ...]:
     if isinstance(manifest, Mapping):
-        return _parse(json.dumps(manifest))
+        return _parse_manifest_text(json.dumps(manifest))
     if isinstance(manifest, str) and ("\n" in manifest or manifest.lstrip().startswith("{")):
-        return _parse(manifest)
+        return _parse_manifest_text(manifest)
     if isinstance(manifest, str | os.PathLike):
-        return _creatable(read_manifests([os.fspath(manifest)]))
+        return _to_creatable_objects(read_manifests([os.fspath(manifest)]))
     if not hasattr(manifest, "metadata"):
         raise BadInput(f"apply: expected YAML, a path, a dict or an object, found {manifest!r:.60}")
     return (as_initial_object(manifest),)
 
 
 @lru_cache(maxsize=256)
-def _parse(text: str) -> tuple[Any, ...]:
-    return _creatable(read_manifests_text([("apply", text)]))
+def _parse_manifest_text(text: str) -> tuple[Any, ...]:
+    return _to_creatable_objects(read_manifests_text([("apply", text)]))
 
 
-def _creatable(manifests: Any) -> tuple[Any, ...]:
+def _to_creatable_objects(manifests: Any) -> tuple[Any, ...]:
     if manifests.skipped:
         raise BadInput(
             f"apply: the model does not know these kinds: {', '.join(manifests.skipped)}"

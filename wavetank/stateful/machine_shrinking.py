@@ -21,13 +21,13 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 from wavetank.stateful.argument_shrinking import shrink_arguments
 from wavetank.stateful.machine_traces import attach_trace
-from wavetank.stateful.script_replay import rerun
-from wavetank.stateful.scripts import Call, Failure, Script, shrink_entries
+from wavetank.stateful.script_replay import rerun_script
+from wavetank.stateful.scripts import MachineFailure, MachineScript, RuleInvocation, shrink_entries
 
 if TYPE_CHECKING:
     from wavetank.stateful.scripted_machine import ScriptedMachine
 
-SHRINK_STEPS = 15_000
+MAX_SHRINK_STEPS = 15_000
 """Actions that each part of shrinking may execute. A limit in steps keeps it deterministic."""
 
 
@@ -40,7 +40,7 @@ class ShrinkSession:
     readings: dict[int, tuple[CheckerState, CheckerState]] = field(factory=dict)
 
     def attach(self, machine: ScriptedMachine[Any]) -> None:
-        run = machine.tank
+        run = machine.current_run
         without_targets = run.readings, evolve(run.readings, unreached=())
         _, readings = self.readings.setdefault(id(run.readings), without_targets)
         run.use_checker(self.checker, readings)
@@ -48,27 +48,29 @@ class ShrinkSession:
         self.known.make_room()
 
 
-def shrink_failure(machine: ScriptedMachine[Any], found: Failure) -> Failure:
+def shrink_failure(machine: ScriptedMachine[Any], found: MachineFailure) -> MachineFailure:
     """Return the smallest failure of the same kind, with its trace attached to its error."""
     run = found.run
     kept = [finding.invariant for finding in run.findings[:1]] if found.is_built_in else []
-    session = ShrinkSession(Checker.of(run.layer, kept))
+    session = ShrinkSession(Checker.of(run.model, kept))
 
-    def repeat(script: Script) -> Failure | None:
+    def repeat(script: MachineScript) -> MachineFailure | None:
         session.known.executed += 1
-        again = rerun(machine, script, session)
+        again = rerun_script(machine, script, session)
         return again if again is not None and again.is_like(found) else None
 
-    def attempt(entries: Iterable[Action | Call]) -> tuple[Action | Call, ...] | None:
+    def attempt(
+        entries: Iterable[Action | RuleInvocation],
+    ) -> tuple[Action | RuleInvocation, ...] | None:
         again = repeat(evolve(found.script, entries=tuple(entries)))
         return None if again is None else again.script.entries
 
     def steps_left() -> Callable[[], bool]:
-        limit = session.known.executed + SHRINK_STEPS
+        limit = session.known.executed + MAX_SHRINK_STEPS
         return lambda: session.known.executed < limit
 
     best = found
-    entries = attempt(_with_waits_merged(found)) if found.fair_time else None
+    entries = attempt(_merge_consecutive_waits(found)) if found.fair_time else None
     if (entries := entries or attempt(found.script.entries)) is not None:
         entries = shrink_entries(entries, attempt, steps_left())
         rules = machine._definitions.rules
@@ -76,21 +78,21 @@ def shrink_failure(machine: ScriptedMachine[Any], found: Failure) -> Failure:
         if repr(simpler) != repr(entries):
             entries = shrink_entries(attempt(simpler) or entries, attempt, steps_left())
         script = evolve(found.script, entries=entries)
-        best = rerun(machine, _with_simplest_start(machine, script, repeat)) or found
+        best = rerun_script(machine, _with_simplest_start(machine, script, repeat)) or found
     else:
         found.error.add_note("Not shrunk: the run does not repeat on a new machine.")
     attach_trace(best, machine._defect_id())
     return best
 
 
-def _with_waits_merged(found: Failure) -> Iterator[Action | Call]:
+def _merge_consecutive_waits(found: MachineFailure) -> Iterator[Action | RuleInvocation]:
     """Yield a fair script's entries without the work that each step of time does anyway."""
-    layer, seconds = found.run.layer, 0
+    model, seconds = found.run.model, 0
     work: list[Action] = []
     for entry in found.script.entries:
         if isinstance(entry, PassTime):
             work, seconds = [], seconds + entry.seconds
-        elif isinstance(entry, CatchUp | OfPod) and not getattr(layer.rule_of(entry), "fault", ""):
+        elif isinstance(entry, CatchUp | OfPod) and not getattr(model.rule_of(entry), "fault", ""):
             work.append(entry)
         else:
             yield from (*([PassTime(seconds)] if seconds else ()), *work, entry)
@@ -99,8 +101,10 @@ def _with_waits_merged(found: Failure) -> Iterator[Action | Call]:
 
 
 def _with_simplest_start(
-    machine: ScriptedMachine[Any], script: Script, repeat: Callable[[Script], Failure | None]
-) -> Script:
+    machine: ScriptedMachine[Any],
+    script: MachineScript,
+    repeat: Callable[[MachineScript], MachineFailure | None],
+) -> MachineScript:
     """Return the script with the simplest start from which all of it runs and fails alike."""
     tried: set[str] = set()
     best = repeat(script) if script.start is not None else None

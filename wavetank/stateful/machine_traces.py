@@ -16,21 +16,21 @@ from hypothesis import strategies as st
 from hypothesis.control import currently_in_test_context
 
 from wavetank.core.extensions import Extension, extensions_needed_by, loaded_extensions
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run, state_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.disturbances import (
-    NO_STEP_POSSIBLE,
+    NO_STEP_POSSIBLE_MESSAGE,
     is_disturbance,
     why_nothing_is_tested,
 )
-from wavetank.core.traces.machines import machine_check, source_file
+from wavetank.core.traces.machines import placeholder_invariant, source_file
 from wavetank.core.traces.objects_read import recording_reads
 from wavetank.core.traces.record import describe_provenance
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import MachineRecord, RuleCall, Trace
 from wavetank.core.variants.restrictions import cluster_config
-from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import InvariantViolation
 from wavetank.invariants.plurals import format_count
@@ -41,7 +41,13 @@ from wavetank.stateful.rule_arguments import (
     dump_arguments,
     load_arguments,
 )
-from wavetank.stateful.scripts import Call, Failure, InvalidScript, Script, Span
+from wavetank.stateful.scripts import (
+    EntryActionSpan,
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+)
 
 T = TypeVar("T")
 
@@ -50,7 +56,7 @@ MAX_EVIDENCE_LENGTH = 200
 """Limits on the text taken from an exception. pytest's explanation of an assert can be huge."""
 
 
-def attach_trace(failure: Failure, defect: str | None) -> None:
+def attach_trace(failure: MachineFailure, defect: str | None) -> None:
     """Add the numbered steps to a failure's exception, and its trace as ``wavetank_trace``."""
     error, run = failure.error, failure.run
     steps = (f"  {number}. {action.sentence()}" for number, action in enumerate(run.actions, 1))
@@ -59,14 +65,14 @@ def attach_trace(failure: Failure, defect: str | None) -> None:
     )
     is_typo = not run.actions and isinstance(error, NameError | AttributeError | TypeError)
     with suppress(BadInput):  # a model that is not registered has no trace files
-        if not is_typo and layer_named(run.layer.name).config is run.layer.config:
+        if not is_typo and model_named(run.model.name).config is run.model.config:
             vars(error)["wavetank_trace"] = _build_trace(failure, defect)
 
 
-def _build_trace(failure: Failure, defect: str | None) -> Trace:
+def _build_trace(failure: MachineFailure, defect: str | None) -> Trace:
     run, file = failure.run, source_file(failure.machine)
     if failure.is_built_in:
-        needed = extensions_needed_by(run.layer.name, run.findings[0].invariant, run.actions)
+        needed = extensions_needed_by(run.model.name, run.findings[0].invariant, run.actions)
     else:
         needed = tuple(
             dict.fromkeys((*loaded_extensions(), *([Extension.of(file)] if file else [])))
@@ -80,7 +86,7 @@ def _build_trace(failure: Failure, defect: str | None) -> Trace:
         calls=tuple(
             _record_call(span, failure.machine.__module__)
             for span in failure.spans
-            if isinstance(span.entry, Call)
+            if isinstance(span.entry, RuleInvocation)
         ),
         ends=failure.ends,
         is_own_check=not failure.is_built_in,
@@ -90,22 +96,24 @@ def _build_trace(failure: Failure, defect: str | None) -> Trace:
     ends_in_teardown = failure.ends and not failure.is_built_in
     actions = tuple(run.actions[: record.stop] if ends_in_teardown else run.actions)
     return Trace(
-        model=run.layer.name,
+        model=run.model.name,
         config=run.config,
         actions=actions,
         invariant=failure.name,
-        evidence=evidence_of(failure),
+        evidence=failure_evidence(failure),
         defect=defect,
-        verdict="violated" if run.calm is None or not failure.is_built_in else run.calm.verdict,
-        digests=state_digests(run.layer, run.config, actions),
+        verdict="violated"
+        if run.recovery is None or not failure.is_built_in
+        else run.recovery.verdict,
+        digests=state_digests(run.model, run.config, actions),
         driver="Hypothesis machine",
         made_by=describe_provenance(needed),
         machine=record,
-        objects_read=_objects_read(failure),
+        objects_read=_objects_read_by_failed_check(failure),
     )
 
 
-def _objects_read(failure: Failure) -> tuple[str, ...]:
+def _objects_read_by_failed_check(failure: MachineFailure) -> tuple[str, ...]:
     """Repeat a failure of the user's own check, and return the objects that it read last."""
     run = failure.run
     function: Any = run.findings[0].invariant.check if failure.is_built_in else None
@@ -113,7 +121,7 @@ def _objects_read(failure: Failure) -> tuple[str, ...]:
         function and function.__module__.startswith("wavetank.")
     ):
         return ()
-    state = plane_of(run.world) if function else run.world
+    state = control_plane_of(run.state) if function else run.state
     # A class that needs arguments, or whose runs do not repeat, gets a trace without emphasis.
     with (
         recording_reads(state, getattr(function, "__name__", failure.name)) as names,
@@ -125,7 +133,7 @@ def _objects_read(failure: Failure) -> tuple[str, ...]:
     return ()
 
 
-def evidence_of(failure: Failure) -> tuple[str, ...]:
+def failure_evidence(failure: MachineFailure) -> tuple[str, ...]:
     """Return the failing line of the user's code, and the start of the exception's message."""
     error = failure.error
     if isinstance(error, InvariantViolation):
@@ -134,33 +142,35 @@ def evidence_of(failure: Failure) -> tuple[str, ...]:
     entry = next((each for each in frames if each.name == failure.name), None)
     frame = [each for each in frames if entry and each.filename == entry.filename][-1:]
     lines = [f"{f.filename.rpartition('/')[2]}:{f.lineno}: {f.line}" for f in frame]
-    message = str(error) if isinstance(error, AssertionError) else _with_type(error)
+    message = str(error) if isinstance(error, AssertionError) else _format_exception(error)
     lines += [
         line for line in message.splitlines() if line.strip() and not line.lstrip().startswith("+")
     ]
-    return tuple(_printable(line) for line in lines[:MAX_EVIDENCE_LINES] or [type(error).__name__])
+    return tuple(
+        _escape_and_truncate(line) for line in lines[:MAX_EVIDENCE_LINES] or [type(error).__name__]
+    )
 
 
-def _with_type(error: BaseException) -> str:
+def _format_exception(error: BaseException) -> str:
     return f"{type(error).__name__}: {error}"
 
 
-def _printable(text: str) -> str:
+def _escape_and_truncate(text: str) -> str:
     text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in text)
     return text if len(text) <= MAX_EVIDENCE_LENGTH else f"{text[: MAX_EVIDENCE_LENGTH - 3]}..."
 
 
-def _record_call(span: Span, home: str) -> RuleCall:
+def _record_call(span: EntryActionSpan, home: str) -> RuleCall:
     call = span.entry
-    assert isinstance(call, Call)
+    assert isinstance(call, RuleInvocation)
     shown = ", ".join(f"{name}={describe_argument(each)}" for name, each in call.arguments.items())
-    text = _printable(f"{call.rule}({shown})")
+    text = _escape_and_truncate(f"{call.rule}({shown})")
     return RuleCall(call.rule, text, dump_arguments(call.arguments, home), span.start, span.stop)
 
 
-def script_of(trace: Trace, record: MachineRecord, machine: Any) -> Script:
+def script_from_trace(trace: Trace, record: MachineRecord, machine: Any) -> MachineScript:
     """Rebuild a trace's script. A call of a missing rule is replaced by its recorded actions."""
-    entries: list[Action | Call] = []
+    entries: list[Action | RuleInvocation] = []
     position, names = record.start, machine.own_names()
     for call in record.calls:
         if call.arguments is not None and call.rule in names:
@@ -170,10 +180,10 @@ def script_of(trace: Trace, record: MachineRecord, machine: Any) -> Script:
                 )
             except UnusableArguments as error:
                 raise InvalidScript(f"{call.text} cannot be called: {error}") from None
-            entries += [*trace.actions[position : call.start], Call(call.rule, arguments)]
+            entries += [*trace.actions[position : call.start], RuleInvocation(call.rule, arguments)]
             position = call.stop
     entries += trace.actions[position : record.stop]
-    return Script(tuple(entries), record.ends, trace.config, record.fair_time)
+    return MachineScript(tuple(entries), record.ends, trace.config, record.fair_time)
 
 
 def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
@@ -186,16 +196,16 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
             "restore it, or delete the trace"
         )
     try:
-        script = script_of(trace, record, machine)
-        failure, run, skipped = in_hypothesis_test(lambda: machine.replay_script(script))
+        script = script_from_trace(trace, record, machine)
+        failure, run, skipped = run_in_hypothesis_test(lambda: machine.replay_script(script))
     except InvalidScript as error:
         return ReplayResult("not_enabled", 0, str(error))
     if failure is not None:
-        evidence = evidence_of(failure)
+        evidence = failure_evidence(failure)
         found = (
             run.findings
             if failure.is_built_in
-            else (Finding(machine_check(failure.name), evidence),)
+            else (Finding(placeholder_invariant(failure.name), evidence),)
         )
         if failure.name == trace.invariant:
             return ReplayResult("same", len(run.actions), "; ".join(evidence), found)
@@ -205,32 +215,32 @@ def replay_on_machine(machine: Any, trace: Trace) -> ReplayResult:
     if lost := [each for each in record.calls if each.arguments is None or each.rule not in names]:
         why = "its arguments could not be saved" if lost[0].rule in names else "the rule is gone"
         return ReplayResult("not_enabled", lost[0].start, f"{lost[0].text} cannot be called: {why}")
-    return _judge_clean_run(trace, script, run, skipped)
+    return _verdict_for_passing_replay(trace, script, run, skipped)
 
 
 def shrink_on_machine(machine: Any, trace: Trace) -> Trace:
     """Return the shortest form of a trace that still fails on its machine class."""
     assert trace.machine is not None
-    script = script_of(trace, trace.machine, machine)
-    failure = in_hypothesis_test(lambda: machine.shrink_script(script))
+    script = script_from_trace(trace, trace.machine, machine)
+    failure = run_in_hypothesis_test(lambda: machine.shrink_script(script))
     return trace if failure is None else getattr(failure.error, "wavetank_trace", trace)
 
 
-def _judge_clean_run(
-    trace: Trace, script: Script, run: Run[Any], skipped: list[Action | Call]
+def _verdict_for_passing_replay(
+    trace: Trace, script: MachineScript, run: Run[Any], skipped: list[Action | RuleInvocation]
 ) -> ReplayResult:
     """Accept skipped steps only if a user's change explains them, and something is still tested."""
     record = trace.machine
     assert record is not None
 
     def disturbances(actions: Sequence[Action]) -> list[Action]:
-        return [each for each in actions if is_disturbance(run.layer, each)]
+        return [each for each in actions if is_disturbance(run.model, each)]
 
     saved = disturbances(trace.actions[record.start : record.stop])
     taken = disturbances(run.actions)[len(disturbances(trace.actions[: record.start])) :]
-    untested = why_nothing_is_tested(run.layer, saved, taken)
+    untested = why_nothing_is_tested(run.model, saved, taken)
     if untested is None and script.entries and len(skipped) >= len(script.entries):
-        untested = NO_STEP_POSSIBLE
+        untested = NO_STEP_POSSIBLE_MESSAGE
     if untested is not None:
         return ReplayResult("not_enabled", record.start + 1, untested)
     saved_code = trace.made_by.get("extension_contents", "")
@@ -246,7 +256,7 @@ def _judge_clean_run(
     return ReplayResult("holds", len(run.actions), why, is_partial=is_partial)
 
 
-def in_hypothesis_test(work: Callable[[], T]) -> T:
+def run_in_hypothesis_test(work: Callable[[], T]) -> T:
     """Call ``work`` inside a Hypothesis test, where rules may use ``note`` and ``assume``."""
     if currently_in_test_context():
         return work()

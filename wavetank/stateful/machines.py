@@ -15,18 +15,18 @@ from hypothesis.stateful import precondition, rule
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import fault_named
-from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.stateful.base import ModelMachine
 from wavetank.stateful.kubectl import Kubectl
-from wavetank.stateful.machine_traces import in_hypothesis_test
-from wavetank.stateful.real_steps import RealSchedule, replay_recorded
-from wavetank.stateful.scripts import Failure
-from wavetank.stateful.timelines import MachineTimelines
+from wavetank.stateful.machine_traces import run_in_hypothesis_test
+from wavetank.stateful.real_steps import RealProgramSchedule, replay_real_trace
+from wavetank.stateful.scripts import MachineFailure
+from wavetank.stateful.timelines import MachineTimelineSearch
 
 if TYPE_CHECKING:
     from wavetank.core.traces.replay import ReplayResult
@@ -38,20 +38,20 @@ if TYPE_CHECKING:
 
 W = TypeVar("W")
 
-WAITS = (0, 10, 60, 400)
+RANDOM_WAIT_SECONDS = (0, 10, 60, 400)
 """The seconds for which a random run waits: long enough for a heartbeat, for a node to become
 NotReady, and for its pods to be evicted.
 """
 
 
-MAX_WAITS = 2
+MAX_WAITS_PER_RUN = 2
 """Most waits in one random run."""
 
 
-@once
-def _timelines_of(_setup: object) -> MachineTimelines:
+@memoize_last_call
+def _timeline_search_for(_setup: object) -> MachineTimelineSearch:
     """Return the systematic search of the test that has this set-up."""
-    return MachineTimelines()
+    return MachineTimelineSearch()
 
 
 class RaftMachine(ModelMachine["RaftGroup"]):
@@ -114,10 +114,14 @@ class ClusterMachine(ModelMachine[W]):
     def __init__(self) -> None:
         users_own = vars(self).keys() - {"_construct"}
         super().__init__()
-        schedule = RealSchedule if plane_of(self.state).config.real_components else FairSchedule
-        self._fair_schedule = schedule(self.tank.layer, lambda: self.tank.world)
+        schedule = (
+            RealProgramSchedule
+            if control_plane_of(self.state).config.real_components
+            else FairSchedule
+        )
+        self._fair_schedule = schedule(self.current_run.model, lambda: self.current_run.state)
         self._fair_schedule.outages.durations = self._setup.fault_seconds
-        self._waits_left = MAX_WAITS
+        self._waits_left = MAX_WAITS_PER_RUN
         self._built_in_attributes = {
             *(vars(self).keys() - users_own),
             "_built_in_attributes",
@@ -137,7 +141,7 @@ class ClusterMachine(ModelMachine[W]):
     def replay_trace(cls, trace: Trace) -> ReplayResult:
         """Replay a trace that this class saved, with its present options and manifests."""
         if trace.has_real_components:
-            return in_hypothesis_test(lambda: replay_recorded(cls, trace))
+            return run_in_hypothesis_test(lambda: replay_real_trace(cls, trace))
         return super().replay_trace(trace)
 
     @property
@@ -150,7 +154,7 @@ class ClusterMachine(ModelMachine[W]):
 
         Faults stay in place until :meth:`heal`. ``run_for(0)`` does the work that takes no time.
         """
-        self._take_fairly(self._fair_schedule.run_for(_seconds("run_for", seconds)))
+        self._take_fairly(self._fair_schedule.run_for(_validate_seconds("run_for", seconds)))
 
     def run_until(self, condition: Callable[..., object], within: int) -> bool:
         """Run like :meth:`run_for` until ``condition(state)`` is true. Return whether it became so.
@@ -163,7 +167,7 @@ class ClusterMachine(ModelMachine[W]):
                 f"run_until: expected a function such as `lambda state: ...`, not {condition!r:.60}"
             )
         takes_state = bool(signature(condition).parameters)
-        steps = self._fair_schedule.run_for(_seconds("run_until", within))
+        steps = self._fair_schedule.run_for(_validate_seconds("run_until", within))
         while not (condition(self.state) if takes_state else condition()):
             if (action := next(steps, None)) is None:
                 self._failed_waits["run_until"] += 1
@@ -177,14 +181,14 @@ class ClusterMachine(ModelMachine[W]):
         Without a target it ends every fault of that name, and without a name all faults. The
         components recover in later steps.
         """
-        layer = self.tank.layer
-        budget = None if fault is None else fault_named(layer, fault)
+        model = self.current_run.model
+        budget = None if fault is None else fault_named(model, fault)
         if fault is not None:
             self._check_target(self._fault_rule(fault), target)
         repairs = [
             repair
             for repair, cause in self._fair_schedule.outages.held.items()
-            if budget in (None, getattr(layer.rule_of(cause), "fault", None))
+            if budget in (None, getattr(model.rule_of(cause), "fault", None))
             and astuple(cause, recurse=False)[: len(target)] == target  # type: ignore[arg-type]
         ]
         self._take_fairly(self._fair_schedule.heal(repairs))
@@ -204,21 +208,23 @@ class ClusterMachine(ModelMachine[W]):
         super()._end_replay(is_changed)
 
     def _note_step(self, before: W, action: Action) -> None:
-        self._fair_schedule.note(before, action, self.tank.world)
+        self._fair_schedule.note(before, action, self.current_run.state)
 
     def _model_time(self) -> int:
-        return plane_of(self.tank.world).clock
+        return control_plane_of(self.current_run.state).clock
 
     def _fair_round(self) -> Sequence[Action]:
         """Leave out fair time, which would finish all work and leave nothing to interleave."""
         turns = super()._fair_round()
         return [e for e in turns if not isinstance(e, PassTime)] if self._fair_time else turns
 
-    def _search_first(self) -> Failure | None:
+    def _search_first(self) -> MachineFailure | None:
         is_driven = currently_in_test_context() and not self._is_replay
         if not is_driven or not self.max_disturbances or self._setup.generates is not None:
             return None
-        return _timelines_of(self._setup).failure_for_case(self, current_build_context().data.draw)
+        return _timeline_search_for(self._setup).failure_for_case(
+            self, current_build_context().data.draw
+        )
 
     def _tests_own_code(self) -> bool:
         """Return whether the user has added a claim, a rule, a controller or a bug."""
@@ -227,12 +233,14 @@ class ClusterMachine(ModelMachine[W]):
 
     def _checks_the_end(self) -> bool:
         """Return whether the recovery phase tests anything of the user's."""
-        liveness = (each for each in self.tank.checker.invariants if each.kind is Kind.EVENTUALLY)
+        liveness = (
+            each for each in self.current_run.checker.invariants if each.kind is Kind.EVENTUALLY
+        )
         has_own_liveness = any(map(is_user_declared, liveness))
         return has_own_liveness or self._has_own_teardown() or self.defect is not None
 
     @precondition(lambda self: self._may_wait())
-    @rule(seconds=st.sampled_from(WAITS))
+    @rule(seconds=st.sampled_from(RANDOM_WAIT_SECONDS))
     def let_time_pass(self, seconds: int) -> None:
         """Leave the faults in place for a while, so that their effects play out."""
         self._waits_left -= 1
@@ -251,7 +259,7 @@ class ClusterMachine(ModelMachine[W]):
         self._take_one_of(self._setup.user_operations, data)
 
 
-def _seconds(method: str, seconds: Any) -> int:
+def _validate_seconds(method: str, seconds: Any) -> int:
     if type(seconds) is float and seconds.is_integer():
         seconds = int(seconds)
     if type(seconds) is not int or seconds < 0:

@@ -15,23 +15,23 @@ from hypothesis.control import current_build_context, currently_in_test_context
 
 from wavetank.core.support.garbage_collection import GC_THRESHOLD
 
-_PROVIDERS = "hypothesis.internal.conjecture.providers"
-_TIMING = "hypothesis.internal.conjecture.junkdrawer"
+_PROVIDERS_MODULE = "hypothesis.internal.conjecture.providers"
+_TIMING_MODULE = "hypothesis.internal.conjecture.junkdrawer"
 
 
-def skip_own_constants() -> None:
+def skip_wavetank_constant_scan() -> None:
     """Keep Hypothesis from parsing wavetank's imported modules for literals to draw.
 
     It skips installed packages, but takes seconds for a clone or an editable install.
     """
-    seen = getattr(sys.modules.get(_PROVIDERS), "_seen_modules", None)
+    seen = getattr(sys.modules.get(_PROVIDERS_MODULE), "_seen_modules", None)
     if isinstance(seen, set):
         modules = sys.modules.copy().items()
         seen.update(id(module) for name, module in modules if name.startswith("wavetank."))
 
 
 @contextmanager
-def rare_collections() -> Iterator[None]:
+def reduced_gc_frequency() -> Iterator[None]:
     """Collect garbage less often during the block."""
     first, *others = gc.get_threshold()
     gc.set_threshold(first and max(first, GC_THRESHOLD), *others)
@@ -42,9 +42,9 @@ def rare_collections() -> Iterator[None]:
 
 
 @contextmanager
-def untimed() -> Iterator[None]:
+def exclude_from_deadline() -> Iterator[None]:
     """Exclude the block from the deadline of the current test case."""
-    timing = sys.modules.get(_TIMING)
+    timing = sys.modules.get(_TIMING_MODULE)
     exclude = getattr(timing, "exclude_from_timing", lambda seconds: None)
     excluded = getattr(timing, "gc_cumulative_time", float)
     began = perf_counter() - excluded()
@@ -54,7 +54,7 @@ def untimed() -> Iterator[None]:
         exclude(max(perf_counter() - excluded() - began, 0))
 
 
-def forget_targets() -> None:
+def reset_hypothesis_targets() -> None:
     """Let another instance of a machine call ``target()``, which a test case may do only once."""
     if currently_in_test_context():
         getattr(current_build_context().data, "target_observations", {}).clear()

@@ -9,7 +9,7 @@ from hypothesis.errors import InvalidDefinition
 
 F = TypeVar("F", bound=Callable[..., Any])
 
-_DEADLINE = "wavetank_within_seconds"
+_DEADLINE_ATTRIBUTE = "wavetank_within_seconds"
 
 
 def within_seconds(seconds: int) -> Callable[[F], F]:
@@ -28,7 +28,7 @@ def within_seconds(seconds: int) -> Callable[[F], F]:
         )
 
     def declare(method: F) -> F:
-        setattr(method, _DEADLINE, seconds)
+        setattr(method, _DEADLINE_ATTRIBUTE, seconds)
         return method
 
     return declare
@@ -39,13 +39,13 @@ def is_failed_assertion(error: BaseException) -> bool:
     return isinstance(error, AssertionError) or type(error).__name__ == "Failed"
 
 
-def deadlines_of(machine: type[Any], invariants: Sequence[Any]) -> dict[str, int]:
+def invariant_deadlines(machine: type[Any], invariants: Sequence[Any]) -> dict[str, int]:
     """Return the deadline of each invariant that has one. Raises ``InvalidDefinition``."""
     methods = {name: each for cls in reversed(machine.__mro__) for name, each in vars(cls).items()}
     deadlines = {
-        name: vars(each)[_DEADLINE]
+        name: vars(each)[_DEADLINE_ATTRIBUTE]
         for name, each in methods.items()
-        if _DEADLINE in getattr(each, "__dict__", ())
+        if _DEADLINE_ATTRIBUTE in getattr(each, "__dict__", ())
     }
     for name in deadlines.keys() - {each.function.__name__ for each in invariants}:
         raise InvalidDefinition(
@@ -54,7 +54,7 @@ def deadlines_of(machine: type[Any], invariants: Sequence[Any]) -> dict[str, int
     return deadlines
 
 
-class OwnInvariants:
+class UserInvariantChecker:
     """Checks the ``invariants`` of one machine instance.
 
     - ``evaluated``: the names of those whose preconditions have held.

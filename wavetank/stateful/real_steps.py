@@ -16,52 +16,52 @@ from hypothesis.errors import UnsatisfiedAssumption
 from wavetank.core.runs.fair_schedule import MIN_SECONDS, FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
-from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayResult
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.applicability import judges_real_components
+from wavetank.invariants.applicability import can_check_real_components
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.failures import CrashNode, CutNode
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.digest import digester
+from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Action, Row
-from wavetank.search.timelines.playback import disturb, play_out
+from wavetank.search.timelines.playback import apply_disturbance, settle_and_recover
 from wavetank.search.timelines.timeline import Disturbance, Timeline
-from wavetank.stateful.machine_traces import evidence_of
-from wavetank.stateful.script_replay import replaying
-from wavetank.stateful.scripts import Failure, InvalidScript, Script, is_failure
-from wavetank.stateful.timelines import MachineSubject
+from wavetank.stateful.machine_traces import failure_evidence
+from wavetank.stateful.script_replay import script_replay_context
+from wavetank.stateful.scripts import InvalidScript, MachineFailure, MachineScript, is_test_failure
+from wavetank.stateful.timelines import MachineTimelineTarget
 
 if TYPE_CHECKING:
     from wavetank.stateful.machines import ClusterMachine
-    from wavetank.stateful.setup import Setup
+    from wavetank.stateful.setup import MachineSetup
 
 T = TypeVar("T")
 
-PLAY_OUT_SECONDS = 60
+SETTLE_SECONDS = 60
 """The time for which effects play out, unless a node is lost and its pods must be evicted."""
 
 
-class RealSchedule(FairSchedule):
+class RealProgramSchedule(FairSchedule):
     """A fair schedule that skips no time, because no state shows the timers of a real program."""
 
     def play_out(self, waits_until: Callable[[], int] = int) -> Iterator[Action]:
         """Yield the steps of a fixed time, and then those until ``waits_until``."""
         has_lost_node = any(isinstance(e, CrashNode | CutNode) for e in self.outages.held.values())
-        yield from self.run_for(MIN_SECONDS if has_lost_node else PLAY_OUT_SECONDS)
+        yield from self.run_for(MIN_SECONDS if has_lost_node else SETTLE_SECONDS)
         yield from self.run_for(max(waits_until() - self._plane.clock, 0))
 
     def _tick(self, seconds: int) -> PassTime:
         return super()._tick(min(seconds, SECONDS_PER_ROUND))
 
 
-class Turns(StepCache):
+class UncachedStepRunner(StepCache):
     """Takes the steps of one machine in place of its step cache, and caches nothing."""
 
-    def begin(self, setup: Setup) -> Run[Any]:
+    def begin(self, setup: MachineSetup) -> Run[Any]:
         """Return the run after its warm-up, given the machine's set-up for the model."""
         raise NotImplementedError
 
@@ -74,17 +74,17 @@ class Turns(StepCache):
         return make()
 
 
-class _RecordedTurns(Turns):
+class _RecordedStepRunner(UncachedStepRunner):
     def __init__(self, trace: Trace) -> None:
         super().__init__()
-        self._trace, self._lengths = trace, iter(turns_of(trace))
+        self._trace, self._lengths = trace, iter(turn_lengths(trace))
 
-    def begin(self, setup: Setup) -> Run[Any]:
+    def begin(self, setup: MachineSetup) -> Run[Any]:
         if manifests_digest(setup) != self._trace.made_by.get("objects"):
             raise InvalidScript("the manifests have changed")
-        self.recover(run := Run(setup.start.layer, self._trace.config, setup.unchecked))
-        checker = checker_for_real(setup)
-        readings, findings = checker.start(run.world)
+        self.recover(run := Run(setup.start.model, self._trace.config, setup.unchecked))
+        checker = checker_for_real_programs(setup)
+        readings, findings = checker.start(run.state)
         run.use_checker(checker, readings)
         run.set_outcome(findings)
         return run
@@ -103,47 +103,55 @@ class _RecordedTurns(Turns):
             raise InvalidScript("a recorded step is no longer possible")
 
 
-def turns_of(trace: Trace) -> list[int]:
+def turn_lengths(trace: Trace) -> list[int]:
     """Return the lengths of a trace's turns, of which the first is the warm-up."""
     return [int(each) for each in trace.made_by.get("turns", "").split() if each.isdecimal()]
 
 
-def manifests_digest(setup: Setup) -> str:
+def manifests_digest(setup: MachineSetup) -> str:
     """Return a digest of the objects with which a machine begins."""
-    return digester()(setup.start.config.objects)
+    return make_caching_digest()(setup.start.config.objects)
 
 
-def checker_for_real(setup: Setup) -> Checker[Any]:
+def checker_for_real_programs(setup: MachineSetup) -> Checker[Any]:
     """Return a checker of those of a machine's declared invariants that can judge a program."""
     start = setup.start
-    return Checker.of(start.layer, filter(judges_real_components, start.checker.invariants))
+    return Checker.of(start.model, filter(can_check_real_components, start.checker.invariants))
 
 
-def instance_with(machine: type[ClusterMachine[Any]], turns: Turns) -> ClusterMachine[Any]:
+def new_machine_instance(
+    machine: type[ClusterMachine[Any]], turns: UncachedStepRunner
+) -> ClusterMachine[Any]:
     """Return a new instance of a machine whose steps ``turns`` takes."""
     machine.setup_state()
-    with replaying(Script((), start=turns, fair_time=machine._wants_fair_time())):
+    with script_replay_context(
+        MachineScript((), start=turns, fair_time=machine._wants_fair_time())
+    ):
         return machine()
 
 
-def failure_in(machine: ClusterMachine[Any], work: Callable[[], None]) -> Failure | None:
+def run_and_capture_failure(
+    machine: ClusterMachine[Any], work: Callable[[], None]
+) -> MachineFailure | None:
     """Do ``work`` on an instance and clean it up. Return the failure, if any."""
     try:
         with suppress(UnsatisfiedAssumption):
             work()
     except BaseException as error:
-        if not is_failure(error):
+        if not is_test_failure(error):
             raise
-        return evolve(machine._failure(error), run=Run.resume(machine.tank), start=None, ends=False)
+        return evolve(
+            machine._failure(error), run=Run.resume(machine.current_run), start=None, ends=False
+        )
     finally:
         if not machine._has_torn_down:
             machine._clean_up()
     return None
 
 
-def finish(machine: ClusterMachine[Any], turns: Turns) -> None:
+def recover_and_tear_down(machine: ClusterMachine[Any], turns: UncachedStepRunner) -> None:
     """Run the recovery phase and ``teardown``."""
-    turns.recover(machine.tank)
+    turns.recover(machine.current_run)
     machine._is_checked = False
     machine._check_own_invariants()
     machine._running = ""
@@ -154,30 +162,30 @@ def finish(machine: ClusterMachine[Any], turns: Turns) -> None:
 
 def play_plan(
     machine: ClusterMachine[Any],
-    turns: Turns,
-    plan: Callable[[MachineSubject], Iterable[Disturbance]],
-) -> Failure | None:
+    turns: UncachedStepRunner,
+    plan: Callable[[MachineTimelineTarget], Iterable[Disturbance]],
+) -> MachineFailure | None:
     """Play a plan to the end of ``teardown``. Entries that are not possible are skipped."""
 
     def play() -> None:
-        subject = MachineSubject(machine, turns)
+        subject = MachineTimelineTarget(machine, turns)
         subject.begin(())
         if subject.is_abandoned:
             raise InvalidScript("an @initialize rule rejects its first arguments")
         for each in plan(subject):
-            disturb(subject, each)
-        play_out(subject)
-        finish(machine, turns)
+            apply_disturbance(subject, each)
+        settle_and_recover(subject)
+        recover_and_tear_down(machine, turns)
 
-    return failure_in(machine, play)
+    return run_and_capture_failure(machine, play)
 
 
-def replay_recorded(machine: type[ClusterMachine[Any]], trace: Trace) -> ReplayResult:
+def replay_real_trace(machine: type[ClusterMachine[Any]], trace: Trace) -> ReplayResult:
     """Replay a trace of ``--tank-real`` on its class. It never says that the invariant holds."""
-    turns, why, failure = _RecordedTurns(trace), "it no longer fails", None
+    turns, why, failure = _RecordedStepRunner(trace), "it no longer fails", None
     try:
-        instance = instance_with(machine, turns)
-        timeline = Timeline.from_json(instance.tank.layer, trace.made_by.get("timeline", ""))
+        instance = new_machine_instance(machine, turns)
+        timeline = Timeline.from_json(instance.current_run.model, trace.made_by.get("timeline", ""))
         if timeline is None:
             raise InvalidScript("its timeline cannot be read")
         failure = play_plan(instance, turns, lambda _: (e for _, e in timeline.disturbances))
@@ -186,7 +194,7 @@ def replay_recorded(machine: type[ClusterMachine[Any]], trace: Trace) -> ReplayR
     if failure is None:
         advice = "real components would send other requests, so run `pytest --tank-real DIR` again"
         return ReplayResult("not_enabled", 0, f"{why}; {advice}")
-    evidence = evidence_of(failure)
-    found = failure.run.findings or (Finding(machine_check(failure.name), evidence),)
+    evidence = failure_evidence(failure)
+    found = failure.run.findings or (Finding(placeholder_invariant(failure.name), evidence),)
     outcome = "same" if failure.name == trace.invariant else "other"
     return ReplayResult(outcome, len(failure.run.actions), "; ".join(evidence), found)

@@ -35,66 +35,72 @@ from wavetank.core.support.deprecation import present_location
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.plain_classes import CACHED_HASH
+from wavetank.model.plain_classes import CACHED_HASH_SLOT
 from wavetank.model.stored_names import stored_qualified_name
-from wavetank.stateful.scripts import Draws
+from wavetank.stateful.scripts import DrawnValues
 
 _OBJECT, _INSTANCE, _TUPLE = "<object>", "<instance>", "<tuple>"
-_LITERALS = (type(None), bool, int, str, bytes)
-_CLOCK = ("hour", "minute", "second", "microsecond", "tzinfo", "fold")
-_DAY = ("year", "month", "day")
+_LITERAL_TYPES = (type(None), bool, int, str, bytes)
+_TIME_FIELDS = ("hour", "minute", "second", "microsecond", "tzinfo", "fold")
+_DATE_FIELDS = ("year", "month", "day")
 
 
 class UnusableArguments(Exception):
     """Saved arguments are damaged, or their class is gone or has changed."""
 
 
-def _by_fields(kind: Any, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any], Any]]:
+def _field_based_codec(kind: Any, *names: str) -> tuple[Callable[[Any], Any], Callable[[Any], Any]]:
     return lambda value: {n: getattr(value, n) for n in names}, lambda fields: kind(**fields)
 
 
-def _zone(key: str) -> ZoneInfo:
+def _load_time_zone(key: str) -> ZoneInfo:
     if key not in available_timezones():
         raise UnusableArguments(f"the time zone {key!r:.60} is unknown here")
     return ZoneInfo(key)
 
 
-def _listed(items: Any) -> list[Any]:
+def _require_list(items: Any) -> list[Any]:
     """Return a saved list. A damaged file could have a range of any length in its place."""
     if type(items) is not list:
         raise TypeError(type(items))
     return items
 
 
-_COLLECTIONS = (Draws, set, frozenset)
-_TEXTUAL = (
+_COLLECTION_TYPES = (DrawnValues, set, frozenset)
+_STRING_ENCODED_TYPES = (
     *(float, complex, Decimal, UUID, PurePosixPath, PureWindowsPath),
     *(ipaddress.IPv4Address, ipaddress.IPv6Address, ipaddress.IPv4Network, ipaddress.IPv6Network),
 )
-_FORMS: dict[type, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
-    **{kind: (str, kind) for kind in _TEXTUAL},
-    **{kind: (list, lambda items, kind=kind: kind(_listed(items))) for kind in _COLLECTIONS},
+_CODECS_BY_TYPE: dict[type, tuple[Callable[[Any], Any], Callable[[Any], Any]]] = {
+    **{kind: (str, kind) for kind in _STRING_ENCODED_TYPES},
+    **{
+        kind: (list, lambda items, kind=kind: kind(_require_list(items)))
+        for kind in _COLLECTION_TYPES
+    },
     **{
         kind: (lambda value: list(value.items()), lambda pairs, kind=kind: kind(dict(pairs)))
         for kind in (dict, OrderedDict, Counter, FrozenMap)
     },
     bytearray: (bytearray.hex, bytearray.fromhex),
     type(Path()): (str, Path),
-    deque: (lambda value: [list(value), value.maxlen], lambda p: deque(_listed(p[0]), p[1])),
+    deque: (lambda value: [list(value), value.maxlen], lambda p: deque(_require_list(p[0]), p[1])),
     range: (lambda value: [value.start, value.stop, value.step], lambda parts: range(*parts)),
     Fraction: (lambda value: list(value.as_integer_ratio()), lambda p: Fraction(p[0], p[1])),
-    date: _by_fields(date, *_DAY),
-    time: _by_fields(time, *_CLOCK),
-    datetime: _by_fields(datetime, *_DAY, *_CLOCK),
-    timedelta: _by_fields(timedelta, "days", "seconds", "microseconds"),
+    date: _field_based_codec(date, *_DATE_FIELDS),
+    time: _field_based_codec(time, *_TIME_FIELDS),
+    datetime: _field_based_codec(datetime, *_DATE_FIELDS, *_TIME_FIELDS),
+    timedelta: _field_based_codec(timedelta, "days", "seconds", "microseconds"),
     timezone: (lambda value: value.utcoffset(None), timezone),
-    ZoneInfo: (lambda value: value.key, _zone),
+    ZoneInfo: (lambda value: value.key, _load_time_zone),
 }
 """By class, a function that reduces a value to simpler ones, and its inverse."""
 
-_TAGS = {kind: f"<{kind.__name__}>" for kind in _FORMS} | {Draws: "<draws>", type(Path()): "<Path>"}
-_BUILDERS = {_TAGS[kind]: build for kind, (_, build) in _FORMS.items()}
-_ALL_TAGS = (*_BUILDERS, _OBJECT, _INSTANCE, _TUPLE)
+_TAG_BY_TYPE = {kind: f"<{kind.__name__}>" for kind in _CODECS_BY_TYPE} | {
+    DrawnValues: "<draws>",
+    type(Path()): "<Path>",
+}
+_DECODER_BY_TAG = {_TAG_BY_TYPE[kind]: build for kind, (_, build) in _CODECS_BY_TYPE.items()}
+_ALL_TAGS = (*_DECODER_BY_TAG, _OBJECT, _INSTANCE, _TUPLE)
 
 
 def dump_arguments(arguments: Mapping[str, Any], home: str) -> str | None:
@@ -112,7 +118,7 @@ def dump_arguments(arguments: Mapping[str, Any], home: str) -> str | None:
 
 def load_arguments(literal: str, home: str, *, version: int = 4) -> dict[str, Any]:
     """Rebuild arguments from a trace of this format. Raises :class:`UnusableArguments`."""
-    tags = _ALL_TAGS if version >= 4 else (_TAGS[Draws], _OBJECT)
+    tags = _ALL_TAGS if version >= 4 else (_TAG_BY_TYPE[DrawnValues], _OBJECT)
     try:
         return dict(_decode(ast.literal_eval(literal), home, tags))
     except UnusableArguments:
@@ -123,7 +129,7 @@ def load_arguments(literal: str, home: str, *, version: int = 4) -> dict[str, An
 
 def describe_argument(value: Any) -> str:
     """Return an argument as it is displayed. An API object is given by its kind and key."""
-    if isinstance(value, Draws):
+    if isinstance(value, DrawnValues):
         return f"[{', '.join(map(describe_argument, value))}]"
     return f"{value.kind} {key_of(value)}" if _is_api_object(value) else repr(value)
 
@@ -140,27 +146,30 @@ def _is_tagged(value: Any, tags: tuple[str, ...]) -> bool:
 
 def _encode(value: Any, home: str) -> Any:
     kind = type(value)
-    if kind in _LITERALS or (kind is float and math.isfinite(value)):
+    if kind in _LITERAL_TYPES or (kind is float and math.isfinite(value)):
         return value
     if _is_tagged(value, _ALL_TAGS):
         return _TUPLE, _encode(list(value), home)
     if kind in (list, tuple):
         return kind(_encode(each, home) for each in value)
-    if kind is dict and all(type(key) in _LITERALS for key in value):
+    if kind is dict and all(type(key) in _LITERAL_TYPES for key in value):
         return {key: _encode(item, home) for key, item in value.items()}
-    if kind in _FORMS:
-        content = _encode(_FORMS[kind][0](value), home)
-        return _TAGS[kind], sorted(content, key=ascii) if kind in (set, frozenset) else content
+    if kind in _CODECS_BY_TYPE:
+        content = _encode(_CODECS_BY_TYPE[kind][0](value), home)
+        return _TAG_BY_TYPE[kind], sorted(content, key=ascii) if kind in (
+            set,
+            frozenset,
+        ) else content
     if _is_api_object(value) and decode_object(data := encode_object(value)) == value:
         return _OBJECT, data
     module = "" if kind.__module__ == home else kind.__module__
     name = stored_qualified_name(kind)
-    if _class_named(module, name, home) is not kind:
+    if _find_permitted_class(module, name, home) is not kind:
         raise UnusableArguments(f"{kind.__qualname__} is not the class of that name")
-    return _INSTANCE, [module, name, _encode(_state_of(value), home)]
+    return _INSTANCE, [module, name, _encode(_instance_state(value), home)]
 
 
-def _state_of(value: Any) -> Any:
+def _instance_state(value: Any) -> Any:
     """Return the names of an enum's members, or the attributes of an instance."""
     kind = type(value)
     if isinstance(value, Enum):
@@ -171,9 +180,10 @@ def _state_of(value: Any) -> Any:
     derived = [
         name
         for name in getattr(value, "__dict__", ())
-        if name != CACHED_HASH and not isinstance(getattr_static(kind, name, None), cached_property)
+        if name != CACHED_HASH_SLOT
+        and not isinstance(getattr_static(kind, name, None), cached_property)
     ]
-    return {name: getattr(value, name) for name in (*_defaults(kind), *derived)}
+    return {name: getattr(value, name) for name in (*_field_defaults(kind), *derived)}
 
 
 def _decode(value: Any, home: str, tags: tuple[str, ...]) -> Any:
@@ -184,8 +194,8 @@ def _decode(value: Any, home: str, tags: tuple[str, ...]) -> Any:
         content = _decode(content, home, tags)
         if tag == _INSTANCE:
             module, name, state = content
-            return _instance(_class_named(module, name, home), state)
-        return tuple(_listed(content)) if tag == _TUPLE else _BUILDERS[tag](content)
+            return _restore_instance(_find_permitted_class(module, name, home), state)
+        return tuple(_require_list(content)) if tag == _TUPLE else _DECODER_BY_TAG[tag](content)
     if type(value) in (list, tuple):
         return type(value)(_decode(each, home, tags) for each in value)
     if type(value) is dict:
@@ -193,7 +203,7 @@ def _decode(value: Any, home: str, tags: tuple[str, ...]) -> Any:
     return value
 
 
-def _class_named(module: str, name: str, home: str) -> Any:
+def _find_permitted_class(module: str, name: str, home: str) -> Any:
     """Return a loaded class of a permitted kind. pytest and ``--with`` name modules differently."""
     if module.startswith("wavetank."):
         module, name = present_location(module, name)
@@ -205,7 +215,7 @@ def _class_named(module: str, name: str, home: str) -> Any:
         for part in name.split("."):
             is_scope = issubclass(type(found), ModuleType | type)
             found = getattr_static(found, part, None) if is_scope else None
-        if issubclass(type(found), type) and _is_permitted(found):
+        if issubclass(type(found), type) and _is_permitted_class(found):
             return found
     raise UnusableArguments(
         f"{name:.80} is not a dataclass, attrs class, enum or named tuple of "
@@ -213,13 +223,13 @@ def _class_named(module: str, name: str, home: str) -> Any:
     )
 
 
-def _is_permitted(kind: type) -> bool:
+def _is_permitted_class(kind: type) -> bool:
     is_named_tuple = issubclass(kind, tuple) and hasattr(kind, "_fields")
     is_record = is_named_tuple or dataclasses.is_dataclass(kind) or attrs.has(kind)
     return issubclass(kind, Enum) or (is_record and not hasattr(kind, "__del__"))
 
 
-def _defaults(kind: Any) -> dict[str, Any]:
+def _field_defaults(kind: Any) -> dict[str, Any]:
     """Return each field's default; ``MISSING`` if it has none, or if users' code computes it."""
     missing = dataclasses.MISSING
     if issubclass(kind, tuple):
@@ -234,23 +244,23 @@ def _defaults(kind: Any) -> dict[str, Any]:
     return found
 
 
-def _instance(kind: Any, state: Any) -> Any:
+def _restore_instance(kind: Any, state: Any) -> Any:
     """Build an instance without calling its class. A field added since then gets its default."""
     if issubclass(kind, Enum):
         members: Any = kind.__members__
-        if gone := [name for name in _listed(state) if name not in members]:
+        if gone := [name for name in _require_list(state) if name not in members]:
             raise UnusableArguments(f"{kind.__qualname__} has no member {gone[0]!r:.60} any more")
         first = next(iter(members.values()))
         return reduce(or_, map(members.get, state)) if state else first ^ first
-    defaults = _defaults(kind)
+    defaults = _field_defaults(kind)
     values = defaults | state
     if new := [name for name, value in values.items() if value is dataclasses.MISSING]:
         raise UnusableArguments(f"{kind.__qualname__} has a new field, {new[0]}")
     if issubclass(kind, tuple):
         return tuple.__new__(kind, [values[name] for name in defaults])
     instance = object.__new__(kind)
-    if hasattr(kind, CACHED_HASH) or CACHED_HASH in _names_in_hash(kind):
-        values[CACHED_HASH] = None
+    if hasattr(kind, CACHED_HASH_SLOT) or CACHED_HASH_SLOT in _attributes_read_by_hash(kind):
+        values[CACHED_HASH_SLOT] = None
     for name, value in values.items():
         slot = getattr_static(kind, name, None)
         if isinstance(slot, MemberDescriptorType):
@@ -260,7 +270,7 @@ def _instance(kind: Any, state: Any) -> Any:
     return instance
 
 
-def _names_in_hash(kind: Any) -> tuple[str, ...]:
+def _attributes_read_by_hash(kind: Any) -> tuple[str, ...]:
     """Return the attributes that ``__hash__`` reads, among which attrs may cache its result."""
     code = getattr(kind.__hash__, "__code__", None)
     return () if code is None else tuple(code.co_names)

@@ -15,49 +15,49 @@ from hypothesis import strategies as st
 
 from wavetank.search.scenarios.seed_corpus import Scenario
 
-Draw = Callable[[st.SearchStrategy[Any]], Any]
+DrawFunction = Callable[[st.SearchStrategy[Any]], Any]
 
-_TAG = b"scenario"
+_HEADER_TAG = b"scenario"
 """The start of the header, which Hypothesis will not generate by chance."""
 
 _LENGTH_BYTES = 2
 _CHUNK_BYTES = 64
 
 
-def write_scenario(draw: Draw, scenario: Scenario) -> None:
-    """Make the draws that :func:`read_scenario` reads as ``scenario``."""
-    write_text(draw, scenario.to_json())
+def write_scenario_draws(draw: DrawFunction, scenario: Scenario) -> None:
+    """Make the draws that :func:`read_scenario_draws` reads as ``scenario``."""
+    write_text_draws(draw, scenario.to_json())
 
 
-def read_scenario(draw: Draw) -> Scenario | None:
+def read_scenario_draws(draw: DrawFunction) -> Scenario | None:
     """Return the scenario of a test case that is being replayed, or None if it has none."""
-    text = read_text(draw)
+    text = read_text_draws(draw)
     try:
         return None if text is None else Scenario.from_json(text)
     except (ValueError, LookupError, TypeError):  # stored before the machine's options changed
         return None
 
 
-def write_text(draw: Draw, text: str) -> None:
-    """Make the draws that :func:`read_text` reads as ``text``."""
+def write_text_draws(draw: DrawFunction, text: str) -> None:
+    """Make the draws that :func:`read_text_draws` reads as ``text``."""
     data = zlib.compress(text.encode())
-    header = _TAG + len(data).to_bytes(_LENGTH_BYTES)
+    header = _HEADER_TAG + len(data).to_bytes(_LENGTH_BYTES)
     chunks = (data[at : at + _CHUNK_BYTES] for at in range(0, len(data), _CHUNK_BYTES))
     for value in map(int.from_bytes, (header, *chunks)):
         draw(st.integers(value, value))
 
 
-def read_text(draw: Draw) -> str | None:
+def read_text_draws(draw: DrawFunction) -> str | None:
     """Return the text of a test case that is being replayed, or None if it has none."""
 
     def read(size: int) -> bytes:
         value: int = draw(st.integers(0, 256**size - 1))
         return value.to_bytes(size)
 
-    header = read(len(_TAG) + _LENGTH_BYTES)
-    if not header.startswith(_TAG):
+    header = read(len(_HEADER_TAG) + _LENGTH_BYTES)
+    if not header.startswith(_HEADER_TAG):
         return None
-    length = int.from_bytes(header.removeprefix(_TAG))
+    length = int.from_bytes(header.removeprefix(_HEADER_TAG))
     data = b"".join(read(min(_CHUNK_BYTES, length - at)) for at in range(0, length, _CHUNK_BYTES))
     try:
         return zlib.decompress(data).decode()

@@ -11,10 +11,14 @@ from contextlib import contextmanager
 from random import Random
 from typing import Any
 
-from wavetank.core.conditions.recording import Probes, record_conditions
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.conditions.recording import CoverageRecording, record_condition_coverage
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.invariants.checker import Checker
-from wavetank.search.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
+from wavetank.search.scenarios.search import (
+    COVERAGE_FEEDBACK_PACKAGES,
+    ScenarioOutcome,
+    ScenarioSearch,
+)
 from wavetank.search.scenarios.seed_corpus import Scenario, shipped_seeds, shuffled_seeds
 
 MAX_STEPS_AHEAD = 2000
@@ -27,7 +31,7 @@ MIN_GUIDED_STEPS = 4000
 """Fewest steps in one batch of new scenarios. Starting to record conditions is slow."""
 
 
-class Screening:
+class BatchedScenarioSearch:
     """One test's search, which advances in batches. The arguments are ``ScenarioSearch``'s."""
 
     def __init__(
@@ -44,10 +48,10 @@ class Screening:
         )
         guided.offer(shipped_seeds())
         self._new = guided.explore()
-        self._probes: Probes | None = None
+        self._probes: CoverageRecording | None = None
         self._steps = 0
 
-    def find_failure(self, steps: int, fails: Callable[[Outcome], bool]) -> Scenario | None:
+    def find_failure(self, steps: int, fails: Callable[[ScenarioOutcome], bool]) -> Scenario | None:
         """Continue until the test has played ``steps`` in all. Return a scenario that ``fails``."""
         if steps <= self._steps:
             return None
@@ -59,7 +63,10 @@ class Screening:
         return found
 
     def _first_failure(
-        self, outcomes: Iterator[Outcome], steps: int, fails: Callable[[Outcome], bool]
+        self,
+        outcomes: Iterator[ScenarioOutcome],
+        steps: int,
+        fails: Callable[[ScenarioOutcome], bool],
     ) -> Scenario | None:
         while self._steps < steps and (outcome := next(outcomes, None)) is not None:
             self._steps += max(len(outcome.run.actions) - outcome.run.inherited, 1)
@@ -70,8 +77,8 @@ class Screening:
     @contextmanager
     def _recording(self) -> Iterator[None]:
         """Record conditions for one batch only, because a test has no hook for its end."""
-        with record_conditions(packages=FEEDBACK_PACKAGES) as self._probes:
-            forget_initial_states()
+        with record_condition_coverage(packages=COVERAGE_FEEDBACK_PACKAGES) as self._probes:
+            clear_initial_state_cache()
             yield
 
     def _take_conditions(self) -> Iterable[Hashable]:

@@ -16,8 +16,14 @@ from hypothesis.stateful import Bundle
 from wavetank.core.runs.run import why_not_enabled
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Action
-from wavetank.stateful.overhead import forget_targets
-from wavetank.stateful.scripts import Call, Failure, InvalidScript, Script, is_failure
+from wavetank.stateful.overhead import reset_hypothesis_targets
+from wavetank.stateful.scripts import (
+    InvalidScript,
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+    is_test_failure,
+)
 
 if TYPE_CHECKING:
     from wavetank.stateful.machine_shrinking import ShrinkSession
@@ -25,55 +31,58 @@ if TYPE_CHECKING:
 
 M = TypeVar("M", bound="ScriptedMachine[Any]")
 
-REPLAYED: ContextVar[Script | None] = ContextVar("replayed", default=None)
+SCRIPT_BEING_REPLAYED: ContextVar[MachineScript | None] = ContextVar("replayed", default=None)
 """The script for which a machine is being constructed, or None if Hypothesis will drive it."""
 
 
 @contextmanager
-def replaying(script: Script) -> Iterator[None]:
+def script_replay_context(script: MachineScript) -> Iterator[None]:
     """Make the machines that the block constructs begin at the start of a script."""
-    token = REPLAYED.set(script)
+    token = SCRIPT_BEING_REPLAYED.set(script)
     try:
         yield
     finally:
-        REPLAYED.reset(token)
+        SCRIPT_BEING_REPLAYED.reset(token)
 
 
-def another_instance(machine: M, script: Script) -> M:
+def new_replay_machine(machine: M, script: MachineScript) -> M:
     """Return a new instance that Hypothesis does not drive, at the start of a script."""
-    forget_targets()
-    with replaying(script):
+    reset_hypothesis_targets()
+    with script_replay_context(script):
         return machine._construct()
 
 
-def rerun(
-    machine: ScriptedMachine[Any], script: Script, session: ShrinkSession | None = None
-) -> Failure | None:
+def rerun_script(
+    machine: ScriptedMachine[Any], script: MachineScript, session: ShrinkSession | None = None
+) -> MachineFailure | None:
     """Return the failure of a script on another instance; None if it passes or is invalid."""
-    machine = another_instance(machine, script)
+    machine = new_replay_machine(machine, script)
     if session is not None:
         session.attach(machine)
     try:
-        return follow(machine, script)[0]
+        return run_script_on_new_machine(machine, script)[0]
     except InvalidScript:
         return None
     finally:
-        forget_targets()
+        reset_hypothesis_targets()
 
 
-def follow(
-    machine: ScriptedMachine[Any], script: Script, *, is_regression_test: bool = False
-) -> tuple[Failure | None, list[Action | Call]]:
+def run_script_on_new_machine(
+    machine: ScriptedMachine[Any], script: MachineScript, *, is_regression_test: bool = False
+) -> tuple[MachineFailure | None, list[Action | RuleInvocation]]:
     """Run a script on a new instance. Return its failure, and the entries that were skipped."""
-    skipped: list[Action | Call] = []
+    skipped: list[Action | RuleInvocation] = []
     bundles: dict[str, list[Any]] = {}
     try:
         machine._begin_script()
         machine._check_own_invariants()
         for entry in (*_missing_initializers(machine, script), *script.entries):
-            if isinstance(entry, Call):
-                done = repeat_call(machine, entry, bundles)
-            elif done := why_not_enabled(machine.tank.layer, machine.tank.world, entry) is None:
+            if isinstance(entry, RuleInvocation):
+                done = repeat_call_if_enabled(machine, entry, bundles)
+            elif (
+                done := why_not_enabled(machine.current_run.model, machine.current_run.state, entry)
+                is None
+            ):
                 machine._advance(entry)
             if not done:
                 skipped.append(entry)
@@ -84,7 +93,7 @@ def follow(
         machine._clean_up()
         if isinstance(error, UnsatisfiedAssumption):
             raise InvalidScript("an assume() does not hold") from None
-        if not is_failure(error):
+        if not is_test_failure(error):
             raise
         return failure, skipped
     if not script.ends:
@@ -93,33 +102,37 @@ def follow(
     try:
         machine._end()
     except BaseException as error:
-        if not is_failure(error):
+        if not is_test_failure(error):
             raise
         return machine._failure(error), skipped
     return None, skipped
 
 
-def initialize_directly(machine: ScriptedMachine[Any]) -> None:
+def initialize_without_hypothesis(machine: ScriptedMachine[Any]) -> None:
     """Prepare an instance that plain code drives: check it, and call its initializers."""
     machine._begin_script()
     machine._check_own_invariants()
     try:
-        for call in _missing_initializers(machine, Script(())):
-            call_directly(machine, call, {}, {})
+        for call in _missing_initializers(machine, MachineScript(())):
+            call_without_hypothesis(machine, call, {}, {})
     except InvalidScript as error:
         raise BadInput(f"{type(machine).__name__}: {error}") from None
 
 
-def _missing_initializers(machine: ScriptedMachine[Any], script: Script) -> Iterator[Call]:
+def _missing_initializers(
+    machine: ScriptedMachine[Any], script: MachineScript
+) -> Iterator[RuleInvocation]:
     """Yield calls of the initializers that the script lacks; every run needs them all."""
-    called = {entry.rule for entry in script.entries if isinstance(entry, Call)}
+    called = {entry.rule for entry in script.entries if isinstance(entry, RuleInvocation)}
     for name in sorted(machine._definitions.initializers - called):
         if machine._definitions.rules[name].arguments:
             raise InvalidScript(f"the arguments of @initialize {name} are unknown")
-        yield Call(name, {})
+        yield RuleInvocation(name, {})
 
 
-def repeat_call(machine: ScriptedMachine[Any], call: Call, bundles: dict[str, list[Any]]) -> bool:
+def repeat_call_if_enabled(
+    machine: ScriptedMachine[Any], call: RuleInvocation, bundles: dict[str, list[Any]]
+) -> bool:
     """Repeat a call if Hypothesis could make it now. Return whether it was made."""
     rule = machine._definitions.rules[call.rule]
     if set(call.arguments) != set(rule.arguments):
@@ -129,13 +142,13 @@ def repeat_call(machine: ScriptedMachine[Any], call: Call, bundles: dict[str, li
         return False
     if not all(condition(machine) for condition in rule.preconditions):
         return False
-    call_directly(machine, call, call.replayed_arguments(), bundles)
+    call_without_hypothesis(machine, call, call.replayed_arguments(), bundles)
     return True
 
 
-def call_directly(
+def call_without_hypothesis(
     machine: ScriptedMachine[Any],
-    call: Call,
+    call: RuleInvocation,
     arguments: dict[str, Any],
     bundles: dict[str, list[Any]],
 ) -> None:

@@ -37,15 +37,25 @@ from wavetank.stateful.machine_shrinking import (
     without_shrinking,
 )
 from wavetank.stateful.machine_traces import replay_on_machine, shrink_on_machine
-from wavetank.stateful.own_invariants import OwnInvariants, deadlines_of
-from wavetank.stateful.script_replay import REPLAYED, follow, replaying
-from wavetank.stateful.scripts import Call, Failure, Script, Span, is_failure
+from wavetank.stateful.own_invariants import UserInvariantChecker, invariant_deadlines
+from wavetank.stateful.script_replay import (
+    SCRIPT_BEING_REPLAYED,
+    run_script_on_new_machine,
+    script_replay_context,
+)
+from wavetank.stateful.scripts import (
+    EntryActionSpan,
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
+    is_test_failure,
+)
 
 W = TypeVar("W")
 T = TypeVar("T")
 
 
-def violation_of(run: Run[Any]) -> InvariantViolation:
+def build_violation_error(run: Run[Any]) -> InvariantViolation:
     """Return the exception for the run's first finding, with the run attached as ``trace``."""
     finding = run.findings[0]
     return finding.invariant.violation(finding.evidence, run)
@@ -56,7 +66,7 @@ def _is_built_in(function: Callable[..., Any]) -> bool:
 
 
 @frozen
-class _Definitions:
+class _UserDefinitions:
     """The user's own rules, initializers, invariants and deadlines of one machine class."""
 
     rules: dict[str, Any]
@@ -68,18 +78,18 @@ class _Definitions:
 class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
     """A machine over one run of a model. Subclasses begin it, ``tank``, in ``__init__``."""
 
-    tank: Run[W]
+    current_run: Run[W]
     known: StepCache
-    _definitions: ClassVar[_Definitions]
+    _definitions: ClassVar[_UserDefinitions]
     _wrapped_state: ClassVar[Any]
-    _last_failure: ClassVar[tuple[str, Failure] | None] = None
+    _last_failure: ClassVar[tuple[str, MachineFailure] | None] = None
     _construct: Callable[[], Self]
 
     def __init_subclass__(cls, **kwargs: Any) -> None:
         super().__init_subclass__(**kwargs)
         register_machine(cls)
         if "__init__" in vars(cls):
-            cls.__init__ = _ending_set_up(cls.__init__)  # type: ignore[method-assign]
+            cls.__init__ = _wrap_machine_init(cls.__init__)  # type: ignore[method-assign]
 
     def __new__(cls, *args: Any, **kwargs: Any) -> Self:
         machine = super().__new__(cls)
@@ -88,16 +98,16 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     def __init__(self) -> None:
         super().__init__()
-        replayed = REPLAYED.get()
+        replayed = SCRIPT_BEING_REPLAYED.get()
         self._is_replay = replayed is not None
         self._start: Any = None if replayed is None else replayed.start
-        self._spans: list[Span] = []
+        self._spans: list[EntryActionSpan] = []
         self._first_action: int | None = None
         self._in_call = self._is_checked = self._has_failed = self._is_ending = False
         self._is_set_up = self._has_unchecked_action = self._are_checks_paused = False
         self._has_torn_down = False
         self._fair_time = self._wants_fair_time() if replayed is None else replayed.fair_time
-        self._own_invariants = OwnInvariants(
+        self._own_invariants = UserInvariantChecker(
             self._definitions.invariants, self._definitions.deadlines
         )
         self._running = ""
@@ -107,13 +117,13 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     def _start_from(self, start: Run[W], known: StepCache) -> None:
         """Begin this machine's run. All cases of a test share ``start`` and the cached steps."""
-        self.tank, self.known = Run.resume(start), known
+        self.current_run, self.known = Run.resume(start), known
         known.make_room()
 
     @property
     def state(self) -> W:
         """The present state of the model. It is immutable."""
-        return self.tank.world
+        return self.current_run.state
 
     # Hooks into Hypothesis.
 
@@ -123,16 +133,16 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         if "_wrapped_state" not in vars(cls):
             state = super().setup_state()
             rules = (*state.rules, *state.initializers)
-            cls._definitions = _Definitions(
+            cls._definitions = _UserDefinitions(
                 {each.function.__name__: each for each in rules if not _is_built_in(each.function)},
                 frozenset(each.function.__name__ for each in state.initializers),
                 tuple(state.invariants),
-                deadlines_of(cls, state.invariants),
+                invariant_deadlines(cls, state.invariants),
             )
             cls._wrapped_state = dataclasses.replace(
                 state,
-                rules=list(map(_recorded, state.rules)),
-                initializers=list(map(_recorded, state.initializers)),
+                rules=list(map(_with_call_recording, state.rules)),
+                initializers=list(map(_with_call_recording, state.initializers)),
             )
         return cls._wrapped_state
 
@@ -142,8 +152,8 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         if "_defaults" not in vars(case):
             profile = settings(deadline=None, suppress_health_check=list(HealthCheck))
             case._defaults = cls._default_settings(profile)
-            case.settings = _settings_of_a_parent(case) or case._defaults
-            case.runTest = _judged(cls, case.runTest)
+            case.settings = _inherited_settings(case) or case._defaults
+            case.runTest = _wrap_run_test(cls, case.runTest)
         return case
 
     @classmethod
@@ -164,13 +174,13 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
     def check_invariants(self, *args: Any, **kwargs: Any) -> None:
         """Check the user's invariants. Hypothesis calls this first, and after every rule."""
         if is_first := self._first_action is None:
-            self._construct = _factory_of_test() or self._construct
+            self._construct = _find_machine_factory() or self._construct
         self._begin_script()
         self._guarded(self._check_own_invariants)
         if is_first and (found := self._search_first()) is not None:
             self._report_failure(found)
 
-    def _search_first(self) -> Failure | None:
+    def _search_first(self) -> MachineFailure | None:
         """Return a failure that was found on other instances, before this run's first rule."""
         return None
 
@@ -180,20 +190,20 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         """End the set-up. Its actions belong to every run, and are not part of the script."""
         self._is_set_up = True
         if self._first_action is None:
-            self._first_action = len(self.tank.actions)
+            self._first_action = len(self.current_run.actions)
 
     def _advance(self, action: Action, *, as_is: bool = False) -> None:
         """Take an enabled action as one entry of the script, or as a part of the present call.
 
         ``as_is`` says that it needs no steps before it: it is fair, or the user asked for it.
         """
-        start, is_entry = len(self.tank.actions), not self._in_call
+        start, is_entry = len(self.current_run.actions), not self._in_call
         try:
             for step in (action,) if as_is else self._steps_for(action):
                 self._take_checked_step(step)
         finally:
             if is_entry and self._first_action is not None:
-                self._spans.append(Span(action, start, len(self.tank.actions)))
+                self._spans.append(EntryActionSpan(action, start, len(self.current_run.actions)))
 
     def _steps_for(self, action: Action) -> Iterable[Action]:
         """Return the steps to take for an action."""
@@ -206,9 +216,9 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         that the rule can first update the records that they compare with.
         """
         self._check_last_action()
-        row, before = self.tank.layer.rule_of(action), self.tank.world
+        row, before = self.current_run.model.rule_of(action), self.current_run.state
         assert row is not None
-        self.known.take(self.tank, row, action)
+        self.known.take(self.current_run, row, action)
         self._is_checked, self._has_unchecked_action = False, not self._are_checks_paused
         self._raise_findings()
         self._note_step(before, action)
@@ -242,8 +252,8 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
             self._own_invariants.false_since.clear()
 
     def _raise_findings(self) -> None:
-        if self.tank.findings:
-            raise violation_of(self.tank)
+        if self.current_run.findings:
+            raise build_violation_error(self.current_run)
 
     def _check_own_invariants(self) -> None:
         self._raise_findings()
@@ -259,16 +269,18 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
             self._are_checks_paused = were_paused
         self._running = running
 
-    def _call(self, call: Call, function: Callable[..., T], arguments: dict[str, Any]) -> T:
+    def _call(
+        self, call: RuleInvocation, function: Callable[..., T], arguments: dict[str, Any]
+    ) -> T:
         """Run one of the user's rules as a single entry of the script."""
-        start = len(self.tank.actions)
+        start = len(self.current_run.actions)
         self._running, self._in_call, self._is_checked = call.rule, True, False
         try:
             return function(self, **arguments)
         finally:
             self._in_call = False
             self._uninitialized.discard(call.rule)
-            self._spans.append(Span(call, start, len(self.tank.actions)))
+            self._spans.append(EntryActionSpan(call, start, len(self.current_run.actions)))
 
     def _settle(self) -> None:
         """Run the recovery phase before ``teardown``."""
@@ -292,7 +304,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         try:
             type(self).teardown(self)
         except BaseException as error:
-            if not isinstance(error, Exception) and not is_failure(error):
+            if not isinstance(error, Exception) and not is_test_failure(error):
                 raise
 
     def _finish(self) -> None:
@@ -303,17 +315,17 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
 
     # Failures.
 
-    def _failure(self, error: BaseException) -> Failure:
-        is_built_in = isinstance(error, InvariantViolation) and bool(self.tank.findings)
-        name = self.tank.findings[0].invariant.name if is_built_in else self._running
+    def _failure(self, error: BaseException) -> MachineFailure:
+        is_built_in = isinstance(error, InvariantViolation) and bool(self.current_run.findings)
+        name = self.current_run.findings[0].invariant.name if is_built_in else self._running
         add_field_hint(error)
         spans, first = tuple(self._spans), self._first_action or 0
-        return Failure(
+        return MachineFailure(
             type(self),
             name,
             error,
             is_built_in,
-            self.tank,
+            self.current_run,
             first,
             spans,
             self._is_ending,
@@ -328,12 +340,12 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         except BaseException as error:
             if isinstance(error, BadInput | InvalidDefinition):
                 stop_hypothesis_shrinking()
-            if not is_failure(error):
+            if not is_test_failure(error):
                 raise
             found = self._failure(error)
         return self._report_failure(found)
 
-    def _report_failure(self, found: Failure) -> NoReturn:
+    def _report_failure(self, found: MachineFailure) -> NoReturn:
         """Raise the exception of the shrunk failure."""
         # Hypothesis repeats a failing case to report it. Until then it must see the same error.
         key, last = repr(found.script), type(self)._last_failure
@@ -343,11 +355,11 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         type(self)._last_failure = None if is_final else last
         raise last[1].error.with_traceback(last[1].traceback)
 
-    def _shrink(self, found: Failure) -> Failure:
+    def _shrink(self, found: MachineFailure) -> MachineFailure:
         """Return the smallest failure of the same kind."""
         return shrink_failure(self, found)
 
-    def _simpler_starts(self, failure: Failure) -> Iterator[tuple[str, Any]]:
+    def _simpler_starts(self, failure: MachineFailure) -> Iterator[tuple[str, Any]]:
         """Yield starts that are one change simpler than the failure's, each with a name."""
         yield from ()
 
@@ -361,15 +373,17 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         return replay_on_machine(cls, trace)
 
     @classmethod
-    def replay_script(cls, script: Script) -> tuple[Failure | None, Run[Any], list[Action | Call]]:
+    def replay_script(
+        cls, script: MachineScript
+    ) -> tuple[MachineFailure | None, Run[Any], list[Action | RuleInvocation]]:
         """Run a script on a new machine. Return its failure, its run and the skipped entries.
 
         Raises :class:`InvalidScript` if a call cannot be repeated.
         """
-        with replaying(script):
+        with script_replay_context(script):
             machine = cls()
-        failure, skipped = follow(machine, script, is_regression_test=True)
-        return failure, machine.tank, skipped
+        failure, skipped = run_script_on_new_machine(machine, script, is_regression_test=True)
+        return failure, machine.current_run, skipped
 
     @classmethod
     def shrink_trace(cls, trace: Trace) -> Trace:
@@ -377,11 +391,11 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         return shrink_on_machine(cls, trace)
 
     @classmethod
-    def shrink_script(cls, script: Script) -> Failure | None:
+    def shrink_script(cls, script: MachineScript) -> MachineFailure | None:
         """Run a script on a new machine, and return its shrunk failure, or None if it passes."""
-        with replaying(script):
+        with script_replay_context(script):
             machine = cls()
-        failure = follow(machine, script)[0]
+        failure = run_script_on_new_machine(machine, script)[0]
         return None if failure is None else shrink_failure(machine, failure)
 
     @classmethod
@@ -404,7 +418,7 @@ class ScriptedMachine(RuleBasedStateMachine, Generic[W]):
         """
 
 
-def _factory_of_test() -> Any:
+def _find_machine_factory() -> Any:
     """Return the function that ``run_state_machine_as_test`` was given, if any can be found.
 
     A factory may build new arguments for each instance, or change the instance afterwards.
@@ -417,7 +431,7 @@ def _factory_of_test() -> Any:
     return None if isinstance(factory, type) else factory
 
 
-def _ending_set_up(initialize: Callable[..., None]) -> Callable[..., None]:
+def _wrap_machine_init(initialize: Callable[..., None]) -> Callable[..., None]:
     """Wrap an ``__init__``. Invariants are checked only once the outermost one has returned."""
 
     @wraps(initialize)
@@ -429,7 +443,7 @@ def _ending_set_up(initialize: Callable[..., None]) -> Callable[..., None]:
     return run
 
 
-def _settings_of_a_parent(case: Any) -> settings | None:
+def _inherited_settings(case: Any) -> settings | None:
     """Return the settings that a user gave a parent machine, if this Hypothesis inherits them.
 
     Defaults are not inherited: they depend on the class, and on the profile that is active now.
@@ -442,7 +456,7 @@ def _settings_of_a_parent(case: Any) -> settings | None:
     return None
 
 
-def _judged(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
+def _wrap_run_test(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
     @wraps(run_test)
     def run(case: Any) -> None:
         with machine._whole_test():
@@ -452,7 +466,7 @@ def _judged(machine: type[ScriptedMachine[Any]], run_test: Any) -> Any:
     return run
 
 
-def _recorded(rule: Any) -> Any:
+def _with_call_recording(rule: Any) -> Any:
     """Return a copy of a Hypothesis rule that records its calls and handles its failures."""
     function = rule.function
 
@@ -460,7 +474,7 @@ def _recorded(rule: Any) -> Any:
     def run(machine: ScriptedMachine[Any], /, **arguments: Any) -> Any:
         if _is_built_in(function):
             return machine._guarded(lambda: function(machine, **arguments))
-        call, passed = Call.record(function.__name__, arguments)
+        call, passed = RuleInvocation.record(function.__name__, arguments)
         return machine._guarded(lambda: machine._call(call, function, passed))
 
     return dataclasses.replace(rule, function=run)

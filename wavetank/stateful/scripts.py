@@ -22,10 +22,10 @@ from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Action
 from wavetank.stateful.own_invariants import is_failed_assertion
-from wavetank.stateful.strategy_values import listed_values
+from wavetank.stateful.strategy_values import sampled_from_values
 
 
-class Draws(list[Any]):
+class DrawnValues(list[Any]):
     """The values that a rule drew from its ``st.data()`` argument, and their ``strategies``."""
 
     strategies: Sequence[Any] = ()
@@ -34,7 +34,7 @@ class Draws(list[Any]):
 class _RecordingData:
     """Stands in for Hypothesis's ``data`` object and records what is drawn."""
 
-    def __init__(self, data: st.DataObject, draws: Draws) -> None:
+    def __init__(self, data: st.DataObject, draws: DrawnValues) -> None:
         self._data, self._draws = data, draws
 
     def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
@@ -46,7 +46,7 @@ class _RecordingData:
 class _ReplayedData:
     """Stands in for Hypothesis's ``data`` object and returns the recorded values."""
 
-    def __init__(self, draws: Draws) -> None:
+    def __init__(self, draws: DrawnValues) -> None:
         self._draws, self._count = draws, 0
 
     def draw(self, strategy: st.SearchStrategy[Any], label: Any = None) -> Any:
@@ -57,7 +57,7 @@ class _ReplayedData:
         if len(draws.strategies) == count:
             draws.strategies = (*draws.strategies, strategy)
         # A choice among present objects must not return one that shrinking has removed.
-        choices = listed_values(strategy)
+        choices = sampled_from_values(strategy)
         if choices is not None and value not in choices:
             raise InvalidScript("a recorded value is no longer among the choices")
         if getattr(strategy, "is_empty", False):
@@ -69,7 +69,7 @@ class InvalidScript(BaseException):
     """A call cannot be repeated in the present state. Users' handlers must not catch this."""
 
 
-def is_failure(error: BaseException) -> bool:
+def is_test_failure(error: BaseException) -> bool:
     """Return whether an exception is a test failure, and not control flow or bad input."""
     if isinstance(error, Exception):
         return not isinstance(error, HypothesisException | BadInput | SkipTest)
@@ -90,19 +90,21 @@ def copy_containers(value: Any) -> Any:
 
 
 @frozen(eq=False)
-class Call:
+class RuleInvocation:
     """A call of one of the user's rules, with its ``arguments`` by name."""
 
     rule: str
     arguments: Mapping[str, Any]
 
     @classmethod
-    def record(cls, rule: str, arguments: Mapping[str, Any]) -> tuple[Call, dict[str, Any]]:
+    def record(
+        cls, rule: str, arguments: Mapping[str, Any]
+    ) -> tuple[RuleInvocation, dict[str, Any]]:
         """Return the record of a call, and the arguments with which to make it."""
         recorded, passed = {}, dict(arguments)
         for name, value in arguments.items():
             if isinstance(value, st.DataObject):
-                recorded[name] = draws = Draws()
+                recorded[name] = draws = DrawnValues()
                 passed[name] = _RecordingData(value, draws)
             else:
                 recorded[name] = copy_containers(value)
@@ -111,36 +113,36 @@ class Call:
     def replayed_arguments(self) -> dict[str, Any]:
         """Return the arguments with which to repeat the call."""
         return {
-            name: _ReplayedData(value) if isinstance(value, Draws) else copy_containers(value)
+            name: _ReplayedData(value) if isinstance(value, DrawnValues) else copy_containers(value)
             for name, value in self.arguments.items()
         }
 
 
 @frozen
-class Script:
+class MachineScript:
     """The ``entries`` of a run, and whether it ``ends`` with the recovery phase and ``teardown``.
 
     ``start`` is where it begins, for a machine that draws that: the draw, or a configuration.
     With ``fair_time``, healthy components finish their work before each step that passes time.
     """
 
-    entries: tuple[Action | Call, ...]
+    entries: tuple[Action | RuleInvocation, ...]
     ends: bool = False
     start: Any = field(default=None, repr=False)
     fair_time: bool = False
 
 
 @frozen
-class Span:
+class EntryActionSpan:
     """An ``entry`` of a script, and the range of the run's actions that it produced."""
 
-    entry: Action | Call
+    entry: Action | RuleInvocation
     start: int
     stop: int
 
 
 @frozen(eq=False)
-class Failure:
+class MachineFailure:
     """A failed run of a machine.
 
     - ``machine``: its class.
@@ -156,7 +158,7 @@ class Failure:
     is_built_in: bool
     run: Run[Any]
     first_action: int
-    spans: tuple[Span, ...]
+    spans: tuple[EntryActionSpan, ...]
     ends: bool
     start: Any = None
     traceback: TracebackType | None = field(
@@ -165,23 +167,27 @@ class Failure:
     fair_time: bool = False
 
     @property
-    def script(self) -> Script:
+    def script(self) -> MachineScript:
         """The script that reproduces the failure."""
         entries = tuple(span.entry for span in self.spans)
-        return Script(entries, self.ends, self.start, self.fair_time)
+        return MachineScript(entries, self.ends, self.start, self.fair_time)
 
-    def is_like(self, other: Failure) -> bool:
+    def is_like(self, other: MachineFailure) -> bool:
         """Return whether both are the same kind of error from the same invariant or rule."""
         return self.name == other.name and type(self.error) is type(other.error)
 
 
-Attempt = Callable[[Iterable[Action | Call]], tuple[Action | Call, ...] | None]
+ShrinkAttempt = Callable[
+    [Iterable[Action | RuleInvocation]], tuple[Action | RuleInvocation, ...] | None
+]
 """Runs entries. Returns those that were executed if they fail in the same way, and else None."""
 
 
 def shrink_entries(
-    entries: tuple[Action | Call, ...], attempt: Attempt, has_budget: Callable[[], bool]
-) -> tuple[Action | Call, ...]:
+    entries: tuple[Action | RuleInvocation, ...],
+    attempt: ShrinkAttempt,
+    has_budget: Callable[[], bool],
+) -> tuple[Action | RuleInvocation, ...]:
     """Delete entries until no single one can be deleted, or the budget is spent.
 
     Whole groups go first, such as all steps of one controller, because most have no part in a
@@ -189,7 +195,7 @@ def shrink_entries(
     """
     best = entries
 
-    def keep_if_failing(candidate: tuple[Action | Call, ...]) -> bool:
+    def keep_if_failing(candidate: tuple[Action | RuleInvocation, ...]) -> bool:
         nonlocal best
         executed = attempt(candidate) if len(candidate) < len(best) and has_budget() else None
         if executed is not None and len(executed) < len(best):
@@ -197,8 +203,8 @@ def shrink_entries(
             return True
         return False
 
-    for group in dict.fromkeys(label for entry in best for label in _groups(entry)):
-        keep_if_failing(tuple(entry for entry in best if group not in _groups(entry)))
+    for group in dict.fromkeys(label for entry in best for label in _deletion_groups(entry)):
+        keep_if_failing(tuple(entry for entry in best if group not in _deletion_groups(entry)))
     size = max(len(best) // 4, 1)
     while has_budget():
         length = end = len(best)
@@ -216,9 +222,9 @@ def shrink_entries(
     return best
 
 
-def _groups(entry: Action | Call) -> tuple[str, ...]:
+def _deletion_groups(entry: Action | RuleInvocation) -> tuple[str, ...]:
     """Return the groups of an entry: its rule, or its kind of action and its process."""
-    if isinstance(entry, Call):
+    if isinstance(entry, RuleInvocation):
         return (f"rule {entry.rule}",)
     process = getattr(entry, "process", None)
     return (type(entry).kind(), *([f"process {process}"] if process else []))

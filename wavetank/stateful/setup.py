@@ -15,7 +15,7 @@ from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_d
 from wavetank.core.defects.defect import Defect
 from wavetank.core.extensions import invariants_for, load_extensions
 from wavetank.core.extensions.validation import check_invariants
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariants
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_cache import StepCache
@@ -33,22 +33,30 @@ from wavetank.core.variants.restrictions import (
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.invariants.renamed import present_name
-from wavetank.manifests.inventory.configuration import load_manifest_world
+from wavetank.manifests.inventory.configuration import load_manifest_model
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model, Row
-from wavetank.search.timelines.target import claims_checker
+from wavetank.search.timelines.target import user_invariant_checker
 from wavetank.stateful.selection import select_user_invariants
 
-GENERATED_MODELS = ("kube", "full")
+CLUSTER_GENERATING_MODELS = ("kube", "full")
 """The models whose machines generate clusters."""
 
-Rows: TypeAlias = tuple[Row[Any], ...]
+ActionRules: TypeAlias = tuple[Row[Any], ...]
 
-_FROM_MANIFESTS = ("nodes", "objects", "edits", "images", "bad_images", "granted", "schedulers")
+_FIELDS_FROM_MANIFESTS = (
+    "nodes",
+    "objects",
+    "edits",
+    "images",
+    "bad_images",
+    "granted",
+    "schedulers",
+)
 
 
 @frozen
-class Setup:
+class MachineSetup:
     """What all runs of one test share.
 
     - ``start``: the run that each one continues.
@@ -75,43 +83,43 @@ class Setup:
     claims: Checker[Any] | None = None
 
 
-def set_up(machine: Any) -> Setup:
+def load_machine_setup(machine: Any) -> MachineSetup:
     """Read a machine class's options. Raises ``BadInput`` with the class's file and line."""
     try:
-        return _set_up(machine)
+        return _build_machine_setup(machine)
     except BadInput as error:
-        raise BadInput(f"{_location(machine)}{machine.__name__}: {error}") from None
+        raise BadInput(f"{_class_location_prefix(machine)}{machine.__name__}: {error}") from None
 
 
-def _location(machine: type[Any]) -> str:
+def _class_location_prefix(machine: type[Any]) -> str:
     try:
         return f"{Path(inspect.getfile(machine)).name}:{inspect.getsourcelines(machine)[1]}: "
     except (OSError, TypeError):
         return ""
 
 
-def _set_up(machine: Any) -> Setup:
+def _build_machine_setup(machine: Any) -> MachineSetup:
     load_extensions()
     machine.setup_state()
     modules = {each.__module__ for each in machine.__mro__}
     check_invariants(each for each in declared_invariants() if each.check.__module__ in modules)
-    layer = layer_named(machine.model)
+    model = model_named(machine.model)
     defect = None if machine.defect is None else defect_named(machine.defect)
-    if defect is not None and not is_applicable_to(defect, layer):
-        raise BadInput(f"defect {defect.id} is in the {defect.layer} model, not in {layer.name}")
+    if defect is not None and not is_applicable_to(defect, model):
+        raise BadInput(f"defect {defect.id} is in the {defect.model} model, not in {model.name}")
     config = machine.config
     if config is None:
-        is_prepared = defect is not None and defect.layer == layer.name and defect.config
-        config = defect.config if defect and is_prepared else layer.config()
-    if not isinstance(config, layer.config):
-        raise BadInput(f"config: expected a {layer.config.__name__}, found {config!r:.60}")
+        is_prepared = defect is not None and defect.model == model.name and defect.config
+        config = defect.config if defect and is_prepared else model.config()
+    if not isinstance(config, model.config):
+        raise BadInput(f"config: expected a {model.config.__name__}, found {config!r:.60}")
     has_cluster = cluster_config(config) is not None
     if getattr(machine, "max_disturbances", 0) not in (0, 1, 2):
         raise BadInput(f"max_disturbances={machine.max_disturbances!r}: expected 0, 1 or 2")
     notes: tuple[str, ...] = ()
     if (manifests := getattr(machine, "manifests", None)) is not None:
         if not has_cluster:
-            raise BadInput(f"the {layer.name} model takes no manifests; use KubeMachine")
+            raise BadInput(f"the {model.name} model takes no manifests; use KubeMachine")
         config, notes = _with_manifests(config, _manifest_paths(machine, manifests))
     restrictions = Restrictions(
         machine.start_converged and has_cluster,
@@ -119,49 +127,53 @@ def _set_up(machine: Any) -> Setup:
         getattr(machine, "user_operations", None),
         getattr(machine, "max_user_operations", None),
     )
-    config = restrictions.apply(layer, config)
-    invariants = select_user_invariants(machine, invariants_for(layer, defect.id if defect else ""))
+    config = restrictions.apply(model, config)
+    invariants = select_user_invariants(machine, invariants_for(model, defect.id if defect else ""))
     invariants = _select_invariants(machine, invariants)
     if machine.refine:
-        invariants += refinement_invariants(layer)
-    start = Run(layer, config, Checker.of(layer, invariants))
+        invariants += refinement_invariants(model)
+    start = Run(model, config, Checker.of(model, invariants))
     if machine.start_converged and not has_cluster:
-        _elect_leader(layer, start)
+        _elect_leader(model, start)
     generates = restrictions if _generates_clusters(machine, defect) else None
     has_claims = machine._definitions.invariants or machine._has_own_teardown() or machine.refine
     return evolve(
-        setup_from(start),
+        setup_from_run(start),
         notes=notes,
         generates=generates,
-        fault_seconds=_fault_seconds(machine, layer),
-        claims=claims_checker(start.checker, bool(has_claims), checks_the_model=defect is not None),
+        fault_seconds=_parse_fault_seconds(machine, model),
+        claims=user_invariant_checker(
+            start.checker, bool(has_claims), checks_the_model=defect is not None
+        ),
     )
 
 
-def setup_from(start: Run[Any]) -> Setup:
+def setup_from_run(start: Run[Any]) -> MachineSetup:
     """Return the set-up whose runs all continue ``start``."""
-    return Setup(start, *_rows_of(start), StepCache(), Checker.of(start.layer, ()), ())
+    return MachineSetup(
+        start, *_possible_action_rules(start), StepCache(), Checker.of(start.model, ()), ()
+    )
 
 
-def _fault_seconds(machine: Any, layer: Model[Any]) -> dict[str, int]:
+def _parse_fault_seconds(machine: Any, model: Model[Any]) -> dict[str, int]:
     given = getattr(machine, "fault_seconds", {})
     if not isinstance(given, Mapping) or any(type(n) is not int or n < 0 for n in given.values()):
         raise BadInput('fault_seconds: expected seconds for each fault, as in {"crash_node": 120}')
-    return {fault_named(layer, name): seconds for name, seconds in given.items()}
+    return {fault_named(model, name): seconds for name, seconds in given.items()}
 
 
-def starting_with(setup: Setup, config: Any) -> Setup:
+def setup_with_config(setup: MachineSetup, config: Any) -> MachineSetup:
     """Return the set-up for another configuration. Raises ``ValueError`` if that is invalid."""
-    start = Run(setup.start.layer, config, setup.start.checker)
-    any_action, faults, operations = _rows_of(start)
+    start = Run(setup.start.model, config, setup.start.checker)
+    any_action, faults, operations = _possible_action_rules(start)
     return evolve(
         setup, start=start, any_action=any_action, faults=faults, user_operations=operations
     )
 
 
-def without_checks(setup: Setup) -> Setup:
+def without_builtin_invariants(setup: MachineSetup) -> MachineSetup:
     """Return the set-up whose runs check no built-in invariant."""
-    start = Run(setup.start.layer, setup.start.config, setup.unchecked)
+    start = Run(setup.start.model, setup.start.config, setup.unchecked)
     return evolve(setup, start=start, known=StepCache())
 
 
@@ -174,7 +186,7 @@ def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
     """
     is_given = machine.config is not None or getattr(machine, "manifests", None) is not None
     if (clusters := getattr(machine, "clusters", None)) is not None:
-        if is_given or machine.model not in GENERATED_MODELS:
+        if is_given or machine.model not in CLUSTER_GENERATING_MODELS:
             raise BadInput(
                 "clusters: needs KubeMachine or FullMachine, without manifests or config"
             )
@@ -184,24 +196,26 @@ def _generates_clusters(machine: Any, defect: Defect | None) -> bool:
     is_prepared = defect is not None and not defect.is_benchmark and not is_user_defect(defect)
     has_config = is_prepared or (defect is not None and defect.config is not None)
     needs_example = machine.start_converged or machine.has_own_rules()
-    return machine.model in GENERATED_MODELS and not (is_given or has_config or needs_example)
+    return machine.model in CLUSTER_GENERATING_MODELS and not (
+        is_given or has_config or needs_example
+    )
 
 
-def _rows_of(start: Run[Any]) -> tuple[Rows, Rows, Rows]:
+def _possible_action_rules(start: Run[Any]) -> tuple[ActionRules, ActionRules, ActionRules]:
     """Return the kinds of action that are possible: all, the faults and the user operations."""
-    rows = [row for row in start.layer.rules if row.allowed(start.world)]
+    rows = [row for row in start.model.rules if row.allowed(start.state)]
     by_users = set(USER_OPERATIONS.values()) if cluster_config(start.config) else set()
     return (
-        _weighted(rows),
-        _weighted(row for row in rows if row.fault),
-        _weighted(row for row in rows if row.name in by_users),
+        _repeat_rules_by_weight(rows),
+        _repeat_rules_by_weight(row for row in rows if row.fault),
+        _repeat_rules_by_weight(row for row in rows if row.name in by_users),
     )
 
 
 def _with_manifests(config: Any, paths: list[str]) -> tuple[Any, tuple[str, ...]]:
     """Return ``config`` with the cluster of the manifests, and notes on how that was completed."""
-    loaded = load_manifest_world(paths)
-    fields = {name: getattr(loaded.config, name) for name in _FROM_MANIFESTS}
+    loaded = load_manifest_model(paths)
+    fields = {name: getattr(loaded.config, name) for name in _FIELDS_FROM_MANIFESTS}
     return with_cluster_config(config, **fields), (*loaded.made_up, *loaded.left_out)
 
 
@@ -255,15 +269,15 @@ def _select_invariants(machine: Any, available: Sequence[Invariant]) -> list[Inv
     ]
 
 
-def _elect_leader(layer: Model[Any], run: Run[Any]) -> None:
+def _elect_leader(model: Model[Any], run: Run[Any]) -> None:
     """Take fair steps until there is a leader, and then finish that round."""
     for _ in range(MAX_ROUNDS):
-        if run.follow(layer.calm(run.world)) or not pending_work(run.world):
+        if run.follow(model.recovery(run.state)) or not pending_work(run.state):
             return
     raise BadInput("cannot start converged: no leader is elected")
 
 
-def _weighted(rows: Iterable[Row[Any]]) -> tuple[Row[Any], ...]:
+def _repeat_rules_by_weight(rows: Iterable[Row[Any]]) -> tuple[Row[Any], ...]:
     weighted = [row for row in rows for _ in range(row.weight or 1)]
     Random(0).shuffle(weighted)
     return tuple(weighted)

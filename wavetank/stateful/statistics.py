@@ -8,18 +8,22 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import define, field
 
-from wavetank.core.proofs.refinement import Tally, format_tally, tally_run
+from wavetank.core.proofs.refinement import (
+    RefinementCoverage,
+    count_run_coverage,
+    format_refinement_coverage,
+)
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import USER_OPERATIONS, cluster_config, fault_label
 from wavetank.invariants.invariant import Kind, is_user_declared
 from wavetank.invariants.plurals import format_count
-from wavetank.stateful.scripts import Call
+from wavetank.stateful.scripts import RuleInvocation
 
 if TYPE_CHECKING:
     from wavetank.search.timelines.search import TimelineCoverage
     from wavetank.stateful.base import ModelMachine
-    from wavetank.stateful.setup import Setup
+    from wavetank.stateful.setup import MachineSetup
 
 MAX_LISTED = 4
 """Most built-in coverage targets, and most rejections, that a summary lists."""
@@ -32,7 +36,7 @@ class NothingTested(BadInput, AssertionError):
 
 
 @define
-class Requests:
+class KubectlCallStats:
     """The ``kubectl`` calls of users' rules.
 
     - ``accepted``, ``unchanged``: the number that took effect or were expected not to, and the
@@ -44,7 +48,7 @@ class Requests:
     unchanged: int = 0
     rejected: Counter[str] = field(factory=Counter)
 
-    def add(self, other: Requests) -> None:
+    def add(self, other: KubectlCallStats) -> None:
         """Add another run's calls."""
         self.accepted += other.accepted
         self.unchanged += other.unchanged
@@ -59,7 +63,7 @@ class Requests:
 
 
 @define
-class Totals:
+class MachineTotals:
     """What the runs of one machine class have done.
 
     - ``runs``, ``steps``: runs, and their actions without the final recovery phase.
@@ -89,14 +93,14 @@ class Totals:
     scenarios: int = 0
     steps: int = 0
     reached: set[str] = field(factory=set)
-    refinement: Tally = field(factory=Counter)
+    refinement: RefinementCoverage = field(factory=Counter)
     timelines: TimelineCoverage | None = None
     unplayed: list[str] = field(factory=list)
     sampled: set[str] = field(factory=set)
     calls: dict[str, int] = field(factory=dict)
     faults: Counter[str] = field(factory=Counter)
     operations: Counter[str] = field(factory=Counter)
-    requests: Requests = field(factory=Requests)
+    requests: KubectlCallStats = field(factory=KubectlCallStats)
     own_invariants: frozenset[str] = frozenset()
     unevaluated: set[str] = field(factory=set)
     own_targets: frozenset[str] = frozenset()
@@ -114,7 +118,11 @@ class Totals:
             f"{format_count(self.invariants, 'invariant')} checked, "
             f"coverage {len(self.reached)} of {len(self.targets)} targets"
         )
-        details = (*self._details(is_verbose), *self.notes, *format_tally(self.refinement))
+        details = (
+            *self._details(is_verbose),
+            *self.notes,
+            *format_refinement_coverage(self.refinement),
+        )
         return [line, *(f"  {each}" for each in (self.notes if self.has_failed else details))]
 
     def _details(self, is_verbose: bool) -> Iterator[str]:
@@ -122,20 +130,20 @@ class Totals:
             more = "" if self.timelines.is_complete else "; a higher max_examples tries more"
             yield f"timelines: {self.timelines.describe()}{more}"
         if self.calls:
-            yield f"rules called: {_counts(self.calls)}"
+            yield f"rules called: {_format_counts(self.calls)}"
         if self.sampled:
             yield f"timelines tried only some arguments of: {', '.join(sorted(self.sampled))}"
         if only_random := [name for name in self.unplayed if self.calls[name]]:
             yield f"called only in random runs: {', '.join(only_random)}"
-        yield f"faults injected: {_counts(dict(self.faults.most_common())) or 'none'}"
+        yield f"faults injected: {_format_counts(dict(self.faults.most_common())) or 'none'}"
         if self.operations:
-            yield f"user operations: {_counts(dict(self.operations.most_common()))}"
+            yield f"user operations: {_format_counts(dict(self.operations.most_common()))}"
         for message, count in self.requests.rejected.most_common(MAX_LISTED):
             yield f"rejected {format_count(count, 'time')}: {message}"
         if self.requests.unchanged and not self.requests.accepted:
             yield "no kubectl call changed anything"
         if self.timeouts:
-            yield f"timed out and returned False: {_counts(self.timeouts)}"
+            yield f"timed out and returned False: {_format_counts(self.timeouts)}"
         if self.unevaluated:
             yield f"never checked, because of a precondition: {', '.join(sorted(self.unevaluated))}"
         missed = sorted(self.targets - self.reached, key=lambda n: (n not in self.own_targets, n))
@@ -167,14 +175,14 @@ class Totals:
         return ""
 
 
-def _counts(counts: dict[str, int]) -> str:
+def _format_counts(counts: dict[str, int]) -> str:
     return ", ".join(f"{name} {n:,}" if n else f"{name} never" for name, n in counts.items())
 
 
-_totals: dict[type[Any], Totals] = {}
+_totals: dict[type[Any], MachineTotals] = {}
 
 
-def count_run(machine: Any, setup: Setup, run: Run[Any], steps: int | None) -> None:
+def count_run(machine: Any, setup: MachineSetup, run: Run[Any], steps: int | None) -> None:
     """Add a finished run, of which the first ``steps`` actions count (None: all)."""
     totals = totals_of(machine, setup)
     totals.runs += 1
@@ -182,43 +190,43 @@ def count_run(machine: Any, setup: Setup, run: Run[Any], steps: int | None) -> N
     _count_coverage(totals, setup.start, run)
 
 
-def count_scenario(machine: Any, setup: Setup, run: Run[Any]) -> None:
+def count_scenario(machine: Any, setup: MachineSetup, run: Run[Any]) -> None:
     """Add the run of a screened scenario."""
     totals = totals_of(machine, setup)
     totals.scenarios += 1
     totals.steps += len(run.actions) - run.inherited
-    _count_coverage(totals, Run(run.layer, run.config, run.checker), run)
+    _count_coverage(totals, Run(run.model, run.config, run.checker), run)
 
 
 def count_timeline(machine: ModelMachine[Any]) -> None:
     """Add the run of an instance that has played a timeline."""
-    start, run = machine._setup.start, machine.tank
+    start, run = machine._setup.start, machine.current_run
     totals = totals_of(type(machine), machine._setup)
     totals.steps += len(run.actions) - len(start.actions)
     _count_coverage(totals, start, run, only_own=run.checker is not start.checker)
-    count_own_code(machine)
+    count_user_code(machine)
 
 
-def count_own_code(machine: ModelMachine[Any]) -> None:
+def count_user_code(machine: ModelMachine[Any]) -> None:
     """Add what the user's rules and invariants did in one instance."""
     totals = totals_of(type(machine), machine._setup)
     for span in machine._spans:
-        if isinstance(span.entry, Call) and span.entry.rule in totals.calls:
+        if isinstance(span.entry, RuleInvocation) and span.entry.rule in totals.calls:
             totals.calls[span.entry.rule] += 1
     totals.requests.add(machine._kubectl_calls)
     totals.timeouts += machine._failed_waits
     totals.unevaluated -= machine._own_invariants.evaluated
 
 
-def totals_of(machine: Any, setup: Setup) -> Totals:
+def totals_of(machine: Any, setup: MachineSetup) -> MachineTotals:
     """Return the totals of a machine class."""
     if machine not in _totals:
         declared, own = setup.start.checker.invariants, machine._definitions
         targets = [each for each in declared if each.kind is Kind.SOMETIMES]
         names = frozenset(each.function.__name__ for each in own.invariants)
-        _totals[machine] = Totals(
+        _totals[machine] = MachineTotals(
             machine.__name__,
-            setup.start.layer.name,
+            setup.start.model.name,
             len(declared) - len(targets) + len(names),
             frozenset(),
             setup.notes,
@@ -232,15 +240,17 @@ def totals_of(machine: Any, setup: Setup) -> Totals:
     return _totals[machine]
 
 
-def _count_coverage(totals: Totals, start: Run[Any], run: Run[Any], only_own: bool = False) -> None:
-    tally_run(run.readings.ghosts, totals.refinement)
+def _count_coverage(
+    totals: MachineTotals, start: Run[Any], run: Run[Any], only_own: bool = False
+) -> None:
+    count_run_coverage(run.readings.ghosts, totals.refinement)
     possible = start.readings.unreached
     totals.targets |= {each.name for each in possible}
     if only_own:
         possible = tuple(filter(is_user_declared, possible))
     totals.reached |= {each.name for each in possible if each not in run.readings.unreached}
     kinds, has_users = Counter(map(type, run.actions)), cluster_config(run.config) is not None
-    for row in run.layer.rules:
+    for row in run.model.rules:
         if row.action in kinds and row.fault:
             totals.faults[fault_label(row.fault)] += kinds[row.action]
         elif row.action in kinds and has_users and row.name in _OPERATION_NAMES:
@@ -253,7 +263,7 @@ def count_failure(machine: type[Any]) -> None:
         _totals[machine].has_failed = True
 
 
-def forget_totals(machine: type[Any]) -> None:
+def reset_totals(machine: type[Any]) -> None:
     """Start the totals of a machine class again."""
     _totals.pop(machine, None)
 
@@ -265,7 +275,7 @@ def raise_if_nothing_tested(machine: type[Any] | None = None) -> None:
             totals.raise_if_nothing_tested()
 
 
-def take_totals() -> list[Totals]:
+def pop_totals() -> list[MachineTotals]:
     """Return the totals since the last call."""
     totals = list(_totals.values())
     _totals.clear()

@@ -18,8 +18,8 @@ from hypothesis import strategies as st
 from hypothesis.control import current_build_context
 from hypothesis.errors import HypothesisException
 
-from wavetank.model.identity_cache import Same
-from wavetank.stateful.overhead import skip_own_constants
+from wavetank.model.identity_cache import IdentityKey
+from wavetank.stateful.overhead import skip_wavetank_constant_scan
 
 MAX_EXAMPLES = 12
 """Most examples of a strategy that does not list its values."""
@@ -28,7 +28,7 @@ MAX_ATTEMPTS = 200
 """Most values that are drawn in search of one that meets a condition."""
 
 
-def listed_values(strategy: Any) -> Sequence[Any] | None:
+def sampled_from_values(strategy: Any) -> Sequence[Any] | None:
     """Return the values of a plain ``sampled_from`` or ``just``, or None for any other strategy."""
     strategy = getattr(strategy, "wrapped_strategy", strategy)
     values = getattr(strategy, "elements", None)
@@ -42,9 +42,9 @@ def choose_example(strategy: st.SearchStrategy[Any], choose: Callable[[Sequence[
     There are none if the strategy needs a running machine. A generated value is drawn again from
     its choices: a rule may change it, and one such as ``st.randoms()`` goes on drawing.
     """
-    if (listed := listed_values(strategy)) is not None:
+    if (listed := sampled_from_values(strategy)) is not None:
         return choose(listed)
-    value, choices = choose(_generated_examples(Same(strategy)))
+    value, choices = choose(_generated_examples(IdentityKey(strategy)))
     if choices is None or type(value) in (int, bool, float, str, bytes):
         return value
     context = current_build_context()
@@ -57,7 +57,7 @@ def choose_example(strategy: st.SearchStrategy[Any], choose: Callable[[Sequence[
 
 
 @lru_cache(maxsize=256)
-def _generated_examples(strategy: Same[st.SearchStrategy[Any]]) -> tuple[Any, ...]:
+def _generated_examples(strategy: IdentityKey[st.SearchStrategy[Any]]) -> tuple[Any, ...]:
     examples: dict[str, Any] = {}
 
     def with_choices(value: Any) -> tuple[Any, Any]:
@@ -67,16 +67,16 @@ def _generated_examples(strategy: Same[st.SearchStrategy[Any]]) -> tuple[Any, ..
         examples.setdefault(repr(example[0]), example)
         return False
 
-    _find(strategy.it.map(with_choices), collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
+    _find_in_thread(strategy.it.map(with_choices), collect, MAX_EXAMPLES + MAX_EXAMPLES // 2)
     return tuple(examples.values())[:MAX_EXAMPLES]
 
 
 def simplest_value(strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool]) -> list[Any]:
     """Return a list with the simplest value that meets the condition; empty if none is found."""
-    return _find(strategy, condition, MAX_ATTEMPTS)
+    return _find_in_thread(strategy, condition, MAX_ATTEMPTS)
 
 
-def _find(
+def _find_in_thread(
     strategy: st.SearchStrategy[Any], condition: Callable[[Any], bool], attempts: int
 ) -> list[Any]:
     """Run ``hypothesis.find`` in another thread, and evaluate the condition in this one."""
@@ -93,7 +93,7 @@ def _find(
 
     def search() -> None:
         try:
-            found.append(find(strategy, ask, settings=_settings(attempts), random=Random(0)))
+            found.append(find(strategy, ask, settings=_find_settings(attempts), random=Random(0)))
         except (HypothesisException, KeyboardInterrupt):
             pass
         except BaseException as error:
@@ -101,7 +101,7 @@ def _find(
         finally:
             questions.put(None)
 
-    skip_own_constants()
+    skip_wavetank_constant_scan()
     thread = Thread(target=search, daemon=True)
     thread.start()
     try:
@@ -115,7 +115,7 @@ def _find(
     return found
 
 
-def _settings(attempts: int) -> settings:
+def _find_settings(attempts: int) -> settings:
     return settings(
         settings.get_profile("default"),
         max_examples=attempts,

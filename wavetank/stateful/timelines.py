@@ -23,21 +23,25 @@ from wavetank.core.runs.step_cache import StepCache
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.round_robin import interleave
 from wavetank.model.interface import Action
-from wavetank.search.timelines.disturbances import disturbing_rules
-from wavetank.search.timelines.playback import play
-from wavetank.search.timelines.search import MAX_CALLS_PER_RULE, MAX_OPENINGS, TimelineSearch
-from wavetank.search.timelines.target import Picks, Subject
+from wavetank.search.timelines.disturbances import disturbance_rules
+from wavetank.search.timelines.playback import play_timeline
+from wavetank.search.timelines.search import (
+    MAX_CALLS_PER_RULE,
+    MAX_INITIALIZER_COMBINATIONS,
+    TimelineSearch,
+)
+from wavetank.search.timelines.target import ArgumentIndexes, TimelineTarget
 from wavetank.search.timelines.timeline import RuleChoice, Timeline
-from wavetank.stateful.overhead import forget_targets, untimed
-from wavetank.stateful.scenario_draws import Draw, read_text, write_text
-from wavetank.stateful.script_replay import another_instance, call_directly
+from wavetank.stateful.overhead import exclude_from_deadline, reset_hypothesis_targets
+from wavetank.stateful.scenario_draws import DrawFunction, read_text_draws, write_text_draws
+from wavetank.stateful.script_replay import call_without_hypothesis, new_replay_machine
 from wavetank.stateful.scripts import (
-    Call,
-    Failure,
     InvalidScript,
-    Script,
+    MachineFailure,
+    MachineScript,
+    RuleInvocation,
     copy_containers,
-    is_failure,
+    is_test_failure,
 )
 from wavetank.stateful.statistics import count_timeline, totals_of
 from wavetank.stateful.strategy_values import MAX_EXAMPLES, choose_example
@@ -48,20 +52,20 @@ if TYPE_CHECKING:
 STEPS_PER_RULE = 70
 """The search's step limit, for each rule that the test's settings allow in all its runs."""
 
-SHARE_WITHOUT_OWN_CODE = 0.125
+SHARE_WITHOUT_USER_CODE = 0.125
 """The share of that limit for a machine that checks only the built-in invariants of the model."""
 
-FAILURE_ATTEMPTS = 3
+FAILING_TIMELINE_ATTEMPTS = 3
 """Number of cases that are given a failing timeline, because Hypothesis may abandon one."""
 
 _KEY_BYTES = 8
-_ABANDON = object()
+_ABANDON_SENTINEL = object()
 
 
-class _Picker(st.DataObject):
+class _ArgumentPicker(st.DataObject):
     """Chooses a call's arguments, and stands in for its ``st.data()``, by the indexes ``picks``."""
 
-    def __init__(self, picks: Picks) -> None:
+    def __init__(self, picks: ArgumentIndexes) -> None:
         self._picks = picks
         self._widths: list[int] = []
 
@@ -84,34 +88,34 @@ class _Picker(st.DataObject):
         """Return whether ``limit`` calls leave out some of the values or their combinations."""
         return prod(self._widths) > limit or max(self._widths, default=0) >= MAX_EXAMPLES
 
-    def others(self) -> list[Picks]:
+    def others(self) -> list[ArgumentIndexes]:
         """Return the picks that differ from these in one of the choices that they left open."""
 
-        def vary(position: int) -> Iterator[Picks]:
+        def vary(position: int) -> Iterator[ArgumentIndexes]:
             first = (*self._picks, *(0,) * (position - len(self._picks)))
             return ((*first, index) for index in range(1, self._widths[position]))
 
         return list(interleave(map(vary, range(len(self._picks), len(self._widths)))))
 
 
-class MachineSubject(Subject):
+class MachineTimelineTarget(TimelineTarget):
     """A new instance of a machine, with its own rules and invariants."""
 
     def __init__(self, machine: ClusterMachine[Any], known: StepCache) -> None:
         self._machine, self.schedule = machine, machine._fair_schedule
         self._bundles: dict[str, list[Any]] = {}
-        self._claims, self.rules = machine._setup.claims, disturbing_rules(machine._setup.start)
+        self._claims, self.rules = machine._setup.claims, disturbance_rules(machine._setup.start)
         machine.known = known
 
     @property
     def run(self) -> Run[Any]:
-        return self._machine.tank
+        return self._machine.current_run
 
     def take(self, action: Action) -> None:
         self._machine._advance(action, as_is=True)
 
-    def begin(self, picks: Picks) -> Sequence[Picks]:
-        machine, picker = self._machine, _Picker(picks)
+    def begin(self, picks: ArgumentIndexes) -> Sequence[ArgumentIndexes]:
+        machine, picker = self._machine, _ArgumentPicker(picks)
         machine._begin_script()
         machine._check_own_invariants()
         try:
@@ -134,10 +138,10 @@ class MachineSubject(Subject):
     def call(self, choice: RuleChoice) -> Sequence[RuleChoice] | None:
         if RuleChoice(choice.rule) not in self.rule_choices():
             return None
-        picker, before = _Picker(choice.picks), self._snapshot()
+        picker, before = _ArgumentPicker(choice.picks), self._snapshot()
         try:
             self._call(choice.rule, picker)
-            self.is_abandoned = _is_same(before, self._snapshot())
+            self.is_abandoned = _is_same_snapshot(before, self._snapshot())
         except (UnsatisfiedAssumption, InvalidScript):
             self.is_abandoned = True
         return [RuleChoice(choice.rule, picks) for picks in picker.others()]
@@ -154,9 +158,13 @@ class MachineSubject(Subject):
         """Return what a rule can change: the run, the bundles and the user's attributes."""
         machine = self._machine
         own = {k: v for k, v in vars(machine).items() if k not in machine._built_in_attributes}
-        return [len(machine.tank.actions), copy_containers(self._bundles), copy_containers(own)]
+        return [
+            len(machine.current_run.actions),
+            copy_containers(self._bundles),
+            copy_containers(own),
+        ]
 
-    def _call(self, name: str, picker: _Picker) -> None:
+    def _call(self, name: str, picker: _ArgumentPicker) -> None:
         arguments = {}
         for argument, strategy in self._machine._definitions.rules[name].arguments.items():
             if _is_bundle(strategy):
@@ -165,20 +173,20 @@ class MachineSubject(Subject):
                 is_data = type(strategy) is type(st.data())
                 arguments[argument] = picker if is_data else picker.draw(strategy)
         machine = self._machine
-        call_directly(machine, *Call.record(name, arguments), self._bundles)
+        call_without_hypothesis(machine, *RuleInvocation.record(name, arguments), self._bundles)
         is_initializer = name in machine._definitions.initializers
-        if picker.is_sample(MAX_OPENINGS if is_initializer else MAX_CALLS_PER_RULE):
+        if picker.is_sample(MAX_INITIALIZER_COMBINATIONS if is_initializer else MAX_CALLS_PER_RULE):
             totals_of(type(machine), machine._setup).sampled.add(name)
 
 
-def _is_same(before: Any, after: Any) -> bool:
+def _is_same_snapshot(before: Any, after: Any) -> bool:
     """Return whether two snapshots are certainly equal. Other objects may have changed in place."""
     if type(before) is not type(after):
         return False
     if type(before) is dict:
         before, after = list(before.items()), list(after.items())
     if type(before) in (list, tuple):
-        return len(before) == len(after) and all(map(_is_same, before, after))
+        return len(before) == len(after) and all(map(_is_same_snapshot, before, after))
     return type(before) in (int, str, bool, float, set, frozenset, NoneType) and before == after
 
 
@@ -186,17 +194,19 @@ def _is_bundle(strategy: object) -> bool:
     return isinstance(strategy, Bundle) and not getattr(strategy, "_transformations", ())
 
 
-class MachineTimelines:
+class MachineTimelineSearch:
     """The systematic search of one test."""
 
     def __init__(self) -> None:
         self._plans: dict[bytes, object] = {}
         self._failing: list[str] = []
-        self._found: Failure | None = None
+        self._found: MachineFailure | None = None
         self._bad_input: Exception | None = None
         self._has_searched = False
 
-    def failure_for_case(self, machine: ClusterMachine[Any], draw: Draw) -> Failure | None:
+    def failure_for_case(
+        self, machine: ClusterMachine[Any], draw: DrawFunction
+    ) -> MachineFailure | None:
         """Make a test case's first draws. Return the failure of the timeline that they hold.
 
         Hypothesis requires equal draws to have equal effects, so each key keeps its first plan.
@@ -205,16 +215,18 @@ class MachineTimelines:
         if key not in self._plans:
             self._plans[key] = self._plan(machine, key)
         plan = self._plans[key]
-        if plan is _ABANDON:
+        if plan is _ABANDON_SENTINEL:
             reject()
         if isinstance(plan, str):
-            write_text(draw, plan)
-        text = plan if isinstance(plan, str) else read_text(draw)
-        timeline = None if text is None else Timeline.from_json(machine.tank.layer, text)
+            write_text_draws(draw, plan)
+        text = plan if isinstance(plan, str) else read_text_draws(draw)
+        timeline = None if text is None else Timeline.from_json(machine.current_run.model, text)
         if timeline is None:
             return None
-        with untimed():
-            failure = _attempt(machine, StepCache(), lambda subject: play(subject, timeline))
+        with exclude_from_deadline():
+            failure = _run_on_new_instance(
+                machine, StepCache(), lambda subject: play_timeline(subject, timeline)
+            )
         if failure is None and text is plan and self._bad_input is not None:
             raise self._bad_input  # from a precondition, which only the search evaluates there
         return failure or (self._found if text is plan else None)  # the user's code may be flaky
@@ -227,49 +239,51 @@ class MachineTimelines:
         """
         if not self._has_searched and (self._plans or not any(key)):
             self._has_searched = True
-            with untimed():
+            with exclude_from_deadline():
                 self._search(machine)
         if self._failing and not any(key):
-            return _ABANDON
+            return _ABANDON_SENTINEL
         return self._failing.pop() if self._failing else None
 
     def _search(self, machine: ClusterMachine[Any]) -> None:
         rules = settings().max_examples * settings().stateful_step_count
-        share = 1.0 if machine._tests_own_code() else SHARE_WITHOUT_OWN_CODE
+        share = 1.0 if machine._tests_own_code() else SHARE_WITHOUT_USER_CODE
         search = TimelineSearch(int(share * STEPS_PER_RULE * rules), machine.max_disturbances)
         for task in search:
             try:
-                self._found = _attempt(machine, search.known, task, is_counted=True)
+                self._found = _run_on_new_instance(machine, search.known, task, is_counted=True)
                 if self._found is None:
                     continue
             except (BadInput, InvalidDefinition) as error:
                 self._bad_input = error  # the next case plays the timeline, and raises it again
-            self._failing = [search.timeline.to_json(machine.tank.layer)] * FAILURE_ATTEMPTS
+            self._failing = [
+                search.timeline.to_json(machine.current_run.model)
+            ] * FAILING_TIMELINE_ATTEMPTS
             return
         totals = totals_of(type(machine), machine._setup)
         totals.timelines = search.coverage()
         totals.unplayed = [name for name, count in totals.calls.items() if not count]
 
 
-def _attempt(
+def _run_on_new_instance(
     original: ClusterMachine[Any],
     known: StepCache,
-    task: Callable[[Subject], None],
+    task: Callable[[TimelineTarget], None],
     is_counted: bool = False,
-) -> Failure | None:
+) -> MachineFailure | None:
     """Run a task on a new instance of the machine, and return its failure."""
-    machine = another_instance(original, Script((), fair_time=original._fair_time))
+    machine = new_replay_machine(original, MachineScript((), fair_time=original._fair_time))
     try:
         with suppress(UnsatisfiedAssumption, InvalidScript):
-            task(MachineSubject(machine, known))
+            task(MachineTimelineTarget(machine, known))
     except BaseException as error:
-        if not is_failure(error):
+        if not is_test_failure(error):
             raise
         return machine._failure(error)
     finally:
         if not machine._has_torn_down:
             machine._clean_up()
-        forget_targets()
+        reset_hypothesis_targets()
         if is_counted:
             count_timeline(machine)
     return None

@@ -5,10 +5,10 @@ import json
 from tests.core.defects.upstream.batch_support import Run, manifest, pod, service
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.apiserver.http import HttpRequest
-from wavetank.model.assembled.kube import KUBE, kube_layer
+from wavetank.model.assembled.kube import KUBE, kube_model
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.process_actions import Receive
-from wavetank.model.controllers.endpoint_mirroring import ENDPOINT_MIRRORING
+from wavetank.model.controllers.endpoint_mirroring import SLICE_MIRRORING_CONTROLLER
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
 PODS = "/api/v1/namespaces/default/pods"
@@ -75,7 +75,7 @@ class CustomRun(Run):
     """A run of one node and one controller that the ``kube`` model does not include."""
 
     def __init__(self, controller, *objects, **config):
-        self.model = kube_layer((controller,))
+        self.model = kube_model((controller,))
         decoded = tuple(map(decode_object, objects))
         self.plane = self.model.start(
             KubeConfig(
@@ -94,7 +94,7 @@ class CustomRun(Run):
 
     def do(self, *actions):
         for action in actions:
-            self.plane = self.model.step(self.plane, action).world
+            self.plane = self.model.step(self.plane, action).state
 
 
 def deliver_events(run, process, kind):
@@ -109,7 +109,7 @@ def mirroring_run(**config):
     """Return a run in which the Endpoints of a Service without a selector have been mirrored."""
     subset = {"addresses": [{"ip": "192.0.2.1"}], "ports": [{"port": 80}]}
     endpoints = manifest("v1", "Endpoints", "web", subsets=[subset])
-    run = CustomRun(ENDPOINT_MIRRORING, service(selector={}), endpoints, **config)
+    run = CustomRun(SLICE_MIRRORING_CONTROLLER, service(selector={}), endpoints, **config)
     run.rounds(2)
     return run
 

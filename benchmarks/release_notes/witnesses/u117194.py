@@ -6,19 +6,19 @@ from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.rejection import never
-from wavetank.model.scheduler.scheduler import scheduler
+from wavetank.model.scheduler.rejection import unresolvable_rejection
+from wavetank.model.scheduler.scheduler import build_scheduler
 
 
 def harm() -> str | None:
     def hold(candidate):
-        return never("on hold") if "hold" in candidate.metadata.labels else None
+        return unresolvable_rejection("on hold") if "hold" in candidate.metadata.labels else None
 
     patches = (
         ObjectPatch("Pod", "default/web", {"metadata": {"labels": {"hold": "yes"}}}),
         ObjectPatch("Node", "n1", {"metadata": {"labels": {"pool": "web"}}}),
     )
-    extended = scheduler(plugins=(Plugin("Hold", pre_enqueue=hold),))
+    extended = build_scheduler(plugins=(Plugin("Hold", pre_enqueue=hold),))
     run = CustomRun(extended, pod("web", nodeSelector={"pool": "web"}), patches=patches)
     run.do(CatchUp("scheduler"))
     run.do(*(PatchObject(n, each.name, each.summary()) for n, each in enumerate(patches)))

@@ -19,7 +19,7 @@ def harm() -> str | None:
         edits=(sized("web", "2", priorityClassName="high"),),
         nodes=1,
         controllers=("scheduler",),
-        wishes=8,
+        max_user_operations=8,
     )
     run.rounds(1)
     run.do(Apply("Pod default/web"))

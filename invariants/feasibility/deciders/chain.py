@@ -16,7 +16,11 @@ from attrs import frozen
 
 from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, share_of_deadline
 from wavetank.invariants.feasibility.deciders.counting import refute_by_counting
-from wavetank.invariants.feasibility.deciders.exact import MAX_Z3_PAIRS, count_pairs, solve_exactly
+from wavetank.invariants.feasibility.deciders.exact import (
+    MAX_Z3_PAIRS,
+    count_kind_node_pairs,
+    solve_exactly,
+)
 from wavetank.invariants.feasibility.deciders.filters import FilterConstraints
 from wavetank.invariants.feasibility.deciders.greedy import (
     is_per_node_limit,
@@ -48,7 +52,7 @@ MAX_READABLE_GROUPS = 12
 
 
 @frozen
-class Decider:
+class DeciderStage:
     """One stage of the chain.
 
     - ``part``, ``seconds``: it gets this fraction of the remaining time, up to this many seconds.
@@ -65,26 +69,28 @@ class Decider:
 
 
 DECIDER_CHAIN = (
-    Decider("counting", refute_by_counting),
-    Decider("greedy", place_greedily),
-    Decider("z3", solve_exactly, 0.2, 0.1, pairs=(0, 12)),
-    Decider("relaxation", refute_by_relaxation, 0.15),
-    Decider("patterns", repack_all_nodes, 0.7),
-    Decider("z3", solve_exactly, 0.1, 0.2, pairs=(0, 400)),
-    Decider("greedy", place_by_squeaky_wheel, 0.25, is_for_rules=True),
-    Decider("patterns", refute_by_node_limits, 0.2, is_for_rules=True),
-    Decider("parts", repack_node_subsets, 0.2, 600),
-    Decider("z3", solve_exactly, 0.1, 2, pairs=(0, 400)),
-    Decider("integers", solve_integer_program, 0.6, 600, pairs=(0, 100_000), is_for_rules=True),
-    Decider("parts", repack_node_subsets, 0.3, 600, pairs=(0, MAX_Z3_PAIRS)),
-    Decider("z3", solve_exactly, pairs=(0, MAX_Z3_PAIRS)),
-    Decider("parts", repack_node_subsets, pairs=(MAX_Z3_PAIRS + 1, inf)),
+    DeciderStage("counting", refute_by_counting),
+    DeciderStage("greedy", place_greedily),
+    DeciderStage("z3", solve_exactly, 0.2, 0.1, pairs=(0, 12)),
+    DeciderStage("relaxation", refute_by_relaxation, 0.15),
+    DeciderStage("patterns", repack_all_nodes, 0.7),
+    DeciderStage("z3", solve_exactly, 0.1, 0.2, pairs=(0, 400)),
+    DeciderStage("greedy", place_by_squeaky_wheel, 0.25, is_for_rules=True),
+    DeciderStage("patterns", refute_by_node_limits, 0.2, is_for_rules=True),
+    DeciderStage("parts", repack_node_subsets, 0.2, 600),
+    DeciderStage("z3", solve_exactly, 0.1, 2, pairs=(0, 400)),
+    DeciderStage(
+        "integers", solve_integer_program, 0.6, 600, pairs=(0, 100_000), is_for_rules=True
+    ),
+    DeciderStage("parts", repack_node_subsets, 0.3, 600, pairs=(0, MAX_Z3_PAIRS)),
+    DeciderStage("z3", solve_exactly, pairs=(0, MAX_Z3_PAIRS)),
+    DeciderStage("parts", repack_node_subsets, pairs=(MAX_Z3_PAIRS + 1, inf)),
 )
 
 Placements = Iterator[tuple[int, str, int]]
 """Placements in order, as (group index, node name, number of pods)."""
 
-Reason = int | str
+CoreReason = int | str
 """The index of a group that must be placed, or the description of a constraint."""
 
 
@@ -92,7 +98,10 @@ def run_deciders(
     instance: ProblemInstance, left: TimeLeft
 ) -> tuple[PlacementPlan | Refutation | None, str]:
     """Return the first verdict of any decider, and that decider's name."""
-    pairs, has_rules = count_pairs(instance), not all(map(is_per_node_limit, instance.rules))
+    pairs, has_rules = (
+        count_kind_node_pairs(instance),
+        not all(map(is_per_node_limit, instance.rules)),
+    )
     for each in DECIDER_CHAIN if sum(instance.counts) <= MAX_PLACED_PODS else DECIDER_CHAIN[:1]:
         if (
             each.pairs[0] <= pairs <= each.pairs[1]
@@ -124,10 +133,10 @@ def solve_placement(
     minimal, wanted = explain, set(filters.groups)
     with suppress(OutOfTime):
         while isinstance(found, Refutation):
-            core = _extract_core(filters, instance, found)
+            core = _extract_unsat_core(filters, instance, found)
             is_short = sum(isinstance(each, int) for each in core) <= MAX_READABLE_GROUPS
             if explain:
-                core, is_proved = _minimize_core(
+                core, is_proved = _minimize_unsat_core(
                     filters, core, share_of_deadline(left, 0.5, inf if is_short else 1)
                 )
                 minimal &= is_proved
@@ -138,7 +147,7 @@ def solve_placement(
             if not explain or not wanted or len(sets) == MAX_REASON_SETS:
                 break
             instance = ProblemInstance(filters, sorted(wanted), filters.reasons, left)
-            is_small = count_pairs(instance) <= 100
+            is_small = count_kind_node_pairs(instance) <= 100
             found = (
                 run_deciders(instance, share_of_deadline(left, 0.25))[0]
                 if is_small
@@ -174,9 +183,9 @@ def _min_unplaced_pods(instance: ProblemInstance, refuted: Refutation) -> int:
     return dropped
 
 
-def _extract_core(
+def _extract_unsat_core(
     filters: FilterConstraints, instance: ProblemInstance, refuted: Refutation
-) -> list[Reason]:
+) -> list[CoreReason]:
     """Return the fewest groups that exceed the bound, and the constraints that apply to them."""
     weights = {
         g: weight * filters.groups[g].count
@@ -200,15 +209,15 @@ def _extract_core(
     ]
 
 
-def _minimize_core(
-    filters: FilterConstraints, core: Sequence[Reason], left: TimeLeft
-) -> tuple[list[Reason], bool]:
+def _minimize_unsat_core(
+    filters: FilterConstraints, core: Sequence[CoreReason], left: TimeLeft
+) -> tuple[list[CoreReason], bool]:
     """Remove redundant reasons. Return the rest, and whether all of them are proved necessary.
 
     A reason is necessary if a placement exists without it. A reason whose check is undecided is
     kept, but not counted as proved, and is retried after the others.
     """
-    kept, needed = list(core), set[Reason]()
+    kept, needed = list(core), set[CoreReason]()
     with suppress(OutOfTime):
         for part in (0.05, 0.5):
             for reason in kept[::-1]:
@@ -219,7 +228,7 @@ def _minimize_core(
                 instance = ProblemInstance(filters, groups, rules, left)
                 found = run_deciders(instance, share_of_deadline(left, part))[0] if groups else []
                 if isinstance(found, Refutation):
-                    kept = _extract_core(filters, instance, found)
+                    kept = _extract_unsat_core(filters, instance, found)
                 elif found is not None:
                     needed.add(reason)
     return kept, needed.issuperset(kept)

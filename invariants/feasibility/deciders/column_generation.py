@@ -15,13 +15,13 @@ from attrs import frozen
 
 from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, check_deadline
 from wavetank.invariants.feasibility.deciders.constraints import Array
-from wavetank.invariants.feasibility.deciders.greedy import pack_counts
+from wavetank.invariants.feasibility.deciders.greedy import fill_nodes_in_order
 from wavetank.invariants.feasibility.deciders.instance import Refutation
 from wavetank.invariants.feasibility.deciders.knapsack import (
     best_pattern,
     fill_patterns,
-    max_copies,
-    thin_patterns,
+    max_pods_that_fit,
+    remove_random_pods,
 )
 from wavetank.invariants.feasibility.deciders.linear_program import LinearProgram
 
@@ -36,7 +36,7 @@ EPSILON = 1e-6
 
 
 @frozen(eq=False)
-class Packing:
+class BinPackingProblem:
     """A vector bin packing problem.
 
     - ``pods``: the number of pods of each kind.
@@ -57,11 +57,13 @@ class Packing:
         """The size of one pod of each kind, as a fraction of an average node."""
         return np.asarray(self.weights @ self.scarcity + 1e-4)
 
-    def part(self, nodes: Array, pods: Array) -> Packing:
+    def part(self, nodes: Array, pods: Array) -> BinPackingProblem:
         """Return the subproblem of these pods on these nodes, omitting kinds without pods."""
         kinds = pods > 0
         most = np.minimum(self.most[nodes][:, kinds], pods[kinds])
-        return Packing(pods[kinds], self.weights[kinds], self.room[nodes], most, self.scarcity)
+        return BinPackingProblem(
+            pods[kinds], self.weights[kinds], self.room[nodes], most, self.scarcity
+        )
 
     def classes(self) -> Array:
         """Return the class index of each node."""
@@ -82,15 +84,21 @@ class Packing:
         found, out, free = placed.copy(), self.out(placed), self.room - placed @ self.weights
         for kind in np.argsort(-self.sizes, kind="stable"):
             if out[kind]:
-                fits = max_copies(self.weights[kind], free, self.most[:, kind] - found[:, kind])
-                more = pack_counts(out[kind], fits)
+                fits = max_pods_that_fit(
+                    self.weights[kind], free, self.most[:, kind] - found[:, kind]
+                )
+                more = fill_nodes_in_order(out[kind], fits)
                 found[:, kind] += more
                 free -= more[:, None] * self.weights[kind]
         return found
 
 
 def pack_by_patterns(
-    packing: Packing, start: Array, dice: np.random.Generator, left: TimeLeft, refutes: bool = False
+    packing: BinPackingProblem,
+    start: Array,
+    dice: np.random.Generator,
+    left: TimeLeft,
+    refutes: bool = False,
 ) -> Array | Refutation:
     """Return the best placement found by the deadline, by node and kind, never worse than
     ``start``.
@@ -132,7 +140,7 @@ class _MasterProblem:
     """The master problem: a row per pod kind and per node class, and a column per pattern."""
 
     def __init__(
-        self, packing: Packing, classes: Array, dice: np.random.Generator, left: TimeLeft
+        self, packing: BinPackingProblem, classes: Array, dice: np.random.Generator, left: TimeLeft
     ) -> None:
         self.packing, self.dice, self.left = packing, dice, left
         self.names, first, self.classes, self.nodes = np.unique(classes, True, True, True)
@@ -219,7 +227,7 @@ class _MasterProblem:
         tries = max(min(MAX_PRICING_CELLS // self.kinds, 12 * len(used) + 200), len(used))
         used = np.resize(used, tries if len(used) else 0)
         homes = np.append(self.homes[used], every)
-        begun = np.vstack([thin_patterns(self.patterns[used], self.dice), self.most * 0])
+        begun = np.vstack([remove_random_pods(self.patterns[used], self.dice), self.most * 0])
         prices = self.prices + 1e-7 * self.packing.sizes
         room, most, weights = self.room[homes], self.most[homes], self.packing.weights
         found = fill_patterns(begun, room, most, weights, prices, self.dice, self.left)

@@ -25,7 +25,7 @@ UNLIMITED_PODS = 2**40
 
 
 @frozen(eq=False)
-class Topology:
+class TopologyPartition:
     """A partition of the nodes into ``size`` domains.
 
     ``of`` holds each node's domain index, from 0. A node in no domain has the index ``size``.
@@ -68,12 +68,12 @@ class CapacityLimit:
     reason: str
     roles: Mapping[int, int]
     room: Array
-    topology: Topology | None = None
+    topology: TopologyPartition | None = None
     resource: str = ""
     shared: tuple[tuple[frozenset[int], Array], ...] = ()
 
     @property
-    def topologies(self) -> tuple[Topology, ...]:
+    def topologies(self) -> tuple[TopologyPartition, ...]:
         """The topologies that the limit counts over; empty for a per-node limit."""
         return () if self.topology is None else (self.topology,)
 
@@ -108,7 +108,7 @@ class AntiAffinityRule:
 
     reason: str
     roles: Mapping[int, int]
-    topologies: tuple[Topology]
+    topologies: tuple[TopologyPartition]
 
     def start(self) -> list[Array]:
         """Return the initial state: the number of owners and of matching pods, by domain."""
@@ -133,7 +133,7 @@ class OrderDependentRule:
 
     reason: str
     roles: Mapping[int, int]
-    topologies: tuple[Topology, ...]
+    topologies: tuple[TopologyPartition, ...]
     running: tuple[Array, ...]
 
     def start(self) -> list[Array]:

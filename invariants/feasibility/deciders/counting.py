@@ -23,13 +23,13 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     Array,
     CapacityLimit,
     SpreadRule,
-    Topology,
+    TopologyPartition,
     kinds_with_role,
 )
 from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.plurals import format_count
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 
 MAX_NODE_POOLS = 32
 """Maximum number of node pools (sets of nodes that pods are confined to) counted separately. The
@@ -126,7 +126,8 @@ def _refute_limit(
     requested, free = sum(size * number for size, number in pods.items()), int(capacity.sum())
     if requested > free and (name or free < UNLIMITED_PODS // 2):
         summary = (
-            f"{format_amount(name, requested)} requested, {format_amount(name, free)} free{where}"
+            f"{format_resource_quantity(name, requested)} requested, "
+            f"{format_resource_quantity(name, free)} free{where}"
         )
         yield Refutation(weights, free, reason, f"{name or 'pod slots'}: {summary}")
     larger = 0
@@ -137,7 +138,8 @@ def _refute_limit(
         ):
             summary = (
                 f"{format_count(larger, 'pod')} requesting at least {name} "
-                f"{format_amount(name, size)}, but {format_count(places, 'slot')} of that "
+                f"{format_resource_quantity(name, size)}, "
+                f"but {format_count(places, 'slot')} of that "
                 f"size{where}"
             )
             yield Refutation({k: 1 for k in weights if weights[k] >= size}, places, reason, summary)
@@ -145,7 +147,7 @@ def _refute_limit(
 
 def _refute_by_anti_affinity(instance: ProblemInstance, left: TimeLeft) -> Iterator[Refutation]:
     """Refute mutually anti-affine kinds that together need more domains than they can use."""
-    enemies: dict[Topology, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
+    enemies: dict[TopologyPartition, dict[int, set[int]]] = defaultdict(lambda: defaultdict(set))
     for rule in instance.rules:
         if isinstance(rule, AntiAffinityRule):
             check_deadline(left)

@@ -25,16 +25,16 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     Array,
     CapacityLimit,
     SpreadRule,
-    Topology,
+    TopologyPartition,
     kinds_with_exact_role,
     kinds_with_role,
 )
 from wavetank.invariants.feasibility.deciders.instance import ProblemInstance, Refutation
 
-Pair = tuple[int, int]
+KindClassPair = tuple[int, int]
 """A pod kind and a node class."""
 
-ConstraintRow = tuple[list[tuple[int, Pair]], int]
+ConstraintRow = tuple[list[tuple[int, KindClassPair]], int]
 """A linear constraint: (weight, pair) terms and an upper bound on their sum."""
 
 Z3_UNITS_PER_SECOND = 1_000_000
@@ -46,12 +46,12 @@ def smt_sum(terms: Iterable[str]) -> str:
     return f"(+ 0 0 {' '.join(terms)})"
 
 
-def variable_name(pair: Pair) -> str:
+def variable_name(pair: KindClassPair) -> str:
     """Return the name of the variable for the number of pods of the kind on the node class."""
     return f"x_{pair[0]}_{pair[1]}"
 
 
-def smt_weighted_sum(terms: Iterable[tuple[int, Pair]]) -> str:
+def smt_weighted_sum(terms: Iterable[tuple[int, KindClassPair]]) -> str:
     """Return the SMT-LIB weighted sum of the pairs' variables."""
     return smt_sum(f"(* {weight} {variable_name(pair)})" for weight, pair in terms)
 
@@ -61,7 +61,7 @@ class Z3Solver:
     ``most[pair]``.
     """
 
-    def __init__(self, most: Mapping[Pair, int], sort: str) -> None:
+    def __init__(self, most: Mapping[KindClassPair, int], sort: str) -> None:
         import z3
 
         self.z3: Any = z3
@@ -106,7 +106,7 @@ class Z3Solver:
     def _units_used(self) -> int:
         return int(getattr(self.solver.statistics(), "rlimit_count", 0))
 
-    def numbers(self) -> dict[Pair, int]:
+    def numbers(self) -> dict[KindClassPair, int]:
         """Return the non-zero values of the pair variables in z3's model."""
         model, found = self.solver.model(), {}
         for variable in model:
@@ -122,9 +122,9 @@ class PairVariables:
     def __init__(self, instance: ProblemInstance, classes: Array, left: TimeLeft) -> None:
         self.instance = instance
         self.first = np.unique(classes, return_index=True)[1]
-        self.classes = Topology(classes, len(self.first))
-        self.most: dict[Pair, int] = {}
-        self.of_kind: list[list[Pair]] = []
+        self.classes = TopologyPartition(classes, len(self.first))
+        self.most: dict[KindClassPair, int] = {}
+        self.of_kind: list[list[KindClassPair]] = []
         for kind in instance.kinds:
             check_deadline(left)
             fits = self.classes.sums(instance.fits(kind))
@@ -132,11 +132,13 @@ class PairVariables:
             self.most.update(own)
             self.of_kind.append(list(own))
 
-    def knows(self, topologies: Iterable[Topology]) -> bool:
+    def knows(self, topologies: Iterable[TopologyPartition]) -> bool:
         """Return whether every node class lies within a single domain of each topology."""
         return all((t.of == t.of[self.first][self.classes.of]).all() for t in topologies)
 
-    def by_domain(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
+    def by_domain(
+        self, kinds: Iterable[int], topology: TopologyPartition | None
+    ) -> dict[int, list[KindClassPair]]:
         """Group the pairs of these kinds by domain, or by node class if ``topology`` is None."""
         of = (topology or self.classes).of[self.first].tolist()
         found = defaultdict(list)
@@ -145,7 +147,9 @@ class PairVariables:
                 found[of[pair[1]]].append(pair)
         return found
 
-    def in_domains(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, list[Pair]]:
+    def in_domains(
+        self, kinds: Iterable[int], topology: TopologyPartition | None
+    ) -> dict[int, list[KindClassPair]]:
         """Like :meth:`by_domain`, but omit the nodes that are in no domain."""
         found = self.by_domain(kinds, topology)
         found.pop(-1 if topology is None else topology.size, None)
@@ -200,7 +204,7 @@ class Z3Encoding(Z3Solver):
             {self.switches[each.decl().name()]: 1 for each in self.solver.unsat_core()}
         )
 
-    def _pods(self, kinds: Iterable[int], topology: Topology | None) -> dict[int, str]:
+    def _pods(self, kinds: Iterable[int], topology: TopologyPartition | None) -> dict[int, str]:
         """Return, for each domain, the SMT-LIB term for its number of pods of these kinds."""
         found = self.pairs.in_domains(kinds, topology).items()
         return {at: smt_sum(map(variable_name, pairs)) for at, pairs in found}

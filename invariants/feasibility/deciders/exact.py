@@ -12,7 +12,7 @@ import numpy as np
 from wavetank.invariants.feasibility.deadline import OutOfTime, TimeLeft, share_of_deadline
 from wavetank.invariants.feasibility.deciders.constraints import OrderDependentRule
 from wavetank.invariants.feasibility.deciders.encoding import (
-    Pair,
+    KindClassPair,
     PairVariables,
     Z3Encoding,
     variable_name,
@@ -22,7 +22,7 @@ from wavetank.invariants.feasibility.deciders.instance import (
     ProblemInstance,
     Refutation,
 )
-from wavetank.invariants.feasibility.search import find_order
+from wavetank.invariants.feasibility.search import find_move_order
 
 MAX_Z3_PAIRS = 6_000
 """Maximum number of (kind, node) pairs for z3. With more, it overruns its timeout."""
@@ -30,7 +30,7 @@ MAX_Z3_PAIRS = 6_000
 
 def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | Refutation | None:
     """Solve with z3. If a model has no valid placement order, exclude it and solve again."""
-    if count_pairs(instance) > MAX_Z3_PAIRS:
+    if count_kind_node_pairs(instance) > MAX_Z3_PAIRS:
         return None
     pairs = PairVariables(instance, np.arange(instance.nodes), left)
     encoding = Z3Encoding(pairs, "Int", left)
@@ -56,13 +56,13 @@ def solve_exactly(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | 
     return refuted if is_exhaustive else None
 
 
-def count_pairs(instance: ProblemInstance) -> int:
+def count_kind_node_pairs(instance: ProblemInstance) -> int:
     """Return the number of allowed (kind, node) pairs."""
     return sum(int(np.count_nonzero(allowed)) for allowed in instance.allowed)
 
 
 def order_placements(
-    instance: ProblemInstance, numbers: Mapping[Pair, int], left: TimeLeft
+    instance: ProblemInstance, numbers: Mapping[KindClassPair, int], left: TimeLeft
 ) -> PlacementPlan | None:
     """Order the placements so that each satisfies affinity and topology spread when it is made.
 
@@ -74,21 +74,21 @@ def order_placements(
         if isinstance(rule, OrderDependentRule):
             together = frozenset[int]().union(*(joined[kind] for kind in rule.roles))
             joined.update(dict.fromkeys(together, together))
-    parts: dict[frozenset[int], dict[Pair, int]] = {}
+    parts: dict[frozenset[int], dict[KindClassPair, int]] = {}
     for pair, number in numbers.items():
         parts.setdefault(joined[pair[0]], {})[pair] = number
     plan: PlacementPlan = []
     for part in parts.values():
-        order = _order_component(instance, part, left)
+        order = _order_dependent_pods(instance, part, left)
         if order is None:
             return None
         plan += [(kind, np.array([node]), np.array([pods])) for (kind, node), pods in order]
     return plan
 
 
-def _order_component(
-    instance: ProblemInstance, waiting: dict[Pair, int], left: TimeLeft
-) -> list[tuple[Pair, int]] | None:
+def _order_dependent_pods(
+    instance: ProblemInstance, waiting: dict[KindClassPair, int], left: TimeLeft
+) -> list[tuple[KindClassPair, int]] | None:
     rules = {
         k: [r for r in instance.rules_of[k] if isinstance(r, OrderDependentRule)]
         for k, _ in waiting
@@ -102,7 +102,7 @@ def _order_component(
         for rule in rules[kind]:
             rule.put(states[rule], kind, node, count)
 
-    def moves() -> Generator[Pair]:
+    def moves() -> Generator[KindClassPair]:
         for (kind, node), pods in sorted(waiting.items(), key=lambda each: -each[1]):
             if pods and all(rule.admits(states[rule], kind, node) for rule in rules[kind]):
                 put(kind, node, 1)
@@ -111,5 +111,5 @@ def _order_component(
                 finally:
                     put(kind, node, -1)
 
-    order = find_order(moves, lambda: not any(waiting.values()), left)
+    order = find_move_order(moves, lambda: not any(waiting.values()), left)
     return None if order is None else [(pair, 1) for pair in order]

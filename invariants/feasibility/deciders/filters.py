@@ -23,25 +23,33 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     NodeRestriction,
     PlacementRule,
     SpreadRule,
-    Topology,
+    TopologyPartition,
 )
 from wavetank.invariants.feasibility.deciders.node_masks import NodeMasks
-from wavetank.invariants.feasibility.messages import TopologyRule, format_capacity, format_names
+from wavetank.invariants.feasibility.messages import (
+    TopologyRuleDetails,
+    format_capacity,
+    format_names,
+)
 from wavetank.invariants.feasibility.problem import (
     HostPort,
     Label,
     PlacementProblem,
     PodGroup,
+    affinity_term_matches,
     anti_affinity_of,
     counts_for_spread,
-    index_labels,
-    term_matches,
+    selector_index_labels,
 )
-from wavetank.invariants.feasibility.volumes import Claim, Volume, node_name_terms
+from wavetank.invariants.feasibility.volumes import (
+    ClaimRequirements,
+    UnboundVolume,
+    node_name_terms,
+)
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.pod import TopologySpreadConstraint
@@ -93,7 +101,10 @@ class FilterConstraints:
         """Return the matching pending groups, and the number of matching running pods per node."""
         check_deadline(self.left)
         found = [
-            each for key in index_labels(selector) for each in self._with[key] if counts(each[1])
+            each
+            for key in selector_index_labels(selector)
+            for each in self._with[key]
+            if counts(each[1])
         ]
         on = [n for g, group in found if g is None for n in self.running[group]]
         running = np.bincount(np.array(on, np.int64), minlength=len(self.nodes.all))
@@ -102,7 +113,9 @@ class FilterConstraints:
     def _about(self, terms: Sequence[PodAffinityTerm], space: str) -> tuple[list[int], Array]:
         return self._selected(
             terms[0].label_selector,
-            lambda it: all(term_matches(term, space, it.namespace, it.labels) for term in terms),
+            lambda it: all(
+                affinity_term_matches(term, space, it.namespace, it.labels) for term in terms
+            ),
         )
 
     def _access(self) -> Constraints:
@@ -155,14 +168,14 @@ class FilterConstraints:
 
     # -- volumes ----------------------------------------------------------------------------------
 
-    def _users(self) -> dict[Claim, list[int]]:
-        users: dict[Claim, list[int]] = defaultdict(list)
+    def _users(self) -> dict[ClaimRequirements, list[int]]:
+        users: dict[ClaimRequirements, list[int]] = defaultdict(list)
         for g, group in self.groups.items():
             for claim in group.claims:
                 users[claim].append(g)
         return users
 
-    def _is_shared(self, claim: Claim, users: Iterable[int]) -> bool:
+    def _is_shared(self, claim: ClaimRequirements, users: Iterable[int]) -> bool:
         return not claim.each and sum(self.groups[g].count for g in users) > 1
 
     def _claims(self) -> Constraints:
@@ -177,7 +190,7 @@ class FilterConstraints:
             if claim.one_pod and (claim in held or self._is_shared(claim, own)):
                 reason = f"{subject} allows only one pod (ReadWriteOncePod)"
                 reason += ", and a running pod already uses it" if claim in held else ""
-                cluster = Topology(np.zeros(len(nodes.all), np.int64), 1)
+                cluster = TopologyPartition(np.zeros(len(nodes.all), np.int64), 1)
                 room = np.array([claim not in held, 0], np.int64)
                 yield CapacityLimit(reason, dict.fromkeys(own, 1), room, cluster)
         unbound = {c: own for c, own in users.items() if c.choices is not None and c not in held}
@@ -187,7 +200,7 @@ class FilterConstraints:
             yield from self._free_volumes(choices, inside)
 
     def _free_volumes(
-        self, volumes: Sequence[Volume], users: Mapping[Claim, list[int]]
+        self, volumes: Sequence[UnboundVolume], users: Mapping[ClaimRequirements, list[int]]
     ) -> Constraints:
         """Limit the claims that only these volumes satisfy to the number of volumes in each domain.
 
@@ -201,7 +214,7 @@ class FilterConstraints:
             joined = of[mask]
             of[mask | np.isin(of, joined[joined < len(volumes)])] = number
         known = np.unique(of[of < len(volumes)])
-        topology = Topology(np.searchsorted(known, of), len(known))
+        topology = TopologyPartition(np.searchsorted(known, of), len(known))
         homes = np.array([topology.of[mask.argmax()] for mask in reached], np.int64)
         room = np.bincount(homes, minlength=topology.size + 1)
         whose = self._names(g for own in users.values() for g in own)
@@ -211,7 +224,7 @@ class FilterConstraints:
         for claim, own in users.items():
             yield from (NodeRestriction(reason, g, topology.of < topology.size) for g in own)
             if self._is_shared(claim, own):
-                yield AffinityRule(reason, _build_roles(own, own), (topology,), (room * 0,))
+                yield AffinityRule(reason, _build_role_masks(own, own), (topology,), (room * 0,))
 
     def _attach_limits(self) -> Constraints:
         """Translate NodeVolumeLimits: a volume counts once per node, however many pods use it."""
@@ -220,7 +233,7 @@ class FilterConstraints:
             most = [room.attachable.get(driver, UNLIMITED_PODS) for room in self.problem.nodes]
             if min(most, default=UNLIMITED_PODS) == UNLIMITED_PODS:
                 continue
-            attached: dict[Claim, list[int]] = defaultdict(list)
+            attached: dict[ClaimRequirements, list[int]] = defaultdict(list)
             for group, on in self.running.items():
                 for claim in group.claims:
                     attached[claim] += on if claim.driver == driver else ()
@@ -235,10 +248,10 @@ class FilterConstraints:
     def _of_volumes(
         self,
         reason: str,
-        users: Mapping[Claim, list[int]],
+        users: Mapping[ClaimRequirements, list[int]],
         room: Array,
-        topology: Topology | None,
-        paid: Mapping[Claim, list[int]],
+        topology: TopologyPartition | None,
+        paid: Mapping[ClaimRequirements, list[int]],
     ) -> CapacityLimit:
         roles: Counter[int] = Counter()
         shared = []
@@ -259,15 +272,18 @@ class FilterConstraints:
         for (term, space), own in owners.items():
             topology = self.nodes.topology(term.topology_key)
             selected, running = self._about((term,), space)
-            roles, allowed = _build_roles(own, selected), _nodes_outside_domains(running, topology)
+            roles, allowed = (
+                _build_role_masks(own, selected),
+                _nodes_outside_domains(running, topology),
+            )
             both = {g: 1 for g, role in roles.items() if role == OWNS | COUNTS}
             who = "no two matching pods" if both else "no matching pod"
             taken, key = np.count_nonzero(topology.sums(running)[:-1]), term.topology_key
             remark, names = f", with {taken:,} already occupied" if taken else "", self._names(own)
-            reason = state(
+            reason = attach_facts(
                 f"anti-affinity of {names}: {who} in the same {key} "
                 f"({format_count(topology.size, 'domain')}){remark}",
-                details=TopologyRule(
+                details=TopologyRuleDetails(
                     "anti-affinity", names, key, topology.size, bool(both), remark
                 ),
             )
@@ -306,9 +322,9 @@ class FilterConstraints:
                 owners[terms, group.namespace].append(g)
         for (terms, space), own in owners.items():
             keys = list(dict.fromkeys(term.topology_key for term in terms))
-            rule = TopologyRule("affinity", self._names(own), " and ".join(keys))
+            rule = TopologyRuleDetails("affinity", self._names(own), " and ".join(keys))
             text = f"affinity of {rule.owners}: requires a matching pod in the same {rule.key}"
-            reason = state(text, details=rule)
+            reason = attach_facts(text, details=rule)
             selected, on = self._about(terms, space)
             topologies = tuple(map(self.nodes.topology, keys))
             running = tuple(each.sums(on) for each in topologies)
@@ -318,11 +334,11 @@ class FilterConstraints:
                 for topology in topologies:  # no pod can be the first in a new domain
                     allowed = allowed & ~_nodes_outside_domains(on, topology)
             else:
-                yield AffinityRule(reason, _build_roles(own, selected), topologies, running)
+                yield AffinityRule(reason, _build_role_masks(own, selected), topologies, running)
             yield from (NodeRestriction(reason, g, allowed) for g in own)
 
     def _spread(self) -> Constraints:
-        owners: dict[tuple[TopologySpreadConstraint, Topology, Hashable], list[int]] = {}
+        owners: dict[tuple[TopologySpreadConstraint, TopologyPartition, Hashable], list[int]] = {}
         for g, group in self.groups.items():
             spreads = self.problem.spreads(group)
             for spread in spreads:
@@ -339,7 +355,7 @@ class FilterConstraints:
             yield from self._spread_of(spread, topology, own)
 
     def _spread_of(
-        self, spread: TopologySpreadConstraint, over: Topology, own: list[int]
+        self, spread: TopologySpreadConstraint, over: TopologyPartition, own: list[int]
     ) -> Constraints:
         first, few = self.groups[own[0]], over.size < (spread.min_domains or 1)
         selected, on = self._selected(
@@ -350,25 +366,30 @@ class FilterConstraints:
         )
         remark = f", fewer than minDomains {spread.min_domains}" if few and over.size else ""
         names, key, skew = self._names(own), spread.topology_key, spread.max_skew
-        reason = state(
+        reason = attach_facts(
             f"topology spread of {names}: maxSkew {skew} over {key}, with "
             f"{format_count(over.size, 'domain')}{remark}",
-            Reason.SPREAD,
-            details=TopologyRule("topology spread", names, key, over.size, skew, remark),
+            FailureReason.SPREAD,
+            details=TopologyRuleDetails("topology spread", names, key, over.size, skew, remark),
         )
         yield SpreadRule(
-            reason, _build_roles(own, selected), (over,), (over.sums(on),), spread.max_skew, few
+            reason,
+            _build_role_masks(own, selected),
+            (over,),
+            (over.sums(on),),
+            spread.max_skew,
+            few,
         )
         labelled = self.nodes.labelled((spread.topology_key,))
         yield from (NodeRestriction(reason, g, labelled) for g in own)
 
 
-def _build_roles(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
+def _build_role_masks(owners: Iterable[int], selected: Iterable[int]) -> dict[int, int]:
     roles = dict.fromkeys(owners, OWNS)
     return roles | {g: roles.get(g, 0) | COUNTS for g in selected}
 
 
-def _nodes_outside_domains(pods: Array, topology: Topology) -> Array:
+def _nodes_outside_domains(pods: Array, topology: TopologyPartition) -> Array:
     """Return the mask of nodes that share no domain with any of ``pods``, given as counts per
     node.
     """

@@ -193,9 +193,9 @@ class _GreedyPlacer:
             nodes = np.array(self._one_by_one(kind, nodes, fits, stepwise), np.int64)
             counts = np.ones_like(nodes)
         elif levels and not has_anti_affinity:
-            counts = _level_counts(self.waiting[kind], fits[nodes], headroom[nodes])
+            counts = _spread_proportionally(self.waiting[kind], fits[nodes], headroom[nodes])
         else:
-            counts = pack_counts(self.waiting[kind], fits[nodes])
+            counts = fill_nodes_in_order(self.waiting[kind], fits[nodes])
         nodes, counts = nodes[counts > 0], counts[counts > 0]
         if len(nodes):
             self.plan.append((kind, nodes, counts))
@@ -257,12 +257,12 @@ def _sort_by_domain(nodes: Array, rule: AntiAffinityRule, pods: Array) -> Array:
     return np.asarray(nodes[np.lexsort((first[inverse], costs))])
 
 
-def pack_counts(pods: int, fits: Array) -> Array:
+def fill_nodes_in_order(pods: int, fits: Array) -> Array:
     """Return the number of pods on each node when the nodes are filled in order."""
     return np.asarray(np.clip(pods - (np.cumsum(fits) - fits), 0, fits))
 
 
-def _level_counts(pods: int, fits: Array, roomy: Array) -> Array:
+def _spread_proportionally(pods: int, fits: Array, roomy: Array) -> Array:
     """Return proportional pod counts per node. The remainder goes to the nodes with most room."""
     places = int(fits.sum())
     if places <= pods:

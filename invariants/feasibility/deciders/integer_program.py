@@ -26,7 +26,7 @@ from wavetank.invariants.feasibility.deciders.constraints import (
     Array,
     CapacityLimit,
     SpreadRule,
-    Topology,
+    TopologyPartition,
     kinds_with_exact_role,
     kinds_with_role,
 )
@@ -39,7 +39,7 @@ from wavetank.invariants.feasibility.deciders.linear_program import LinearProgra
 NEIGHBOURHOOD_SIZES = (150, 150, 400, 150, 400, 1500)
 """Approximate number of (kind, node) pairs that are re-optimised in each iteration, cyclically."""
 
-Terms = list[tuple[int, int]]
+LinearTerms = list[tuple[int, int]]
 """Linear terms as (weight, column) pairs."""
 
 
@@ -121,7 +121,7 @@ class _IntegerProgram:
         np.subtract.at(found, self.rows, self.weights * values[self.columns])
         return found
 
-    def _add(self, terms: Terms, bound: int) -> None:
+    def _add(self, terms: LinearTerms, bound: int) -> None:
         self._entries += [(len(self._bounds), weight, column) for weight, column in terms]
         self._bounds.append(bound)
 
@@ -129,13 +129,15 @@ class _IntegerProgram:
         self.most.append(most)
         return len(self.most) - 1
 
-    def _any(self, pods: Terms) -> int:
+    def _any(self, pods: LinearTerms) -> int:
         """Add a binary column that must be 1 if any of these pods is placed, and return it."""
         column = self._new(1)
         self._add([*pods, (-sum(self.most[each] for _, each in pods), column)], 0)
         return column
 
-    def _pods(self, kinds: Iterable[int], over: Topology | None, sign: int = 1) -> dict[int, Terms]:
+    def _pods(
+        self, kinds: Iterable[int], over: TopologyPartition | None, sign: int = 1
+    ) -> dict[int, LinearTerms]:
         found = self.pairs.in_domains(kinds, over).items()
         return {at: [(sign, self.column[pair]) for pair in pairs] for at, pairs in found}
 

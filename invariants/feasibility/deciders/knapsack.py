@@ -14,7 +14,7 @@ MAX_PARTIAL_PATTERNS = 60_000
 """Maximum number of partial patterns kept during the exact search."""
 
 
-def max_copies(weights: Array, room: Array, most: Array | int) -> Array:
+def max_pods_that_fit(weights: Array, room: Array, most: Array | int) -> Array:
     """Return how many copies of a pod fit in ``room``, up to ``most``. Resources are the last
     axis.
     """
@@ -22,7 +22,7 @@ def max_copies(weights: Array, room: Array, most: Array | int) -> Array:
     return np.asarray(np.minimum(fits.min(axis=-1), most))
 
 
-def thin_patterns(patterns: Array, dice: np.random.Generator) -> Array:
+def remove_random_pods(patterns: Array, dice: np.random.Generator) -> Array:
     """Return the patterns with a few random pods removed from each. Some are emptied."""
     pods = np.maximum(patterns.sum(axis=1), 1)
     part = np.minimum(dice.choice([1.5, 2.5, 4, 8, np.inf], len(pods)) / pods, 1)
@@ -71,7 +71,7 @@ def fill_patterns(
         shares = np.einsum("nr,rk->nk", np.maximum(free, 0.5) ** -2.0, squares).astype(np.float32)
         kinds = (fits * noisy_prices / np.sqrt(shares + 1e-20)).argmax(axis=1)
         wanted = most[rows, kinds] - now[rows, kinds]
-        pods = np.clip(max_copies(weights[kinds], free, 4 * wanted) // 4, 1, wanted)
+        pods = np.clip(max_pods_that_fit(weights[kinds], free, 4 * wanted) // 4, 1, wanted)
         now[rows, kinds] += pods
         current_worth[rows] += pods * prices[kinds]
         free -= pods[:, None] * weights[kinds]
@@ -98,7 +98,7 @@ def best_pattern(
     free, worth, backpointers = room[None, :], np.zeros(1, np.int64), []
     for at, kind in enumerate(kinds, 1):
         check_deadline(left)
-        choices = max_copies(weights[kind], free, most[kind]) + 1
+        choices = max_pods_that_fit(weights[kind], free, most[kind]) + 1
         if choices.sum() > 4 * MAX_PARTIAL_PATTERNS or len(free) > MAX_PARTIAL_PATTERNS:
             return None
         source = np.repeat(np.arange(len(free)), choices)

@@ -7,11 +7,11 @@ from collections.abc import Hashable, Iterable
 
 import numpy as np
 
-from wavetank.invariants.feasibility.deciders.constraints import Array, Topology
+from wavetank.invariants.feasibility.deciders.constraints import Array, TopologyPartition
 from wavetank.invariants.feasibility.messages import format_node_names
 from wavetank.invariants.feasibility.problem import (
     PlacementProblem,
-    node_terms_of,
+    node_affinity_terms,
     taints_of,
     topology_domain,
 )
@@ -27,7 +27,7 @@ class NodeMasks:
     def __init__(self, problem: PlacementProblem) -> None:
         self.problem = problem
         self.all: Array = np.ones(len(problem.nodes), bool)
-        self._topologies: dict[Hashable, Topology] = {}
+        self._topologies: dict[Hashable, TopologyPartition] = {}
         self._tolerated: dict[Hashable, Array] = {}
         self._reached: dict[VolumeAffinity, Array] = {(): self.all}
         self._by_value: dict[str | None, dict[str | None, list[int]]] = {}
@@ -47,7 +47,7 @@ class NodeMasks:
         """Format the names of the nodes that are not in ``allowed``."""
         return format_node_names(self.problem, np.flatnonzero(~allowed))
 
-    def topology(self, key: str, among: Array | None = None) -> Topology:
+    def topology(self, key: str, among: Array | None = None) -> TopologyPartition:
         """Return the domains of a label, over all nodes or those in ``among``."""
         among = self.all if among is None else among
         cache_key = key, among.tobytes()
@@ -57,7 +57,7 @@ class NodeMasks:
             known = dict.fromkeys(value for value in values if value is not None)
             number: dict[str | None, int] = {value: d for d, value in enumerate(known)}
             of = np.array([number.get(value, len(number)) for value in values], np.int64)
-            self._topologies[cache_key] = Topology(of, len(number))
+            self._topologies[cache_key] = TopologyPartition(of, len(number))
         return self._topologies[cache_key]
 
     def labelled(self, keys: Iterable[str]) -> Array:
@@ -85,7 +85,7 @@ class NodeMasks:
     def wanted(self, spec: PodSpec) -> Array:
         """Return the nodes that match the pod's nodeSelector and required node affinity."""
         labels = tuple(Requirement(k, "In", (v,)) for k, v in spec.node_selector.items())
-        both = ((NodeSelectorTerm(labels),) if labels else None, node_terms_of(spec))
+        both = ((NodeSelectorTerm(labels),) if labels else None, node_affinity_terms(spec))
         return self.reached(tuple(each for each in both if each is not None))
 
     def reached(self, reach: VolumeAffinity) -> Array:

@@ -21,8 +21,11 @@ from wavetank.invariants.feasibility.deadline import (
     check_deadline,
     share_of_deadline,
 )
-from wavetank.invariants.feasibility.deciders.column_generation import Packing, pack_by_patterns
-from wavetank.invariants.feasibility.deciders.constraints import Array, Topology
+from wavetank.invariants.feasibility.deciders.column_generation import (
+    BinPackingProblem,
+    pack_by_patterns,
+)
+from wavetank.invariants.feasibility.deciders.constraints import Array, TopologyPartition
 from wavetank.invariants.feasibility.deciders.encoding import Z3Solver, smt_weighted_sum
 from wavetank.invariants.feasibility.deciders.greedy import is_per_node_limit, place_greedily
 from wavetank.invariants.feasibility.deciders.instance import (
@@ -46,7 +49,7 @@ def repack_all_nodes(
     instance: ProblemInstance, left: TimeLeft
 ) -> PlacementPlan | Refutation | None:
     """Repack all nodes at once by column generation."""
-    moving = _Repacking.of(instance, left)
+    moving = _RepackingProblem.of(instance, left)
     if moving is None or moving.packing.classes().max() + len(moving.cells) > MAX_PROGRAM_ROWS:
         return None
     is_all = all(map(is_per_node_limit, instance.rules))
@@ -67,7 +70,7 @@ def refute_by_node_limits(instance: ProblemInstance, left: TimeLeft) -> Refutati
 
 def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementPlan | None:
     """Repack random subsets of nodes until the deadline, favouring nodes with spare capacity."""
-    moving = _Repacking.of(instance, left)
+    moving = _RepackingProblem.of(instance, left)
     if moving is None:
         return None
     packing, placed, rng = moving.packing, moving.placed, np.random.default_rng(1)
@@ -100,7 +103,7 @@ def repack_node_subsets(instance: ProblemInstance, left: TimeLeft) -> PlacementP
     return moving.plan(placed)
 
 
-def _add_pod_with_z3(part: Packing, placed: Array, left: TimeLeft) -> Array:
+def _add_pod_with_z3(part: BinPackingProblem, placed: Array, left: TimeLeft) -> Array:
     """Return a placement with at least one more pod if z3 finds one, otherwise ``placed``."""
     pairs = {(k, n): int(part.most[n, k]) for n, k in np.argwhere(part.most).tolist()}
     solver = Z3Solver(pairs, "Int")
@@ -120,18 +123,18 @@ def _add_pod_with_z3(part: Packing, placed: Array, left: TimeLeft) -> Array:
     return placed
 
 
-class _Repacking:
+class _RepackingProblem:
     """The starting plan as a ``packing`` whose kinds are ``cells``: (pod kind, node mask) pairs."""
 
     @classmethod
-    def of(cls, instance: ProblemInstance, left: TimeLeft) -> _Repacking | None:
+    def of(cls, instance: ProblemInstance, left: TimeLeft) -> _RepackingProblem | None:
         if instance.start is None or any(each.room.dtype == object for each in instance.limits):
             return None
         used: dict[int, list[Array]] = defaultdict(list)
         for kind, nodes, counts in instance.start:
             used[kind].append(np.repeat(nodes, counts))
         cells: list[tuple[int, Array]] = []
-        known: dict[tuple[Topology, ...], Array] = {}
+        known: dict[tuple[TopologyPartition, ...], Array] = {}
         for kind in instance.kinds:
             check_deadline(left)
             rules = [rule for rule in instance.rules_of[kind] if not is_per_node_limit(rule)]
@@ -188,7 +191,9 @@ class _Repacking:
         room = np.array(rooms or [most[:, 0] * 0]).T
         free = np.maximum(room.sum(axis=0), 1)
         full = (pods * 1.0 @ by_kind / free) ** 4 + 1e-9
-        self.packing = Packing(pods, by_kind, room, most, full / full.sum() * len(room) / free)
+        self.packing = BinPackingProblem(
+            pods, by_kind, room, most, full / full.sum() * len(room) / free
+        )
 
     def plan(self, placed: Array) -> PlacementPlan | None:
         """Return the plan if all pods are placed, otherwise None.

@@ -10,44 +10,46 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.public_facts import is_in_flight, sent_to_api_servers
+from wavetank.invariants.kube.oracle.public_facts import is_in_flight, watch_cache_contents
 from wavetank.invariants.topics import Only
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-_CONFIGURATION_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
+_WEBHOOK_CONFIG_KINDS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
 
-_EXEMPT_KINDS = ("IPAddress", "RangeAllocation", *_CONFIGURATION_KINDS)
+_EXEMPT_KINDS = ("IPAddress", "RangeAllocation", *_WEBHOOK_CONFIG_KINDS)
 """Kinds that bypass webhooks: the API server's internal objects and webhook configurations."""
 
-_BEHAVIOUR_PREFIX = "webhook.wavetank/"
-_SELECTORS = ("namespaceSelector", "objectSelector", "matchConditions")
+_BEHAVIOUR_ANNOTATION_PREFIX = "webhook.wavetank/"
+_WEBHOOK_SELECTOR_FIELDS = ("namespaceSelector", "objectSelector", "matchConditions")
 
 
-def _deny_all_webhooks(plane: ControlPlane) -> Iterator[tuple[str, Any]]:
+def _always_denying_webhooks(plane: ControlPlane) -> Iterator[tuple[str, Any]]:
     """Yield (name, webhook) for each webhook that denies everything and is in all watch caches."""
-    for kind in _CONFIGURATION_KINDS:
-        known = list(sent_to_api_servers(plane, kind).values())
+    for kind in _WEBHOOK_CONFIG_KINDS:
+        known = list(watch_cache_contents(plane, kind).values())
         for key, cached in (known[0] if known else {}).items():
             if any(other.get(key) != cached for other in known):
                 continue
             annotations = cached.obj.metadata.annotations
             for hook in cached.obj.rest.get("webhooks") or ():
                 words = (
-                    annotations.get(f"{_BEHAVIOUR_PREFIX}{hook.get('name')}", "")
+                    annotations.get(f"{_BEHAVIOUR_ANNOTATION_PREFIX}{hook.get('name')}", "")
                     .split(":")[0]
                     .split()
                 )
-                if words == ["deny"] and not any(hook.get(each) for each in _SELECTORS):
+                if words == ["deny"] and not any(
+                    hook.get(each) for each in _WEBHOOK_SELECTOR_FIELDS
+                ):
                     yield hook["name"], hook
 
 
 def _rule_matches_create(rule: Any, kind: str) -> bool:
     """Return whether a webhook rule matches the creation of an object of this kind."""
-    row = kind_named(kind)
+    row = kind_by_name(kind)
     attributes = (
         ("operations", "CREATE"),
         ("apiGroups", row.group),
@@ -75,6 +77,6 @@ def webhook_denial_prevents_creation(
             or is_in_flight(before, event.request)  # it may have been admitted earlier
         ):
             continue
-        for name, hook in _deny_all_webhooks(before):
+        for name, hook in _always_denying_webhooks(before):
             if any(_rule_matches_create(rule, event.kind) for rule in hook.get("rules") or ()):
                 yield f"{event.sentence()}, although admission webhook {name} denies the request"

@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import sometimes, transition
-from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.apiserver.resource_versions import API_CONVENTIONS_DOCS
 from wavetank.invariants.kube.oracle.public_facts import handled_request_ids, is_request_pending
 from wavetank.invariants.kube.oracle.state import is_not_a_success, stored
 from wavetank.invariants.topics import Only
@@ -24,7 +24,7 @@ from wavetank.model.etcd.requests import Txn
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
-WritesByRequest = FrozenMap[tuple[str, int], int]
+WriteCountsByRequest = FrozenMap[tuple[str, int], int]
 """A count for each request in flight, by its process and the number of its program."""
 
 
@@ -45,13 +45,16 @@ def _has_precondition(request: Any) -> bool:
 
 @ghost(
     "kube",
-    start=lambda plane: WritesByRequest(),
+    start=lambda plane: WriteCountsByRequest(),
     sees=(ApiEvent, Answered),
     of=(ResourceQuota.kind,),
 )
 def concurrent_quota_writes(
-    writes: WritesByRequest, before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
-) -> WritesByRequest:
+    writes: WriteCountsByRequest,
+    before: ControlPlane,
+    seen: ApiEvent | Answered,
+    after: ControlPlane,
+) -> WriteCountsByRequest:
     """The number of writes to ResourceQuotas during the handling of each request."""
     if isinstance(seen, Answered):
         if not writes or seen.response.code == 409:
@@ -65,7 +68,7 @@ def concurrent_quota_writes(
 
 @transition(
     "kube",
-    source=f"{CONVENTIONS}: concurrency control; resourcequota/controller.go: checkQuotas",
+    source=f"{API_CONVENTIONS_DOCS}: concurrency control; resourcequota/controller.go: checkQuotas",
     sees=(Answered,),
     ghosts=(concurrent_quota_writes,),
     only=Only(where=is_not_a_success),
@@ -75,7 +78,7 @@ def unconditional_write_never_conflicts(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    writes: WritesByRequest,
+    writes: WriteCountsByRequest,
 ) -> Iterator[str]:
     """A write without a resourceVersion or UID precondition does not fail with 409 Conflict.
 
@@ -90,7 +93,7 @@ def unconditional_write_never_conflicts(
 
 
 def unconditional_conflicts(
-    observed: tuple[Answered, ...], writes: WritesByRequest
+    observed: tuple[Answered, ...], writes: WriteCountsByRequest
 ) -> Iterator[tuple[Answered, int]]:
     """Yield each conflict of a request without a precondition, and its concurrent quota writes."""
     for seen in observed:

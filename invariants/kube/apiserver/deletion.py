@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.apiserver.resource_versions import API_CONVENTIONS_DOCS
 from wavetank.invariants.kube.oracle.field_changes import (
     NEVER_INCREASES,
     forbidden_changes,
@@ -46,7 +46,7 @@ _PROPAGATION_FINALIZERS = ("orphan", "foregroundDeletion")
 
 @transition(
     "kube",
-    source=f"{CONVENTIONS}: finalizers",
+    source=f"{API_CONVENTIONS_DOCS}: finalizers",
     sees=(ApiEvent,),
     only=Only(where=is_terminating_write),
 )
@@ -67,7 +67,10 @@ def no_finalizer_added_to_terminating_object(
 
 
 @transition(
-    "kube", source=f"{CONVENTIONS}: finalizers", sees=(ApiEvent,), only=Only(verbs=("deleted",))
+    "kube",
+    source=f"{API_CONVENTIONS_DOCS}: finalizers",
+    sees=(ApiEvent,),
+    only=Only(verbs=("deleted",)),
 )
 def finalizers_block_object_removal(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents

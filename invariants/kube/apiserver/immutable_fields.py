@@ -21,22 +21,22 @@ from wavetank.invariants.kube.oracle.field_changes import (
     SET_ONCE,
     FieldRule,
     FieldRules,
-    field_of,
     forbidden_changes,
-    only_grows,
+    get_api_field,
+    only_grows_rule,
 )
-from wavetank.invariants.kube.oracle.jobs import parse_indexes, true_condition
+from wavetank.invariants.kube.oracle.jobs import find_true_condition, parse_indexes
 from wavetank.invariants.kube.oracle.missed_events import pods_restartable_from_stale_status
-from wavetank.invariants.kube.oracle.names import is_built_in
+from wavetank.invariants.kube.oracle.names import is_built_in_process
 from wavetank.invariants.kube.oracle.state import ApiEvents, was_fault_injected
-from wavetank.invariants.kube.oracle.update_rules import VALIDATED
+from wavetank.invariants.kube.oracle.update_rules import UPDATE_VALIDATION_RULES
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
 
-_VALIDATED_METADATA: FieldRules = {"metadata": {"deletionGracePeriodSeconds": NEVER_INCREASES}}
+_METADATA_FIELD_RULES: FieldRules = {"metadata": {"deletionGracePeriodSeconds": NEVER_INCREASES}}
 
 
 @transition(
@@ -54,51 +54,58 @@ def immutable_fields_never_change(
     """
     for event in observed:
         if event.before.metadata.deletion_timestamp is not None:
-            yield from forbidden_changes(event, _VALIDATED_METADATA)
-        if rules := VALIDATED.get(event.kind):
+            yield from forbidden_changes(event, _METADATA_FIELD_RULES)
+        if rules := UPDATE_VALIDATION_RULES.get(event.kind):
             yield from forbidden_changes(event, rules)
         if event.kind == "Pod" and after.config.release != "1.20":  # which does not guard it
             yield from forbidden_changes(event, {"status": {"qosClass": SET_ONCE}})
 
 
 def _is_suspended_or_resumed(event: ApiEvent) -> bool:
-    return bool(event.obj.spec.suspend or true_condition(event.before.status, "Suspended"))
+    return bool(event.obj.spec.suspend or find_true_condition(event.before.status, "Suspended"))
 
 
-def _indexes_are_kept(name: str) -> FieldRules:
+def _growing_indexes_rule(name: str) -> FieldRules:
     def was_scaled_down(event: ApiEvent) -> bool:
-        old, new = (parse_indexes(field_of(e.status, name)) for e in (event.before, event.obj))
+        old, new = (parse_indexes(get_api_field(e.status, name)) for e in (event.before, event.obj))
         return min(old - new) >= (event.obj.spec.completions or 0)
 
-    return {name: only_grows("an index", parse_indexes).unless(was_scaled_down)}
+    return {name: only_grows_rule("an index", parse_indexes).unless(was_scaled_down)}
 
 
-def _verdicts(conditions: Any) -> set[str]:
+def _interim_condition_types(conditions: Any) -> set[str]:
     return {e.type for e in conditions if e.status == "True"} & {
         "FailureTarget",
         "SuccessCriteriaMet",
     }
 
 
-_GENERATION = NEVER_DECREASES.unless(  # a retry has written the status of an earlier namesake
-    lambda event: event.before.status.observed_generation > event.before.metadata.generation
+_OBSERVED_GENERATION_RULE = (
+    NEVER_DECREASES.unless(  # a retry has written the status of an earlier namesake
+        lambda event: event.before.status.observed_generation > event.before.metadata.generation
+    )
 )
-_WORKLOAD: FieldRules = {"observedGeneration": _GENERATION, "collisionCount": NEVER_DECREASES}
+_WORKLOAD_STATUS_RULES: FieldRules = {
+    "observedGeneration": _OBSERVED_GENERATION_RULE,
+    "collisionCount": NEVER_DECREASES,
+}
 
-_RETRIED_WITH_OLD_STATUS = ("ReplicaSet", "StatefulSet", "DaemonSet")
+_KINDS_RETRYING_OLD_STATUS = ("ReplicaSet", "StatefulSet", "DaemonSet")
 """Kinds whose controller answers a conflict by writing the same status to the newer object."""
 
-RECORDED: Mapping[str, FieldRules] = {
+STATUS_FIELD_RULES: Mapping[str, FieldRules] = {
     "Pod": {"startTime": SET_ONCE},
-    **dict.fromkeys(("Deployment", "StatefulSet", "DaemonSet"), _WORKLOAD),
-    "ReplicaSet": {"observedGeneration": _GENERATION},
-    "PodDisruptionBudget": {"observedGeneration": _GENERATION},
+    **dict.fromkeys(("Deployment", "StatefulSet", "DaemonSet"), _WORKLOAD_STATUS_RULES),
+    "ReplicaSet": {"observedGeneration": _OBSERVED_GENERATION_RULE},
+    "PodDisruptionBudget": {"observedGeneration": _OBSERVED_GENERATION_RULE},
     "Job": {
         "startTime": SET_ONCE.unless(_is_suspended_or_resumed),
         "completionTime": SET_ONCE,
-        "conditions": only_grows("FailureTarget or SuccessCriteriaMet", _verdicts),
-        **_indexes_are_kept("completedIndexes"),
-        **_indexes_are_kept("failedIndexes"),
+        "conditions": only_grows_rule(
+            "FailureTarget or SuccessCriteriaMet", _interim_condition_types
+        ),
+        **_growing_indexes_rule("completedIndexes"),
+        **_growing_indexes_rule("failedIndexes"),
     },
     "CronJob": {"lastScheduleTime": NEVER_DECREASES, "lastSuccessfulTime": NEVER_DECREASES},
     "HorizontalPodAutoscaler": {"lastScaleTime": NEVER_CLEARED},
@@ -112,7 +119,7 @@ RECORDED: Mapping[str, FieldRules] = {
     "kube",
     source="Kubernetes API reference; ValidateJobStatusUpdate; the kubelet's status manager",
     sees=(ApiEvent,),
-    of=tuple(RECORDED),
+    of=tuple(STATUS_FIELD_RULES),
     only=Only(verbs=("updated",)),
     ghosts=(pods_restartable_from_stale_status,),
     unless=pod_terminated_without_its_kubelet,
@@ -131,18 +138,18 @@ def monotonic_status_fields_never_regress(
     a kubelet that sets a pod up again, and a controller's retry after a restart or a failover.
     """
     for event in observed:
-        if event.before.status is event.obj.status or not is_built_in(event.by):
+        if event.before.status is event.obj.status or not is_built_in_process(event.by):
             continue
-        for message in forbidden_changes(event, {"status": RECORDED[event.kind]}):
+        for message in forbidden_changes(event, {"status": STATUS_FIELD_RULES[event.kind]}):
             if event.uid not in forgotten and not _may_predate_stored_status(after, event):
-                yield about(event.uid, message)
+                yield with_subject(event.uid, message)
 
 
 def _may_predate_stored_status(plane: ControlPlane, event: ApiEvent) -> bool:
     if event.kind == "Pod":
         is_mirror = "kubernetes.io/config.mirror" in event.obj.metadata.annotations
         has_restarted = was_fault_injected(plane, "crash node", "crash process")
-        return event.by.endswith(GIVEN_UP) or (is_mirror and has_restarted)
-    return event.kind in _RETRIED_WITH_OLD_STATUS and (
+        return event.by.endswith(ABANDONED_WRITER_SUFFIX) or (is_mirror and has_restarted)
+    return event.kind in _KINDS_RETRYING_OLD_STATUS and (
         plane.config.controller_replicas > 1 or was_fault_injected(plane, "crash process")
     )

@@ -19,18 +19,21 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-UPDATES = "Kubernetes API concepts: updates to existing resources"
+UPDATES_DOCS = "Kubernetes API concepts: updates to existing resources"
 
-Path = tuple[str, ...]
+FieldPath = tuple[str, ...]
 
-_SET_BY_SERVER: tuple[Path, ...] = (("metadata", "generation"), ("metadata", "managedFields"))
+_SERVER_SET_PATHS: tuple[FieldPath, ...] = (
+    ("metadata", "generation"),
+    ("metadata", "managedFields"),
+)
 
-_CONTAINERS: tuple[Path, ...] = (("spec", "containers"), ("spec", "initContainers"))
+_CONTAINER_LIST_PATHS: tuple[FieldPath, ...] = (("spec", "containers"), ("spec", "initContainers"))
 
-_SERVICE_SWITCHES = ("type", "externalTrafficPolicy", "sessionAffinity", "ipFamilyPolicy")
+_SERVICE_MODE_FIELDS = ("type", "externalTrafficPolicy", "sessionAffinity", "ipFamilyPolicy")
 """Fields of a Service's spec whose change makes the API server set or clear other fields."""
 
-_LISTING_RESOURCES = (
+_RESOURCE_STATUS_FIELDS = (
     "containerStatuses",
     "initContainerStatuses",
     "resources",
@@ -39,25 +42,27 @@ _LISTING_RESOURCES = (
 """Fields of a pod's status in which the model lists its resources only from the first resize on."""
 
 
-def _merged_paths(body: Any, at: Path = ()) -> Iterator[Path]:
+def _merge_patch_paths(body: Any, at: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the fields that a merge patch, strategic merge patch or apply configuration names."""
     if not isinstance(body, Mapping) or "$patch" in body or "$retainKeys" in body:
         yield at
         return
     for key, value in body.items():
-        yield from _merged_paths(value, (*at, key.partition("/")[2] if key[:1] == "$" else key))
+        yield from _merge_patch_paths(
+            value, (*at, key.partition("/")[2] if key[:1] == "$" else key)
+        )
 
 
-def _owned_paths(tree: Mapping[str, Any], at: Path = ()) -> Iterator[Path]:
+def _managed_field_paths(tree: Mapping[str, Any], at: FieldPath = ()) -> Iterator[FieldPath]:
     """Yield the fields in the ``fieldsV1`` of a ``managedFields`` entry."""
     fields = [key for key in tree if key.startswith("f:")]
     if not fields or "." in tree:
         yield at
     for key in fields:
-        yield from _owned_paths(tree[key], (*at, key.removeprefix("f:")))
+        yield from _managed_field_paths(tree[key], (*at, key.removeprefix("f:")))
 
 
-def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
+def _patchable_paths(request: Patch, before: Any) -> Iterator[FieldPath]:
     """Yield the fields that the patch may change, each with everything below it."""
     if request.subresource == "scale":
         yield ("spec", "replicas") if hasattr(before.spec, "replicas") else ("spec",)
@@ -67,16 +72,16 @@ def _named_paths(request: Patch, before: Any) -> Iterator[Path]:
             for pointer in () if each["op"] == "test" else pointers:
                 yield tuple(p.replace("~1", "/").replace("~0", "~") for p in pointer.split("/")[1:])
     else:
-        yield from _merged_paths(request.body)
+        yield from _merge_patch_paths(request.body)
     if request.subresource == "resize":
-        yield from (("status", each) for each in _LISTING_RESOURCES)
+        yield from (("status", each) for each in _RESOURCE_STATUS_FIELDS)
     if request.type == "apply":  # it removes the fields that its manager no longer applies
         for entry in before.metadata.rest.get("managedFields") or ():
             if (entry.get("manager"), entry.get("operation")) == (request.manager, "Apply"):
-                yield from filter(None, _owned_paths(entry.get("fieldsV1") or {}))
+                yield from filter(None, _managed_field_paths(entry.get("fieldsV1") or {}))
 
 
-def _is_pruned(request: Patch, before: Any, path: Path, new: Any) -> bool:
+def _is_pruned_by_apply(request: Patch, before: Any, path: FieldPath, new: Any) -> bool:
     """Return whether an apply removes an unmanaged field along with its emptied parent."""
     if request.type != "apply" or new is not None:
         return False
@@ -84,26 +89,28 @@ def _is_pruned(request: Patch, before: Any, path: Path, new: Any) -> bool:
     owners = {
         entry.get("manager")
         for entry in entries
-        for owned in _owned_paths(entry.get("fieldsV1") or {})
+        for owned in _managed_field_paths(entry.get("fieldsV1") or {})
         if owned[:-1] == path[:-1]
     }
-    is_applied = any(each[: len(path) - 1] == path[:-1] for each in _merged_paths(request.body))
+    is_applied = any(
+        each[: len(path) - 1] == path[:-1] for each in _merge_patch_paths(request.body)
+    )
     return owners == {request.manager} and not is_applied
 
 
-def _changes(old: Any, new: Any, at: Path = ()) -> Iterator[tuple[Path, Any, Any]]:
+def _changed_paths(old: Any, new: Any, at: FieldPath = ()) -> Iterator[tuple[FieldPath, Any, Any]]:
     """Yield (field, old value, new value) for each difference. An absent value is None."""
     if old == new:
         return
     if isinstance(old, dict | None) and isinstance(new, dict | None):
         old, new = old or {}, new or {}
         for key in sorted({*old, *new}):
-            yield from _changes(old.get(key), new.get(key), (*at, key))
+            yield from _changed_paths(old.get(key), new.get(key), (*at, key))
     else:
         yield at, old, new
 
 
-def _is_defaulted(kind: str, path: Path, old: Any, new: Any) -> bool:
+def _is_explained_by_defaulting(kind: str, path: FieldPath, old: Any, new: Any) -> bool:
     """Return whether defaulting or built-in admission can explain a change. They only add."""
     if (kind, path) == ("Pod", ("spec", "tolerations")):
         return all(each in (new or ()) for each in old or ())
@@ -125,17 +132,17 @@ def _resources_with_defaults(plane: ControlPlane, namespace: str) -> set[str]:
     }
 
 
-def _only_gain_defaults(old: Any, new: Any, resources: set[str]) -> bool:
+def _differ_only_by_defaults(old: Any, new: Any, resources: set[str]) -> bool:
     """Return whether containers differ only by new requests and limits for these resources."""
     added = {("resources", field, name) for field in ("requests", "limits") for name in resources}
     return len(old or ()) == len(new or ()) and all(
         path in added and was is None
         for pair in zip(old, new, strict=True)
-        for path, was, _ in _changes(*pair)
+        for path, was, _ in _changed_paths(*pair)
     )
 
 
-def _may_be_mutated(plane: ControlPlane) -> bool:
+def _may_have_mutating_webhook(plane: ControlPlane) -> bool:
     """Return whether a mutating webhook, which may change any field, can be in effect."""
     kind, config = MutatingWebhookConfiguration.kind, plane.config
     return bool(plane.objects(kind)) or any(
@@ -143,7 +150,7 @@ def _may_be_mutated(plane: ControlPlane) -> bool:
     )
 
 
-@transition("kube", source=UPDATES, sees=(ApiEvent,), only=Only(requests=(Patch,)))
+@transition("kube", source=UPDATES_DOCS, sees=(ApiEvent,), only=Only(requests=(Patch,)))
 def patch_changes_only_named_fields(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
@@ -159,27 +166,33 @@ def patch_changes_only_named_fields(
         request = event.request
         if not isinstance(request, Patch) or (request.kind, request.key) != (event.kind, event.key):
             continue
-        if event.verb != "updated" or _may_be_mutated(before):
+        if event.verb != "updated" or _may_have_mutating_webhook(before):
             continue
-        named = [*_named_paths(request, event.before), *_SET_BY_SERVER]
-        if event.kind == "Service" and any(("spec", each) in named for each in _SERVICE_SWITCHES):
+        named = [*_patchable_paths(request, event.before), *_SERVER_SET_PATHS]
+        if event.kind == "Service" and any(
+            ("spec", each) in named for each in _SERVICE_MODE_FIELDS
+        ):
             named.append(("spec",))
         if (event.kind, request.type) == ("PodDisruptionBudget", "strategic"):
             named += [("spec", "selector")] * ("selector" in (request.body.get("spec") or ()))
-        for path, old, new in _changes(encode_object(event.before), encode_object(event.obj)):
+        for path, old, new in _changed_paths(encode_object(event.before), encode_object(event.obj)):
             is_named = any(path[: len(each)] == each[: len(path)] for each in named)
-            is_explained = is_named or _is_defaulted(event.kind, path, old, new)
-            if not is_explained and request.subresource == "resize" and path in _CONTAINERS:
+            is_explained = is_named or _is_explained_by_defaulting(event.kind, path, old, new)
+            if (
+                not is_explained
+                and request.subresource == "resize"
+                and path in _CONTAINER_LIST_PATHS
+            ):
                 resources = _resources_with_defaults(before, event.obj.metadata.namespace)
-                is_explained = _only_gain_defaults(old, new, resources)
-            if not is_explained and not _is_pruned(request, event.before, path, new):
+                is_explained = _differ_only_by_defaults(old, new, resources)
+            if not is_explained and not _is_pruned_by_apply(request, event.before, path, new):
                 yield (
                     f"{event.sentence()}: {'.'.join(path)} changed from {old!r:.80} to "
                     f"{new!r:.80}, although the patch does not name that field"
                 )
 
 
-@transition("kube", source=UPDATES, sees=(Answered,), by=(KUBECTL,))
+@transition("kube", source=UPDATES_DOCS, sees=(Answered,), by=(KUBECTL,))
 def patch_applies_labels_and_annotations(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
@@ -192,7 +205,7 @@ def patch_applies_labels_and_annotations(
         request = seen.request
         if not isinstance(request, Patch) or request.type == "json" or request.subresource:
             continue
-        if not seen.response.ok or _may_be_mutated(before):
+        if not seen.response.ok or _may_have_mutating_webhook(before):
             continue
         metadata = request.body.get("metadata") or {}
         for part in ("annotations", "labels")[: 1 if request.kind in ("Job", "Namespace") else 2]:

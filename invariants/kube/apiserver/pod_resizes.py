@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.quantity import parse_amount
+from wavetank.model.api.quantity import parse_resource_quantity
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration
 from wavetank.model.apiserver.requests import Patch
 from wavetank.model.client.observed import Answered
@@ -22,10 +22,10 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-DOCS = "Kubernetes documentation: Resize CPU and Memory Resources assigned to Containers"
+RESIZE_DOCS = "Kubernetes documentation: Resize CPU and Memory Resources assigned to Containers"
 
 
-def _patched_parts(
+def _patched_resources(
     patch: Mapping[str, Any], spec: PodSpec
 ) -> Iterator[tuple[str, Any, ResourceRequirements]]:
     """Yield (description, resources in the patch, resources in the spec) for each patched part."""
@@ -36,7 +36,9 @@ def _patched_parts(
             yield f"container {container.name}", each.get("resources"), container.resources
 
 
-@transition("kube", source=DOCS, sees=(Answered,), by=(KUBECTL,), only=Only(requests=(Patch,)))
+@transition(
+    "kube", source=RESIZE_DOCS, sees=(Answered,), by=(KUBECTL,), only=Only(requests=(Patch,))
+)
 def pod_resize_is_stored_in_spec(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:
@@ -51,19 +53,23 @@ def pod_resize_is_stored_in_spec(
         is_exempt = request.type == "json" or before.objects(MutatingWebhookConfiguration.kind)
         if is_exempt or not seen.response.ok:
             continue
-        parts = _patched_parts(request.body.get("spec") or {}, seen.response.obj.spec)
+        parts = _patched_resources(request.body.get("spec") or {}, seen.response.obj.spec)
         for part, wanted, found in parts:
             for field in ("requests", "limits"):
                 amounts = (wanted or {}).get(field) or {}
                 for name in (each for each in ("cpu", "memory") if amounts.get(each)):
-                    if getattr(found, field).get(name) != parse_amount(name, str(amounts[name])):
+                    if getattr(found, field).get(name) != parse_resource_quantity(
+                        name, str(amounts[name])
+                    ):
                         yield (
                             f"{seen.sentence()}, but {part} does not have "
                             f"{field}.{name}={amounts[name]}"
                         )
 
 
-@transition("kube", source=DOCS, sees=(ApiEvent,), only=Only(requests=(Patch,)), of=(Pod.kind,))
+@transition(
+    "kube", source=RESIZE_DOCS, sees=(ApiEvent,), only=Only(requests=(Patch,)), of=(Pod.kind,)
+)
 def pod_downsize_keeps_allocation_until_kubelet_acts(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
@@ -76,7 +82,8 @@ def pod_downsize_keeps_allocation_until_kubelet_acts(
         if not is_resize or seen.kind != Pod.kind or seen.verb != "updated":
             continue
         was, now = (
-            requests_of(reserved_spec(each, with_desired=False)) for each in (seen.before, seen.obj)
+            effective_requests(spec_with_max_resources(each, with_desired=False))
+            for each in (seen.before, seen.obj)
         )
         for name, amount in was.items() if seen.before.status.container_statuses else ():
             if now.get(name, 0) < amount:

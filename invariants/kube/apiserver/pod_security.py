@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.pod_security import ENFORCE, failed_controls
-from wavetank.invariants.kube.oracle.public_facts import is_in_flight, sent_to_api_servers
+from wavetank.invariants.kube.oracle.pod_security import ENFORCE_LABEL, failed_controls
+from wavetank.invariants.kube.oracle.public_facts import is_in_flight, watch_cache_contents
 from wavetank.invariants.topics import Only
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -35,9 +35,9 @@ def pod_security_level_is_enforced(
             continue
         pod, name = event.obj, event.obj.metadata.namespace
         namespace = before.object("Namespace", name)
-        if namespace is None or ENFORCE not in (labels := namespace.metadata.labels):
+        if namespace is None or ENFORCE_LABEL not in (labels := namespace.metadata.labels):
             continue
-        cached = (each.get(name) for each in sent_to_api_servers(before, "Namespace").values())
+        cached = (each.get(name) for each in watch_cache_contents(before, "Namespace").values())
         is_known = all(each and each.obj.metadata.labels == labels for each in cached)
         if is_known and not is_in_flight(before, event.request):
             failed = failed_controls(
@@ -45,6 +45,7 @@ def pod_security_level_is_enforced(
             )
             if failed:
                 yield (
-                    f"{event.sentence()}, although its namespace enforces {labels[ENFORCE]} and "
+                    f"{event.sentence()}, although its namespace "
+                    f"enforces {labels[ENFORCE_LABEL]} and "
                     f"the pod fails: {', '.join(dict.fromkeys(failed))}"
                 )

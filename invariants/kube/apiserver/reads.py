@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.topics import Only
-from wavetank.invariants.visibility import public_fact
+from wavetank.invariants.visibility import mark_as_public
 from wavetank.model.api.kinds import store_key, store_prefix
 from wavetank.model.apiserver.requests import Get, List, Response
 from wavetank.model.client.observed import Answered, Asked
@@ -22,7 +22,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-CONCEPTS = "Kubernetes API concepts: resource versions"
+RESOURCE_VERSION_DOCS = "Kubernetes API concepts: resource versions"
 
 ReadKey = tuple[str, str, str, int, bool]
 """A read request: process, kind, key, resourceVersion (-1 if unset), and whether it is exact."""
@@ -56,7 +56,7 @@ class ReadLog:
     answered: FrozenMap[ReadKey, int] = FrozenMap()
 
 
-@public_fact  # of `Asked`, it reads only the sender and the request
+@mark_as_public  # of `Asked`, it reads only the sender and the request
 @ghost(
     "kube", start=lambda plane: ReadLog(), sees=(Asked, Answered), only=Only(requests=(Get, List))
 )
@@ -86,7 +86,7 @@ def reads(
 
 @transition(
     "kube",
-    source=f"{CONCEPTS}, unset",
+    source=f"{RESOURCE_VERSION_DOCS}, unset",
     sees=(Answered,),
     only=Only(requests=(Get,)),
     ghosts=(reads,),
@@ -133,7 +133,11 @@ def _versions_since(store: Store, key: str, since: int) -> tuple[int, ...]:
 
 
 @transition(
-    "kube", source=f"{CONCEPTS}", sees=(Answered,), only=Only(requests=(List,)), ghosts=(reads,)
+    "kube",
+    source=f"{RESOURCE_VERSION_DOCS}",
+    sees=(Answered,),
+    only=Only(requests=(List,)),
+    ghosts=(reads,),
 )
 def list_honours_requested_resource_version(
     before: ControlPlane,
@@ -165,7 +169,7 @@ def list_honours_requested_resource_version(
 
 @transition(
     "kube",
-    source=f"{CONCEPTS}, the resourceVersion of a list",
+    source=f"{RESOURCE_VERSION_DOCS}, the resourceVersion of a list",
     sees=(Answered,),
     only=Only(requests=(List,)),
 )
@@ -187,7 +191,7 @@ def _find_list_differences(store: Store, request: List, response: Response) -> I
     if revision > store.revision:
         yield f"returned resourceVersion {revision}, but etcd is only at {store.revision}"
         return
-    expected = versions_at(store, store_prefix(request.kind) + request.key, revision)
+    expected = resource_versions_at(store, store_prefix(request.kind) + request.key, revision)
     listed = {kv.key: kv.mod_revision for kv in response.obj}
     for key in sorted(expected.keys() | listed.keys()):
         if expected.get(key) != listed.get(key):
@@ -199,7 +203,7 @@ def _find_list_differences(store: Store, request: List, response: Response) -> I
             )
 
 
-def versions_at(store: Store, prefix: str, revision: int) -> Mapping[str, int]:
+def resource_versions_at(store: Store, prefix: str, revision: int) -> Mapping[str, int]:
     """Return the versions, by key, that the objects with this prefix had at a revision."""
     found = {kv.key: kv.mod_revision for kv in store.range(prefix)}
     for event in reversed(store.events_after(revision)):

@@ -20,7 +20,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Observation
 
-CONVENTIONS = "Kubernetes API conventions"
+API_CONVENTIONS_DOCS = "Kubernetes API conventions"
 
 
 @transition(
@@ -36,7 +36,7 @@ def resource_version_never_decreases(before: Store, action: Action, after: Store
 
 @transition(
     "kube",
-    source=f"{CONVENTIONS}: resourceVersion",
+    source=f"{API_CONVENTIONS_DOCS}: resourceVersion",
     each=stored_keys,
 )
 def object_change_increases_resource_version(
@@ -52,7 +52,7 @@ def object_change_increases_resource_version(
         )
 
 
-@transition("kube", source=f"{CONVENTIONS}: resourceVersion", sees=(Answered,))
+@transition("kube", source=f"{API_CONVENTIONS_DOCS}: resourceVersion", sees=(Answered,))
 def write_response_matches_stored_object(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:

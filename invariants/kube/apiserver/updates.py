@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.apiserver.resource_versions import CONVENTIONS
+from wavetank.invariants.kube.apiserver.resource_versions import API_CONVENTIONS_DOCS
 from wavetank.invariants.kube.oracle.field_changes import (
     IMMUTABLE,
     forbidden_changes,
@@ -24,21 +24,21 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 
-_IDENTITY = {
+_IDENTITY_FIELD_RULES = {
     "metadata": dict.fromkeys(("uid", "name", "namespace", "creationTimestamp"), IMMUTABLE)
 }
 
 
-@transition("kube", source=f"{CONVENTIONS}: metadata", sees=(ApiEvent,))
+@transition("kube", source=f"{API_CONVENTIONS_DOCS}: metadata", sees=(ApiEvent,))
 def object_identity_is_immutable(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
     """An update never changes an object's UID, name, namespace or creationTimestamp."""
     for event, _, _ in updated_objects(observed):
-        yield from forbidden_changes(event, _IDENTITY)
+        yield from forbidden_changes(event, _IDENTITY_FIELD_RULES)
 
 
-@transition("kube", source=f"{CONVENTIONS}: generation", sees=(ApiEvent,))
+@transition("kube", source=f"{API_CONVENTIONS_DOCS}: generation", sees=(ApiEvent,))
 def generation_increments_on_spec_change(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
@@ -92,7 +92,7 @@ def _spec_of(obj: Any) -> Any:
     return obj.spec if hasattr(obj, "spec") else evolve(obj, metadata=ObjectMeta())
 
 
-def _written_and_kept(event: ApiEvent) -> tuple[str, str]:
+def _written_and_preserved_parts(event: ApiEvent) -> tuple[str, str]:
     """Return the part of the object that the request writes and the part that it must keep."""
     request = event.request
     part = (
@@ -104,7 +104,7 @@ def _written_and_kept(event: ApiEvent) -> tuple[str, str]:
     return ("spec", "status") if is_update or part in ("", "scale") else ("", "")
 
 
-@transition("kube", source=f"{CONVENTIONS}: spec and status", sees=(ApiEvent,))
+@transition("kube", source=f"{API_CONVENTIONS_DOCS}: spec and status", sees=(ApiEvent,))
 def spec_and_status_updates_are_isolated(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
@@ -116,6 +116,6 @@ def spec_and_status_updates_are_isolated(
         if event.verb == "created" and event.kind == "Pod" and event.obj.status.phase != "Pending":
             yield f"{event.sentence()} in phase {event.obj.status.phase}; a new pod must be Pending"
     for event, was, now in updated_objects(observed):
-        written, kept = _written_and_kept(event)
+        written, kept = _written_and_preserved_parts(event)
         if kept and getattr(was, kept, None) != getattr(now, kept, None):
             yield f"{event.sentence()}: a {written} update also changed the {kept}"

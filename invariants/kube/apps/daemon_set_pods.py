@@ -12,7 +12,11 @@ from operator import attrgetter
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.daemon_sets import daemon_pod_range, target_node, update_limits
+from wavetank.invariants.kube.oracle.daemon_sets import (
+    daemon_pod_count_range,
+    rolling_update_limits,
+    target_node,
+)
 from wavetank.invariants.kube.oracle.missed_events import (
     MissedKeys,
     keys_to_sync_after,
@@ -21,12 +25,12 @@ from wavetank.invariants.kube.oracle.missed_events import (
 from wavetank.invariants.kube.oracle.names import DAEMON_SET_CONTROLLER, REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
-from wavetank.invariants.kube.oracle.public_facts import clock_of
-from wavetank.invariants.kube.oracle.revisions import holds_template
+from wavetank.invariants.kube.oracle.public_facts import process_clock
+from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Deleted,
-    Replaced,
-    Write,
+    ControllerWrite,
+    RecentPodDeletions,
+    ReplacedVersions,
     acknowledged_pod_deletions,
     awaited_writes,
     belongs_to,
@@ -52,30 +56,30 @@ from wavetank.model.interface import Action
 SCHEDULER_RETRY_ROUNDS = 240
 """Rounds in which an unschedulable pod's backoff reaches its limit, so that a state repeats."""
 
-_RUNS = runs_controllers(DAEMON_SET_CONTROLLER)
-_DELETES = Only(requests=(Delete,), writers=(DAEMON_SET_CONTROLLER,))
+_RUNS_DAEMON_SET_CONTROLLER = runs_controllers(DAEMON_SET_CONTROLLER)
+_CONTROLLER_DELETES = Only(requests=(Delete,), writers=(DAEMON_SET_CONTROLLER,))
 
 
 def _revision_hash(obj: Pod | ControllerRevision) -> str | None:
     return obj.metadata.labels.get(REVISION_HASH_LABEL)
 
 
-def _is_up_to_date(write: Write, owner: DaemonSet) -> bool:
+def _is_up_to_date(write: ControllerWrite, owner: DaemonSet) -> bool:
     """Return whether the written pod has the only revision that holds the owner's template."""
     revisions = write.others(ControllerRevision.kind)
     hashes = {
         _revision_hash(e)
         for each in revisions
         for e in each
-        if holds_template(e, owner) and may_belong_to(e, owner)
+        if revision_matches_template(e, owner) and may_belong_to(e, owner)
     }
     return any(
-        each.certainly(lambda e: holds_template(e, owner) and belongs_to(e, owner))
+        each.certainly(lambda e: revision_matches_template(e, owner) and belongs_to(e, owner))
         for each in revisions
     ) and hashes == set(map(_revision_hash, write.versions(Pod.kind, write.seen.key)))
 
 
-def _possible_pods(write: Write, owner: DaemonSet) -> list[Pod]:
+def _possible_sibling_pods(write: ControllerWrite, owner: DaemonSet) -> list[Pod]:
     """Return every version of the owner's other pods that is not being deleted."""
     pods = (pod for versions in write.others(Pod.kind) for pod in versions)
     return [pod for pod in pods if may_belong_to(pod, owner) and not is_deleting(pod)]
@@ -94,7 +98,7 @@ def daemonset_creates_one_pod_per_eligible_node(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A DaemonSet creates a pod only for an eligible node that has none of the same revision."""
     for write in awaited_writes(before, observed, replaced):
@@ -104,7 +108,7 @@ def daemonset_creates_one_pod_per_eligible_node(
         name = target_node(new)
         what = f"{write.seen.sentence()} for node {name}"
         nodes = write.versions(Node.kind, name)
-        if not any(daemon_pod_range(owner, node)[0] for owner in owners for node in nodes):
+        if not any(daemon_pod_count_range(owner, node)[0] for owner in owners for node in nodes):
             yield f"{what}, which is not eligible for DaemonSet {key_of(owners[0])}"
         for other in write.others(Pod.kind):
             if all(
@@ -122,7 +126,7 @@ def daemonset_creates_one_pod_per_eligible_node(
     source="DaemonSet documentation; Taints and Tolerations: NoSchedule",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    only=_DELETES,
+    only=_CONTROLLER_DELETES,
     ghosts=(versions_replaced_during_syncs,),
 )
 def daemonset_deletes_no_up_to_date_pod(
@@ -130,7 +134,7 @@ def daemonset_deletes_no_up_to_date_pod(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A DaemonSet does not delete a node's only pod if it is up to date and may stay there.
 
@@ -143,8 +147,12 @@ def daemonset_deletes_no_up_to_date_pod(
             continue
         nodes = write.versions(Node.kind, name).each
         if (
-            all(node and daemon_pod_range(owner, node)[1] for owner in owners for node in nodes)
-            and name not in map(target_node, _possible_pods(write, owners[0]))
+            all(
+                node and daemon_pod_count_range(owner, node)[1]
+                for owner in owners
+                for node in nodes
+            )
+            and name not in map(target_node, _possible_sibling_pods(write, owners[0]))
             and all(
                 e.spec.update_strategy.type == "OnDelete" or _is_up_to_date(write, e)
                 for e in owners
@@ -156,7 +164,7 @@ def daemonset_deletes_no_up_to_date_pod(
             )
 
 
-@ghost("kube", start=lambda plane: 0, when=attrgetter("clock"), needs=_RUNS)
+@ghost("kube", start=lambda plane: 0, when=attrgetter("clock"), needs=_RUNS_DAEMON_SET_CONTROLLER)
 def daemon_set_sync_age(age: int, before: ControlPlane, seen: None, after: ControlPlane) -> int:
     """The seconds that have passed since the clock last advanced while the controller was idle."""
     return age + after.clock - before.clock if is_syncing(before, DAEMON_SET_CONTROLLER) else 0
@@ -166,25 +174,27 @@ def _is_available(pod: Pod, owner: DaemonSet, now: int) -> bool:
     return is_ready(pod) and has_been_ready_for(pod, owner.spec.min_ready_seconds, now)
 
 
-def _unavailable_beyond_limit(write: Write, owner: DaemonSet, sync_age: int) -> list[str]:
+def _nodes_over_max_unavailable(
+    write: ControllerWrite, owner: DaemonSet, sync_age: int
+) -> list[str]:
     """Return the nodes without an available pod, if the deletion makes them too many."""
     seen, name = write.seen, target_node(write.seen.obj)
     victim, began = write.versions(Pod.kind, seen.key), write.plane.clock - sync_age
     if not victim.certainly(lambda pod: is_active(pod) and _is_available(pod, owner, began)):
         return []
-    nodes, pods = write.others(Node.kind), _possible_pods(write, owner)
-    now = clock_of(write.plane, seen.by)
+    nodes, pods = write.others(Node.kind), _possible_sibling_pods(write, owner)
+    now = process_clock(write.plane, seen.by)
     eligible = {
         e.stored.metadata.name
         for e in nodes
-        if e.certainly(lambda n: daemon_pod_range(owner, n)[0])
+        if e.certainly(lambda n: daemon_pod_count_range(owner, n)[0])
     }
     lacking = eligible - {target_node(pod) for pod in pods if _is_available(pod, owner, now)}
     # An unavailable pod beside it may be the one of two duplicates that is kept.
     if name not in lacking or name in map(target_node, pods):
         return []
-    most = sum(each.possibly(lambda node: daemon_pod_range(owner, node)[0]) for each in nodes)
-    return sorted(lacking) if len(lacking) > update_limits(owner, most)[1] else []
+    most = sum(each.possibly(lambda node: daemon_pod_count_range(owner, node)[0]) for each in nodes)
+    return sorted(lacking) if len(lacking) > rolling_update_limits(owner, most)[1] else []
 
 
 @transition(
@@ -192,7 +202,7 @@ def _unavailable_beyond_limit(write: Write, owner: DaemonSet, sync_age: int) -> 
     source="API reference: RollingUpdateDaemonSet, maxUnavailable",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    only=_DELETES,
+    only=_CONTROLLER_DELETES,
     ghosts=(
         versions_replaced_during_syncs,
         acknowledged_pod_deletions,
@@ -205,14 +215,14 @@ def daemonset_respects_max_unavailable(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
-    deleted: Deleted,
+    replaced: ReplacedVersions,
+    deleted: RecentPodDeletions,
     sync_age: int,
 ) -> Iterator[str]:
     """A DaemonSet deletes an available pod only if at most maxUnavailable nodes then lack one."""
     for write in awaited_writes(before, observed, replaced, deleted):
         owners = write.owners(DaemonSet.kind)
-        lacking = [_unavailable_beyond_limit(write, each, sync_age) for each in owners]
+        lacking = [_nodes_over_max_unavailable(write, each, sync_age) for each in owners]
         if lacking and all(lacking):
             yield (
                 f"{write.seen.sentence()}: DaemonSet {key_of(owners[0])} now has no available pod "
@@ -239,7 +249,7 @@ def daemon_sets_unsynced_since_node_deletion(
     "kube",
     source="DaemonSet documentation: as nodes are removed, their Pods are garbage collected",
     within=lambda plane: rounds_to_converge(plane) + SCHEDULER_RETRY_ROUNDS,
-    needs=_RUNS,
+    needs=_RUNS_DAEMON_SET_CONTROLLER,
     ghosts=(missed_wakeups, daemon_sets_unsynced_since_node_deletion),
     unless=expected_pod_was_never_observed,
 )

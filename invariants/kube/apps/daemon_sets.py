@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.convergence import outlasts_recovery, rounds_to_converge
 from wavetank.invariants.kube.oracle.daemon_sets import (
-    daemon_pod_range,
+    daemon_pod_count_range,
     may_have_missed_node_update,
     ready_surge_pods,
     target_node,
@@ -21,7 +21,7 @@ from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
-    LONGEST_DAEMON_SET_NAME,
+    MAX_DAEMON_SET_NAME_LENGTH,
     SCHEDULER_PROCESS,
     TERMINAL_PHASES,
 )
@@ -106,7 +106,7 @@ def daemonset_converges_to_one_pod_per_node(
     for owner in plane.objects(DaemonSet.kind):
         if is_deleting(owner) or (DAEMON_SET_CONTROLLER, key_of(owner)) in asleep:
             continue
-        if len(owner.metadata.name) > LONGEST_DAEMON_SET_NAME:
+        if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
         pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
         # A pod that a finalizer holds before it ever ran occupies its node, and stalls an update.
@@ -135,7 +135,7 @@ def daemonset_converges_to_one_pod_per_node(
                 for pod in pods
                 if target_node(pod) == name and pod.status.phase not in TERMINAL_PHASES
             ]
-            fewest, most = daemon_pod_range(owner, node)
+            fewest, most = daemon_pod_count_range(owner, node)
             fewest = 0 if name in map(target_node, held) else fewest
             if not most:  # an unbound pod triggers no sync
                 node_pods = [pod for pod in node_pods if pod.spec.node_name]

@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     is_fully_rolled_out,
-    is_scaling_forever,
+    is_stuck_scaling,
     owned_replica_sets,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
@@ -73,7 +73,7 @@ def deployment_completes_or_reports_deadline_exceeded(
             has_current_template(rs, deployment) for rs in sets
         ):
             continue
-        if is_scaling_forever(deployment, sets):  # anomaly B20
+        if is_stuck_scaling(deployment, sets):  # anomaly B20
             continue
         if condition.reason not in (DEADLINE_EXCEEDED, COMPLETE):
             yield (

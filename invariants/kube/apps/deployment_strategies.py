@@ -17,11 +17,11 @@ from wavetank.invariants.kube.oracle.pods import (
     is_ready,
     is_terminal,
 )
-from wavetank.invariants.kube.oracle.public_facts import clock_of
-from wavetank.invariants.kube.oracle.rollouts import is_scaling, rollout_bounds
+from wavetank.invariants.kube.oracle.public_facts import process_clock
+from wavetank.invariants.kube.oracle.rollouts import is_scaling_event, rollout_bounds
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
-    Write,
+    ControllerWrite,
+    ReplacedVersions,
     awaited_writes,
     belongs_to,
     may_belong_to,
@@ -39,28 +39,30 @@ from wavetank.model.interface import Action
 MAX_REPLICAS_ANNOTATION = "deployment.kubernetes.io/max-replicas"
 
 
-def _growth(seen: ApiEvent) -> int:
+def _replica_increase(seen: ApiEvent) -> int:
     """Return by how much the write raises the ReplicaSet's spec.replicas."""
     return int(seen.obj.spec.replicas - (seen.before.spec.replicas if seen.before else 0))
 
 
-_RESIZES = Only(writers=(DEPLOYMENT_CONTROLLER,), where=lambda seen: _growth(seen) != 0)
+_REPLICA_SET_RESIZES = Only(
+    writers=(DEPLOYMENT_CONTROLLER,), where=lambda seen: _replica_increase(seen) != 0
+)
 
 
-def _possible_siblings(write: Write, owner: Deployment) -> list[list[ReplicaSet]]:
+def _possible_siblings(write: ControllerWrite, owner: Deployment) -> list[list[ReplicaSet]]:
     """Return, for each other ReplicaSet, the versions in which it may be the Deployment's."""
     found = ([rs for rs in e if may_belong_to(rs, owner)] for e in write.others(ReplicaSet.kind))
     return [each for each in found if each]
 
 
-def _certain_siblings(write: Write, owner: Deployment) -> list[list[ReplicaSet]]:
+def _certain_siblings(write: ControllerWrite, owner: Deployment) -> list[list[ReplicaSet]]:
     """Return the versions of each other ReplicaSet that is the Deployment's in all of them."""
     others = write.others(ReplicaSet.kind)
     return [list(each) for each in others if each.certainly(lambda rs: belongs_to(rs, owner))]
 
 
 def _keeps_available_pods(
-    write: Write, owners: list[Deployment], siblings: list[list[ReplicaSet]], least: int
+    write: ControllerWrite, owners: list[Deployment], siblings: list[list[ReplicaSet]], least: int
 ) -> bool:
     """Return whether, by the pods themselves, the write may cost none or leave ``least``."""
     rs, pods, plane = write.seen.obj, write.others(Pod.kind), write.plane
@@ -72,7 +74,7 @@ def _keeps_available_pods(
         return is_own and is_ready(pod) and has_been_ready_for(pod, seconds, now)
 
     def at_most(owner: ReplicaSet) -> int:
-        test = partial(is_available, owner, min(waits), clock_of(plane, write.seen.by))
+        test = partial(is_available, owner, min(waits), process_clock(plane, write.seen.by))
         return sum(each.possibly(test) for each in pods)
 
     surely = sum(e.certainly(partial(is_available, rs, max(waits), plane.clock)) for e in pods)
@@ -80,7 +82,7 @@ def _keeps_available_pods(
     return bool(surely <= rs.spec.replicas or left >= least)
 
 
-def _may_scale_proportionally(write: Write, owner: Deployment) -> bool:
+def _may_scale_proportionally(write: ControllerWrite, owner: Deployment) -> bool:
     """Return whether the Deployment's size has changed, or its surge while it is paused.
 
     The change is then spread over the ReplicaSets one by one, whichever pods are available.
@@ -93,7 +95,7 @@ def _may_scale_proportionally(write: Write, owner: Deployment) -> bool:
         or any(rs.metadata.annotations.get(MAX_REPLICAS_ANNOTATION) != str(most) for rs in active)
     ):
         return True
-    return any(is_scaling(rs, owner) for rs in active)
+    return any(is_scaling_event(rs, owner) for rs in active)
 
 
 @transition(
@@ -101,7 +103,7 @@ def _may_scale_proportionally(write: Write, owner: Deployment) -> bool:
     source="Deployment documentation: Recreate Deployment",
     sees=(ApiEvent,),
     of=(ReplicaSet.kind,),
-    only=_RESIZES,
+    only=_REPLICA_SET_RESIZES,
     ghosts=(versions_replaced_during_syncs,),
 )
 def recreate_deployment_waits_for_old_pods_to_terminate(
@@ -109,7 +111,7 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Recreate rollout starts a revision only when no pod of another runs or is terminating.
 
@@ -117,7 +119,7 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
     """
     for write in awaited_writes(before, observed, replaced):
         seen, owners = write.seen, write.owners(Deployment.kind)
-        if not owners or _growth(seen) != seen.obj.spec.replicas:
+        if not owners or _replica_increase(seen) != seen.obj.spec.replicas:
             continue
         if any(each.spec.strategy.type != "Recreate" or each.spec.paused for each in owners):
             continue
@@ -137,7 +139,7 @@ def recreate_deployment_waits_for_old_pods_to_terminate(
     source="Deployment documentation: Max Unavailable",
     sees=(ApiEvent,),
     of=(ReplicaSet.kind,),
-    only=_RESIZES,
+    only=_REPLICA_SET_RESIZES,
     ghosts=(versions_replaced_during_syncs,),
 )
 def deployment_respects_max_unavailable(
@@ -145,7 +147,7 @@ def deployment_respects_max_unavailable(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Deployment gives up available pods only if replicas - maxUnavailable of them remain.
 
@@ -154,7 +156,7 @@ def deployment_respects_max_unavailable(
     for write in awaited_writes(before, observed, replaced):
         seen, owners = write.seen, write.owners(Deployment.kind)
         kept = seen.obj.spec.replicas
-        if not owners or _growth(seen) > 0 or kept >= seen.obj.status.available_replicas:
+        if not owners or _replica_increase(seen) > 0 or kept >= seen.obj.status.available_replicas:
             continue
         sets = _possible_siblings(write, owners[0])
         left = kept + sum(max(rs.status.available_replicas for rs in each) for each in sets)
@@ -174,7 +176,7 @@ def deployment_respects_max_unavailable(
     source="Deployment documentation: Max Surge",
     sees=(ApiEvent,),
     of=(ReplicaSet.kind,),
-    only=_RESIZES,
+    only=_REPLICA_SET_RESIZES,
     ghosts=(versions_replaced_during_syncs,),
 )
 def deployment_respects_max_surge(
@@ -182,12 +184,12 @@ def deployment_respects_max_surge(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Deployment scales a ReplicaSet up only while the total stays within replicas + maxSurge."""
     for write in awaited_writes(before, observed, replaced):
         seen, owners = write.seen, write.owners(Deployment.kind)
-        if not owners or _growth(seen) < 0:
+        if not owners or _replica_increase(seen) < 0:
             continue
         sets = _certain_siblings(write, owners[0])
         total = seen.obj.spec.replicas + sum(min(rs.spec.replicas for rs in each) for each in sets)

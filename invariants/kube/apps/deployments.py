@@ -25,14 +25,14 @@ from wavetank.invariants.kube.oracle.pods import is_active, is_ready
 from wavetank.invariants.kube.oracle.rollouts import (
     computed_max_replicas,
     has_current_template,
-    is_scaling_forever,
+    is_stuck_scaling,
     owned_replica_sets,
 )
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import runs_controllers, stored
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -69,7 +69,7 @@ def deployment_rollout_completes(
         if (DEPLOYMENT_CONTROLLER, key_of(deployment)) in asleep:
             continue
         owned = owned_replica_sets(deployment, plane.objects("ReplicaSet"))
-        if is_scaling_forever(deployment, owned):
+        if is_stuck_scaling(deployment, owned):
             continue
         new = [rs for rs in owned if has_current_template(rs, deployment)]
         if new and computed_max_replicas(deployment) < 0:
@@ -77,7 +77,9 @@ def deployment_rollout_completes(
         is_begun = new or deployment.spec.strategy.type == "Recreate"
         if is_begun and not can_be_ready(plane, deployment):
             continue
-        if _is_held_by_a_finalizer(plane, deployment, owned, new) or _has_unhealthy_pod(plane, new):
+        if _is_blocked_by_finalizer(plane, deployment, owned, new) or _has_unhealthy_pod(
+            plane, new
+        ):
             continue
         namespace, pod = deployment.metadata.namespace, deployment.spec.template.spec
         is_limited = not new and has_quota_on(plane, namespace, "count/replicasets.apps")
@@ -107,7 +109,7 @@ def _has_unhealthy_pod(plane: ControlPlane, sets: list[ReplicaSet]) -> bool:
     )
 
 
-def _is_held_by_a_finalizer(
+def _is_blocked_by_finalizer(
     plane: ControlPlane, deployment: Deployment, owned: list[ReplicaSet], new: list[ReplicaSet]
 ) -> bool:
     """Return whether the rollout waits for a terminating object that a finalizer keeps.
@@ -126,12 +128,12 @@ def _is_held_by_a_finalizer(
     )
 
 
-def _scaling_forever(plane: ControlPlane) -> list[Deployment]:
+def _deployments_stuck_scaling(plane: ControlPlane) -> list[Deployment]:
     sets = plane.objects(ReplicaSet.kind)
-    return [each for each in plane.objects(Deployment.kind) if is_scaling_forever(each, sets)]
+    return [each for each in plane.objects(Deployment.kind) if is_stuck_scaling(each, sets)]
 
 
-def _may_resize(seen: ApiEvent) -> bool:
+def _may_change_replicas(seen: ApiEvent) -> bool:
     return seen.before is None or not isinstance(seen.request, UpdateStatus)
 
 
@@ -139,14 +141,14 @@ def _may_resize(seen: ApiEvent) -> bool:
     "kube",
     sees=(ApiEvent,),
     of=(Deployment.kind, ReplicaSet.kind),
-    only=Only(where=_may_resize),
-    initially=lambda plane: map(key_of, _scaling_forever(plane)),
+    only=Only(where=_may_change_replicas),
+    initially=lambda plane: map(key_of, _deployments_stuck_scaling(plane)),
 )
 def deployment_was_resized_with_nothing_to_scale(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Deployment gets the size of its only active ReplicaSet, or a Recreate one has several."""
-    return map(key_of, _scaling_forever(after))
+    return map(key_of, _deployments_stuck_scaling(after))
 
 
 @eventually(
@@ -159,12 +161,12 @@ def deployment_was_resized_with_nothing_to_scale(
 )
 def deployment_rollout_resumes_after_scaling(plane: ControlPlane) -> Iterator[str]:
     """A Deployment that is not paused goes on with its rollout after it has been scaled."""
-    for deployment in _scaling_forever(plane):
+    for deployment in _deployments_stuck_scaling(plane):
         if deployment.spec.paused or is_deleting(deployment):
             continue
         for rs in owned_replica_sets(deployment, plane.objects(ReplicaSet.kind)):
             if rs.spec.replicas and not has_current_template(rs, deployment):
-                yield about(
+                yield with_subject(
                     key_of(deployment),
                     f"the rollout of Deployment {key_of(deployment)} has stopped: its old "
                     f"ReplicaSet {key_of(rs)} keeps {format_count(rs.spec.replicas, 'replica')}, "

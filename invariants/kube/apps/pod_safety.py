@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.public_facts import last_delivered
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import WatchEvent
@@ -31,7 +31,7 @@ RunningPods = FrozenMap[str, tuple[str, str]]
 @trigger("kube", sees=(ApiEvent, Notified, PodStarted), by=(KUBELET_PREFIX,), of=(Pod.kind,))
 def containers_may_outlive_pod_object(
     before: ControlPlane, seen: ApiEvent | Notified | PodStarted, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A pod is removed without its kubelet's confirmation, or a kubelet is shown a deleted pod."""
     if isinstance(seen, ApiEvent):
         if seen.verb != "deleted" or seen.kind != Pod.kind or not seen.obj.spec.node_name:
@@ -41,7 +41,7 @@ def containers_may_outlive_pod_object(
         return _is_cached_after_removal(after, seen) and (seen.pod,)
     if not seen.process.startswith(KUBELET_PREFIX):
         return False
-    return [each.key for each in seen.events if _revives_a_pod(after, each)]
+    return [each.key for each in seen.events if _revives_deleted_pod(after, each)]
 
 
 def _is_cached_after_removal(plane: ControlPlane, seen: PodStarted) -> bool:
@@ -53,7 +53,7 @@ def _is_cached_after_removal(plane: ControlPlane, seen: PodStarted) -> bool:
     return shown is not None and shown.metadata.uid == seen.uid and not is_deleting(shown)
 
 
-def _revives_a_pod(plane: ControlPlane, event: WatchEvent) -> bool:
+def _revives_deleted_pod(plane: ControlPlane, event: WatchEvent) -> bool:
     if event.kind != Pod.kind or event.type == "DELETED" or is_deleting(event.obj):
         return False
     uid, old = event.obj.metadata.uid, event.old
@@ -91,7 +91,7 @@ def pod_name_runs_on_at_most_one_node(
         return running.discard(seen.pod) if is_same else running
     if current is not None and current[0] != seen.node:
         node, uid = current
-        yield about(
+        yield with_subject(
             seen.pod,
             f"{seen.sentence()}, but node {node} is still running a pod with the same name, "
             f"{seen.pod} ({uid})",
@@ -114,7 +114,7 @@ def pod_name_runs_on_one_node_despite_force_delete(
         for node, machine in after.machines.items():
             for sandbox in machine.pods.values() if node != seen.node else ():
                 if sandbox.key == seen.pod and sandbox.state != "stopped":
-                    yield about(
+                    yield with_subject(
                         seen.pod,
                         f"{seen.sentence()}, but node {node} is still running a pod with the same "
                         f"name, {seen.pod} ({sandbox.uid})",

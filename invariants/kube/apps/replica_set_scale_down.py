@@ -11,8 +11,8 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Deleted,
-    Replaced,
+    RecentPodDeletions,
+    ReplacedVersions,
     acknowledged_pod_deletions,
     awaited_writes,
     may_belong_to,
@@ -48,8 +48,8 @@ def replicaset_deletes_pending_pods_first(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
-    deleted: Deleted,
+    replaced: ReplacedVersions,
+    deleted: RecentPodDeletions,
 ) -> Iterator[str]:
     """A ReplicaSet deletes a running pod only if spec.replicas pods remain that are not pending."""
     for write in awaited_writes(before, observed, replaced, deleted):

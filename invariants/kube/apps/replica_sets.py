@@ -16,12 +16,12 @@ from wavetank.invariants.kube.oracle.ownership import has_controller_uid, is_con
 from wavetank.invariants.kube.oracle.pods import (
     is_active,
 )
-from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import has_real_components, runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
@@ -53,7 +53,7 @@ def replicaset_converges_to_desired_replicas(
         owned = [pod for pod in pods if is_active(pod) and is_controlled_by(pod, rs)]
         may_grow = is_admissible(plane, rs.spec.template.spec, rs.metadata.namespace)
         if len(owned) > rs.spec.replicas or (len(owned) < rs.spec.replicas and may_grow):
-            yield about(
+            yield with_subject(
                 rs.metadata.uid,
                 f"ReplicaSet {key_of(rs)} has {format_count(len(owned), 'active pod')}, but "
                 f"spec.replicas={rs.spec.replicas}",
@@ -65,7 +65,7 @@ def is_scale_down_deletion(seen: ApiEvent) -> bool:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def pod_was_orphaned(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> TriggerResult:
     """A pod lost its controller, which a stale cache may still show."""
     if seen.kind != Pod.kind or seen.before is None or controller_of(seen.obj) is not None:
         return False
@@ -86,7 +86,7 @@ def replicaset_never_deletes_orphaned_pod(
     """The ReplicaSet controller does not delete a pod that has been orphaned."""
     for seen in observed:
         if is_scale_down_deletion(seen) and controller_of(seen.before or seen.obj) is None:
-            yield about(
+            yield with_subject(
                 seen.uid,
                 f"{seen.by} deletes pod {seen.key}, which has been orphaned and no longer belongs "
                 "to the ReplicaSet",
@@ -118,7 +118,7 @@ def replicaset_scale_down_has_nonzero_pod_age(
         rs = before.object("ReplicaSet", f"{pod.metadata.namespace}/{owner.name}")
         pods = (each for each in before.objects(Pod.kind) if has_controller_uid(each, owner.uid))
         created = [e.metadata.creation_timestamp for e in pods if is_active(e) and e.status.ready]
-        if rs and rs.spec.replicas and max(created, default=None) == clock_of(before, seen.by):
+        if rs and rs.spec.replicas and max(created, default=None) == process_clock(before, seen.by):
             yield (
                 f"{seen.by} deletes the ready pod {seen.key} while the youngest ready pod of "
                 f"ReplicaSet {key_of(rs)} has an age of zero; the real controller divides by it"

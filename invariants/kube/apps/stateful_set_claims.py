@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.stateful_sets import (
     claim_keys_for,
     desired_ordinals,
-    ordinal_in,
+    parse_ordinal,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.topics import Only
@@ -45,7 +45,7 @@ def statefulset_creates_pods_with_their_claims(
     for seen in observed:
         for owner in before.objects(StatefulSet.kind):  # the templates are immutable
             if is_controlled_by(seen.obj, owner):
-                for key in claim_keys_for(owner, ordinal_in(seen.key)):
+                for key in claim_keys_for(owner, parse_ordinal(seen.key)):
                     if key not in claim_keys(seen.obj):
                         yield f"{seen.sentence()} without a volume for its claim {key}"
 

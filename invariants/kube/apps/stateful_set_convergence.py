@@ -35,15 +35,15 @@ from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write
 from wavetank.invariants.kube.oracle.stateful_sets import (
     claim_keys_for,
     desired_ordinals,
-    expected_counts,
+    expected_status_counts,
     find_stale_claim,
-    is_ordered,
-    ordinal_in,
-    updated_ordinals,
+    is_ordered_ready,
+    ordinals_to_update,
+    parse_ordinal,
 )
 from wavetank.invariants.kube.oracle.volumes import claim_keys, has_volume_binder
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
@@ -52,13 +52,13 @@ from wavetank.model.client.observed import Notified
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 
-_KINDS = (Pod.kind, StatefulSet.kind)
+_POD_AND_SET_KINDS = (Pod.kind, StatefulSet.kind)
 
 
 def pods_owned_by_set(plane: ControlPlane, owner: StatefulSet) -> dict[int, Pod]:
     """Return the stored pods that the StatefulSet owns, by ordinal."""
     return {
-        ordinal_in(pod.metadata.name): pod
+        parse_ordinal(pod.metadata.name): pod
         for pod in plane.objects(Pod.kind)
         if is_controlled_by(pod, owner)
     }
@@ -126,10 +126,10 @@ def statefulset_converges(
     """
     for owner in _sets_expected_to_converge(plane, asleep, waiting):
         if not _unhealthy_pods(plane, owner):
-            yield from _find_unconverged(plane, owner)
+            yield from _find_convergence_errors(plane, owner)
 
 
-def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
+def _is_blocked_externally(plane: ControlPlane, owner: StatefulSet) -> bool:
     """Return whether something outside the controller keeps the StatefulSet from converging."""
     if is_deleting(owner) or not can_be_ready(plane, owner) or _lacks_storage_class(plane, owner):
         return True
@@ -141,7 +141,7 @@ def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
     if owner.spec.volume_claim_templates and has_quota_on(plane, namespace, ".storage", "claims"):
         return True
     for number in desired_ordinals(owner):
-        if number not in pods and _is_name_taken(plane, owner, number):
+        if number not in pods and _is_pod_name_taken(plane, owner, number):
             return True
         for key in claim_keys_for(owner, number):
             claim = plane.object(PersistentVolumeClaim.kind, key)
@@ -150,12 +150,12 @@ def _is_obstructed(plane: ControlPlane, owner: StatefulSet) -> bool:
     return any(
         any(_missing_claims(owner, pod))
         or (is_deleting(pod) and pod.metadata.finalizers)
-        or _has_lost_a_claim(plane, pod)
+        or _has_deleted_claim(plane, pod)
         for pod in pods.values()
     )
 
 
-def _has_lost_a_claim(plane: ControlPlane, pod: Pod) -> bool:
+def _has_deleted_claim(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether the pod cannot start, because a claim was deleted after it was scheduled.
 
     No claim event enqueues a StatefulSet, so that claim is not recreated until the next sync.
@@ -165,20 +165,20 @@ def _has_lost_a_claim(plane: ControlPlane, pod: Pod) -> bool:
     return any(plane.object(PersistentVolumeClaim.kind, key) is None for key in claim_keys(pod))
 
 
-def _has_template(pod: Pod, owner: StatefulSet) -> bool:
+def _has_update_revision(pod: Pod, owner: StatefulSet) -> bool:
     """Return whether the pod has the update revision."""
     return pod.metadata.labels.get(REVISION_HASH_LABEL) == owner.status.update_revision
 
 
-def _find_unconverged(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
-    if _is_obstructed(plane, owner):
+def _find_convergence_errors(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
+    if _is_blocked_externally(plane, owner):
         return
     pods, wanted = pods_owned_by_set(plane, owner), desired_ordinals(owner)
     for number in wanted:
         pod = pods.get(number)
         if pod is None:
             yield f"StatefulSet {key_of(owner)} is missing pod {owner.metadata.name}-{number}"
-        elif number in updated_ordinals(owner) and not _has_template(pod, owner):
+        elif number in ordinals_to_update(owner) and not _has_update_revision(pod, owner):
             yield (
                 f"pod {key_of(pod)} has not been updated to the current template of StatefulSet "
                 f"{key_of(owner)}"
@@ -188,7 +188,11 @@ def _find_unconverged(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
             f"surplus pod {key_of(pods[number])} still exists, although its StatefulSet has "
             f"spec.replicas={owner.spec.replicas}"
         )
-    counts = expected_counts(owner, list(pods.values()), plane.clock) if pods or not wanted else {}
+    counts = (
+        expected_status_counts(owner, list(pods.values()), plane.clock)
+        if pods or not wanted
+        else {}
+    )
     counts["replicas"] = len(pods)
     if owner.spec.min_ready_seconds:  # that depends on the controller's clock
         counts.pop("available_replicas", None)
@@ -200,7 +204,7 @@ def _find_unconverged(plane: ControlPlane, owner: StatefulSet) -> Iterator[str]:
             )
 
 
-def _is_name_taken(plane: ControlPlane, owner: StatefulSet, number: int) -> bool:
+def _is_pod_name_taken(plane: ControlPlane, owner: StatefulSet, number: int) -> bool:
     """Return whether a pod has this ordinal's name. If not owned, it blocks the StatefulSet."""
     key = f"{owner.metadata.namespace}/{owner.metadata.name}-{number}"
     return plane.object(Pod.kind, key) is not None
@@ -257,16 +261,20 @@ def statefulset_scales_up_after_pvc_deletion(
         policy = owner.spec.persistent_volume_claim_retention_policy
         deletes_claims = owner.spec.volume_claim_templates and policy.when_scaled == "Delete"
         if deletes_claims and not _unhealthy_pods(plane, owner):
-            yield from (about(key_of(owner), each) for each in _find_unconverged(plane, owner))
+            yield from (
+                with_subject(key_of(owner), each) for each in _find_convergence_errors(plane, owner)
+            )
 
 
 def _is_old_and_unready(pod: Pod, owner: StatefulSet) -> bool:
     return (
-        bool(owner.status.update_revision) and not is_ready(pod) and not _has_template(pod, owner)
+        bool(owner.status.update_revision)
+        and not is_ready(pod)
+        and not _has_update_revision(pod, owner)
     )
 
 
-def _with_unready_old_pod(
+def _sets_with_unready_old_pod(
     plane: ControlPlane, seen: ApiEvent | None, *, ordered: bool
 ) -> Iterator[str]:
     """Yield the StatefulSets of one policy that have an unready pod of an old revision."""
@@ -278,7 +286,7 @@ def _with_unready_old_pod(
     elif seen.kind == Pod.kind and (by := controller_of(seen.obj)) and by.kind == StatefulSet.kind:
         owners = filter(None, [plane.object(by.kind, f"{seen.obj.metadata.namespace}/{by.name}")])
     for owner in owners:
-        if is_ordered(owner) == ordered:
+        if is_ordered_ready(owner) == ordered:
             pods = (
                 [seen.obj]
                 if seen and seen.kind == Pod.kind
@@ -291,40 +299,44 @@ def _with_unready_old_pod(
 @trigger(
     "kube",
     sees=(ApiEvent,),
-    of=_KINDS,
-    initially=partial(_with_unready_old_pod, seen=None, ordered=True),
+    of=_POD_AND_SET_KINDS,
+    initially=partial(_sets_with_unready_old_pod, seen=None, ordered=True),
     only=Only(where=is_not_a_replica_set_pod_write),
 )
 def ordered_statefulset_has_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """An OrderedReady StatefulSet has a pod of an old revision that is not ready."""
-    return seen.kind in _KINDS and _with_unready_old_pod(after, seen, ordered=True)
+    return seen.kind in _POD_AND_SET_KINDS and _sets_with_unready_old_pod(after, seen, ordered=True)
 
 
 @trigger(
     "kube",
     sees=(ApiEvent,),
-    of=_KINDS,
-    initially=partial(_with_unready_old_pod, seen=None, ordered=False),
+    of=_POD_AND_SET_KINDS,
+    initially=partial(_sets_with_unready_old_pod, seen=None, ordered=False),
     only=Only(where=is_not_a_replica_set_pod_write),
 )
 def parallel_statefulset_has_unready_old_pod(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Parallel StatefulSet has a pod of an old revision that is not ready."""
-    return seen.kind in _KINDS and _with_unready_old_pod(after, seen, ordered=False)
+    return seen.kind in _POD_AND_SET_KINDS and _sets_with_unready_old_pod(
+        after, seen, ordered=False
+    )
 
 
 def _find_stuck_rollouts(plane: ControlPlane, *, ordered: bool) -> Iterator[str]:
     """Yield what is missing in the StatefulSets of one policy that should replace a broken pod."""
     for owner in plane.objects(StatefulSet.kind):
-        if is_ordered(owner) == ordered and any(
+        if is_ordered_ready(owner) == ordered and any(
             _is_old_and_unready(pod, owner)
-            and ordinal_in(pod.metadata.name) in updated_ordinals(owner)
+            and parse_ordinal(pod.metadata.name) in ordinals_to_update(owner)
             for pod in _unhealthy_pods(plane, owner)
         ):
-            yield from (about(key_of(owner), each) for each in _find_unconverged(plane, owner))
+            yield from (
+                with_subject(key_of(owner), each) for each in _find_convergence_errors(plane, owner)
+            )
 
 
 @eventually(
@@ -358,7 +370,7 @@ def statefulset_parallel_recovers_from_bad_template(plane: ControlPlane) -> Iter
     yield from _find_stuck_rollouts(plane, ordered=False)
 
 
-def _offset_partition(owner: StatefulSet) -> list[str]:
+def _keys_if_partition_offset(owner: StatefulSet) -> list[str]:
     return [key_of(owner)] if owner.spec.start and owner.spec.update_strategy.rolling_update else []
 
 
@@ -367,14 +379,14 @@ def _offset_partition(owner: StatefulSet) -> list[str]:
     sees=(ApiEvent,),
     of=(StatefulSet.kind,),
     initially=lambda plane: [
-        k for o in plane.objects(StatefulSet.kind) for k in _offset_partition(o)
+        k for o in plane.objects(StatefulSet.kind) for k in _keys_if_partition_offset(o)
     ],
 )
 def statefulset_has_start_ordinal(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A StatefulSet has ``ordinals.start``, from which its partition counts."""
-    return seen.kind == StatefulSet.kind and _offset_partition(seen.obj)
+    return seen.kind == StatefulSet.kind and _keys_if_partition_offset(seen.obj)
 
 
 @eventually(
@@ -394,18 +406,18 @@ def statefulset_updates_all_ordinals_from_partition(
         update = owner.spec.update_strategy.rolling_update
         if update is None or not update.partition:
             continue
-        if _unhealthy_pods(plane, owner) or _is_obstructed(plane, owner):
+        if _unhealthy_pods(plane, owner) or _is_blocked_externally(plane, owner):
             continue
         for number, pod in pods_owned_by_set(plane, owner).items():
-            if number >= update.partition and not _has_template(pod, owner):
-                yield about(
+            if number >= update.partition and not _has_update_revision(pod, owner):
+                yield with_subject(
                     key_of(owner),
                     f"pod {key_of(pod)} has not been updated, although its ordinal {number} is at "
                     f"or above partition={update.partition}",
                 )
 
 
-def _initial_pods(plane: ControlPlane) -> list[str]:
+def _initial_owned_pod_uids(plane: ControlPlane) -> list[str]:
     return [pod.metadata.uid for pod in plane.objects(Pod.kind) if controller_of(pod)]
 
 
@@ -413,12 +425,12 @@ def _initial_pods(plane: ControlPlane) -> list[str]:
     "kube",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    initially=_initial_pods,
+    initially=_initial_owned_pod_uids,
     only=Only(where=is_not_a_replica_set_pod_write),
 )
 def pod_was_not_created_by_its_statefulset(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A pod got its controller by adoption, from a user, or before the run."""
     owner = controller_of(seen.obj) if seen.kind == Pod.kind else None
     if owner is None or owner.kind != StatefulSet.kind:
@@ -442,7 +454,7 @@ def statefulset_adopted_pod_gets_volumes(plane: ControlPlane) -> Iterator[str]:
         has_claims = owner.spec.volume_claim_templates and can_be_ready(plane, owner)
         for pod in pods_owned_by_set(plane, owner).values() if has_claims else ():
             for name in _missing_claims(owner, pod):
-                yield about(
+                yield with_subject(
                     pod.metadata.uid,
                     f"pod {key_of(pod)} has no volume for its StatefulSet's PersistentVolumeClaim "
                     f"{name}",

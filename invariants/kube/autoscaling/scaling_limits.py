@@ -13,7 +13,10 @@ from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import (
     delivered_objects,
 )
-from wavetank.invariants.kube.oracle.stale_decisions import has_known_inputs, overtaken_processes
+from wavetank.invariants.kube.oracle.stale_decisions import (
+    decided_on_delivered_state,
+    overtaken_processes,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.topics import Only
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -23,41 +26,43 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-HPA = HorizontalPodAutoscaler.kind
+HPA_KIND = HorizontalPodAutoscaler.kind
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 HPA_WRITES = Only(verbs=("updated",), writers=(HPA_CONTROLLER,))
 LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
 
-Objection = Callable[[ApiEvent, Any, Sequence[Any]], str]
+ScalingCheck = Callable[[ApiEvent, Any, Sequence[Any]], str]
 """Given a write, an autoscaler and the objects around it, why it forbids the write, or ""."""
 
 
-def target_of(scaler: Any) -> tuple[str, str]:
+def scale_target_of(scaler: Any) -> tuple[str, str]:
     """Return the kind and key of the autoscaler's target."""
     reference = scaler.spec.scale_target_ref
     return reference.kind, f"{scaler.metadata.namespace}/{reference.name}"
 
 
-def rules_of(scaler: Any, direction: str) -> Any:
+def scaling_rules_of(scaler: Any, direction: str) -> Any:
     """Return the autoscaler's behavior for ``scaleUp`` or ``scaleDown``."""
     return (scaler.spec.behavior or {}).get(direction) or {}
 
 
 def check_scaling(
-    plane: ControlPlane, observed: ApiEvents, overtaken: frozenset[str], objection: Objection
+    plane: ControlPlane, observed: ApiEvents, overtaken: frozenset[str], objection: ScalingCheck
 ) -> Iterator[str]:
     """Yield each change of replicas that every stored and delivered autoscaler forbids."""
     for seen in observed:
         was, now = seen.before.spec.replicas, seen.obj.spec.replicas
-        if was == now or not has_known_inputs(plane, seen.by, overtaken):
+        if was == now or not decided_on_delivered_state(plane, seen.by, overtaken):
             continue
         objects = (
-            *plane.objects(HPA),
+            *plane.objects(HPA_KIND),
             *plane.objects(Pod.kind),
             *delivered_objects(plane, seen.by),
         )
-        scalers = [e for e in objects if e.kind == HPA and target_of(e) == (seen.kind, seen.key)]
+        scalers = [
+            e for e in objects if e.kind == HPA_KIND and scale_target_of(e) == (seen.kind, seen.key)
+        ]
         reasons = [objection(seen, each, objects) for each in scalers]
         if reasons and all(reasons):
             yield (
@@ -71,13 +76,13 @@ def is_scale_down_by_metrics(seen: ApiEvent, scaler: Any) -> bool:
     return bool(seen.obj.spec.replicas < seen.before.spec.replicas <= scaler.spec.max_replicas)
 
 
-def _exceeded_limit(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
+def _exceeded_limit_reason(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
     was, now = seen.before.spec.replicas, seen.obj.spec.replicas
     least, most = scaler.spec.min_replicas, scaler.spec.max_replicas
     if not least <= now <= most:
         return f"it has minReplicas={least} and maxReplicas={most}"
     direction = "scaleUp" if now > was else "scaleDown"
-    is_disabled = rules_of(scaler, direction).get("selectPolicy") == "Disabled"
+    is_disabled = scaling_rules_of(scaler, direction).get("selectPolicy") == "Disabled"
     return f"{direction} is disabled" if is_disabled and least <= was <= most else ""
 
 
@@ -100,10 +105,10 @@ def hpa_scales_within_its_limits(
 
     Within that range, it does not scale in a direction whose selectPolicy is Disabled.
     """
-    yield from check_scaling(before, observed, overtaken, _exceeded_limit)
+    yield from check_scaling(before, observed, overtaken, _exceeded_limit_reason)
 
 
-def _unavailable_metric(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
+def _unavailable_metric_reason(seen: ApiEvent, scaler: Any, objects: Sequence[Any]) -> str:
     for metric in scaler.spec.metrics if is_scale_down_by_metrics(seen, scaler) else ():
         kind = metric.get("type", "")
         source = metric.get(kind[:1].lower() + kind[1:]) or {}
@@ -132,4 +137,4 @@ def hpa_scales_down_only_with_all_metrics(
     overtaken: frozenset[str],
 ) -> Iterator[str]:
     """While any of its metrics is unavailable, an autoscaler scales down only to maxReplicas."""
-    yield from check_scaling(before, observed, overtaken, _unavailable_metric)
+    yield from check_scaling(before, observed, overtaken, _unavailable_metric_reason)

@@ -18,7 +18,7 @@ from wavetank.invariants.operations.workload_lifecycle import apply_does_not_und
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -30,7 +30,7 @@ from wavetank.model.interface import Action
 HPA_DOCS = "Kubernetes documentation: Horizontal Pod Autoscaling"
 LOAD_PREFIX, USAGE_PREFIX = "load.wavetank.dev/", "usage.wavetank.dev/"
 
-FIRST_SAMPLE = 60
+FIRST_SAMPLE_SECONDS = 60
 """Seconds from a pod's readiness until a sync has seen its first 30 s of CPU usage."""
 
 
@@ -70,7 +70,7 @@ def _scales_up_promptly(scaler: HorizontalPodAutoscaler) -> bool:
     return rules.get("selectPolicy") != "Disabled" and delay <= 300
 
 
-def shares_target(scalers: Iterable[Any], scaler: Any) -> bool:
+def shares_scale_target(scalers: Iterable[Any], scaler: Any) -> bool:
     """Return whether another of these autoscalers has the same target."""
     first, *others = (
         (e.metadata.namespace, e.spec.scale_target_ref.kind, e.spec.scale_target_ref.name)
@@ -94,13 +94,13 @@ def pods_of_scale_target(target: Any, pods: tuple[Pod, ...]) -> list[Pod]:
     return [pod for pod in nearby if selector_matches(target.spec.selector, pod.metadata.labels)]
 
 
-def _with_short_window(scalers: Iterable[Any]) -> list[str]:
+def _scalers_with_short_window(scalers: Iterable[Any]) -> list[str]:
     """Return the keys of the autoscalers that may scale down before a new pod is sampled."""
     return [
         key_of(each)
         for each in scalers
         for rules in [(each.spec.behavior or {}).get("scaleDown") or {}]
-        if rules.get("stabilizationWindowSeconds", FIRST_SAMPLE) < FIRST_SAMPLE
+        if rules.get("stabilizationWindowSeconds", FIRST_SAMPLE_SECONDS) < FIRST_SAMPLE_SECONDS
     ]
 
 
@@ -108,11 +108,13 @@ def _with_short_window(scalers: Iterable[Any]) -> list[str]:
     "kube",
     sees=(ApiEvent,),
     of=(HorizontalPodAutoscaler.kind,),
-    initially=lambda plane: _with_short_window(plane.objects(HorizontalPodAutoscaler.kind)),
+    initially=lambda plane: _scalers_with_short_window(plane.objects(HorizontalPodAutoscaler.kind)),
 )
-def downscale_window_is_short(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def downscale_window_is_short(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """An autoscaler's scale-down window is shorter than the wait for a pod's first CPU sample."""
-    return seen.kind == HorizontalPodAutoscaler.kind and _with_short_window((seen.obj,))
+    return seen.kind == HorizontalPodAutoscaler.kind and _scalers_with_short_window((seen.obj,))
 
 
 @eventually(
@@ -150,7 +152,7 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
         )
         if used is None or not all_ready or any(map(is_deleting, selected)):
             continue
-        if shares_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
+        if shares_scale_target(plane.objects(HorizontalPodAutoscaler.kind), scaler):
             continue
         replicas, spec = target.spec.replicas, scaler.spec
         too_few = used * 10 > goal * 11 + 10 and replicas < spec.max_replicas
@@ -162,7 +164,7 @@ def hpa_converges_to_target_utilization(plane: ControlPlane) -> Iterator[str]:
                 f"{used}% CPU utilization"
             )
             key = key_of(scaler)
-            yield about(key, f"{what}, but HorizontalPodAutoscaler {key} targets {goal}%")
+            yield with_subject(key, f"{what}, but HorizontalPodAutoscaler {key} targets {goal}%")
 
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")

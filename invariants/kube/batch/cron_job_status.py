@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import last_delivered
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
+    ReplacedVersions,
     awaited_writes,
     delivered_dependents,
     may_have_restarted,
@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.stale_reads import (
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.times import format_time
@@ -39,7 +39,7 @@ KnownJobs = FrozenMap[str, int | None]
 """The completionTime of a deleted Job, or None for a created one, by key."""
 
 
-def _active_keys(cron: CronJob) -> set[str]:
+def _active_job_keys(cron: CronJob) -> set[str]:
     return {f"{each.namespace}/{each.name}" for each in cron.status.active}
 
 
@@ -80,7 +80,7 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
     known: KnownJobs,
 ) -> Iterator[str]:
     """With concurrencyPolicy=Forbid, a CronJob creates no Job while another is unfinished."""
@@ -97,9 +97,9 @@ def cronjob_forbid_policy_prevents_concurrent_jobs(
                 or terminal_condition(job.status)
             ):
                 continue
-            is_listed = [key in _active_keys(each) for each in owners]
+            is_listed = [key in _active_job_keys(each) for each in owners]
             if all(is_listed) or (key in known and not any(is_listed)):
-                yield about(
+                yield with_subject(
                     None if any(is_listed) else job.metadata.name,
                     f"{write.seen.sentence()}, although Job {key} has not finished and CronJob "
                     f"{key_of(cron)} has concurrencyPolicy=Forbid",
@@ -119,7 +119,7 @@ def cronjob_records_last_successful_time(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
     known: KnownJobs,
 ) -> Iterator[str]:
     """lastSuccessfulTime accounts for a completed Job that is deleted and no longer active.
@@ -130,7 +130,7 @@ def cronjob_records_last_successful_time(
         seen, cron = write.seen, write.seen.obj
         if cron.spec.concurrency_policy == "Replace":
             continue
-        for key in sorted(_active_keys(seen.before) - _active_keys(cron)):
+        for key in sorted(_active_job_keys(seen.before) - _active_job_keys(cron)):
             job, completed = write.versions(Job.kind, key), known.get(key)
             if all(e and e.status.completion_time and is_controlled_by(e, cron) for e in job.each):
                 completed = min(each.status.completion_time for each in job)
@@ -145,7 +145,7 @@ def cronjob_records_last_successful_time(
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("deleted",)))
 def job_was_deleted_unseen_by_its_cronjob(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Job is deleted as an orphan, or before it was delivered. No event may name its CronJob."""
     replicas = (name for name in before.names if name.startswith(CRON_JOB_CONTROLLER))
     versions = (seen.obj, *(last_delivered(before, name, Job.kind, seen.key) for name in replicas))
@@ -170,7 +170,7 @@ def cronjob_active_list_drops_finished_and_deleted_jobs(plane: ControlPlane) -> 
             is_same = job and job.metadata.uid == listed.uid and is_controlled_by(job, cron)
             if job is None or (is_same and terminal_condition(job.status)):
                 state = "was deleted" if job is None else "has finished"
-                yield about(
+                yield with_subject(
                     key, f"CronJob {key_of(cron)} lists Job {key} as active, but it {state}"
                 )
 

@@ -13,19 +13,19 @@ from wavetank.invariants.kube.oracle.admission import has_quota_on
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
-    every_interval,
     fixed_interval,
     latest_scheduled_time,
+    parse_every_interval,
 )
-from wavetank.invariants.kube.oracle.jobs import true_condition
+from wavetank.invariants.kube.oracle.jobs import find_true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import (
-    clock_of,
     has_process,
+    process_clock,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Excused, Fired, about, trigger
+from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
@@ -36,7 +36,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
 SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp"
-DOCS = "Kubernetes documentation: CronJob"
+CRON_JOB_DOCS = "Kubernetes documentation: CronJob"
 
 MAX_START_DELAY = 30
 """Seconds within which a Job starts if nothing blocks it."""
@@ -48,7 +48,7 @@ def history_limit_of(cron: CronJob, type: str) -> int:
     return spec.successful_jobs_history_limit if is_success else spec.failed_jobs_history_limit
 
 
-def _may_refuse_jobs(plane: ControlPlane, cron: CronJob) -> bool:
+def _may_reject_jobs(plane: ControlPlane, cron: CronJob) -> bool:
     """Return whether its Jobs are invalid, or its namespace is terminating or limits Jobs."""
     if "." in cron.metadata.name and cron.spec.job_template.spec.completion_mode == "Indexed":
         return True  # the name is a part of each pod's hostname
@@ -59,7 +59,7 @@ def _may_refuse_jobs(plane: ControlPlane, cron: CronJob) -> bool:
 
 @eventually(
     "kube",
-    source=f"{DOCS}; kubernetes/kubernetes issue 42649",
+    source=f"{CRON_JOB_DOCS}; kubernetes/kubernetes issue 42649",
     within=rounds_to_converge,
 )
 def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]:
@@ -74,11 +74,13 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
     for cron in plane.objects(CronJob.kind):
         spec, interval = cron.spec, fixed_interval(cron.spec.schedule)
         is_blocked = spec.concurrency_policy == "Forbid" and cron.status.active
-        is_blocked = is_blocked or _may_refuse_jobs(plane, cron)
+        is_blocked = is_blocked or _may_reject_jobs(plane, cron)
         if interval is None or spec.suspend or is_blocked or is_deleting(cron):
             continue
         deadline = spec.starting_deadline_seconds
-        if deadline is not None and deadline < (every_interval(spec.schedule) or MAX_START_DELAY):
+        if deadline is not None and deadline < (
+            parse_every_interval(spec.schedule) or MAX_START_DELAY
+        ):
             continue
         last = cron.status.last_schedule_time or cron.metadata.creation_timestamp
         late = plane.clock - last
@@ -92,17 +94,20 @@ def cronjob_resumes_after_missed_schedules(plane: ControlPlane) -> Iterator[str]
 @trigger("kube", sees=(Answered,), by=(CRON_JOB_CONTROLLER,), only=Only(requests=(Get,)))
 def job_was_read_without_namespace(
     before: ControlPlane, seen: Answered, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """The CronJob controller asks for an existing Job by its name alone, and so cannot find it."""
     name = getattr(seen.request, "key", "").removeprefix("/apis/batch/v1/jobs/")
     return "/" not in name and (name,)
 
 
 @eventually(
-    "kube", source=f"{DOCS}", within=rounds_to_converge, ghosts=(job_was_read_without_namespace,)
+    "kube",
+    source=f"{CRON_JOB_DOCS}",
+    within=rounds_to_converge,
+    ghosts=(job_was_read_without_namespace,),
 )
 def cronjob_runs_on_time_and_prunes_old_jobs(
-    plane: ControlPlane, unrecorded: Excused = False
+    plane: ControlPlane, unrecorded: ExcusedSubjects = False
 ) -> Iterator[str]:
     """Each scheduled time soon gets a Job, and Jobs beyond the history limits are deleted.
 
@@ -110,7 +115,7 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
     """
     if not has_process(plane, CRON_JOB_CONTROLLER):
         return
-    now = clock_of(plane, CRON_JOB_CONTROLLER)
+    now = process_clock(plane, CRON_JOB_CONTROLLER)
     for cron in plane.objects(CronJob.kind):
         spec, status = cron.spec, cron.status
         if is_deleting(cron):
@@ -120,14 +125,14 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         ]
         syncs_soon = not spec.suspend and 0 < (fixed_interval(spec.schedule) or 0) <= 300
         for type in ("Complete", "Failed") if syncs_soon else ():
-            ended = sum(true_condition(job.status, type) is not None for job in jobs)
+            ended = sum(find_true_condition(job.status, type) is not None for job in jobs)
             if ended > history_limit_of(cron, type) + 1:  # the next sync may still be pending
                 yield (
                     f"CronJob {key_of(cron)} keeps {ended} {type} Jobs, exceeding its history "
                     f"limit of {history_limit_of(cron, type)}"
                 )
         is_blocked = spec.concurrency_policy == "Forbid" and status.active
-        is_blocked = is_blocked or _may_refuse_jobs(plane, cron)
+        is_blocked = is_blocked or _may_reject_jobs(plane, cron)
         deadline = spec.starting_deadline_seconds
         if spec.suspend or is_blocked or (deadline is not None and deadline < MAX_START_DELAY):
             continue
@@ -139,14 +144,14 @@ def cronjob_runs_on_time_and_prunes_old_jobs(
         is_taken = existing is not None and not is_controlled_by(existing, cron)
         if existing and isinstance(unrecorded, frozenset) and existing.metadata.name in unrecorded:
             continue  # it has started, but the status does not say so (anomaly T22)
-        if not is_taken and not _may_be_overlooked(cron, since, due):
+        if not is_taken and not _may_skip_missed_schedule(cron, since, due):
             yield (
                 f"CronJob {key_of(cron)} has not started a Job for the scheduled time "
                 f"{format_time(due)}"
             )
 
 
-def _may_be_overlooked(cron: CronJob, since: int, due: int) -> bool:
+def _may_skip_missed_schedule(cron: CronJob, since: int, due: int) -> bool:
     """Return whether an uneven schedule missed several times, of which the controller may find
     none.
     """
@@ -173,12 +178,12 @@ def scheduled_time_of(seen: ApiEvent) -> int | None:
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
 def job_was_created_by_a_fast_clock(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Job is created by a user, or while the clock of a CronJob controller is ahead."""
     if seen.kind != Job.kind or seen.verb != "created":
         return False
     replicas = (name for name in after.names if name.startswith(CRON_JOB_CONTROLLER))
-    skews = (clock_of(after, name) - after.clock for name in replicas)
+    skews = (process_clock(after, name) - after.clock for name in replicas)
     return (not seen.by.startswith(CRON_JOB_CONTROLLER) or any(skews)) and (seen.uid,)
 
 
@@ -197,7 +202,7 @@ def cronjob_never_starts_job_early(
     for seen in observed:
         due = scheduled_time_of(seen)
         if due is not None and due > seen.at:
-            yield about(
+            yield with_subject(
                 seen.uid,
                 f"{seen.sentence()}, {due - seen.at} s before its scheduled time; no other Job "
                 "will be created until then",

@@ -17,10 +17,10 @@ from wavetank.invariants.kube.oracle.jobs import (
     uncounted_pods,
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
-from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
-    Write,
+    ControllerWrite,
+    ReplacedVersions,
     awaited_writes,
     belongs_to,
     may_belong_to,
@@ -38,7 +38,7 @@ MIN_BACKOFF = INITIAL_BACKOFF // 2
 """Seconds that must pass: half of the first documented delay, which leaves room for jitter."""
 
 
-def _unrecorded_failures(write: Write, job: Job) -> list[Pod]:
+def _unrecorded_failures(write: ControllerWrite, job: Job) -> list[Pod]:
     """Return the versions of the failed pods that the new pod replaces, if none may have succeeded.
 
     A success resets the backoff. Once a failure is recorded, only the controller's memory has it.
@@ -72,7 +72,7 @@ def job_backs_off_before_replacing_failed_pod(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Job does not replace a failed pod at once, even if an Ignore rule matches the failure."""
     for write in awaited_writes(before, observed, replaced):
@@ -81,7 +81,7 @@ def job_backs_off_before_replacing_failed_pod(
         if not failures or not all(failures):
             continue
         failed = min(failures[0], key=finish_time)
-        waited = clock_of(before, write.seen.by) - finish_time(failed)
+        waited = process_clock(before, write.seen.by) - finish_time(failed)
         if waited < MIN_BACKOFF:
             yield (
                 f"{write.seen.sentence()} only {max(0, waited)} s after pod {key_of(failed)} of "

@@ -20,13 +20,13 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import (
     any_api_server_lags,
-    is_up,
+    is_process_up,
     max_clock_skew,
     requests_in_flight,
 )
 from wavetank.invariants.kube.oracle.state import has_leader_election
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
@@ -34,13 +34,13 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-Outcomes = frozenset[tuple[str, str, str]]
+PodOutcomes = frozenset[tuple[str, str, str]]
 """(Job UID, "succeeded" or "failed", pod identifier) for each pod that a Job may count."""
 
 _STATUS_UPDATES = Only(verbs=("updated",), writers=(JOB_CONTROLLER,))
 
 
-def _counts(status: JobStatus) -> dict[str, int]:
+def _reported_pod_counts(status: JobStatus) -> dict[str, int]:
     uncounted = uncounted_pods(status)
     return {
         "succeeded": status.succeeded + len(uncounted.succeeded),
@@ -48,65 +48,69 @@ def _counts(status: JobStatus) -> dict[str, int]:
     }
 
 
-def _outcomes(pod: Pod, identifier: str, *, is_gone: bool = False) -> Outcomes:
+def _possible_pod_outcomes(pod: Pod, identifier: str, *, is_gone: bool = False) -> PodOutcomes:
     """Return how the pod's Job may count it. A cache may show a deleted pod as unfinished."""
     owner, phase = controller_of(pod), pod.status.phase
     holds = {
         "succeeded": phase == "Succeeded",
         "failed": phase == "Failed" or is_deleting(pod) or is_gone,
     }
-    return Outcomes((owner.uid, word, identifier) for word in holds if owner and holds[word])
+    return PodOutcomes((owner.uid, word, identifier) for word in holds if owner and holds[word])
 
 
-def _initial_outcomes(plane: ControlPlane) -> Outcomes:
+def _initial_outcomes(plane: ControlPlane) -> PodOutcomes:
     """Return the initial value. The warm-up is not observed, so the Jobs' counts are trusted."""
     pods = filter(has_tracking_finalizer, plane.objects(Pod.kind))
-    return Outcomes(
+    return PodOutcomes(
         (job.metadata.uid, word, str(number))
         for job in plane.objects(Job.kind)
-        for word, count in _counts(job.status).items()
+        for word, count in _reported_pod_counts(job.status).items()
         for number in range(count)
-    ).union(*(_outcomes(pod, pod.metadata.uid) for pod in pods))
+    ).union(*(_possible_pod_outcomes(pod, pod.metadata.uid) for pod in pods))
 
 
-def _is_of_a_job(seen: ApiEvent) -> bool:
+def _is_job_pod_write(seen: ApiEvent) -> bool:
     owners = map(controller_of, (seen.before or seen.obj, seen.obj))
     return any(owner and owner.kind == Job.kind for owner in owners)
 
 
 @ghost(
-    "kube", start=_initial_outcomes, sees=(ApiEvent,), of=(Pod.kind,), only=Only(where=_is_of_a_job)
+    "kube",
+    start=_initial_outcomes,
+    sees=(ApiEvent,),
+    of=(Pod.kind,),
+    only=Only(where=_is_job_pod_write),
 )
 def countable_job_pods(
-    known: Outcomes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Outcomes:
+    known: PodOutcomes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> PodOutcomes:
     """The pods of Jobs that have finished, or were deleted or released.
 
     A pod counts again if it is adopted, or if a user restores its labels or tracking finalizer.
     """
     old, new = seen.before or seen.obj, seen.obj
-    found = _outcomes(new, seen.uid, is_gone=seen.verb == "deleted")
+    found = _possible_pod_outcomes(new, seen.uid, is_gone=seen.verb == "deleted")
     if controller_of(old) != controller_of(new):
-        found |= _outcomes(old, seen.uid, is_gone=True)
+        found |= _possible_pod_outcomes(old, seen.uid, is_gone=True)
     is_restored = old.metadata.labels != new.metadata.labels or not has_tracking_finalizer(old)
     if controller_of(old) != controller_of(new) or (is_restored and has_tracking_finalizer(new)):
-        found |= _outcomes(new, f"{seen.uid} at {seen.resource_version}")
+        found |= _possible_pod_outcomes(new, f"{seen.uid} at {seen.resource_version}")
     return known if found <= known else known | found
 
 
-def _countable(known: Outcomes, job: Job, word: str) -> int:
+def _max_countable_pods(known: PodOutcomes, job: Job, word: str) -> int:
     return sum(each[:2] == (job.metadata.uid, word) for each in known)
 
 
 @trigger("kube", when=attrgetter("faults"), initially=has_leader_election)
 def job_controller_may_resume_from_stale_pods(
     before: ControlPlane, seen: None, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """The Job controller has a standby, or crashes while a list may miss its latest writes.
 
     Its successor can then see the finalizers of pods that are counted (kubernetes issue 59848).
     """
-    has_crashed = is_up(before, JOB_CONTROLLER) and not is_up(after, JOB_CONTROLLER)
+    has_crashed = is_process_up(before, JOB_CONTROLLER) and not is_process_up(after, JOB_CONTROLLER)
     return has_crashed and bool(any_api_server_lags(after) or requests_in_flight(after))
 
 
@@ -124,13 +128,15 @@ def job_counts_do_not_exceed_finished_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    known: Outcomes,
+    known: PodOutcomes,
 ) -> Iterator[str]:
     """A Job never reports more succeeded or failed pods than it has had."""
     for seen in observed:
-        earlier = _counts(seen.before.status)
-        for word, count in _counts(seen.obj.status).items():
-            if count > earlier[word] and count > (actual := _countable(known, seen.obj, word)):
+        earlier = _reported_pod_counts(seen.before.status)
+        for word, count in _reported_pod_counts(seen.obj.status).items():
+            if count > earlier[word] and count > (
+                actual := _max_countable_pods(known, seen.obj, word)
+            ):
                 yield f"{seen.sentence()}: it reports {word}={count}, but only {actual} {word}"
 
 
@@ -148,7 +154,7 @@ def job_finishes_only_when_its_criteria_are_met(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    known: Outcomes,
+    known: PodOutcomes,
 ) -> Iterator[str]:
     """A Job succeeds only with enough completions, and fails for a limit only once it is reached.
 
@@ -162,10 +168,10 @@ def job_finishes_only_when_its_criteria_are_met(
         what = f"{seen.sentence()}: it has the condition {outcome.type} ({outcome.reason})"
         if outcome.type in ("SuccessCriteriaMet", "Complete") and outcome.reason != "SuccessPolicy":
             wanted = 1 if spec.completions is None else spec.completions
-            if (count := _countable(known, job, "succeeded")) < wanted:
+            if (count := _max_countable_pods(known, job, "succeeded")) < wanted:
                 yield f"{what} with only {count} of {wanted} completions"
         elif outcome.reason == "BackoffLimitExceeded":
-            count = _countable(known, job, "failed")
+            count = _max_countable_pods(known, job, "failed")
             if spec.template.spec.restart_policy == "Never" and count <= spec.backoff_limit:
                 yield f"{what}, but only {count} failed and backoffLimit={spec.backoff_limit}"
         elif outcome.reason == "DeadlineExceeded":

@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.admission import is_admissible
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     is_managed_externally,
-    is_scheduled,
+    is_owned_by_cron_job,
     terminal_condition,
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
@@ -24,7 +24,7 @@ from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 
 MAX_CHECKED_FAILURES = 6
 """A Job that tolerates more failures may back off for longer than the recovery phase lasts."""
@@ -40,7 +40,7 @@ def _rounds_to_fail(plane: ControlPlane) -> int:
     return rounds
 
 
-def _can_start(plane: ControlPlane, pod: Pod) -> bool:
+def _can_pod_start(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether the pod has started, or has a node and nothing in its spec prevents that."""
     if pod.status.phase != "Pending":
         return True
@@ -67,23 +67,27 @@ def job_fails_on_backoff_limit_or_deadline(plane: ControlPlane) -> Iterator[str]
         spec, policy = job.spec, job.spec.pod_failure_policy
         if spec.suspend or is_deleting(job) or spec.parallelism == 0:
             continue
-        if terminal_condition(job.status) or is_managed_externally(job) or is_scheduled(job):
+        if (
+            terminal_condition(job.status)
+            or is_managed_externally(job)
+            or is_owned_by_cron_job(job)
+        ):
             continue
-        code = spec.template.annotations.get(EXIT_CODES, "")
+        code = spec.template.annotations.get(EXIT_CODES_ANNOTATION, "")
         if (
             code.isdecimal()
             and int(code)
             and spec.template.spec.restart_policy == "Never"
             and spec.backoff_limit <= MAX_CHECKED_FAILURES
             and not (policy and any(rule.action == "Ignore" for rule in policy.rules))
-            and all(_can_start(plane, pod) for pod in pods if is_controlled_by(pod, job))
+            and all(_can_pod_start(plane, pod) for pod in pods if is_controlled_by(pod, job))
             and is_admissible(plane, spec.template.spec, job.metadata.namespace)
         ):
             yield (
                 f"Job {key_of(job)} has not failed, although its pods always exit with code "
                 f"{code} (backoffLimit={spec.backoff_limit})"
             )
-        if code == HANGS and spec.active_deadline_seconds is not None:
+        if code == NEVER_EXITS and spec.active_deadline_seconds is not None:
             deadline = spec.active_deadline_seconds
             yield (
                 f"Job {key_of(job)} has not failed, although its pods hang and "

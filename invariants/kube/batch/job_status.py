@@ -10,8 +10,8 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
+    find_true_condition,
     parse_indexes,
-    true_condition,
 )
 from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.cluster.cluster import ControlPlane
@@ -33,7 +33,7 @@ def reported_counts(status: JobStatus) -> tuple[int, int]:
 
 
 def _has_condition(status: JobStatus, type: str) -> bool:
-    return true_condition(status, type) is not None
+    return find_true_condition(status, type) is not None
 
 
 @transition(

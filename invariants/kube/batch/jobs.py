@@ -13,12 +13,12 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
+    find_true_condition,
     interim_condition,
-    is_expired,
     is_managed_externally,
-    is_scheduled,
+    is_owned_by_cron_job,
+    is_ttl_expired,
     terminal_condition,
-    true_condition,
 )
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
@@ -40,7 +40,7 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.machines.container import EXIT_CODES
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
 
 
 @eventually(
@@ -70,12 +70,12 @@ def job_leaves_no_finalizers_or_expired_jobs(
                 "owns it"
             )
     for job in (each for each in jobs.values() if not is_deleting(each)):
-        if has_process(plane, TTL_CONTROLLER) and is_expired(job, plane.clock):
+        if has_process(plane, TTL_CONTROLLER) and is_ttl_expired(job, plane.clock):
             yield (
                 f"Job {key_of(job)} still exists, although "
                 f"ttlSecondsAfterFinished={job.spec.ttl_seconds_after_finished} has expired"
             )
-        is_suspended = true_condition(job.status, "Suspended") is not None
+        is_suspended = find_true_condition(job.status, "Suspended") is not None
         is_open = not is_managed_externally(job) and not (
             terminal_condition(job.status) or interim_condition(job.status)
         )
@@ -117,9 +117,11 @@ def job_finishes_when_containers_succeed(
     pods = plane.objects(Pod.kind)
     for job in (each for each in plane.objects(Job.kind) if not is_managed_externally(each)):
         owned = [pod for pod in pods if is_controlled_by(pod, job)]
-        if any(true_condition(job.status, type) for type in ("Complete", "Failed")):
+        if any(find_true_condition(job.status, type) for type in ("Complete", "Failed")):
             has_late_pod = key_of(job) in keys_stalled_by("T21", asleep)
-            yield from _find_tracked(job, filter(is_deleting, owned) if has_late_pod else owned)
+            yield from _find_leftover_finalizers(
+                job, filter(is_deleting, owned) if has_late_pod else owned
+            )
         elif _can_complete(plane, job) and all(
             pod.spec.node_name and not is_claim_unavailable(plane, pod) for pod in owned
         ):
@@ -140,10 +142,10 @@ def finished_job_releases_late_pod(plane: ControlPlane, asleep: MissedKeys) -> I
     for key in sorted(keys_stalled_by("T21", asleep)):
         if (job := plane.object(Job.kind, key)) and not is_managed_externally(job):
             pods = (pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, job))
-            yield from _find_tracked(job, pods)
+            yield from _find_leftover_finalizers(job, pods)
 
 
-def _find_tracked(job: Job, pods: Iterable[Pod]) -> Iterator[str]:
+def _find_leftover_finalizers(job: Job, pods: Iterable[Pod]) -> Iterator[str]:
     for pod in pods:
         if JOB_TRACKING_FINALIZER in pod.metadata.finalizers:
             yield (
@@ -156,8 +158,10 @@ def _can_complete(plane: ControlPlane, job: Job) -> bool:
     """Return whether only the controller could keep the Job from completing."""
     spec, template = job.spec, job.spec.template
     is_unhealthy = not stays_healthy(plane, template.spec, job.metadata.namespace)
-    is_stopped = spec.suspend or is_deleting(job) or spec.parallelism == 0 or is_scheduled(job)
-    return not is_stopped and not is_unhealthy and EXIT_CODES not in template.annotations
+    is_stopped = (
+        spec.suspend or is_deleting(job) or spec.parallelism == 0 or is_owned_by_cron_job(job)
+    )
+    return not is_stopped and not is_unhealthy and EXIT_CODES_ANNOTATION not in template.annotations
 
 
 @sometimes(
@@ -169,4 +173,4 @@ def _can_complete(plane: ControlPlane, job: Job) -> bool:
 def job_finished(store: Store) -> bool:
     """A Job is complete or has failed."""
     jobs = (kv.value for kv in store.range(store_prefix(Job.kind)))
-    return any(true_condition(job.status, t) for job in jobs for t in ("Complete", "Failed"))
+    return any(find_true_condition(job.status, t) for job in jobs for t in ("Complete", "Failed"))

@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.jobs import JOB_DOCS, has_tracking_finalize
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
@@ -53,7 +53,7 @@ def recreated_job_releases_pods_of_its_predecessor(
     """The pods of a Job that was deleted and recreated eventually lose the tracking finalizer."""
     for pod in filter(has_tracking_finalizer, plane.objects(Pod.kind)) if replaced else ():
         if (owner := controller_of(pod)) and owner.uid in replaced:
-            yield about(
+            yield with_subject(
                 owner.uid,
                 f"pod {key_of(pod)} still has the tracking finalizer, although its Job "
                 f"{owner.name} has been deleted and recreated",

@@ -12,13 +12,13 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.invariants.kube.oracle.stale_reads import awaited_writes, is_syncing
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-_CONTROLLERS = {owner.kind: name for name, (owner, _) in WORKLOAD_KINDS.items()}
+_CONTROLLER_BY_OWNER_KIND = {owner.kind: name for name, (owner, _) in WORKLOAD_KINDS.items()}
 
 
 def _begins_deletion(seen: ApiEvent) -> bool:
@@ -30,12 +30,14 @@ def _is_adoption(seen: ApiEvent) -> bool:
     return controller_of(seen.before) is None and controller_of(seen.obj) is not None
 
 
-@trigger("kube", sees=(ApiEvent,), of=tuple(_CONTROLLERS), only=Only(where=_begins_deletion))
+@trigger(
+    "kube", sees=(ApiEvent,), of=tuple(_CONTROLLER_BY_OWNER_KIND), only=Only(where=_begins_deletion)
+)
 def owner_was_deleted_during_a_sync(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A workload is deleted while its controller may already have checked that it exists."""
-    return is_syncing(before, _CONTROLLERS[seen.kind]) and (seen.uid,)
+    return is_syncing(before, _CONTROLLER_BY_OWNER_KIND[seen.kind]) and (seen.uid,)
 
 
 @transition(
@@ -56,7 +58,7 @@ def deleted_owner_adopts_no_orphans(
         key = f"{seen.obj.metadata.namespace}/{adopter.name}"
         owner = before.stored_object(adopter.kind, key)
         if owner is None or owner.metadata.uid != adopter.uid or is_deleting(owner):
-            yield about(
+            yield with_subject(
                 adopter.uid,
                 f"{seen.sentence()}: it is adopted by {adopter.kind} {key}, which has been deleted",
             )

@@ -22,7 +22,7 @@ from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
 
-ADOPTERS: tuple[tuple[str, type[Any], type[Any]], ...] = (
+ADOPTING_CONTROLLERS: tuple[tuple[str, type[Any], type[Any]], ...] = (
     ("deployment-controller", Deployment, ReplicaSet),
     ("replicaset-controller", ReplicaSet, Pod),
     ("statefulset-controller", StatefulSet, Pod),
@@ -43,7 +43,7 @@ def workload_eventually_adopts_matching_orphans(
     """A workload eventually adopts the orphans that it selects, and releases what it does not
     select.
     """
-    for process, owner_kind, kind in ADOPTERS:
+    for process, owner_kind, kind in ADOPTING_CONTROLLERS:
         if not has_process(plane, process):
             continue
         owners = {

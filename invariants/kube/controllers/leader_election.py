@@ -9,9 +9,9 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.model.api.coordination import Lease, LeaseSpec
-from wavetank.model.client.election_state import LEADER_LEASES
+from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -20,7 +20,7 @@ from wavetank.model.semantic_types import ProcessName
 
 def _lease_change(event: ApiEvent) -> tuple[LeaseSpec, LeaseSpec] | None:
     """Return the spec of a leader Lease before and after a write, or None for other writes."""
-    leads = event.kind == Lease.kind and event.key.startswith(f"{LEADER_LEASES}/")
+    leads = event.kind == Lease.kind and event.key.startswith(f"{LEADER_LEASE_NAMESPACE}/")
     if not leads or event.before is None or event.verb == "deleted":
         return None
     return event.before.spec, event.obj.spec
@@ -55,31 +55,31 @@ def lease_transitions_increment_on_new_holder(
             )
 
 
-LastChanges = FrozenMap[str, tuple[LeaseSpec, int]]
+LastLeaseChanges = FrozenMap[str, tuple[LeaseSpec, int]]
 """The record of each leader Lease, and when it was written."""
 
 
 @history(
     "kube",
     source="client-go leaderelection: tryAcquireOrRenew, release",
-    start=LastChanges(),
+    start=LastLeaseChanges(),
     sees=(ApiEvent,),
     of=(Lease.kind,),
 )
 def lease_taken_over_only_after_expiry(
-    last: LastChanges, seen: ApiEvent
-) -> Generator[str, None, LastChanges]:
+    last: LastLeaseChanges, seen: ApiEvent
+) -> Generator[str, None, LastLeaseChanges]:
     """A candidate takes over a Lease only after its duration has passed without a renewal.
 
     This holds whatever the candidates' clocks show. Only the holder releases a Lease.
     """
-    if not seen.key.startswith(f"{LEADER_LEASES}/"):
+    if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
         return last
     initial = seen.before and seen.before.spec, seen.obj.metadata.creation_timestamp
     now, (was, since) = seen.obj.spec, last.get(seen.key, initial)
     if now == was:
         return last
-    is_candidate = seen.key == f"{LEADER_LEASES}/{component_of(ProcessName(seen.by))}"
+    is_candidate = seen.key == f"{LEADER_LEASE_NAMESPACE}/{component_name_of(ProcessName(seen.by))}"
     is_candidate &= not hasattr(seen.request, "method")  # a real client's identity is unknown
     if is_candidate and was and seen.before and seen.before.spec == was and was.holder_identity:
         if not now.holder_identity:

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.state import has_real_components
 from wavetank.invariants.served.final_state import cluster_outcome, describe_final_differences
-from wavetank.model.api.json_text import json_value
+from wavetank.model.api.json_text import parse_json
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import ComponentFailed, ReleasesCompared
 from wavetank.model.interface import Action
@@ -46,5 +46,5 @@ def releases_converge_to_same_state(
     A difference may be a regression, a fixed bug or an intended change.
     """
     for seen in observed:
-        expected, found = json_value(seen.outcome), cluster_outcome(after)
+        expected, found = parse_json(seen.outcome), cluster_outcome(after)
         yield from describe_final_differences(expected, found, f"Kubernetes {seen.release}")

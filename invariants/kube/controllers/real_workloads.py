@@ -16,20 +16,23 @@ from typing import Any
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle import jobs
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.daemon_sets import expected_counts, may_have_missed_node_update
+from wavetank.invariants.kube.oracle.daemon_sets import (
+    expected_status_counts,
+    may_have_missed_node_update,
+)
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     JOB_CONTROLLER,
-    LONGEST_DAEMON_SET_NAME,
+    MAX_DAEMON_SET_NAME_LENGTH,
     STATEFUL_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
-    Write,
+    ControllerWrite,
+    ReplacedVersions,
     awaited_writes,
     belongs_to,
     delivered_dependents,
@@ -37,7 +40,11 @@ from wavetank.invariants.kube.oracle.stale_reads import (
 )
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.kube.oracle.state import has_real_components
-from wavetank.invariants.kube.oracle.stateful_sets import desired_ordinals, is_ordered, ordinal_in
+from wavetank.invariants.kube.oracle.stateful_sets import (
+    desired_ordinals,
+    is_ordered_ready,
+    parse_ordinal,
+)
 from wavetank.invariants.topics import Only
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -52,7 +59,9 @@ _MAX_FAILED_PODS = 4
 """On one node: an old pod and a surge pod, and a duplicate of each after a stale read."""
 
 
-def _synced(plane: ControlPlane, process: str, asleep: MissedKeys) -> Iterator[tuple[Any, Any]]:
+def _synced_workloads(
+    plane: ControlPlane, process: str, asleep: MissedKeys
+) -> Iterator[tuple[Any, Any]]:
     """Yield each live workload with its pods, if a real controller has been sent all of them."""
     is_real = process in plane.config.real_components
     for owner in plane.objects(WORKLOAD_KINDS[process][0].kind) if is_real else ():
@@ -61,7 +70,7 @@ def _synced(plane: ControlPlane, process: str, asleep: MissedKeys) -> Iterator[t
             yield owner, pods
 
 
-def _wrong_counts(owner: Any, counts: Mapping[str, int]) -> Iterator[str]:
+def _find_wrong_status_counts(owner: Any, counts: Mapping[str, int]) -> Iterator[str]:
     for name, count in counts.items():
         if (reported := getattr(owner.status, name)) not in (count, None):
             yield (
@@ -84,13 +93,13 @@ def daemonset_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Itera
 
     A node that is deleted or excluded starts no sync, and so can leave the counts stale.
     """
-    for owner, pods in _synced(plane, DAEMON_SET_CONTROLLER, asleep):
-        if len(owner.metadata.name) > LONGEST_DAEMON_SET_NAME:
+    for owner, pods in _synced_workloads(plane, DAEMON_SET_CONTROLLER, asleep):
+        if len(owner.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue  # each sync ends when its ControllerRevision is rejected
-        counts = expected_counts(owner, plane.objects(Node.kind), pods, plane.clock)
+        counts = expected_status_counts(owner, plane.objects(Node.kind), pods, plane.clock)
         if may_have_missed_node_update(plane, owner):
             counts = {"observed_generation": owner.metadata.generation}
-        yield from _wrong_counts(owner, counts)
+        yield from _find_wrong_status_counts(owner, counts)
 
 
 @transition(
@@ -106,7 +115,7 @@ def daemonset_does_not_accumulate_failed_pods(
 ) -> Iterator[str]:
     """A DaemonSet does not go on creating pods while its failed ones pile up on a node."""
     if DAEMON_SET_CONTROLLER in after.config.real_components:
-        yield from _find_accumulated(after, observed)
+        yield from _find_excess_failed_pods(after, observed)
 
 
 @transition(
@@ -121,10 +130,10 @@ def daemonset_backs_off_creating_rejected_pods(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """Failed pods do not pile up on a node, whether the DaemonSet controller is real or not."""
-    yield from _find_accumulated(after, observed)
+    yield from _find_excess_failed_pods(after, observed)
 
 
-def _find_accumulated(after: ControlPlane, observed: tuple[ApiEvent, ...]) -> Iterator[str]:
+def _find_excess_failed_pods(after: ControlPlane, observed: tuple[ApiEvent, ...]) -> Iterator[str]:
     for seen in observed:
         own = (e for e in after.objects(Pod.kind) if controller_of(e) == controller_of(seen.obj))
         failed = Counter(e.spec.node_name for e in own if is_terminal(e) and not is_deleting(e))
@@ -145,7 +154,7 @@ def _reason_to_finish(job: Job, pods: list[Pod], now: int) -> str:
         "too many indexes have failed": spec.max_failed_indexes is not None
         and len(failed) > spec.max_failed_indexes,
         "a FailJob rule matches a pod": any(
-            pod.status.phase == "Failed" and jobs.failure_action(job, pod) == "FailJob"
+            pod.status.phase == "Failed" and jobs.failure_policy_action(job, pod) == "FailJob"
             for pod in pods
         ),
     }
@@ -164,21 +173,21 @@ def job_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterator[st
 
     A CronJob may always have a Job that has only just started, so those are exempt.
     """
-    for job, pods in _synced(plane, JOB_CONTROLLER, asleep):
-        if jobs.is_managed_externally(job) or jobs.is_scheduled(job):
+    for job, pods in _synced_workloads(plane, JOB_CONTROLLER, asleep):
+        if jobs.is_managed_externally(job) or jobs.is_owned_by_cron_job(job):
             continue
         if jobs.terminal_condition(job.status):
-            yield from _wrong_counts(job, {"active": 0, "ready": 0})
+            yield from _find_wrong_status_counts(job, {"active": 0, "ready": 0})
             continue
         active = list(filter(is_active, pods))
         terminating = sum(is_deleting(pod) and not is_terminal(pod) for pod in pods)
         counts = {"active": len(active), "ready": sum(map(is_ready, active))}
-        yield from _wrong_counts(job, counts)
+        yield from _find_wrong_status_counts(job, counts)
         if not terminating and (reason := _reason_to_finish(job, pods, plane.clock)):
             yield f"Job {key_of(job)} has not finished, although {reason}"
 
 
-def _occupying_pods(write: Write, job: Job) -> list[Pod]:
+def _pods_using_parallelism(write: ControllerWrite, job: Job) -> list[Pod]:
     """Return the Job's other pods that count against its parallelism in every version."""
 
     def occupies(pod: Pod) -> bool:
@@ -188,8 +197,8 @@ def _occupying_pods(write: Write, job: Job) -> list[Pod]:
     return [each.stored for each in write.others(Pod.kind) if each.certainly(occupies)]
 
 
-def _why_surplus(write: Write, job: Job) -> str:
-    pods, index = _occupying_pods(write, job), jobs.completion_index(write.seen.obj)
+def _surplus_pod_reason(write: ControllerWrite, job: Job) -> str:
+    pods, index = _pods_using_parallelism(write, job), jobs.completion_index(write.seen.obj)
     if job.spec.suspend or jobs.terminal_condition(job.status):
         return "is suspended or has finished"
     if len(pods) >= (1 if job.spec.parallelism is None else job.spec.parallelism):
@@ -198,11 +207,11 @@ def _why_surplus(write: Write, job: Job) -> str:
     return f"already has a pod for index {index}" if job.spec.is_indexed and index in taken else ""
 
 
-def _why_out_of_order(write: Write, owner: StatefulSet) -> str:
-    number, wanted = ordinal_in(write.seen.key), desired_ordinals(owner)
+def _out_of_order_reason(write: ControllerWrite, owner: StatefulSet) -> str:
+    number, wanted = parse_ordinal(write.seen.key), desired_ordinals(owner)
     if number not in wanted:
         return "does not have that ordinal"
-    for lower in range(wanted.start, number) if is_ordered(owner) else ():
+    for lower in range(wanted.start, number) if is_ordered_ready(owner) else ():
         key = f"{key_of(owner)}-{lower}"
         if not write.versions(Pod.kind, key).possibly(lambda p: is_active(p) and is_ready(p)):
             return f"is OrderedReady and its pod {key} is not ready"
@@ -223,12 +232,12 @@ def job_and_statefulset_create_only_pods_that_are_due(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Job stays within its parallelism, and a StatefulSet creates its pods in ordinal order."""
     for write in awaited_writes(before, observed, replaced):
-        reasons = [_why_surplus(write, each) for each in write.owners(Job.kind)]
-        reasons += [_why_out_of_order(write, each) for each in write.owners(StatefulSet.kind)]
+        reasons = [_surplus_pod_reason(write, each) for each in write.owners(Job.kind)]
+        reasons += [_out_of_order_reason(write, each) for each in write.owners(StatefulSet.kind)]
         if reasons and all(reasons):
             yield f"{write.seen.sentence()}, although its owner {reasons[0]}"
 
@@ -247,7 +256,7 @@ def job_reports_its_active_pods(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """A Job's status.active does not drop below the number of pods that are known to be active."""
     for write in awaited_writes(before, observed, replaced):

@@ -12,18 +12,18 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.batch.cron_jobs import job_was_read_without_namespace
-from wavetank.invariants.kube.controllers.waste import REPEATS
-from wavetank.invariants.kube.oracle.names import LONGEST_DAEMON_SET_NAME, is_built_in
+from wavetank.invariants.kube.controllers.waste import HOT_LOOP_REPEATS
+from wavetank.invariants.kube.oracle.names import MAX_DAEMON_SET_NAME_LENGTH, is_built_in_process
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events, watched_streams
 from wavetank.invariants.kube.oracle.state import is_not_a_success
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.apiserver.requests import Create, Get, List, Request, Update, target_of
+from wavetank.model.apiserver.requests import Create, Get, List, Request, Update, request_target
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -31,21 +31,21 @@ from wavetank.model.semantic_types import ProcessName
 from wavetank.model.stored_names import stored_name
 from wavetank.model.values import frozen
 
-REAL_REPEATS = 8
+MAX_REAL_REJECTIONS = 8
 """The limit for a real program, in which one sync may try five times (``retry.DefaultRetry``)."""
 
-MAX_TARGETS = 64
+MAX_TRACKED_TARGETS = 64
 """The number of targets remembered for a process, since a deleted one is never written again."""
 
-MALFORMED = (400, 405, 415, 422)
-OUTDATED = (404, 409)
+MALFORMED_REQUEST_CODES = (400, 405, 415, 422)
+STALE_REQUEST_CODES = (404, 409)
 
-FROM_TEMPLATES = ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job")
+KINDS_FROM_TEMPLATES = ("Pod", "PersistentVolumeClaim", "ResourceClaim", "Job")
 """Kinds that are validated more strictly than the user's template from which they are made."""
 
 
 @frozen
-class Rejections:
+class RejectionCount:
     """The ``count`` of rejections of one ``verb`` on the ``target``, a kind and a key.
 
     ``crashes``: the fault budget's positions, because a restarted process has forgotten them.
@@ -64,10 +64,10 @@ class Rejections:
 
     def covers(self, request: Request) -> bool:
         """Return whether the request is such a write, whatever its body."""
-        return (self.verb, self.target) == (stored_name(type(request)), target_of(request))
+        return (self.verb, self.target) == (stored_name(type(request)), request_target(request))
 
 
-RejectionsByProcess = FrozenMap[ProcessName, tuple[Rejections, ...]]
+RejectionsByProcess = FrozenMap[ProcessName, tuple[RejectionCount, ...]]
 
 
 def _watched_kinds(plane: ControlPlane, process: str) -> frozenset[str]:
@@ -81,14 +81,14 @@ def _adds_claims(plane: ControlPlane, obj: Any) -> bool:
     return bool(is_member and stored and {*claim_keys(obj)} - {*claim_keys(stored)})
 
 
-def _is_writers_fault(plane: ControlPlane, seen: Answered) -> bool:
+def _is_avoidable_rejection(plane: ControlPlane, seen: Answered) -> bool:
     """Return whether a writer whose watches are up to date could have avoided the rejection."""
     request, response = seen.request, seen.response
-    kind, key = target_of(request)
-    if response.code in MALFORMED:
+    kind, key = request_target(request)
+    if response.code in MALFORMED_REQUEST_CODES:
         if "admission webhook" in response.message:
             return False
-        if isinstance(request, Create) and kind in FROM_TEMPLATES:
+        if isinstance(request, Create) and kind in KINDS_FROM_TEMPLATES:
             return any(e.field.startswith("metadata.ownerReferences") for e in response.causes)
         if isinstance(request, Update) and _adds_claims(plane, request.obj):
             return False
@@ -120,21 +120,23 @@ def predictable_rejections(
                 rejections = rejections.set(name, kept) if kept else rejections.discard(name)
         return rejections
     name, request = seen.process, seen.request
-    if not is_built_in(name) or isinstance(request, Get | List):
+    if not is_built_in_process(name) or isinstance(request, Get | List):
         return rejections
-    if seen.response.code not in (*MALFORMED, *OUTDATED):
+    if seen.response.code not in (*MALFORMED_REQUEST_CODES, *STALE_REQUEST_CODES):
         return rejections.discard(name)  # the retry of a failed sync may repeat any of its writes
-    if not has_received_all_events(after, name) or not _is_writers_fault(after, seen):
+    if not has_received_all_events(after, name) or not _is_avoidable_rejection(after, seen):
         return rejections
     crashes = tuple(after.faults.position(each) for each in ("crash process", "crash node"))
     kept = tuple(each for each in rejections.get(name, ()) if each.crashes == crashes)
     count = sum(each.count for each in kept if each.covers(request))
-    inputs = _watched_kinds(after, name) if seen.response.code in OUTDATED else frozenset()
-    latest = Rejections(
-        target_of(request), stored_name(type(request)), crashes, count + 1, inputs - {"Lease"}
+    inputs = (
+        _watched_kinds(after, name) if seen.response.code in STALE_REQUEST_CODES else frozenset()
+    )
+    latest = RejectionCount(
+        request_target(request), stored_name(type(request)), crashes, count + 1, inputs - {"Lease"}
     )
     others = (each for each in kept if not each.covers(request))
-    return rejections.set(name, (*others, latest)[-MAX_TARGETS:])
+    return rejections.set(name, (*others, latest)[-MAX_TRACKED_TARGETS:])
 
 
 @transition(
@@ -160,13 +162,18 @@ def controller_does_not_repeat_doomed_request(
     object holds. The pod of anomaly C9 and the Job of T22 are exempt.
     """
     for seen in observed if rejections else ():
-        request, is_real = seen.request, component_of(seen.process) in after.config.real_components
+        request, is_real = (
+            seen.request,
+            component_name_of(seen.process) in after.config.real_components,
+        )
         owner = controller_of(request.obj) if isinstance(request, Create) else None
-        if owner and owner.kind == "DaemonSet" and len(owner.name) > LONGEST_DAEMON_SET_NAME:
+        if owner and owner.kind == "DaemonSet" and len(owner.name) > MAX_DAEMON_SET_NAME_LENGTH:
             continue
         for each in rejections.get(seen.process, ()):
-            if each.count >= (REAL_REPEATS if is_real else REPEATS) and each.covers(request):
-                yield about(
+            if each.count >= (MAX_REAL_REJECTIONS if is_real else HOT_LOOP_REPEATS) and each.covers(
+                request
+            ):
+                yield with_subject(
                     request.obj.metadata.name if isinstance(request, Create) else None,
                     f"{seen.sentence()} ({seen.response.message}); this write has been rejected "
                     f"{each.count} times, although the sender's watches are up to date and the "
@@ -186,6 +193,6 @@ def accepted_template_yields_valid_pods(
 ) -> Iterator[str]:
     """The pods of a workload that the API server has accepted are not rejected as invalid."""
     for seen in observed:
-        is_pod = target_of(seen.request)[0] == "Pod"
-        if is_pod and seen.response.code == 422 and is_built_in(seen.process):
+        is_pod = request_target(seen.request)[0] == "Pod"
+        if is_pod and seen.response.code == 422 and is_built_in_process(seen.process):
             yield f"{seen.sentence()} ({seen.response.message})"

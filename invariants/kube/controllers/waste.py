@@ -18,12 +18,12 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import has_received_all_events
-from wavetank.invariants.kube.oracle.state import is_status_write, no_state
+from wavetank.invariants.kube.oracle.state import is_status_write, read_no_state
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
@@ -31,11 +31,11 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-REPEATS = 3
+HOT_LOOP_REPEATS = 3
 """The number of repetitions that counts as a loop."""
 
 
-MAX_UPDATES = 8
+MAX_SUCCESSIVE_UPDATES = 8
 """The number of successive updates of one object, besides two for each pod and node."""
 
 
@@ -72,7 +72,7 @@ def unprompted_writes(
     """What the reactive controllers have written since the last fault or write by anything else."""
     if seen.kind in BOOKKEEPING_KINDS:
         return writes
-    writer, is_deletion = component_of(ProcessName(seen.by)), isinstance(seen.request, Delete)
+    writer, is_deletion = component_name_of(ProcessName(seen.by)), isinstance(seen.request, Delete)
     if writer not in REACTIVE_CONTROLLERS or (is_deletion and writer in EVICTING_CONTROLLERS):
         if not writes.deletions or not _is_routine_pod_update(seen):
             return NO_WRITES
@@ -80,7 +80,7 @@ def unprompted_writes(
     if writes.faults is not after.faults and writes.faults != after.faults:
         writes = UnpromptedWrites(after.faults)
     if seen.verb == "updated" and not is_deletion:
-        return _with_update(writes, before, seen)
+        return _record_update(writes, before, seen)
     deletions = writes.deletions
     if seen.kind == "Pod" and deletions:  # slices come and go with their pods
         deletions = _filter_by_kind(deletions, "Pod ", "ReplicaSet ", "ControllerRevision ")
@@ -90,7 +90,7 @@ def unprompted_writes(
         and writer not in GARBAGE_COLLECTORS
         and not is_deleting(seen.before or seen.obj)
     ):
-        return _with_deletion(writes, before, seen)
+        return _record_deletion(writes, before, seen)
     return writes
 
 
@@ -114,25 +114,25 @@ def _written_fields(obj: Any, is_status: bool) -> Any:
     return body, meta.labels, meta.annotations, meta.owner_references, meta.finalizers
 
 
-def _with_update(
+def _record_update(
     writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent
 ) -> UnpromptedWrites:
     is_status = is_status_write(seen)
     subject = f"{'the status of ' if is_status else ''}{seen.kind} {seen.key}"
     earlier = writes.values.get(subject) or (_written_fields(seen.before, is_status),)
     value, loop = _written_fields(seen.obj, is_status), ""
-    is_endless = len(earlier) > MAX_UPDATES and len(earlier) > MAX_UPDATES + 2 * (
-        len(before.objects("Pod")) + len(before.nodes)
-    )
+    is_endless = len(earlier) > MAX_SUCCESSIVE_UPDATES and len(
+        earlier
+    ) > MAX_SUCCESSIVE_UPDATES + 2 * (len(before.objects("Pod")) + len(before.nodes))
     if is_endless or (value in earlier[:-1] and value != earlier[-1]):
         if not has_received_all_events(before, ProcessName(seen.by)):
             earlier = ()
         elif is_endless:
             loop = f"{seen.sentence()}: {subject} has been updated {len(earlier)} times in a row"
-        elif earlier.count(value) + 1 >= REPEATS:
+        elif earlier.count(value) + 1 >= HOT_LOOP_REPEATS:
             loop = f"{seen.sentence()}: {subject} keeps changing back to an earlier value"
     values = writes.values
-    is_real = component_of(ProcessName(seen.by)) in before.config.real_components
+    is_real = component_name_of(ProcessName(seen.by)) in before.config.real_components
     if is_real and not is_status and value not in earlier and (owner := controller_of(seen.obj)):
         # A real controller reports each step of a rollout, in which counts go up and down.
         key = f"{seen.obj.metadata.namespace}/{owner.name}"
@@ -141,7 +141,7 @@ def _with_update(
     return UnpromptedWrites(writes.faults, values, writes.deletions, loop)
 
 
-def _with_deletion(
+def _record_deletion(
     writes: UnpromptedWrites, before: ControlPlane, seen: ApiEvent
 ) -> UnpromptedWrites:
     owner, stored = controller_of(seen.obj), before.store.get(store_key(seen.kind, seen.key))
@@ -160,13 +160,13 @@ def _with_deletion(
         f"{count} times in a row"
     )
     deletions = writes.deletions.set(subject, (count + 1, seen.resource_version))
-    return evolve(writes, deletions=deletions, loop=loop if count >= REPEATS else "")
+    return evolve(writes, deletions=deletions, loop=loop if count >= HOT_LOOP_REPEATS else "")
 
 
 @always(
     "kube",
     source="Kubernetes community: Writing Controllers; API conventions: level-based behaviour",
-    reads=no_state,
+    reads=read_no_state,
     ghosts=(unprompted_writes,),
 )
 def controllers_do_not_hot_loop(nothing: None, writes: UnpromptedWrites) -> Iterator[str]:

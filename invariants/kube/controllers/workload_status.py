@@ -25,12 +25,12 @@ from wavetank.invariants.kube.oracle.pods import (
     is_terminal,
 )
 from wavetank.invariants.kube.oracle.public_facts import has_process, max_clock_skew
-from wavetank.invariants.kube.oracle.revisions import holds_template
+from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.invariants.kube.oracle.rollouts import has_current_template
 from wavetank.invariants.kube.oracle.stale_reads import delivered_dependents
 from wavetank.invariants.kube.oracle.state import is_status_write
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.cluster.cluster import ControlPlane
@@ -38,7 +38,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
 
-def _counts(owner: Any, dependents: list[Any], now: int) -> dict[str, int]:
+def _expected_status_counts(owner: Any, dependents: list[Any], now: int) -> dict[str, int]:
     """Return the status fields that the dependents imply."""
     if isinstance(owner, Deployment):
         names = ("replicas", "ready_replicas", "available_replicas")
@@ -54,7 +54,7 @@ def _lacks_revision(plane: ControlPlane, owner: Any, dependents: list[Any]) -> b
     if isinstance(owner, Deployment):
         return not any(has_current_template(rs, owner) for rs in dependents)
     return not isinstance(owner, ReplicaSet) and not any(
-        is_controlled_by(each, owner) and holds_template(each, owner)
+        is_controlled_by(each, owner) and revision_matches_template(each, owner)
         for each in plane.objects("ControllerRevision")
     )
 
@@ -79,8 +79,13 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
             if dependents is None:
                 continue
             generation = {"observed_generation": owner.metadata.generation}
-            most = _counts(owner, dependents, plane.clock + max_clock_skew(plane)) | generation
-            for name, count in (_counts(owner, dependents, plane.clock) | generation).items():
+            most = (
+                _expected_status_counts(owner, dependents, plane.clock + max_clock_skew(plane))
+                | generation
+            )
+            for name, count in (
+                _expected_status_counts(owner, dependents, plane.clock) | generation
+            ).items():
                 reported = getattr(owner.status, name)
                 if not count <= reported <= most[name] and not _lacks_revision(
                     plane, owner, dependents
@@ -94,7 +99,7 @@ def workload_status_converges(plane: ControlPlane, asleep: MissedKeys) -> Iterat
 @trigger("kube", sees=(ApiEvent,), of=("StatefulSet",))
 def statefulset_is_updated_on_delete(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A StatefulSet has the update strategy OnDelete."""
     return (seen.before or seen.obj).spec.update_strategy.type == "OnDelete" and (seen.key,)
 
@@ -117,7 +122,7 @@ def statefulset_current_revision_follows_completed_update(
         is_observed = status.observed_generation == seen.obj.metadata.generation
         is_complete = status.replicas == status.updated_replicas == status.ready_replicas == wanted
         if is_observed and is_complete and status.current_revision != status.update_revision:
-            yield about(
+            yield with_subject(
                 seen.key,
                 f"{seen.sentence()}: all its pods are ready at revision {status.update_revision}, "
                 f"but currentRevision stays {status.current_revision}",

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import always
 from wavetank.invariants.kube.oracle.state import machines
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.machines.machine import Machine
 
 
@@ -30,6 +30,6 @@ def kubelet_running_pods_fit_allocatable(name: str, machine: Machine) -> Iterato
         if amount > allocatable:
             yield (
                 f"node {name} is overcommitted: its running pods request "
-                f"{resource}={format_amount(resource, amount)}, but allocatable is "
-                f"{resource}={format_amount(resource, allocatable)}"
+                f"{resource}={format_resource_quantity(resource, amount)}, but allocatable is "
+                f"{resource}={format_resource_quantity(resource, allocatable)}"
             )

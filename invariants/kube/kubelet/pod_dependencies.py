@@ -17,12 +17,12 @@ from wavetank.invariants.kube.oracle.config_references import (
     volumes_of,
 )
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.pod_health import is_refused_as_root
+from wavetank.invariants.kube.oracle.pod_health import violates_run_as_non_root
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.kube.storage.attachments import attached_volumes
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Container, Pod
@@ -47,7 +47,7 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
             pod = plane.object(Pod.kind, sandbox.key) if is_held else None
             if pod is None or pod.metadata.uid != sandbox.uid:
                 continue
-            if has_dependencies(
+            if has_start_dependencies(
                 plane, pod, sandbox, *pod.spec.init_containers, *pod.spec.containers
             ):
                 yield (
@@ -56,7 +56,7 @@ def container_eventually_starts_if_dependencies_exist(plane: ControlPlane) -> It
                 )
 
 
-def has_dependencies(
+def has_start_dependencies(
     plane: ControlPlane, pod: Pod, sandbox: Sandbox, *containers: Container
 ) -> bool:
     """Return whether these containers' images and sources exist, and the pod has its volumes.
@@ -68,8 +68,8 @@ def has_dependencies(
     is_mounted = any(run.started_at is not None for run in sandbox.containers)
     return (
         all(each.image not in plane.config.missing_images for each in containers)
-        and all(_PLAIN_IMAGE.fullmatch(each.image) for each in containers)
-        and not any(is_refused_as_root(pod.spec, each) for each in containers)
+        and all(_WELL_FORMED_IMAGE.fullmatch(each.image) for each in containers)
+        and not any(violates_run_as_non_root(pod.spec, each) for each in containers)
         and (is_mounted or has_volume_sources(plane, namespace, pod.spec))
         and (is_mounted or _has_attached_volumes(plane, pod))
         and has_env_sources(plane, namespace, *containers)
@@ -88,7 +88,7 @@ def _has_attached_volumes(plane: ControlPlane, pod: Pod) -> bool:
     )
 
 
-_PLAIN_IMAGE = re.compile(
+_WELL_FORMED_IMAGE = re.compile(
     r"(?![a-f0-9]{64}$)(?=.{1,255}$)([a-z0-9]+([.-][a-z0-9]+)*:[0-9]+/)?"
     r"[a-z0-9]+(([./]|__?|-+)[a-z0-9]+)*"
     r"(:[_a-zA-Z0-9][-._a-zA-Z0-9]{0,127})?(@sha256:[a-f0-9]{64})?"
@@ -148,7 +148,7 @@ def is_running_normally(pod: Pod, sandbox: Sandbox) -> bool:
 @trigger("kube", sees=(ApiEvent, Corrupted), of=("ConfigMap", "Secret"))
 def configuration_was_written(
     before: ControlPlane, seen: ApiEvent | Corrupted, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A ConfigMap or Secret is created, changed or deleted during the run."""
     return (f"{seen.kind} {seen.key}",)
 
@@ -173,7 +173,7 @@ def replicas_see_same_config_version(plane: ControlPlane) -> Iterator[str]:
             uid = "" if owner is None else owner.uid
             first = seen.setdefault((uid, name), (version, f"{sandbox.key} on node {node}"))
             if first[0] != version:
-                yield about(
+                yield with_subject(
                     name,
                     f"replicas see different versions of {name}: pod {sandbox.key} on node {node} "
                     f"has resourceVersion {version}, but pod {first[1]} has resourceVersion "

@@ -10,14 +10,18 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.containers import (
     MIRROR_ANNOTATION,
-    is_static,
-    must_stop,
+    is_static_pod,
+    must_stop_pod,
     started_containers,
 )
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND, rounds_to_converge
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import clock_of, is_up, last_delivered
+from wavetank.invariants.kube.oracle.public_facts import (
+    is_process_up,
+    last_delivered,
+    process_clock,
+)
 from wavetank.invariants.kube.oracle.state import (
     ApiEvents,
     is_status_write,
@@ -25,16 +29,16 @@ from wavetank.invariants.kube.oracle.state import (
     was_fault_injected,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
 from wavetank.model.machines.observed import PodRejected, PodStopped
 
-POD_LIFECYCLE = "Kubernetes documentation: Pod Lifecycle"
+POD_LIFECYCLE_DOCS = "Kubernetes documentation: Pod Lifecycle"
 
 
 @transition(
@@ -64,7 +68,9 @@ def _restarts_containers(plane: ControlPlane, sandbox: Sandbox) -> bool:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def mirror_pod_was_removed(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def mirror_pod_was_removed(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """Another client has removed a mirror pod, whose status the model writes without its UID."""
     if seen.verb != "deleted" or MIRROR_ANNOTATION not in seen.obj.metadata.annotations:
         return False
@@ -74,7 +80,7 @@ def mirror_pod_was_removed(before: ControlPlane, seen: ApiEvent, after: ControlP
 
 @transition(
     "kube",
-    source=f"{POD_LIFECYCLE}, pod lifetime",
+    source=f"{POD_LIFECYCLE_DOCS}, pod lifetime",
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(writers=(KUBELET_PREFIX,), where=is_status_write),
@@ -85,11 +91,11 @@ def kubelet_writes_status_only_of_its_own_pods(
 ) -> Iterator[str]:
     """A kubelet reports only on pods bound to its node, never on a replacement of the same name."""
     for seen in observed:
-        node, kubelet = seen.obj.spec.node_name, seen.by.removesuffix(GIVEN_UP)
+        node, kubelet = seen.obj.spec.node_name, seen.by.removesuffix(ABANDONED_WRITER_SUFFIX)
         if kubelet != KUBELET_PREFIX + node and not _restore_undid_binding(before, kubelet, seen):
             where = f"is bound to node {node}" if node else "has no node"
             message = f"{seen.sentence()}, although that pod ({seen.uid}) {where}"
-            yield about((kubelet, seen.key), message)
+            yield with_subject((kubelet, seen.key), message)
 
 
 def _restore_undid_binding(plane: ControlPlane, kubelet: str, seen: ApiEvent) -> bool:
@@ -105,10 +111,12 @@ def _may_be_killed(pod: Pod | None, sandbox: Sandbox, now: int) -> bool:
     if pod is None or pod.metadata.uid != sandbox.uid or is_terminal(pod):
         return True
     deadline = pod.metadata.deletion_timestamp
-    return (deadline is not None and now >= deadline) or must_stop(pod, sandbox, now)
+    return (deadline is not None and now >= deadline) or must_stop_pod(pod, sandbox, now)
 
 
-@transition("kube", source=f"{POD_LIFECYCLE}, termination of Pods", sees=(PodStopped, PodRejected))
+@transition(
+    "kube", source=f"{POD_LIFECYCLE_DOCS}, termination of Pods", sees=(PodStopped, PodRejected)
+)
 def kubelet_kills_running_pod_only_after_grace_period(
     before: ControlPlane,
     action: Action,
@@ -126,16 +134,20 @@ def kubelet_kills_running_pod_only_after_grace_period(
         if sandbox is None or sandbox.evicted or seen.uid in rejected:
             continue
         is_running = any(run.state == "running" for run in sandbox.containers)
-        if not is_running or not is_up(after, kubelet) or is_static(machine, seen.pod):
+        if not is_running or not is_process_up(after, kubelet) or is_static_pod(machine, seen.pod):
             continue
         sent = last_delivered(before, kubelet, f"{Pod.kind}@{seen.node}", seen.pod)
         versions = (before.object(Pod.kind, seen.pod), sent)
-        if not any(_may_be_killed(each, sandbox, clock_of(after, kubelet)) for each in versions):
+        if not any(
+            _may_be_killed(each, sandbox, process_clock(after, kubelet)) for each in versions
+        ):
             yield f"{seen.sentence()}, although the pod has no grace period that has ended"
 
 
 @eventually(
-    "kube", source=f"{POD_LIFECYCLE}, pod phase and termination of Pods", within=rounds_to_converge
+    "kube",
+    source=f"{POD_LIFECYCLE_DOCS}, pod phase and termination of Pods",
+    within=rounds_to_converge,
 )
 def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
     """After its grace period, a deleted pod on a live node is removed.
@@ -150,7 +162,7 @@ def deleted_pods_finish_terminating(plane: ControlPlane) -> Iterator[str]:
             continue
         if not meta.finalizers:
             yield f"pod {key_of(pod)} is still Terminating after its grace period"
-        elif is_static(machine, key_of(pod)):
+        elif is_static_pod(machine, key_of(pod)):
             continue  # a limit of the model: its kubelet takes this pod for a mirror pod
         elif not is_terminal(pod) and MIRROR_ANNOTATION not in meta.annotations:
             yield f"deleted pod {key_of(pod)} is still {pod.status.phase} after its grace period"

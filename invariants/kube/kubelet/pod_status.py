@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.invariants.kube.oracle.containers import (
     container_statuses,
-    is_static,
+    is_static_pod,
 )
 from wavetank.invariants.kube.oracle.missed_events import pods_restartable_from_stale_status
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
@@ -21,11 +21,11 @@ from wavetank.invariants.kube.oracle.state import (
     updated_objects,
     was_fault_injected,
 )
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.interface import Action
 
@@ -33,7 +33,7 @@ from wavetank.model.interface import Action
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
 def pod_terminated_without_its_kubelet(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A user or the pod garbage collector made a pod terminal, which its kubelet may not know."""
     if seen.kind != Pod.kind or seen.verb != "updated" or seen.by.startswith(KUBELET_PREFIX):
         return False
@@ -75,17 +75,17 @@ def pod_terminal_phase_is_final(
             continue
         if event.by.startswith(KUBECTL) or event.uid in forgotten:
             continue
-        if not _mirrors_an_earlier_run(after, was):
-            yield about(
+        if not _is_mirror_after_node_crash(after, was):
+            yield with_subject(
                 event.uid if event.by.startswith(KUBELET_PREFIX) else None,
                 f"pod {key_of(now)} went from the terminal phase {was.status.phase} to "
                 f"{now.status.phase}",
             )
 
 
-def _mirrors_an_earlier_run(plane: ControlPlane, pod: Pod) -> bool:
+def _is_mirror_after_node_crash(plane: ControlPlane, pod: Pod) -> bool:
     machine = plane.machines.get(pod.spec.node_name)
-    is_mirror = machine is not None and is_static(machine, key_of(pod))
+    is_mirror = machine is not None and is_static_pod(machine, key_of(pod))
     return is_mirror and was_fault_injected(plane, "crash node")
 
 
@@ -112,12 +112,15 @@ def container_restart_count_never_decreases(
     terminal phase that someone else set.
     """
     for event, was, now in updated_objects(observed):
-        if not isinstance(now, Pod) or event.by == f"kubelet-{now.spec.node_name}{GIVEN_UP}":
+        if (
+            not isinstance(now, Pod)
+            or event.by == f"kubelet-{now.spec.node_name}{ABANDONED_WRITER_SUFFIX}"
+        ):
             continue
         counts = {each.name: each.restart_count for each in container_statuses(was)}
         for each in container_statuses(now):
             if each.restart_count < counts.get(each.name, 0) and event.uid not in forgotten:
-                yield about(
+                yield with_subject(
                     event.uid,
                     f"restartCount of container {each.name} in pod {event.key} decreased from "
                     f"{counts[each.name]} to {each.restart_count}",

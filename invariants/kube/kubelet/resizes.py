@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_active
-from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, reserved_spec
+from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, spec_with_max_resources
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.machines.machine import Machine
 
-RESIZABLE = ("cpu", "memory")
+RESIZABLE_RESOURCES = ("cpu", "memory")
 
 
 @eventually(
@@ -39,8 +39,10 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
         sandbox = None if machine is None else machine.pods.get(pod.metadata.uid)
         if machine is None or sandbox is None or sandbox.state != "running":
             continue
-        desired = requests_of(pod.spec)
-        is_resized = any(desired.get(n, 0) != sandbox.requests.get(n, 0) for n in RESIZABLE)
+        desired = effective_requests(pod.spec)
+        is_resized = any(
+            desired.get(n, 0) != sandbox.requests.get(n, 0) for n in RESIZABLE_RESOURCES
+        )
         reason = pending_resize_reason(pod)
         expected = expected_resize_reason(machine, pod) if is_resized or reason else ""
         if reason != expected:
@@ -48,8 +50,8 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
                 f"pod {key_of(pod)} has PodResizePending reason {reason or 'none'}; expected "
                 f"{expected or 'none'}"
             )
-        listed = requests_of(reserved_spec(pod, with_desired=False))
-        for name in RESIZABLE:
+        listed = effective_requests(spec_with_max_resources(pod, with_desired=False))
+        for name in RESIZABLE_RESOURCES:
             held = sandbox.requests.get(name, 0)
             if listed.get(name, 0) != held:
                 yield f"the status of pod {key_of(pod)} does not list the {name} that it holds"
@@ -59,14 +61,16 @@ def pod_resize_completes_or_reports_pending(plane: ControlPlane) -> Iterator[str
 
 def expected_resize_reason(machine: Machine, pod: Pod) -> str:
     """Return why the pod's desired size cannot be allocated, or ""."""
-    desired, allocatable = requests_of(pod.spec), machine.node.status.allocatable
+    desired, allocatable = effective_requests(pod.spec), machine.node.status.allocatable
     others = [
         each.requests
         for each in machine.pods.values()
         if each.uid != pod.metadata.uid and each.state != "stopped"
     ]
-    spare = {name: allocatable.get(name, 0) - desired.get(name, 0) for name in RESIZABLE}
+    spare = {name: allocatable.get(name, 0) - desired.get(name, 0) for name in RESIZABLE_RESOURCES}
     if min(spare.values()) < 0:
         return "Infeasible"
-    is_full = any(sum(each.get(name, 0) for each in others) > spare[name] for name in RESIZABLE)
+    is_full = any(
+        sum(each.get(name, 0) for each in others) > spare[name] for name in RESIZABLE_RESOURCES
+    )
     return "Deferred" if is_full else ""

@@ -9,7 +9,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.kube.oracle.containers import MIRROR_ANNOTATION, expected_phase, must_stop
+from wavetank.invariants.kube.oracle.containers import (
+    MIRROR_ANNOTATION,
+    expected_phase,
+    must_stop_pod,
+)
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests
@@ -38,7 +42,7 @@ def kubelet_converges_to_bound_pods(plane: ControlPlane) -> Iterator[str]:
         static_uids = {key_of(pod): pod.metadata.uid for pod in machine.static}
         for pod in () if machine.gone else machine.static:
             sandbox = machine.pods.get(pod.metadata.uid)
-            has_ended = sandbox and sandbox.containers and must_stop(pod, sandbox, 0)
+            has_ended = sandbox and sandbox.containers and must_stop_pod(pod, sandbox, 0)
             room = machine.node.status.allocatable
             is_too_large = any(n > room.get(each, 0) for each, n in pod_requests(pod).items())
             if pod.metadata.uid not in runs and not has_ended and not is_too_large:

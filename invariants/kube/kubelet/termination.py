@@ -11,7 +11,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
 
 
@@ -27,7 +27,9 @@ def kubelet_removes_pod_only_after_containers_stop(
             or not seen.by.startswith(KUBELET_PREFIX)
         ):
             continue
-        machine = after.machines[seen.by.removeprefix(KUBELET_PREFIX).removesuffix(GIVEN_UP)]
+        machine = after.machines[
+            seen.by.removeprefix(KUBELET_PREFIX).removesuffix(ABANDONED_WRITER_SUFFIX)
+        ]
         sandbox = machine.pods.get(seen.uid)
         if sandbox is not None and sandbox.state != "stopped":
             yield f"{seen.sentence()} while its containers are still {sandbox.state}"

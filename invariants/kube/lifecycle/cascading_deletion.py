@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wak
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
-    is_resolvable,
+    is_resolvable_owner,
     owner_keys,
     waits_for_dependents,
 )
@@ -29,17 +29,19 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-References = frozenset[tuple[str, str]]
+DependentOwnerPairs = frozenset[tuple[str, str]]
 
 
-@ghost("kube", start=lambda plane: References(), sees=(ApiEvent,), needs=has_real_components)
+@ghost(
+    "kube", start=lambda plane: DependentOwnerPairs(), sees=(ApiEvent,), needs=has_real_components
+)
 def late_owner_references(
-    late: References, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> References:
+    late: DependentOwnerPairs, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> DependentOwnerPairs:
     """The UIDs of dependent and owner, for each reference added during a foreground deletion."""
     earlier = {each.uid for each in seen.before.metadata.owner_references} if seen.before else ()
     for each in seen.obj.metadata.owner_references:
-        if each.uid not in earlier and is_resolvable(seen.obj, each):
+        if each.uid not in earlier and is_resolvable_owner(seen.obj, each):
             owners = (before.object(each.kind, key) for key in owner_keys(seen.obj, each))
             if any(owner and waits_for_dependents(owner) for owner in owners):
                 late |= {(seen.uid, each.uid)}
@@ -53,7 +55,7 @@ def late_owner_references(
     ghosts=(missed_wakeups, late_owner_references),
 )
 def gc_removes_dangling_owner_references(
-    plane: ControlPlane, asleep: MissedKeys = frozenset(), late: References = frozenset()
+    plane: ControlPlane, asleep: MissedKeys = frozenset(), late: DependentOwnerPairs = frozenset()
 ) -> Iterator[str]:
     """No object keeps a reference to an owner that is gone or is being deleted in the foreground.
 
@@ -68,7 +70,7 @@ def gc_removes_dangling_owner_references(
             if asleep and (name, f"{obj.kind} {key_of(obj)}") in asleep:
                 continue
             if is_deleting(obj) or not all(
-                each.kind in watched and is_resolvable(obj, each) for each in references
+                each.kind in watched and is_resolvable_owner(obj, each) for each in references
             ):
                 continue
             for each in references:

@@ -15,10 +15,10 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     FOREGROUND_FINALIZER,
-    is_custom,
+    is_custom_owner,
     is_out_of_scope,
-    is_watched,
-    lacks_definition,
+    is_owner_kind_watched,
+    lacks_crd,
     waits_for_dependents,
 )
 from wavetank.invariants.kube.oracle.public_facts import watched_streams
@@ -26,17 +26,17 @@ from wavetank.invariants.kube.oracle.stalls import owner_was_replaced_during_rel
 from wavetank.invariants.kube.oracle.state import (
     all_objects,
     is_terminating_write,
-    no_state,
+    read_no_state,
     was_fault_injected,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import KubeObject, OwnerReference, is_deleting, key_of
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.interface import Action
 
 
@@ -58,26 +58,26 @@ def _find_owner(plane: ControlPlane, obj: KubeObject, owner: OwnerReference) -> 
 @trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
 def owner_lost_foreground_finalizer(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """An object loses its foregroundDeletion finalizer, but another finalizer keeps it."""
     has_waited = seen.verb == "updated" and waits_for_dependents(seen.before)
     return has_waited and not waits_for_dependents(seen.obj) and (seen.uid,)
 
 
-Rereads = frozenset[tuple[str, tuple[OwnerReference, ...] | None]]
+OwnersAfterConflict = frozenset[tuple[str, tuple[OwnerReference, ...] | None]]
 """UIDs, each with the owners that a read after a conflict showed, or None before that read."""
 
 
 @ghost(
     "kube",
-    start=lambda plane: Rereads(),
+    start=lambda plane: OwnersAfterConflict(),
     sees=(Answered,),
     by=GARBAGE_COLLECTORS,
     only=Only(requests=(Delete, Get)),
 )
 def owners_read_after_delete_conflict(
-    reads: Rereads, before: ControlPlane, seen: Answered, after: ControlPlane
-) -> Rereads:
+    reads: OwnersAfterConflict, before: ControlPlane, seen: Answered, after: ControlPlane
+) -> OwnersAfterConflict:
     """The objects that a collector read again because its deletion conflicted."""
     request, response = seen.request, seen.response
     if isinstance(request, Delete):
@@ -101,14 +101,14 @@ def gc_never_deletes_object_with_live_owner(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    reads: Rereads = frozenset(),
+    reads: OwnersAfterConflict = frozenset(),
 ) -> Iterator[str]:
     """The garbage collector deletes no object that has an existing owner.
 
     An owner that is being deleted in the foreground does not count. Nor does one that was: the
     deletion has preconditions only on the dependent (``deleteObject`` in ``operations.go``).
     """
-    yield from (why for is_new, why in _live_owners(before, observed, reads) if not is_new)
+    yield from (why for is_new, why in _live_owner_evidence(before, observed, reads) if not is_new)
 
 
 @transition(
@@ -125,22 +125,24 @@ def gc_retried_delete_keeps_adopted_object(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    reads: Rereads,
+    reads: OwnersAfterConflict,
 ) -> Iterator[str]:
     """A deletion that is retried after a conflict spares an object that has just got an owner."""
     if reads:
-        yield from (str(why) for is_new, why in _live_owners(before, observed, reads) if is_new)
+        yield from (
+            str(why) for is_new, why in _live_owner_evidence(before, observed, reads) if is_new
+        )
 
 
-def _live_owners(
-    before: ControlPlane, observed: tuple[ApiEvent, ...], reads: Rereads
+def _live_owner_evidence(
+    before: ControlPlane, observed: tuple[ApiEvent, ...], reads: OwnersAfterConflict
 ) -> Iterator[tuple[bool, str]]:
     """For each live owner of a collected object, yield whether it is newer than the read before a
     retried deletion, and evidence.
     """
     for seen in observed:
         if (
-            seen.by.removesuffix(GIVEN_UP) not in GARBAGE_COLLECTORS
+            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
             or not isinstance(seen.request, Delete)
             or seen.before is None
         ):
@@ -155,7 +157,7 @@ def _live_owners(
                 )
                 yield (
                     is_new,
-                    about(
+                    with_subject(
                         reference.uid,
                         f"the garbage collector deleted {seen.kind} {seen.key}, although its owner "
                         f"{owner.kind} {key_of(owner)} ({reference.uid}) still exists",
@@ -175,7 +177,10 @@ def gc_keeps_references_to_live_owners(
 ) -> Iterator[str]:
     """The garbage collector removes only references to owners that are absent or being deleted."""
     for seen in observed:
-        if seen.by.removesuffix(GIVEN_UP) in GARBAGE_COLLECTORS and seen.verb == "updated":
+        if (
+            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) in GARBAGE_COLLECTORS
+            and seen.verb == "updated"
+        ):
             kept = {each.uid for each in seen.obj.metadata.owner_references}
             for each in seen.before.metadata.owner_references:
                 owner = None if each.uid in kept else _find_owner(before, seen.before, each)
@@ -206,7 +211,7 @@ def gc_eventually_deletes_objects_of_deleted_owners(plane: ControlPlane) -> Iter
         owners = obj.metadata.owner_references
         if not owners or is_deleting(obj) or any(owner.uid in uids for owner in owners):
             continue
-        if all(_can_be_looked_up(plane, watched, obj, owner) for owner in owners):
+        if all(_is_owner_kind_known(plane, watched, obj, owner) for owner in owners):
             names = ", ".join(f"{owner.kind} {owner.name} ({owner.uid})" for owner in owners)
             yield (
                 f"{obj.kind} {key_of(obj)} has not been garbage collected, although all its "
@@ -214,7 +219,7 @@ def gc_eventually_deletes_objects_of_deleted_owners(plane: ControlPlane) -> Iter
             )
 
 
-def _can_be_looked_up(
+def _is_owner_kind_known(
     plane: ControlPlane, watched: set[str], obj: KubeObject, owner: OwnerReference
 ) -> bool:
     """Return whether the collector knows the owner's kind. It ignores dependents of unknown
@@ -224,10 +229,10 @@ def _can_be_looked_up(
         return False
     if "/" not in owner.api_version and owner.api_version not in ("", "v1"):
         return False  # the core group has no other version
-    if EVERYTHING not in watched:
-        return is_watched(owner, watched)
-    if is_custom(owner):
-        served = not lacks_definition(owner, plane.objects("CustomResourceDefinition"))
+    if ALL_KINDS_STREAM not in watched:
+        return is_owner_kind_watched(owner, watched)
+    if is_custom_owner(owner):
+        served = not lacks_crd(owner, plane.objects("CustomResourceDefinition"))
         return served and bool(obj.metadata.namespace)
     return True
 
@@ -254,8 +259,8 @@ def an_owner_came_again(
     "kube",
     source="garbagecollector.go: owners are identified by UID",
     ghosts=(an_owner_came_again,),
-    reads=no_state,
-    needs=lambda plane: plane.wishes > 1,
+    reads=read_no_state,
+    needs=lambda plane: plane.user_operations_left > 1,
 )
 def gc_owner_recreated_with_same_name(nothing: None, came_again: bool) -> bool:
     """A dependent has outlived its owner, and a new object has that owner's name."""

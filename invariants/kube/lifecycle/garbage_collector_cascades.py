@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import ORPHAN_FINALIZER
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -26,7 +26,7 @@ def _had_orphan_finalizer(seen: ApiEvent) -> bool:
 @trigger("kube", sees=(ApiEvent,), only=Only(verbs=("updated",), where=_had_orphan_finalizer))
 def orphan_finalizer_was_removed(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """An object loses its orphan finalizer, which a stale cache may still show."""
     return ORPHAN_FINALIZER not in seen.obj.metadata.finalizers and (seen.uid,)
 
@@ -44,7 +44,7 @@ def cascading_deletion_orphans_no_dependents(
     """The garbage collector orphans an object's dependents only if that object asks for it."""
     for seen in observed:
         if ORPHAN_FINALIZER in seen.obj.metadata.finalizers and not _had_orphan_finalizer(seen):
-            yield about(
+            yield with_subject(
                 seen.uid,
                 f"the garbage collector deleted {seen.kind} {seen.key} with the Orphan policy, so "
                 "its dependents outlive a cascading deletion",

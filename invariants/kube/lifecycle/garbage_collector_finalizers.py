@@ -17,12 +17,16 @@ from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.owner_references import (
     COLLECTOR_FINALIZERS,
     ORPHAN_FINALIZER,
-    is_custom,
-    is_resolvable,
-    lacks_definition,
+    is_custom_owner,
+    is_resolvable_owner,
+    lacks_crd,
     waits_for_dependents,
 )
-from wavetank.invariants.kube.oracle.public_facts import delivered_objects, watched_streams, watches
+from wavetank.invariants.kube.oracle.public_facts import (
+    delivered_objects,
+    is_watching_stream,
+    watched_streams,
+)
 from wavetank.invariants.kube.oracle.state import (
     all_objects,
     is_terminating_write,
@@ -30,14 +34,14 @@ from wavetank.invariants.kube.oracle.state import (
     was_fault_injected,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.observed import Notified
-from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -62,17 +66,17 @@ def _overrides_orphan_policy(seen: ApiEvent) -> bool:
     if isinstance(seen.request, Delete):
         return seen.request.propagation in ("Foreground", "Background")
     is_removed = seen.verb == "deleted" or ORPHAN_FINALIZER not in seen.obj.metadata.finalizers
-    return is_removed and seen.by.startswith((KUBECTL, CLIENTS))
+    return is_removed and seen.by.startswith((KUBECTL, CLIENTS_PROCESS))
 
 
-def _restores_an_owner(seen: ApiEvent) -> bool:
+def _may_restore_owner_reference(seen: ApiEvent) -> bool:
     had = {each.uid for each in seen.before.metadata.owner_references} if seen.before else set()
     if any(each.uid not in had for each in seen.obj.metadata.owner_references):
         return True
     return seen.kind == "PersistentVolumeClaim" and seen.by.startswith("statefulset-controller")
 
 
-def _without_forgotten(
+def _drop_uncached_dependents(
     left: OrphanedDependents, before: ControlPlane, seen: ApiEvent
 ) -> OrphanedDependents:
     """Drop the dependents that a collector lacks as it updates their owner, after a restart."""
@@ -90,7 +94,7 @@ def _without_forgotten(
     return OrphanedDependents(FrozenMap(owners))
 
 
-def _without_relisted(left: OrphanedDependents, seen: Notified) -> OrphanedDependents:
+def _drop_relisted_dependents(left: OrphanedDependents, seen: Notified) -> OrphanedDependents:
     """Drop the dependents whose references reach a collector again: its list lacked them."""
     for event in seen.events if left.owners else ():
         metadata = event.obj.metadata
@@ -118,7 +122,7 @@ def orphaned_dependents(
     (``UpdatePodClaimForRetentionPolicy``).
     """
     if isinstance(seen, Notified):
-        return _without_relisted(left, seen)
+        return _drop_relisted_dependents(left, seen)
     metadata = seen.obj.metadata
     if _overrides_orphan_policy(seen):
         pairs = left.owners.items()
@@ -126,8 +130,8 @@ def orphaned_dependents(
             FrozenMap({k: tuple(u for u in uids if u != seen.uid) for k, uids in pairs})
         )
     if left.owners and seen.by in GARBAGE_COLLECTORS and not isinstance(seen.request, Delete):
-        left = _without_forgotten(left, before, seen)
-    if seen.uid in left.owners and _restores_an_owner(seen):
+        left = _drop_uncached_dependents(left, before, seen)
+    if seen.uid in left.owners and _may_restore_owner_reference(seen):
         return OrphanedDependents(left.owners.discard(seen.uid))
     if ORPHAN_FINALIZER not in metadata.finalizers or not is_deleting(seen.obj):
         return left
@@ -137,7 +141,8 @@ def orphaned_dependents(
     collectors = [
         name
         for name in GARBAGE_COLLECTORS
-        if watches(after, name, seen.kind) or watches(after, name, EVERYTHING)
+        if is_watching_stream(after, name, seen.kind)
+        or is_watching_stream(after, name, ALL_KINDS_STREAM)
     ]
     for obj in (each for name in collectors for each in delivered_objects(after, name)):
         references = obj.metadata.owner_references
@@ -168,7 +173,7 @@ def gc_orphan_policy_keeps_dependents(
     """
     for seen in observed:
         if (
-            seen.by.removesuffix(GIVEN_UP) not in GARBAGE_COLLECTORS
+            seen.by.removesuffix(ABANDONED_WRITER_SUFFIX) not in GARBAGE_COLLECTORS
             or not isinstance(seen.request, Delete)
             or seen.before is None
         ):
@@ -183,16 +188,18 @@ def gc_orphan_policy_keeps_dependents(
                 )
 
 
-CYCLE = "cycle"
+OWNERSHIP_CYCLE = "cycle"
 """The subject of a deletion that a cycle of waiting objects blocks."""
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(where=is_terminating_write))
-def foreground_deletion_cycle(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def foreground_deletion_cycle(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """Objects that are being deleted in the foreground block each other in a cycle."""
     if not seen.obj.metadata.owner_references or not waits_for_dependents(seen.obj):
         return False
-    return {CYCLE} & set(_blockers(seen.obj, tuple(all_objects(after))))
+    return {OWNERSHIP_CYCLE} & set(_blocking_dependents(seen.obj, tuple(all_objects(after))))
 
 
 @eventually(
@@ -247,22 +254,22 @@ def _stuck_deletions(plane: ControlPlane, asleep: MissedKeys) -> Iterator[tuple[
             continue
         if obj.metadata.deletion_timestamp == plane.clock:
             continue  # judged in the next round: the Jobs of a CronJob may be deleted forever
-        blockers = set(_blockers(obj, objects, missed))
-        if blockers <= {CYCLE}:
+        blockers = set(_blocking_dependents(obj, objects, missed))
+        if blockers <= {OWNERSHIP_CYCLE}:
             yield (
                 f"{obj.kind} {key_of(obj)}",
-                about(
-                    CYCLE if blockers else obj.metadata.uid,
+                with_subject(
+                    OWNERSHIP_CYCLE if blockers else obj.metadata.uid,
                     f"the deletion of {obj.kind} {key_of(obj)} is stuck: it still has finalizer "
                     f"{', '.join(finalizers)}, although no dependent has a reason to remain",
                 ),
             )
 
 
-def _blockers(
+def _blocking_dependents(
     owner: Any, objects: tuple[Any, ...], missed: Container[str] = (), above: tuple[str, ...] = ()
 ) -> Iterator[str]:
-    """Yield the UID of each awaited dependent that has a reason to remain, or ``CYCLE``.
+    """Yield the UID of each awaited dependent that has a reason to remain, or ``OWNERSHIP_CYCLE``.
 
     ``missed`` has the work queue keys of the objects that the collector may never process.
     ``above`` has the UIDs of the objects that wait for this owner.
@@ -275,22 +282,22 @@ def _blockers(
                 is_stopping = isinstance(obj, Pod) and is_deleting(obj)
                 is_missed = f"{obj.kind} {key_of(obj)}" in missed
                 is_invalid = any(
-                    lacks_definition(e, objects) if is_custom(e) else not is_resolvable(obj, e)
+                    lacks_crd(e, objects) if is_custom_owner(e) else not is_resolvable_owner(obj, e)
                     for e in obj.metadata.owner_references
                 )
                 if is_held or is_stopping or is_missed or is_invalid:
                     yield obj.metadata.uid
                 if obj.metadata.uid in (*above, uid):
-                    yield CYCLE
+                    yield OWNERSHIP_CYCLE
                 else:
-                    yield from _blockers(obj, objects, missed, (*above, uid))
+                    yield from _blocking_dependents(obj, objects, missed, (*above, uid))
 
 
 @sometimes(
     "kube",
     source="Kubernetes documentation: Garbage Collection, orphaned dependents",
     each=stored_keys,
-    needs=lambda plane: plane.config.rare_wishes,
+    needs=lambda plane: plane.config.rare_user_operations,
 )
 def statefulset_or_daemonset_pod_orphaned(key: str, kv: KeyValue) -> bool:
     """A pod that a StatefulSet or DaemonSet created has been orphaned."""

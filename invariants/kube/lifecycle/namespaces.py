@@ -16,21 +16,21 @@ from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER, SERVICE_
 from wavetank.invariants.kube.oracle.public_facts import (
     has_process,
     is_in_flight,
-    sent_to_api_servers,
+    watch_cache_contents,
 )
 from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import Finalize
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 
-FINALIZER = "kubernetes"
+NAMESPACE_FINALIZER = "kubernetes"
 
 BOOKKEEPING_KINDS = ("RangeAllocation", "IPAddress")
 """Kinds that the API server writes when it deletes a Service."""
@@ -54,9 +54,9 @@ def namespace_deletion_completes(plane: ControlPlane) -> Iterator[str]:
             continue
         name = namespace.metadata.name
         inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
-        others = [each for each in namespace.spec.finalizers if each != FINALIZER]
+        others = [each for each in namespace.spec.finalizers if each != NAMESPACE_FINALIZER]
         if not others and not any(obj.metadata.finalizers for obj in inside):
-            yield about(
+            yield with_subject(
                 name,
                 f"namespace {name} is stuck in Terminating with "
                 f"{format_count(len(inside), 'object')}, although no finalizer blocks it",
@@ -80,21 +80,28 @@ def namespace_emptied_only_when_terminating(
     for seen in observed:
         if seen.by != NAMESPACE_CONTROLLER or not seen.before or seen.kind in BOOKKEEPING_KINDS:
             continue
-        if has_process(before, CLIENTS) or before.etcd or before.config.controller_replicas > 1:
+        if (
+            has_process(before, CLIENTS_PROCESS)
+            or before.etcd
+            or before.config.controller_replicas > 1
+        ):
             return
         name = seen.obj.metadata.namespace or seen.key
         namespace = before.object(Namespace.kind, name)
         if namespace is None or not is_deleting(namespace):
             yield f"{seen.sentence()}, although namespace {name} is not terminating"
         elif isinstance(seen.request, Finalize):
-            for each in set(namespace.spec.finalizers) - {FINALIZER, *seen.request.finalizers}:
+            for each in set(namespace.spec.finalizers) - {
+                NAMESPACE_FINALIZER,
+                *seen.request.finalizers,
+            }:
                 yield f"{seen.sentence()}: it removed the finalizer {each} of another controller"
 
 
 @trigger("kube", sees=(ApiEvent,), only=Only(verbs=("created",)))
 def admitted_before_termination_was_known(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """An object is created in a terminating namespace, by a lagging server or a slow handler."""
     name = seen.obj.metadata.namespace
     namespace = before.object(Namespace.kind, name) if seen.verb == "created" and name else None
@@ -126,7 +133,7 @@ def namespace_removed_only_when_empty(
         if inside:
             first = f"{inside[0].kind} {key_of(inside[0])}"
             verb = "removed" if seen.verb == "deleted" else "finalized"
-            yield about(
+            yield with_subject(
                 seen.key, f"namespace {seen.key} was {verb} while it still contains {first}"
             )
 
@@ -150,8 +157,10 @@ def namespace_terminating_rejects_creates(
         namespace = seen.obj.metadata.namespace
         if seen.verb != "created" or not namespace or is_in_flight(before, seen.request):
             continue
-        server = before.connections.get(ProcessName(seen.by), before.connections.get(CLIENTS))
-        known = sent_to_api_servers(before, Namespace.kind).get(server or "", {}).get(namespace)
+        server = before.connections.get(
+            ProcessName(seen.by), before.connections.get(CLIENTS_PROCESS)
+        )
+        known = watch_cache_contents(before, Namespace.kind).get(server or "", {}).get(namespace)
         if known is not None and is_deleting(known.obj):
             yield f"{seen.sentence()}, although namespace {namespace} is terminating"
 
@@ -173,7 +182,7 @@ def namespace_deletion_removes_pods_first(
         namespace = seen.obj.metadata.namespace
         for pod in before.objects("Pod"):
             if pod.metadata.namespace == namespace:
-                yield about(
+                yield with_subject(
                     namespace,
                     f"{seen.sentence()} while pod {key_of(pod)} is still terminating; pods must "
                     "be removed before other resources",

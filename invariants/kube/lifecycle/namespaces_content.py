@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.kube.oracle.convergence import LONG_GRACE, rounds_to_converge
+from wavetank.invariants.kube.oracle.convergence import LONG_GRACE_SECONDS, rounds_to_converge
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import (
     all_objects,
@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.state import (
     runs_controllers,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -25,10 +25,12 @@ from wavetank.model.cluster.observed import ApiEvent
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), only=Only(where=is_terminating_write))
-def pod_has_long_grace_period(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def pod_has_long_grace_period(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A pod is deleted with a grace period for which its namespace may wait beyond the bound."""
     meta = seen.obj.metadata
-    return (meta.deletion_grace_period_seconds or 0) > 5 * LONG_GRACE and (meta.namespace,)
+    return (meta.deletion_grace_period_seconds or 0) > 5 * LONG_GRACE_SECONDS and (meta.namespace,)
 
 
 @eventually(
@@ -47,6 +49,6 @@ def terminating_namespace_contents_are_deleted(plane: ControlPlane) -> Iterator[
         inside = [o for o in all_objects(plane) if o.metadata.namespace == name and o.kind in KINDS]
         for obj in [each for each in inside if each.kind == Pod.kind] or inside:
             if not is_deleting(obj):
-                yield about(
+                yield with_subject(
                     name, f"namespace {name} is terminating, but not its {obj.kind} {key_of(obj)}"
                 )

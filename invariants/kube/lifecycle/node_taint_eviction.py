@@ -11,8 +11,11 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import NODE_LIFECYCLE_CONTROLLER
 from wavetank.invariants.kube.oracle.node_taints import CONDITION_TAINTS
-from wavetank.invariants.kube.oracle.public_facts import clock_of, last_delivered
-from wavetank.invariants.kube.oracle.stale_decisions import has_known_inputs, overtaken_processes
+from wavetank.invariants.kube.oracle.public_facts import last_delivered, process_clock
+from wavetank.invariants.kube.oracle.stale_decisions import (
+    decided_on_delivered_state,
+    overtaken_processes,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.selection import tolerates_taint
 from wavetank.invariants.topics import Only
@@ -31,19 +34,19 @@ TaintTimes = FrozenMap[tuple[str, str, str], int]
 """When a NoExecute taint was first added, by the node's name and the taint's key and value."""
 
 
-def _evicting_taints(node: Node | None) -> list[Taint]:
+def _no_execute_taints(node: Node | None) -> list[Taint]:
     return [each for each in (node.spec.taints if node else ()) if each.effect == "NoExecute"]
 
 
-def _with_taints(times: TaintTimes, now: int, *nodes: Node) -> TaintTimes:
-    keys = ((n.metadata.name, t.key, t.value) for n in nodes for t in _evicting_taints(n))
+def _record_taint_times(times: TaintTimes, now: int, *nodes: Node) -> TaintTimes:
+    keys = ((n.metadata.name, t.key, t.value) for n in nodes for t in _no_execute_taints(n))
     new = {key: now for key in keys if key not in times}
     return times.update(new) if new else times
 
 
 @ghost(
     "kube",
-    start=lambda plane: _with_taints(TaintTimes(), 0, *plane.objects(Node.kind)),
+    start=lambda plane: _record_taint_times(TaintTimes(), 0, *plane.objects(Node.kind)),
     sees=(ApiEvent,),
     of=(Node.kind,),
 )
@@ -51,7 +54,7 @@ def first_taint_times(
     times: TaintTimes, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> TaintTimes:
     """When each node first had each NoExecute taint. A controller may miss a later removal."""
-    return _with_taints(times, before.clock, seen.obj)
+    return _record_taint_times(times, before.clock, seen.obj)
 
 
 def _tolerated_seconds(plane: ControlPlane, pod: Pod, taint: Taint) -> float:
@@ -64,10 +67,12 @@ def _tolerated_seconds(plane: ControlPlane, pod: Pod, taint: Taint) -> float:
     return DEFAULT_TOLERATION_SECONDS if has_default else 0
 
 
-def _why_it_may_stay(plane: ControlPlane, evictor: str, pod: Pod, times: TaintTimes) -> str:
+def _premature_eviction_reason(
+    plane: ControlPlane, evictor: str, pod: Pod, times: TaintTimes
+) -> str:
     name = pod.spec.node_name
     nodes = plane.object(Node.kind, name), last_delivered(plane, evictor, Node.kind, name)
-    taints = (taint for node in nodes for taint in _evicting_taints(node))
+    taints = (taint for node in nodes for taint in _no_execute_taints(node))
     is_orphan = None in nodes  # deleting a Node cancels no timer
     if not is_orphan and all(
         _tolerated_seconds(plane, pod, each) == float("inf") for each in taints
@@ -81,7 +86,7 @@ def _why_it_may_stay(plane: ControlPlane, evictor: str, pod: Pod, times: TaintTi
         ),
         default=0,
     )
-    left = due - clock_of(plane, evictor)
+    left = due - process_clock(plane, evictor)
     is_edited = pod.metadata.generation > 1  # the timer may date from other tolerations
     return "" if left <= 0 or is_edited else f"it tolerates its node's taints for {left} s more"
 
@@ -107,9 +112,9 @@ def taint_eviction_respects_tolerations(
     If the taint is removed in time, the pod stays. The controller may act on stale objects.
     """
     for seen in observed:
-        if not has_known_inputs(before, seen.by, overtaken):
+        if not decided_on_delivered_state(before, seen.by, overtaken):
             continue
         pods = filter(None, (seen.before, last_delivered(before, seen.by, Pod.kind, seen.key)))
-        reasons = [_why_it_may_stay(before, seen.by, pod, times) for pod in pods]
+        reasons = [_premature_eviction_reason(before, seen.by, pod, times) for pod in pods]
         if all(reasons):
             yield f"{seen.by} evicted pod {seen.key}, although {reasons[0]}"

@@ -18,10 +18,10 @@ from wavetank.invariants.kube.oracle.node_taints import (
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.state import ApiEvents, updated_objects
 from wavetank.invariants.step_diff import depends_on
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.apiserver.requests import Get, Update
-from wavetank.model.client.flags import NO_TAINT_RETRY
+from wavetank.model.client.flags import NO_TAINT_RETRY_FLAG
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -38,7 +38,7 @@ OWNED_TAINTS = {
 
 
 @depends_on("names", "config")
-def _taints_cordoned_nodes(plane: ControlPlane) -> bool:
+def _has_cordon_taint_controller(plane: ControlPlane) -> bool:
     is_real = NODE_LIFECYCLE_CONTROLLER in plane.config.real_components
     return is_real or has_process(plane, CORDON_TAINT_CONTROLLER)
 
@@ -81,10 +81,12 @@ def node_controllers_change_only_own_taints(
 
 
 @trigger("kube", sees=(Answered,), by=(CORDON_TAINT_CONTROLLER,))
-def taint_update_was_dropped(before: ControlPlane, seen: Answered, after: ControlPlane) -> Fired:
+def taint_update_was_dropped(
+    before: ControlPlane, seen: Answered, after: ControlPlane
+) -> TriggerResult:
     """A request for a node fails, other than by a conflict, and a flag has turned retries off."""
     request, response = seen.request, seen.response
-    if NO_TAINT_RETRY not in before.config.flags or response.ok or response.code == 409:
+    if NO_TAINT_RETRY_FLAG not in before.config.flags or response.ok or response.code == 409:
         return False
     if isinstance(request, Update):
         return (request.obj.metadata.name,)
@@ -95,7 +97,7 @@ def taint_update_was_dropped(before: ControlPlane, seen: Answered, after: Contro
     "kube",
     source="Kubernetes documentation: Taints and Tolerations, Taint Nodes by Condition",
     within=rounds_to_converge,
-    needs=_taints_cordoned_nodes,
+    needs=_has_cordon_taint_controller,
     anomaly="H20",
     unless=taint_update_was_dropped,
 )
@@ -104,7 +106,7 @@ def cordon_taint_converges(plane: ControlPlane) -> Iterator[str]:
     for node in plane.objects(Node.kind):
         is_tainted = any(each.key == UNSCHEDULABLE_TAINT for each in node.spec.taints)
         if is_tainted != node.spec.unschedulable:
-            yield about(
+            yield with_subject(
                 node.metadata.name,
                 f"node {node.metadata.name} has unschedulable={node.spec.unschedulable}, but "
                 f"{'has' if is_tainted else 'lacks'} the taint {UNSCHEDULABLE_TAINT}",

@@ -18,7 +18,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 
-THRESHOLD_FLAG = "terminated-pod-gc-threshold"
+GC_THRESHOLD_FLAG = "terminated-pod-gc-threshold"
 
 
 @eventually("kube", source="podgc/gc_controller.go", within=rounds_to_converge)
@@ -36,8 +36,8 @@ def podgc_eventually_deletes_collectable_pods(plane: ControlPlane) -> Iterator[s
                 f"{pod.spec.node_name} was deleted"
             )
     ended = sum(map(is_terminal, pods))
-    if ended > plane.config.flags.get(THRESHOLD_FLAG, ended):
+    if ended > plane.config.flags.get(GC_THRESHOLD_FLAG, ended):
         yield (
             f"the cluster keeps {format_count(ended, 'terminated pod')}, exceeding "
-            f"--{THRESHOLD_FLAG}={plane.config.flags[THRESHOLD_FLAG]}"
+            f"--{GC_THRESHOLD_FLAG}={plane.config.flags[GC_THRESHOLD_FLAG]}"
         )

@@ -11,7 +11,10 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import POD_GC
 from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import last_delivered
-from wavetank.invariants.kube.oracle.stale_decisions import has_known_inputs, overtaken_processes
+from wavetank.invariants.kube.oracle.stale_decisions import (
+    decided_on_delivered_state,
+    overtaken_processes,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
@@ -42,7 +45,11 @@ def podgc_marks_no_finished_pod_as_disrupted(
     """
     for seen in observed:
         is_marked = is_disruption_target(seen.obj) and not is_disruption_target(seen.before)
-        if is_marked and is_terminal(seen.before) and has_known_inputs(before, seen.by, overtaken):
+        if (
+            is_marked
+            and is_terminal(seen.before)
+            and decided_on_delivered_state(before, seen.by, overtaken)
+        ):
             sent = last_delivered(before, seen.by, Pod.kind, seen.key)
             if sent is not None and is_terminal(sent):
                 yield (

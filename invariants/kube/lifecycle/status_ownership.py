@@ -20,13 +20,13 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-_NODE_CONDITIONS = ("Ready", "Pressure")
+_NODE_CONDITION_SUFFIXES = ("Ready", "Pressure")
 
 OWNED_CONDITIONS = {
     (NODE_LIFECYCLE_CONTROLLER, "Pod"): ("Ready", "DisruptionTarget"),
-    (NODE_LIFECYCLE_CONTROLLER, "Node"): _NODE_CONDITIONS,
+    (NODE_LIFECYCLE_CONTROLLER, "Node"): _NODE_CONDITION_SUFFIXES,
     (POD_GC, "Pod"): ("DisruptionTarget",),
-    (KUBELET_PREFIX, "Node"): _NODE_CONDITIONS,
+    (KUBELET_PREFIX, "Node"): _NODE_CONDITION_SUFFIXES,
 }
 """The suffixes of the conditions that a writer may change, by its name prefix and the kind."""
 

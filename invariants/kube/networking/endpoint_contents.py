@@ -11,14 +11,14 @@ from typing import Any
 from wavetank.invariants.invariant import eventually
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import (
-    SLICE_MANAGER,
+    SLICE_MANAGED_BY_LABEL,
     backend_pods,
-    has_only_placeholder,
-    hostname_in,
+    endpoint_hostname,
+    has_only_placeholder_slice,
     inherited_labels,
-    is_managed_for,
+    is_slice_of_service,
     managed_services,
-    managing_service,
+    managing_service_key,
     resolved_ports,
 )
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -26,9 +26,9 @@ from wavetank.invariants.kube.oracle.names import (
     ENDPOINT_SLICE_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.kube.oracle.public_facts import watches
+from wavetank.invariants.kube.oracle.public_facts import is_watching_stream
 from wavetank.invariants.kube.oracle.state import runs_controllers
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
@@ -36,22 +36,26 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 
 
-def ports_of(each: EndpointSlice) -> set[tuple[Any, ...]]:
+def slice_ports(each: EndpointSlice) -> set[tuple[Any, ...]]:
     return {(p.name, p.port, p.protocol, p.rest.get("appProtocol")) for p in each.ports}
 
 
-def find_content_errors(
+def find_slice_content_errors(
     service: Service, each: EndpointSlice, pods: list[Pod], *, exact: bool = True
 ) -> Iterator[str]:
     """Yield where a slice differs from its Service, or from the pods that it lists.
 
     Unless ``exact``, it may have further labels.
     """
-    labels = inherited_labels(service) | SLICE_MANAGER | {SERVICE_NAME_LABEL: service.metadata.name}
+    labels = (
+        inherited_labels(service)
+        | SLICE_MANAGED_BY_LABEL
+        | {SERVICE_NAME_LABEL: service.metadata.name}
+    )
     actual = dict(each.metadata.labels)
     if not labels.items() <= actual.items() or (exact and actual != labels):
         yield f"the slice's labels are {actual}; expected {labels}"
-    ports = ports_of(each)
+    ports = slice_ports(each)
     by_uid = {pod.metadata.uid: pod for pod in pods}
     for endpoint in each.endpoints:
         target = endpoint.target_ref
@@ -63,7 +67,7 @@ def find_content_errors(
             yield f"pod {name} is in a slice with other ports than {resolved_ports(service, pod)}"
         if (target.kind, f"{target.namespace}/{target.name}") != (Pod.kind, key_of(pod)):
             yield f"the targetRef of an endpoint does not name pod {name}"
-        expected = pod.spec.node_name, hostname_in(service, pod)
+        expected = pod.spec.node_name, endpoint_hostname(service, pod)
         if (endpoint.node_name, endpoint.rest.get("hostname")) != expected:
             yield f"the endpoint's nodeName or hostname does not match pod {name}"
 
@@ -84,11 +88,13 @@ def find_hint_error(service: Service, endpoint: Endpoint) -> Iterator[str]:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Service.kind, EndpointSlice.kind))
-def placeholder_lost_its_owner(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def placeholder_lost_its_owner(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A Service's only slice is a placeholder that was orphaned, or belongs to its predecessor."""
-    key = seen.key if seen.kind == Service.kind else managing_service(seen.obj)
+    key = seen.key if seen.kind == Service.kind else managing_service_key(seen.obj)
     service, slices = after.object(Service.kind, key or ""), after.objects(EndpointSlice.kind)
-    if service is None or not has_only_placeholder(service, slices):
+    if service is None or not has_only_placeholder_slice(service, slices):
         return False
     if (
         seen.verb == "created"
@@ -96,7 +102,9 @@ def placeholder_lost_its_owner(before: ControlPlane, seen: ApiEvent, after: Cont
         and not controller_of(seen.obj)
     ):
         return False  # it never had one
-    foreign = (e for e in slices if is_managed_for(e, service) and not is_controlled_by(e, service))
+    foreign = (
+        e for e in slices if is_slice_of_service(e, service) and not is_controlled_by(e, service)
+    )
     return [each.metadata.uid for each in foreign]
 
 
@@ -113,13 +121,13 @@ def endpointslice_ports_and_metadata_converge(
     plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A Service's slices eventually have its labels, ports and hints, and it owns all of them."""
-    has_nodes = watches(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
+    has_nodes = is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, "Node")
     for service in managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep):
         pods = backend_pods(service, plane.objects(Pod.kind))
         for each in plane.objects(EndpointSlice.kind):
-            if not is_managed_for(each, service):
+            if not is_slice_of_service(each, service):
                 continue
-            errors = list(find_content_errors(service, each, pods, exact=False))
+            errors = list(find_slice_content_errors(service, each, pods, exact=False))
             if not is_controlled_by(each, service):
                 errors = [f"it is labelled for Service {key_of(service)}, which does not own it"]
             for endpoint in each.endpoints if has_nodes else ():
@@ -127,4 +135,6 @@ def endpointslice_ports_and_metadata_converge(
                     errors += find_hint_error(service, endpoint)
             is_kept = not (pods or each.endpoints or is_controlled_by(each, service))
             subject = each.metadata.uid if is_kept else None
-            yield from (about(subject, f"EndpointSlice {key_of(each)}: {why}") for why in errors)
+            yield from (
+                with_subject(subject, f"EndpointSlice {key_of(each)}: {why}") for why in errors
+            )

@@ -14,27 +14,27 @@ from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
     endpoint_conditions,
-    has_only_placeholder,
-    is_managed_for,
+    has_only_placeholder_slice,
+    is_slice_of_service,
     managed_services,
 )
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
-from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, SERVER_ERROR
+from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER, MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.state import (
     runs_controllers,
     stored,
     was_fault_injected,
 )
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, Endpoint, EndpointSlice, Service
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 EndpointCounts = Counter[tuple[str, str, EndpointConditions]]
 """A multiset of endpoints: (pod UID, address, conditions)."""
@@ -66,7 +66,9 @@ def endpointslice_endpoints_converge_to_pods(
     They may be distributed over the slices in any way, and some may be empty. Slices of a deleted
     Service of the same name do not count.
     """
-    yield from _find_outdated(plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep))
+    yield from _find_outdated_slices(
+        plane, managed_services(plane, ENDPOINT_SLICE_CONTROLLER, asleep)
+    )
 
 
 @eventually(
@@ -82,7 +84,7 @@ def endpointslice_is_replaced_after_relabelling(
     plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A Service's endpoints still converge after a label change has taken a slice from it."""
-    yield from _find_stalled(plane, keys_stalled_by("J20", asleep))
+    yield from _find_stalled_service_errors(plane, keys_stalled_by("J20", asleep))
 
 
 @eventually(
@@ -98,26 +100,36 @@ def endpointslice_drops_unready_pod_that_ends(
     plane: ControlPlane, asleep: MissedKeys
 ) -> Iterator[str]:
     """A pod that was not ready loses its endpoint too when it succeeds or fails."""
-    yield from _find_stalled(plane, keys_stalled_by("J23", asleep) - keys_stalled_by("J20", asleep))
+    yield from _find_stalled_service_errors(
+        plane, keys_stalled_by("J23", asleep) - keys_stalled_by("J20", asleep)
+    )
 
 
-def _find_stalled(plane: ControlPlane, stalled: set[str]) -> Iterator[str]:
+def _find_stalled_service_errors(plane: ControlPlane, stalled: set[str]) -> Iterator[str]:
     if stalled:
         services = managed_services(plane, ENDPOINT_SLICE_CONTROLLER, ())
-        yield from _find_outdated(plane, (each for each in services if key_of(each) in stalled))
+        yield from _find_outdated_slices(
+            plane, (each for each in services if key_of(each) in stalled)
+        )
 
 
-def _find_outdated(plane: ControlPlane, services: Iterable[Service]) -> Iterator[str]:
+def _find_outdated_slices(plane: ControlPlane, services: Iterable[Service]) -> Iterator[str]:
     pods, slices = plane.objects(Pod.kind), plane.objects(EndpointSlice.kind)
     for service in services:
-        if has_only_placeholder(service, slices) and not backend_pods(service, pods):
+        if has_only_placeholder_slice(service, slices) and not backend_pods(service, pods):
             continue
-        owned = [s for s in slices if is_controlled_by(s, service) and is_managed_for(s, service)]
+        owned = [
+            s for s in slices if is_controlled_by(s, service) and is_slice_of_service(s, service)
+        ]
         listing = [each for each in owned if each.endpoints] or owned[:1]
-        yield from find_membership_errors(service, listing, _expected(plane, service, listing))
+        yield from find_membership_errors(
+            service, listing, _pods_expected_in_slices(plane, service, listing)
+        )
 
 
-def _expected(plane: ControlPlane, service: Service, slices: list[EndpointSlice]) -> Sequence[Pod]:
+def _pods_expected_in_slices(
+    plane: ControlPlane, service: Service, slices: list[EndpointSlice]
+) -> Sequence[Pod]:
     """Return the pods, but not those that the real controller has skipped for lack of a Node."""
     pods = plane.objects(Pod.kind)
     is_real = ENDPOINT_SLICE_CONTROLLER in plane.config.real_components
@@ -198,13 +210,16 @@ def _services_with_moving_endpoints(plane: ControlPlane) -> Iterator[str]:
 )
 def endpoint_moved_or_write_was_untracked(
     before: ControlPlane, seen: ApiEvent | Answered, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """An address moves to other ports, another pod or another owner, or a write is not tracked.
 
     The controller does not track the writes of others, of its predecessor, or with a lost response.
     """
     if isinstance(seen, Answered):
-        return seen.response.code >= SERVER_ERROR and seen.process == ENDPOINT_SLICE_CONTROLLER
+        return (
+            seen.response.code >= MIN_SERVER_ERROR_CODE
+            and seen.process == ENDPOINT_SLICE_CONTROLLER
+        )
     if seen.kind != EndpointSlice.kind or seen.verb == "deleted":
         return False
     if seen.by != ENDPOINT_SLICE_CONTROLLER or was_fault_injected(after, "crash process"):
@@ -221,15 +236,15 @@ def endpoint_moved_or_write_was_untracked(
 )
 def endpointslices_have_no_duplicate_address(plane: ControlPlane) -> Iterator[str]:
     """No address is in two EndpointSlices of one Service at the same time."""
-    yield from _find_duplicates(plane.objects(EndpointSlice.kind))
+    yield from _find_duplicate_endpoints(plane.objects(EndpointSlice.kind))
 
 
-@once
-def _find_duplicates(slices: tuple[EndpointSlice, ...]) -> tuple[str, ...]:
-    return tuple(_describe_duplicates(slices))
+@memoize_last_call
+def _find_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> tuple[str, ...]:
+    return tuple(_describe_duplicate_endpoints(slices))
 
 
-def _describe_duplicates(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
+def _describe_duplicate_endpoints(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
     found: dict[tuple[str, str], str] = {}
     for each in slices:
         meta, service = each.metadata, _service_key(each)
@@ -237,7 +252,7 @@ def _describe_duplicates(slices: tuple[EndpointSlice, ...]) -> Iterator[str]:
             for address in endpoint.addresses:
                 first = found.setdefault((service, address), meta.name)
                 if first != meta.name:
-                    yield about(
+                    yield with_subject(
                         service,
                         f"endpoint {endpoint.pod or address} of Service {service} is duplicated "
                         f"in EndpointSlices {first} and {meta.name}",

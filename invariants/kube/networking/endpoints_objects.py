@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.endpoints import (
     backend_pods,
     endpoint_conditions,
-    hostname_in,
+    endpoint_hostname,
     inherited_labels,
     managed_services,
     resolved_ports,
@@ -29,7 +29,7 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.cluster import ControlPlane
 
-ENDPOINTS_MANAGER = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"}
+ENDPOINTS_MANAGED_BY_LABEL = {"endpoints.kubernetes.io/managed-by": "endpoint-controller"}
 
 
 def _listed_addresses(endpoints: Any) -> Iterator[tuple[Any, ...]]:
@@ -49,12 +49,17 @@ def _expected_addresses(service: Service, pods: Iterable[Pod]) -> Iterator[tuple
     for pod in backend_pods(service, pods):
         if is_deleting(pod) and not service.spec.publish_not_ready_addresses:
             continue
-        place = pod.status.pod_ip, pod.metadata.uid, pod.spec.node_name, hostname_in(service, pod)
+        place = (
+            pod.status.pod_ip,
+            pod.metadata.uid,
+            pod.spec.node_name,
+            endpoint_hostname(service, pod),
+        )
         ports: Iterable[Any] = resolved_ports(service, pod) if service.spec.ports else [None]
         yield from ((*place, endpoint_conditions(service, pod)[0], port) for port in ports)
 
 
-def find_errors(
+def find_endpoints_errors(
     service: Service, endpoints: Any, pods: Iterable[Pod], *, exact: bool = True
 ) -> Iterator[str]:
     """Yield where the object differs from its Service. Unless ``exact``, other labels are free."""
@@ -63,8 +68,14 @@ def find_errors(
         yield f"Service {key} has no Endpoints object"
         return
     labels, inherited = dict(endpoints.metadata.labels), inherited_labels(service)
-    inherited = {name: value for name, value in inherited.items() if name not in ENDPOINTS_MANAGER}
-    if labels != inherited | ENDPOINTS_MANAGER if exact else inherited.items() - labels.items():
+    inherited = {
+        name: value for name, value in inherited.items() if name not in ENDPOINTS_MANAGED_BY_LABEL
+    }
+    if (
+        labels != inherited | ENDPOINTS_MANAGED_BY_LABEL
+        if exact
+        else inherited.items() - labels.items()
+    ):
         yield f"Endpoints {key} does not have the labels of its Service"
     actual = Counter(_listed_addresses(endpoints))
     expected = Counter(_expected_addresses(service, pods))
@@ -90,9 +101,9 @@ def endpoints_object_converges_to_pods(plane: ControlPlane, asleep: MissedKeys) 
     """
     for service in managed_services(plane, ENDPOINTS_CONTROLLER, asleep):
         endpoints = plane.object("Endpoints", key_of(service))
-        yield from find_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
+        yield from find_endpoints_errors(service, endpoints, plane.objects(Pod.kind), exact=False)
     for each in plane.objects("Endpoints"):
-        is_managed = ENDPOINTS_MANAGER.items() <= dict(each.metadata.labels).items()
+        is_managed = ENDPOINTS_MANAGED_BY_LABEL.items() <= dict(each.metadata.labels).items()
         if (
             is_managed
             and not is_deleting(each)

@@ -21,7 +21,12 @@ from wavetank.invariants.kube.oracle.state import updated_objects
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.service import Service
-from wavetank.model.apiserver.range_allocator import ADDRESSES, NETWORKS, PORTS, RangeAllocation
+from wavetank.model.apiserver.range_allocator import (
+    IP_RANGE_NAMES,
+    NODE_PORT_RANGE_NAME,
+    SERVICE_CIDRS,
+    RangeAllocation,
+)
 from wavetank.model.apiserver.requests import Patch
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -39,7 +44,7 @@ AllocationOwners = FrozenMap[str, str]
 """The Service that holds each cluster IP and node port."""
 
 
-def allocations_of(service: Service) -> Iterator[str]:
+def allocated_ips_and_ports(service: Service) -> Iterator[str]:
     """Yield the Service's cluster IP and node ports, which no other Service may have."""
     spec = service.spec
     if spec.cluster_ip not in ("", "None"):
@@ -96,12 +101,12 @@ def service_cluster_ips_and_node_ports_are_unique(
     """
     is_patch = isinstance(seen.request, Patch)
     if is_patch and (seen.kind, seen.verb) == (RangeAllocation.kind, "updated"):
-        released = allocated_values(seen.before) - allocated_values(seen.obj)
+        released = range_allocation_values(seen.before) - range_allocation_values(seen.obj)
         return FrozenMap({each: key for each, key in holders.items() if each not in released})
     if seen.kind != Service.kind:
         return holders
-    old = set() if seen.before is None else set(allocations_of(seen.before))
-    new = set() if seen.verb == "deleted" else set(allocations_of(seen.obj))
+    old = set() if seen.before is None else set(allocated_ips_and_ports(seen.before))
+    new = set() if seen.verb == "deleted" else set(allocated_ips_and_ports(seen.obj))
     for each in sorted(old - new):
         if holders.get(each) == seen.key:
             holders = holders.discard(each)
@@ -147,15 +152,15 @@ def service_cluster_ips_do_not_leak(plane: ControlPlane) -> Iterator[str]:
     addresses = [service.spec.cluster_ip for service in plane.objects(Service.kind)]
     wanted = {address for address in addresses if "." in address}
     for each in plane.objects("RangeAllocation"):
-        if each.metadata.name == ADDRESSES["IPv4"] and len(each.given) != len(wanted):
+        if each.metadata.name == IP_RANGE_NAMES["IPv4"] and len(each.given) != len(wanted):
             yield (
                 f"the allocator has {format_count(len(each.given), 'cluster IP')} allocated, but "
                 f"Services use {len(wanted)}"
             )
 
 
-def allocated_values(allocation: Any) -> frozenset[str]:
+def range_allocation_values(allocation: Any) -> frozenset[str]:
     name = allocation.metadata.name
-    are_ports = name == PORTS
-    network = ip_network(NETWORKS["IPv6" if name == ADDRESSES["IPv6"] else "IPv4"])
+    are_ports = name == NODE_PORT_RANGE_NAME
+    network = ip_network(SERVICE_CIDRS["IPv6" if name == IP_RANGE_NAMES["IPv6"] else "IPv4"])
     return frozenset(f"port {n}" if are_ports else str(network[n]) for n in allocation.given)

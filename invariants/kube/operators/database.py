@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.invariant import eventually, sometimes
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.public_facts import has_process, is_up
+from wavetank.invariants.kube.oracle.public_facts import has_process, is_process_up
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -115,4 +115,4 @@ def database_operator_crashed_during_resize(plane: ControlPlane) -> bool:
     """The operator is down after it has reported a volume size and before it has resized all
     claims.
     """
-    return not is_up(plane, DATABASE_OPERATOR) and database_status_ahead_of_pvc_size(plane)
+    return not is_process_up(plane, DATABASE_OPERATOR) and database_status_ahead_of_pvc_size(plane)

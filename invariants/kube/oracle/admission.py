@@ -6,14 +6,14 @@ call the model's admission chain.
 
 from __future__ import annotations
 
-from wavetank.invariants.feasibility.problem import requests_of
-from wavetank.invariants.kube.oracle.limit_ranges import within_limit_ranges
-from wavetank.invariants.kube.oracle.pod_security import is_rejected_in
+from wavetank.invariants.feasibility.problem import effective_requests
+from wavetank.invariants.kube.oracle.limit_ranges import apply_limit_ranges
+from wavetank.invariants.kube.oracle.pod_security import violates_pod_security
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.runtime_class import RuntimeClass
-from wavetank.model.api.untyped_fields import items_of
+from wavetank.model.api.untyped_fields import enumerate_list_field
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 
@@ -36,27 +36,27 @@ def is_admissible(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     quotas = (q for q in plane.objects(ResourceQuota.kind) if q.metadata.namespace == namespace)
     if name := spec.rest.get("runtimeClassName"):
         runtime = plane.object("RuntimeClass", name)
-        if runtime is None or _conflicts_with_runtime(spec, runtime):
+        if runtime is None or _conflicts_with_runtime_class(spec, runtime):
             return False
         spec = evolve(spec, overhead=runtime.overhead.pod_fixed) if runtime.overhead else spec
     elif spec.overhead:
         return False
-    limited = within_limit_ranges(plane, spec, namespace)
+    limited = apply_limit_ranges(plane, spec, namespace)
     return (
         _has_priority_class(plane, spec)
         and not lacks_image_reference(spec)
-        and not _is_refused_by_its_node(plane, spec, namespace)
+        and not _is_rejected_by_kubelet(plane, spec, namespace)
         and not (spec.node_name and spec.rest.get("schedulingGates"))  # valid only in a template
         and limited is not None
         and not _exceeds_pod_limits(spec)
         and not _may_be_denied_by_policy(plane)
-        and not is_rejected_in(plane, spec, namespace)
+        and not violates_pod_security(plane, spec, namespace)
         and _has_service_account(plane, spec, namespace)
         and all(_fits_quota(quota, limited) for quota in quotas)
     )
 
 
-def _is_refused_by_its_node(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+def _is_rejected_by_kubelet(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the spec bypasses the scheduler, and its kubelet has rejected such a pod.
 
     A ReplicaSet then replaces its pods forever. Other invariants check each rejection.
@@ -71,11 +71,11 @@ def _is_refused_by_its_node(plane: ControlPlane, spec: PodSpec, namespace: str) 
 
 def lacks_image_reference(spec: PodSpec) -> bool:
     """Return whether an image volume has no reference, which is valid only in a template."""
-    images = (each.get("image") for _, each in items_of(spec.rest, "volumes"))
+    images = (each.get("image") for _, each in enumerate_list_field(spec.rest, "volumes"))
     return any(each is not None and not each.get("reference") for each in images)
 
 
-def _conflicts_with_runtime(spec: PodSpec, runtime: RuntimeClass) -> bool:
+def _conflicts_with_runtime_class(spec: PodSpec, runtime: RuntimeClass) -> bool:
     if spec.overhead and spec.overhead != (runtime.overhead and runtime.overhead.pod_fixed):
         return True
     selected = runtime.scheduling.node_selector.items() if runtime.scheduling else ()
@@ -103,7 +103,7 @@ def _exceeds_pod_limits(spec: PodSpec) -> bool:
     """Return whether the containers request more than a pod-level limit, which a template may."""
     if spec.resources is None:
         return False
-    requests = requests_of(PodSpec(spec.containers, init_containers=spec.init_containers))
+    requests = effective_requests(PodSpec(spec.containers, init_containers=spec.init_containers))
     return any(requests.get(name, 0) > limit for name, limit in spec.resources.limits.items())
 
 

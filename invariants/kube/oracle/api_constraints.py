@@ -10,18 +10,18 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from wavetank.invariants.kube.oracle.api_objects import amount
+from wavetank.invariants.kube.oracle.api_objects import parse_milli_quantity
 
 _LABEL, _WORD = "[a-z0-9]([-a-z0-9]*[a-z0-9])?", r"[^\W_]([-\w.]{0,61}[^\W_])?"
-_DOMAIN = rf"{_LABEL}(\.{_LABEL})*"
-_IP = r"(0|[1-9]\d{0,2})(\.(0|[1-9]\d{0,2})){3}|[0-9a-f]*:[0-9a-f:]+"
-FORMATS = {
+_DNS_SUBDOMAIN_PATTERN = rf"{_LABEL}(\.{_LABEL})*"
+_IP_ADDRESS_PATTERN = r"(0|[1-9]\d{0,2})(\.(0|[1-9]\d{0,2})){3}|[0-9a-f]*:[0-9a-f:]+"
+FORMAT_PATTERNS = {
     "label": rf"(?!.{{64}}){_LABEL}",
-    "subdomain": rf"(?!.{{254}}){_DOMAIN}",
-    "host": rf"(?![\d.]+$)(\*\.)?{_DOMAIN}",
+    "subdomain": rf"(?!.{{254}}){_DNS_SUBDOMAIN_PATTERN}",
+    "host": rf"(?![\d.]+$)(\*\.)?{_DNS_SUBDOMAIN_PATTERN}",
     "search": r"\.|[-\w]+(\.[-\w]+)*\.?",
-    "driver": rf"(?i)(?!.{{64}}){_DOMAIN}",
-    "key": f"({_DOMAIN}/)?{_WORD}",
+    "driver": rf"(?i)(?!.{{64}}){_DNS_SUBDOMAIN_PATTERN}",
+    "key": f"({_DNS_SUBDOMAIN_PATTERN}/)?{_WORD}",
     "value": f"({_WORD})?",
     "file": r"(?!\.\.)[-\w.]{1,253}",
     "portname": rf"(?!.{{16}}|.*--|[-\d]*$){_LABEL}",
@@ -30,12 +30,12 @@ FORMATS = {
     "relative": r"(?!/|(.*/)?\.\.(/|$)).*",
     "absolute": r"(?!(.*/)?\.\.(/|$)).*",
     "sysctl": r"[-\w]+([./][-\w]+)*",
-    "ip": _IP,
-    "routable": rf"(?!127\.|169\.254\.|0\.0\.0\.0)({_IP})",
-    "cidr": rf" *({_IP})/\d+ *",
+    "ip": _IP_ADDRESS_PATTERN,
+    "routable": rf"(?!127\.|169\.254\.|0\.0\.0\.0)({_IP_ADDRESS_PATTERN})",
+    "cidr": rf" *({_IP_ADDRESS_PATTERN})/\d+ *",
 }
 
-_DOMAINS = r"""
+_VALUE_CONSTRAINT_TABLE = r"""
 label (Container|Volume|ServicePort|EndpointPort|PodResourceClaim|Device(Sub)?Request|Device).name
 label \w*(PodSpec|Endpoint|Address).(hostname|subdomain) RuntimeClass.handler ResourceClaim.request
 label SecretReference.namespace
@@ -110,7 +110,7 @@ Audit|Deny|Warn \w+.validationActions
 """
 """A format, range or choice, and patterns for each ``Struct.field`` whose values are in it."""
 
-_CONFLICTS = """
+_FIELD_CONFLICT_TABLE = """
 Pod: spec.nodeName spec.schedulingGates
 PodTemplateSpec: spec.ephemeralContainers.name
 PodSpec: hostPID shareProcessNamespace; dnsPolicy=None !dnsConfig.nameservers
@@ -226,45 +226,52 @@ JSONSchemaProps: !type !x-kubernetes-preserve-unknown-fields !x-kubernetes-int-o
 CustomResourceDefinitionVersion: deprecationWarning !deprecated
 CustomResourceDefinitionSpec: preserveUnknownFields; !versions.storage
 """
-"""Structs, and sets of conditions that never all hold in one of them. See :func:`holds`."""
+"""Structs, and sets of conditions that never all hold in one of them.
 
-_CONDITION = re.compile(r"(!?)([-\w.]+)([=>]?)(.*)")
+See :func:`condition_holds`.
+"""
+
+_CONDITION_PATTERN = re.compile(r"(!?)([-\w.]+)([=>]?)(.*)")
 
 
 @cache
-def _domain_pattern() -> re.Pattern[str]:
-    lines = enumerate(map(str.split, _DOMAINS.splitlines()))
+def _constrained_field_pattern() -> re.Pattern[str]:
+    lines = enumerate(map(str.split, _VALUE_CONSTRAINT_TABLE.splitlines()))
     groups = (f"(?P<_{number}>{'|'.join(words[1:])})" for number, words in lines if words)
     return re.compile("|".join(groups).replace(".", r"\."))
 
 
 @cache
-def domain_of(name: str) -> str:
+def value_constraint_of(name: str) -> str:
     """Return the format, range or choice of a ``Struct.field``, or "" if none is restated."""
-    match = _domain_pattern().fullmatch(name)
-    return _DOMAINS.splitlines()[int(str(match.lastgroup)[1:])].split()[0] if match else ""
+    match = _constrained_field_pattern().fullmatch(name)
+    return (
+        _VALUE_CONSTRAINT_TABLE.splitlines()[int(str(match.lastgroup)[1:])].split()[0]
+        if match
+        else ""
+    )
 
 
-def is_in(domain: str, value: Any) -> bool:
+def satisfies_constraint(domain: str, value: Any) -> bool:
     """Return whether a value is in a format, range or choice. A range also admits port names."""
     low, dots, high = domain.partition("..")
     if dots and isinstance(value, int):
         return int(low) <= value <= int(high or value)
-    return bool(re.fullmatch(FORMATS.get("portname" if dots else domain, domain), value))
+    return bool(re.fullmatch(FORMAT_PATTERNS.get("portname" if dots else domain, domain), value))
 
 
 @cache
-def conflicts() -> Mapping[str, list[list[str]]]:
+def field_conflicts() -> Mapping[str, list[list[str]]]:
     """Return the forbidden sets of conditions, by struct."""
     found: dict[str, list[list[str]]] = {}
-    for line in _CONFLICTS.replace("\n ", " ").strip().splitlines():
+    for line in _FIELD_CONFLICT_TABLE.replace("\n ", " ").strip().splitlines():
         names, _, sets = line.partition(":")
         for name in names.split():
             found.setdefault(name, []).extend(each.split() for each in sets.split(";"))
     return found
 
 
-def values_at(part: Any, path: str) -> list[Any]:
+def values_at_path(part: Any, path: str) -> list[Any]:
     """Return the values at a dotted path, through all items of the lists on it."""
     found = [part]
     for key in path.split("."):
@@ -277,18 +284,20 @@ def values_at(part: Any, path: str) -> list[Any]:
 
 
 @cache
-def parsed(condition: str) -> tuple[str, ...]:
+def parse_condition(condition: str) -> tuple[str, ...]:
     """Split a condition into negation, path, operator and operand."""
-    return tuple(_CONDITION.findall(condition)[0])
+    return tuple(_CONDITION_PATTERN.findall(condition)[0])
 
 
-def holds(condition: str, part: Any) -> bool:
+def condition_holds(condition: str, part: Any) -> bool:
     """Evaluate ``path`` (is set), ``path=a|b``, ``path>path`` or ``path>1``. A ``!`` negates."""
-    negation, path, operator, operand = parsed(condition)
-    for value in values_at(part, path):
+    negation, path, operator, operand = parse_condition(condition)
+    for value in values_at_path(part, path):
         if operator == ">":
-            bound = [operand] if operand.isdigit() else values_at(part, operand) or [0]
-            is_met = not str(value).isalpha() and amount(value) > amount(bound[0])
+            bound = [operand] if operand.isdigit() else values_at_path(part, operand) or [0]
+            is_met = not str(value).isalpha() and parse_milli_quantity(
+                value
+            ) > parse_milli_quantity(bound[0])
         elif operator:
             is_met = str(value) in operand.split("|")
         else:
@@ -298,18 +307,18 @@ def holds(condition: str, part: Any) -> bool:
     return bool(negation)
 
 
-def describe_domain(domain: str) -> str:
+def describe_constraint(domain: str) -> str:
     """Return a format, range or choice in words."""
     low, dots, high = domain.partition("..")
     if dots:
         return f"between {low} and {high}" if high else f"at least {low}"
-    return f"in the format {domain!r}" if domain in FORMATS else domain.replace("|", " or ")
+    return f"in the format {domain!r}" if domain in FORMAT_PATTERNS else domain.replace("|", " or ")
 
 
 def describe_conditions(conditions: list[str]) -> str:
     """Return conditions in words, such as ``type is Localhost and localhostProfile is not set``."""
     phrases = []
-    for negation, path, operator, operand in map(parsed, conditions):
+    for negation, path, operator, operand in map(parse_condition, conditions):
         what = {"": "set", "=": operand.replace("|", " or "), ">": f"above {operand}"}[operator]
         phrases.append(f"{path} {'is not' if negation else 'is'} {what}")
     return " and ".join(phrases)

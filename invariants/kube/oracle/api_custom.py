@@ -10,13 +10,13 @@ from collections.abc import Callable, Iterator
 from fractions import Fraction
 from typing import Any
 
-from wavetank.invariants.kube.oracle.api_objects import Lister, at
+from wavetank.invariants.kube.oracle.api_objects import Lister, value_at_path
 
-HAS_STATUS = "has a status subresource"
-"""A key that :func:`custom_schema` adds to the schema."""
+STATUS_SUBRESOURCE_KEY = "has a status subresource"
+"""A key that :func:`custom_resource_schema` adds to the schema."""
 
-_EMBEDDED = "x-kubernetes-embedded-resource"
-_FORMATS = {
+_EMBEDDED_RESOURCE_KEY = "x-kubernetes-embedded-resource"
+_FORMAT_PATTERNS = {
     "date": r"\d{4}-\d\d-\d\d",
     "date-time": r"\d{4}-\d\d-\d\dT.+",
     "duration": r"([\d.]+(ms|s|m|h))+",
@@ -25,8 +25,8 @@ _FORMATS = {
     "byte": r"([\w+/=]{4})*",
     "uuid": r"[-0-9a-f]{36}",
 }
-_PRESERVES = "x-kubernetes-preserve-unknown-fields"
-_TYPES = {
+_PRESERVE_UNKNOWN_KEY = "x-kubernetes-preserve-unknown-fields"
+_PYTHON_TYPES = {
     "integer": (int,),
     "number": (int, float),
     "string": (str,),
@@ -36,42 +36,44 @@ _TYPES = {
 }
 
 
-def custom_schema(obj: Any, listed: Lister) -> Any:
+def custom_resource_schema(obj: Any, listed: Lister) -> Any:
     """Return the schema of a custom resource, or None if no definition serves it."""
     for spec in (each["spec"] for each in listed("CustomResourceDefinition").values()):
         for version in spec["versions"] if spec["names"]["kind"] == obj["kind"] else ():
             if f"{spec['group']}/{version['name']}" == obj["apiVersion"]:
                 root = version["schema"]["openAPIV3Schema"]
-                implied = {key: {_PRESERVES: True} for key in ("apiVersion", "kind", "metadata")}
+                implied = {
+                    key: {_PRESERVE_UNKNOWN_KEY: True} for key in ("apiVersion", "kind", "metadata")
+                }
                 return root | {
                     "properties": root.get("properties", {}) | implied,
-                    HAS_STATUS: "status" in version.get("subresources", ()),
+                    STATUS_SUBRESOURCE_KEY: "status" in version.get("subresources", ()),
                 }
     return None
 
 
-def _schema_of(schema: Any, key: str) -> Any:
-    if schema.get(_EMBEDDED) and key in ("apiVersion", "kind", "metadata"):
-        return {_PRESERVES: True}
+def _property_schema(schema: Any, key: str) -> Any:
+    if schema.get(_EMBEDDED_RESOURCE_KEY) and key in ("apiVersion", "kind", "metadata"):
+        return {_PRESERVE_UNKNOWN_KEY: True}
     return schema.get("properties", {}).get(key) or schema.get("additionalProperties")
 
 
-def pruned_and_defaulted(value: Any, schema: Any) -> Any:
+def prune_and_default(value: Any, schema: Any) -> Any:
     """Drop unknown fields and nulls that are not allowed, and add the defaults."""
     if isinstance(value, list):
-        return [pruned_and_defaulted(each, schema.get("items", schema)) for each in value]
+        return [prune_and_default(each, schema.get("items", schema)) for each in value]
     if not isinstance(value, dict):
         return schema.get("default") if value is None and not schema.get("nullable") else value
     result = {
-        k: pruned_and_defaulted(v["default"], v)
+        k: prune_and_default(v["default"], v)
         for k, v in schema.get("properties", {}).items()
         if "default" in v
     }
     for key, item in value.items():
-        inner = _schema_of(schema, key)
+        inner = _property_schema(schema, key)
         if inner and (item is not None or inner.get("nullable")):
-            result[key] = pruned_and_defaulted(item, inner)
-        elif not inner and schema.get(_PRESERVES):
+            result[key] = prune_and_default(item, inner)
+        elif not inner and schema.get(_PRESERVE_UNKNOWN_KEY):
             result[key] = item
     return result
 
@@ -85,7 +87,9 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
     if value is None or (value == old and type(value) is type(old)):
         return
     types = (
-        (int, str) if schema.get("x-kubernetes-int-or-string") else _TYPES.get(schema.get("type"))
+        (int, str)
+        if schema.get("x-kubernetes-int-or-string")
+        else _PYTHON_TYPES.get(schema.get("type"))
     )
     if types and type(value) not in types:
         yield f"{path[1:]} has the wrong type"
@@ -106,7 +110,7 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         "multipleOf": lambda factor: (
             factor > 0 and not Fraction(str(value)) % Fraction(str(factor))
         ),
-        "format": lambda name: re.fullmatch(_FORMATS.get(name, ".*"), str(value)),
+        "format": lambda name: re.fullmatch(_FORMAT_PATTERNS.get(name, ".*"), str(value)),
         **dict.fromkeys(
             ("minLength", "minItems", "minProperties"), lambda bound: len(value) >= bound
         ),
@@ -115,7 +119,7 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
         "anyOf": lambda others: any(map(fits, others)),
         "oneOf": lambda others: sum(map(fits, others)) == 1,
         "not": lambda other: not fits(other),
-        _EMBEDDED: lambda _: value.get("apiVersion") and value.get("kind"),
+        _EMBEDDED_RESOURCE_KEY: lambda _: value.get("apiVersion") and value.get("kind"),
         "maxLength": lambda bound: len(value) <= bound,
         "maxItems": lambda bound: len(value) <= bound,
         "pattern": lambda pattern: re.search(pattern, value),
@@ -130,8 +134,11 @@ def schema_errors(value: Any, schema: Any, path: str = "", old: Any = None) -> I
     )
     for index, item in enumerate(value) if isinstance(value, list) else ():
         items = old if keys and isinstance(old, list) else ()
-        was = next((e for e in items if all(at(e, k) == at(item, k) for k in keys)), None)
+        was = next(
+            (e for e in items if all(value_at_path(e, k) == value_at_path(item, k) for k in keys)),
+            None,
+        )
         yield from schema_errors(item, schema.get("items", {}), f"{path}[{index}]", was)
     for key, item in value.items() if isinstance(value, dict) else ():
         was = old.get(key) if isinstance(old, dict) else None
-        yield from schema_errors(item, _schema_of(schema, key) or {}, f"{path}.{key}", was)
+        yield from schema_errors(item, _property_schema(schema, key) or {}, f"{path}.{key}", was)

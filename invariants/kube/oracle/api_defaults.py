@@ -11,18 +11,18 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_objects import (
-    ALLOCATED,
+    SERVER_ALLOCATED,
     Lister,
-    amount,
-    at,
-    by_struct,
-    copy_of,
-    structs_in,
+    deep_copy_json,
+    index_by_struct,
+    parse_milli_quantity,
+    value_at_path,
+    walk_structs,
 )
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.openapi import struct_fields
 
-_RBAC = "rbac.authorization.k8s.io"
-_BY_GROUP: Mapping[str, Mapping[str, Any]] = {
+_RBAC_GROUP = "rbac.authorization.k8s.io"
+_DEFAULTS_TABLE: Mapping[str, Mapping[str, Any]] = {
     "DeploymentSpec StatefulSetSpec ReplicaSetSpec ReplicationControllerSpec": {"replicas": 1},
     "DeploymentSpec StatefulSetSpec DaemonSetSpec": {"revisionHistoryLimit": 10},
     "DeploymentSpec": {"progressDeadlineSeconds": 600, "strategy": {}},
@@ -41,7 +41,9 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     },
     "RollingUpdateDeployment": {"maxSurge": "25%", "maxUnavailable": "25%"},
     "RollingUpdateDaemonSet": {"maxSurge": 0, "maxUnavailable": 1},
-    "ReplicationControllerSpec": {"selector": lambda it: at(it, "template.metadata.labels")},
+    "ReplicationControllerSpec": {
+        "selector": lambda it: value_at_path(it, "template.metadata.labels")
+    },
     "CronJobSpec": {
         "concurrencyPolicy": "Allow",
         "successfulJobsHistoryLimit": 3,
@@ -59,7 +61,9 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     "Container EphemeralContainer": {
         "terminationMessagePath": "/dev/termination-log",
         "terminationMessagePolicy": "File",
-        "imagePullPolicy": lambda it: "Always" if _tag(it["image"]) == "latest" else "IfNotPresent",
+        "imagePullPolicy": lambda it: (
+            "Always" if _image_tag(it["image"]) == "latest" else "IfNotPresent"
+        ),
     },
     "PodStatus": {
         "podIP": lambda it: it.get("podIPs") and it["podIPs"][0]["ip"],
@@ -88,7 +92,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     "Pod PersistentVolumeClaim PersistentVolume": {"status": {"phase": "Pending"}},
     "PersistentVolumeClaimSpec PersistentVolumeSpec": {"volumeMode": "Filesystem"},
     "PersistentVolumeSpec": {"persistentVolumeReclaimPolicy": "Retain"},
-    "PersistentVolumeStatus": {"lastPhaseTransitionTime": ALLOCATED},
+    "PersistentVolumeStatus": {"lastPhaseTransitionTime": SERVER_ALLOCATED},
     "StorageClass": {"reclaimPolicy": "Delete", "volumeBindingMode": "Immediate"},
     "CSIDriverSpec": {
         "attachRequired": True,
@@ -102,8 +106,10 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
         "policyTypes": lambda it: ["Ingress"] + ["Egress"] * bool(it.get("egress"))
     },
     "IngressClassParametersReference": {"scope": "Cluster"},
-    "RoleRef": {"apiGroup": _RBAC},
-    "Subject": {"apiGroup": lambda it: "name" in it and it["kind"] != "ServiceAccount" and _RBAC},
+    "RoleRef": {"apiGroup": _RBAC_GROUP},
+    "Subject": {
+        "apiGroup": lambda it: "name" in it and it["kind"] != "ServiceAccount" and _RBAC_GROUP
+    },
     "ValidatingWebhook MutatingWebhook": {"timeoutSeconds": 10},
     "ValidatingWebhook MutatingWebhook MatchResources": {"matchPolicy": "Equivalent"},
     "ValidatingWebhook MutatingWebhook ValidatingAdmissionPolicySpec": {"failurePolicy": "Fail"},
@@ -117,7 +123,7 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
     "DeviceToleration": {"operator": "Equal"},
     "LimitedPriorityLevelConfiguration": {"nominalConcurrencyShares": 30},
     "FlowSchemaSpec": {"matchingPrecedence": 1000},
-    "CustomResourceDefinition": {"status": ALLOCATED},
+    "CustomResourceDefinition": {"status": SERVER_ALLOCATED},
     "CustomResourceDefinitionSpec": {"conversion": {"strategy": "None"}},
     "CustomResourceDefinitionNames": {
         "listKind": lambda it: f"{it['kind']}List",
@@ -126,12 +132,12 @@ _BY_GROUP: Mapping[str, Mapping[str, Any]] = {
 }
 """Defaults by the names of the structs that have them. A function derives one from the struct."""
 
-_DEFAULTS = by_struct(_BY_GROUP)
+_DEFAULTS_BY_STRUCT = index_by_struct(_DEFAULTS_TABLE)
 
 SYSTEM_PRIORITIES = {"system-cluster-critical": 2 * 10**9, "system-node-critical": 2 * 10**9 + 1000}
 
 
-_ZERO_IS_UNSET = (
+_ZERO_MEANS_UNSET_FIELDS = (
     "targetPort",
     "hostPort",
     "periodSeconds",
@@ -141,29 +147,29 @@ _ZERO_IS_UNSET = (
 )
 
 
-def _tag(image: str) -> str:
+def _image_tag(image: str) -> str:
     name, _, digest = image.rpartition("/")[2].partition("@")
     return name.partition(":")[2] or ("" if digest else "latest")
 
 
-def _fill(part: Any, **defaults: Any) -> None:
+def _set_missing_fields(part: Any, **defaults: Any) -> None:
     for key, default in defaults.items():
-        if part.get(key) is None or (part[key] == 0 and key in _ZERO_IS_UNSET):
+        if part.get(key) is None or (part[key] == 0 and key in _ZERO_MEANS_UNSET_FIELDS):
             value = default(part) if callable(default) else default
-            part.update({} if value is None else {key: copy_of(value)})
+            part.update({} if value is None else {key: deep_copy_json(value)})
 
 
-def defaulted(obj: Any, old: Any, listed: Lister) -> Any:
+def apply_defaults(obj: Any, old: Any, listed: Lister) -> Any:
     """Return what is stored for a requested object. ``old`` is None if it is created."""
-    obj = copy_of(obj)
+    obj = deep_copy_json(obj)
     if obj["kind"] == "PodTemplate":  # the model only stores this kind
         return obj
-    if obj["kind"] in _BY_KIND:
-        _BY_KIND[obj["kind"]](obj, old, listed)
-    for name, _, part in structs_in(obj):
-        for key in part.keys() - struct(name).keys():
+    if obj["kind"] in _DEFAULTERS_BY_KIND:
+        _DEFAULTERS_BY_KIND[obj["kind"]](obj, old, listed)
+    for name, _, part in walk_structs(obj):
+        for key in part.keys() - struct_fields(name).keys():
             del part[key]
-        _fill(part, **_DEFAULTS.get(name.rpartition("/")[2], {}))
+        _set_missing_fields(part, **_DEFAULTS_BY_STRUCT.get(name.rpartition("/")[2], {}))
     return obj
 
 
@@ -172,13 +178,17 @@ def containers_in(spec: Any) -> list[Any]:
     return [*spec.get("initContainers", ()), *spec["containers"]]
 
 
-def container_limits(listed: Lister) -> list[Any]:
+def container_limit_ranges(listed: Lister) -> list[Any]:
     """Return the LimitRange items that apply to containers."""
-    items = (item for each in listed("LimitRange").values() for item in at(each, "spec.limits", ()))
+    items = (
+        item
+        for each in listed("LimitRange").values()
+        for item in value_at_path(each, "spec.limits", ())
+    )
     return [each for each in items if each["type"] == "Container"]
 
 
-def priority_class(spec: Any, listed: Lister) -> Any:
+def find_priority_class(spec: Any, listed: Lister) -> Any:
     """Return the PriorityClass of a pod, or None if the one that it names does not exist."""
     name, classes = spec.get("priorityClassName"), listed("PriorityClass")
     if name:
@@ -188,10 +198,13 @@ def priority_class(spec: Any, listed: Lister) -> Any:
     return next((each for each in classes.values() if each.get("globalDefault")), {"value": 0})
 
 
-def qos_class(spec: Any) -> str:
+def compute_qos_class(spec: Any) -> str:
     """Return the QoS class of a pod spec."""
     amounts = [
-        [amount(at(each, f"resources.{side}.{name}", 0)) for side in ("requests", "limits")]
+        [
+            parse_milli_quantity(value_at_path(each, f"resources.{side}.{name}", 0))
+            for side in ("requests", "limits")
+        ]
         for each in ([spec] if "resources" in spec else containers_in(spec))
         for name in ("cpu", "memory")
     ]
@@ -211,58 +224,62 @@ def add_default_tolerations(spec: Any) -> None:
             tolerations.append(wanted | {"operator": "Exists", "tolerationSeconds": 300})
 
 
-def _pod(pod: Any, old: Any, listed: Lister) -> None:
+def _set_pod_defaults(pod: Any, old: Any, listed: Lister) -> None:
     spec = pod["spec"]
     if old is not None:
-        _fill(spec, **{key: old["spec"].get(key) for key in ("priority", "preemptionPolicy")})
-        _fill(pod["status"], qosClass=at(old, "status.qosClass"))
+        _set_missing_fields(
+            spec, **{key: old["spec"].get(key) for key in ("priority", "preemptionPolicy")}
+        )
+        _set_missing_fields(pod["status"], qosClass=value_at_path(old, "status.qosClass"))
         return
     for each in containers_in(spec):
         resources = each.setdefault("resources", {})
-        _fill(resources, requests={}, limits={})
-        _fill(resources["requests"], **resources["limits"])
-        for item in container_limits(listed):
-            _fill(resources["limits"], **item.get("default", {}))
-            _fill(resources["requests"], **item.get("defaultRequest", {}))
+        _set_missing_fields(resources, requests={}, limits={})
+        _set_missing_fields(resources["requests"], **resources["limits"])
+        for item in container_limit_ranges(listed):
+            _set_missing_fields(resources["limits"], **item.get("default", {}))
+            _set_missing_fields(resources["requests"], **item.get("defaultRequest", {}))
         for port in each.get("ports", ()) if spec.get("hostNetwork") else ():
-            _fill(port, hostPort=port["containerPort"])
+            _set_missing_fields(port, hostPort=port["containerPort"])
     add_default_tolerations(spec)
     if spec.get("terminationGracePeriodSeconds", 0) < 0:
         spec["terminationGracePeriodSeconds"] = 1
     chosen, runtime = (
-        priority_class(spec, listed),
-        listed("RuntimeClass").get(at(spec, "runtimeClassName")),
+        find_priority_class(spec, listed),
+        listed("RuntimeClass").get(value_at_path(spec, "runtimeClassName")),
     )
-    _fill(
+    _set_missing_fields(
         spec,
         enableServiceLinks=True,
-        priority=at(chosen, "value"),
-        priorityClassName=at(chosen, "metadata.name"),
-        preemptionPolicy=at(chosen, "preemptionPolicy", "PreemptLowerPriority"),
-        overhead=at(runtime, "overhead.podFixed"),
+        priority=value_at_path(chosen, "value"),
+        priorityClassName=value_at_path(chosen, "metadata.name"),
+        preemptionPolicy=value_at_path(chosen, "preemptionPolicy", "PreemptLowerPriority"),
+        overhead=value_at_path(runtime, "overhead.podFixed"),
         nodeSelector={},
     )
-    _fill(spec["nodeSelector"], **at(runtime, "scheduling.nodeSelector", {}))
-    spec["tolerations"] += at(runtime, "scheduling.tolerations", [])
-    labels = at(pod, "metadata.labels", {})
-    for _, _, term in structs_in(pod) if labels else ():
+    _set_missing_fields(
+        spec["nodeSelector"], **value_at_path(runtime, "scheduling.nodeSelector", {})
+    )
+    spec["tolerations"] += value_at_path(runtime, "scheduling.tolerations", [])
+    labels = value_at_path(pod, "metadata.labels", {})
+    for _, _, term in walk_structs(pod) if labels else ():
         for field, operator in (("matchLabelKeys", "In"), ("mismatchLabelKeys", "NotIn")):
             for key in (
                 each for each in term.get(field, ()) if each in labels and "labelSelector" in term
             ):
                 added = {"key": key, "operator": operator, "values": [labels[key]]}
                 term["labelSelector"].setdefault("matchExpressions", []).append(added)
-    pod["status"] = {"phase": "Pending", "qosClass": qos_class(spec)}
+    pod["status"] = {"phase": "Pending", "qosClass": compute_qos_class(spec)}
     if spec.get("schedulingGates"):
         gated = {"type": "PodScheduled", "status": "False", "reason": "SchedulingGated"}
         pod["status"]["conditions"] = [
-            gated | dict.fromkeys(("message", "lastTransitionTime"), ALLOCATED)
+            gated | dict.fromkeys(("message", "lastTransitionTime"), SERVER_ALLOCATED)
         ]
 
 
-def _job(job: Any, old: Any, listed: Lister) -> None:
+def _set_job_defaults(job: Any, old: Any, listed: Lister) -> None:
     spec = job["spec"]
-    _fill(
+    _set_missing_fields(
         spec,
         completions=None if "parallelism" in spec else 1,
         parallelism=1,
@@ -272,44 +289,54 @@ def _job(job: Any, old: Any, listed: Lister) -> None:
     )
     labels = spec["template"].setdefault("metadata", {}).setdefault("labels", {})
     for prefix in () if spec.get("manualSelector") else ("batch.kubernetes.io/", ""):
-        _fill(
+        _set_missing_fields(
             labels,
-            **{f"{prefix}controller-uid": ALLOCATED, f"{prefix}job-name": job["metadata"]["name"]},
+            **{
+                f"{prefix}controller-uid": SERVER_ALLOCATED,
+                f"{prefix}job-name": job["metadata"]["name"],
+            },
         )
-        _fill(spec, selector={"matchLabels": {f"{prefix}controller-uid": ALLOCATED}})
-    _labels_from_template(job, old, listed)
+        _set_missing_fields(
+            spec, selector={"matchLabels": {f"{prefix}controller-uid": SERVER_ALLOCATED}}
+        )
+    _default_labels_from_template(job, old, listed)
 
 
-def _labels_from_template(obj: Any, old: Any, listed: Lister) -> None:
-    _fill(obj["metadata"], labels=at(obj, "spec.template.metadata.labels"))
+def _default_labels_from_template(obj: Any, old: Any, listed: Lister) -> None:
+    _set_missing_fields(obj["metadata"], labels=value_at_path(obj, "spec.template.metadata.labels"))
 
 
-def _service(service: Any, old: Any, listed: Lister) -> None:
+def _set_service_defaults(service: Any, old: Any, listed: Lister) -> None:
     """Set the fields that the type needs, and clear the unchanged ones that it no longer needs."""
-    spec, was = service["spec"], at(old, "spec", {})
+    spec, was = service["spec"], value_at_path(old, "spec", {})
 
     def settle(is_needed: object, **defaults: Any) -> None:
-        _fill(spec, **defaults if is_needed else {})
+        _set_missing_fields(spec, **defaults if is_needed else {})
         for key in () if is_needed else defaults:
             if spec.get(key) == was.get(key):
                 spec.pop(key, None)
 
-    _fill(spec, type="ClusterIP", sessionAffinity="None")
+    _set_missing_fields(spec, type="ClusterIP", sessionAffinity="None")
     is_balanced, is_headless = spec["type"] == "LoadBalancer", spec.get("clusterIP") == "None"
     has_node_ports = is_balanced or spec["type"] == "NodePort"
     policy = "RequireDualStack" if is_headless and "selector" not in spec else "SingleStack"
-    address = {"clusterIP": ALLOCATED, "clusterIPs": [], "ipFamilies": [], "ipFamilyPolicy": policy}
+    address = {
+        "clusterIP": SERVER_ALLOCATED,
+        "clusterIPs": [],
+        "ipFamilies": [],
+        "ipFamilyPolicy": policy,
+    }
     kept = {key: was.get(key, default) for key, default in address.items()}
     settle(spec["type"] != "ExternalName", internalTrafficPolicy="Cluster", **kept)
     if spec["type"] != "ExternalName":
         count = 1 if spec["ipFamilyPolicy"] == "SingleStack" else 2
         spec["ipFamilies"] = [*dict.fromkeys((*spec["ipFamilies"], "IPv4", "IPv6"))][:count]
-        addresses = [spec["clusterIP"], *spec["clusterIPs"][1:], ALLOCATED]
+        addresses = [spec["clusterIP"], *spec["clusterIPs"][1:], SERVER_ALLOCATED]
         spec["clusterIPs"] = addresses[: 1 if is_headless else count]
     settle(has_node_ports or spec.get("externalIPs"), externalTrafficPolicy="Cluster")
     settle(is_balanced, allocateLoadBalancerNodePorts=True, loadBalancerClass=None)
     is_checked = is_balanced and spec["externalTrafficPolicy"] == "Local"
-    settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", ALLOCATED))
+    settle(is_checked, healthCheckNodePort=was.get("healthCheckNodePort", SERVER_ALLOCATED))
     affinity = {"clientIP": {"timeoutSeconds": 10800}}
     settle(spec["sessionAffinity"] == "ClientIP", sessionAffinityConfig=affinity)
     if spec["sessionAffinity"] == "None":
@@ -319,91 +346,107 @@ def _service(service: Any, old: Any, listed: Lister) -> None:
     numbers = {each.get("name"): each.get("nodePort") for each in was.get("ports", ())}
     for port in spec.get("ports", ()):
         if has_node_ports and spec.get("allocateLoadBalancerNodePorts", True):
-            _fill(port, nodePort=numbers.get(port.get("name")) or ALLOCATED)
+            _set_missing_fields(port, nodePort=numbers.get(port.get("name")) or SERVER_ALLOCATED)
         elif not has_node_ports and port.get("nodePort") in numbers.values():
             port.pop("nodePort", None)
     if not is_balanced and was.get("type") == "LoadBalancer":
         service["status"] = {}
 
 
-def _default_class(kind: str, listed: Lister) -> str | None:
+def _default_class_name(kind: str, listed: Lister) -> str | None:
     """Return the newest default class, and among equally old ones the first by name."""
     key = f"{kind.lower()}.kubernetes.io/is-default-class"
     classes = (each["metadata"] for _, each in sorted(listed(kind).items()))
-    defaults = (each for each in classes if at(each, "annotations", {}).get(key) == "true")
-    newest: Any = max(defaults, key=lambda each: at(each, "creationTimestamp", ""), default={})
+    defaults = (
+        each for each in classes if value_at_path(each, "annotations", {}).get(key) == "true"
+    )
+    newest: Any = max(
+        defaults, key=lambda each: value_at_path(each, "creationTimestamp", ""), default={}
+    )
     return str(newest["name"]) if newest else None
 
 
-def _claim(claim: Any, old: Any, listed: Lister) -> None:
+def _set_claim_defaults(claim: Any, old: Any, listed: Lister) -> None:
     if old is None:
-        if "volume.beta.kubernetes.io/storage-class" not in at(claim, "metadata.annotations", ()):
-            _fill(claim["spec"], storageClassName=_default_class("StorageClass", listed))
+        if "volume.beta.kubernetes.io/storage-class" not in value_at_path(
+            claim, "metadata.annotations", ()
+        ):
+            _set_missing_fields(
+                claim["spec"], storageClassName=_default_class_name("StorageClass", listed)
+            )
         claim["metadata"].setdefault("finalizers", []).append("kubernetes.io/pvc-protection")
 
 
-def _volume(volume: Any, old: Any, listed: Lister) -> None:
+def _set_volume_defaults(volume: Any, old: Any, listed: Lister) -> None:
     if old is None:
         volume["metadata"].setdefault("finalizers", []).append("kubernetes.io/pv-protection")
     elif volume["status"]["phase"] != old["status"]["phase"]:
-        volume["status"]["lastPhaseTransitionTime"] = ALLOCATED
+        volume["status"]["lastPhaseTransitionTime"] = SERVER_ALLOCATED
 
 
-def _ingress(ingress: Any, old: Any, listed: Lister) -> None:
-    if old is None and "kubernetes.io/ingress.class" not in at(ingress, "metadata.annotations", ()):
-        _fill(ingress["spec"], ingressClassName=_default_class("IngressClass", listed))
+def _set_ingress_defaults(ingress: Any, old: Any, listed: Lister) -> None:
+    if old is None and "kubernetes.io/ingress.class" not in value_at_path(
+        ingress, "metadata.annotations", ()
+    ):
+        _set_missing_fields(
+            ingress["spec"], ingressClassName=_default_class_name("IngressClass", listed)
+        )
 
 
-def _limit_range(limit_range: Any, old: Any, listed: Lister) -> None:
-    for item in at(limit_range, "spec.limits", ()):
+def _set_limit_range_defaults(limit_range: Any, old: Any, listed: Lister) -> None:
+    for item in value_at_path(limit_range, "spec.limits", ()):
         if item["type"] == "Container":
-            item["default"] = at(item, "max", {}) | at(item, "default", {})
-            requests = at(item, "defaultRequest", {})
-            item["defaultRequest"] = at(item, "min", {}) | item["default"] | requests
+            item["default"] = value_at_path(item, "max", {}) | value_at_path(item, "default", {})
+            requests = value_at_path(item, "defaultRequest", {})
+            item["defaultRequest"] = value_at_path(item, "min", {}) | item["default"] | requests
 
 
-def _node(node: Any, old: Any, listed: Lister) -> None:
+def _set_node_defaults(node: Any, old: Any, listed: Lister) -> None:
     if old is None:
         taint = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
         node.setdefault("spec", {}).setdefault("taints", []).append(taint)
 
 
-def _namespace(namespace: Any, old: Any, listed: Lister) -> None:
+def _set_namespace_defaults(namespace: Any, old: Any, listed: Lister) -> None:
     metadata = namespace["metadata"]
     metadata.setdefault("labels", {})["kubernetes.io/metadata.name"] = metadata["name"]
 
 
-def _account(account: Any, old: Any, listed: Lister) -> None:
+def _set_service_account_defaults(account: Any, old: Any, listed: Lister) -> None:
     account["secrets"] = [{"name": each["name"]} for each in account.get("secrets", ())]
 
 
-def _secret(secret: Any, old: Any, listed: Lister) -> None:
+def _set_secret_defaults(secret: Any, old: Any, listed: Lister) -> None:
     for key, text in secret.pop("stringData", {}).items():
         secret.setdefault("data", {})[key] = b64encode(text.encode()).decode()
 
 
-def _autoscaler(autoscaler: Any, old: Any, listed: Lister) -> None:
+def _set_autoscaler_defaults(autoscaler: Any, old: Any, listed: Lister) -> None:
     spec, target = autoscaler["spec"], {"type": "Utilization", "averageUtilization": 80}
     if autoscaler["apiVersion"] == "autoscaling/v2":
-        _fill(spec, metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}])
+        _set_missing_fields(
+            spec, metrics=[{"type": "Resource", "resource": {"name": "cpu", "target": target}}]
+        )
     limits = {"scaleUp": {"Pods": 4, "Percent": 100}, "scaleDown": {"Percent": 100}}
     for way, by_type in limits.items() if "behavior" in spec else ():
         policies = [{"type": t, "value": v, "periodSeconds": 15} for t, v in by_type.items()]
-        _fill(spec["behavior"].setdefault(way, {}), selectPolicy="Max", policies=policies)
+        _set_missing_fields(
+            spec["behavior"].setdefault(way, {}), selectPolicy="Max", policies=policies
+        )
 
 
-_BY_KIND: Mapping[str, Callable[[Any, Any, Lister], None]] = {
-    "HorizontalPodAutoscaler": _autoscaler,
-    "Ingress": _ingress,
-    "Job": _job,
-    "LimitRange": _limit_range,
-    "Namespace": _namespace,
-    "Node": _node,
-    "PersistentVolume": _volume,
-    "PersistentVolumeClaim": _claim,
-    "Pod": _pod,
-    "ReplicationController": _labels_from_template,
-    "Secret": _secret,
-    "Service": _service,
-    "ServiceAccount": _account,
+_DEFAULTERS_BY_KIND: Mapping[str, Callable[[Any, Any, Lister], None]] = {
+    "HorizontalPodAutoscaler": _set_autoscaler_defaults,
+    "Ingress": _set_ingress_defaults,
+    "Job": _set_job_defaults,
+    "LimitRange": _set_limit_range_defaults,
+    "Namespace": _set_namespace_defaults,
+    "Node": _set_node_defaults,
+    "PersistentVolume": _set_volume_defaults,
+    "PersistentVolumeClaim": _set_claim_defaults,
+    "Pod": _set_pod_defaults,
+    "ReplicationController": _default_labels_from_template,
+    "Secret": _set_secret_defaults,
+    "Service": _set_service_defaults,
+    "ServiceAccount": _set_service_account_defaults,
 }

@@ -6,64 +6,64 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeAlias
 
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.api.schema.openapi import Field, struct, struct_of
+from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 
-ALLOCATED = "ANY"
+SERVER_ALLOCATED = "ANY"
 """Stands for a value that the API server chooses."""
 
 Lister: TypeAlias = Callable[[str], Mapping[str, Any]]
 """Returns the objects of a kind that a request can depend on, by name."""
 
-_UNTYPED = Field("")
+_UNTYPED_FIELD = FieldSchema("")
 
 
-def at(data: Any, path: str, default: Any = None) -> Any:
+def value_at_path(data: Any, path: str, default: Any = None) -> Any:
     """Return the value at a dotted path, or ``default`` if it is unset."""
     for key in path.split("."):
         data = data.get(key) if hasattr(data, "get") else None
     return default if data is None else data
 
 
-def copy_of(data: Any) -> Any:
+def deep_copy_json(data: Any) -> Any:
     """Return a deep copy of JSON data."""
     if isinstance(data, dict):
-        return {key: copy_of(value) for key, value in data.items()}
-    return [copy_of(each) for each in data] if isinstance(data, list) else data
+        return {key: deep_copy_json(value) for key, value in data.items()}
+    return [deep_copy_json(each) for each in data] if isinstance(data, list) else data
 
 
-def type_of(obj: Any) -> str:
+def openapi_type_of(obj: Any) -> str:
     """Return the name of an object's struct in the OpenAPI schema, or "" for a custom resource."""
-    return struct_of(obj["apiVersion"], obj["kind"]) or ""
+    return struct_name_of(obj["apiVersion"], obj["kind"]) or ""
 
 
-def field_of(type: str, key: str) -> Field:
+def field_schema_of(type: str, key: str) -> FieldSchema:
     """Return the schema of a struct's field or of a map's value."""
     if type.startswith("{}"):
-        return Field(type[2:])
-    return struct(type).get(key, _UNTYPED) if "/" in type else _UNTYPED
+        return FieldSchema(type[2:])
+    return struct_fields(type).get(key, _UNTYPED_FIELD) if "/" in type else _UNTYPED_FIELD
 
 
-def structs_in(data: Any, type: str = "", path: str = "") -> Iterator[tuple[str, str, Any]]:
+def walk_structs(data: Any, type: str = "", path: str = "") -> Iterator[tuple[str, str, Any]]:
     """Yield (struct name, path prefix, value) for an object and each struct in it, outermost first.
 
     The caller may add fields to a struct, which are then visited too.
     """
-    type = type or type_of(data)
+    type = type or openapi_type_of(data)
     if not type:
-        yield from structs_in(data["metadata"], "meta/v1/ObjectMeta", "metadata.")
+        yield from walk_structs(data["metadata"], "meta/v1/ObjectMeta", "metadata.")
     elif type.startswith(("[]", "{}")):
         for key, item in data.items() if isinstance(data, dict) else enumerate(data):
-            yield from structs_in(item, type[2:], f"{path[:-1]}[{key}].")
+            yield from walk_structs(item, type[2:], f"{path[:-1]}[{key}].")
     elif isinstance(data, dict):
         yield type, path, data
-        fields = struct(type)
+        fields = struct_fields(type)
         for key, value in data.items():
-            inner = fields.get(key, _UNTYPED).type
+            inner = fields.get(key, _UNTYPED_FIELD).type
             if "/" in inner and value is not None and key != "managedFields":
-                yield from structs_in(value, inner, f"{path}{key}.")
+                yield from walk_structs(value, inner, f"{path}{key}.")
 
 
-def by_struct(table: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
+def index_by_struct(table: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
     """Index a table, whose keys list several struct names, by each of those names."""
     found: dict[str, dict[str, Any]] = {}
     for names, entries in table.items():
@@ -72,33 +72,41 @@ def by_struct(table: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any
     return found
 
 
-def amount(quantity: Any) -> int:
+def parse_milli_quantity(quantity: Any) -> int:
     """Return a quantity in thousandths."""
     return parse_quantity(str(quantity), 1000)
 
 
-def differences(expected: Any, found: Any, field: Field, path: str = "") -> Iterator[str]:
+def describe_field_differences(
+    expected: Any, found: Any, field: FieldSchema, path: str = ""
+) -> Iterator[str]:
     """Describe each difference. In a struct, an unset field equals its zero value.
 
     The order of a list counts unless patches merge it.
     """
-    if expected == found or (expected == ALLOCATED and found):
+    if expected == found or (expected == SERVER_ALLOCATED and found):
         return
     type = field.type
     if isinstance(expected, dict | None) and isinstance(found, dict | None):
         for key in sorted({*(expected or ()), *(found or ())}):
             one, other = (expected or {}).get(key), (found or {}).get(key)
             if one or other or "/" not in type:
-                yield from differences(one, other, field_of(type, key), f"{path}.{key}")
+                yield from describe_field_differences(
+                    one, other, field_schema_of(type, key), f"{path}.{key}"
+                )
     elif isinstance(expected, list) and isinstance(found, list) and len(expected) == len(found):
         if type.endswith("/MetricSpec"):  # autoscaling/v1 moves the CPU target to the end
-            field = Field(type, merge_key="type")
+            field = FieldSchema(type, merge_key="type")
         if field.merge_key or "merge" in field.strategy:
             expected, found = (
-                sorted(items, key=lambda each: at(each, field.merge_key, each))
+                sorted(items, key=lambda each: value_at_path(each, field.merge_key, each))
                 for items in (expected, found)
             )
         for index, pair in enumerate(zip(expected, found, strict=True)):
-            yield from differences(*pair, Field(type[2:]), f"{path}[{index}]")
-    elif type != "quantity" or None in (expected, found) or amount(expected) != amount(found):
+            yield from describe_field_differences(*pair, FieldSchema(type[2:]), f"{path}[{index}]")
+    elif (
+        type != "quantity"
+        or None in (expected, found)
+        or parse_milli_quantity(expected) != parse_milli_quantity(found)
+    ):
         yield f"{path[1:]} is {found!r:.100}; expected {expected!r:.100}"

@@ -8,47 +8,52 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, TypeAlias
 
-from wavetank.invariants.kube.oracle.api_objects import at, copy_of, field_of, type_of
-from wavetank.model.api.json_text import json_value
-from wavetank.model.api.schema.openapi import Field
+from wavetank.invariants.kube.oracle.api_objects import (
+    deep_copy_json,
+    field_schema_of,
+    openapi_type_of,
+    value_at_path,
+)
+from wavetank.model.api.json_text import parse_json
+from wavetank.model.api.schema.openapi import FieldSchema
 
 OwnedPath: TypeAlias = tuple[str, ...]
 """A path in ``fieldsV1``, such as ``("f:spec", "f:replicas")``."""
 
 
-def merge_patched(data: Any, patch: Any, type: str = "") -> Any:
+def apply_merge_patch(data: Any, patch: Any, type: str = "") -> Any:
     """Return the result of a merge patch, which is strategic if the struct's ``type`` is given."""
     if not isinstance(patch, dict):
         return patch
     result = dict(data) if isinstance(data, dict) and patch.get("$patch") != "replace" else {}
     for key, value in patch.items():
-        field, (directive, _, name) = field_of(type, key), key.partition("/")
+        field, (directive, _, name) = field_schema_of(type, key), key.partition("/")
         if directive == "$deleteFromPrimitiveList":
             result[name] = [each for each in result.get(name, ()) if each not in value]
         elif value is None:
             result.pop(key, None)
         elif isinstance(value, list) and (field.merge_key or "merge" in field.strategy):
-            result[key] = _merged_list(result.get(key) or [], value, field)
+            result[key] = _merge_list(result.get(key) or [], value, field)
         elif not key.startswith("$"):
-            result[key] = merge_patched(result.get(key), value, field.type)
+            result[key] = apply_merge_patch(result.get(key), value, field.type)
     return {key: value for key, value in result.items() if key in patch.get("$retainKeys", result)}
 
 
-def _merged_list(items: list[Any], patch: list[Any], field: Field) -> list[Any]:
+def _merge_list(items: list[Any], patch: list[Any], field: FieldSchema) -> list[Any]:
     if not field.merge_key:
         return list(dict.fromkeys((*items, *patch)))
     by_key = {each[field.merge_key]: each for each in items}
     for each in patch:
         key = each[field.merge_key]
-        by_key[key] = merge_patched(by_key.get(key), each, field.type[2:])
+        by_key[key] = apply_merge_patch(by_key.get(key), each, field.type[2:])
         if each.get("$patch") == "delete":
             del by_key[key]
     return list(by_key.values())
 
 
-def json_patched(data: Any, operations: list[Any]) -> Any:
+def apply_json_patch(data: Any, operations: list[Any]) -> Any:
     """Return the result of a JSON patch, or None if it fails. Negative indexes count backwards."""
-    data = copy_of(data)
+    data = deep_copy_json(data)
 
     def locate(pointer: str) -> tuple[Any, Any]:
         parent: Any = [data]
@@ -64,7 +69,7 @@ def json_patched(data: Any, operations: list[Any]) -> Any:
             name, value = each["op"], each.get("value")
             if name in ("copy", "move"):
                 parent, key = locate(each["from"])
-                value = parent.pop(key) if name == "move" else copy_of(parent[key])
+                value = parent.pop(key) if name == "move" else deep_copy_json(parent[key])
             parent, key = locate(each["path"])
             if name == "test":
                 if value != (parent.get(key) if isinstance(parent, dict) else parent[key]):
@@ -80,21 +85,21 @@ def json_patched(data: Any, operations: list[Any]) -> Any:
     return data
 
 
-def _paths(tree: Mapping[str, Any], prefix: OwnedPath = ()) -> Iterator[OwnedPath]:
+def _leaf_paths(tree: Mapping[str, Any], prefix: OwnedPath = ()) -> Iterator[OwnedPath]:
     for key, inner in tree.items():
-        yield from _paths(inner, (*prefix, key)) if inner else [(*prefix, key)]
+        yield from _leaf_paths(inner, (*prefix, key)) if inner else [(*prefix, key)]
 
 
 def owned_paths(obj: Any, manager: tuple[str, str, str]) -> tuple[set[OwnedPath], set[OwnedPath]]:
     """Return the paths that a (name, operation, subresource) owns, and those that others own."""
     found: tuple[set[OwnedPath], set[OwnedPath]] = set(), set()
-    for each in at(obj, "metadata.managedFields", ()):
+    for each in value_at_path(obj, "metadata.managedFields", ()):
         is_other = (each["manager"], each["operation"], each.get("subresource", "")) != manager
-        found[is_other].update(_paths(each["fieldsV1"]))
+        found[is_other].update(_leaf_paths(each["fieldsV1"]))
     return found
 
 
-def owned_value(data: Any, path: OwnedPath) -> Any:
+def value_at_owned_path(data: Any, path: OwnedPath) -> Any:
     """Return the value at a path, or None. A final ``.`` stands for the map or item itself."""
     for step in path:
         if data is None or step == ".":
@@ -102,18 +107,19 @@ def owned_value(data: Any, path: OwnedPath) -> Any:
         if step.startswith("f:"):
             data = data.get(step[2:])
         elif step.startswith("v:"):
-            data = next((each for each in data if each == json_value(step[2:])), None)
+            data = next((each for each in data if each == parse_json(step[2:])), None)
         else:
-            key = json_value(step[2:]).items()
+            key = parse_json(step[2:]).items()
             data = next((e for e in data if key <= ({"protocol": "TCP"} | e).items()), None)
     return data
 
 
-def _merged_by(schema: Any, old: Any, new: Any) -> Any:
+def _merge_by_schema(schema: Any, old: Any, new: Any) -> Any:
     """Merge by a custom resource's schema. Items with the same keys are replaced."""
     if isinstance(new, dict) and isinstance(old, dict):
         return old | {
-            k: _merged_by(at(schema, f"properties.{k}", {}), old.get(k), v) for k, v in new.items()
+            k: _merge_by_schema(value_at_path(schema, f"properties.{k}", {}), old.get(k), v)
+            for k, v in new.items()
         }
     if old and schema.get("x-kubernetes-list-type") in ("set", "map"):
         keys = schema.get("x-kubernetes-list-map-keys")
@@ -121,16 +127,20 @@ def _merged_by(schema: Any, old: Any, new: Any) -> Any:
     return new
 
 
-def applied(old: Any, body: Any, manager: tuple[str, str, str], schema: Any = None) -> Any:
+def server_side_apply(
+    old: Any, body: Any, manager: tuple[str, str, str], schema: Any = None
+) -> Any:
     """Return the result of an apply: it also removes what only its manager owned and now omits."""
-    result = copy_of(
-        _merged_by(schema, old, body) if schema else merge_patched(old, body, type_of(body))
+    result = deep_copy_json(
+        _merge_by_schema(schema, old, body)
+        if schema
+        else apply_merge_patch(old, body, openapi_type_of(body))
     )
     own, foreign = owned_paths(old, manager)
     for path in sorted(own - foreign):
         path = path[:-1] if path[-1] == "." else path
-        parent, value = owned_value(result, path[:-1]), owned_value(result, path)
+        parent, value = value_at_owned_path(result, path[:-1]), value_at_owned_path(result, path)
         is_shared = any(each[: len(path)] == path for each in foreign)
-        if value is not None and owned_value(body, path) is None and not is_shared:
+        if value is not None and value_at_owned_path(body, path) is None and not is_shared:
             del parent[parent.index(value) if isinstance(parent, list) else path[-1][2:]]
     return result

@@ -11,30 +11,32 @@ from functools import reduce
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_constraints import (
-    values_at,
+    values_at_path,
 )
-from wavetank.invariants.kube.oracle.api_defaults import containers_in, qos_class
+from wavetank.invariants.kube.oracle.api_defaults import compute_qos_class, containers_in
 from wavetank.invariants.kube.oracle.api_objects import (
-    amount,
-    at,
-    differences,
-    field_of,
-    type_of,
+    describe_field_differences,
+    field_schema_of,
+    openapi_type_of,
+    parse_milli_quantity,
+    value_at_path,
 )
 from wavetank.invariants.kube.oracle.field_changes import IMMUTABLE, SET_ONCE
-from wavetank.invariants.kube.oracle.update_rules import VALIDATED
-from wavetank.model.api.schema.openapi import Field
+from wavetank.invariants.kube.oracle.update_rules import UPDATE_VALIDATION_RULES
+from wavetank.model.api.schema.openapi import FieldSchema
 
 
-def _fixed_paths(rules: Any, old: Any, prefix: str = "") -> Iterator[str]:
+def _immutable_paths(rules: Any, old: Any, prefix: str = "") -> Iterator[str]:
     for key, rule in rules.items():
         if isinstance(rule, Mapping):
-            yield from _fixed_paths(rule, old, f"{prefix}{key}.")
-        elif rule is IMMUTABLE or (rule is SET_ONCE and at(old, prefix + key) is not None):
+            yield from _immutable_paths(rule, old, f"{prefix}{key}.")
+        elif rule is IMMUTABLE or (
+            rule is SET_ONCE and value_at_path(old, prefix + key) is not None
+        ):
             yield prefix + key
 
 
-_ALSO_FIXED: Mapping[str, Any] = {
+_EXTRA_IMMUTABLE_FIELDS: Mapping[str, Any] = {
     "Pod": {"status.qosClass": IMMUTABLE},
     "Node": {"spec.podCIDR": SET_ONCE},
     "PersistentVolume": {
@@ -43,7 +45,7 @@ _ALSO_FIXED: Mapping[str, Any] = {
     },
     "ResourceQuota": {"spec.scopes": IMMUTABLE},
 }
-_NEVER_REPLACED = (
+_NEVER_REPLACED_PATHS = (
     "spec.clusterIP",
     "spec.healthCheckNodePort",
     "status.allocation",
@@ -53,53 +55,82 @@ _NEVER_REPLACED = (
 def update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     """Describe each rule that the change from ``old`` to ``new`` breaks."""
     kind = new["kind"]
-    fixed = [*_fixed_paths({**VALIDATED.get(kind, {}), **_ALSO_FIXED.get(kind, {})}, old)]
-    fixed += (each for each in _NEVER_REPLACED if at(old, each) and at(new, each))
-    if at(old, "spec.type") == at(new, "spec.type") == "LoadBalancer":
+    fixed = [
+        *_immutable_paths(
+            {**UPDATE_VALIDATION_RULES.get(kind, {}), **_EXTRA_IMMUTABLE_FIELDS.get(kind, {})}, old
+        )
+    ]
+    fixed += (
+        each
+        for each in _NEVER_REPLACED_PATHS
+        if value_at_path(old, each) and value_at_path(new, each)
+    )
+    if value_at_path(old, "spec.type") == value_at_path(new, "spec.type") == "LoadBalancer":
         fixed.append("spec.loadBalancerClass")
     if new["apiVersion"] == "events.k8s.io/v1":
         fixed += sorted({*old, *new} - {"metadata", "series"})
     for path in fixed + ["data", "binaryData", "immutable"] * old.get("immutable", False):
-        field = reduce(lambda f, key: field_of(f.type, key), path.split("."), Field(type_of(new)))
-        if any(differences(at(old, path) or None, at(new, path) or None, field)):
+        field = reduce(
+            lambda f, key: field_schema_of(f.type, key),
+            path.split("."),
+            FieldSchema(openapi_type_of(new)),
+        )
+        if any(
+            describe_field_differences(
+                value_at_path(old, path) or None, value_at_path(new, path) or None, field
+            )
+        ):
             yield f"{path} is immutable"
-    if at(new, "status.collisionCount", 0) < at(old, "status.collisionCount", 0):
+    if value_at_path(new, "status.collisionCount", 0) < value_at_path(
+        old, "status.collisionCount", 0
+    ):
         yield "status.collisionCount never decreases"
-    was, now = (set(at(each, "metadata.finalizers", ())) for each in (old, new))
-    if now - was and at(old, "metadata.deletionTimestamp"):
+    was, now = (set(value_at_path(each, "metadata.finalizers", ())) for each in (old, new))
+    if now - was and value_at_path(old, "metadata.deletionTimestamp"):
         yield "a terminating object gets no new finalizer"
     if kind == "Pod":
         if subresource == "resize":
-            yield from _pod_resize(old["spec"], new["spec"])
+            yield from _pod_resize_errors(old["spec"], new["spec"])
         else:
-            yield from _pod_update(old["spec"], new["spec"], subresource)
-        is_mirror = "kubernetes.io/config.mirror" in at(old, "metadata.annotations", ())
+            yield from _pod_update_errors(old["spec"], new["spec"], subresource)
+        is_mirror = "kubernetes.io/config.mirror" in value_at_path(old, "metadata.annotations", ())
         if is_mirror and subresource not in ("", "status"):
             yield f"a static pod has no subresource {subresource}"
         policy = old["spec"]["restartPolicy"]
         for states in zip(
-            *(values_at(e, "status.containerStatuses.state") for e in (old, new)), strict=False
+            *(values_at_path(e, "status.containerStatuses.state") for e in (old, new)), strict=False
         ):
-            code, later = (at(each, "terminated.exitCode") for each in states)
+            code, later = (value_at_path(each, "terminated.exitCode") for each in states)
             is_final = policy == "Never" or (policy == "OnFailure" and code == 0)
             if code is not None and later is None and is_final:
                 yield "a container that has finished stays terminated"
     elif kind == "CustomResourceDefinition":
-        if {*at(old, "status.storedVersions", ())} - {*values_at(new, "spec.versions.name")}:
+        if {*value_at_path(old, "status.storedVersions", ())} - {
+            *values_at_path(new, "spec.versions.name")
+        }:
             yield "a version in which objects were stored remains"
     elif kind == "ServiceCIDR":
-        if at(new, "spec.cidrs", [])[: len(old["spec"]["cidrs"])] != old["spec"]["cidrs"]:
+        if (
+            value_at_path(new, "spec.cidrs", [])[: len(old["spec"]["cidrs"])]
+            != old["spec"]["cidrs"]
+        ):
             yield "a ServiceCIDR keeps its ranges"
     elif kind == "Job":
-        yield from _job_update(old, new)
+        yield from _job_update_errors(old, new)
     elif kind == "PersistentVolumeClaim":
-        size, wanted = (amount(at(each, "spec.resources.requests.storage")) for each in (old, new))
-        is_modified = (
-            size != wanted or len({at(e, "spec.volumeAttributesClassName") for e in (old, new)}) > 1
+        size, wanted = (
+            parse_milli_quantity(value_at_path(each, "spec.resources.requests.storage"))
+            for each in (old, new)
         )
-        if is_modified and at(old, "status.phase") != "Bound":
+        is_modified = (
+            size != wanted
+            or len({value_at_path(e, "spec.volumeAttributesClassName") for e in (old, new)}) > 1
+        )
+        if is_modified and value_at_path(old, "status.phase") != "Bound":
             yield "only a bound claim can change its size or VolumeAttributesClass"
-        elif size > wanted <= amount(at(old, "status.capacity.storage", 0)):
+        elif (
+            size > wanted <= parse_milli_quantity(value_at_path(old, "status.capacity.storage", 0))
+        ):
             yield "a claim cannot shrink to its capacity or below"
 
 
@@ -107,39 +138,50 @@ def _changed_fields(old: Any, new: Any) -> set[str]:
     """Return the paths, without indexes, at which two pod specs differ."""
     return {
         re.sub(r"\[\d+]| is .*", "", each)
-        for each in differences(old, new, Field("core/v1/PodSpec"))
+        for each in describe_field_differences(old, new, FieldSchema("core/v1/PodSpec"))
     }
 
 
-def _pod_resize(old: Any, new: Any) -> Iterator[str]:
-    if qos_class(old) != qos_class(new) or at(old, "os.name") == "windows":
+def _pod_resize_errors(old: Any, new: Any) -> Iterator[str]:
+    if (
+        compute_qos_class(old) != compute_qos_class(new)
+        or value_at_path(old, "os.name") == "windows"
+    ):
         yield "a resize keeps the QoS class, and needs Linux"
-    if {*at(old, "resources.limits", ())} - {*at(new, "resources.limits", ())}:
+    if {*value_at_path(old, "resources.limits", ())} - {
+        *value_at_path(new, "resources.limits", ())
+    }:
         yield "pod-level limits cannot be removed"
     for was, now in zip(containers_in(old), containers_in(new), strict=True):
         is_running = was in old["containers"] or was.get("restartPolicy") == "Always"
-        for each in differences(was, now, Field("core/v1/Container")):
+        for each in describe_field_differences(was, now, FieldSchema("core/v1/Container")):
             if not is_running or not re.match(r"resources\.\w+\.(cpu|memory) is '", each):
                 yield f"only the CPU and memory of running containers change, but {each}"
 
 
 def _is_affinity_narrowed(old: Any, new: Any) -> bool:
     path = "affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
-    was, now = ([e["matchExpressions"] for e in at(each, path, ())] for each in (old, new))
+    was, now = (
+        [e["matchExpressions"] for e in value_at_path(each, path, ())] for each in (old, new)
+    )
     return not was or (
         len(was) == len(now) and all(b[: len(a)] == a for a, b in zip(was, now, strict=True))
     )
 
 
-def _pod_update(old: Any, new: Any, subresource: str) -> Iterator[str]:
+def _pod_update_errors(old: Any, new: Any, subresource: str) -> Iterator[str]:
     def keeps(key: str, part: Any, whole: Any) -> bool:
         some, rest = (
-            [e | {"tolerationSeconds": 0} for e in at(each, key, ())] for each in (part, whole)
+            [e | {"tolerationSeconds": 0} for e in value_at_path(each, key, ())]
+            for each in (part, whole)
         )
         return all(each in rest for each in some)
 
     was, now = (each.get("activeDeadlineSeconds", 2**63) for each in (old, new))
-    is_narrowed = at(old, "nodeSelector", {}).items() <= at(new, "nodeSelector", {}).items()
+    is_narrowed = (
+        value_at_path(old, "nodeSelector", {}).items()
+        <= value_at_path(new, "nodeSelector", {}).items()
+    )
     allowed = {
         "containers.image": True,
         "initContainers.image": True,
@@ -155,31 +197,42 @@ def _pod_update(old: Any, new: Any, subresource: str) -> Iterator[str]:
             yield f"this change of spec.{path} is forbidden"
 
 
-def _job_update(old: Any, new: Any) -> Iterator[str]:
-    spec, started = new["spec"], at(old, "status.startTime")
+def _job_update_errors(old: Any, new: Any) -> Iterator[str]:
+    spec, started = new["spec"], value_at_path(old, "status.startTime")
     is_elastic = (
         spec["completionMode"] == "Indexed" and spec.get("completions") == spec["parallelism"]
     )
-    if spec.get("completions") != at(old, "spec.completions") and not is_elastic:
+    if spec.get("completions") != value_at_path(old, "spec.completions") and not is_elastic:
         yield "spec.completions changes only together with parallelism"
     suspended = [
-        next((c["status"] for c in at(e, "status.conditions", ()) if c["type"] == "Suspended"), "")
+        next(
+            (
+                c["status"]
+                for c in value_at_path(e, "status.conditions", ())
+                if c["type"] == "Suspended"
+            ),
+            "",
+        )
         for e in (old, new)
     ]
-    is_idle = at(old, "spec.suspend") and not started
+    is_idle = value_at_path(old, "spec.suspend") and not started
     directives = (
         ("nodeSelector", "tolerations", "schedulingGates", "affinity.nodeAffinity")
         if is_idle
         else ()
     )
-    for path in sorted(_changed_fields(at(old, "spec.template.spec"), spec["template"]["spec"])):
+    for path in sorted(
+        _changed_fields(value_at_path(old, "spec.template.spec"), spec["template"]["spec"])
+    ):
         if not path.startswith(directives):
             yield f"spec.template.spec.{path} is immutable"
-    if not is_idle and at(old, "spec.template.metadata") != at(spec, "template.metadata"):
+    if not is_idle and value_at_path(old, "spec.template.metadata") != value_at_path(
+        spec, "template.metadata"
+    ):
         yield "spec.template.metadata is immutable"
     for path in ("status.failed", "status.succeeded")[: 1 if is_elastic else 2]:
-        if at(new, path, 0) < at(old, path, 0):
+        if value_at_path(new, path, 0) < value_at_path(old, path, 0):
             yield f"{path} never decreases"
     may_restart = spec.get("suspend") or suspended == ["True", "False"]
-    if started not in (None, at(new, "status.startTime")) and not may_restart:
+    if started not in (None, value_at_path(new, "status.startTime")) and not may_restart:
         yield "status.startTime changes only if the Job is suspended or resumes"

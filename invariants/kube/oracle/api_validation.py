@@ -11,35 +11,35 @@ from functools import cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_constraints import (
-    conflicts,
+    condition_holds,
     describe_conditions,
-    describe_domain,
-    domain_of,
-    holds,
-    is_in,
-    values_at,
+    describe_constraint,
+    field_conflicts,
+    satisfies_constraint,
+    value_constraint_of,
+    values_at_path,
 )
-from wavetank.invariants.kube.oracle.api_custom import pruned_and_defaulted, schema_errors
+from wavetank.invariants.kube.oracle.api_custom import prune_and_default, schema_errors
 from wavetank.invariants.kube.oracle.api_defaults import containers_in
 from wavetank.invariants.kube.oracle.api_objects import (
-    ALLOCATED,
-    amount,
-    at,
-    by_struct,
-    field_of,
-    structs_in,
+    SERVER_ALLOCATED,
+    field_schema_of,
+    index_by_struct,
+    parse_milli_quantity,
+    value_at_path,
+    walk_structs,
 )
-from wavetank.invariants.kube.oracle.pod_security import ENFORCE
-from wavetank.model.api.schema.openapi import Field, struct
+from wavetank.invariants.kube.oracle.pod_security import ENFORCE_LABEL
+from wavetank.model.api.schema.openapi import FieldSchema, struct_fields
 
-_SIGNED = re.compile(
+_SIGNED_NUMBER_FIELDS = re.compile(
     r"(JSONSchemaProps|PriorityClass|Event|DeviceCapacity|CapacityRequirements)\.\w+"
     r"|\w+\.(priority|tolerationSeconds|maximumVolumeSize|exitCode)|EndpointPort\.port"
     r"|PodSpec\.terminationGracePeriodSeconds|StatefulSetSpec\.revisionHistoryLimit"
 )
 """The numbers that may be negative, as ``Struct.field``."""
 
-_IDENTIFIERS = re.compile(
+_IDENTIFIER_FIELDS = re.compile(
     r"\w+\.(\w+ClassName|\w+Policy|\w+Mode|\w*[pP]rotocol|\w*[aA]ction(?<!Event\.action)|operator|effect|host|hostname|ip|cidr"
     r"|(node|service|serviceAccount|external|signer|driver|scope|resource|resourceClaim\w*)Name"
     r"|apiGroup|clusterIP|podCIDR|timeZone|handler|provisioner|controller|fieldPath|url)"
@@ -50,19 +50,26 @@ _IDENTIFIERS = re.compile(
 )
 """Strings whose format has no spaces."""
 
-_MAY_REPEAT = ("env", "ports", "hostAliases", "imagePullSecrets", "secrets", "variables")
+_LISTS_ALLOWING_DUPLICATES = (
+    "env",
+    "ports",
+    "hostAliases",
+    "imagePullSecrets",
+    "secrets",
+    "variables",
+)
 _UNCHECKED_PATHS = re.compile(
     r"nodeStageSecretRef|\.metric\.selector|Of\[|\.not\.|status\.(allocation|currentMetrics)"
     r"|\.metadata\.ownerReferences"
 )
-_LABEL_MAPS = ("labels", "matchLabels", "nodeSelector", "selector")
+_LABEL_MAP_FIELDS = ("labels", "matchLabels", "nodeSelector", "selector")
 
 
 def _is_unique(keys: list[Any]) -> bool:
     return len(set(map(str, keys))) == len(keys)
 
 
-def _indexes(text: str) -> list[int]:
+def _parse_indexes(text: str) -> list[int]:
     return [int(each) for each in re.findall(r"\d+", text)]
 
 
@@ -71,30 +78,33 @@ def _is_increasing(values: list[int]) -> bool:
 
 
 def _host_ports(spec: Any) -> list[Any]:
-    ports = (each for each in values_at(spec, "containers.ports") if each.get("hostPort"))
+    ports = (each for each in values_at_path(spec, "containers.ports") if each.get("hostPort"))
     return [[*map(each.get, ("hostPort", "protocol", "hostIP"))] for each in ports]
 
 
-def _covers_containers(spec: Any) -> bool:
+def _pod_resources_cover_containers(spec: Any) -> bool:
     for path in ("resources.requests", "resources.limits"):
-        for name, most in at(spec, path, {}).items():
-            each = [amount(at(e, path, {}).get(name, 0)) for e in spec["containers"]]
-            if amount(most) < (sum(each) if path.endswith("requests") else max(each)):
+        for name, most in value_at_path(spec, path, {}).items():
+            each = [
+                parse_milli_quantity(value_at_path(e, path, {}).get(name, 0))
+                for e in spec["containers"]
+            ]
+            if parse_milli_quantity(most) < (sum(each) if path.endswith("requests") else max(each)):
                 return False
     return True
 
 
-def _selects_template(spec: Any) -> bool:
-    selector = at(spec, "selector", {})
+def _selector_matches_template(spec: Any) -> bool:
+    selector = value_at_path(spec, "selector", {})
     wanted = selector.get("matchLabels", {} if "matchExpressions" in selector else selector)
-    labels = at(spec, "template.metadata.labels", {})
-    terms = values_at(selector, "matchExpressions")
+    labels = value_at_path(spec, "template.metadata.labels", {})
+    terms = values_at_path(selector, "matchExpressions")
     return wanted.items() <= labels.items() and all(
         e["key"] in labels for e in terms if e["operator"] in ("In", "Exists")
     )
 
 
-_SECRET_KEYS = {"tls": "tls.key", "ssh-auth": "ssh-privatekey", "dockercfg": ".dockercfg"}
+_REQUIRED_SECRET_KEYS = {"tls": "tls.key", "ssh-auth": "ssh-privatekey", "dockercfg": ".dockercfg"}
 _NAME_FORMATS = {
     **dict.fromkeys(("Namespace", "Service", "StatefulSet"), "label"),
     **dict.fromkeys(("Role", "ClusterRole", "RoleBinding", "ClusterRoleBinding"), "segment"),
@@ -102,16 +112,16 @@ _NAME_FORMATS = {
     **dict.fromkeys(("IPAddress", "APIService"), "segment"),
 }
 
-_BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
+_VALIDATION_RULES_TABLE: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     "ObjectMeta": {
         "ownerReferences have one controller": lambda it: (
-            sum(values_at(it, "ownerReferences.controller")) < 2
+            sum(values_at_path(it, "ownerReferences.controller")) < 2
         ),
         "finalizers do not conflict": lambda it: (
-            {"orphan", "foregroundDeletion"} - {*at(it, "finalizers", ())}
+            {"orphan", "foregroundDeletion"} - {*value_at_path(it, "finalizers", ())}
         ),
         "annotations have well-formed keys": lambda it: all(
-            is_in("key", key.lower()) for key in at(it, "annotations", ())
+            satisfies_constraint("key", key.lower()) for key in value_at_path(it, "annotations", ())
         ),
     },
     "PodSpec": {
@@ -120,9 +130,9 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         ),
         "containers have different host ports": lambda it: _is_unique(_host_ports(it)),
         "resourceClaims has every used claim": lambda it: {
-            *values_at(it, "resourceClaims.name")
-        }.issuperset(values_at(it, "containers.resources.claims.name")),
-        "resources cover the containers": _covers_containers,
+            *values_at_path(it, "resourceClaims.name")
+        }.issuperset(values_at_path(it, "containers.resources.claims.name")),
+        "resources cover the containers": _pod_resources_cover_containers,
         "hostNetwork needs equal host and container ports": lambda it: all(
             port.get("hostPort") in (None, 0, port["containerPort"])
             for each in it["containers"]
@@ -132,77 +142,83 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     },
     "Namespace": {
         "it is not Active while it is deleted": lambda it: (
-            at(it, "status.phase") != "Active" or not at(it, "metadata.deletionTimestamp")
+            value_at_path(it, "status.phase") != "Active"
+            or not value_at_path(it, "metadata.deletionTimestamp")
         ),
         "its Pod Security level exists": lambda it: (
-            at(it, "metadata.labels", {}).get(ENFORCE)
+            value_at_path(it, "metadata.labels", {}).get(ENFORCE_LABEL)
             in (None, "privileged", "baseline", "restricted")
         ),
     },
     "Pod": {
         "ephemeral containers have new names and known targets": lambda it: all(
             each["name"] not in names and each.get("targetContainerName") in names
-            for each in at(it, "spec.ephemeralContainers", ())
+            for each in value_at_path(it, "spec.ephemeralContainers", ())
             for names in [(None, *(e["name"] for e in containers_in(it["spec"])))]
         ),
         "spec.volumes has every mounted volume": lambda it: {
-            *values_at(it, "spec.volumes.name")
-        }.issuperset(values_at(it, "spec.containers.volumeMounts.name")),
+            *values_at_path(it, "spec.volumes.name")
+        }.issuperset(values_at_path(it, "spec.containers.volumeMounts.name")),
     },
     "Container": {
-        "ports have different names": lambda it: _is_unique(values_at(it, "ports.name")),
+        "ports have different names": lambda it: _is_unique(values_at_path(it, "ports.name")),
     },
     "ProjectedVolumeSource": {
         "sources have different paths": lambda it: _is_unique(
             [
                 p
                 for e in ("secret", "configMap", "downwardAPI")
-                for p in values_at(it, f"sources.{e}.items.path")
+                for p in values_at_path(it, f"sources.{e}.items.path")
             ]
         )
     },
     "NodeSelectorRequirement": {
         "values has one bound": lambda it: (
-            it["operator"] not in ("Gt", "Lt") or len(at(it, "values", ())) == 1
+            it["operator"] not in ("Gt", "Lt") or len(value_at_path(it, "values", ())) == 1
         )
     },
     "PodDNSConfig": {
         "there are at most 3 nameservers and 32 searches": lambda it: (
-            not at(it, "nameservers", [])[3:] + at(it, "searches", [])[32:]
+            not value_at_path(it, "nameservers", [])[3:] + value_at_path(it, "searches", [])[32:]
         )
     },
     "PodAffinityTerm": {
         "label keys differ": lambda it: _is_unique(
-            values_at(it, "matchLabelKeys") + values_at(it, "mismatchLabelKeys")
+            values_at_path(it, "matchLabelKeys") + values_at_path(it, "mismatchLabelKeys")
         )
     },
     "ResourceRequirements": {
         "extended resources are whole and not overcommitted": lambda it: all(
-            amount(value) == amount(at(it, "limits", {}).get(name, -1)) and not amount(value) % 1000
-            for name, value in at(it, "requests", {}).items()
+            parse_milli_quantity(value)
+            == parse_milli_quantity(value_at_path(it, "limits", {}).get(name, -1))
+            and not parse_milli_quantity(value) % 1000
+            for name, value in value_at_path(it, "requests", {}).items()
             if re.match("hugepages-|(?!.*kubernetes.io/).*/", name)
         ),
         "requests do not exceed limits": lambda it: all(
-            amount(at(it, "requests", {}).get(name, 0)) <= amount(limit)
-            for name, limit in at(it, "limits", {}).items()
+            parse_milli_quantity(value_at_path(it, "requests", {}).get(name, 0))
+            <= parse_milli_quantity(limit)
+            for name, limit in value_at_path(it, "limits", {}).items()
         ),
     },
     "DeploymentSpec ReplicaSetSpec StatefulSetSpec DaemonSetSpec JobSpec "
-    "ReplicationControllerSpec": {"selector matches the template": _selects_template},
-    "Job": {"metadata.name fits a label": lambda it: len(at(it, "metadata.name")) <= 63},
+    "ReplicationControllerSpec": {"selector matches the template": _selector_matches_template},
+    "Job": {"metadata.name fits a label": lambda it: len(value_at_path(it, "metadata.name")) <= 63},
     "JobSpec": {
         "succeededIndexes increase up to completions": lambda it: all(
-            _is_increasing([*_indexes(each), at(it, "completions", 0)])
-            for each in values_at(it, "successPolicy.rules.succeededIndexes")
+            _is_increasing([*_parse_indexes(each), value_at_path(it, "completions", 0)])
+            for each in values_at_path(it, "successPolicy.rules.succeededIndexes")
         )
     },
     "PodFailurePolicyOnExitCodesRequirement": {
         "values increase": lambda it: _is_increasing(it["values"])
     },
     "CronJob": {
-        "metadata.name has at most 52 characters": lambda it: len(at(it, "metadata.name")) <= 52,
+        "metadata.name has at most 52 characters": lambda it: (
+            len(value_at_path(it, "metadata.name")) <= 52
+        ),
         "spec.schedule has five fields": lambda it: re.fullmatch(
-            r"@.*|[^ =]+( +\S+){4}", at(it, "spec.schedule")
+            r"@.*|[^ =]+( +\S+){4}", value_at_path(it, "spec.schedule")
         ),
     },
     "PersistentVolumeClaimSpec PersistentVolumeSpec": {
@@ -211,7 +227,9 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         ),
         "a volume has a source": lambda it: (
             "capacity" not in it
-            or any("Source" in field_of("core/v1/PersistentVolumeSpec", key).type for key in it)
+            or any(
+                "Source" in field_schema_of("core/v1/PersistentVolumeSpec", key).type for key in it
+            )
         ),
         "dataSource matches dataSourceRef": lambda it: (
             len({str(it[e]) for e in it if "dataSource" in e}) < 2
@@ -219,44 +237,49 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
     },
     "ServiceSpec EndpointSlice EndpointSubset": {
         "ports have different names": lambda it: _is_unique(
-            [e.get("name") for e in at(it, "ports", ())]
+            [e.get("name") for e in value_at_path(it, "ports", ())]
         )
     },
     "ServiceSpec": {
         "ipFamilies match clusterIPs": lambda it: all(
-            ip in ("None", ALLOCATED) or (":" in ip) == (family == "IPv6")
-            for ip, family in zip(at(it, "clusterIPs", ()), at(it, "ipFamilies", ()), strict=False)
+            ip in ("None", SERVER_ALLOCATED) or (":" in ip) == (family == "IPv6")
+            for ip, family in zip(
+                value_at_path(it, "clusterIPs", ()),
+                value_at_path(it, "ipFamilies", ()),
+                strict=False,
+            )
         ),
         "ports have different node ports": lambda it: _is_unique(
             [
                 (e["nodePort"], e["protocol"])
-                for e in at(it, "ports", ())
+                for e in value_at_path(it, "ports", ())
                 if isinstance(e.get("nodePort"), int)
             ]
         ),
         "ports differ": lambda it: _is_unique(
-            [(e["port"], e["protocol"]) for e in at(it, "ports", ())]
+            [(e["port"], e["protocol"]) for e in value_at_path(it, "ports", ())]
         ),
     },
     "EndpointSlice": {
         "addresses are of the addressType": lambda it: all(
             (":" in e) == (it["addressType"] == "IPv6")
-            for e in values_at(it, "endpoints.addresses")
+            for e in values_at_path(it, "endpoints.addresses")
         )
     },
     "JSONSchemaProps": {
         "default is valid": lambda it: (
-            "default" not in it
-            or not any(schema_errors(pruned_and_defaulted(it["default"], it), it))
+            "default" not in it or not any(schema_errors(prune_and_default(it["default"], it), it))
         ),
         "list keys are required or have defaults": lambda it: all(
-            key in at(it, "items.required", ()) or at(it, f"items.properties.{key}.default")
+            key in value_at_path(it, "items.required", ())
+            or value_at_path(it, f"items.properties.{key}.default")
             for key in it.get("x-kubernetes-list-map-keys", ())
         ),
     },
     "FlowSchema": {
         "only the schema exempt has precedence 1": lambda it: (
-            at(it, "spec.matchingPrecedence") != 1 or at(it, "metadata.name") == "exempt"
+            value_at_path(it, "spec.matchingPrecedence") != 1
+            or value_at_path(it, "metadata.name") == "exempt"
         )
     },
     "NodeSpec": {
@@ -265,20 +288,23 @@ _BY_GROUP: Mapping[str, Mapping[str, Callable[[Any], object]]] = {
         )
     },
     "ConfigMap Secret": {
-        "data has well-formed keys": lambda it: all(is_in("file", e) for e in at(it, "data", ())),
+        "data has well-formed keys": lambda it: all(
+            satisfies_constraint("file", e) for e in value_at_path(it, "data", ())
+        ),
         "binaryData has other keys": lambda it: _is_unique(
-            [*at(it, "data", ()), *at(it, "binaryData", ())]
+            [*value_at_path(it, "data", ()), *value_at_path(it, "binaryData", ())]
         ),
         "data has the key of the type": lambda it: (
-            _SECRET_KEYS.get(at(it, "type", "").partition("/")[2]) in (None, *at(it, "data", ()))
+            _REQUIRED_SECRET_KEYS.get(value_at_path(it, "type", "").partition("/")[2])
+            in (None, *value_at_path(it, "data", ()))
         ),
     },
 }
-_RULES = by_struct(_BY_GROUP)
+_RULES_BY_STRUCT = index_by_struct(_VALIDATION_RULES_TABLE)
 
 
 @cache
-def _is_unchecked(name: str) -> bool:
+def _is_unvalidated_field(name: str) -> bool:
     """Return whether Kubernetes accepts any value in a ``Struct.field``."""
     pattern = (
         r"\w*Metric\w*Status\..*|\w+\.current(CPU\w+|VolumeAttributesClassName)"
@@ -289,22 +315,23 @@ def _is_unchecked(name: str) -> bool:
     return bool(re.fullmatch(pattern, name))
 
 
-def field_error(name: str, field: Field, value: Any) -> str:
+def field_error(name: str, field: FieldSchema, value: Any) -> str:
     """Say why a value is invalid for a ``Struct.field`` in any object, or return ""."""
-    if _is_unchecked(name):
+    if _is_unvalidated_field(name):
         return ""
-    if domain := domain_of(name):
+    if domain := value_constraint_of(name):
         is_good = all(
-            is_in(domain, each) for each in (value if isinstance(value, list) else [value])
+            satisfies_constraint(domain, each)
+            for each in (value if isinstance(value, list) else [value])
         )
-        return "" if is_good or value == "" else f"is not {describe_domain(domain)}"
+        return "" if is_good or value == "" else f"is not {describe_constraint(domain)}"
     if not value:
         return ""
     if field.type == "string":
         is_wrong = (
             value not in field.values
             if field.values
-            else " " in value and _IDENTIFIERS.fullmatch(name)
+            else " " in value and _IDENTIFIER_FIELDS.fullmatch(name)
         )
         return "is malformed" if is_wrong else ""
     if field.type == "intstr" and str(value)[-1] == "%":
@@ -315,12 +342,15 @@ def field_error(name: str, field: Field, value: Any) -> str:
         is_negative = any(
             str(e)[0] == "-" for e in (value.values() if field.type[0] == "{" else [value])
         )
-        return "is negative" if is_negative and not _SIGNED.fullmatch(name) else ""
-    if field.type == "{}string" and name.endswith(_LABEL_MAPS):
+        return "is negative" if is_negative and not _SIGNED_NUMBER_FIELDS.fullmatch(name) else ""
+    if field.type == "{}string" and name.endswith(_LABEL_MAP_FIELDS):
         return "has a malformed label" * (
-            not all(is_in("key", k) and is_in("value", v) for k, v in value.items())
+            not all(
+                satisfies_constraint("key", k) and satisfies_constraint("value", v)
+                for k, v in value.items()
+            )
         )
-    if field.list_keys and name.partition(".")[2] not in _MAY_REPEAT:
+    if field.list_keys and name.partition(".")[2] not in _LISTS_ALLOWING_DUPLICATES:
         return (
             "" if _is_unique([[*map(e.get, field.list_keys)] for e in value]) else "repeats a key"
         )
@@ -329,16 +359,18 @@ def field_error(name: str, field: Field, value: Any) -> str:
 
 def object_errors(obj: Any) -> Iterator[str]:
     """Describe each rule that an object breaks."""
-    if not is_in(_NAME_FORMATS.get(obj["kind"], "subdomain"), at(obj, "metadata.name")):
+    if not satisfies_constraint(
+        _NAME_FORMATS.get(obj["kind"], "subdomain"), value_at_path(obj, "metadata.name")
+    ):
         yield "metadata.name is malformed"
-    for type, path, part in structs_in(obj):
+    for type, path, part in walk_structs(obj):
         if _UNCHECKED_PATHS.search(path):
             continue
         if obj["kind"] == "StatefulSet":  # its controller overwrites these two
             part = part | dict.fromkeys(("hostname", "subdomain"))
         if type.endswith("/ServiceSpec") and part.get("type") != "ExternalName":
             part = part | {"externalName": None}
-        name, fields = type.rpartition("/")[2], struct(type)
+        name, fields = type.rpartition("/")[2], struct_fields(type)
         for key, value in part.items():
             if (
                 value is not None
@@ -346,9 +378,11 @@ def object_errors(obj: Any) -> Iterator[str]:
                 and (why := field_error(f"{name}.{key}", fields[key], value))
             ):
                 yield f"{path}{key} {why}"
-        for conditions in conflicts().get(name, ()):
-            if holds(conditions[0], part) and all(holds(each, part) for each in conditions[1:]):
+        for conditions in field_conflicts().get(name, ()):
+            if condition_holds(conditions[0], part) and all(
+                condition_holds(each, part) for each in conditions[1:]
+            ):
                 yield f"in {path[:-1] or 'the object'}, {describe_conditions(conditions)}"
-        for rule, is_kept in _RULES.get(name, {}).items():
+        for rule, is_kept in _RULES_BY_STRUCT.get(name, {}).items():
             if not is_kept(part):
                 yield f"{path[:-1] or 'the object'} violates the rule that {rule}"

@@ -6,24 +6,32 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.invariants.kube.oracle.api_objects import amount, at, structs_in
+from wavetank.invariants.kube.oracle.api_objects import (
+    parse_milli_quantity,
+    value_at_path,
+    walk_structs,
+)
 
-_DEPRECATED = re.compile(r"(failure-domain\.)?beta\.kubernetes\.io/.*|node-role.*/master")
+_DEPRECATED_NODE_LABEL = re.compile(
+    r"(failure-domain\.)?beta\.kubernetes\.io/.*|node-role.*/master"
+)
 
 
-def questionable_fields(obj: Any) -> Iterator[str]:
+def fields_with_warnings(obj: Any) -> Iterator[str]:
     """Yield the path of each such field in a pod or workload."""
-    for type, path, part in structs_in(obj):
+    for type, path, part in walk_structs(obj):
         name = type.rpartition("/")[2]
         if name in ("TopologySpreadConstraint", "PodAffinityTerm") and "labelSelector" not in part:
             yield f"{path}labelSelector"
         elif name == "PodSpec":
-            if at(part, "terminationGracePeriodSeconds", 0) < 0:
+            if value_at_path(part, "terminationGracePeriodSeconds", 0) < 0:
                 yield f"{path}terminationGracePeriodSeconds"
-            for label in filter(_DEPRECATED.fullmatch, at(part, "nodeSelector", ())):
+            for label in filter(
+                _DEPRECATED_NODE_LABEL.fullmatch, value_at_path(part, "nodeSelector", ())
+            ):
                 yield f"{path}nodeSelector[{label}]"
             for field, key in (("imagePullSecrets", "name"), ("hostAliases", "ip")):
-                keys = [each.get(key) for each in at(part, field, ())]
+                keys = [each.get(key) for each in value_at_path(part, field, ())]
                 yield from (
                     f"{path}{field}[{n}].{key}"
                     for n, e in enumerate(keys)
@@ -32,9 +40,12 @@ def questionable_fields(obj: Any) -> Iterator[str]:
         elif name == "Container":
             for side in ("limits", "requests"):
                 for key in ("memory", "ephemeral-storage"):
-                    if amount(at(part, f"resources.{side}.{key}", 0)) % 1000:
+                    if (
+                        parse_milli_quantity(value_at_path(part, f"resources.{side}.{key}", 0))
+                        % 1000
+                    ):
                         yield f"{path}resources.{side}[{key}]"
-            for number, each in enumerate(env := at(part, "env", ())):
+            for number, each in enumerate(env := value_at_path(part, "env", ())):
                 own, value = f"$({each['name']})", each.get("value", "")
                 is_extension = own in value and own != value
                 if not is_extension and any(e["name"] == each["name"] for e in env[:number]):

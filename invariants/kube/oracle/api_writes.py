@@ -11,48 +11,48 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 from wavetank.invariants.kube.oracle.api_admission import (
-    class_denials,
-    limit_denials,
+    class_admission_denials,
+    limit_range_denials,
+    pod_security_denials,
     quota_denials,
-    security_denials,
 )
-from wavetank.invariants.kube.oracle.api_constraints import describe_conditions, holds
+from wavetank.invariants.kube.oracle.api_constraints import condition_holds, describe_conditions
 from wavetank.invariants.kube.oracle.api_custom import (
-    HAS_STATUS,
-    custom_schema,
-    pruned_and_defaulted,
+    STATUS_SUBRESOURCE_KEY,
+    custom_resource_schema,
+    prune_and_default,
     schema_errors,
 )
 from wavetank.invariants.kube.oracle.api_defaults import (
     add_default_tolerations,
-    defaulted,
+    apply_defaults,
 )
 from wavetank.invariants.kube.oracle.api_objects import (
-    at,
-    structs_in,
-    type_of,
+    openapi_type_of,
+    value_at_path,
+    walk_structs,
 )
 from wavetank.invariants.kube.oracle.api_patches import (
-    applied,
-    json_patched,
-    merge_patched,
+    apply_json_patch,
+    apply_merge_patch,
     owned_paths,
-    owned_value,
+    server_side_apply,
+    value_at_owned_path,
 )
 from wavetank.invariants.kube.oracle.api_updates import update_errors
 from wavetank.invariants.kube.oracle.api_validation import object_errors
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.json_text import json_value
+from wavetank.model.api.json_text import parse_json
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.openapi import struct_fields
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 _BUILT_IN_NAMESPACES = ("", "default", "kube-system")
-LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
-_CREATED_BY_PUT = (
+LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
+_CREATE_ON_UPDATE_KINDS = (
     "Service",
     "Endpoints",
     "Event",
@@ -65,7 +65,7 @@ _CREATED_BY_PUT = (
     "ClusterRoleBinding",
 )
 
-_BAD_OPTIONS = (
+_INVALID_OPTION_COMBINATIONS = (
     "resourceVersionMatch !resourceVersion !watch",
     "resourceVersionMatch=Exact resourceVersion=0",
     "resourceVersionMatch watch !sendInitialEvents",
@@ -79,20 +79,22 @@ _BAD_OPTIONS = (
     "propagationPolicy !propagationPolicy=Orphan|Background|Foreground",
 )
 
-Rejections = Iterator[tuple[int, str]]
+RejectionReasons = Iterator[tuple[int, str]]
 
 
-class Exchange:
+class HttpExchange:
     """A request, its response and the state before it, with objects as plain JSON."""
 
     def __init__(self, seen: Exchanged, plane: ControlPlane) -> None:
         self.seen, self.sent, self.plane = seen, seen.sent, plane
         self.query = dict(parse_qsl(self.sent.query))
         self.old = thaw(seen.old)
-        self.body: Any = json_value(self.sent.body) if self.sent.body else None
+        self.body: Any = parse_json(self.sent.body) if self.sent.body else None
         self.is_accepted = seen.code < 400
-        self.options = self.body if self.sent.method == "DELETE" else at(self.body, "deleteOptions")
-        self.is_dry_run = "dryRun" in self.query or bool(at(self.options, "dryRun"))
+        self.options = (
+            self.body if self.sent.method == "DELETE" else value_at_path(self.body, "deleteOptions")
+        )
+        self.is_dry_run = "dryRun" in self.query or bool(value_at_path(self.options, "dryRun"))
         self.namespace = self.sent.collection.partition("/namespaces/")[2].partition("/")[0]
         self.is_create = self.sent.method == "POST" and not self.sent.subresource
         self.sends_object = self.is_create or self.sent.method in ("PUT", "PATCH")
@@ -130,66 +132,72 @@ class Exchange:
         if not type:
             return body or old
         if type == "apply":
-            return applied(old, body, self.manager, custom_schema(body, self.listed))
+            return server_side_apply(
+                old, body, self.manager, custom_resource_schema(body, self.listed)
+            )
         if type == "json":
-            return json_patched(old, body)
-        return merge_patched(old, body, type_of(old) if type == "strategic" else "")
+            return apply_json_patch(old, body)
+        return apply_merge_patch(old, body, openapi_type_of(old) if type == "strategic" else "")
 
     @cached_property
     def expected(self) -> Any:
         """The object that is stored if the request is accepted."""
         obj, old, part = self.requested, None if self.is_create else self.old, self.sent.subresource
-        is_custom = not type_of(obj)
+        is_custom = not openapi_type_of(obj)
         if part == "status":
             obj = self.old | {key: obj.get(key) for key in ("status", "metadata")[: 2 - is_custom]}
             if key := {"Pod": "ownerReferences", "Deployment": "labels"}.get(obj["kind"]):
-                obj["metadata"] = obj["metadata"] | {key: at(old, f"metadata.{key}")}
+                obj["metadata"] = obj["metadata"] | {key: value_at_path(old, f"metadata.{key}")}
         elif part == "resize":
             sizes = {
                 key: [
                     was | {"resources": now["resources"]}
-                    for was, now in zip(at(old, f"spec.{key}"), obj["spec"][key], strict=True)
+                    for was, now in zip(
+                        value_at_path(old, f"spec.{key}"), obj["spec"][key], strict=True
+                    )
                 ]
                 for key in ("containers", "initContainers")
                 if key in obj["spec"]
             }
-            obj = merge_patched(old, {"spec": sizes})
+            obj = apply_merge_patch(old, {"spec": sizes})
             obj["spec"] |= {
                 key: self.requested["spec"].get(key) for key in {"resources"} & {*obj["spec"]}
             }
         elif part:
             key = "replicas" if part == "scale" else "ephemeralContainers"
-            obj = merge_patched(old, {"spec": {key: obj["spec"].get(key)}})
+            obj = apply_merge_patch(old, {"spec": {key: obj["spec"].get(key)}})
         elif (old or obj["kind"] != "Node") and (
-            not is_custom or custom_schema(obj, self.listed)[HAS_STATUS]
+            not is_custom or custom_resource_schema(obj, self.listed)[STATUS_SUBRESOURCE_KEY]
         ):
-            obj = obj | {"status": at(old, "status")}
+            obj = obj | {"status": value_at_path(old, "status")}
         if old and obj["kind"] == "CertificateSigningRequest":
             obj = obj | {"spec": old["spec"]}
         if is_custom:
-            return pruned_and_defaulted(obj, custom_schema(obj, self.listed))
-        obj = defaulted(obj, old, self.listed)
+            return prune_and_default(obj, custom_resource_schema(obj, self.listed))
+        obj = apply_defaults(obj, old, self.listed)
         if old and obj["kind"] == "Pod" and not part:
             add_default_tolerations(obj["spec"])
         return obj
 
-    def option_rejections(self) -> Rejections:
+    def option_rejections(self) -> RejectionReasons:
         """Yield (status code, reason) for options that do not go together."""
         options = {**self.query, **(self.options or {}), "patch": self.sent.type}
-        for each in _BAD_OPTIONS:
-            if all(holds(condition, options) for condition in each.split()):
+        for each in _INVALID_OPTION_COMBINATIONS:
+            if all(condition_holds(condition, options) for condition in each.split()):
                 yield 422, f"in the options, {describe_conditions(each.split())}"
 
-    def rejections(self) -> Rejections:
+    def rejections(self) -> RejectionReasons:
         """Yield (status code, reason) for each reason to reject a request for one object."""
         sent, old = self.sent, self.old
         is_upsert = sent.type == "apply" or (
-            sent.method == "PUT" and at(self.body, "kind") in _CREATED_BY_PUT
+            sent.method == "PUT" and value_at_path(self.body, "kind") in _CREATE_ON_UPDATE_KINDS
         )
         if old is None and not self.is_create and (sent.subresource or not is_upsert):
             yield 404, "the object does not exist"
             return
-        preconditions = at(self.options, "preconditions") or at(self.body, "metadata", {})
+        preconditions = value_at_path(self.options, "preconditions") or value_at_path(
+            self.body, "metadata", {}
+        )
         for key in ("uid", "resourceVersion") if old and not self.is_create else ():
             if preconditions.get(key) not in (None, old["metadata"][key]):
                 yield 409, f"the object has another {key}"
@@ -197,29 +205,29 @@ class Exchange:
             sent.method == "PUT"
             and old
             and self.body
-            and not type_of(old)
+            and not openapi_type_of(old)
             and not preconditions.get("resourceVersion")
         ):
             yield 422, "an update of a custom resource needs a resourceVersion"
         if sent.subresource == "binding":
             for path in ("spec.nodeName", "spec.schedulingGates", "metadata.deletionTimestamp"):
-                if at(old, path):
+                if value_at_path(old, path):
                     yield 409, f"the pod has {path}"
         elif sent.subresource == "eviction":
             yield from self._budget_rejections()
         elif self.sends_object:
             yield from self._object_rejections()
 
-    def _budget_rejections(self) -> Rejections:
+    def _budget_rejections(self) -> RejectionReasons:
         pod = self.old
         is_inactive = pod["status"]["phase"] in ("Pending", "Succeeded", "Failed")
-        if is_inactive or at(pod, "metadata.deletionTimestamp"):
+        if is_inactive or value_at_path(pod, "metadata.deletionTimestamp"):
             return
         labels, is_ready = (
-            at(pod, "metadata.labels", {}),
+            value_at_path(pod, "metadata.labels", {}),
             any(
                 (e["type"], e["status"]) == ("Ready", "True")
-                for e in at(pod, "status.conditions", ())
+                for e in value_at_path(pod, "status.conditions", ())
             ),
         )
         budgets = [
@@ -238,32 +246,32 @@ class Exchange:
             if (is_ready or not is_spare) and (is_stale or not status.disruptions_allowed):
                 yield 429, "the pod's budget allows no disruption"
 
-    def _object_rejections(self) -> Rejections:
+    def _object_rejections(self) -> RejectionReasons:
         if self.requested is None:
             yield 422, "the patch does not apply"
             return
-        if not type_of(self.requested):
-            schema = custom_schema(self.requested, self.listed)
+        if not openapi_type_of(self.requested):
+            schema = custom_resource_schema(self.requested, self.listed)
             if schema is None:
                 yield 404, "the kind is not defined"
                 return
             stored = None if self.is_create else self.old
             yield from ((422, why) for why in schema_errors(self.expected, schema, old=stored))
         if self.query.get("fieldValidation") == "Strict":
-            for name, prefix, part in structs_in(self.requested):
-                for key in sorted(part.keys() - struct(name).keys()):
+            for name, prefix, part in walk_structs(self.requested):
+                for key in sorted(part.keys() - struct_fields(name).keys()):
                     yield 422 if self.sent.type else 400, f"{prefix}{key} is unknown"
         obj, old = self.expected, self.old
         yield from ((422, why) for why in object_errors(obj))
         if obj["kind"] == "Service" and not self.sent.subresource:
             sent, was = (
-                at(each, "spec.ipFamilies")
+                value_at_path(each, "spec.ipFamilies")
                 for each in (self.requested, None if self.is_create else old)
             )
             if (
                 sent
                 and sent != was
-                and len(sent) != len(at(obj, "spec.ipFamilies", sent))
+                and len(sent) != len(value_at_path(obj, "spec.ipFamilies", sent))
                 and (was or sent[1:])
             ):
                 yield 422, "only ipFamilyPolicy adds or removes an IP family"
@@ -274,37 +282,41 @@ class Exchange:
         yield from ((422, why) for why in update_errors(old, obj, self.sent.subresource))
         can_conflict = self.sent.type == "apply" and self.query.get("force") != "true"
         for path in sorted(owned_paths(old, self.manager)[1]) if can_conflict else ():
-            value = owned_value(self.body, path)
+            value = value_at_owned_path(self.body, path)
             is_written = path[-1] != "." and (path[0] == "f:status") == bool(self.sent.subresource)
-            last = at(old, "metadata.annotations", {}).get(LAST_APPLIED, "{}")
-            if self.manager[0] == "kubectl" and owned_value(json_value(last), path) == owned_value(
-                old, path
-            ):
+            last = value_at_path(old, "metadata.annotations", {}).get(LAST_APPLIED_ANNOTATION, "{}")
+            if self.manager[0] == "kubectl" and value_at_owned_path(
+                parse_json(last), path
+            ) == value_at_owned_path(old, path):
                 continue  # it takes over from its client-side apply
-            if is_written and value not in (None, owned_value(old, path)):
+            if is_written and value not in (None, value_at_owned_path(old, path)):
                 yield 409, f"another manager owns {'.'.join(each[2:] for each in path)}"
 
-    def _creation_rejections(self, obj: Any) -> Rejections:
+    def _creation_rejections(self, obj: Any) -> RejectionReasons:
         if self.old:
             yield 409, "the object exists"
         namespace = self.listed("Namespace").get(self.namespace)
-        label = at(namespace, "metadata.labels", {}).get("resource.kubernetes.io/admin-access")
+        label = value_at_path(namespace, "metadata.labels", {}).get(
+            "resource.kubernetes.io/admin-access"
+        )
         if obj["kind"] in ("ResourceClaim", "ResourceClaimTemplate") and label != "true":
-            spec = at(obj, "spec.spec", obj["spec"])
-            if holds("devices.requests.exactly.adminAccess", spec):
+            spec = value_at_path(obj, "spec.spec", obj["spec"])
+            if condition_holds("devices.requests.exactly.adminAccess", spec):
                 yield 422, "the namespace does not allow adminAccess"
         if self.namespace not in _BUILT_IN_NAMESPACES:
             if namespace is None:
                 yield 404, "the namespace does not exist"
-            elif at(namespace, "metadata.deletionTimestamp"):
+            elif value_at_path(namespace, "metadata.deletionTimestamp"):
                 yield 403, "the namespace is terminating"
-        if at(obj, "spec.ephemeralContainers"):
+        if value_at_path(obj, "spec.ephemeralContainers"):
             yield 422, "a new pod has no ephemeral containers"
-        legacy = at(obj, "metadata.annotations", {}).get("kubernetes.io/ingress.class")
-        if legacy and at(obj, "spec.ingressClassName", legacy) != legacy:
+        legacy = value_at_path(obj, "metadata.annotations", {}).get("kubernetes.io/ingress.class")
+        if legacy and value_at_path(obj, "spec.ingressClassName", legacy) != legacy:
             yield 422, "the Ingress names two classes"
         for other in self.listed("Service").values() if obj["kind"] == "Service" else ():
-            is_taken = at(obj, "spec.clusterIP") in {*at(other, "spec.clusterIPs", ())} - {"None"}
+            is_taken = value_at_path(obj, "spec.clusterIP") in {
+                *value_at_path(other, "spec.clusterIPs", ())
+            } - {"None"}
             if is_taken or node_ports(obj) & node_ports(other):
                 yield 422, "the cluster IP or node port is allocated"
 
@@ -312,28 +324,28 @@ class Exchange:
         obj, part = self.expected, self.sent.subresource
         if part == "status":
             return
-        yield from class_denials(obj, old, self.listed)
+        yield from class_admission_denials(obj, old, self.listed)
         if obj["kind"] == "Pod":
             namespace = self.listed("Namespace").get(self.namespace)
-            yield from security_denials(obj, old, namespace, self.plane.config.release)
+            yield from pod_security_denials(obj, old, namespace, self.plane.config.release)
         is_sized = not old or part == "resize" or obj["kind"] != "Pod"
-        if is_sized and not at(old, "metadata.deletionTimestamp"):
-            yield from limit_denials(obj, self.listed)
+        if is_sized and not value_at_path(old, "metadata.deletionTimestamp"):
+            yield from limit_range_denials(obj, self.listed)
         if self.plane.objects("ResourceQuota"):
-            sent = merge_patched(
+            sent = apply_merge_patch(
                 obj if obj["kind"] != "Service" else self.requested,
-                {"metadata": {"namespace": self.namespace}, "status": at(old, "status")},
+                {"metadata": {"namespace": self.namespace}, "status": value_at_path(old, "status")},
             )
             yield from quota_denials(sent, old, self.plane)
 
 
 def node_ports(service: Any) -> set[int]:
     """Return the node ports that a Service uses."""
-    numbers = (each.get("nodePort") for each in at(service, "spec.ports", ()))
-    return {each for each in (*numbers, at(service, "spec.healthCheckNodePort")) if each}
+    numbers = (each.get("nodePort") for each in value_at_path(service, "spec.ports", ()))
+    return {each for each in (*numbers, value_at_path(service, "spec.healthCheckNodePort")) if each}
 
 
-@once
-def exchange_of(seen: Exchanged, plane: ControlPlane) -> Exchange:
+@memoize_last_call
+def http_exchange_of(seen: Exchanged, plane: ControlPlane) -> HttpExchange:
     """Return the exchange for an observation, which all invariants share."""
-    return Exchange(seen, plane)
+    return HttpExchange(seen, plane)

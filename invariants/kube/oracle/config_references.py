@@ -72,17 +72,20 @@ def env_references(
 
 def has_volume_sources(plane: ControlPlane, namespace: str, spec: PodSpec) -> bool:
     """Return whether every object and key that the pod's volumes require exists."""
-    return all(_exists(plane, namespace, each, binary=True) for each in volume_references(spec))
+    return all(
+        _reference_resolves(plane, namespace, each, binary=True) for each in volume_references(spec)
+    )
 
 
 def has_env_sources(plane: ControlPlane, namespace: str, *containers: Container) -> bool:
     """Return whether every object and key that the containers' environment requires exists."""
     return all(
-        _exists(plane, namespace, each, binary=False) for each in env_references(*containers)
+        _reference_resolves(plane, namespace, each, binary=False)
+        for each in env_references(*containers)
     )
 
 
-def _exists(
+def _reference_resolves(
     plane: ControlPlane, namespace: str, reference: tuple[str, str, str], *, binary: bool
 ) -> bool:
     """Return whether a reference resolves. Only a volume can use a key in ``binaryData``."""

@@ -21,7 +21,7 @@ MIRROR_ANNOTATION = "kubernetes.io/config.mirror"
 """The annotation by which a mirror pod names the UID of its static pod."""
 
 
-def is_static(machine: Machine, key: str) -> bool:
+def is_static_pod(machine: Machine, key: str) -> bool:
     """Return whether a manifest file on the node defines this pod."""
     return any(key_of(each) == key for each in machine.static)
 
@@ -113,7 +113,7 @@ def longest_pre_stop(pod: Pod, sandbox: Sandbox) -> int:
     return max((hook_duration(c, "preStop", run) for c, run in pairs if c is not None), default=0)
 
 
-def must_stop(pod: Pod, sandbox: Sandbox, now: int) -> bool:
+def must_stop_pod(pod: Pod, sandbox: Sandbox, now: int) -> bool:
     """Return whether the pod has finished its work or exceeded activeDeadlineSeconds."""
     deadline = pod.spec.rest.get("activeDeadlineSeconds")
     if (
@@ -132,7 +132,7 @@ def termination_start(pod: Pod, sandbox: Sandbox) -> int | None:
     if pod.metadata.deletion_timestamp is not None:
         return pod.metadata.deletion_timestamp - grace_period(pod)
     since = sandbox.stops_since
-    return since if since is not None and must_stop(pod, sandbox, since) else None
+    return since if since is not None and must_stop_pod(pod, sandbox, since) else None
 
 
 def kill_deadline(pod: Pod, sandbox: Sandbox) -> int | None:

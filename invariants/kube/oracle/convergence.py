@@ -13,7 +13,7 @@ from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 SECONDS_PER_ROUND = 10
 """Seconds that pass in one round of the fair schedule. See :mod:`model.cluster.calm`."""
@@ -24,14 +24,14 @@ BASE_ROUNDS = 60
 ROUNDS_PER_BATCH = 3
 """Rounds to create, observe and count one batch of pods, and to delete as many old ones."""
 
-LONG_GRACE = 60
+LONG_GRACE_SECONDS = 60
 """The longest grace period, in seconds, that ``BASE_ROUNDS`` covers."""
 
 MAX_ROLLOUT_ROUNDS = 360
 """One hour, in rounds. Rollouts that legitimately take longer need not complete."""
 
 
-@once
+@memoize_last_call
 def rounds_to_converge(plane: ControlPlane) -> int:
     """Return the rounds of the fair schedule within which every checked rollout can complete."""
     rollouts = [
@@ -63,7 +63,7 @@ def _with_clock_skew(plane: ControlPlane, min_ready_seconds: int) -> int:
     return min_ready_seconds and min_ready_seconds + max_clock_skew(plane)
 
 
-@once
+@memoize_last_call
 def _rounds_to_stop(plane: ControlPlane) -> int:
     """Return the rounds for pods with a preStop hook to use up long grace periods in sequence."""
     kinds = (Deployment.kind, StatefulSet.kind, DaemonSet.kind)
@@ -71,7 +71,7 @@ def _rounds_to_stop(plane: ControlPlane) -> int:
     return sum(
         grace // SECONDS_PER_ROUND
         for spec in (*specs, *(pod.spec for pod in plane.objects("Pod")))
-        if (grace := spec.termination_grace_period_seconds or 0) > LONG_GRACE
+        if (grace := spec.termination_grace_period_seconds or 0) > LONG_GRACE_SECONDS
         and any("preStop" in (each.rest.get("lifecycle") or ()) for each in spec.containers)
     )
 

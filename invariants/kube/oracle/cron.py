@@ -18,7 +18,7 @@ from wavetank.model.api.times import format_time, parse_time
 
 HOUR = 3600
 
-MACROS = {
+CRON_MACROS = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
     "@monthly": "0 0 1 * *",
@@ -28,10 +28,10 @@ MACROS = {
     "@hourly": "0 * * * *",
 }
 
-FIXED_OFFSETS = {None: 0, "UTC": 0, "Etc/UTC": 0, "Asia/Kolkata": 5 * HOUR + 1800}
-CENTRAL_EUROPE = ("Europe/Berlin", "Europe/Paris", "Europe/Vienna")
-MONTHS = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-DAYS = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
+FIXED_ZONE_OFFSETS = {None: 0, "UTC": 0, "Etc/UTC": 0, "Asia/Kolkata": 5 * HOUR + 1800}
+CENTRAL_EUROPE_ZONES = ("Europe/Berlin", "Europe/Paris", "Europe/Vienna")
+MONTH_NAMES = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+WEEKDAY_NAMES = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 
 LOOKBACK_MINUTES = 24 * 60
 """How far back to search for a scheduled time, in minutes."""
@@ -44,10 +44,10 @@ _SECONDS_PER_UNIT: dict[str, int | Fraction] = {
     "ns": Fraction(1, 10**9),
 }
 _DURATION_PART = re.compile(r"([\d.]+)([^\d.]+)")
-_MINUTES = re.compile(r"\*/(\d+) \* \* \* \*\Z")
+_EVERY_N_MINUTES_PATTERN = re.compile(r"\*/(\d+) \* \* \* \*\Z")
 
 
-def every_interval(schedule: str) -> int | None:
+def parse_every_interval(schedule: str) -> int | None:
     """Return the period in seconds of a schedule such as ``@every 1m30s``, or None for others."""
     if not schedule.startswith("@every "):
         return None
@@ -63,7 +63,7 @@ def fixed_interval(schedule: str) -> int | None:
 
     Return None for a schedule whose times are not evenly spaced.
     """
-    every, minutes = every_interval(schedule), _MINUTES.match(schedule)
+    every, minutes = parse_every_interval(schedule), _EVERY_N_MINUTES_PATTERN.match(schedule)
     if every is not None:
         return every
     if schedule == "* * * * *":
@@ -74,7 +74,7 @@ def fixed_interval(schedule: str) -> int | None:
 
 
 @lru_cache(maxsize=64)
-def _sunday(year: str, month: str, earliest_day: int) -> int:
+def _first_sunday_from(year: str, month: str, earliest_day: int) -> int:
     """Return the Unix time of 00:00 UTC on the first Sunday that is no earlier than this day."""
     at = parse_time(f"{year}-{month}-{earliest_day:02}T00:00:00Z") or 0
     while _weekday(at):
@@ -89,17 +89,29 @@ def _weekday(at: int) -> int:
 
 def _local_time(at: int, zone: str | None) -> int | None:
     """Return the local time in the zone, or None for an unsupported zone."""
-    if zone in FIXED_OFFSETS:
-        return at + FIXED_OFFSETS[zone]
+    if zone in FIXED_ZONE_OFFSETS:
+        return at + FIXED_ZONE_OFFSETS[zone]
     year = format_time(at)[:4]
-    if zone in CENTRAL_EUROPE:
-        is_summer = _sunday(year, "03", 25) + HOUR <= at < _sunday(year, "10", 25) + HOUR
+    if zone in CENTRAL_EUROPE_ZONES:
+        is_summer = (
+            _first_sunday_from(year, "03", 25) + HOUR
+            <= at
+            < _first_sunday_from(year, "10", 25) + HOUR
+        )
         return at + (1 + is_summer) * HOUR
     if zone == "America/New_York":
-        is_summer = _sunday(year, "03", 8) + 7 * HOUR <= at < _sunday(year, "11", 1) + 6 * HOUR
+        is_summer = (
+            _first_sunday_from(year, "03", 8) + 7 * HOUR
+            <= at
+            < _first_sunday_from(year, "11", 1) + 6 * HOUR
+        )
         return at + (is_summer - 5) * HOUR
     if zone == "Australia/Sydney":
-        is_winter = _sunday(year, "04", 1) - 8 * HOUR <= at < _sunday(year, "10", 1) - 8 * HOUR
+        is_winter = (
+            _first_sunday_from(year, "04", 1) - 8 * HOUR
+            <= at
+            < _first_sunday_from(year, "10", 1) - 8 * HOUR
+        )
         return at + (11 - is_winter) * HOUR
     return None
 
@@ -126,13 +138,13 @@ def _field_matches(field: str, number: int, least: int, words: tuple[str, ...]) 
 @lru_cache(maxsize=4096)
 def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
     """Return whether the schedule matches this minute, or None if it is unsupported."""
-    wall, fields = _local_time(at, zone), MACROS.get(schedule, schedule).split()
+    wall, fields = _local_time(at, zone), CRON_MACROS.get(schedule, schedule).split()
     if wall is None or len(fields) != 5 or at % 60:
         return None if wall is None or len(fields) != 5 else False
     date = format_time(wall)
     month, day, hour, minute = (int(date[n : n + 2]) for n in (5, 8, 11, 14))
     of_month = _field_matches(fields[2], day, 1, ())
-    of_week = _field_matches(fields[4], _weekday(wall), 0, DAYS)
+    of_week = _field_matches(fields[4], _weekday(wall), 0, WEEKDAY_NAMES)
     has_wildcard = any(
         part.startswith(("*", "?")) and int(part.partition("/")[2] or 1) == 1
         for n in (2, 4)
@@ -141,7 +153,7 @@ def is_scheduled_at(schedule: str, zone: str | None, at: int) -> bool | None:
     return (
         _field_matches(fields[0], minute, 0, ())
         and _field_matches(fields[1], hour, 0, ())
-        and _field_matches(fields[3], month, 1, MONTHS)
+        and _field_matches(fields[3], month, 1, MONTH_NAMES)
         and (of_month and of_week if has_wildcard else of_month or of_week)
     )
 
@@ -156,7 +168,7 @@ def latest_scheduled_time(schedule: str, zone: str | None, after: int, until: in
 
 
 @lru_cache(maxsize=1024)
-def _times_in_hour(schedule: str, zone: str | None, hour: int) -> tuple[int, ...]:
+def _scheduled_times_in_hour(schedule: str, zone: str | None, hour: int) -> tuple[int, ...]:
     minutes = range(hour * HOUR, (hour + 1) * HOUR, 60)
     return tuple(at for at in minutes if is_scheduled_at(schedule, zone, at))
 
@@ -164,4 +176,6 @@ def _times_in_hour(schedule: str, zone: str | None, hour: int) -> tuple[int, ...
 def scheduled_times(schedule: str, zone: str | None, after: int, until: int) -> Iterator[int]:
     """Yield the scheduled times in (``after``, ``until``]; none if the schedule is unsupported."""
     for hour in range(after // HOUR, until // HOUR + 1):
-        yield from (at for at in _times_in_hour(schedule, zone, hour) if after < at <= until)
+        yield from (
+            at for at in _scheduled_times_in_hour(schedule, zone, hour) if after < at <= until
+        )

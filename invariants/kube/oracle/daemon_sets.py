@@ -36,16 +36,24 @@ DAEMON_TOLERATIONS = {
 """The taints that every DaemonSet pod tolerates, as key to effect."""
 
 
-_ADDED = frozenset(Toleration(k, "Exists", effect=e) for k, e in DAEMON_TOLERATIONS.items())
-_NO_NETWORK = Toleration("node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule")
+_DEFAULT_TOLERATIONS = frozenset(
+    Toleration(k, "Exists", effect=e) for k, e in DAEMON_TOLERATIONS.items()
+)
+_HOST_NETWORK_TOLERATION = Toleration(
+    "node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule"
+)
 
 
 def added_tolerations(spec: PodSpec) -> frozenset[Toleration]:
     """Return the tolerations that the controller adds to pods of this template."""
-    return _ADDED | {_NO_NETWORK} if spec.rest.get("hostNetwork") is True else _ADDED
+    return (
+        _DEFAULT_TOLERATIONS | {_HOST_NETWORK_TOLERATION}
+        if spec.rest.get("hostNetwork") is True
+        else _DEFAULT_TOLERATIONS
+    )
 
 
-def daemon_pod_range(owner: DaemonSet, node: Node) -> tuple[int, int]:
+def daemon_pod_count_range(owner: DaemonSet, node: Node) -> tuple[int, int]:
     """Return the minimum and maximum number of the DaemonSet's pods that the node should have.
 
     A pod that predates an untolerated NoSchedule taint may stay.
@@ -85,7 +93,7 @@ def pods_by_node(pods: Iterable[Pod]) -> dict[str, list[Pod]]:
     A terminal pod that is being deleted no longer occupies its node.
     """
     grouped: dict[str, list[Pod]] = {}
-    for pod in sorted(pods, key=_seniority):
+    for pod in sorted(pods, key=_daemon_pod_sort_key):
         if (node := target_node(pod)) and not (is_terminal(pod) and is_deleting(pod)):
             grouped.setdefault(node, []).append(pod)
     return grouped
@@ -96,18 +104,18 @@ def ready_surge_pods(pods: Iterable[Pod]) -> list[Pod]:
     return [pod for here in pods_by_node(pods).values() for pod in here[1:] if is_ready(pod)]
 
 
-def has_earlier_timer(pod: Pod, pods: Iterable[Pod], min_ready_seconds: int) -> bool:
+def has_earlier_min_ready_timer(pod: Pod, pods: Iterable[Pod], min_ready_seconds: int) -> bool:
     """Return whether another pod was waiting for minReadySeconds when this one became ready."""
     since = pod.status.ready_since or 0
     others = (each.status.ready_since or 0 for each in pods if is_ready(each))
     return any(each < since <= each + min_ready_seconds for each in others)
 
 
-def _seniority(pod: Pod) -> tuple[bool, int, str]:
+def _daemon_pod_sort_key(pod: Pod) -> tuple[bool, int, str]:
     return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
 
 
-def update_limits(owner: DaemonSet, nodes: int) -> tuple[int, int]:
+def rolling_update_limits(owner: DaemonSet, nodes: int) -> tuple[int, int]:
     """Return maxSurge and maxUnavailable for this many eligible nodes; zeros for OnDelete."""
     strategy = owner.spec.update_strategy
     if strategy.type != "RollingUpdate":
@@ -118,7 +126,7 @@ def update_limits(owner: DaemonSet, nodes: int) -> tuple[int, int]:
     return surge, resolve_percentage(update.max_unavailable, nodes, up=True)
 
 
-def expected_counts(
+def expected_status_counts(
     owner: DaemonSet,
     nodes: Iterable[Node],
     pods: Iterable[Pod],
@@ -129,7 +137,7 @@ def expected_counts(
 
     Updated pods are counted only if the hash of the update revision is given.
     """
-    eligible = {str(node.metadata.name): daemon_pod_range(owner, node)[0] for node in nodes}
+    eligible = {str(node.metadata.name): daemon_pod_count_range(owner, node)[0] for node in nodes}
     first = {node: here[0] for node, here in pods_by_node(pods).items()}
     counted = [pod for node, pod in first.items() if eligible.get(node)]
     ready = [pod for pod in counted if is_ready(pod)]
@@ -153,7 +161,9 @@ def may_have_missed_node_update(plane: ControlPlane, owner: DaemonSet) -> bool:
     Otherwise its status stays stale, and a pod that is pending for that node remains.
     """
     eligible = {
-        node.metadata.name for node in plane.objects(Node.kind) if daemon_pod_range(owner, node)[0]
+        node.metadata.name
+        for node in plane.objects(Node.kind)
+        if daemon_pod_count_range(owner, node)[0]
     }
     pods = [pod for pod in plane.objects(Pod.kind) if is_controlled_by(pod, owner)]
     status = owner.status

@@ -11,105 +11,124 @@ from typing import Any
 
 from wavetank.invariants.selection import matches_node_affinity
 from wavetank.model.api.codec import decode
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.selectors import NodeSelectorTerm
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.cluster.cluster import ControlPlane
 
 CLAIM, CLASS, SLICE = "ResourceClaim", "DeviceClass", "ResourceSlice"
 
-_DRIVER_TEST = re.compile(r"""\s*device\.driver\s*==\s*["']([^"']*)["']\s*""")
-_NUMBER_TEST = re.compile(r'device\.attributes\["([^"]*)"\]\.(\w+) (<|==|>) (\d+)')
-_PLAIN_REQUEST = frozenset({"deviceClassName", "selectors", "allocationMode", "count"})
-_PLAIN_DEVICE = frozenset({"name", "attributes", "capacity"})
+_DRIVER_SELECTOR_PATTERN = re.compile(r"""\s*device\.driver\s*==\s*["']([^"']*)["']\s*""")
+_NUMBER_SELECTOR_PATTERN = re.compile(r'device\.attributes\["([^"]*)"\]\.(\w+) (<|==|>) (\d+)')
+_BASIC_REQUEST_FIELDS = frozenset({"deviceClassName", "selectors", "allocationMode", "count"})
+_BASIC_DEVICE_FIELDS = frozenset({"name", "attributes", "capacity"})
 
 
-def allocation_of(claim: Any) -> Rest:
+def allocation_of(claim: Any) -> UntypedFields:
     """Return the claim's allocation, which is empty if it has none."""
-    return within(claim.status.rest, "allocation")
+    return nested_object(claim.status.rest, "allocation")
 
 
-def results_of(claim: Any) -> list[Rest]:
+def allocation_results(claim: Any) -> list[UntypedFields]:
     """Return the entries of the claim's allocation, one for each device."""
-    return [each for _, each in items_of(within(allocation_of(claim), "devices"), "results")]
+    return [
+        each
+        for _, each in enumerate_list_field(
+            nested_object(allocation_of(claim), "devices"), "results"
+        )
+    ]
 
 
-def device_id(result: Rest) -> str:
+def device_id(result: UntypedFields) -> str:
     """Return ``driver/pool/device`` for an entry of an allocation."""
-    return "/".join(text_of(result, each) for each in ("driver", "pool", "device"))
+    return "/".join(string_field(result, each) for each in ("driver", "pool", "device"))
 
 
 def exclusive_devices(claim: Any) -> list[str]:
     """Return the claim's devices, except shares of one and those for administrative access."""
-    results = results_of(claim)
+    results = allocation_results(claim)
     return [device_id(e) for e in results if not (e.get("adminAccess") or e.get("shareID"))]
 
 
-def reserved_for(claim: Any) -> dict[str, str]:
+def reserving_pods(claim: Any) -> dict[str, str]:
     """Return the names of the pods for which the claim is reserved, by UID."""
-    entries = (each for _, each in items_of(claim.status.rest, "reservedFor"))
-    return {text_of(e, "uid"): text_of(e, "name") for e in entries if e.get("resource") == "pods"}
-
-
-def claims_of(plane: ControlPlane, pod: Pod) -> Iterator[tuple[Rest, Any]]:
-    """Yield each entry of the pod's ``resourceClaims``, and its stored claim or None."""
-    made = {e.get("name"): e for _, e in items_of(pod.status.rest, "resourceClaimStatuses")}
-    for _, entry in items_of(pod.spec.rest, "resourceClaims"):
-        name = text_of(made.get(entry.get("name"), entry), "resourceClaimName")
-        yield entry, plane.object(CLAIM, f"{pod.metadata.namespace}/{name}") if name else None
-
-
-def _devices_wanted(claim: Any) -> Rest:
-    spec: Rest = claim.spec.rest
-    return within(spec if claim.kind == CLAIM else within(spec, "spec"), "devices")
-
-
-def alternatives(request: Rest) -> list[Rest]:
-    """Return the ways to satisfy a request."""
-    return [each for _, each in items_of(request, "firstAvailable")] or [within(request, "exactly")]
-
-
-def requests_of(claim: Any) -> list[Rest]:
-    """Return the requests of a claim or template."""
-    return [each for _, each in items_of(_devices_wanted(claim), "requests")]
-
-
-def published(objects: Iterable[Any]) -> Iterator[tuple[str, Rest, Rest]]:
-    """Yield the ID, the slice's spec and the fields of each device in the slices among these."""
-    for spec in (each.spec.rest for each in objects if each.kind == SLICE):
-        pool = f"{text_of(spec, 'driver')}/{text_of(within(spec, 'pool'), 'name')}"
-        for _, device in items_of(spec, "devices"):
-            yield f"{pool}/{text_of(device, 'name')}", spec, device
-
-
-def reaches(node: Node, selection: Rest) -> bool:
-    """Return whether the node passes the node selection of a slice, a device or an allocation."""
-    name = node.metadata.name
-    found = items_of(within(selection, "nodeSelector"), "nodeSelectorTerms")
-    terms = tuple(decode(NodeSelectorTerm, thaw(each)) for _, each in found)
-    is_selected = matches_node_affinity({}, terms or None, node.metadata.labels, name)
-    return is_selected and text_of(selection, "nodeName") in ("", name)
-
-
-def verdicts(request: Rest, device_class: Any, spec: Rest, device: Rest) -> set[bool | None]:
-    """Return what the selectors of a request and its class say of a device. None is unknown."""
+    entries = (each for _, each in enumerate_list_field(claim.status.rest, "reservedFor"))
     return {
-        _selects(text_of(within(each, "cel"), "expression"), text_of(spec, "driver"), device)
-        for owner in (request, device_class.spec.rest)
-        for _, each in items_of(owner, "selectors")
+        string_field(e, "uid"): string_field(e, "name")
+        for e in entries
+        if e.get("resource") == "pods"
     }
 
 
-def _selects(expression: str, driver: str, device: Rest) -> bool | None:
+def resource_claims_of(plane: ControlPlane, pod: Pod) -> Iterator[tuple[UntypedFields, Any]]:
+    """Yield each entry of the pod's ``resourceClaims``, and its stored claim or None."""
+    made = {
+        e.get("name"): e for _, e in enumerate_list_field(pod.status.rest, "resourceClaimStatuses")
+    }
+    for _, entry in enumerate_list_field(pod.spec.rest, "resourceClaims"):
+        name = string_field(made.get(entry.get("name"), entry), "resourceClaimName")
+        yield entry, plane.object(CLAIM, f"{pod.metadata.namespace}/{name}") if name else None
+
+
+def _device_claim_spec(claim: Any) -> UntypedFields:
+    spec: UntypedFields = claim.spec.rest
+    return nested_object(spec if claim.kind == CLAIM else nested_object(spec, "spec"), "devices")
+
+
+def request_alternatives(request: UntypedFields) -> list[UntypedFields]:
+    """Return the ways to satisfy a request."""
+    return [each for _, each in enumerate_list_field(request, "firstAvailable")] or [
+        nested_object(request, "exactly")
+    ]
+
+
+def device_requests_of(claim: Any) -> list[UntypedFields]:
+    """Return the requests of a claim or template."""
+    return [each for _, each in enumerate_list_field(_device_claim_spec(claim), "requests")]
+
+
+def published_devices(objects: Iterable[Any]) -> Iterator[tuple[str, UntypedFields, UntypedFields]]:
+    """Yield the ID, the slice's spec and the fields of each device in the slices among these."""
+    for spec in (each.spec.rest for each in objects if each.kind == SLICE):
+        pool = f"{string_field(spec, 'driver')}/{string_field(nested_object(spec, 'pool'), 'name')}"
+        for _, device in enumerate_list_field(spec, "devices"):
+            yield f"{pool}/{string_field(device, 'name')}", spec, device
+
+
+def is_accessible_from_node(node: Node, selection: UntypedFields) -> bool:
+    """Return whether the node passes the node selection of a slice, a device or an allocation."""
+    name = node.metadata.name
+    found = enumerate_list_field(nested_object(selection, "nodeSelector"), "nodeSelectorTerms")
+    terms = tuple(decode(NodeSelectorTerm, thaw(each)) for _, each in found)
+    is_selected = matches_node_affinity({}, terms or None, node.metadata.labels, name)
+    return is_selected and string_field(selection, "nodeName") in ("", name)
+
+
+def device_selector_results(
+    request: UntypedFields, device_class: Any, spec: UntypedFields, device: UntypedFields
+) -> set[bool | None]:
+    """Return what the selectors of a request and its class say of a device. None is unknown."""
+    return {
+        _evaluate_device_selector(
+            string_field(nested_object(each, "cel"), "expression"),
+            string_field(spec, "driver"),
+            device,
+        )
+        for owner in (request, device_class.spec.rest)
+        for _, each in enumerate_list_field(owner, "selectors")
+    }
+
+
+def _evaluate_device_selector(expression: str, driver: str, device: UntypedFields) -> bool | None:
     """Evaluate a test of the driver or of a whole number. Return None for other expressions."""
-    if found := _DRIVER_TEST.fullmatch(expression):
+    if found := _DRIVER_SELECTOR_PATTERN.fullmatch(expression):
         return found[1] == driver
-    if found := _NUMBER_TEST.fullmatch(expression):
+    if found := _NUMBER_SELECTOR_PATTERN.fullmatch(expression):
         name = found[2] if found[1] == driver else f"{found[1]}/{found[2]}"
-        value, bound = within(device, "attributes", name).get("int"), int(found[4])
+        value, bound = nested_object(device, "attributes", name).get("int"), int(found[4])
         if isinstance(value, int):
             return {"<": value < bound, "==": value == bound, ">": value > bound}[found[3]]
     return None
@@ -120,51 +139,68 @@ def has_devices_for(plane: ControlPlane, pod: Pod, node: Node) -> bool:
 
     It is false if that depends on constraints, taints, shared counters or incomplete pools.
     """
-    requests: list[Rest] = []
-    for entry, stored in claims_of(plane, pod):
-        template = f"{pod.metadata.namespace}/{text_of(entry, 'resourceClaimTemplateName')}"
+    requests: list[UntypedFields] = []
+    for entry, stored in resource_claims_of(plane, pod):
+        template = f"{pod.metadata.namespace}/{string_field(entry, 'resourceClaimTemplateName')}"
         claim = stored or plane.object("ResourceClaimTemplate", template)
         if claim is None or is_deleting(claim):
             return False
         if stored and allocation_of(stored):
-            if not reaches(node, allocation_of(stored)):
+            if not is_accessible_from_node(node, allocation_of(stored)):
                 return False
-        elif _devices_wanted(claim).get("constraints"):
+        elif _device_claim_spec(claim).get("constraints"):
             return False
         else:
-            requests += (alternatives(each)[-1] for each in requests_of(claim))
+            requests += (request_alternatives(each)[-1] for each in device_requests_of(claim))
     free, options = _free_devices(plane, node), list[set[str]]()
     for request in requests:
-        wanted = plane.object(CLASS, text_of(request, "deviceClassName"))
-        if not wanted or request.get("allocationMode") == "All" or {*request} - _PLAIN_REQUEST:
+        wanted = plane.object(CLASS, string_field(request, "deviceClassName"))
+        if (
+            not wanted
+            or request.get("allocationMode") == "All"
+            or {*request} - _BASIC_REQUEST_FIELDS
+        ):
             return False
-        said = {name: verdicts(request, wanted, spec, device) for name, spec, device in free}
+        said = {
+            name: device_selector_results(request, wanted, spec, device)
+            for name, spec, device in free
+        }
         if any(None in each and False not in each for each in said.values()):
             return False
-        options += [{name for name in said if False not in said[name]}] * count_of(request)
-    return has_distinct_choices(options)
+        options += [{name for name in said if False not in said[name]}] * requested_device_count(
+            request
+        )
+    return has_complete_matching(options)
 
 
-def count_of(request: Rest) -> int:
+def requested_device_count(request: UntypedFields) -> int:
     """Return the number of devices that a request with ``ExactCount`` asks for."""
     count = request.get("count")
     return count if isinstance(count, int) and count else 1
 
 
-def _free_devices(plane: ControlPlane, node: Node) -> list[tuple[str, Rest, Rest]]:
+def _free_devices(
+    plane: ControlPlane, node: Node
+) -> list[tuple[str, UntypedFields, UntypedFields]]:
     """Return the node's plain, unallocated devices, or none if any of its pools is in flux."""
-    slices = [each for each in plane.objects(SLICE) if reaches(node, each.spec.rest)]
-    pools = [(e.spec.rest.get("driver"), within(e.spec.rest, "pool")) for e in slices]
+    slices = [
+        each for each in plane.objects(SLICE) if is_accessible_from_node(node, each.spec.rest)
+    ]
+    pools = [(e.spec.rest.get("driver"), nested_object(e.spec.rest, "pool")) for e in slices]
     if any(pools.count(each) != each[1].get("resourceSliceCount") for each in pools):
         return []
-    devices = list(published(slices))
+    devices = list(published_devices(slices))
     if len({name for name, _, _ in devices}) < len(devices):
         return []
     taken = {name for claim in plane.objects(CLAIM) for name in exclusive_devices(claim)}
-    return [each for each in devices if each[0] not in taken and _PLAIN_DEVICE.issuperset(each[2])]
+    return [
+        each
+        for each in devices
+        if each[0] not in taken and _BASIC_DEVICE_FIELDS.issuperset(each[2])
+    ]
 
 
-def has_distinct_choices(options: Sequence[set[str]]) -> bool:
+def has_complete_matching(options: Sequence[set[str]]) -> bool:
     """Return whether each set can be given an element of its own (bipartite matching)."""
     owners: dict[str, int] = {}
 

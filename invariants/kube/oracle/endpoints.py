@@ -13,7 +13,9 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
 from wavetank.model.cluster.cluster import ControlPlane
 
-SLICE_MANAGER = {"endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"}
+SLICE_MANAGED_BY_LABEL = {
+    "endpointslice.kubernetes.io/managed-by": "endpointslice-controller.k8s.io"
+}
 HEADLESS_LABEL = "service.kubernetes.io/headless"
 
 EndpointConditions = tuple[bool, bool, bool]
@@ -58,7 +60,7 @@ def resolved_ports(service: Service, pod: Pod) -> set[tuple[str, int, str, str |
     return ports
 
 
-def hostname_in(service: Service, pod: Pod) -> str | None:
+def endpoint_hostname(service: Service, pod: Pod) -> str | None:
     """Return the pod's hostname if its subdomain is this Service."""
     fields = pod.spec.rest
     is_member = fields.get("subdomain") == service.metadata.name
@@ -71,20 +73,20 @@ def inherited_labels(service: Service) -> dict[str, str]:
     return labels | ({HEADLESS_LABEL: ""} if service.spec.cluster_ip == "None" else {})
 
 
-def managing_service(each: EndpointSlice) -> str | None:
+def managing_service_key(each: EndpointSlice) -> str | None:
     """Return the key of the Service for which the built-in controller manages the slice."""
     labels = each.metadata.labels
-    if any(labels.get(key) != value for key, value in SLICE_MANAGER.items()):
+    if any(labels.get(key) != value for key, value in SLICE_MANAGED_BY_LABEL.items()):
         return None
     return f"{each.metadata.namespace}/{labels.get(SERVICE_NAME_LABEL, '')}"
 
 
-def is_managed_for(each: EndpointSlice, service: Service) -> bool:
+def is_slice_of_service(each: EndpointSlice, service: Service) -> bool:
     """Return whether the slice is labelled as this Service's, and is not being deleted."""
-    return not is_deleting(each) and managing_service(each) == key_of(service)
+    return not is_deleting(each) and managing_service_key(each) == key_of(service)
 
 
-def selects_pods(service: Service) -> bool:
+def has_managed_endpoints(service: Service) -> bool:
     """Return whether the control plane, and not a user, manages the Service's endpoints."""
     return bool(service.spec.selector) and service.spec.type != "ExternalName"
 
@@ -97,7 +99,7 @@ def managed_services(
     ``asleep`` holds the pairs of a controller and a key for which it may have missed an event.
     """
     for service in plane.objects(Service.kind):
-        if is_deleting(service) or not selects_pods(service):
+        if is_deleting(service) or not has_managed_endpoints(service):
             continue
         namespace = plane.object("Namespace", service.metadata.namespace)
         is_closed = namespace is not None and is_deleting(namespace)
@@ -105,7 +107,7 @@ def managed_services(
             yield service
 
 
-def has_only_placeholder(service: Service, slices: Iterable[EndpointSlice]) -> bool:
+def has_only_placeholder_slice(service: Service, slices: Iterable[EndpointSlice]) -> bool:
     """Return whether the Service has one slice, of any owner, without endpoints or ports."""
-    managed = [each for each in slices if is_managed_for(each, service)]
+    managed = [each for each in slices if is_slice_of_service(each, service)]
     return len(managed) == 1 and not managed[0].endpoints and not managed[0].ports

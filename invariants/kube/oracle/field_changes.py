@@ -8,13 +8,13 @@ from typing import Any
 
 from attrs import has
 
-from wavetank.model.api.codec import encode, layout
+from wavetank.model.api.codec import encode, field_codecs
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.values import frozen
 
-_UNSET: tuple[Any, ...] = (None, "", (), [], {})
-_QUANTITIES = ("requests", "limits", "overhead", "sizeLimit", "divisor")
+_UNSET_VALUES: tuple[Any, ...] = (None, "", (), [], {})
+_QUANTITY_FIELDS = ("requests", "limits", "overhead", "sizeLimit", "divisor")
 
 
 @frozen
@@ -37,25 +37,30 @@ FieldRules = Mapping[str, "FieldRule | FieldRules"]
 """The rules for the fields of an object, nested and named as in a manifest."""
 
 
-def plain(value: Any) -> Any:
+def to_normalized_json(value: Any) -> Any:
     """Return a value as JSON data without empty fields, which mean the same as absent ones."""
     if isinstance(value, Mapping):
         items = (
-            (key, plain(_amounts(each) if key in _QUANTITIES else each))
+            (
+                key,
+                to_normalized_json(
+                    _normalize_quantities(each) if key in _QUANTITY_FIELDS else each
+                ),
+            )
             for key, each in value.items()
         )
         return {key: each for key, each in items if each is not None} or None
     if isinstance(value, tuple | list):
-        return [plain(each) for each in value] or None
+        return [to_normalized_json(each) for each in value] or None
     if has(type(value)) and hasattr(value, "rest"):
-        return plain(encode(value))
-    return None if value in _UNSET else value
+        return to_normalized_json(encode(value))
+    return None if value in _UNSET_VALUES else value
 
 
-def _amounts(value: Any) -> Any:
+def _normalize_quantities(value: Any) -> Any:
     """Return quantities as numbers, because validation takes ``1Ki`` and ``1024`` for equal."""
     if isinstance(value, Mapping):
-        return {key: _amounts(each) for key, each in value.items()}
+        return {key: _normalize_quantities(each) for key, each in value.items()}
     try:
         return parse_quantity(value, 10**9) if isinstance(value, str) else value
     except NotAQuantity:
@@ -63,13 +68,13 @@ def _amounts(value: Any) -> Any:
 
 
 @cache
-def _attributes(cls: type[Any]) -> dict[str, str]:
-    return {slot.key: slot.name for slot in layout(cls)} if has(cls) else {}
+def _attribute_names_by_key(cls: type[Any]) -> dict[str, str]:
+    return {slot.key: slot.name for slot in field_codecs(cls)} if has(cls) else {}
 
 
-def field_of(value: Any, name: str) -> Any:
+def get_api_field(value: Any, name: str) -> Any:
     """Return a field by its API name, whether or not the model has a type for it, or None."""
-    if attribute := _attributes(value.__class__).get(name):
+    if attribute := _attribute_names_by_key(value.__class__).get(name):
         return getattr(value, attribute)
     untyped = getattr(value, "rest", value)
     return untyped.get(name) if hasattr(untyped, "get") else None
@@ -77,10 +82,13 @@ def field_of(value: Any, name: str) -> Any:
 
 def differ_only_in(old: Any, new: Any, *names: str) -> bool:
     """Return whether two values of one type are equal apart from these fields."""
-    others = {*_attributes(old.__class__), *old.rest, *new.rest}.difference(names)
-    if all(field_of(old, name) == field_of(new, name) for name in others):
+    others = {*_attribute_names_by_key(old.__class__), *old.rest, *new.rest}.difference(names)
+    if all(get_api_field(old, name) == get_api_field(new, name) for name in others):
         return True
-    was, now = plain(old) or {}, plain(new) or {}  # with defaults, which one of them may spell out
+    was, now = (
+        to_normalized_json(old) or {},
+        to_normalized_json(new) or {},
+    )  # with defaults, which one of them may spell out
     return all(was.get(name) == now.get(name) for name in others)
 
 
@@ -90,7 +98,7 @@ def immutable_except(*names: str) -> FieldRule:
     return FieldRule(words, lambda old, new: differ_only_in(old, new, *names))
 
 
-def only_grows(what: str, items: Callable[[Any], Any]) -> FieldRule:
+def only_grows_rule(what: str, items: Callable[[Any], Any]) -> FieldRule:
     """Return the rule that a value keeps all its ``items``."""
     return FieldRule(
         f"never loses {what}", lambda old, new: set(items(old or ())) <= set(items(new or ()))
@@ -98,7 +106,9 @@ def only_grows(what: str, items: Callable[[Any], Any]) -> FieldRule:
 
 
 IMMUTABLE = FieldRule("is immutable", lambda old, new: False)
-SET_ONCE = FieldRule("cannot change once it is set", lambda old, new: plain(old) is None)
+SET_ONCE = FieldRule(
+    "cannot change once it is set", lambda old, new: to_normalized_json(old) is None
+)
 NEVER_REPLACED = FieldRule("can only be set or cleared", lambda old, new: not (old and new))
 NEVER_CLEARED = FieldRule("is never cleared", lambda old, new: new is not None)
 NEVER_DECREASES = FieldRule("never decreases", lambda old, new: (old or 0) <= (new or 0))
@@ -109,27 +119,27 @@ NEVER_INCREASES = FieldRule(
 
 def forbidden_changes(event: ApiEvent, rules: FieldRules) -> Iterator[str]:
     """Yield a message for each rule that an update breaks. The rule named "" covers its parent."""
-    return _violations(event, rules, event.before, event.obj, ())
+    return _find_rule_violations(event, rules, event.before, event.obj, ())
 
 
-def _violations(
+def _find_rule_violations(
     event: ApiEvent, rules: FieldRules, was: Any, now: Any, parent: tuple[str, ...]
 ) -> Iterator[str]:
     for name, rule in rules.items():
-        old, new = (field_of(was, name), field_of(now, name)) if name else (was, now)
+        old, new = (get_api_field(was, name), get_api_field(now, name)) if name else (was, now)
         if old is new:
             continue
         path = (*parent, name) if name else parent
         if not isinstance(rule, FieldRule):
-            yield from _violations(event, rule, old, new, path)
+            yield from _find_rule_violations(event, rule, old, new, path)
         elif old != new and not rule.allows(old, new) and not rule.exception(event):
-            old, new = plain(old), plain(new)
+            old, new = to_normalized_json(old), to_normalized_json(new)
             if old != new:
-                change = "it changed" if event.kind == "Secret" else _describe(old, new)
+                change = "it changed" if event.kind == "Secret" else _describe_change(old, new)
                 yield f"{event.sentence()}: {'.'.join(path)} {rule.words}, but {change}"
 
 
-def _describe(old: Any, new: Any) -> str:
+def _describe_change(old: Any, new: Any) -> str:
     if isinstance(old, dict) and isinstance(new, dict):
         return f"{', '.join(key for key in old | new if old.get(key) != new.get(key))} changed"
     was, now = ("unset" if each is None else f"{each!s:.200}" for each in (old, new))

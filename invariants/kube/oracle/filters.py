@@ -11,9 +11,9 @@ from collections.abc import Callable, Mapping, Sequence
 from wavetank.invariants.feasibility.problem import (
     PodGroup,
     counts_for_spread,
+    hard_spread_constraints,
     host_ports_of,
-    is_spread_node,
-    spreads_of,
+    is_eligible_for_spread,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
 from wavetank.invariants.selection import (
@@ -38,7 +38,7 @@ PlacedPods = Sequence[tuple[Pod, str]]
 NamespaceLabels = Mapping[str, Mapping[str, str]]
 """The labels of each namespace. One that is missing has only its name label."""
 
-NO_NAMESPACES: NamespaceLabels = FrozenMap()
+NO_NAMESPACE_LABELS: NamespaceLabels = FrozenMap()
 
 
 def find_unfit_reason(
@@ -46,7 +46,7 @@ def find_unfit_reason(
     node: Node,
     nodes: Mapping[str, Node],
     placed: PlacedPods,
-    namespaces: NamespaceLabels = NO_NAMESPACES,
+    namespaces: NamespaceLabels = NO_NAMESPACE_LABELS,
     *,
     whole_domains: bool = False,
 ) -> str | None:
@@ -89,7 +89,9 @@ def _lacks_resources(pod: Pod, node: Node, nodes: Mapping[str, Node], placed: Pl
     )
 
 
-def term_selects(term: PodAffinityTerm, owner: Pod, other: Pod, known: NamespaceLabels) -> bool:
+def affinity_term_selects(
+    term: PodAffinityTerm, owner: Pod, other: Pod, known: NamespaceLabels
+) -> bool:
     """Return whether a pod affinity term of ``owner`` selects ``other``."""
     namespace, raw_selector = other.metadata.namespace, term.rest.get("namespaceSelector")
     namespace_selector = None if raw_selector is None else decode(LabelSelector, thaw(raw_selector))
@@ -103,7 +105,7 @@ def term_selects(term: PodAffinityTerm, owner: Pod, other: Pod, known: Namespace
     return selector_matches(term.label_selector, other.metadata.labels)
 
 
-def is_same_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
+def is_same_topology_domain(term: PodAffinityTerm, node: Node, other: Node | None) -> bool:
     value = node.metadata.labels.get(term.topology_key)
     return (
         value is not None
@@ -119,9 +121,9 @@ def _violates_anti_affinity(
     own_terms = () if pod.spec.affinity is None else pod.spec.affinity.pod_anti
     for other, name in placed:
         other_terms = () if other.spec.affinity is None else other.spec.affinity.pod_anti
-        terms = [term for term in own_terms if term_selects(term, pod, other, known)]
-        terms += [term for term in other_terms if term_selects(term, other, pod, known)]
-        if any(is_same_domain(term, node, nodes.get(name)) for term in terms):
+        terms = [term for term in own_terms if affinity_term_selects(term, pod, other, known)]
+        terms += [term for term in other_terms if affinity_term_selects(term, other, pod, known)]
+        if any(is_same_topology_domain(term, node, nodes.get(name)) for term in terms):
             return True
     return False
 
@@ -141,16 +143,17 @@ def violates_pod_affinity(
     matching_nodes = [
         nodes[on]
         for other, on in placed
-        if on in nodes and all(term_selects(t, pod, other, known) for t in terms)
+        if on in nodes and all(affinity_term_selects(t, pod, other, known) for t in terms)
     ]
     if all(
-        any(is_same_domain(term, node, matching) for matching in matching_nodes) for term in terms
+        any(is_same_topology_domain(term, node, matching) for matching in matching_nodes)
+        for term in terms
     ):
         return False
     is_first = not any(
         t.topology_key in matching.metadata.labels for t in terms for matching in matching_nodes
     )
-    return not (is_first and all(term_selects(term, pod, pod, known) for term in terms))
+    return not (is_first and all(affinity_term_selects(term, pod, pod, known) for term in terms))
 
 
 def _has_host_port_conflict(
@@ -170,7 +173,7 @@ def _violates_topology_spread(
     pod: Pod, node: Node, nodes: Mapping[str, Node], placed: PlacedPods, whole_domains: bool
 ) -> bool:
     """Return whether placing the pod on the node would exceed a constraint's maxSkew."""
-    spreads = spreads_of(pod.spec)
+    spreads = hard_spread_constraints(pod.spec)
     if not spreads:
         return False
     meta = pod.metadata
@@ -187,7 +190,7 @@ def _violates_topology_spread(
         domains = {
             each.metadata.name: each.metadata.labels.get(spread.topology_key)
             for each in eligible
-            if is_spread_node(spread, group, each)
+            if is_eligible_for_spread(spread, group, each)
         }
         matches = dict.fromkeys(domains.values(), 0)
         if whole_domains:

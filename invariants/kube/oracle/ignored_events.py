@@ -11,9 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 
-from wavetank.invariants.kube.oracle.daemon_sets import has_earlier_timer, ready_surge_pods
+from wavetank.invariants.kube.oracle.daemon_sets import (
+    has_earlier_min_ready_timer,
+    ready_surge_pods,
+)
 from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
-from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service
+from wavetank.invariants.kube.oracle.endpoints import backend_pods, managing_service_key
 from wavetank.invariants.kube.oracle.jobs import has_tracking_finalizer, terminal_condition
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
@@ -27,26 +30,26 @@ from wavetank.invariants.kube.oracle.owner_references import waits_for_dependent
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import (
-    clock_of,
     delivered_objects,
-    is_up,
+    is_process_up,
     last_delivered,
+    process_clock,
 )
 from wavetank.invariants.kube.oracle.state import all_objects
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Answered, Notified
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.semantic_types import ProcessName
 
 MissedKeys = frozenset[tuple[str, str]]
 """Pairs of a controller, or of a mark's first part, and a work queue key."""
 
-Changes = Iterator[tuple[str, str, bool]]
+StallCauseChanges = Iterator[tuple[str, str, bool]]
 """An anomaly, a work queue key, and whether its cause begins or ends."""
 
-_ENDED_BY_RESTART = ("I21", "J20")
+_ANOMALIES_ENDED_BY_RESTART = ("I21", "J20")
 
 
 def keys_stalled_by(anomaly: str, keys: MissedKeys) -> set[str]:
@@ -54,13 +57,15 @@ def keys_stalled_by(anomaly: str, keys: MissedKeys) -> set[str]:
     return {key for name, key in keys if name.startswith(f"{anomaly} ")}
 
 
-def initial_marks(plane: ControlPlane) -> MissedKeys:
+def initial_stall_marks(plane: ControlPlane) -> MissedKeys:
     """Return the marks of budgets that already overlap, since the warm-up is not observed."""
     keys = MissedKeys()
     for name in (each for each in plane.names if each.startswith(DISRUPTION_CONTROLLER)):
         for pod in plane.objects("Pod"):
             event = WatchEvent("ADDED", pod.kind, key_of(pod), pod)
-            keys = _changed(keys, name, (e for e in _of_budgets(plane, name, event) if e[2]))
+            keys = _apply_stall_changes(
+                keys, name, (e for e in _budget_stall_causes(plane, name, event) if e[2])
+            )
     return keys
 
 
@@ -68,35 +73,47 @@ def with_ignored_events(
     keys: MissedKeys, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
 ) -> MissedKeys:
     """Return the keys with the marks that these events, or this failed request, begin or end."""
-    name, role = seen.process, component_of(seen.process)
+    name, role = seen.process, component_name_of(seen.process)
     if isinstance(seen, Answered):
         is_retried = role == DAEMON_SET_CONTROLLER
-        return _changed(keys, name, _of_surge_pods(after, name, None)) if is_retried else keys
-    if role not in _CAUSES:
+        return (
+            _apply_stall_changes(keys, name, _surge_pod_stall_causes(after, name, None))
+            if is_retried
+            else keys
+        )
+    if role not in _STALL_CAUSES_BY_CONTROLLER:
         return keys
-    if keys and not is_up(before, name):
-        ended = [(e, key, False) for e in _ENDED_BY_RESTART for key in keys_stalled_by(e, keys)]
-        keys = _changed(keys, name, iter(ended))
+    if keys and not is_process_up(before, name):
+        ended = [
+            (e, key, False) for e in _ANOMALIES_ENDED_BY_RESTART for key in keys_stalled_by(e, keys)
+        ]
+        keys = _apply_stall_changes(keys, name, iter(ended))
     for event in seen.events:
-        keys = _changed(keys, name, _CAUSES[role](after, name, event))
+        keys = _apply_stall_changes(
+            keys, name, _STALL_CAUSES_BY_CONTROLLER[role](after, name, event)
+        )
     return keys
 
 
-def _changed(keys: MissedKeys, name: ProcessName, changes: Changes) -> MissedKeys:
+def _apply_stall_changes(
+    keys: MissedKeys, name: ProcessName, changes: StallCauseChanges
+) -> MissedKeys:
     for anomaly, key, begins in changes:
         mark = f"{anomaly} {name}", key
         if begins:
             keys |= {mark}
         elif mark in keys:
-            keys -= {mark, (name, key), (component_of(name), key)}
+            keys -= {mark, (name, key), (component_name_of(name), key)}
     if not keys:
         return keys
     marked = ((ProcessName(first.partition(" ")[2]), key) for first, key in keys if " " in first)
-    excused = {(each, key) for process, key in marked for each in (process, component_of(process))}
+    excused = {
+        (each, key) for process, key in marked for each in (process, component_name_of(process))
+    }
     return keys if excused <= keys else keys | excused
 
 
-def _of_budgets(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+def _budget_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
     """A pod leaves a budget (F20), or changes while several budgets select it (F21)."""
     selecting = [event.key] if event.kind == "PodDisruptionBudget" else []
     budgets = delivered_objects(plane, name, "PodDisruptionBudget") if event.kind == "Pod" else ()
@@ -112,15 +129,15 @@ def _of_budgets(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
             yield "F20", key, False
 
 
-def _of_slices(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+def _slice_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
     """A slice's labels no longer name its Service or its controller (J20)."""
-    service = event.kind == "EndpointSlice" and event.old and managing_service(event.old)
-    if service and service != managing_service(event.obj):
+    service = event.kind == "EndpointSlice" and event.old and managing_service_key(event.old)
+    if service and service != managing_service_key(event.obj):
         yield "J20", service, True
-    yield from _of_backends(plane, name, event)
+    yield from _endpoints_stall_causes(plane, name, event)
 
 
-def _of_backends(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+def _endpoints_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
     """A Service's pod becomes terminal, with no change to its readiness or address (J23)."""
     pod, old = event.obj, event.old
     if event.kind == "Service":
@@ -132,7 +149,7 @@ def _of_backends(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
                 yield "J23", key_of(service), True
 
 
-def _of_dependents(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+def _gc_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
     """A relist hides the removal of a blocking dependent behind its successor (I21)."""
     old = event.old
     if event.type == "DELETED":
@@ -144,7 +161,7 @@ def _of_dependents(plane: ControlPlane, name: str, event: WatchEvent) -> Changes
                 yield "I21", f"{owner.kind} {key_of(owner)}", True
 
 
-def _of_jobs(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
+def _job_stall_causes(plane: ControlPlane, name: str, event: WatchEvent) -> StallCauseChanges:
     """A Job is delivered as finished before one of its pods is delivered as tracked (T21)."""
     obj, old = event.obj, event.old
     if event.kind == "Job":
@@ -157,7 +174,9 @@ def _of_jobs(plane: ControlPlane, name: str, event: WatchEvent) -> Changes:
             yield "T21", key_of(job), True
 
 
-def _of_surge_pods(plane: ControlPlane, name: str, event: WatchEvent | None) -> Changes:
+def _surge_pod_stall_causes(
+    plane: ControlPlane, name: str, event: WatchEvent | None
+) -> StallCauseChanges:
     """A surge pod waits for minReadySeconds without a timer of its own (D20).
 
     Another pod's earlier timer, or the retry of a failed request (``event`` is None), has displaced
@@ -171,21 +190,23 @@ def _of_surge_pods(plane: ControlPlane, name: str, event: WatchEvent | None) -> 
             continue
         pods = delivered_objects(plane, name, "Pod") if seconds else ()
         pods = [pod for pod in pods if is_controlled_by(pod, owner)]
-        earliest = clock_of(plane, name) - seconds
+        earliest = process_clock(plane, name) - seconds
         waiting = [e for e in ready_surge_pods(pods) if (e.status.ready_since or 0) >= earliest]
         if event and not waiting:
             yield "D20", key, False
         for pod in waiting:
             is_listed = event is not None and event.old is None and event.obj is pod
-            if event is None or is_listed or has_earlier_timer(pod, pods, seconds):
+            if event is None or is_listed or has_earlier_min_ready_timer(pod, pods, seconds):
                 yield "D20", key, True
 
 
-_CAUSES: dict[str, Callable[[ControlPlane, str, WatchEvent], Changes]] = {
-    DAEMON_SET_CONTROLLER: _of_surge_pods,
-    DISRUPTION_CONTROLLER: _of_budgets,
-    ENDPOINT_SLICE_CONTROLLER: _of_slices,
-    ENDPOINTS_CONTROLLER: _of_backends,
-    JOB_CONTROLLER: _of_jobs,
-    **dict.fromkeys(GARBAGE_COLLECTORS, _of_dependents),
+_STALL_CAUSES_BY_CONTROLLER: dict[
+    str, Callable[[ControlPlane, str, WatchEvent], StallCauseChanges]
+] = {
+    DAEMON_SET_CONTROLLER: _surge_pod_stall_causes,
+    DISRUPTION_CONTROLLER: _budget_stall_causes,
+    ENDPOINT_SLICE_CONTROLLER: _slice_stall_causes,
+    ENDPOINTS_CONTROLLER: _endpoints_stall_causes,
+    JOB_CONTROLLER: _job_stall_causes,
+    **dict.fromkeys(GARBAGE_COLLECTORS, _gc_stall_causes),
 }

@@ -17,7 +17,7 @@ JOB_DOCS = "Kubernetes documentation: Jobs"
 
 BUILT_IN_MANAGER = "kubernetes.io/job-controller"
 
-FAILURE_COUNTS = (
+FAILURE_COUNT_ANNOTATIONS = (
     "batch.kubernetes.io/job-index-failure-count",
     "batch.kubernetes.io/job-index-ignored-failure-count",
 )
@@ -27,19 +27,21 @@ INITIAL_BACKOFF, MAX_BACKOFF = 10, 600
 """Seconds before a pod is recreated after the first failure, and the limit of their doubling."""
 
 
-def true_condition(status: JobStatus, type: str) -> Condition | None:
+def find_true_condition(status: JobStatus, type: str) -> Condition | None:
     """Return the Job condition of this type if its status is True, else None."""
     return next((c for c in status.conditions if (c.type, c.status) == (type, "True")), None)
 
 
 def terminal_condition(status: JobStatus) -> Condition | None:
     """Return the Complete or Failed condition, or None if the Job has not finished."""
-    return true_condition(status, "Complete") or true_condition(status, "Failed")
+    return find_true_condition(status, "Complete") or find_true_condition(status, "Failed")
 
 
 def interim_condition(status: JobStatus) -> Condition | None:
     """Return the SuccessCriteriaMet or FailureTarget condition, or None."""
-    return true_condition(status, "SuccessCriteriaMet") or true_condition(status, "FailureTarget")
+    return find_true_condition(status, "SuccessCriteriaMet") or find_true_condition(
+        status, "FailureTarget"
+    )
 
 
 def expiry_time(job: Job) -> int | None:
@@ -58,7 +60,7 @@ def is_managed_externally(job: Job) -> bool:
     return bool(job.spec.rest.get("managedBy", BUILT_IN_MANAGER) != BUILT_IN_MANAGER)
 
 
-def is_scheduled(job: Job) -> bool:
+def is_owned_by_cron_job(job: Job) -> bool:
     """Return whether a CronJob controls the Job."""
     owner = controller_of(job)
     return owner is not None and owner.kind == "CronJob"
@@ -90,14 +92,14 @@ def waits_for_termination(job: Job) -> bool:
     return job.spec.pod_failure_policy is not None or job.spec.pod_replacement_policy == "Failed"
 
 
-def is_failure(job: Job, pod: Pod) -> bool:
+def counts_as_failed(job: Job, pod: Pod) -> bool:
     """Return whether the pod has failed, or is terminating and the Job does not wait for it."""
     phase = pod.status.phase
     is_abandoned = is_deleting(pod) and phase != "Succeeded" and not waits_for_termination(job)
     return phase == "Failed" or is_abandoned
 
 
-def _rule_matches(rule: PodFailurePolicyRule, pod: Pod) -> bool:
+def _failure_rule_matches(rule: PodFailurePolicyRule, pod: Pod) -> bool:
     """Return whether a pod failure policy rule matches this failed pod."""
     exit_codes = rule.on_exit_codes
     if exit_codes is None:
@@ -119,16 +121,16 @@ def _rule_matches(rule: PodFailurePolicyRule, pod: Pod) -> bool:
     return False
 
 
-def failure_action(job: Job, pod: Pod) -> str:
+def failure_policy_action(job: Job, pod: Pod) -> str:
     """Return the action of the first matching pod failure policy rule, or Count."""
     policy = job.spec.pod_failure_policy
     rules = () if policy is None else policy.rules
-    return next((rule.action for rule in rules if _rule_matches(rule, pod)), "Count")
+    return next((rule.action for rule in rules if _failure_rule_matches(rule, pod)), "Count")
 
 
-def earlier_failures(pod: Pod) -> list[int]:
+def earlier_index_failures(pod: Pod) -> list[int]:
     """Return the counted and the ignored failures that the pod's index had before the pod."""
-    values = (pod.metadata.annotations.get(name, "") for name in FAILURE_COUNTS)
+    values = (pod.metadata.annotations.get(name, "") for name in FAILURE_COUNT_ANNOTATIONS)
     return [int(each) if each.isdecimal() else 0 for each in values]
 
 
@@ -151,7 +153,7 @@ def backoff_seconds(failures: int) -> int:
     return min(MAX_BACKOFF, INITIAL_BACKOFF << min(failures - 1, 10)) if failures > 0 else 0
 
 
-def is_expired(job: Job, now: int) -> bool:
+def is_ttl_expired(job: Job, now: int) -> bool:
     """Return whether the Job's time to live has passed."""
     expiry = expiry_time(job)
     return expiry is not None and now >= expiry

@@ -13,9 +13,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.endpoints import managing_service_key
 from wavetank.invariants.kube.oracle.ignored_events import MissedKeys as MissedKeys
-from wavetank.invariants.kube.oracle.ignored_events import initial_marks, with_ignored_events
+from wavetank.invariants.kube.oracle.ignored_events import initial_stall_marks, with_ignored_events
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
     DEPLOYMENT_CONTROLLER,
@@ -35,9 +35,9 @@ from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
     has_process,
+    is_watching_stream,
     last_delivered,
     started_processes,
-    watches,
 )
 from wavetank.invariants.kube.oracle.stalls import replaced_uids
 from wavetank.invariants.kube.oracle.state import all_objects, was_fault_injected
@@ -50,7 +50,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.semantic_types import ProcessName
 
-_PRIMARY_KINDS = {
+_PRIMARY_KIND_BY_CONTROLLER = {
     DAEMON_SET_CONTROLLER: "DaemonSet",
     DEPLOYMENT_CONTROLLER: "Deployment",
     ENDPOINT_SLICE_CONTROLLER: "Service",
@@ -66,9 +66,9 @@ _PRIMARY_KINDS = {
 
 @ghost(
     "kube",
-    start=initial_marks,
+    start=initial_stall_marks,
     sees=(ApiEvent, Notified, Answered),
-    by=(*_PRIMARY_KINDS, *GARBAGE_COLLECTORS, DISRUPTION_CONTROLLER),
+    by=(*_PRIMARY_KIND_BY_CONTROLLER, *GARBAGE_COLLECTORS, DISRUPTION_CONTROLLER),
 )
 def missed_wakeups(
     keys: MissedKeys,
@@ -84,20 +84,22 @@ def missed_wakeups(
         return keys if seen.response.ok else with_ignored_events(keys, before, seen, after)
     if isinstance(seen, ApiEvent):
         if seen.verb == "created" and has_process(after, NAMESPACE_CONTROLLER):
-            keys = keys.union(_created_while_terminating(after, seen))
+            keys = keys.union(_terminating_namespace_keys(after, seen))
         if seen.kind == "EndpointSlice":
-            return keys.union(_slice_lost_before_observed(after, seen))
+            return keys.union(_services_of_lost_slices(after, seen))
         if seen.verb == "deleted":
-            keys = keys.union(_deleted_before_observed(after, seen))
+            keys = keys.union(_keys_deleted_unobserved(after, seen))
         elif seen.before is None or (
             seen.before.metadata.owner_references is seen.obj.metadata.owner_references
         ):
             return keys
-        return _with_restored_owners(keys, after, seen).union(_lost_before_observed(after, seen))
-    return with_ignored_events(_with_events(keys, seen, after), before, seen, after)
+        return _track_restored_owners(keys, after, seen).union(
+            _owners_of_unobserved_losses(after, seen)
+        )
+    return with_ignored_events(_update_missed_keys(keys, seen, after), before, seen, after)
 
 
-def _with_events(keys: MissedKeys, seen: Notified, after: ControlPlane) -> MissedKeys:
+def _update_missed_keys(keys: MissedKeys, seen: Notified, after: ControlPlane) -> MissedKeys:
     if seen.process in GARBAGE_COLLECTORS:
         return keys.union(_dependents_of_replaced_owners(after, seen))
     for event in seen.events:
@@ -108,29 +110,29 @@ def _with_events(keys: MissedKeys, seen: Notified, after: ControlPlane) -> Misse
         if event.old is not None and event.old.metadata.uid != event.obj.metadata.uid:
             keys = keys.union(_owners_missing_an_orphan(after, seen.process, event))
     if seen.process == DEPLOYMENT_CONTROLLER and seen.stream == "Pod":
-        return keys.union(_unblocked_recreates(after, seen))
+        return keys.union(_unblocked_recreate_rollouts(after, seen))
     return keys
 
 
 def keys_to_sync_after(controller: str, event: WatchEvent) -> Iterator[str]:
     """Yield the keys that any controller must sync after this event: its own, or its owner's."""
     namespace, is_deletion = event.obj.metadata.namespace, event.type == "DELETED"
-    if event.kind == _PRIMARY_KINDS.get(ProcessName(controller)):
+    if event.kind == _PRIMARY_KIND_BY_CONTROLLER.get(ProcessName(controller)):
         yield event.key
     elif event.kind == "EndpointSlice":
         for each in filter(None, (event.old, event.obj)):
-            service = managing_service(each)
-            if service and (is_deletion or service != managing_service(event.obj)):
+            service = managing_service_key(each)
+            if service and (is_deletion or service != managing_service_key(event.obj)):
                 yield service
     elif is_deletion and event.kind in ("Endpoints", "ServiceAccount"):
         yield event.key if event.kind == "Endpoints" else namespace
     else:
         for owner in (controller_of(each) for each in (event.old, event.obj) if each):
-            if owner and _ADOPTERS.get((owner.kind, event.kind)) == controller:
+            if owner and _ADOPTING_CONTROLLERS.get((owner.kind, event.kind)) == controller:
                 yield f"{namespace}/{owner.name}"
 
 
-def _with_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent) -> MissedKeys:
+def _track_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent) -> MissedKeys:
     """Track an object whose ownerReferences change back to those that a collector has cached.
 
     After a relist, the collector finds no difference (``graph_builder.go``), although it may have
@@ -140,7 +142,7 @@ def _with_restored_owners(keys: MissedKeys, plane: ControlPlane, seen: ApiEvent)
     if seen.verb == "updated" and references == seen.before.metadata.owner_references:
         return keys
     for name in GARBAGE_COLLECTORS:
-        if watches(plane, name, seen.kind):
+        if is_watching_stream(plane, name, seen.kind):
             key = {(name, f"{seen.kind} {seen.key}")}
             shown = last_delivered(plane, name, seen.kind, seen.key)
             is_same = shown is not None and shown.metadata.owner_references == references
@@ -158,7 +160,7 @@ def _dependents_of_replaced_owners(
                 yield seen.process, f"{obj.kind} {key_of(obj)}"
 
 
-def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _keys_deleted_unobserved(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the key for an object without an owner that is deleted before its controller saw it."""
     namespace = seen.obj.metadata.namespace
     if seen.kind == "ServiceAccount":
@@ -168,11 +170,13 @@ def _deleted_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tu
     else:
         return
     shown = last_delivered(plane, controller, seen.kind, seen.key)
-    if watches(plane, controller, seen.kind) and (shown is None or shown.metadata.uid != seen.uid):
+    if is_watching_stream(plane, controller, seen.kind) and (
+        shown is None or shown.metadata.uid != seen.uid
+    ):
         yield controller, key
 
 
-_ADOPTERS = {
+_ADOPTING_CONTROLLERS = {
     ("Deployment", "ReplicaSet"): DEPLOYMENT_CONTROLLER,
     ("ReplicaSet", "Pod"): REPLICA_SET_CONTROLLER,
     ("StatefulSet", "Pod"): STATEFUL_SET_CONTROLLER,
@@ -182,48 +186,48 @@ _ADOPTERS = {
 }
 """The controllers that adopt, by the kinds of owner and dependent."""
 
-_WITHOUT_EXPECTATIONS = (DEPLOYMENT_CONTROLLER, STATEFUL_SET_CONTROLLER)
+_NO_EXPECTATIONS_CONTROLLERS = (DEPLOYMENT_CONTROLLER, STATEFUL_SET_CONTROLLER)
 
 
-def _lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _owners_of_unobserved_losses(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield an owner whose dependent is deleted or released before its cache showed it as owned.
 
     A relist then reports nothing, or an object that the owner never had. For a controller that
     expects a creation, see ``stalls.py``.
     """
     owner = controller_of(seen.before or seen.obj)
-    controller = owner and _ADOPTERS.get((owner.kind, seen.kind))
+    controller = owner and _ADOPTING_CONTROLLERS.get((owner.kind, seen.kind))
     if not owner or not controller or (seen.verb != "deleted" and controller_of(seen.obj) == owner):
         return
-    if not watches(plane, controller, seen.kind):
+    if not is_watching_stream(plane, controller, seen.kind):
         return
     shown = last_delivered(plane, controller, seen.kind, seen.key)
     if shown is None or shown.metadata.uid != seen.uid:
-        is_missed = controller in _WITHOUT_EXPECTATIONS
+        is_missed = controller in _NO_EXPECTATIONS_CONTROLLERS
     else:
         is_missed = not has_controller_uid(shown, owner.uid)
     if is_missed:
         yield controller, f"{seen.obj.metadata.namespace}/{owner.name}"
 
 
-def _created_while_terminating(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _terminating_namespace_keys(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the terminating namespace of a new object. Its controller does not watch contents."""
     namespace = plane.object("Namespace", seen.obj.metadata.namespace)
     if namespace is not None and is_deleting(namespace):
         yield NAMESPACE_CONTROLLER, namespace.metadata.name
 
 
-def _slice_lost_before_observed(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
+def _services_of_lost_slices(plane: ControlPlane, seen: ApiEvent) -> Iterator[tuple[str, str]]:
     """Yield the Service of a slice that is deleted or relabelled before its controller saw it."""
-    service = seen.before and managing_service(seen.before)
-    is_lost = seen.verb == "deleted" or managing_service(seen.obj) != service
-    if service and is_lost and watches(plane, ENDPOINT_SLICE_CONTROLLER, seen.kind):
+    service = seen.before and managing_service_key(seen.before)
+    is_lost = seen.verb == "deleted" or managing_service_key(seen.obj) != service
+    if service and is_lost and is_watching_stream(plane, ENDPOINT_SLICE_CONTROLLER, seen.kind):
         shown = last_delivered(plane, ENDPOINT_SLICE_CONTROLLER, seen.kind, seen.key)
-        if shown is None or managing_service(shown) != service:
+        if shown is None or managing_service_key(shown) != service:
             yield ENDPOINT_SLICE_CONTROLLER, service
 
 
-def _unblocked_recreates(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
+def _unblocked_recreate_rollouts(plane: ControlPlane, seen: Notified) -> Iterator[tuple[str, str]]:
     """Yield each Recreate Deployment whose old pod terminated or was released but still exists."""
     for event in seen.events:
         if event.type != "MODIFIED" or is_terminal(event.old):
@@ -245,7 +249,7 @@ def _owners_missing_an_orphan(
     obj, old = event.obj, event.old
     if controller_of(obj) or controller_of(old) or obj.metadata.labels != old.metadata.labels:
         return
-    for (owner_kind, kind), adopter in _ADOPTERS.items():
+    for (owner_kind, kind), adopter in _ADOPTING_CONTROLLERS.items():
         for owner in plane.objects(owner_kind) if (adopter, kind) == (controller, obj.kind) else ():
             if selector_matches(owner.spec.selector, obj.metadata.labels):
                 yield controller, key_of(owner)
@@ -276,14 +280,16 @@ def pods_restartable_from_stale_status(
     for mark in uids:
         kubelet, _, state = mark.partition(" ")
         if state == "starting":
-            found.update(_lost_in_a_stale_list(after, kubelet))
+            found.update(_pods_behind_stale_list(after, kubelet))
             uids = uids - {mark} if awaited_requests(after, kubelet) else uids
         elif state == "rebooted" and before.store is not after.store:
-            found.update(_ended_unnoticed(after, kubelet))
+            found.update(_undelivered_terminal_pods(after, kubelet))
     return uids if found <= uids else uids | found
 
 
-def _pods_and_delivered(plane: ControlPlane, kubelet: str) -> Iterator[tuple[Pod, Pod | None]]:
+def _stored_and_delivered_pods(
+    plane: ControlPlane, kubelet: str
+) -> Iterator[tuple[Pod, Pod | None]]:
     """Yield each pod of the kubelet's node, and the version of it that the kubelet was sent."""
     node = kubelet.removeprefix(KUBELET_PREFIX)
     for pod in plane.objects(Pod.kind):
@@ -292,20 +298,20 @@ def _pods_and_delivered(plane: ControlPlane, kubelet: str) -> Iterator[tuple[Pod
             yield pod, sent if sent and sent.metadata.uid == pod.metadata.uid else None
 
 
-def _ended_unnoticed(plane: ControlPlane, kubelet: str) -> Iterator[str]:
-    for pod, sent in _pods_and_delivered(plane, kubelet):
+def _undelivered_terminal_pods(plane: ControlPlane, kubelet: str) -> Iterator[str]:
+    for pod, sent in _stored_and_delivered_pods(plane, kubelet):
         if sent is not None and is_terminal(pod) and not is_terminal(sent):
             yield pod.metadata.uid
 
 
-def _lost_in_a_stale_list(plane: ControlPlane, kubelet: str) -> Iterator[str]:
+def _pods_behind_stale_list(plane: ControlPlane, kubelet: str) -> Iterator[str]:
     """Yield the pods whose progress a starting kubelet has not been sent.
 
     The kubelet removes the containers of a pod that is not listed. A pod that has ended may have
     none left, or be rejected: ``HandlePodAdditions`` skips admission only for terminal pods.
     """
-    yield from _ended_unnoticed(plane, kubelet)
-    for pod, sent in _pods_and_delivered(plane, kubelet):
+    yield from _undelivered_terminal_pods(plane, kubelet)
+    for pod, sent in _stored_and_delivered_pods(plane, kubelet):
         has_started = pod.status.start_time is not None
         if has_started if sent is None else is_deleting(pod) and is_active(sent):
             yield pod.metadata.uid

@@ -38,7 +38,7 @@ REVISION_HASH_LABEL = "controller-revision-hash"
 COMPLETION_INDEX_ANNOTATION = "batch.kubernetes.io/job-completion-index"
 JOB_TRACKING_FINALIZER = "batch.kubernetes.io/job-tracking"
 TERMINAL_PHASES = ("Succeeded", "Failed")
-SERVER_ERROR = 500
+MIN_SERVER_ERROR_CODE = 500
 """The lowest HTTP status code that indicates a server error."""
 
 REACTIVE_CONTROLLERS = frozenset(
@@ -89,11 +89,11 @@ OTHER_CONTROLLERS = frozenset(
 )
 """The other built-in controllers, such as those that schedules, metrics or sweeps drive."""
 
-LONGEST_DAEMON_SET_NAME = 242
+MAX_DAEMON_SET_NAME_LENGTH = 242
 """With a longer name, a DaemonSet may have no valid name for its ControllerRevisions."""
 
 
-def is_built_in(process: str) -> bool:
+def is_built_in_process(process: str) -> bool:
     """Return whether a process is part of Kubernetes, not a user or a user's controller."""
     name = process.partition("#")[0]
     return (

@@ -13,7 +13,7 @@ CONDITION_TAINTS = {
 }
 """The taint of a node that is not ready, by the status of its Ready condition."""
 
-_TAINT_KEYS = {
+_TAINT_KEY_BY_CONDITION = {
     **{("Ready", status): key for status, key in CONDITION_TAINTS.items()},
     ("MemoryPressure", "True"): "node.kubernetes.io/memory-pressure",
     ("DiskPressure", "True"): "node.kubernetes.io/disk-pressure",
@@ -21,12 +21,14 @@ _TAINT_KEYS = {
     ("NetworkUnavailable", "True"): "node.kubernetes.io/network-unavailable",
 }
 
-CONDITION_TAINT_KEYS = frozenset(_TAINT_KEYS.values())
+CONDITION_TAINT_KEYS = frozenset(_TAINT_KEY_BY_CONDITION.values())
 
 
 def no_schedule_taints_for(node: Node) -> set[tuple[str, str]]:
     """Return the key and effect of each NoSchedule taint that the node's conditions call for."""
-    keys = (_TAINT_KEYS.get((each.type, each.status)) for each in node.status.conditions)
+    keys = (
+        _TAINT_KEY_BY_CONDITION.get((each.type, each.status)) for each in node.status.conditions
+    )
     return {(key, "NoSchedule") for key in keys if key}
 
 

@@ -27,7 +27,7 @@ def owner_keys(obj: Any, owner: OwnerReference) -> tuple[str, ...]:
     return (f"{namespace}/{owner.name}", owner.name) if namespace else (owner.name,)
 
 
-def is_custom(owner: OwnerReference) -> bool:
+def is_custom_owner(owner: OwnerReference) -> bool:
     """Return whether the owner's API group is not one of Kubernetes' own."""
     group = owner.api_version.rpartition("/")[0]
     return "." in group and not group.endswith(".k8s.io")
@@ -35,19 +35,21 @@ def is_custom(owner: OwnerReference) -> bool:
 
 def is_out_of_scope(obj: Any, owner: OwnerReference) -> bool:
     """Return whether a cluster-scoped object names a namespaced owner, which is never resolved."""
-    if obj.metadata.namespace or is_custom(owner):
+    if obj.metadata.namespace or is_custom_owner(owner):
         return False
     return owner.kind in KINDS and KINDS[owner.kind].namespaced
 
 
-def lacks_definition(owner: OwnerReference, objects: Iterable[Any]) -> bool:
+def lacks_crd(owner: OwnerReference, objects: Iterable[Any]) -> bool:
     """Return whether the owner has a custom kind that no CRD among the objects defines."""
     wanted = owner.api_version.rpartition("/")[0], owner.kind
     defined = (each.spec for each in objects if each.kind == "CustomResourceDefinition")
-    return is_custom(owner) and all((each.group, each.names.kind) != wanted for each in defined)
+    return is_custom_owner(owner) and all(
+        (each.group, each.names.kind) != wanted for each in defined
+    )
 
 
-def is_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
+def is_owner_kind_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
     """Return whether the owner's kind is among these. A custom kind is written ``Kind.group``."""
     group = owner.api_version.rpartition("/")[0]
     row = KINDS.get(owner.kind)
@@ -58,10 +60,10 @@ def is_watched(owner: OwnerReference, kinds: Container[str]) -> bool:
         and owner.api_version not in (row.api_version, *row.served)
     ):
         return False  # no server has that version
-    return f"{owner.kind}.{group}" in kinds or (owner.kind in kinds and not is_custom(owner))
+    return f"{owner.kind}.{group}" in kinds or (owner.kind in kinds and not is_custom_owner(owner))
 
 
-def is_resolvable(obj: Any, owner: OwnerReference) -> bool:
+def is_resolvable_owner(obj: Any, owner: OwnerReference) -> bool:
     """Return whether the reference names a built-in kind that can own the object."""
     is_built_in = owner.kind in KINDS and KINDS[owner.kind].api_version == owner.api_version
     return is_built_in and not is_out_of_scope(obj, owner)

@@ -14,7 +14,7 @@ from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.view import View
 
 
@@ -52,11 +52,11 @@ def selected_dependents(view: View, owner: Any, kind: type[Obj]) -> list[Obj]:
     return [obj for obj in found if selector_matches(owner.spec.selector, obj.metadata.labels)]
 
 
-def has_orphans(view: View, owner: Any, kind: type[Any]) -> bool:
+def selects_cached_orphan(view: View, owner: Any, kind: type[Any]) -> bool:
     """Return whether the owner selects a cached orphan, which it may have just adopted."""
     return any(
         selector_matches(owner.spec.selector, obj.metadata.labels)
-        for obj in view.managed_by(kind, ORPHANS)
+        for obj in view.managed_by(kind, ORPHAN_INDEX_KEY)
     )
 
 

@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container, PodSpec
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 
@@ -73,7 +73,7 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     if any(each.image in config.bad_images for each in (*spec.containers, *sidecars)):
         return False
     containers = (*spec.init_containers, *spec.containers)
-    if any(map(_is_probed_too_late, containers)):
+    if any(map(_has_too_long_probe_delay, containers)):
         return False
     if config.behaviours and not all(_container_stays_healthy(config, each) for each in containers):
         return False
@@ -83,7 +83,7 @@ def stays_healthy(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
 def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether such a pod has its images, volumes and configuration, and a permitted user."""
     containers, missing = (*spec.init_containers, *spec.containers), plane.config.missing_images
-    if any(is_refused_as_root(spec, each) or each.image in missing for each in containers):
+    if any(violates_run_as_non_root(spec, each) or each.image in missing for each in containers):
         return False
     if not all(_can_get_volume(plane, namespace, volume) for volume in volumes_of(spec)):
         return False
@@ -92,13 +92,16 @@ def can_create_containers(plane: ControlPlane, spec: PodSpec, namespace: str) ->
     )
 
 
-def is_refused_as_root(spec: PodSpec, container: Container) -> bool:
+def violates_run_as_non_root(spec: PodSpec, container: Container) -> bool:
     """Return whether the container is to run as root, and must not."""
-    context = {**within(spec.rest, "securityContext"), **within(container.rest, "securityContext")}
+    context = {
+        **nested_object(spec.rest, "securityContext"),
+        **nested_object(container.rest, "securityContext"),
+    }
     return bool(context.get("runAsNonRoot")) and context.get("runAsUser") == 0
 
 
-def _is_probed_too_late(container: Container) -> bool:
+def _has_too_long_probe_delay(container: Container) -> bool:
     startup, probe = container.rest.get("startupProbe") or {}, container.readiness_probe
     seconds = startup.get("initialDelaySeconds", 0) + startup.get("periodSeconds", 0)
     if probe is not None:

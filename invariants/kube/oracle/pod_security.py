@@ -11,16 +11,16 @@ from typing import Any
 from wavetank.model.api.pod import PodSpec
 from wavetank.model.cluster.cluster import ControlPlane
 
-ENFORCE = "pod-security.kubernetes.io/enforce"
+ENFORCE_LABEL = "pod-security.kubernetes.io/enforce"
 
-_CAPABILITIES = (
+_ALLOWED_CAPABILITIES = (
     "AUDIT_WRITE CHOWN DAC_OVERRIDE FOWNER FSETID KILL MKNOD NET_BIND_SERVICE SETFCAP SETGID "
     "SETPCAP SETUID SYS_CHROOT"
 )
-_VOLUMES = (
+_ALLOWED_VOLUME_FIELDS = (
     "name configMap csi downwardAPI emptyDir ephemeral image persistentVolumeClaim projected secret"
 )
-_SYSCTLS = {
+_ALLOWED_SYSCTLS = {
     0: "shm_rmid_forced ip_local_port_range ip_unprivileged_port_start tcp_syncookies "
     "ping_group_range",
     27: "ip_local_reserved_ports",
@@ -29,7 +29,7 @@ _SYSCTLS = {
 }
 
 
-def _at(data: Any, *path: str) -> Any:
+def _value_at_path(data: Any, *path: str) -> Any:
     for key in path:
         data = data.get(key) if data else None
     return data
@@ -39,42 +39,54 @@ def failed_controls(
     labels: Mapping[str, str], spec: PodSpec, annotations: Mapping[str, str], release: str
 ) -> list[str]:
     """Return the controls that a pod fails in a namespace with these labels, at a release."""
-    level, pinned = labels.get(ENFORCE, "privileged"), labels.get(f"{ENFORCE}-version", "")[3:]
+    level, pinned = (
+        labels.get(ENFORCE_LABEL, "privileged"),
+        labels.get(f"{ENFORCE_LABEL}-version", "")[3:],
+    )
     newest = int(release.split(".")[1])
     if level == "privileged" or newest < 23:
         return []
     version = min(int(pinned), newest) if pinned.isdecimal() else newest
-    controls = [*_baseline(spec, version), *_annotated(spec, annotations, version)]
-    controls += () if level == "baseline" else _restricted(spec, version)
+    controls = [
+        *_baseline_controls(spec, version),
+        *_annotation_controls(spec, annotations, version),
+    ]
+    controls += () if level == "baseline" else _restricted_controls(spec, version)
     return [name for name, is_failed in controls if is_failed]
 
 
-def is_rejected_in(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
+def violates_pod_security(plane: ControlPlane, spec: PodSpec, namespace: str) -> bool:
     """Return whether the namespace's enforced level rejects a pod with this spec."""
     scope = plane.object("Namespace", namespace)
-    if scope is None or ENFORCE not in scope.metadata.labels:
+    if scope is None or ENFORCE_LABEL not in scope.metadata.labels:
         return False
     return bool(failed_controls(scope.metadata.labels, spec, {}, plane.config.release))
 
 
-def _contexts(spec: PodSpec) -> tuple[Any, list[Any]]:
+def _security_contexts(spec: PodSpec) -> tuple[Any, list[Any]]:
     containers = (*spec.init_containers, *spec.containers)
     return spec.rest.get("securityContext"), [c.rest.get("securityContext") for c in containers]
 
 
-def _baseline(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
-    pod, inner = _contexts(spec)
+def _baseline_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
+    pod, inner = _security_contexts(spec)
     containers = (*spec.init_containers, *spec.containers)
     yield "Host Namespaces", any(map(spec.rest.get, ("hostNetwork", "hostPID", "hostIPC")))
     yield "HostPath Volumes", any("hostPath" in each for each in spec.rest.get("volumes") or ())
     yield "Host Ports", any(port.host_port for each in containers for port in each.ports)
     for container in containers if version >= 34 else ():
         probes = [p.rest for p in (container.liveness_probe, container.readiness_probe) if p]
-        probes += [_at(container.rest, "lifecycle", each) for each in ("postStart", "preStop")]
+        probes += [
+            _value_at_path(container.rest, "lifecycle", each) for each in ("postStart", "preStop")
+        ]
         for probe in (*probes, container.rest.get("startupProbe")):
-            yield "Host Probes", _at(probe, "httpGet", "host") or _at(probe, "tcpSocket", "host")
-    safe = " ".join(names for since, names in _SYSCTLS.items() if since <= version).split()
-    for sysctl in _at(pod, "sysctls") or ():
+            yield (
+                "Host Probes",
+                _value_at_path(probe, "httpGet", "host")
+                or _value_at_path(probe, "tcpSocket", "host"),
+            )
+    safe = " ".join(names for since, names in _ALLOWED_SYSCTLS.items() if since <= version).split()
+    for sysctl in _value_at_path(pod, "sysctls") or ():
         yield (
             "Sysctls",
             sysctl["name"].removeprefix("net.ipv4.").removeprefix("kernel.") not in safe,
@@ -83,17 +95,31 @@ def _baseline(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
     types += ["container_engine_t"] * (version >= 31)
     is_isolated = version >= 35 and spec.rest.get("hostUsers") is False
     for each in (pod, *inner):
-        yield "HostProcess", _at(each, "windowsOptions", "hostProcess")
-        yield "Privileged Containers", _at(each, "privileged")
-        yield "Capabilities", {*(_at(each, "capabilities", "add") or ())} - {*_CAPABILITIES.split()}
-        yield "AppArmor", _at(each, "appArmorProfile", "type") == "Unconfined"
-        yield "SELinux", _at(each, "seLinuxOptions", "type") not in types
-        yield "SELinux", _at(each, "seLinuxOptions", "user") or _at(each, "seLinuxOptions", "role")
-        yield "/proc Mount Type", _at(each, "procMount") == "Unmasked" and not is_isolated
-        yield "Seccomp", version >= 19 and _at(each, "seccompProfile", "type") == "Unconfined"
+        yield "HostProcess", _value_at_path(each, "windowsOptions", "hostProcess")
+        yield "Privileged Containers", _value_at_path(each, "privileged")
+        yield (
+            "Capabilities",
+            {*(_value_at_path(each, "capabilities", "add") or ())}
+            - {*_ALLOWED_CAPABILITIES.split()},
+        )
+        yield "AppArmor", _value_at_path(each, "appArmorProfile", "type") == "Unconfined"
+        yield "SELinux", _value_at_path(each, "seLinuxOptions", "type") not in types
+        yield (
+            "SELinux",
+            _value_at_path(each, "seLinuxOptions", "user")
+            or _value_at_path(each, "seLinuxOptions", "role"),
+        )
+        yield (
+            "/proc Mount Type",
+            _value_at_path(each, "procMount") == "Unmasked" and not is_isolated,
+        )
+        yield (
+            "Seccomp",
+            version >= 19 and _value_at_path(each, "seccompProfile", "type") == "Unconfined",
+        )
 
 
-def _annotated(
+def _annotation_controls(
     spec: PodSpec, annotations: Mapping[str, str], version: int
 ) -> Iterator[tuple[str, object]]:
     names = {"pod", *(each.name for each in (*spec.init_containers, *spec.containers))}
@@ -104,23 +130,28 @@ def _annotated(
         yield "Seccomp", version < 19 and is_seccomp and name in names
 
 
-def _restricted(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
-    pod, inner = _contexts(spec)
-    is_linux = version < 25 or _at(spec.rest, "os", "name") != "windows"
+def _restricted_controls(spec: PodSpec, version: int) -> Iterator[tuple[str, object]]:
+    pod, inner = _security_contexts(spec)
+    is_linux = version < 25 or _value_at_path(spec.rest, "os", "name") != "windows"
     shares_users = version < 35 or spec.rest.get("hostUsers") is not False
-    yield "Volume Types", any({*v} - {*_VOLUMES.split()} for v in spec.rest.get("volumes") or ())
+    yield (
+        "Volume Types",
+        any({*v} - {*_ALLOWED_VOLUME_FIELDS.split()} for v in spec.rest.get("volumes") or ()),
+    )
     for each in inner:
-        yield "/proc Mount Type", _at(each, "procMount") == "Unmasked"
+        yield "/proc Mount Type", _value_at_path(each, "procMount") == "Unmasked"
         if shares_users:
-            non_root = (_at(pod, "runAsNonRoot"), _at(each, "runAsNonRoot"))
+            non_root = (_value_at_path(pod, "runAsNonRoot"), _value_at_path(each, "runAsNonRoot"))
             yield "Running as Non-root", False in non_root or True not in non_root
-            users = (_at(pod, "runAsUser"), _at(each, "runAsUser"))
+            users = (_value_at_path(pod, "runAsUser"), _value_at_path(each, "runAsUser"))
             yield "Running as Non-root user", version >= 23 and 0 in users
         if is_linux:
-            escalates = _at(each, "allowPrivilegeEscalation") is not False
+            escalates = _value_at_path(each, "allowPrivilegeEscalation") is not False
             yield "Privilege Escalation", version >= 8 and escalates
-            has_profile = _at(pod, "seccompProfile") or _at(each, "seccompProfile")
+            has_profile = _value_at_path(pod, "seccompProfile") or _value_at_path(
+                each, "seccompProfile"
+            )
             yield "Seccomp", version >= 19 and not has_profile
-            drop, add = (_at(each, "capabilities", key) or () for key in ("drop", "add"))
+            drop, add = (_value_at_path(each, "capabilities", key) or () for key in ("drop", "add"))
             keeps_some = "ALL" not in drop or {*add} - {"NET_BIND_SERVICE"}
             yield "Capabilities", version >= 22 and keeps_some

@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.invariants.feasibility.problem import requests_of
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.feasibility.problem import effective_requests
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 
 
 def is_terminal(pod: Pod) -> bool:
@@ -58,12 +58,12 @@ def has_been_ready_for(pod: Pod, seconds: int, now: int) -> bool:
 
 def pod_requests(pod: Pod) -> FrozenMap[str, int]:
     """Return the pod's effective requests by resource, including one unit of ``pods``."""
-    return _cached_requests(reserved_spec(pod))
+    return _cached_requests(spec_with_max_resources(pod))
 
 
-@recent(1024)
+@memoize_recent_calls(1024)
 def _cached_requests(spec: PodSpec) -> FrozenMap[str, int]:
-    return requests_of(spec)
+    return effective_requests(spec)
 
 
 def total_requests(pods: Iterable[Pod]) -> dict[str, int]:

@@ -11,34 +11,34 @@ from collections.abc import Mapping
 from itertools import repeat
 from typing import Any
 
-from wavetank.invariants.visibility import public_fact
+from wavetank.invariants.visibility import mark_as_public
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.cluster.kubectl import Drained
+from wavetank.model.cluster.kubectl import DrainKey
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.semantic_types import NodeName, ProcessName
 
-REQUESTS_AND_WRITES = public_fact((Asked, ApiEvent))
+REQUESTS_AND_WRITES = mark_as_public((Asked, ApiEvent))
 """A value for ``sees=``. Of an ``Asked``, only ``process`` and ``request`` are public."""
 
 
-@public_fact
+@mark_as_public
 def has_process(plane: ControlPlane, name: str) -> bool:
     """Return whether the cluster has a process of this name, whether it is up or not."""
     return name in plane.processes
 
 
-@public_fact
-def is_up(plane: ControlPlane, name: str) -> bool:
+@mark_as_public
+def is_process_up(plane: ControlPlane, name: str) -> bool:
     """Return whether the process exists and is running."""
     process = plane.processes.get(ProcessName(name))
     return process is not None and process.up
 
 
-@public_fact
+@mark_as_public
 def started_processes(before: ControlPlane, after: ControlPlane) -> list[ProcessName]:
     """Return the processes that a step has started or restarted."""
     if before.processes is after.processes:
@@ -47,41 +47,41 @@ def started_processes(before: ControlPlane, after: ControlPlane) -> list[Process
     return [name for name, old, new in changes if new and new.up and not (old and old.up)]
 
 
-@public_fact
-def clock_of(plane: ControlPlane, name: str) -> int:
+@mark_as_public
+def process_clock(plane: ControlPlane, name: str) -> int:
     """Return the time on the process's clock, which a fault can set ahead, in seconds."""
     return plane.clock + plane.processes[ProcessName(name)].skew
 
 
-@public_fact
+@mark_as_public
 def max_clock_skew(plane: ControlPlane) -> int:
     """Return the most seconds by which the clock of any process is ahead."""
     return max(each.skew for each in plane.processes.values())
 
 
-@public_fact
+@mark_as_public
 def draining_nodes(plane: ControlPlane) -> list[NodeName]:
     """Return the nodes for which a user's ``kubectl drain`` has not returned."""
     process = plane.processes[KUBECTL]
     waiting = (*process.queue, *(key for _, key in process.later))
     keys = (*waiting, *(program.key for program in process.running.values()))
-    return sorted({key.node for key in keys if isinstance(key, Drained)})
+    return sorted({key.node for key in keys if isinstance(key, DrainKey)})
 
 
-@public_fact
+@mark_as_public
 def nodes_listed_by_a_drain(plane: ControlPlane) -> tuple[str, ...]:
     """Return those of :func:`draining_nodes` whose pods kubectl has listed."""
     return tuple(plane.processes[KUBECTL].memory or ())
 
 
-@public_fact
+@mark_as_public
 def awaited_requests(plane: ControlPlane, name: str) -> list[Any]:
     """Return the requests that the process has issued, and to which it has no response yet."""
     process = plane.processes.get(ProcessName(name))
     return [] if process is None else [each.request for each in process.running.values()]
 
 
-@public_fact
+@mark_as_public
 def requests_in_flight(plane: ControlPlane) -> list[Any]:
     """Return the requests that API servers are handling, and those with a transaction in etcd.
 
@@ -98,13 +98,13 @@ def is_in_flight(plane: ControlPlane, request: Any) -> bool:
     return any(each is request for each in requests_in_flight(plane))
 
 
-@public_fact
+@mark_as_public
 def handled_request_ids(plane: ControlPlane) -> list[tuple[ProcessName, int]]:
     """Return the sender and number of each request that an API server is handling."""
     return [key for server in plane.servers.values() for key in server.handling]
 
 
-@public_fact
+@mark_as_public
 def is_request_pending(plane: ControlPlane, name: str, number: int) -> bool:
     """Return whether the request is being handled, or its response is in flight."""
     process = ProcessName(name)
@@ -113,8 +113,8 @@ def is_request_pending(plane: ControlPlane, name: str, number: int) -> bool:
     return is_handled or (program is not None and program.sent)
 
 
-@public_fact
-def sent_to_api_servers(plane: ControlPlane, kind: str) -> dict[str, Mapping[str, Cached]]:
+@mark_as_public
+def watch_cache_contents(plane: ControlPlane, kind: str) -> dict[str, Mapping[str, CachedObject]]:
     """Return, for each running API server, the objects of a kind that etcd last sent to it."""
     return {
         name: server.cache.objects.get(kind) or {}
@@ -123,25 +123,25 @@ def sent_to_api_servers(plane: ControlPlane, kind: str) -> dict[str, Mapping[str
     }
 
 
-@public_fact
+@mark_as_public
 def any_api_server_lags(plane: ControlPlane) -> bool:
     """Return whether etcd has events that it has not yet sent to a running API server."""
     return any(map(plane.is_behind, plane.servers))
 
 
-@public_fact
-def watches(plane: ControlPlane, name: str, stream: str) -> bool:
+@mark_as_public
+def is_watching_stream(plane: ControlPlane, name: str, stream: str) -> bool:
     """Return whether the process lists and watches the stream, such as ``"Pod"``."""
     return name in plane.informers.get(stream, ())
 
 
-@public_fact
+@mark_as_public
 def watched_streams(plane: ControlPlane, *names: str) -> set[str]:
     """Return the streams that any of these processes lists and watches."""
     return {stream for stream, by in plane.informers.items() if any(name in by for name in names)}
 
 
-@public_fact
+@mark_as_public
 def has_received_all_events(plane: ControlPlane, name: str) -> bool:
     """Return whether every watch of the process is open and has delivered every write."""
     process = ProcessName(name)
@@ -156,7 +156,7 @@ def has_received_all_events(plane: ControlPlane, name: str) -> bool:
     return all(map(plane.is_watching, repeat(process), streams))
 
 
-@public_fact
+@mark_as_public
 def last_delivered(plane: ControlPlane, name: str, stream: str, key: str) -> Any:
     """Return the version of an object that a list or watch last sent to the process, or None.
 
@@ -168,7 +168,7 @@ def last_delivered(plane: ControlPlane, name: str, stream: str, key: str) -> Any
     return None if found is None else found.obj
 
 
-@public_fact
+@mark_as_public
 def delivered_objects(plane: ControlPlane, name: str, stream: str = "") -> list[Any]:
     """Like :func:`last_delivered`, for every object of one stream, or of all that it watches."""
     streams = (by for each, by in plane.informers.items() if stream in ("", each))
@@ -176,8 +176,8 @@ def delivered_objects(plane: ControlPlane, name: str, stream: str = "") -> list[
     return [each.obj for informer in informers for each in informer.objects.objects.values()]
 
 
-@public_fact
-def is_held_by_custom_plugin(plane: ControlPlane, scheduler: str, pod: Pod) -> bool:
+@mark_as_public
+def is_blocked_by_custom_plugin(plane: ControlPlane, scheduler: str, pod: Pod) -> bool:
     """Return whether a user's scheduler plugin keeps this pod out, or makes any pod wait.
 
     Like a webhook's response, the plugin's verdict is an input of the scheduler.

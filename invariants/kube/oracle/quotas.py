@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.quota import ResourceQuota
@@ -20,9 +20,9 @@ from wavetank.model.semantic_types import ProcessName
 
 QUOTA_CONTROLLER = ProcessName("resourcequota-controller")
 
-Amounts = Mapping[str, int]
+ResourceAmounts = Mapping[str, int]
 
-OBJECT_COUNTS = {
+OBJECT_COUNT_ENTRIES = {
     "Pod": ("count/pods",),
     "Service": ("count/services", "services"),
     "PersistentVolumeClaim": ("count/persistentvolumeclaims", "persistentvolumeclaims"),
@@ -39,11 +39,11 @@ OBJECT_COUNTS = {
 
 DEADLINE_SCOPES = frozenset({"Terminating", "NotTerminating"})
 
-_COMPUTE = ("cpu", "memory", "ephemeral-storage")
-_OF_CLASS = ".storageclass.storage.k8s.io/"
+_COMPUTE_RESOURCES = ("cpu", "memory", "ephemeral-storage")
+_STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
 
 
-def amounts_of(quota: ResourceQuota, field: str, part: str = "status") -> dict[str, int]:
+def quota_amounts(quota: ResourceQuota, field: str, part: str = "status") -> dict[str, int]:
     """Return ``status.hard``, ``status.used`` or ``spec.hard``."""
     return {
         name: parse_quantity(str(text), 1000 if name.rpartition(".")[2] == "cpu" else 1)
@@ -53,18 +53,21 @@ def amounts_of(quota: ResourceQuota, field: str, part: str = "status") -> dict[s
 
 def kind_limited_by(entry: str) -> str | None:
     """Return the kind whose objects a quota entry counts, or None if it is not checked."""
-    for kind, entries in OBJECT_COUNTS.items():
+    for kind, entries in OBJECT_COUNT_ENTRIES.items():
         if entry in entries:
             return kind
     if entry in ("services.nodeports", "services.loadbalancers"):
         return "Service"
-    if entry == "requests.storage" or _OF_CLASS in entry:
+    if entry == "requests.storage" or _STORAGE_CLASS_INFIX in entry:
         return "PersistentVolumeClaim"
-    is_compute = entry in ("pods", *_COMPUTE) or entry.removeprefix("limits.") in _COMPUTE
+    is_compute = (
+        entry in ("pods", *_COMPUTE_RESOURCES)
+        or entry.removeprefix("limits.") in _COMPUTE_RESOURCES
+    )
     return "Pod" if is_compute or entry.startswith(("requests.", "hugepages-")) else None
 
 
-def pod_totals(spec: PodSpec, field: str) -> dict[str, int]:
+def pod_resource_totals(spec: PodSpec, field: str) -> dict[str, int]:
     """Return a pod's effective requests or limits. A missing request defaults to its limit."""
 
     def chosen(resources: Any) -> Any:
@@ -81,20 +84,22 @@ def pod_totals(spec: PodSpec, field: str) -> dict[str, int]:
         init_containers=each_of(spec.init_containers),
         resources=whole and evolve(whole, requests=getattr(whole, field)),
     )
-    totals = dict(requests_of(evolve(spec, overhead=FrozenMap())))
+    totals = dict(effective_requests(evolve(spec, overhead=FrozenMap())))
     for name, amount in spec.overhead.items():
         if field == "requests" or name in totals:
             totals[name] = totals.get(name, 0) + amount
     return totals
 
 
-def _entries_of(obj: Any) -> Iterator[tuple[str, int]]:
-    yield from ((name, 1) for name in OBJECT_COUNTS.get(obj.kind, ()))
+def _quota_usage_of(obj: Any) -> Iterator[tuple[str, int]]:
+    yield from ((name, 1) for name in OBJECT_COUNT_ENTRIES.get(obj.kind, ()))
     if obj.kind == "Pod" and not is_terminal(obj):
-        spec = reserved_spec(obj)
-        for name, amount in pod_totals(spec, "requests").items():
+        spec = spec_with_max_resources(obj)
+        for name, amount in pod_resource_totals(spec, "requests").items():
             yield from ((name, amount), (f"requests.{name}", amount))
-        yield from ((f"limits.{name}", n) for name, n in pod_totals(spec, "limits").items())
+        yield from (
+            (f"limits.{name}", n) for name, n in pod_resource_totals(spec, "limits").items()
+        )
     elif obj.kind == "Service" and obj.spec.type in ("NodePort", "LoadBalancer"):
         is_balanced, ports = obj.spec.type == "LoadBalancer", obj.spec.ports
         if is_balanced and obj.spec.rest.get("allocateLoadBalancerNodePorts") is False:
@@ -103,7 +108,8 @@ def _entries_of(obj: Any) -> Iterator[tuple[str, int]]:
     elif obj.kind == "PersistentVolumeClaim":
         size = obj.spec.resources.requests.get("storage", 0)
         annotated = obj.metadata.annotations.get("volume.beta.kubernetes.io/storage-class")
-        of_class = f"{obj.spec.storage_class_name if annotated is None else annotated}{_OF_CLASS}"
+        storage_class = obj.spec.storage_class_name if annotated is None else annotated
+        of_class = f"{storage_class}{_STORAGE_CLASS_INFIX}"
         yield from (("requests.storage", size), (f"{of_class}requests.storage", size))
         yield f"{of_class}persistentvolumeclaims", 1
 
@@ -145,12 +151,12 @@ def is_in_scope(quota: ResourceQuota, obj: Any) -> bool:
     )
 
 
-def usage_under(quota: ResourceQuota, objects: Iterable[Any]) -> dict[str, int]:
+def compute_quota_usage(quota: ResourceQuota, objects: Iterable[Any]) -> dict[str, int]:
     """Return what the objects use of each checked entry in the quota's ``status.hard``."""
     kinds = {name: kind_limited_by(name) for name in quota.status.rest.get("hard") or ()}
     totals = {name: 0 for name, kind in kinds.items() if kind}
     for obj in (each for each in objects if is_in_scope(quota, each)):
-        for name, amount in _entries_of(obj):
+        for name, amount in _quota_usage_of(obj):
             if kinds.get(name) == obj.kind:
                 totals[name] += amount
     return totals
@@ -163,7 +169,7 @@ def limited_kinds(quota: ResourceQuota) -> list[str]:
 
 def usage_increase(quota: ResourceQuota, old: Any, new: Any) -> dict[str, int]:
     """Return the entries whose usage rises from ``old`` to ``new``, either of which may be None."""
-    was, now = (usage_under(quota, () if each is None else (each,)) for each in (old, new))
+    was, now = (compute_quota_usage(quota, () if each is None else (each,)) for each in (old, new))
     return {name: now[name] - was[name] for name in now if now[name] > was[name]}
 
 

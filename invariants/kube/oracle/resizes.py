@@ -8,7 +8,7 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.quantity import parse_amount
+from wavetank.model.api.quantity import parse_resource_quantity
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -18,7 +18,7 @@ def pending_resize_reason(pod: Pod) -> str:
     return next((c.reason for c in pod.status.conditions if c.type == "PodResizePending"), "")
 
 
-def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
+def spec_with_max_resources(pod: Pod, *, with_desired: bool = True) -> PodSpec:
     """Return the spec with the largest of the desired, allocated and actual resources.
 
     Desired resources do not count if the resize is infeasible, or without ``with_desired``. They
@@ -34,8 +34,10 @@ def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
         if "resources" in status and not with_desired:
             desired = ResourceRequirements()
         actual, allocated = status.get("resources") or {}, status.get("allocatedResources")
-        requests = _largest(desired.requests, actual.get("requests"), allocated)
-        return ResourceRequirements(requests, _largest(desired.limits, actual.get("limits")))
+        requests = _max_resource_amounts(desired.requests, actual.get("requests"), allocated)
+        return ResourceRequirements(
+            requests, _max_resource_amounts(desired.limits, actual.get("limits"))
+        )
 
     def resized(container: Container) -> Container:
         status: Any = reported.get(container.name, {})
@@ -49,8 +51,8 @@ def reserved_spec(pod: Pod, *, with_desired: bool = True) -> PodSpec:
     )
 
 
-def _largest(desired: FrozenMap[str, int], *listed: Any) -> FrozenMap[str, int]:
+def _max_resource_amounts(desired: FrozenMap[str, int], *listed: Any) -> FrozenMap[str, int]:
     amounts = dict(desired)
     for name, text in (item for each in listed if each for item in each.items()):
-        amounts[name] = max(amounts.get(name, 0), parse_amount(name, str(text)))
+        amounts[name] = max(amounts.get(name, 0), parse_resource_quantity(name, str(text)))
     return FrozenMap(amounts)

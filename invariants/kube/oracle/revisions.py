@@ -10,28 +10,30 @@ from typing import Any
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.json_mapping import Json, freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 
 
-def holds_template(revision: ControllerRevision, owner: DaemonSet | StatefulSet) -> bool:
+def revision_matches_template(revision: ControllerRevision, owner: DaemonSet | StatefulSet) -> bool:
     """Return whether the revision restores the owner's current pod template."""
-    patch = _patch(owner.spec.template)
-    return bool(revision.data == patch or _without_zeros(revision.data) == _without_zeros(patch))
+    patch = _template_patch(owner.spec.template)
+    return bool(
+        revision.data == patch or _without_zero_values(revision.data) == _without_zero_values(patch)
+    )
 
 
-def _without_zeros(value: Any) -> Any:
+def _without_zero_values(value: Any) -> Any:
     """Drop the fields with zero values, which encoders are free to write or to omit."""
     if isinstance(value, tuple):
-        return tuple(map(_without_zeros, value))
+        return tuple(map(_without_zero_values, value))
     if not isinstance(value, FrozenMap):
         return value
-    return {key: kept for key, each in value.items() if (kept := _without_zeros(each))}
+    return {key: kept for key, each in value.items() if (kept := _without_zero_values(each))}
 
 
-@recent(64)
-def _patch(template: PodTemplate) -> Json:
+@memoize_recent_calls(64)
+def _template_patch(template: PodTemplate) -> FrozenJson:
     return freeze({"spec": {"template": {**encode(template), "$patch": "replace"}}})

@@ -13,7 +13,7 @@ from wavetank.model.api.pod import PodTemplate
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.values import frozen
 
 TEMPLATE_HASH_LABEL = "pod-template-hash"
@@ -66,7 +66,7 @@ def computed_max_replicas(deployment: Deployment) -> int:
     return as_int32(rollout_bounds(deployment).most)
 
 
-def is_owned(obj: ReplicaSet, deployment: Deployment) -> bool:
+def is_owned_by_deployment(obj: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the Deployment controls the ReplicaSet, comparing by UID."""
     owner = controller_of(obj)
     return owner is not None and owner.uid == deployment.metadata.uid
@@ -74,16 +74,16 @@ def is_owned(obj: ReplicaSet, deployment: Deployment) -> bool:
 
 def owned_replica_sets(deployment: Deployment, sets: Iterable[ReplicaSet]) -> list[ReplicaSet]:
     """Return the Deployment's ReplicaSets, oldest first, including those being deleted."""
-    found = [rs for rs in sets if is_owned(rs, deployment)]
+    found = [rs for rs in sets if is_owned_by_deployment(rs, deployment)]
     return sorted(found, key=lambda rs: (rs.metadata.creation_timestamp, rs.metadata.name))
 
 
-def kept_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:
+def retained_replica_sets(view: View, owner: Deployment) -> list[ReplicaSet]:
     """Return the Deployment's cached ReplicaSets, without those that its sync releases."""
     return owned_replica_sets(owner, selected_dependents(view, owner, ReplicaSet))
 
 
-def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
+def is_scaling_event(rs: ReplicaSet, deployment: Deployment) -> bool:
     """Return whether the ReplicaSet has replicas and was last scaled for another Deployment
     size.
     """
@@ -91,14 +91,14 @@ def is_scaling(rs: ReplicaSet, deployment: Deployment) -> bool:
     return rs.spec.replicas > 0 and desired != str(deployment.spec.replicas)
 
 
-def is_scaling_forever(deployment: Deployment, sets: Iterable[ReplicaSet]) -> bool:
+def is_stuck_scaling(deployment: Deployment, sets: Iterable[ReplicaSet]) -> bool:
     """Return whether its ReplicaSets record an earlier size, but none is due to be scaled.
 
     Kubernetes then takes every sync for a scaling event, and never rolls out (anomaly B20).
     """
-    active = [rs for rs in sets if rs.spec.replicas and is_owned(rs, deployment)]
+    active = [rs for rs in sets if rs.spec.replicas and is_owned_by_deployment(rs, deployment)]
     recorded = [rs for rs in active if DESIRED_REPLICAS_ANNOTATION in rs.metadata.annotations]
-    if not any(is_scaling(rs, deployment) for rs in recorded):
+    if not any(is_scaling_event(rs, deployment) for rs in recorded):
         return False
     if len(active) > 1:
         return deployment.spec.strategy.type == "Recreate"
@@ -110,7 +110,7 @@ def has_current_template(rs: ReplicaSet, deployment: Deployment) -> bool:
     return _is_same_template(rs.spec.template, deployment.spec.template)
 
 
-@recent(64)
+@memoize_recent_calls(64)
 def _is_same_template(template: PodTemplate, wanted: PodTemplate) -> bool:
     labels, others = (each.labels.discard(TEMPLATE_HASH_LABEL) for each in (template, wanted))
     metadata = evolve(template.metadata, labels=wanted.labels)

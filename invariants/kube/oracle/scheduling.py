@@ -10,10 +10,10 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.filters import NamespaceLabels, PlacedPods, find_unfit_reason
-from wavetank.invariants.kube.oracle.jobs import is_scheduled
+from wavetank.invariants.kube.oracle.jobs import is_owned_by_cron_job
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import is_held_by_custom_plugin
+from wavetank.invariants.kube.oracle.public_facts import is_blocked_by_custom_plugin
 from wavetank.invariants.kube.oracle.volumes import filter_nodes_by_volumes
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -94,7 +94,7 @@ def must_be_scheduled(plane: ControlPlane, pod: Pod) -> bool:
     if reserved and reserved.issuperset(_nodes_passing_filters(plane, pod)):
         return False
     schedulers = filter(is_scheduler, plane.names)
-    return not any(is_held_by_custom_plugin(plane, each, pod) for each in schedulers)
+    return not any(is_blocked_by_custom_plugin(plane, each, pod) for each in schedulers)
 
 
 def is_new_cron_pod(plane: ControlPlane, pod: Pod) -> bool:
@@ -106,7 +106,7 @@ def is_new_cron_pod(plane: ControlPlane, pod: Pod) -> bool:
     if owner is None or owner.kind != "Job" or meta.creation_timestamp != plane.clock:
         return False
     job = plane.object("Job", f"{meta.namespace}/{owner.name}")
-    return job is not None and is_scheduled(job)
+    return job is not None and is_owned_by_cron_job(job)
 
 
 def feasible_nodes(plane: ControlPlane, pod: Pod) -> list[str]:
@@ -137,7 +137,7 @@ def namespace_labels(namespaces: Iterable[Any]) -> NamespaceLabels:
     return {each.metadata.name: each.metadata.labels for each in namespaces}
 
 
-def placed_in_snapshot(
+def pods_placed_in_snapshot(
     view: View, assumed: Mapping[str, Any], but: str
 ) -> Iterator[tuple[Pod, str]]:
     """Yield (pod, node) for each bound and then each assumed pod in a scheduler's snapshot.

@@ -16,7 +16,7 @@ from wavetank.invariants.kube.oracle.names import (
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
     has_process,
-    is_held_by_custom_plugin,
+    is_blocked_by_custom_plugin,
 )
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
@@ -45,12 +45,14 @@ def overtaken_processes(
     else:
         is_overtaken = bool(awaited_requests(before, name)) or (
             name.startswith(SCHEDULER_PROCESS)
-            and any(is_held_by_custom_plugin(before, name, p) for p in before.objects(Pod.kind)[:1])
+            and any(
+                is_blocked_by_custom_plugin(before, name, p) for p in before.objects(Pod.kind)[:1]
+            )
         )
     return names if is_overtaken == (name in names) else names ^ {name}
 
 
-def has_known_inputs(plane: ControlPlane, writer: str, overtaken: frozenset[str]) -> bool:
+def decided_on_delivered_state(plane: ControlPlane, writer: str, overtaken: frozenset[str]) -> bool:
     """Return whether the writer decided on nothing older than the objects last delivered to it.
 
     That is unknown for a write that its sender has given up, whose ``writer`` names no process.

@@ -15,14 +15,14 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS, is_controlled_by
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
-    clock_of,
     delivered_objects,
     last_delivered,
+    process_clock,
 )
 from wavetank.invariants.kube.oracle.state import has_leader_election, was_fault_injected
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.observed import Answered, Notified
@@ -30,19 +30,24 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.values import frozen
 
-_POD_DELETERS = ("replicaset-controller", "daemonset-controller")
+_POD_DELETING_CONTROLLERS = ("replicaset-controller", "daemonset-controller")
 
-Replaced = tuple[tuple[str, str, str, Any], ...]
+ReplacedVersions = tuple[tuple[str, str, str, Any], ...]
 """(process, kind, key, old version) for each event that arrived during a sync."""
 
-Deleted = tuple[tuple[str, int, str], ...]
+RecentPodDeletions = tuple[tuple[str, int, str], ...]
 """(process, time on its clock, pod key) for each deletion."""
 
 
-@ghost("kube", start=lambda plane: Replaced(), sees=(Notified, Answered), by=tuple(WORKLOAD_KINDS))
+@ghost(
+    "kube",
+    start=lambda plane: ReplacedVersions(),
+    sees=(Notified, Answered),
+    by=tuple(WORKLOAD_KINDS),
+)
 def versions_replaced_during_syncs(
-    replaced: Replaced, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
-) -> Replaced:
+    replaced: ReplacedVersions, before: ControlPlane, seen: Notified | Answered, after: ControlPlane
+) -> ReplacedVersions:
     """The versions that events have replaced since a controller last got one while idle.
 
     A real program can begin a sync in the middle of a burst of events or of a relist. It counts as
@@ -64,32 +69,32 @@ def versions_replaced_during_syncs(
 
 @ghost(
     "kube",
-    start=lambda plane: Deleted(),
+    start=lambda plane: RecentPodDeletions(),
     sees=(Answered,),
-    by=_POD_DELETERS,
+    by=_POD_DELETING_CONTROLLERS,
     only=Only(requests=(Delete,)),
 )
 def acknowledged_pod_deletions(
-    deleted: Deleted, before: ControlPlane, seen: Answered, after: ControlPlane
-) -> Deleted:
+    deleted: RecentPodDeletions, before: ControlPlane, seen: Answered, after: ControlPlane
+) -> RecentPodDeletions:
     """The pods whose deletion was confirmed to a controller, in the second of the latest one."""
     if not (seen.response.ok and isinstance(seen.request, Delete) and seen.request.kind == "Pod"):
         return deleted
-    sender = seen.process, clock_of(before, seen.process)
+    sender = seen.process, process_clock(before, seen.process)
     return (*(each for each in deleted if each[:2] == sender), (*sender, seen.request.key))
 
 
 @trigger("kube", when=attrgetter("clock"))
 def pod_deletion_request_was_delayed(
     before: ControlPlane, seen: None, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """Time passes while a controller waits to delete a pod.
 
     Its record of that deletion dates from before the request, and may expire before the response.
     """
     return any(
         isinstance(request, Delete) and request.kind == "Pod"
-        for name in _POD_DELETERS
+        for name in _POD_DELETING_CONTROLLERS
         for request in awaited_requests(before, name)
     )
 
@@ -100,7 +105,7 @@ def may_have_restarted(plane: ControlPlane) -> bool:
 
 
 @frozen
-class Versions:
+class PossibleVersions:
     """The possible versions of one object (``each``), the stored one first. None means absent."""
 
     each: tuple[Any, ...]
@@ -124,28 +129,28 @@ class Versions:
 
 
 @frozen
-class Write:
+class ControllerWrite:
     """A controller's write (``seen``), the state before it (``plane``), and the ghosts above."""
 
     plane: ControlPlane
     seen: ApiEvent
-    replaced: Replaced
-    deleted: Deleted
+    replaced: ReplacedVersions
+    deleted: RecentPodDeletions
 
-    def versions(self, kind: str, key: str) -> Versions:
+    def versions(self, kind: str, key: str) -> PossibleVersions:
         """Return the possible versions of an object.
 
         A controller must know of the other pods that it has just deleted, whatever its cache shows.
         """
         plane, by = self.plane, self.seen.by
         stored = plane.object(kind, key)
-        is_deleted = kind == "Pod" and (by, clock_of(plane, by), key) in self.deleted
+        is_deleted = kind == "Pod" and (by, process_clock(plane, by), key) in self.deleted
         if is_deleted and key != self.seen.key and not may_have_restarted(plane):
-            return Versions((stored,))
+            return PossibleVersions((stored,))
         older = (each[3] for each in self.replaced if each[:3] == (by, kind, key))
-        return Versions((stored, last_delivered(plane, by, kind, key), *older))
+        return PossibleVersions((stored, last_delivered(plane, by, kind, key), *older))
 
-    def others(self, kind: str) -> list[Versions]:
+    def others(self, kind: str) -> list[PossibleVersions]:
         """Return the possible versions of each object of a kind, except the written one."""
         plane, by = self.plane, self.seen.by
         known = (*plane.objects(kind), *(e for e in delivered_objects(plane, by) if e.kind == kind))
@@ -164,28 +169,31 @@ class Write:
 
 
 def awaited_writes(
-    before: ControlPlane, observed: tuple[ApiEvent, ...], replaced: Replaced, deleted: Deleted = ()
-) -> Iterator[Write]:
+    before: ControlPlane,
+    observed: tuple[ApiEvent, ...],
+    replaced: ReplacedVersions,
+    deleted: RecentPodDeletions = (),
+) -> Iterator[ControllerWrite]:
     """Yield the writes for which their senders still wait. Any other may be arbitrarily old."""
     for seen in observed:
         if any(each is seen.request for each in awaited_requests(before, seen.by)):
-            yield Write(before, seen, replaced, deleted)
+            yield ControllerWrite(before, seen, replaced, deleted)
 
 
 def may_belong_to(obj: Any, owner: Any) -> bool:
     """Return whether the owner controls the object, or may have adopted it in its current sync."""
     reference = controller_of(obj)
     if reference is None:
-        return selects(owner, obj)
+        return owner_selects(owner, obj)
     return bool(reference.uid == owner.metadata.uid)
 
 
 def belongs_to(obj: Any, owner: Any) -> bool:
     """Return whether the owner controls the object, and has no reason to release it."""
-    return is_controlled_by(obj, owner) and selects(owner, obj)
+    return is_controlled_by(obj, owner) and owner_selects(owner, obj)
 
 
-def selects(owner: Any, obj: Any) -> bool:
+def owner_selects(owner: Any, obj: Any) -> bool:
     """Return whether the object is in the owner's namespace and matches its selector."""
     is_near = obj.metadata.namespace == owner.metadata.namespace
     return is_near and selector_matches(owner.spec.selector, obj.metadata.labels)

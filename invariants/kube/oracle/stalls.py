@@ -16,8 +16,12 @@ from wavetank.invariants.kube.oracle.names import (
     REPLICA_SET_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import has_controller_uid
-from wavetank.invariants.kube.oracle.public_facts import awaited_requests, is_up, last_delivered
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.kube.oracle.public_facts import (
+    awaited_requests,
+    is_process_up,
+    last_delivered,
+)
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import WatchEvent
@@ -26,7 +30,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 
-_CONTROLLERS = {
+_CONTROLLER_BY_OWNER_KIND = {
     "ReplicaSet": REPLICA_SET_CONTROLLER,
     "DaemonSet": DAEMON_SET_CONTROLLER,
     "Job": JOB_CONTROLLER,
@@ -41,7 +45,7 @@ UnobservedPods = FrozenMap[str, tuple[str, frozenset[str]]]
     "kube",
     start=lambda plane: UnobservedPods(),
     sees=(ApiEvent, Notified),
-    by=tuple(_CONTROLLERS.values()),
+    by=tuple(_CONTROLLER_BY_OWNER_KIND.values()),
     of=(Pod.kind,),
 )
 def expected_pod_was_never_observed(
@@ -57,34 +61,36 @@ def expected_pod_was_never_observed(
     running sync creates for its predecessor.
     """
     if isinstance(seen, ApiEvent):
-        for controller, owner in _unobserved_by(seen, after):
-            owners = _with_pod(owners, controller, owner, seen.uid)
+        for controller, owner in _owners_of_unobserved_pod(seen, after):
+            owners = _with_unobserved_pod(owners, controller, owner, seen.uid)
         return owners
-    if owners and not is_up(before, seen.process):
+    if owners and not is_process_up(before, seen.process):
         return FrozenMap({uid: each for uid, each in owners.items() if each[0] != seen.process})
     for event in seen.events if seen.stream == Pod.kind else ():
         reference, uid = controller_of(event.old or event.obj), event.obj.metadata.uid
-        if reference is None or _CONTROLLERS.get(reference.kind) != seen.process:
+        if reference is None or _CONTROLLER_BY_OWNER_KIND.get(reference.kind) != seen.process:
             continue
         if event.type == "ADDED" and reference.uid in owners and not is_deleting(event.obj):
             left = owners[reference.uid][1] - {uid}
             owners = owners.discard(reference.uid)
             owners = owners.set(reference.uid, (seen.process, left)) if left else owners
         elif _is_lost_during_deletion(event, reference.uid, seen.process, after):
-            owners = _with_pod(owners, seen.process, reference.uid, uid)
+            owners = _with_unobserved_pod(owners, seen.process, reference.uid, uid)
     return owners
 
 
-def _with_pod(owners: UnobservedPods, controller: str, owner: str, pod: str) -> UnobservedPods:
+def _with_unobserved_pod(
+    owners: UnobservedPods, controller: str, owner: str, pod: str
+) -> UnobservedPods:
     _, pods = owners.get(owner, (controller, frozenset()))
     return owners.set(owner, (controller, pods | {pod}))
 
 
-def _unobserved_by(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, str]]:
+def _owners_of_unobserved_pod(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, str]]:
     """Yield the controller and owner UID of a pod that leaves before its creation is delivered."""
     old = seen.before or seen.obj
     reference = controller_of(old) if seen.kind == Pod.kind else None
-    if reference is None or reference.kind not in _CONTROLLERS:
+    if reference is None or reference.kind not in _CONTROLLER_BY_OWNER_KIND:
         return
     if seen.verb == "created":
         if seen.by in plane.config.real_components:  # the model keeps expectations by UID
@@ -94,9 +100,9 @@ def _unobserved_by(seen: ApiEvent, plane: ControlPlane) -> Iterator[tuple[str, s
         return
     is_leaving = seen.verb == "deleted" or is_deleting(seen.obj)
     if is_leaving or not has_controller_uid(seen.obj, reference.uid):
-        controller = _CONTROLLERS[reference.kind]
+        controller = _CONTROLLER_BY_OWNER_KIND[reference.kind]
         shown = last_delivered(plane, controller, Pod.kind, seen.key)
-        if is_up(plane, controller) and (shown is None or shown.metadata.uid != seen.uid):
+        if is_process_up(plane, controller) and (shown is None or shown.metadata.uid != seen.uid):
             yield controller, reference.uid
 
 
@@ -121,6 +127,6 @@ def replaced_uids(seen: Notified) -> Iterator[str]:
 @trigger("kube", sees=(Notified,), by=GARBAGE_COLLECTORS)
 def owner_was_replaced_during_relist(
     before: ControlPlane, seen: Notified, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A garbage collector was sent an object's successor of the same name, and not its deletion."""
     return tuple(replaced_uids(seen)) or False

@@ -18,8 +18,8 @@ from wavetank.model.apiserver.requests import UpdateStatus
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.faults import INDIRECT
-from wavetank.model.identity_cache import once
+from wavetank.model.faults import INDIRECT_FAULT_PREFIX
+from wavetank.model.identity_cache import memoize_last_call
 
 stored = attrgetter("store")
 """The state that etcd has applied."""
@@ -32,14 +32,14 @@ machines = attrgetter("machines")
 
 
 @depends_on("config")
-def no_state(plane: ControlPlane) -> None:
+def read_no_state(plane: ControlPlane) -> None:
     """Read no state, so that an invariant is checked only when its ghost variables change."""
 
 
 @cache
 def runs_controllers(*controllers: str) -> Callable[[ControlPlane], bool]:
     """Return a predicate for ``needs=``: the cluster is configured to run all these controllers."""
-    runs = once(lambda plane: all(has_process(plane, name) for name in controllers))
+    runs = memoize_last_call(lambda plane: all(has_process(plane, name) for name in controllers))
     return depends_on("names")(runs)
 
 
@@ -76,7 +76,7 @@ def has_scripted_containers(plane: ControlPlane) -> bool:
 @depends_on("config")
 def has_rare_operations(plane: ControlPlane) -> bool:
     """Return whether the rare user operations are enabled. This is a predicate for ``needs=``."""
-    return plane.config.rare_wishes
+    return plane.config.rare_user_operations
 
 
 def is_not_a_replica_set_pod_write(seen: object) -> bool:
@@ -126,7 +126,7 @@ def written_objects(observed: tuple[ApiEvent, ...], kind: str) -> Iterator[tuple
 ApiEvents = tuple[ApiEvent, ...]
 
 
-@once
+@memoize_last_call
 def updated_objects(observed: ApiEvents) -> tuple[tuple[ApiEvent, Any, Any], ...]:
     """Return (event, before, after) for each update in a step. The result is cached."""
     return tuple([(each, each.before, each.obj) for each in observed if each.verb == "updated"])
@@ -137,7 +137,7 @@ def was_fault_injected(plane: ControlPlane, *faults: str) -> bool:
     return not _injected_faults(plane.config.faults, plane.faults.left).isdisjoint(faults)
 
 
-@once
+@memoize_last_call
 def _injected_faults(had: Mapping[str, int], left: Mapping[str, int]) -> frozenset[str]:
     changed = (each for each in (*had, *left) if left.get(each, 0) != had.get(each, 0))
-    return frozenset(each.removeprefix(INDIRECT) for each in changed)
+    return frozenset(each.removeprefix(INDIRECT_FAULT_PREFIX) for each in changed)

@@ -22,15 +22,15 @@ POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
 
 
-def ordinal_in(name: str) -> int:
+def parse_ordinal(name: str) -> int:
     """Return the number that a name ends in, or -1."""
     digits = name.rpartition("-")[2]
     return int(digits) if digits.isdecimal() else -1
 
 
-def by_ordinal(pods: Iterable[Pod]) -> dict[int, Pod]:
+def pods_by_ordinal(pods: Iterable[Pod]) -> dict[int, Pod]:
     """Return the pods by ordinal."""
-    return {ordinal_in(pod.metadata.name): pod for pod in pods}
+    return {parse_ordinal(pod.metadata.name): pod for pod in pods}
 
 
 def desired_ordinals(owner: StatefulSet) -> range:
@@ -38,12 +38,12 @@ def desired_ordinals(owner: StatefulSet) -> range:
     return range(owner.spec.start, owner.spec.start + owner.spec.replicas)
 
 
-def is_ordered(owner: StatefulSet) -> bool:
+def is_ordered_ready(owner: StatefulSet) -> bool:
     """Return whether the pod management policy is OrderedReady."""
     return owner.spec.pod_management_policy != "Parallel"
 
 
-def updated_ordinals(owner: StatefulSet) -> range:
+def ordinals_to_update(owner: StatefulSet) -> range:
     """Return the ordinals whose pods the controller replaces when the template changes."""
     strategy = owner.spec.update_strategy
     if strategy.type == "OnDelete":
@@ -61,7 +61,7 @@ def max_unavailable(owner: StatefulSet) -> int:
     return max(amount or 1, 1)
 
 
-def expected_counts(owner: StatefulSet, pods: Sequence[Pod], now: int) -> dict[str, int]:
+def expected_status_counts(owner: StatefulSet, pods: Sequence[Pod], now: int) -> dict[str, int]:
     """Return the status counters that these pods imply, given the revisions in the status."""
     ready = [pod for pod in pods if pod.status.phase == "Running" and is_ready(pod)]
     revisions = [p.metadata.labels.get(REVISION_HASH_LABEL) for p in pods if not is_deleting(p)]
@@ -89,13 +89,15 @@ def cached_claims(view: View, owner: StatefulSet, ordinal: int) -> list[Persiste
     return [each for each in claims if each is not None]
 
 
-def stale_claim(view: View, owner: StatefulSet, ordinal: int) -> str:
+def cached_stale_claim_key(view: View, owner: StatefulSet, ordinal: int) -> str:
     """Return the key of a claim that is to be deleted with the ordinal's previous pod, or ""."""
     return find_stale_claim(partial(view.get, PersistentVolumeClaim), owner, ordinal)
 
 
 def find_stale_claim(get_claim: Callable[[str], Any], owner: StatefulSet, ordinal: int) -> str:
-    """Like :func:`stale_claim`, with a function that returns a claim by its key, or None."""
+    """Like :func:`cached_stale_claim_key`, with a function that returns a claim by its key, or
+    None.
+    """
     if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
         return ""
     pod = (Pod.kind, f"{owner.metadata.name}-{ordinal}")
@@ -120,7 +122,7 @@ def expected_claim_owners(owner: StatefulSet, pod: Pod, claim: PersistentVolumeC
     if any(each.controller for each in others):
         return uids
     policy = owner.spec.persistent_volume_claim_retention_policy
-    is_scaled_down = ordinal_in(pod.metadata.name) not in desired_ordinals(owner)
+    is_scaled_down = parse_ordinal(pod.metadata.name) not in desired_ordinals(owner)
     if is_scaled_down and policy.when_scaled == "Delete":
         return uids | {pod.metadata.uid}
     return uids | {owner.metadata.uid} if policy.when_deleted == "Delete" else uids

@@ -17,64 +17,78 @@ from wavetank.invariants.kube.oracle.field_changes import (
     FieldRule,
     FieldRules,
     differ_only_in,
-    field_of,
+    get_api_field,
     immutable_except,
-    only_grows,
+    only_grows_rule,
 )
 
 
-def _immutable(names: str) -> FieldRules:
+def _immutable_field_rules(names: str) -> FieldRules:
     return dict.fromkeys(names.split(), IMMUTABLE)
 
 
-def _same_containers(old: Any, new: Any) -> bool:
+def _only_mutable_fields_differ(old: Any, new: Any) -> bool:
     return len(old) == len(new) and all(
         differ_only_in(was, now, "image", "resources", "resizePolicy")
         for was, now in zip(old, new, strict=True)
     )
 
 
-_CONTAINERS = FieldRule("are immutable except for images and resources", _same_containers)
-_UNLESS_GATED = IMMUTABLE.unless(lambda event: field_of(event.before.spec, "schedulingGates"))
-_UNLESS_MUTABLE = IMMUTABLE.unless(lambda event: not event.before.immutable)
-_VOLUME_MODE = FieldRule(  # a provisioned volume is stored without its default
+_CONTAINERS_RULE = FieldRule(
+    "are immutable except for images and resources", _only_mutable_fields_differ
+)
+_IMMUTABLE_UNLESS_GATED = IMMUTABLE.unless(
+    lambda event: get_api_field(event.before.spec, "schedulingGates")
+)
+_IMMUTABLE_IF_FLAGGED = IMMUTABLE.unless(lambda event: not event.before.immutable)
+_VOLUME_MODE_RULE = FieldRule(  # a provisioned volume is stored without its default
     "is immutable", lambda old, new: (old or "Filesystem") == (new or "Filesystem")
 )
-_PRIMARY = FieldRule(
+_FIRST_ENTRY_IMMUTABLE = FieldRule(
     "keeps its first entry", lambda old, new: not (old and new) or old[0] == new[0]
 )
 
-_MUTABLE_IN_POD_SPEC: FieldRules = {
-    "containers": _CONTAINERS,
-    "initContainers": _CONTAINERS,
-    "ephemeralContainers": only_grows("a container", lambda each: (c.get("name") for c in each)),
-    "tolerations": only_grows("an entry", lambda each: ((t.key, t.value, t.effect) for t in each)),
+_MUTABLE_POD_SPEC_RULES: FieldRules = {
+    "containers": _CONTAINERS_RULE,
+    "initContainers": _CONTAINERS_RULE,
+    "ephemeralContainers": only_grows_rule(
+        "a container", lambda each: (c.get("name") for c in each)
+    ),
+    "tolerations": only_grows_rule(
+        "an entry", lambda each: ((t.key, t.value, t.effect) for t in each)
+    ),
     "schedulingGates": FieldRule("only shrinks", lambda old, new: {*(new or ())} <= {*(old or ())}),
     "activeDeadlineSeconds": NEVER_INCREASES,
     "terminationGracePeriodSeconds": FieldRule("is immutable", lambda old, new: old < 0 < new < 2),
-    "nodeSelector": _UNLESS_GATED,
-    "affinity": {"nodeAffinity": _UNLESS_GATED, **_immutable("podAffinity podAntiAffinity")},
+    "nodeSelector": _IMMUTABLE_UNLESS_GATED,
+    "affinity": {
+        "nodeAffinity": _IMMUTABLE_UNLESS_GATED,
+        **_immutable_field_rules("podAffinity podAntiAffinity"),
+    },
 }
 
 
-VALIDATED: Mapping[str, FieldRules] = {
+UPDATE_VALIDATION_RULES: Mapping[str, FieldRules] = {
     "Pod": {
         "spec": {
-            "": immutable_except("nodeName", "resources", *_MUTABLE_IN_POD_SPEC),
-            **_MUTABLE_IN_POD_SPEC,
+            "": immutable_except("nodeName", "resources", *_MUTABLE_POD_SPEC_RULES),
+            **_MUTABLE_POD_SPEC_RULES,
         },
     },
     **{
-        kind: {"spec": _immutable("selector")} for kind in ("Deployment", "ReplicaSet", "DaemonSet")
+        kind: {"spec": _immutable_field_rules("selector")}
+        for kind in ("Deployment", "ReplicaSet", "DaemonSet")
     },
     "StatefulSet": {
-        "spec": _immutable("selector serviceName podManagementPolicy volumeClaimTemplates")
+        "spec": _immutable_field_rules(
+            "selector serviceName podManagementPolicy volumeClaimTemplates"
+        )
     },
-    "ControllerRevision": _immutable("data"),
+    "ControllerRevision": _immutable_field_rules("data"),
     "Job": {
         "spec": {
-            **_immutable("selector completionMode podFailurePolicy successPolicy"),
-            **_immutable("backoffLimitPerIndex managedBy"),
+            **_immutable_field_rules("selector completionMode podFailurePolicy successPolicy"),
+            **_immutable_field_rules("backoffLimitPerIndex managedBy"),
             "completions": IMMUTABLE.unless(
                 lambda e: e.obj.spec.is_indexed and e.obj.spec.completions == e.obj.spec.parallelism
             ),
@@ -82,58 +96,74 @@ VALIDATED: Mapping[str, FieldRules] = {
         }
     },
     "Node": {"spec": {"podCIDRs": SET_ONCE, "providerID": SET_ONCE, "externalID": IMMUTABLE}},
-    "IPAddress": {"spec": _immutable("parentRef")},
+    "IPAddress": {"spec": _immutable_field_rules("parentRef")},
     "Service": {
         "spec": {
-            "clusterIPs": _PRIMARY,
-            "ipFamilies": _PRIMARY.unless(lambda event: event.obj.spec.cluster_ip == "None"),
+            "clusterIPs": _FIRST_ENTRY_IMMUTABLE,
+            "ipFamilies": _FIRST_ENTRY_IMMUTABLE.unless(
+                lambda event: event.obj.spec.cluster_ip == "None"
+            ),
             "healthCheckNodePort": NEVER_REPLACED,
             "loadBalancerClass": IMMUTABLE.unless(lambda e: e.before.spec.type != e.obj.spec.type),
         }
     },
-    "EndpointSlice": _immutable("addressType"),
-    "IngressClass": {"spec": _immutable("controller")},
-    "ConfigMap": dict.fromkeys(("immutable", "data", "binaryData"), _UNLESS_MUTABLE),
-    "Secret": {"type": IMMUTABLE, "immutable": _UNLESS_MUTABLE, "data": _UNLESS_MUTABLE},
+    "EndpointSlice": _immutable_field_rules("addressType"),
+    "IngressClass": {"spec": _immutable_field_rules("controller")},
+    "ConfigMap": dict.fromkeys(("immutable", "data", "binaryData"), _IMMUTABLE_IF_FLAGGED),
+    "Secret": {
+        "type": IMMUTABLE,
+        "immutable": _IMMUTABLE_IF_FLAGGED,
+        "data": _IMMUTABLE_IF_FLAGGED,
+    },
     "PersistentVolume": {
         "spec": {
-            **_immutable("hostPath local nfs iscsi"),
-            "volumeMode": _VOLUME_MODE,
+            **_immutable_field_rules("hostPath local nfs iscsi"),
+            "volumeMode": _VOLUME_MODE_RULE,
             "csi": {
-                **_immutable("driver volumeHandle readOnly fsType volumeAttributes"),
-                **_immutable("controllerPublishSecretRef nodeStageSecretRef"),
-                **_immutable("nodePublishSecretRef nodeExpandSecretRef"),
+                **_immutable_field_rules("driver volumeHandle readOnly fsType volumeAttributes"),
+                **_immutable_field_rules("controllerPublishSecretRef nodeStageSecretRef"),
+                **_immutable_field_rules("nodePublishSecretRef nodeExpandSecretRef"),
                 "controllerExpandSecretRef": SET_ONCE,
             },
         }
     },
     "PersistentVolumeClaim": {
         "spec": {
-            **_immutable("accessModes selector volumeMode dataSource dataSourceRef"),
+            **_immutable_field_rules("accessModes selector volumeMode dataSource dataSourceRef"),
             "volumeName": SET_ONCE,
             "storageClassName": SET_ONCE,
             "resources": IMMUTABLE.unless(lambda event: event.before.status.phase == "Bound"),
         }
     },
-    "StorageClass": _immutable("provisioner parameters reclaimPolicy volumeBindingMode"),
-    "VolumeAttachment": _immutable("spec"),
-    "VolumeAttributesClass": _immutable("driverName parameters"),
-    "CSIDriver": {"spec": _immutable("attachRequired volumeLifecycleModes")},
-    "CSIStorageCapacity": _immutable("nodeTopology storageClassName"),
+    "StorageClass": _immutable_field_rules(
+        "provisioner parameters reclaimPolicy volumeBindingMode"
+    ),
+    "VolumeAttachment": _immutable_field_rules("spec"),
+    "VolumeAttributesClass": _immutable_field_rules("driverName parameters"),
+    "CSIDriver": {"spec": _immutable_field_rules("attachRequired volumeLifecycleModes")},
+    "CSIStorageCapacity": _immutable_field_rules("nodeTopology storageClassName"),
     "ResourceQuota": {
         "spec": {
             "scopes": FieldRule("is immutable", lambda old, new: {*(old or ())} == {*(new or ())})
         }
     },
-    "PriorityClass": _immutable("value preemptionPolicy"),
-    "RuntimeClass": _immutable("handler"),
-    "RoleBinding": _immutable("roleRef"),
-    "ClusterRoleBinding": _immutable("roleRef"),
-    "ResourceClaim": _immutable("spec"),
-    "ResourceClaimTemplate": _immutable("spec"),
-    "ResourceSlice": {"spec": {**_immutable("driver nodeName"), "pool": _immutable("name")}},
+    "PriorityClass": _immutable_field_rules("value preemptionPolicy"),
+    "RuntimeClass": _immutable_field_rules("handler"),
+    "RoleBinding": _immutable_field_rules("roleRef"),
+    "ClusterRoleBinding": _immutable_field_rules("roleRef"),
+    "ResourceClaim": _immutable_field_rules("spec"),
+    "ResourceClaimTemplate": _immutable_field_rules("spec"),
+    "ResourceSlice": {
+        "spec": {
+            **_immutable_field_rules("driver nodeName"),
+            "pool": _immutable_field_rules("name"),
+        }
+    },
     "CustomResourceDefinition": {
-        "spec": {**_immutable("group scope"), "names": _immutable("plural kind")}
+        "spec": {
+            **_immutable_field_rules("group scope"),
+            "names": _immutable_field_rules("plural kind"),
+        }
     },
 }
 """By kind, the rules that the API server enforces on every writer."""

@@ -32,7 +32,7 @@ from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 _DISK_ID_FIELDS = {
     "awsElasticBlockStore": ("volumeID",),
@@ -46,7 +46,7 @@ _MIGRATED_DRIVERS = frozenset(
 )
 """The CSI drivers whose attach limits also count in-tree volumes."""
 
-_EPHEMERAL_CLAIMS = "wavetank.dev/ephemeral-claims"
+_EPHEMERAL_CLAIMS_ANNOTATION = "wavetank.dev/ephemeral-claims"
 
 _CURRENT, _DEPRECATED = "topology.kubernetes.io/", "failure-domain.beta.kubernetes.io/"
 _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "region")]
@@ -55,11 +55,11 @@ _TOPOLOGY_LABELS = [a + b for a in (_CURRENT, _DEPRECATED) for b in ("zone", "re
 @depends_on("config")
 def has_volume_binder(plane: ControlPlane) -> bool:
     """Return whether claims get bound: the cluster is complete, or has a volume or a class."""
-    return plane.config.complete or _has_volumes(plane.config.objects)
+    return plane.config.complete or _has_volume_or_class(plane.config.objects)
 
 
-@once
-def _has_volumes(objects: tuple[Any, ...]) -> bool:
+@memoize_last_call
+def _has_volume_or_class(objects: tuple[Any, ...]) -> bool:
     return any(obj.kind in (VOLUME, CLASS) for obj in objects)
 
 
@@ -68,7 +68,7 @@ def claim_keys(pod: Pod) -> list[str]:
     volumes = (pod.spec.rest.get("volumes") or ()) if pod.spec.rest else ()
     sources = (each.get("persistentVolumeClaim") for each in volumes)
     names = [each["claimName"] for each in sources if each]
-    if _EPHEMERAL_CLAIMS in pod.metadata.annotations:
+    if _EPHEMERAL_CLAIMS_ANNOTATION in pod.metadata.annotations:
         names += (f"{pod.metadata.name}-{each['name']}" for each in volumes if "ephemeral" in each)
     return [f"{pod.metadata.namespace}/{name}" for name in names]
 
@@ -96,9 +96,13 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
     storage = StorageObjects.of(plane) if has_volume_binder(plane) else None
     if storage and not has_process(plane, BINDER_CONTROLLER) and unbound_claims(storage, pod):
         return []
-    if storage and any(_has_void_reservation(storage, e) for e in unbound_claims(storage, pod)):
+    if storage and any(_has_invalid_reservation(storage, e) for e in unbound_claims(storage, pod)):
         return []
-    if storage and SCHEDULER_PROCESS in plane.config.real_components and _has_ignored_volume(pod):
+    if (
+        storage
+        and SCHEDULER_PROCESS in plane.config.real_components
+        and _has_claimless_ephemeral_volume(pod)
+    ):
         return []
     placed = [
         (each, each.spec.node_name)
@@ -113,13 +117,13 @@ def filter_nodes_by_volumes(plane: ControlPlane, pod: Pod, nodes: Iterable[Node]
     ]
 
 
-def _has_ignored_volume(pod: Pod) -> bool:
+def _has_claimless_ephemeral_volume(pod: Pod) -> bool:
     """Return whether an ephemeral volume gets no claim. Only a real scheduler waits for one."""
-    is_ignored = _EPHEMERAL_CLAIMS not in pod.metadata.annotations
+    is_ignored = _EPHEMERAL_CLAIMS_ANNOTATION not in pod.metadata.annotations
     return is_ignored and any("ephemeral" in each for each in pod.spec.rest["volumes"])
 
 
-def _has_void_reservation(storage: StorageObjects, claim: Any) -> bool:
+def _has_invalid_reservation(storage: StorageObjects, claim: Any) -> bool:
     """Return whether the claim's reserved volume was deleted or edited, so that it cannot bind.
 
     The scheduler then waits for that binding until its timeout, in each attempt.
@@ -160,7 +164,7 @@ def find_volume_conflict(
             return f"another pod uses the ReadWriteOncePod claim {key}"
         if why := _find_claim_conflict(storage, claim, node):
             return f"PersistentVolumeClaim {key} {why}"
-    if _lacks_volumes(storage, pod, node, neighbours):
+    if _has_too_few_volumes(storage, pod, node, neighbours):
         return "there are too few available PersistentVolumes for the pod's claims"
     if driver := find_driver_over_limit(storage, pod, node, neighbours):
         return f"the node has reached its max volume count for CSI driver {driver}"
@@ -182,7 +186,7 @@ def is_volume_fit_uncertain(
         volumes = (volume for each in pods for volume in each.spec.rest.get("volumes") or ())
         if _MIGRATED_DRIVERS & limits.keys() or any("ephemeral" in each for each in volumes):
             return True
-    options = _volume_options(storage, pods, node)
+    options = _candidate_volumes(storage, pods, node)
     return any(
         len(options[claim.metadata.uid])
         < sum(not each.isdisjoint(options[claim.metadata.uid]) for each in options.values())
@@ -211,7 +215,7 @@ def _find_claim_conflict(storage: StorageObjects, claim: Any, node: Node) -> str
     return None
 
 
-def _volume_options(
+def _candidate_volumes(
     storage: StorageObjects, pods: Sequence[Pod], node: Node
 ) -> dict[str, frozenset[str]]:
     """Return the names of the volumes that each unbound claim of the pods can get, by its UID."""
@@ -222,13 +226,15 @@ def _volume_options(
     }
 
 
-def _lacks_volumes(storage: StorageObjects, pod: Pod, node: Node, others: Sequence[Pod]) -> bool:
+def _has_too_few_volumes(
+    storage: StorageObjects, pod: Pod, node: Node, others: Sequence[Pod]
+) -> bool:
     """Return whether the claims that cannot be provisioned outnumber the volumes left for them."""
     own = [e for e in unbound_claims(storage, pod) if not storage.can_provision(e, node)]
     if not own:
         return False
-    options = _volume_options(storage, [pod], node)
-    theirs = _volume_options(storage, others, node)
+    options = _candidate_volumes(storage, [pod], node)
+    theirs = _candidate_volumes(storage, others, node)
     taken = {min(each) for uid, each in theirs.items() if len(each) == 1 and uid not in options}
     left = [options[claim.metadata.uid] - taken for claim in own]
     return not all(left) or len(frozenset[str]().union(*left)) < len(left)

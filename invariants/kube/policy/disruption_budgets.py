@@ -47,7 +47,7 @@ def find_status_error(
     return ""
 
 
-def _have_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
+def _all_owned_by_replica_sets(plane: ControlPlane, pods: Iterable[Pod]) -> bool:
     owners = [controller_of(pod) for pod in pods]
     sets = {rs.metadata.uid for rs in plane.objects("ReplicaSet")}
     return all(owner is not None and owner.uid in sets for owner in owners)
@@ -63,7 +63,9 @@ def pdb_status_converges(plane: ControlPlane, asleep: MissedKeys = frozenset()) 
     """Every PodDisruptionBudget's status eventually matches its pods and its latest spec."""
     if has_process(plane, DISRUPTION_CONTROLLER):
         keys = map(key_of, plane.objects(PodDisruptionBudget.kind))
-        yield from _find_stale(plane, {e for e in keys if (DISRUPTION_CONTROLLER, e) not in asleep})
+        yield from _find_stale_budget_statuses(
+            plane, {e for e in keys if (DISRUPTION_CONTROLLER, e) not in asleep}
+        )
 
 
 @eventually(
@@ -77,7 +79,7 @@ def pdb_status_converges(plane: ControlPlane, asleep: MissedKeys = frozenset()) 
 )
 def pdb_status_drops_relabelled_pod(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """A PodDisruptionBudget eventually stops counting a pod whose labels no longer match."""
-    yield from _find_stale(plane, keys_stalled_by("F20", asleep))
+    yield from _find_stale_budget_statuses(plane, keys_stalled_by("F20", asleep))
 
 
 @eventually(
@@ -91,15 +93,17 @@ def pdb_status_drops_relabelled_pod(plane: ControlPlane, asleep: MissedKeys) -> 
 )
 def pdb_status_converges_despite_overlap(plane: ControlPlane, asleep: MissedKeys) -> Iterator[str]:
     """Every PodDisruptionBudget that selects a pod eventually reflects a change to that pod."""
-    yield from _find_stale(plane, keys_stalled_by("F21", asleep))
+    yield from _find_stale_budget_statuses(plane, keys_stalled_by("F21", asleep))
 
 
-def _find_stale(plane: ControlPlane, keys: set[str]) -> Iterator[str]:
+def _find_stale_budget_statuses(plane: ControlPlane, keys: set[str]) -> Iterator[str]:
     for budget in plane.objects(PodDisruptionBudget.kind):
         if is_deleting(budget) or key_of(budget) not in keys:
             continue
         pods = pods_covered_by(budget, plane.objects(Pod.kind))
-        if not isinstance(budget.spec.min_available, int) and not _have_replica_sets(plane, pods):
+        if not isinstance(budget.spec.min_available, int) and not _all_owned_by_replica_sets(
+            plane, pods
+        ):
             continue  # the expected number of pods is unknown
         name, status = f"PodDisruptionBudget {key_of(budget)}", budget.status
         if status.observed_generation != budget.metadata.generation:

@@ -8,11 +8,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import eventually
-from wavetank.invariants.kube.oracle.convergence import LONG_GRACE, rounds_to_converge
+from wavetank.invariants.kube.oracle.convergence import LONG_GRACE_SECONDS, rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import nodes_listed_by_a_drain
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Evict, Get
@@ -21,17 +21,17 @@ from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.semantic_types import NodeName
 
 
-def _pods_on(plane: ControlPlane, node: str) -> list[Pod]:
+def _non_terminal_pods_on(plane: ControlPlane, node: str) -> list[Pod]:
     return [p for p in plane.objects(Pod.kind) if p.spec.node_name == node and not is_terminal(p)]
 
 
-def _may_linger(pod: Pod) -> bool:
+def _may_terminate_slowly(pod: Pod) -> bool:
     graces = (pod.spec.termination_grace_period_seconds, pod.metadata.deletion_grace_period_seconds)
-    return bool(pod.metadata.finalizers) or any((each or 0) > LONG_GRACE for each in graces)
+    return bool(pod.metadata.finalizers) or any((each or 0) > LONG_GRACE_SECONDS for each in graces)
 
 
 @trigger("kube", sees=(Answered,), by=(KUBECTL,))
-def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlane) -> Fired:
+def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlane) -> TriggerResult:
     """A budget or webhook denies an eviction, or a cordoned node has no kubelet, or has a pod with
     a finalizer or a long grace period.
     """
@@ -46,7 +46,9 @@ def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlan
         return False
     node, machine = request.key, after.machines.get(NodeName(request.key))
     has_kubelet = machine is not None and not machine.gone
-    return (not has_kubelet or any(map(_may_linger, _pods_on(after, node)))) and (node,)
+    return (
+        not has_kubelet or any(map(_may_terminate_slowly, _non_terminal_pods_on(after, node)))
+    ) and (node,)
 
 
 @eventually(
@@ -59,8 +61,8 @@ def drain_is_obstructed(before: ControlPlane, seen: Answered, after: ControlPlan
 def node_drain_completes(plane: ControlPlane) -> Iterator[str]:
     """Every node drain eventually completes."""
     for node in nodes_listed_by_a_drain(plane):
-        yield about(
+        yield with_subject(
             node,
             f"the drain of node {node} has not finished: the node still has "
-            f"{format_count(len(_pods_on(plane, node)), 'pod')}",
+            f"{format_count(len(_non_terminal_pods_on(plane, node)), 'pod')}",
         )

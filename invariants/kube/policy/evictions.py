@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.disruption_budgets import pods_covered_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight, requests_in_flight
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Excused, Fired, trigger
+from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -32,7 +32,7 @@ def _budgets_of(plane: ControlPlane, pod: Pod) -> list[PodDisruptionBudget]:
     return [b for b in plane.objects(PodDisruptionBudget.kind) if pods_covered_by(b, (pod,))]
 
 
-def _verdict(plane: ControlPlane, pod: Pod) -> tuple[str, str]:
+def _expected_eviction_outcome(plane: ControlPlane, pod: Pod) -> tuple[str, str]:
     """Return what must happen to an eviction of the pod now, and why."""
     if is_deleting(pod) or is_terminal(pod) or pod.status.phase == "Pending":
         return FREE, "the pod is pending, finished or terminating"
@@ -52,7 +52,7 @@ def _verdict(plane: ControlPlane, pod: Pod) -> tuple[str, str]:
     return CHARGED if allowed > 0 else DENIED, f"{name} has disruptionsAllowed={allowed}"
 
 
-def _outcome(seen: ApiEvent | Answered) -> str | None:
+def _observed_eviction_outcome(seen: ApiEvent | Answered) -> str | None:
     """Return what the first write or response of an eviction shows, if it shows anything."""
     if isinstance(seen, ApiEvent):
         return CHARGED if seen.kind == PodDisruptionBudget.kind else FREE
@@ -85,9 +85,9 @@ def eviction_decision_follows_pdb(
         return
     if isinstance(action, ReceiveAnswer) or is_in_flight(before, request):
         return  # its handler read the pod in an earlier step
-    pod, outcome = before.object(Pod.kind, request.key), _outcome(seen)
+    pod, outcome = before.object(Pod.kind, request.key), _observed_eviction_outcome(seen)
     if pod is not None and outcome is not None:
-        expected, why = _verdict(before, pod)
+        expected, why = _expected_eviction_outcome(before, pod)
         if outcome != expected:
             yield f"{seen.sentence()}: the eviction was {outcome}, but must be {expected}: {why}"
 
@@ -111,7 +111,7 @@ def paid_for(
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind, PodDisruptionBudget.kind))
 def pdb_coverage_changed_during_eviction(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """During an eviction, its pod is replaced or relabelled, or a budget changes."""
     if seen.kind == Pod.kind:
         is_changed = seen.before is None or seen.before.metadata.labels != seen.obj.metadata.labels
@@ -139,7 +139,7 @@ def eviction_decrements_disruptions_allowed(
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
     paid: frozenset[str],
-    raced: Excused = False,
+    raced: ExcusedSubjects = False,
 ) -> Iterator[str]:
     """Evicting a ready pod decrements its budget's disruptionsAllowed, which must be positive.
 

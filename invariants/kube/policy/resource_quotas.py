@@ -14,17 +14,17 @@ from attrs import evolve
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.public_facts import requests_in_flight, sent_to_api_servers
+from wavetank.invariants.kube.oracle.public_facts import requests_in_flight, watch_cache_contents
 from wavetank.invariants.kube.oracle.quotas import (
     QUOTA_CONTROLLER,
-    amounts_of,
+    compute_quota_usage,
     limited_kinds,
-    usage_under,
+    quota_amounts,
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
-from wavetank.model.api.kinds import kind_named
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import parse_quantity
@@ -36,7 +36,7 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 
-def _is_direct(request: Any) -> bool:
+def _is_direct_quota_write(request: Any) -> bool:
     """Return whether a request writes a ResourceQuota itself, rather than through admission."""
     kind = getattr(getattr(request, "obj", request), "kind", "")
     return kind == ResourceQuota.kind or "/resourcequotas" in getattr(request, "path", "")
@@ -56,7 +56,9 @@ def quota_usage_never_raised_above_hard_limit(
     Direct writes to the ResourceQuota may report higher usage.
     """
     for seen in observed:
-        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or _is_direct(seen.request):
+        if (seen.kind, seen.verb) != (ResourceQuota.kind, "updated") or _is_direct_quota_write(
+            seen.request
+        ):
             continue
         hard, used = (seen.obj.status.rest.get(name) or {} for name in ("hard", "used"))
         used_before = seen.before.status.rest.get("used") or {}
@@ -68,7 +70,7 @@ def quota_usage_never_raised_above_hard_limit(
                 )
 
 
-Charges = FrozenMap[str, int]
+CreationAllowances = FrozenMap[str, int]
 """For each enforced ResourceQuota, by key, the number of objects that may still be created."""
 
 
@@ -76,13 +78,13 @@ def _is_enforced(plane: ControlPlane, quota: ResourceQuota) -> bool:
     """Return whether the quota has no scopes and is in the watch cache of every API server."""
     if quota.spec.rest.get("scopes") or quota.spec.rest.get("scopeSelector"):
         return False
-    known = (each.get(key_of(quota)) for each in sent_to_api_servers(plane, quota.kind).values())
+    known = (each.get(key_of(quota)) for each in watch_cache_contents(plane, quota.kind).values())
     return all(each is not None and each.obj.metadata.uid == quota.metadata.uid for each in known)
 
 
 def _is_limited_by(quota: ResourceQuota, obj: Any) -> bool:
     """Return whether the quota limits the count of the object's kind, or what it requests."""
-    row = kind_named(obj.kind)
+    row = kind_by_name(obj.kind)
     names = {f"count/{row.plural}.{row.group}".removesuffix(".")}
     if obj.kind in ("Pod", "Service", "PersistentVolumeClaim", "ConfigMap", "Secret"):
         names.add(row.plural)
@@ -93,22 +95,22 @@ def _is_limited_by(quota: ResourceQuota, obj: Any) -> bool:
     return quota.metadata.namespace == obj.metadata.namespace and not names.isdisjoint(hard)
 
 
-def _initial_charges(plane: ControlPlane) -> Charges:
+def _initial_allowances(plane: ControlPlane) -> CreationAllowances:
     quotas = (each for each in plane.objects(ResourceQuota.kind) if _is_enforced(plane, each))
     return FrozenMap(dict.fromkeys(map(key_of, quotas), len(requests_in_flight(plane))))
 
 
-def _limiting_quotas(charges: Charges, plane: ControlPlane, obj: Any) -> Iterator[str]:
+def _limiting_quotas(charges: CreationAllowances, plane: ControlPlane, obj: Any) -> Iterator[str]:
     for key in charges:
         quota = plane.object(ResourceQuota.kind, key)
         if quota is not None and _is_limited_by(quota, obj):
             yield key
 
 
-@ghost("kube", start=_initial_charges, sees=(ApiEvent,))
+@ghost("kube", start=_initial_allowances, sees=(ApiEvent,))
 def unused_charges(
-    charges: Charges, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Charges:
+    charges: CreationAllowances, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> CreationAllowances:
     """For each quota, its charges minus the objects created, since its last direct write.
 
     A request that was in flight at that write may have passed admission, and counts as charged.
@@ -121,16 +123,16 @@ def unused_charges(
             {key: charges[key] - 1 for key in _limiting_quotas(charges, before, seen.obj)}
         )
     others = sum(each is not seen.request for each in requests_in_flight(before))
-    if not _is_direct(seen.request):
-        count = min(1 + others, max(1, _largest_increase(seen)))
+    if not _is_direct_quota_write(seen.request):
+        count = min(1 + others, max(1, _largest_usage_increase(seen)))
         return charges.set(seen.key, charges[seen.key] + count) if seen.key in charges else charges
     if seen.verb == "deleted" or not _is_enforced(before, seen.obj):
         return charges.discard(seen.key)
     return charges.set(seen.key, others)
 
 
-def _largest_increase(seen: ApiEvent) -> int:
-    was, now = amounts_of(seen.before or seen.obj, "used"), amounts_of(seen.obj, "used")
+def _largest_usage_increase(seen: ApiEvent) -> int:
+    was, now = quota_amounts(seen.before or seen.obj, "used"), quota_amounts(seen.obj, "used")
     return max((amount - was.get(name, 0) for name, amount in now.items()), default=0)
 
 
@@ -146,7 +148,7 @@ def quota_is_charged_before_object_creation(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    charges: Charges,
+    charges: CreationAllowances,
 ) -> Iterator[str]:
     """An object that a ResourceQuota limits is created only after that quota was charged for it.
 
@@ -162,16 +164,18 @@ def quota_is_charged_before_object_creation(
                 )
 
 
-def find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) -> Iterator[str]:
+def find_quota_status_errors(
+    quota: ResourceQuota, list_kind: Callable[[str], Any]
+) -> Iterator[str]:
     """Yield where the status differs from the spec, or from the usage of the listed objects."""
     name = f"ResourceQuota {key_of(quota)}"
-    if amounts_of(quota, "hard") != amounts_of(quota, "hard", "spec"):
+    if quota_amounts(quota, "hard") != quota_amounts(quota, "hard", "spec"):
         yield f"status.hard of {name} does not match its spec.hard"
-    used = amounts_of(quota, "used")
-    for entry in sorted(used.keys() - amounts_of(quota, "hard").keys()):
+    used = quota_amounts(quota, "used")
+    for entry in sorted(used.keys() - quota_amounts(quota, "hard").keys()):
         yield f"{name} reports a usage for {entry}, which it does not limit"
     objects = (obj for kind in limited_kinds(quota) for obj in list_kind(kind))
-    for entry, actual in usage_under(quota, objects).items():
+    for entry, actual in compute_quota_usage(quota, objects).items():
         if used.get(entry) != actual:
             unit = "m" if entry.endswith("cpu") else ""
             reported = (quota.status.rest.get("used") or {}).get(entry)
@@ -181,9 +185,9 @@ def find_status_errors(quota: ResourceQuota, list_kind: Callable[[str], Any]) ->
 @trigger("kube", sees=(ApiEvent,), of=(ResourceQuota.kind,), only=Only(requests=(Create,)))
 def quota_charged_for_conflicting_name(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A quota is charged for a dependent whose name is held by an object of another owner."""
-    if not isinstance(seen.request, Create) or _is_direct(seen.request):
+    if not isinstance(seen.request, Create) or _is_direct_quota_write(seen.request):
         return False
     new = seen.request.obj
     owner, holder = controller_of(new), before.stored_object(new.kind, key_of(new))
@@ -205,12 +209,14 @@ def quota_status_converges_to_actual_usage(plane: ControlPlane) -> Iterator[str]
     (``endpoints/handlers/create.go``). A controller that keeps retrying such a create therefore
     inflates the usage again after each recalculation. That quota is exempt.
     """
-    charged = partial(_as_charged, plane)
+    charged = partial(_objects_as_charged, plane)
     for quota in plane.objects(ResourceQuota.kind):
-        yield from (about(key_of(quota), why) for why in find_status_errors(quota, charged))
+        yield from (
+            with_subject(key_of(quota), why) for why in find_quota_status_errors(quota, charged)
+        )
 
 
-def _as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
+def _objects_as_charged(plane: ControlPlane, kind: str) -> Iterator[Any]:
     """Yield the objects. The real controller takes an overdue pod for ended (``QuotaV1Pod``)."""
     expires = kind == Pod.kind and QUOTA_CONTROLLER in plane.config.real_components
     for obj in plane.objects(kind):

@@ -9,8 +9,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.public_facts import is_in_flight, sent_to_api_servers
-from wavetank.invariants.kube.oracle.quotas import OBJECT_COUNTS, amounts_of, usage_increase
+from wavetank.invariants.kube.oracle.public_facts import is_in_flight, watch_cache_contents
+from wavetank.invariants.kube.oracle.quotas import (
+    OBJECT_COUNT_ENTRIES,
+    quota_amounts,
+    usage_increase,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
@@ -19,7 +23,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-QUOTA = "ResourceQuota"
+QUOTA_KIND = "ResourceQuota"
 
 
 def _changes_spec(seen: ApiEvent) -> bool:
@@ -28,7 +32,7 @@ def _changes_spec(seen: ApiEvent) -> bool:
 
 
 def _is_known_to_admission(plane: ControlPlane, quota: Any) -> bool:
-    sent = (each.get(key_of(quota)) for each in sent_to_api_servers(plane, QUOTA).values())
+    sent = (each.get(key_of(quota)) for each in watch_cache_contents(plane, QUOTA_KIND).values())
     return all(each is not None and each.obj == quota for each in sent)
 
 
@@ -36,10 +40,12 @@ def _is_known_to_admission(plane: ControlPlane, quota: Any) -> bool:
     "kube",
     source="Kubernetes documentation: Resource Quotas, how ResourceQuotas work and quota scopes",
     sees=(ApiEvent,),
-    of=tuple(OBJECT_COUNTS),
+    of=tuple(OBJECT_COUNT_ENTRIES),
     only=Only(verbs=("created", "updated"), where=_changes_spec),
     needs=depends_on("etcd", "config")(
-        lambda plane: plane.etcd is None and QUOTA not in plane.config.disabled_admission_plugins
+        lambda plane: (
+            plane.etcd is None and QUOTA_KIND not in plane.config.disabled_admission_plugins
+        )
     ),
 )
 def quota_rejects_writes_over_its_limit(
@@ -50,12 +56,12 @@ def quota_rejects_writes_over_its_limit(
     This is checked where admission and the write happen in one step, and the API servers have
     received the quota's current status.
     """
-    for quota in before.objects(QUOTA):
+    for quota in before.objects(QUOTA_KIND):
         for seen in observed:
             increase = usage_increase(quota, seen.before, seen.obj)
             if not increase or is_in_flight(before, seen.request):
                 continue
-            used, hard = amounts_of(quota, "used"), amounts_of(quota, "hard")
+            used, hard = quota_amounts(quota, "used"), quota_amounts(quota, "hard")
             for name, amount in increase.items():
                 if used.get(name, 0) + amount > hard[name] and _is_known_to_admission(
                     before, quota

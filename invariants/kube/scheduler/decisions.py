@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
     delivered_objects,
-    is_held_by_custom_plugin,
+    is_blocked_by_custom_plugin,
     last_delivered,
 )
 from wavetank.invariants.kube.oracle.scheduling import (
@@ -33,7 +33,10 @@ from wavetank.invariants.kube.oracle.scheduling import (
     must_be_scheduled,
     namespace_labels,
 )
-from wavetank.invariants.kube.oracle.stale_decisions import has_known_inputs, overtaken_processes
+from wavetank.invariants.kube.oracle.stale_decisions import (
+    decided_on_delivered_state,
+    overtaken_processes,
+)
 from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers
 from wavetank.invariants.kube.oracle.volumes import (
     claim_keys,
@@ -51,18 +54,18 @@ from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.interface import Action
 
 CLAIM, CLASS, BUDGET = "PersistentVolumeClaim", "StorageClass", "PodDisruptionBudget"
-_STORAGE = (CLAIM, "PersistentVolume", CLASS, "CSINode")
+_STORAGE_KINDS = (CLAIM, "PersistentVolume", CLASS, "CSINode")
 PREEMPTION_DOCS = "Kubernetes documentation: Pod Priority and Preemption"
-PREEMPTIONS = Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,))
+PREEMPTION_DELETES = Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,))
 
 
-def _stored(plane: ControlPlane) -> list[Any]:
+def _stored_scheduling_objects(plane: ControlPlane) -> list[Any]:
     """Return the stored objects that scheduling depends on. Claims count only if they get bound."""
-    kinds = (Pod.kind, Node.kind, "Namespace", BUDGET, *_STORAGE * has_volume_binder(plane))
+    kinds = (Pod.kind, Node.kind, "Namespace", BUDGET, *_STORAGE_KINDS * has_volume_binder(plane))
     return [obj for kind in kinds for obj in plane.objects(kind)]
 
 
-def _by_key(objects: Sequence[Any], kind: str) -> dict[str, Any]:
+def _objects_by_key(objects: Sequence[Any], kind: str) -> dict[str, Any]:
     return {key_of(each): each for each in objects if each.kind == kind}
 
 
@@ -72,7 +75,7 @@ def _unbound_pods(objects: Sequence[Any]) -> list[Pod]:
 
 def _unfit_reason(objects: Sequence[Any], key: str, node: str) -> str | None:
     """Return why the pod with this key does not fit on the node among the objects, or None."""
-    pods, nodes, claims = (_by_key(objects, kind) for kind in (Pod.kind, Node.kind, CLAIM))
+    pods, nodes, claims = (_objects_by_key(objects, kind) for kind in (Pod.kind, Node.kind, CLAIM))
     if key not in pods or node not in nodes:
         return None
     for claim in claim_keys(pods[key]):
@@ -83,10 +86,10 @@ def _unfit_reason(objects: Sequence[Any], key: str, node: str) -> str | None:
     ]
     used = [claims.get(each) for each in claim_keys(pods[key])]
     if used and all(each and each.status.phase == "Bound" for each in used):
-        storage = StorageObjects(*(_by_key(objects, kind) for kind in _STORAGE))
+        storage = StorageObjects(*(_objects_by_key(objects, kind) for kind in _STORAGE_KINDS))
         if conflict := find_volume_conflict(storage, pods[key], nodes[node], placed):
             return conflict
-    namespaces = namespace_labels(_by_key(objects, "Namespace").values())
+    namespaces = namespace_labels(_objects_by_key(objects, "Namespace").values())
     return find_unfit_reason(pods[key], nodes[node], nodes, placed, namespaces)
 
 
@@ -99,7 +102,7 @@ def _has_standard_filters(plane: ControlPlane, pod: Pod) -> bool:
     )
 
 
-def _may_wait_on_its_node(plane: ControlPlane, pod: Pod) -> bool:
+def _may_wait_for_provisioning(plane: ControlPlane, pod: Pod) -> bool:
     """Return whether the pod's node may be chosen long before its binding, to provision claims."""
     config = plane.config
     classes = (*plane.objects(CLASS), *config.objects, *config.edits) if claim_keys(pod) else ()
@@ -114,8 +117,8 @@ def _may_assume_other_pods(plane: ControlPlane, seen: Bound, sent: Sequence[Any]
     others = [each for each in _unbound_pods(sent) if key_of(each) != seen.pod]
     return (bool(others) and len(awaited_requests(plane, seen.by)) > 1) or any(
         plane.object(Pod.kind, key_of(each)) != each
-        or _may_wait_on_its_node(plane, each)
-        or is_held_by_custom_plugin(plane, seen.by, each)
+        or _may_wait_for_provisioning(plane, each)
+        or is_blocked_by_custom_plugin(plane, seen.by, each)
         for each in others
     )
 
@@ -141,13 +144,13 @@ def pod_bindings_satisfy_scheduling_constraints(
     or spread.
     """
     for seen in observed:
-        if not is_scheduler(seen.by) or not has_known_inputs(before, seen.by, overtaken):
+        if not is_scheduler(seen.by) or not decided_on_delivered_state(before, seen.by, overtaken):
             continue
-        reason = _unfit_reason(_stored(before), seen.pod, seen.node)
+        reason = _unfit_reason(_stored_scheduling_objects(before), seen.pod, seen.node)
         if reason is None:
             continue
         pod, sent = before.object(Pod.kind, seen.pod), delivered_objects(before, seen.by)
-        if _may_wait_on_its_node(before, pod) or not _has_standard_filters(before, pod):
+        if _may_wait_for_provisioning(before, pod) or not _has_standard_filters(before, pod):
             continue
         known = _unfit_reason(sent, seen.pod, seen.node)
         depends_on_others = known in (AFFINITY_NOT_MET, MAX_SKEW_EXCEEDED)
@@ -160,7 +163,7 @@ def pod_bindings_satisfy_scheduling_constraints(
     source=f"{PREEMPTION_DOCS}, Pods are preempted unnecessarily",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    only=PREEMPTIONS,
+    only=PREEMPTION_DELETES,
     ghosts=(overtaken_processes,),
 )
 def preemption_requires_higher_priority_pending_pod(
@@ -172,7 +175,7 @@ def preemption_requires_higher_priority_pending_pod(
 ) -> Iterator[str]:
     """The scheduler preempts a pod only while a pod of higher priority is pending."""
     for seen in observed:
-        if not has_known_inputs(before, seen.by, overtaken):
+        if not decided_on_delivered_state(before, seen.by, overtaken):
             continue
         pending = _unbound_pods((*before.objects(Pod.kind), *delivered_objects(before, seen.by)))
         versions = filter(None, (seen.before, last_delivered(before, seen.by, Pod.kind, seen.key)))
@@ -189,12 +192,12 @@ def _is_preempted(pod: Pod) -> bool:
     return "PreemptionByScheduler" in reasons
 
 
-def _avoidable_violation(objects: Sequence[Any], victims: Sequence[Pod]) -> str | None:
+def _find_avoidable_pdb_violation(objects: Sequence[Any], victims: Sequence[Pod]) -> str | None:
     """Describe a budget that the victims violate, and a node on which none would be, or None.
 
     Only a single pending pod whose fit depends on no other pod or claim is considered.
     """
-    pending, budgets = _unbound_pods(objects), _by_key(objects, BUDGET)
+    pending, budgets = _unbound_pods(objects), _objects_by_key(objects, BUDGET)
     if len(pending) != 1:
         return None
     pod, spec = pending[0], pending[0].spec
@@ -202,7 +205,7 @@ def _avoidable_violation(objects: Sequence[Any], victims: Sequence[Pod]) -> str 
         return None
     if spec.rest.get("volumes") or spec.rest.get("resourceClaims"):
         return None
-    pods = _by_key(objects, Pod.kind)
+    pods = _objects_by_key(objects, Pod.kind)
     counted = [pods[key] for key in map(key_of, victims) if key in pods]
     violated = [
         key
@@ -216,7 +219,7 @@ def _avoidable_violation(objects: Sequence[Any], victims: Sequence[Pod]) -> str 
     ]
     lower = [each for each in pods.values() if each.spec.priority < spec.priority]
     free = [p for p in lower if not any(pods_covered_by(b, (p,)) for b in budgets.values())]
-    for node in _by_key(objects, Node.kind) if violated else ():
+    for node in _objects_by_key(objects, Node.kind) if violated else ():
         removed = {id(each) for each in free if each.spec.node_name == node}
         if not _unfit_reason([o for o in objects if id(o) not in removed], key_of(pod), node):
             return (
@@ -231,7 +234,7 @@ def _avoidable_violation(objects: Sequence[Any], victims: Sequence[Pod]) -> str 
     source=f"{PREEMPTION_DOCS}, PodDisruptionBudget is supported, but not guaranteed",
     sees=(ApiEvent,),
     of=(Pod.kind,),
-    only=PREEMPTIONS,
+    only=PREEMPTION_DELETES,
     ghosts=(overtaken_processes,),
 )
 def preemption_violates_pdb_only_as_last_resort(
@@ -247,7 +250,7 @@ def preemption_violates_pdb_only_as_last_resort(
     scheduler configuration.
     """
     for seen in observed:
-        if before.config.schedulers or not has_known_inputs(before, seen.by, overtaken):
+        if before.config.schedulers or not decided_on_delivered_state(before, seen.by, overtaken):
             continue
         victims = [seen.before] + [
             each
@@ -257,8 +260,8 @@ def preemption_violates_pdb_only_as_last_resort(
             if (sent := last_delivered(before, seen.by, Pod.kind, key_of(each)))
             if not is_deleting(sent)
         ]
-        why = _avoidable_violation(_stored(before), victims)
-        if why and _avoidable_violation(delivered_objects(before, seen.by), victims):
+        why = _find_avoidable_pdb_violation(_stored_scheduling_objects(before), victims)
+        if why and _find_avoidable_pdb_violation(delivered_objects(before, seen.by), victims):
             yield f"{seen.by} preempted pod {seen.key}: {why}"
 
 
@@ -290,6 +293,8 @@ def scheduler_eventually_preempts_for_pending_pod(plane: ControlPlane) -> Iterat
         lower = [p for p in pods if p.spec.node_name and p.spec.priority < spec.priority]
         for node in sorted({each.spec.node_name for each in lower}):
             victims = {id(each) for each in lower if each.spec.node_name == node}
-            remaining = [each for each in _stored(plane) if id(each) not in victims]
+            remaining = [
+                each for each in _stored_scheduling_objects(plane) if id(each) not in victims
+            ]
             if plane.object(Node.kind, node) and not _unfit_reason(remaining, key, node):
                 yield f"pod {key} is still Pending, although preemption on node {node} makes room"

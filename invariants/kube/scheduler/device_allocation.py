@@ -13,52 +13,64 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle import devices
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
-from wavetank.invariants.kube.oracle.devices import CLAIM, CLASS, SLICE, allocation_of, reserved_for
+from wavetank.invariants.kube.oracle.devices import (
+    CLAIM,
+    CLASS,
+    SLICE,
+    allocation_of,
+    reserving_pods,
+)
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_up
+from wavetank.invariants.kube.oracle.public_facts import delivered_objects, is_process_up
 from wavetank.invariants.kube.oracle.scheduling import feasible_nodes, is_scheduler
 from wavetank.invariants.kube.scheduler.placement import pods_created_with_node_name
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.untyped_fields import text_of
+from wavetank.model.api.untyped_fields import string_field
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 
-_SOURCE = "Kubernetes documentation: Dynamic Resource Allocation"
-_VERSIONED = (CLASS, SLICE, Node.kind)
+_DRA_DOCS = "Kubernetes documentation: Dynamic Resource Allocation"
+_VERSION_TRACKED_KINDS = (CLASS, SLICE, Node.kind)
 
 _MAX_LATE_GRANTS = 2
 """One each from the scheduler and the controller, which may not yet know that the pod has ended."""
 
-Events = tuple[ApiEvent, ...]
+ApiEvents = tuple[ApiEvent, ...]
 
 
 @depends_on("config")
-def _allocates_devices(plane: ControlPlane) -> bool:
+def _has_real_dra_components(plane: ControlPlane) -> bool:
     return {SCHEDULER_PROCESS, "resourceclaim-controller"} <= {*plane.config.real_components}
 
 
 @depends_on("processes")
 def _is_scheduler_up(plane: ControlPlane) -> bool:
-    return is_up(plane, SCHEDULER_PROCESS)
+    return is_process_up(plane, SCHEDULER_PROCESS)
 
 
 def _initial_versions(plane: ControlPlane) -> tuple[Any, ...]:
-    kinds = _VERSIONED if _allocates_devices(plane) else ()
+    kinds = _VERSION_TRACKED_KINDS if _has_real_dra_components(plane) else ()
     return tuple(each for kind in kinds for each in plane.objects(kind))
 
 
-@ghost("kube", start=_initial_versions, sees=(ApiEvent,), of=_VERSIONED, needs=_allocates_devices)
+@ghost(
+    "kube",
+    start=_initial_versions,
+    sees=(ApiEvent,),
+    of=_VERSION_TRACKED_KINDS,
+    needs=_has_real_dra_components,
+)
 def device_inventory_versions(
     versions: tuple[Any, ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> tuple[Any, ...]:
     """Every version of each class, slice and node. A scheduler may act on an old one."""
-    is_new = seen.kind in _VERSIONED and seen.obj not in versions
+    is_new = seen.kind in _VERSION_TRACKED_KINDS and seen.obj not in versions
     return (*versions, seen.obj) if is_new else versions
 
 
@@ -66,7 +78,7 @@ def device_inventory_versions(
     "kube",
     start=lambda plane: frozenset[tuple[str, str]](),
     when=_is_scheduler_up,
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def allocations_missed_at_restart(
     missed: frozenset[tuple[str, str]], before: ControlPlane, seen: None, after: ControlPlane
@@ -81,7 +93,7 @@ def allocations_missed_at_restart(
     return missed | (stored - listed)
 
 
-def _newly_allocated(observed: Events) -> Iterator[Any]:
+def _newly_allocated_claims(observed: ApiEvents) -> Iterator[Any]:
     for seen in observed:
         is_new = seen.verb == "updated" and allocation_of(seen.obj) != allocation_of(seen.before)
         if is_new and allocation_of(seen.obj):
@@ -90,17 +102,17 @@ def _newly_allocated(observed: Events) -> Iterator[Any]:
 
 @transition(
     "kube",
-    source=_SOURCE,
+    source=_DRA_DOCS,
     sees=(ApiEvent,),
     of=(CLAIM,),
     ghosts=(allocations_missed_at_restart,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def device_is_allocated_at_most_once(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: Events,
+    observed: ApiEvents,
     missed: frozenset[tuple[str, str]],
 ) -> Iterator[str]:
     """With a single scheduler, no exclusive device is in two allocations, or twice in one.
@@ -108,7 +120,7 @@ def device_is_allocated_at_most_once(
     An allocation does not count if the scheduler missed it after restarting against a stale API
     server (kubernetes/kubernetes issue 59848).
     """
-    for claim in _newly_allocated(observed) if len(after.config.schedulers) <= 1 else ():
+    for claim in _newly_allocated_claims(observed) if len(after.config.schedulers) <= 1 else ():
         for name in dict.fromkeys(devices.exclusive_devices(claim)):
             owners = [
                 key_of(other)
@@ -122,40 +134,49 @@ def device_is_allocated_at_most_once(
 
 @transition(
     "kube",
-    source=_SOURCE,
+    source=_DRA_DOCS,
     sees=(ApiEvent,),
     of=(CLAIM,),
     ghosts=(device_inventory_versions,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def device_allocation_matches_request(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: Events,
+    observed: ApiEvents,
     versions: tuple[Any, ...],
 ) -> Iterator[str]:
     """Each request gets as many devices as it asks for, which it and its class select."""
-    for claim in _newly_allocated(observed):
-        for request in devices.requests_of(claim):
-            name, results = text_of(request, "name"), devices.results_of(claim)
-            own = [e for e in results if text_of(e, "request").partition("/")[0] == name]
-            chosen = {text_of(each, "request").partition("/")[2] for each in own}
+    for claim in _newly_allocated_claims(observed):
+        for request in devices.device_requests_of(claim):
+            name, results = string_field(request, "name"), devices.allocation_results(claim)
+            own = [e for e in results if string_field(e, "request").partition("/")[0] == name]
+            chosen = {string_field(each, "request").partition("/")[2] for each in own}
             way = next(
-                (e for e in devices.alternatives(request) if {text_of(e, "name")} == chosen), None
+                (
+                    e
+                    for e in devices.request_alternatives(request)
+                    if {string_field(e, "name")} == chosen
+                ),
+                None,
             )
             about = f"request {name} of ResourceClaim {key_of(claim)}"
             if not way or (
-                way.get("allocationMode") != "All" and len(own) != devices.count_of(way)
+                way.get("allocationMode") != "All"
+                and len(own) != devices.requested_device_count(way)
             ):
                 yield f"{about} is allocated the wrong number of devices: {len(own)}"
                 continue
-            wanted = text_of(way, "deviceClassName")
+            wanted = string_field(way, "deviceClassName")
             classes = [e for e in versions if e.kind == CLASS and e.metadata.name == wanted]
             selected = {
                 device
-                for device, spec, fields in devices.published(versions)
-                if any(False not in devices.verdicts(way, e, spec, fields) for e in classes)
+                for device, spec, fields in devices.published_devices(versions)
+                if any(
+                    False not in devices.device_selector_results(way, e, spec, fields)
+                    for e in classes
+                )
             }
             for device in sorted({*map(devices.device_id, own)} - selected):
                 yield f"{about} gets {device}, which is no published {wanted} that it selects"
@@ -163,10 +184,10 @@ def device_allocation_matches_request(
 
 @transition(
     "kube",
-    source=_SOURCE,
+    source=_DRA_DOCS,
     sees=(Bound,),
     ghosts=(device_inventory_versions,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def pod_is_bound_only_with_its_devices(
     before: ControlPlane,
@@ -180,33 +201,37 @@ def pod_is_bound_only_with_its_devices(
         nodes = [e for e in versions if e.kind == Node.kind and e.metadata.name == seen.node]
         in_reach = {
             name
-            for name, spec, fields in devices.published(versions)
-            if any(devices.reaches(e, spec) and devices.reaches(e, fields) for e in nodes)
+            for name, spec, fields in devices.published_devices(versions)
+            if any(
+                devices.is_accessible_from_node(e, spec)
+                and devices.is_accessible_from_node(e, fields)
+                for e in nodes
+            )
         }
         pod = after.object(Pod.kind, seen.pod)
-        for entry, claim in devices.claims_of(after, pod) if pod else ():
-            about = f"{seen.sentence()}, although its claim {text_of(entry, 'name')}"
+        for entry, claim in devices.resource_claims_of(after, pod) if pod else ():
+            about = f"{seen.sentence()}, although its claim {string_field(entry, 'name')}"
             if claim is None or not allocation_of(claim):
                 yield f"{about} is not allocated"
-            elif seen.uid not in reserved_for(claim):
+            elif seen.uid not in reserving_pods(claim):
                 yield f"{about} is not reserved for it"
-            elif far := {*map(devices.device_id, devices.results_of(claim))} - in_reach:
+            elif far := {*map(devices.device_id, devices.allocation_results(claim))} - in_reach:
                 yield f"{about} has the device {min(far)}, which that node cannot reach"
 
 
 @transition(
     "kube",
-    source=_SOURCE,
+    source=_DRA_DOCS,
     sees=(ApiEvent,),
     of=(CLAIM,),
     ghosts=(pods_created_with_node_name,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def claim_in_use_stays_allocated(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: Events,
+    observed: ApiEvents,
     by_hand: frozenset[str],
 ) -> Iterator[str]:
     """A claim keeps its devices until the pods that were scheduled with it have finished."""
@@ -216,7 +241,9 @@ def claim_in_use_stays_allocated(
     for seen in (each for each in observed if each.before and allocation_of(each.before)):
         if allocation_of(seen.obj) != allocation_of(seen.before):
             for pod in pods:
-                if any(claim == seen.before for _, claim in devices.claims_of(before, pod)):
+                if any(
+                    claim == seen.before for _, claim in devices.resource_claims_of(before, pod)
+                ):
                     yield (
                         f"{seen.by} deallocated ResourceClaim {seen.key}, although pod "
                         f"{key_of(pod)} uses it on node {pod.spec.node_name}"
@@ -228,44 +255,44 @@ def claim_in_use_stays_allocated(
     start=lambda plane: tuple[tuple[str, str], ...](),
     sees=(ApiEvent,),
     of=(CLAIM,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def claims_given_to_finished_pods(
     given: tuple[tuple[str, str], ...], before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> tuple[tuple[str, str], ...]:
     """A finished pod's UID and a claim's name or name prefix, for each time it was given that."""
-    return (*given, *_late_grants(after, seen)) if seen.kind == CLAIM else given
+    return (*given, *_grants_to_finished_pods(after, seen)) if seen.kind == CLAIM else given
 
 
-def _late_grants(plane: ControlPlane, seen: ApiEvent) -> list[tuple[str, str]]:
+def _grants_to_finished_pods(plane: ControlPlane, seen: ApiEvent) -> list[tuple[str, str]]:
     """Return an entry for each finished pod for which a write creates or reserves the claim."""
     metadata = seen.obj.metadata
     if seen.verb == "created":
         uids = {each.uid for each in metadata.owner_references}
     else:
-        uids = reserved_for(seen.obj).keys() - reserved_for(seen.before or seen.obj).keys()
+        uids = reserving_pods(seen.obj).keys() - reserving_pods(seen.before or seen.obj).keys()
     finished = (each.metadata.uid for each in plane.objects(Pod.kind) if is_terminal(each))
     return [(uid, metadata.generate_name or metadata.name) for uid in finished if uid in uids]
 
 
 @transition(
     "kube",
-    source=_SOURCE,
+    source=_DRA_DOCS,
     sees=(ApiEvent,),
     of=(CLAIM,),
     ghosts=(claims_given_to_finished_pods,),
-    needs=_allocates_devices,
+    needs=_has_real_dra_components,
 )
 def finished_pod_stops_getting_claims(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    observed: Events,
+    observed: ApiEvents,
     given: tuple[tuple[str, str], ...],
 ) -> Iterator[str]:
     """A claim is not reserved or created again and again for a pod that has finished."""
     for seen in observed:
-        for grant in _late_grants(after, seen):
+        for grant in _grants_to_finished_pods(after, seen):
             if (count := given.count(grant)) > _MAX_LATE_GRANTS:
                 verb = "created" if seen.verb == "created" else "reserved"
                 yield f"{seen.by} has {verb} a claim {count} times for a finished pod: {seen.key}"
@@ -276,26 +303,30 @@ def _unfinished_pods(plane: ControlPlane) -> list[Pod]:
     return [each for each in pods if each.spec.node_name or not is_deleting(each)]
 
 
-@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+@eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def claim_reservation_ends_with_its_pod(plane: ControlPlane) -> Iterator[str]:
     """No claim stays reserved for a pod that is deleted or has finished."""
     uids = {each.metadata.uid for each in _unfinished_pods(plane)}
     for claim in plane.objects(CLAIM):
-        for name in (name for uid, name in reserved_for(claim).items() if uid not in uids):
+        for name in (name for uid, name in reserving_pods(claim).items() if uid not in uids):
             yield f"ResourceClaim {key_of(claim)} is reserved for pod {name}, which has ended"
 
 
-@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+@eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def unused_claim_is_eventually_deallocated(plane: ControlPlane) -> Iterator[str]:
     """A claim does not stay allocated if it is reserved for nothing, and no pod waits for it."""
-    used = [claim for pod in _unfinished_pods(plane) for _, claim in devices.claims_of(plane, pod)]
+    used = [
+        claim
+        for pod in _unfinished_pods(plane)
+        for _, claim in devices.resource_claims_of(plane, pod)
+    ]
     for claim in plane.objects(CLAIM):
         if allocation_of(claim) and not claim.status.rest.get("reservedFor") and claim not in used:
-            held = ", ".join(map(devices.device_id, devices.results_of(claim)))
+            held = ", ".join(map(devices.device_id, devices.allocation_results(claim)))
             yield f"ResourceClaim {key_of(claim)} still holds {held}, although no pod uses it"
 
 
-@eventually("kube", source=_SOURCE, within=rounds_to_converge, needs=_allocates_devices)
+@eventually("kube", source=_DRA_DOCS, within=rounds_to_converge, needs=_has_real_dra_components)
 def pod_with_free_devices_is_eventually_bound(plane: ControlPlane) -> Iterator[str]:
     """A pod does not stay pending while it fits on a node that has devices for all its claims."""
     for pod in _unfinished_pods(plane):

@@ -29,10 +29,10 @@ from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, tota
 from wavetank.invariants.kube.oracle.public_facts import (
     delivered_objects,
     has_process,
-    is_up,
+    is_process_up,
     last_delivered,
 )
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.invariants.kube.oracle.scheduling import (
     feasible_nodes,
     is_new_cron_pod,
@@ -47,18 +47,18 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.step_diff import depends_on
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node, NodeSpec
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.apiserver.requests import Bind
 from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent, Bound
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 from wavetank.model.interface import Action
 
 
@@ -81,7 +81,7 @@ def scheduler_eventually_binds_pod_that_fits(plane: ControlPlane) -> Iterator[st
             )
 
 
-def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
+def _initial_prebound_pod_uids(plane: ControlPlane) -> frozenset[str]:
     found = (
         plane.object(Pod.kind, key_of(obj))
         for obj in plane.config.objects
@@ -92,7 +92,7 @@ def _initially_prebound(plane: ControlPlane) -> frozenset[str]:
 
 @ghost(
     "kube",
-    start=_initially_prebound,
+    start=_initial_prebound_pod_uids,
     sees=(ApiEvent,),
     only=Only(verbs=("created",)),
     of=(Pod.kind,),
@@ -107,7 +107,7 @@ def pods_created_with_node_name(
 
 @depends_on("processes")
 def _is_scheduler_up(plane: ControlPlane) -> bool:
-    return is_up(plane, SCHEDULER_PROCESS)
+    return is_process_up(plane, SCHEDULER_PROCESS)
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), when=_is_scheduler_up)
@@ -140,7 +140,7 @@ def bindings_with_lost_response(
             return uids
         return uids | {seen.request.uid} if seen.response.code in (503, 504) else uids
     is_lost = before.faults.position("lose answer") != after.faults.position("lose answer")
-    return uids | {seen.uid} if is_lost or seen.by.endswith(GIVEN_UP) else uids
+    return uids | {seen.uid} if is_lost or seen.by.endswith(ABANDONED_WRITER_SUFFIX) else uids
 
 
 @ghost("kube", start=lambda plane: frozenset[str](), sees=(ApiEvent,), of=(Pod.kind,))
@@ -256,12 +256,12 @@ def single_scheduler_never_overcommits_node(
             if amount > allocatable:
                 yield (
                     f"node {name} is overcommitted: its bound pods request "
-                    f"{resource}={format_amount(resource, amount)}, but allocatable is "
-                    f"{resource}={format_amount(resource, allocatable)}"
+                    f"{resource}={format_resource_quantity(resource, amount)}, but allocatable is "
+                    f"{resource}={format_resource_quantity(resource, allocatable)}"
                 )
 
 
-def find_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | None:
+def find_placement_conflict(plane: ControlPlane, pod: Pod, name: str) -> str | None:
     """Return why the other stored pods rule out this node for the pod, or None.
 
     Taints are ignored, because they change over time.
@@ -285,8 +285,8 @@ def check_bindings(plane: ControlPlane, observed: tuple[Bound, ...], reason: str
         pod = plane.object(Pod.kind, seen.pod)
         if pod is None or (reason == ANTI_AFFINITY_CONFLICT and pod.spec.affinity is None):
             continue
-        if find_conflict(plane, pod, seen.node) == reason:
-            yield about(
+        if find_placement_conflict(plane, pod, seen.node) == reason:
+            yield with_subject(
                 seen.uid,
                 f"{seen.sentence()}, although the node should have been filtered out: {reason}",
             )
@@ -314,12 +314,12 @@ def single_scheduler_respects_anti_affinity(
     config = after.config
     if missed or unawares:
         return
-    if config.controller_replicas > 1 or len(config.schedulers) > 1 or config.rare_wishes:
+    if config.controller_replicas > 1 or len(config.schedulers) > 1 or config.rare_user_operations:
         return
     has_manual_changes = config.static_pods or any(
         each.kind in ("Pod", "Node") for each in config.edits
     )
-    if not has_manual_changes and not has_process(after, CLIENTS):
+    if not has_manual_changes and not has_process(after, CLIENTS_PROCESS):
         yield from check_bindings(after, observed, ANTI_AFFINITY_CONFLICT)
 
 
@@ -334,7 +334,7 @@ def pod_stays_pending_only_if_infeasible(plane: ControlPlane) -> Iterator[str]:
     pods = plane.objects("Pod")
     running = [pod for pod in pods if pod.spec.node_name]
     for pod in pods:
-        if not must_be_scheduled(plane, pod) or _has_indirect_terms(plane):
+        if not must_be_scheduled(plane, pod) or _has_unsupported_affinity(plane):
             continue
         # The pod would be bound now, so constraints that apply only at binding also count.
         nodes = plane.objects("Node")
@@ -382,7 +382,7 @@ def bound_pods_satisfy_scheduling_constraints(
     """
     if plane.config.controller_replicas > 1 or len(plane.config.schedulers) > 1:
         return  # each scheduler knows only its own bindings
-    if _has_indirect_terms(plane):
+    if _has_unsupported_affinity(plane):
         return
     if changes - {"no labels"} or (changes and _repels_unlabelled_pods(plane)):
         return  # pods are not moved when labels or capacities change
@@ -412,7 +412,7 @@ def bound_pods_satisfy_scheduling_constraints(
         )
 
 
-@recent(8)
+@memoize_recent_calls(8)
 def _solve_ignoring_bindings(*objects: Node | Pod) -> FeasibilityResult:
     """Decide whether the pods fit on the nodes, ignoring their bindings, taints and cordons."""
     nodes = [
@@ -421,14 +421,14 @@ def _solve_ignoring_bindings(*objects: Node | Pod) -> FeasibilityResult:
         if isinstance(each, Node)
     ]
     pods = [
-        evolve(each, spec=evolve(reserved_spec(each, with_desired=False), node_name=""))
+        evolve(each, spec=evolve(spec_with_max_resources(each, with_desired=False), node_name=""))
         for each in objects
         if isinstance(each, Pod)
     ]
     return decide_feasibility(build_problem(nodes, pods))
 
 
-def _has_indirect_terms(plane: ControlPlane) -> bool:
+def _has_unsupported_affinity(plane: ControlPlane) -> bool:
     """Return whether an affinity term uses namespace labels or label keys, which the solver
     ignores.
     """

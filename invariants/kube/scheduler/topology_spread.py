@@ -13,9 +13,9 @@ from wavetank.invariants.kube.oracle.filters import MAX_SKEW_EXCEEDED
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling
 from wavetank.invariants.kube.oracle.state import runs_controllers
-from wavetank.invariants.kube.scheduler.placement import find_conflict
+from wavetank.invariants.kube.scheduler.placement import find_placement_conflict
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
@@ -28,7 +28,7 @@ def _hard_constraints(pod: Pod) -> list[TopologySpreadConstraint]:
     return [each for each in spreads if each.when_unsatisfiable == "DoNotSchedule"]
 
 
-def _with_unsatisfiable_spread(pods: Iterable[Pod]) -> Iterator[str]:
+def _pods_with_strict_spread(pods: Iterable[Pod]) -> Iterator[str]:
     for pod in pods:
         hard = _hard_constraints(pod)
         if len(hard) > 1 or any(e.min_domains or e.node_taints_policy == "Honor" for e in hard):
@@ -40,12 +40,14 @@ def _with_unsatisfiable_spread(pods: Iterable[Pod]) -> Iterator[str]:
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(verbs=("created",)),
-    initially=lambda plane: _with_unsatisfiable_spread(plane.objects(Pod.kind)),
+    initially=lambda plane: _pods_with_strict_spread(plane.objects(Pod.kind)),
 )
-def spread_may_be_unsatisfiable(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def spread_may_be_unsatisfiable(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A pod has several hard spread constraints, or one with minDomains or that honours taints."""
     pod = seen.obj
-    return bool(pod.spec.topology_spread_constraints) and _with_unsatisfiable_spread((pod,))
+    return bool(pod.spec.topology_spread_constraints) and _pods_with_strict_spread((pod,))
 
 
 @eventually(
@@ -67,8 +69,10 @@ def topology_spread_leaves_no_pod_pending(plane: ControlPlane) -> Iterator[str]:
             continue
         keys = {each.topology_key for each in _hard_constraints(pod)}
         nodes = (n.metadata for n in plane.objects(Node.kind) if keys <= set(n.metadata.labels))
-        if {find_conflict(plane, pod, node.name) for node in nodes} == {MAX_SKEW_EXCEEDED}:
-            yield about(
+        if {find_placement_conflict(plane, pod, node.name) for node in nodes} == {
+            MAX_SKEW_EXCEEDED
+        }:
+            yield with_subject(
                 pod.metadata.uid,
                 f"pod {key_of(pod)} is still Pending: every node violates one of its topology "
                 "spread constraints",

@@ -17,11 +17,11 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import machines, stored
 from wavetank.invariants.kube.oracle.volumes import VOLUME, claim_keys, has_volume_binder
-from wavetank.invariants.triggers import about, trigger
+from wavetank.invariants.triggers import trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.volume_attachment import NOT_ATTACHED
+from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.machines.machine import Machine
@@ -31,7 +31,7 @@ BINDER, ATTACH_DETACH_CONTROLLER = "persistentvolume-binder-controller", "attach
 MULTI_NODE_MODES = frozenset({"ReadWriteMany", "ReadOnlyMany"})
 """The access modes that allow several nodes to use a volume."""
 
-MOUNTED_SOURCES = ("azureFile", "cephfs", "glusterfs", "hostPath", "local", "nfs")
+NON_ATTACHABLE_SOURCES = ("azureFile", "cephfs", "glusterfs", "hostPath", "local", "nfs")
 """The volume sources without an attacher, for which nothing enforces ReadWriteOnce."""
 
 
@@ -45,7 +45,7 @@ def volumes_in_use(node: Node) -> set[str]:
     return set(node.status.rest.get("volumesInUse") or ())
 
 
-def claimed_volumes(machine: Machine) -> set[str]:
+def mounted_or_mounting_volumes(machine: Machine) -> set[str]:
     """Return the volumes that the kubelet has mounted or is about to mount."""
     return {name for sandbox in machine.pods.values() for name in sandbox.volumes}
 
@@ -64,11 +64,11 @@ def needed_volumes(pods: Iterable[Pod], view: Any) -> dict[str, set[str]]:
     return found
 
 
-def is_single_node(volume: Any) -> bool:
+def is_single_node_volume(volume: Any) -> bool:
     """Return whether the volume can be attached to only one node at a time."""
     modes = volume.spec.rest.get("accessModes") or ()
-    is_only_mounted = NOT_ATTACHED in volume.metadata.annotations or any(
-        each in volume.spec.rest for each in MOUNTED_SOURCES
+    is_only_mounted = NO_ATTACH_ANNOTATION in volume.metadata.annotations or any(
+        each in volume.spec.rest for each in NON_ATTACHABLE_SOURCES
     )
     return volume.kind == VOLUME and MULTI_NODE_MODES.isdisjoint(modes) and not is_only_mounted
 
@@ -81,9 +81,11 @@ def formerly_shared_volumes(
 
     Access modes are checked only before an attachment, so existing attachments remain.
     """
-    if seen.kind != VOLUME or seen.before is None or is_single_node(seen.before):
+    if seen.kind != VOLUME or seen.before is None or is_single_node_volume(seen.before):
         return names
-    return names | {seen.key} if seen.verb == "deleted" or is_single_node(seen.obj) else names
+    return (
+        names | {seen.key} if seen.verb == "deleted" or is_single_node_volume(seen.obj) else names
+    )
 
 
 @always(
@@ -105,7 +107,7 @@ def rwo_volume_attached_to_at_most_one_node(
             nodes_by_volume.setdefault(each["name"], []).append(node.metadata.name)
     for name, nodes in nodes_by_volume.items():
         volume = plane.object(VOLUME, name) if len(nodes) > 1 and name not in shared else None
-        if volume is not None and is_single_node(volume):
+        if volume is not None and is_single_node_volume(volume):
             yield (
                 f"single-node volume {name} is attached to nodes {' and '.join(nodes)} at the "
                 "same time"
@@ -120,7 +122,7 @@ def volumes_unlisted_while_mounted(seen: ApiEvent, after: ControlPlane) -> set[s
     if not seen.by.startswith(KUBELET_PREFIX) or seen.key not in after.machines:
         return set()
     unlisted = volumes_in_use(seen.before or seen.obj) - volumes_in_use(seen.obj)
-    return unlisted and unlisted & claimed_volumes(after.machines[seen.key])
+    return unlisted and unlisted & mounted_or_mounting_volumes(after.machines[seen.key])
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
@@ -163,9 +165,9 @@ def rwo_volume_used_on_at_most_one_node(
         if len({node for node, _ in users}) < 2 or name in shared:
             continue
         volume = plane.object(VOLUME, name)
-        if volume is None or is_single_node(volume):
+        if volume is None or is_single_node_volume(volume):
             who = " and ".join(f"pod {key} on node {node}" for node, key in users)
-            yield about(name, f"{who} write to single-node volume {name} at the same time")
+            yield with_subject(name, f"{who} write to single-node volume {name} at the same time")
 
 
 class _StoreView:
@@ -230,7 +232,7 @@ def find_attachment_errors(plane: ControlPlane, pods: tuple[Pod, ...]) -> Iterat
                 if other != name and volume in volumes
             ]
             stored_volume = plane.object(VOLUME, volume)
-            if not others or (stored_volume and not is_single_node(stored_volume)):
+            if not others or (stored_volume and not is_single_node_volume(stored_volume)):
                 yield (
                     f"volume {volume} is not attached to node {name}, although a pod there is "
                     "waiting for it"

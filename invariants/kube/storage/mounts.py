@@ -19,17 +19,17 @@ from wavetank.invariants.kube.oracle.volumes import has_volume_binder
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
     attached_volumes,
-    claimed_volumes,
+    mounted_or_mounting_volumes,
     volumes_in_use,
     volumes_unlisted_while_mounted,
 )
-from wavetank.invariants.triggers import about, trigger
+from wavetank.invariants.triggers import trigger, with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.machines.machine import Machine
 
-SOURCE = "pkg/kubelet/volumemanager: GetVolumesInUse, MarkVolumesAsReportedInUse"
+VOLUME_MANAGER_SOURCE = "pkg/kubelet/volumemanager: GetVolumesInUse, MarkVolumesAsReportedInUse"
 
 
 def mounted_volumes(machine: Machine) -> dict[str, str]:
@@ -69,7 +69,7 @@ def safe_detach_was_bypassed(
 
 @always(
     "kube",
-    source=SOURCE,
+    source=VOLUME_MANAGER_SOURCE,
     when=attrgetter("machines", "store"),
     unless=safe_detach_was_bypassed,
     needs=has_volume_binder,
@@ -86,14 +86,14 @@ def mounted_volume_is_attached_and_in_use(plane: ControlPlane) -> Iterator[str]:
         lists = {"volumesAttached": attached_volumes(node), "volumesInUse": volumes_in_use(node)}
         for field, listed in lists.items():
             for volume in sorted(mounted.keys() - listed):
-                yield about(
+                yield with_subject(
                     f"{name}/{volume}",
                     f"pod {mounted[volume]} is running with volume {volume} mounted, but the "
                     f"volume is not in status.{field} of node {name}",
                 )
 
 
-@eventually("kube", source=SOURCE, within=rounds_to_converge)
+@eventually("kube", source=VOLUME_MANAGER_SOURCE, within=rounds_to_converge)
 def volumes_in_use_drops_unmounted_volume(plane: ControlPlane) -> Iterator[str]:
     """A volume that no pod on a node has leaves its volumesInUse, so that it can be detached."""
     for name, machine in plane.machines.items():
@@ -101,5 +101,7 @@ def volumes_in_use_drops_unmounted_volume(plane: ControlPlane) -> Iterator[str]:
             machine.attaches and not machine.gone and has_process(plane, KUBELET_PREFIX + name)
         )
         node = plane.object(Node.kind, name) if is_managed else None
-        for volume in sorted(volumes_in_use(node) - claimed_volumes(machine)) if node else ():
+        for volume in (
+            sorted(volumes_in_use(node) - mounted_or_mounting_volumes(machine)) if node else ()
+        ):
             yield f"volume {volume} is still in volumesInUse of node {name}, but is not mounted"

@@ -36,7 +36,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-DOCS = "Kubernetes documentation: Persistent Volumes"
+PERSISTENT_VOLUME_DOCS = "Kubernetes documentation: Persistent Volumes"
 PROVISIONER = "csi-provisioner"
 LostVolumes = frozenset[tuple[str, str]]
 
@@ -51,7 +51,7 @@ def has_claim(volume: PersistentVolume, claims: Iterable[Any]) -> bool:
     return claim_reference(volume) in ((key_of(each), each.metadata.uid) for each in claims)
 
 
-def _is_surplus(volume: PersistentVolume, plane: ControlPlane) -> bool:
+def _is_surplus_volume(volume: PersistentVolume, plane: ControlPlane) -> bool:
     """Return whether the volume's claim was bound to another volume, which was there first."""
     key, uid = claim_reference(volume)
     claim = plane.object(PersistentVolumeClaim.kind, key) if key else None
@@ -85,14 +85,14 @@ def lost_volumes(
     return lost | {(seen.key, claim_uid_of(seen.obj))} if is_deleted else lost
 
 
-def _is_lost(claim: PersistentVolumeClaim, lost: LostVolumes) -> bool:
+def _is_claim_lost(claim: PersistentVolumeClaim, lost: LostVolumes) -> bool:
     """Return whether the claim's volume was deleted. It keeps the name and never gets another."""
     return (claim.spec.rest.get("volumeName"), claim.metadata.uid) in lost
 
 
 @transition(
     "kube",
-    source=f"{DOCS}, binding: one to one",
+    source=f"{PERSISTENT_VOLUME_DOCS}, binding: one to one",
     sees=(ApiEvent,),
     of=(PersistentVolume.kind, PersistentVolumeClaim.kind),
     ghosts=(lost_volumes,),
@@ -108,7 +108,7 @@ def pv_pvc_binding_is_one_to_one(
     for seen in observed:
         if seen.by == BINDER and seen.kind == PersistentVolume.kind and seen.verb == "updated":
             was, now = claim_uid_of(seen.before), claim_uid_of(seen.obj)
-            if was and was != now and not _is_surplus(seen.before, after):
+            if was and was != now and not _is_surplus_volume(seen.before, after):
                 yield (
                     f"claimRef.uid of PersistentVolume {seen.key} changed from {was} to "
                     f"{now or 'none'}; a binding is permanent"
@@ -123,7 +123,7 @@ def pv_pvc_binding_is_one_to_one(
         if seen.before is not None and seen.before.spec.rest.get("volumeName") == name:
             continue
         for other in after.objects(PersistentVolumeClaim.kind) if name else ():
-            if _is_lost(other, lost) or _is_lost(seen.obj, lost):
+            if _is_claim_lost(other, lost) or _is_claim_lost(seen.obj, lost):
                 continue
             is_bound = seen.by == BINDER and other.status.phase == "Bound"  # users may name any
             if is_bound and other.spec.rest.get("volumeName") == name and key_of(other) != seen.key:
@@ -155,7 +155,7 @@ def selected_node_of(pods: Iterable[Pod], claim: Any) -> str:
 
 @transition(
     "kube",
-    source=f"{DOCS}, phase; reclaiming",
+    source=f"{PERSISTENT_VOLUME_DOCS}, phase; reclaiming",
     sees=(ApiEvent,),
     of=(PersistentVolume.kind,),
     ghosts=(lost_volumes,),
@@ -180,7 +180,11 @@ def pv_not_released_while_pvc_exists(
             for name, owner in lost
         ):
             continue  # a user has edited the claimRef; the deletion has only a UID precondition
-        if claim is not None and claim.metadata.uid == uid and not _is_surplus(seen.obj, after):
+        if (
+            claim is not None
+            and claim.metadata.uid == uid
+            and not _is_surplus_volume(seen.obj, after)
+        ):
             # A Released volume that a user has freed keeps its phase in the write that binds it.
             if is_deleted or (_is_released(seen.obj) and not _is_released(seen.before)):
                 yield f"{seen.sentence()}: it is reclaimed, although its claim {key} still exists"
@@ -200,7 +204,12 @@ def _is_due_for_provisioning(storage: StorageObjects, claim: Any, node: Node | N
     return storage.can_provision(claim, node) and "selector" not in claim.spec.rest
 
 
-@eventually("kube", source=f"{DOCS}, lifecycle", within=rounds_to_converge, ghosts=(lost_volumes,))
+@eventually(
+    "kube",
+    source=f"{PERSISTENT_VOLUME_DOCS}, lifecycle",
+    within=rounds_to_converge,
+    ghosts=(lost_volumes,),
+)
 def volumes_eventually_bind_attach_and_reclaim(
     plane: ControlPlane, lost: LostVolumes = frozenset()
 ) -> Iterator[str]:
@@ -216,7 +225,7 @@ def volumes_eventually_bind_attach_and_reclaim(
     storage = StorageObjects.of(plane)
     claims = storage.claims.values()
     for claim in claims:
-        if claim.status.phase == "Bound" or is_deleting(claim) or _is_lost(claim, lost):
+        if claim.status.phase == "Bound" or is_deleting(claim) or _is_claim_lost(claim, lost):
             continue
         node = None
         if storage.waits_for_consumer(claim) and not storage.reserved_for(claim):

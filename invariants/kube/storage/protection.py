@@ -23,48 +23,63 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-DOCS = "Kubernetes documentation: Storage Object in Use Protection"
+PROTECTION_DOCS = "Kubernetes documentation: Storage Object in Use Protection"
 
-FINALIZERS = {CLAIM: "kubernetes.io/pvc-protection", VOLUME: "kubernetes.io/pv-protection"}
-CONTROLLERS = {kind: f"{kind.lower()}-protection-controller" for kind in FINALIZERS}
+PROTECTION_FINALIZERS = {
+    CLAIM: "kubernetes.io/pvc-protection",
+    VOLUME: "kubernetes.io/pv-protection",
+}
+PROTECTION_CONTROLLERS = {
+    kind: f"{kind.lower()}-protection-controller" for kind in PROTECTION_FINALIZERS
+}
 
-Users = frozenset[tuple[str, str]]
+ClaimPodPairs = frozenset[tuple[str, str]]
 
 
-def _users(plane: ControlPlane, claim: Any) -> Users:
+def _pods_using_claim(plane: ControlPlane, claim: Any) -> ClaimPodPairs:
     """Return (claim UID, pod UID) for each scheduled pod that refers to the claim."""
     scheduled = (pod for pod in plane.objects(Pod.kind) if pod.spec.node_name)
     key, uid = key_of(claim), claim.metadata.uid
     return frozenset((uid, pod.metadata.uid) for pod in scheduled if key in claim_keys(pod))
 
 
-@ghost("kube", start=lambda plane: Users(), sees=(ApiEvent,), of=(CLAIM,))
+@ghost("kube", start=lambda plane: ClaimPodPairs(), sees=(ApiEvent,), of=(CLAIM,))
 def users_at_deletion(
-    users: Users, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Users:
+    users: ClaimPodPairs, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> ClaimPodPairs:
     """The pods that used a claim when its deletion began. Later ones can race the controller."""
     if seen.kind != CLAIM or seen.verb != "updated" or is_deleting(seen.before):
         return users
-    return users | _users(after, seen.obj) if is_deleting(seen.obj) else users
+    return users | _pods_using_claim(after, seen.obj) if is_deleting(seen.obj) else users
 
 
-@transition("kube", source=DOCS, sees=(ApiEvent,), of=(CLAIM, VOLUME), ghosts=(users_at_deletion,))
+@transition(
+    "kube",
+    source=PROTECTION_DOCS,
+    sees=(ApiEvent,),
+    of=(CLAIM, VOLUME),
+    ghosts=(users_at_deletion,),
+)
 def storage_protection_finalizer_kept_while_in_use(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    users: Users,
+    users: ClaimPodPairs,
 ) -> Iterator[str]:
     """A protection controller removes only its own finalizer, once a deleted object is unused."""
     for seen in observed:
-        if seen.by != CONTROLLERS.get(seen.kind) or seen.before is None:
+        if seen.by != PROTECTION_CONTROLLERS.get(seen.kind) or seen.before is None:
             continue
         was = seen.before
         kept = () if seen.verb == "deleted" else seen.obj.metadata.finalizers
         removed = set(was.metadata.finalizers) - set(kept)
-        is_used = users & _users(after, was) if seen.kind == CLAIM else was.status.phase == "Bound"
-        if removed - {FINALIZERS[seen.kind]}:
+        is_used = (
+            users & _pods_using_claim(after, was)
+            if seen.kind == CLAIM
+            else was.status.phase == "Bound"
+        )
+        if removed - {PROTECTION_FINALIZERS[seen.kind]}:
             yield f"{seen.sentence()}: it removes the finalizers {', '.join(sorted(removed))}"
         elif removed and (is_used or not is_deleting(was)):
             yield f"{seen.sentence()}: it is no longer protected, although it is still needed"
@@ -74,16 +89,16 @@ def storage_protection_finalizer_kept_while_in_use(
     "kube",
     start=lambda plane: frozenset[str](),
     sees=(ApiEvent, Notified),
-    by=(CONTROLLERS[CLAIM],),
+    by=(PROTECTION_CONTROLLERS[CLAIM],),
     of=(Pod.kind,),
     only=Only(verbs=("deleted",)),
-    needs=runs_controllers(CONTROLLERS[CLAIM]),
+    needs=runs_controllers(PROTECTION_CONTROLLERS[CLAIM]),
 )
 def claims_of_unseen_pods(
     keys: frozenset[str], before: ControlPlane, seen: ApiEvent | Notified, after: ControlPlane
 ) -> frozenset[str]:
     """The claims without an event since a pod of theirs was deleted before it was delivered."""
-    name = CONTROLLERS[CLAIM]
+    name = PROTECTION_CONTROLLERS[CLAIM]
     if isinstance(seen, Notified):
         for event in seen.events if keys and seen.process == name else ():
             if event.kind == CLAIM:
@@ -98,7 +113,9 @@ def claims_of_unseen_pods(
     return keys if is_seen else keys.union(claim_keys(seen.obj))
 
 
-@eventually("kube", source=DOCS, within=rounds_to_converge, ghosts=(claims_of_unseen_pods,))
+@eventually(
+    "kube", source=PROTECTION_DOCS, within=rounds_to_converge, ghosts=(claims_of_unseen_pods,)
+)
 def storage_protection_finalizer_converges(
     plane: ControlPlane, unseen: frozenset[str] = frozenset()
 ) -> Iterator[str]:
@@ -107,12 +124,14 @@ def storage_protection_finalizer_converges(
     Kubernetes does not keep this promise if only a live list has shown the claim's last pod, and
     the informer then misses that pod (``isBeingUsed`` in ``pvc_protection_controller.go``).
     """
-    for kind, controller in CONTROLLERS.items():
+    for kind, controller in PROTECTION_CONTROLLERS.items():
         for obj in plane.objects(kind) if has_process(plane, controller) else ():
-            is_protected = FINALIZERS[kind] in obj.metadata.finalizers
+            is_protected = PROTECTION_FINALIZERS[kind] in obj.metadata.finalizers
             if not is_deleting(obj) and not is_protected:
-                yield f"{kind} {key_of(obj)} lacks the finalizer {FINALIZERS[kind]}"
+                yield f"{kind} {key_of(obj)} lacks the finalizer {PROTECTION_FINALIZERS[kind]}"
             elif is_deleting(obj) and is_protected and key_of(obj) not in unseen:
-                is_used = _users(plane, obj) if kind == CLAIM else obj.status.phase == "Bound"
+                is_used = (
+                    _pods_using_claim(plane, obj) if kind == CLAIM else obj.status.phase == "Bound"
+                )
                 if not is_used:
                     yield f"{kind} {key_of(obj)} is terminating and unused, but still protected"

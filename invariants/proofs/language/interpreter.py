@@ -19,14 +19,14 @@ import z3
 from wavetank.invariants.proofs.language.logic import BOOL, INT, Expr
 from wavetank.invariants.proofs.language.system import (
     Assignment,
-    Declared,
+    DeclaredFormula,
     InvalidProofError,
     Proof,
     Symbol,
 )
 from wavetank.model.frozen_map import FrozenMap
 
-Values: TypeAlias = FrozenMap[str, Any]
+ConcreteState: TypeAlias = FrozenMap[str, Any]
 """A concrete state: the value of each symbol and the elements of each sort, by name."""
 
 
@@ -37,7 +37,7 @@ class NotAStep(Exception):
 class Execution:
     """A run of a proof's system. ``run["x"]`` is the current value of the variable ``x``."""
 
-    def __init__(self, proof: Proof, values: Values) -> None:
+    def __init__(self, proof: Proof, values: ConcreteState) -> None:
         self.proof = proof
         self.first = self.values = values
         self.steps: list[tuple[str, tuple[Hashable, ...]]] = []
@@ -48,12 +48,12 @@ class Execution:
 
         Raises :class:`NotAStep` unless the axioms and the initial conditions hold.
         """
-        values = dict(_blank(proof))
+        values = dict(_default_state(proof))
         if unknown := given.keys() - values.keys():
             raise InvalidProofError(f"no variable or sort {min(unknown)!r} in {proof.name}")
         for name, value in given.items():
             symbol = proof.symbols.get(name)
-            values[name] = tuple(value) if symbol is None else _stored(symbol, value)
+            values[name] = tuple(value) if symbol is None else _freeze_symbol_value(symbol, value)
         run = cls(proof, FrozenMap(values))
         run.check(proof.axioms)
         run.check(proof.initial)
@@ -62,15 +62,18 @@ class Execution:
     def __getitem__(self, name: str) -> Any:
         return self.values[name]
 
-    def check(self, formulas: Mapping[str, Declared]) -> None:
+    def check(self, formulas: Mapping[str, DeclaredFormula]) -> None:
         """Raise :class:`NotAStep` unless these formulas hold in the current state."""
         for name, declared in formulas.items():
-            if not _compiled_formula(self.proof, declared)(self.values):
+            if not _compile_formula(self.proof, declared)(self.values):
                 raise NotAStep(f"{name} does not hold")
 
     def take(self, action: str, *arguments: Hashable) -> None:
-        """Take a step. Raises :class:`NotAStep`, and changes nothing, if a guard is false."""
-        result = _compiled_action(self.proof, action)(self.values, *arguments)
+        """Take a step.
+
+        Raises :class:`NotAStep`, and changes nothing, if a guard is false.
+        """
+        result = _compile_action(self.proof, action)(self.values, *arguments)
         if isinstance(result, str):
             shown = ", ".join(map(str, arguments))
             raise NotAStep(f"{action}({shown}) requires that {result}")
@@ -78,36 +81,38 @@ class Execution:
         self.steps.append((action, arguments))
 
     def is_enabled(self, action: str, *arguments: Hashable) -> bool:
-        return not isinstance(_compiled_action(self.proof, action)(self.values, *arguments), str)
+        return not isinstance(_compile_action(self.proof, action)(self.values, *arguments), str)
 
     def expect(self, what: str, abstract: object, concrete: object) -> None:
-        """Raise :class:`NotAStep` unless the abstract system and the model agree on a value."""
+        """Raise :class:`NotAStep` unless the abstract system and the model agree on a
+        value.
+        """
         if abstract != concrete:
             raise NotAStep(f"{what} is {concrete} in the model, {abstract} in the abstract system")
 
 
 @cache
-def _blank(proof: Proof) -> Values:
+def _default_state(proof: Proof) -> ConcreteState:
     values: dict[str, Any] = {
         sort.name: (0,) if sort.ordered else frozenset() for sort in proof.sorts()
     }
     for name, symbol in proof.symbols.items():
-        scalar = False if symbol.result == BOOL else _default(symbol)
-        values[name] = _stored(symbol, {}) if symbol.arguments else scalar
+        scalar = False if symbol.result == BOOL else _default_symbol_value(symbol)
+        values[name] = _freeze_symbol_value(symbol, {}) if symbol.arguments else scalar
     return FrozenMap(values)
 
 
-def _default(symbol: Symbol) -> int | None:
+def _default_symbol_value(symbol: Symbol) -> int | None:
     return 0 if symbol.result == INT or symbol.result.ordered else None
 
 
-def _stored(symbol: Symbol, value: Any) -> Any:
+def _freeze_symbol_value(symbol: Symbol, value: Any) -> Any:
     if not symbol.arguments:
         return value
     return frozenset(value) if symbol.result == BOOL else FrozenMap(value)
 
 
-_INFIX = {
+_INFIX_OPERATORS = {
     z3.Z3_OP_AND: "and",
     z3.Z3_OP_OR: "or",
     z3.Z3_OP_EQ: "==",
@@ -119,7 +124,7 @@ _INFIX = {
     z3.Z3_OP_SUB: "-",
     z3.Z3_OP_MUL: "*",
 }
-_TEMPLATES = {
+_OPERATOR_TEMPLATES = {
     z3.Z3_OP_TRUE: "True",
     z3.Z3_OP_FALSE: "False",
     z3.Z3_OP_NOT: "(not {0})",
@@ -129,7 +134,7 @@ _TEMPLATES = {
 }
 
 
-class _Translator:
+class _Z3ToPython:
     """Translates z3 terms to Python source in which ``s_x`` is the value of ``x``."""
 
     def __init__(self, proof: Proof, arguments: Sequence[Expr] = ()) -> None:
@@ -144,7 +149,7 @@ class _Translator:
     def loop(self, variable: str, sort: Any) -> str:
         if sort == z3.BoolSort():
             return f"for {variable} in (False, True)"
-        if sort.name() not in _blank(self.proof):
+        if sort.name() not in _default_state(self.proof):
             raise InvalidProofError(f"cannot enumerate {sort}; use a Sort that a variable has")
         return f"for {variable} in {self.value_of(sort.name())}"
 
@@ -160,10 +165,10 @@ class _Translator:
             return f"({term.as_long()})"
         kind, name = term.decl().kind(), term.decl().name()
         parts = [self.source(child, bound) for child in term.children()]
-        if kind in _INFIX and parts:
-            return "(" + f" {_INFIX[kind]} ".join(parts) + ")"
-        if kind in _TEMPLATES:
-            return _TEMPLATES[kind].format(*parts)
+        if kind in _INFIX_OPERATORS and parts:
+            return "(" + f" {_INFIX_OPERATORS[kind]} ".join(parts) + ")"
+        if kind in _OPERATOR_TEMPLATES:
+            return _OPERATOR_TEMPLATES[kind].format(*parts)
         if kind == z3.Z3_OP_DISTINCT and len(parts) == 2:
             return f"({parts[0]} != {parts[1]})"
         if kind != z3.Z3_OP_UNINTERPRETED:
@@ -181,15 +186,15 @@ class _Translator:
         if not parts:
             return value
         if symbol.result == BOOL:
-            return f"({_tuple(parts)} in {value})"
-        return f"{value}.get({_tuple(parts)}, {_default(symbol)})"
+            return f"({_tuple_source(parts)} in {value})"
+        return f"{value}.get({_tuple_source(parts)}, {_default_symbol_value(symbol)})"
 
     def assignment(self, assignment: Assignment, old: str) -> str:
         """Return the source of the symbol's new value, given the source of its old one."""
         fixed = [self.source(term) for term in assignment.fixed]
         free = [f"f{at}" for at in range(len(assignment.free))]
         self.locals |= {t.decl().name(): f for t, f in zip(assignment.free, free, strict=True)}
-        value, key = self.source(assignment.value), _tuple([*fixed, *free])
+        value, key = self.source(assignment.value), _tuple_source([*fixed, *free])
         loops = " ".join(self.loop(f, t.sort()) for t, f in zip(assignment.free, free, strict=True))
         if not assignment.symbol.arguments:
             return value
@@ -197,7 +202,7 @@ class _Translator:
             return f"{old}.update({{{key}: {value} {loops}}})"
         if not free:
             return f"({old} | {{{key}}} if {value} else {old} - {{{key}}})"
-        kept = f"[k for k in {old} if k[:{len(fixed)}] != {_tuple(fixed)}]"
+        kept = f"[k for k in {old} if k[:{len(fixed)}] != {_tuple_source(fixed)}]"
         return f"frozenset({kept} + [{key} {loops} if {value}])"
 
     def function(self, arguments: int, prologue: list[str], body: list[str]) -> Callable[..., Any]:
@@ -209,23 +214,23 @@ class _Translator:
         return run
 
 
-def _tuple(parts: Sequence[str]) -> str:
+def _tuple_source(parts: Sequence[str]) -> str:
     return "(" + "".join(f"{part}, " for part in parts) + ")"
 
 
 @cache
-def _compiled_formula(proof: Proof, declared: Declared) -> Callable[..., Any]:
-    translator = _Translator(proof)
+def _compile_formula(proof: Proof, declared: DeclaredFormula) -> Callable[..., Any]:
+    translator = _Z3ToPython(proof)
     return translator.function(
         0, [], [f"return {translator.source(declared.formula(proof.state()))}"]
     )
 
 
 @cache
-def _compiled_action(proof: Proof, name: str) -> Callable[..., Any]:
+def _compile_action(proof: Proof, name: str) -> Callable[..., Any]:
     """Return a function from a state and arguments to the next state, or to the false guard."""
     action = proof.build(name)
-    translator = _Translator(proof, action.arguments)
+    translator = _Z3ToPython(proof, action.arguments)
     prologue = []
     for at, (parameter, sort) in enumerate(action.parameters.items()):
         if sort.is_builtin:

@@ -49,7 +49,7 @@ class Sort:
     def wrap(self, term: Expr) -> Expr:
         """Return a term of this sort that supports the sort's operators."""
         term = self.z3_sort.cast(term)
-        return _Ordered(term.ast, term.ctx) if self.ordered else term
+        return _OrderedTerm(term.ast, term.ctx) if self.ordered else term
 
     def constant(self, name: str) -> Expr:
         return self.wrap(z3.Const(name, self.z3_sort))
@@ -70,7 +70,7 @@ INT = Sort("Int")
 BOOL = Sort("Bool")
 
 
-class _Ordered(z3.ExprRef):  # type: ignore[misc]
+class _OrderedTerm(z3.ExprRef):  # type: ignore[misc]
     """A term of an ordered sort. All comparisons reduce to the relation ``<sort>.le``."""
 
     def __le__(self, other: Expr) -> Expr:
@@ -78,7 +78,7 @@ class _Ordered(z3.ExprRef):  # type: ignore[misc]
         return z3.Function(f"{sort.name()}.le", sort, sort, z3.BoolSort())(self, other)
 
     def __ge__(self, other: Expr) -> Expr:
-        return _Ordered.__le__(other, self)
+        return _OrderedTerm.__le__(other, self)
 
     def __lt__(self, other: Expr) -> Expr:
         return z3.Not(self >= other)
@@ -87,7 +87,7 @@ class _Ordered(z3.ExprRef):  # type: ignore[misc]
         return z3.Not(self <= other)
 
 
-def _fresh(sorts: Any) -> list[Expr]:
+def _fresh_variables(sorts: Any) -> list[Expr]:
     """Return a new variable of each sort, for a quantifier."""
     if isinstance(sorts, Sort):
         raise InvalidProofError(
@@ -105,14 +105,14 @@ def _fresh(sorts: Any) -> list[Expr]:
 
 def forall(sorts: Sequence[Sort], body: Callable[..., Expr]) -> Expr:
     """Return the formula that ``body`` holds for all elements of these sorts."""
-    bound = _fresh(sorts)
+    bound = _fresh_variables(sorts)
     formula = BOOL.wrap(body(*bound))
     return z3.ForAll(bound, formula) if bound else formula
 
 
 def exists(sorts: Sequence[Sort], body: Callable[..., Expr]) -> Expr:
     """Return the formula that ``body`` holds for some elements of these sorts."""
-    bound = _fresh(sorts)
+    bound = _fresh_variables(sorts)
     formula = BOOL.wrap(body(*bound))
     return z3.Exists(bound, formula) if bound else formula
 
@@ -133,5 +133,5 @@ def maximum(left: Expr, right: Expr) -> Expr:
     return z3.If(left >= right, left, right)
 
 
-def distance(left: Expr, right: Expr) -> Expr:
+def absolute_difference(left: Expr, right: Expr) -> Expr:
     return maximum(left - right, right - left)

@@ -8,7 +8,12 @@ import z3
 from attrs import frozen
 
 from wavetank.invariants.proofs.language.logic import Expr
-from wavetank.invariants.proofs.language.system import Action, InvalidProofError, Progress, Proof
+from wavetank.invariants.proofs.language.system import (
+    Action,
+    InvalidProofError,
+    ProgressClaim,
+    Proof,
+)
 
 
 @frozen(eq=False)
@@ -21,7 +26,7 @@ class Obligation:
     action: Action | None = None
 
 
-def obligations(proof: Proof) -> Iterator[Obligation]:
+def proof_obligations(proof: Proof) -> Iterator[Obligation]:
     """Yield initiation, consecution, postconditions, theorems and progress, in that order."""
     s = proof.state()
     axioms = [axiom for sort in proof.sorts() for axiom in sort.axioms()]
@@ -48,7 +53,7 @@ def obligations(proof: Proof) -> Iterator[Obligation]:
     for name, each in proof.theorems.items():
         yield Obligation(f"the invariant implies {name}", inductive, each.formula(s))
     if proof.liveness is not None:
-        yield from _progress(proof, proof.liveness, inductive, actions)
+        yield from _progress_obligations(proof, proof.liveness, inductive, actions)
 
 
 def _axioms(proof: Proof) -> Iterator[Expr]:
@@ -63,8 +68,8 @@ def _axioms(proof: Proof) -> Iterator[Expr]:
         yield formula
 
 
-def _progress(
-    proof: Proof, claim: Progress, inductive: Expr, actions: dict[str, Action]
+def _progress_obligations(
+    proof: Proof, claim: ProgressClaim, inductive: Expr, actions: dict[str, Action]
 ) -> Iterator[Obligation]:
     s = proof.state()
     if unknown := {*claim.fair, *claim.faults} - actions.keys():

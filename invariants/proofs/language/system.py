@@ -22,7 +22,7 @@ from attrs import frozen
 
 from wavetank.invariants.proofs.language.logic import BOOL, Expr, Sort, exists, forall
 from wavetank.invariants.proofs.language.logic import InvalidProofError as InvalidProofError
-from wavetank.invariants.proofs.language.truth_values import symbolic_only
+from wavetank.invariants.proofs.language.truth_values import forbid_truth_values
 
 F = TypeVar("F", bound=Callable[..., Any])
 
@@ -73,7 +73,7 @@ class State:
 
     def __getattr__(self, name: str) -> Any:
         symbol = self._symbol(name)
-        function = _Function(self, symbol, self._definitions[name])
+        function = _StateFunction(self, symbol, self._definitions[name])
         return function if symbol.arguments else function()
 
     def __setattr__(self, name: str, value: Any) -> None:
@@ -115,7 +115,7 @@ class State:
 
 
 @frozen(eq=False)
-class _Function:
+class _StateFunction:
     """A variable with arguments, as it is defined at one point of an action."""
 
     state: State
@@ -162,7 +162,7 @@ class Action:
 
 
 @frozen
-class Declared:
+class DeclaredFormula:
     """A function of a state and of one argument for each of ``sorts``."""
 
     function: Callable[..., Any]
@@ -170,12 +170,12 @@ class Declared:
 
     def formula(self, state: State) -> Expr:
         """Return the universal closure of the function's result."""
-        with symbolic_only():
+        with forbid_truth_values():
             return forall(self.sorts, lambda *bound: self.function(state, *bound))
 
 
 @frozen
-class Progress:
+class ProgressClaim:
     """The claim that ``goal`` is reached and then stays true. See :meth:`Proof.progress`."""
 
     goal: Callable[[State], Expr]
@@ -185,7 +185,7 @@ class Progress:
 
 
 @frozen
-class Bug:
+class SeededBug:
     """A mistake in ``action`` that must refute the proof: it omits what ``drops`` names."""
 
     id: str
@@ -206,16 +206,16 @@ class Proof:
         self.name, self.claim = name, claim
         self.assumes, self.outside = tuple(assumes), tuple(outside)
         self.symbols: dict[str, Symbol] = {}
-        self.axioms: dict[str, Declared] = {}
-        self.initial: dict[str, Declared] = {}
-        self.invariants: dict[str, Declared] = {}
-        self.theorems: dict[str, Declared] = {}
-        self.hints: dict[str, Declared] = {}
-        self.actions: dict[str, Declared] = {}
-        self.bugs: list[Bug] = []
-        self.liveness: Progress | None = None
+        self.axioms: dict[str, DeclaredFormula] = {}
+        self.initial: dict[str, DeclaredFormula] = {}
+        self.invariants: dict[str, DeclaredFormula] = {}
+        self.theorems: dict[str, DeclaredFormula] = {}
+        self.hints: dict[str, DeclaredFormula] = {}
+        self.actions: dict[str, DeclaredFormula] = {}
+        self.bugs: list[SeededBug] = []
+        self.liveness: ProgressClaim | None = None
         self.example_run: Callable[[], Any] | None = None
-        self.injected: Bug | None = None
+        self.injected: SeededBug | None = None
 
     def variable(self, name: str, *sorts: Sort) -> None:
         """Declare a state variable. The last sort is its result, and the others its arguments."""
@@ -236,27 +236,27 @@ class Proof:
 
     def axiom(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare an assumption about the constants, for all arguments of these sorts."""
-        return _declarer(self.axioms, sorts)
+        return _declaring_decorator(self.axioms, sorts)
 
     def initially(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare a condition on the initial states."""
-        return _declarer(self.initial, sorts)
+        return _declaring_decorator(self.initial, sorts)
 
     def action(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare an action, which may be taken with any arguments that satisfy its guards."""
-        return _declarer(self.actions, sorts)
+        return _declaring_decorator(self.actions, sorts)
 
     def invariant(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare one conjunct of the inductive invariant."""
-        return _declarer(self.invariants, sorts)
+        return _declaring_decorator(self.invariants, sorts)
 
     def theorem(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare a safety property that must follow from the inductive invariant."""
-        return _declarer(self.theorems, sorts)
+        return _declaring_decorator(self.theorems, sorts)
 
     def hint(self, *sorts: Sort) -> Callable[[F], F]:
         """Declare what a printed counterexample should satisfy if it can. No proof relies on it."""
-        return _declarer(self.hints, sorts)
+        return _declaring_decorator(self.hints, sorts)
 
     def progress(
         self,
@@ -272,8 +272,8 @@ class Proof:
         faults. Until the goal is reached, a fair action must be enabled. Assumes weak fairness of
         the disjunction of the fair actions.
         """
-        goal, rank = symbolic_only()(goal), symbolic_only()(rank)
-        self.liveness = Progress(goal, rank, tuple(fair), tuple(faults))
+        goal, rank = forbid_truth_values()(goal), forbid_truth_values()(rank)
+        self.liveness = ProgressClaim(goal, rank, tuple(fair), tuple(faults))
 
     def bug(self, id: str, title: str, action: str, *drops: str) -> None:
         """Declare a bug that must refute the proof.
@@ -281,14 +281,14 @@ class Proof:
         Each of ``drops`` is the description of a guard of ``action``, or a variable that it
         assigns.
         """
-        self.bugs.append(Bug(id, title, action, drops))
+        self.bugs.append(SeededBug(id, title, action, drops))
 
     def example(self, run: F) -> F:
         """Declare a function that returns an ``Execution``, or a list, that takes every action."""
         self.example_run = run
         return run
 
-    def with_bug(self, bug: Bug) -> Proof:
+    def with_bug(self, bug: SeededBug) -> Proof:
         """Return the same proof about the system with this bug."""
         altered = copy(self)
         altered.injected, altered.bugs = bug, []
@@ -316,7 +316,7 @@ class Proof:
         parameters = dict(zip(names, declared.sorts, strict=True))
         arguments = tuple(sort.constant(f"{name}.{each}") for each, sort in parameters.items())
         s = State(self.symbols, dropped)
-        with symbolic_only():
+        with forbid_truth_values():
             result = declared.function(s, *arguments)
         if result is not None:
             raise InvalidProofError(f"action {name} returns a value; use s.require for a guard")
@@ -325,7 +325,9 @@ class Proof:
         return Action(name, parameters, arguments, s._guards, tuple(s._assignments), s._ensures, s)
 
 
-def _declarer(group: dict[str, Declared], sorts: tuple[Sort, ...]) -> Callable[[F], F]:
+def _declaring_decorator(
+    group: dict[str, DeclaredFormula], sorts: tuple[Sort, ...]
+) -> Callable[[F], F]:
     if not all(isinstance(sort, Sort) for sort in sorts):
         raise InvalidProofError("call the decorator with sorts, or with none: @proof.action()")
 
@@ -335,7 +337,7 @@ def _declarer(group: dict[str, Declared], sorts: tuple[Sort, ...]) -> Callable[[
             raise InvalidProofError(f"{name} is declared twice; choose another name")
         if len(signature(function).parameters) != 1 + len(sorts):
             raise InvalidProofError(f"{name} must take the state and one argument for each sort")
-        group[name] = Declared(function, sorts)
+        group[name] = DeclaredFormula(function, sorts)
         return function
 
     return declare

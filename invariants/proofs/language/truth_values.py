@@ -16,7 +16,7 @@ import z3
 
 from wavetank.invariants.proofs.language.logic import InvalidProofError
 
-_MESSAGES = {
+_MISUSE_MESSAGES = {
     "__bool__": (
         "a formula is used as a Python truth value (if, and, or, not, in, min, max or a chained "
         "comparison); use if_else, &, |, ~, minimum, maximum or s.require"
@@ -25,7 +25,7 @@ _MESSAGES = {
 }
 
 
-def _guarded(original: Callable[[Any], Any], message: str) -> Callable[[Any], Any]:
+def _guard_method(original: Callable[[Any], Any], message: str) -> Callable[[Any], Any]:
     def method(term: Any) -> Any:
         if sys._getframe(1).f_globals.get("__name__", "").partition(".")[0] != "z3":
             raise InvalidProofError(message)
@@ -34,14 +34,16 @@ def _guarded(original: Callable[[Any], Any], message: str) -> Callable[[Any], An
     return method
 
 
-_GUARDS = {name: _guarded(getattr(z3.ExprRef, name), text) for name, text in _MESSAGES.items()}
+_GUARDED_METHODS = {
+    name: _guard_method(getattr(z3.ExprRef, name), text) for name, text in _MISUSE_MESSAGES.items()
+}
 
 
 @contextmanager
-def symbolic_only() -> Iterator[None]:
+def forbid_truth_values() -> Iterator[None]:
     """Raise ``InvalidProofError`` if code outside z3 takes a term's truth value or hash."""
-    before = {name: getattr(z3.ExprRef, name) for name in _GUARDS}
-    for name, method in _GUARDS.items():
+    before = {name: getattr(z3.ExprRef, name) for name in _GUARDED_METHODS}
+    for name, method in _GUARDED_METHODS.items():
         setattr(z3.ExprRef, name, method)
     try:
         yield

@@ -14,20 +14,20 @@ from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
 from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
 from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.requests import Update, UpdateStatus
-from wavetank.model.cluster.cluster import CLIENTS, KUBECTL, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, KUBECTL, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 
-UNCONDITIONAL_WRITERS = (KUBECTL, CLIENTS, KUBELET_PREFIX)
+UNCONDITIONAL_WRITERS = (KUBECTL, CLIENTS_PROCESS, KUBELET_PREFIX)
 """The processes that may omit the resourceVersion. For any other, that is a refinement failure."""
 
 
-def start(plane: ControlPlane) -> str:
+def start_refinement(plane: ControlPlane) -> str:
     if not plane.faults.is_spent("restore etcd"):
         raise NotCovered("a restore of etcd can reuse versions")
     return ""
 
 
-def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> str:
+def refine_step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> str:
     """Check one write. The state is the reason why the last write is not covered, or ""."""
     request = seen.request
     if seen.verb == "created":
@@ -52,4 +52,4 @@ def step(gap: str, before: ControlPlane, seen: ApiEvent, after: ControlPlane) ->
     return ""
 
 
-REFINEMENT = Refinement(start, step, (ApiEvent,), lambda gap: str(gap))
+REFINEMENT = Refinement(start_refinement, refine_step, (ApiEvent,), lambda gap: str(gap))

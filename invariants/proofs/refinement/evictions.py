@@ -15,7 +15,7 @@ from attrs import evolve, frozen
 from wavetank.invariants.kube.oracle.disruption_budgets import desired_healthy, pods_covered_by
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.proofs.evictions import evictions
-from wavetank.invariants.proofs.language.interpreter import Execution, Values
+from wavetank.invariants.proofs.language.interpreter import ConcreteState, Execution
 from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -26,12 +26,12 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent, Corrupted
 from wavetank.model.frozen_map import FrozenMap
 
-CONTROLLER = "disruption-controller"
+DISRUPTION_CONTROLLER = "disruption-controller"
 DELETION_TIMEOUT = 120
 
 
 @frozen
-class Reading:
+class SyncSnapshot:
     """What a sync's cache showed: the budget's version, its live and its ready pods, the time."""
 
     version: int
@@ -41,25 +41,30 @@ class Reading:
 
 
 @frozen
-class Budgets:
+class AbstractBudgets:
     """The abstract state of each budget by UID, and the reading behind each pending write."""
 
-    states: FrozenMap[str, Values] = FrozenMap()
-    pending: frozenset[tuple[Request, Reading]] = frozenset()
+    states: FrozenMap[str, ConcreteState] = FrozenMap()
+    pending: frozenset[tuple[Request, SyncSnapshot]] = frozenset()
 
 
-def start(plane: ControlPlane) -> Budgets:
+def start_refinement(plane: ControlPlane) -> AbstractBudgets:
     if plane.etcd is not None:
         raise NotCovered("an eviction's reads are not atomic with a replicated etcd")
     if not plane.faults.is_spent("restore etcd"):
         raise NotCovered("a restore of etcd can reuse versions")
     stored = (kv for kv in plane.store.range("") if isinstance(kv.value, PodDisruptionBudget))
-    return Budgets(
-        FrozenMap({kv.value.metadata.uid: _enter(kv.value, kv.mod_revision) for kv in stored})
+    return AbstractBudgets(
+        FrozenMap(
+            {
+                kv.value.metadata.uid: _initial_budget_state(kv.value, kv.mod_revision)
+                for kv in stored
+            }
+        )
     )
 
 
-def _enter(budget: PodDisruptionBudget, version: int) -> Values:
+def _initial_budget_state(budget: PodDisruptionBudget, version: int) -> ConcreteState:
     """Return the abstract state of a new budget, or of one whose status a warm-up has computed."""
     run, status = Execution.start(evictions, version=0, read_version=-1), budget.status
     if status.disrupted_pods:
@@ -71,17 +76,23 @@ def _enter(budget: PodDisruptionBudget, version: int) -> Values:
     return run.values
 
 
-def step(budgets: Budgets, before: ControlPlane, seen: Any, after: ControlPlane) -> Budgets:
+def refine_step(
+    budgets: AbstractBudgets, before: ControlPlane, seen: Any, after: ControlPlane
+) -> AbstractBudgets:
     if isinstance(seen, Asked):
-        return _remember(budgets, seen) if seen.process.startswith(CONTROLLER) else budgets
+        return (
+            _record_sync_snapshot(budgets, seen)
+            if seen.process.startswith(DISRUPTION_CONTROLLER)
+            else budgets
+        )
     if isinstance(seen, Corrupted):
         raise NotCovered("corruption of a stored object")
     if seen.kind == Pod.kind and isinstance(seen.request, Evict):
-        return _evicted(budgets, seen, before)
+        return _refine_eviction(budgets, seen, before)
     if seen.kind != PodDisruptionBudget.kind or seen.verb == "deleted":
         return budgets
     if seen.verb == "created":
-        values = _enter(seen.obj, seen.resource_version)
+        values = _initial_budget_state(seen.obj, seen.resource_version)
         return evolve(budgets, states=budgets.states.set(seen.uid, values))
     run, status = Execution(evictions, budgets.states[seen.uid]), seen.obj.status
     readings = [reading for request, reading in budgets.pending if request == seen.request]
@@ -91,23 +102,23 @@ def step(budgets: Budgets, before: ControlPlane, seen: Any, after: ControlPlane)
     if isinstance(seen.request, Evict):
         run.take("grant", seen.request.key.partition("/")[2], seen.resource_version)
     elif readings and (is_recounted or status.disruptions_allowed):
-        _publish(run, seen, readings[0], before)
+        _refine_status_write(run, seen, readings[0], before)
     else:
         run.take("write_otherwise", status.disruptions_allowed, seen.resource_version)
     listed = sorted(name for (name,) in run["disrupted"])
     run.expect(f"disruptionsAllowed of {seen.key}", run["allowed"], status.disruptions_allowed)
     run.expect(f"disruptedPods of {seen.key}", listed, sorted(status.disrupted_pods))
     pending = frozenset(each for each in budgets.pending if each[0] != seen.request)
-    return Budgets(budgets.states.set(seen.uid, run.values), pending)
+    return AbstractBudgets(budgets.states.set(seen.uid, run.values), pending)
 
 
-def _remember(budgets: Budgets, seen: Asked) -> Budgets:
+def _record_sync_snapshot(budgets: AbstractBudgets, seen: Asked) -> AbstractBudgets:
     view, request = seen.view, seen.request
     budget = view.get(PodDisruptionBudget, str(seen.key))
     if budget is None or not isinstance(request, UpdateStatus):
         return budgets
     pods = [pod for pod in pods_covered_by(budget, view.list(Pod)) if not is_deleting(pod)]
-    reading = Reading(
+    reading = SyncSnapshot(
         view.resource_version(budget) or 0,
         frozenset(pod.metadata.name for pod in pods),
         frozenset(pod.metadata.name for pod in pods if is_ready(pod)),
@@ -117,7 +128,9 @@ def _remember(budgets: Budgets, seen: Asked) -> Budgets:
     return evolve(budgets, pending=others | {(request, reading)})
 
 
-def _publish(run: Execution, seen: ApiEvent, reading: Reading, plane: ControlPlane) -> None:
+def _refine_status_write(
+    run: Execution, seen: ApiEvent, reading: SyncSnapshot, plane: ControlPlane
+) -> None:
     status = seen.obj.status
     if any((name,) in run["seen_deleted"] for name in reading.live):
         raise NotCovered("a name that is used again, or a cache that goes back in time")
@@ -141,7 +154,9 @@ def _publish(run: Execution, seen: ApiEvent, reading: Reading, plane: ControlPla
     run.expect(f"currentHealthy of {seen.key}", run["tally"], status.current_healthy)
 
 
-def _evicted(budgets: Budgets, seen: ApiEvent, plane: ControlPlane) -> Budgets:
+def _refine_eviction(
+    budgets: AbstractBudgets, seen: ApiEvent, plane: ControlPlane
+) -> AbstractBudgets:
     pod, states = seen.before, budgets.states
     is_removed = seen.verb == "deleted" or is_deleting(seen.obj)
     if not is_removed or is_deleting(pod) or not is_ready(pod) or pod.status.phase != "Running":
@@ -162,4 +177,4 @@ def _evicted(budgets: Budgets, seen: ApiEvent, plane: ControlPlane) -> Budgets:
     return evolve(budgets, states=states)
 
 
-REFINEMENT = Refinement(start, step, (Asked, ApiEvent, Corrupted))
+REFINEMENT = Refinement(start_refinement, refine_step, (Asked, ApiEvent, Corrupted))

@@ -18,7 +18,8 @@ class Refinement:
 
     - ``start(part)``: returns the state for the initial component.
     - ``step(state, before, seen, after)``: returns the next state, or the same object for a
-      stuttering step. Raises ``NotAStep`` if the step is not an abstract one, or ``NotCovered``.
+      stuttering step. Raises ``NotAStep`` if the step is not an abstract one, or
+      ``NotCovered``.
     - ``sees``: the observation types for which ``step`` is called. If empty, it is called once for
       every step, with None.
     - ``gap(state)``: the reason why the proof does not cover this state, or "". Unlike

@@ -14,23 +14,27 @@ from collections.abc import Hashable, Iterator
 from functools import lru_cache
 from itertools import combinations
 
-from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep, Values
+from wavetank.invariants.proofs.language.interpreter import (
+    ConcreteState,
+    Execution,
+    NotAStep,
+)
 from wavetank.invariants.proofs.raft import raft
 from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import Node, Role, Stable
+from wavetank.model.raft.node import Node, PersistentState, Role
 from wavetank.model.semantic_types import Index
 
 
-def start(group: RaftGroup) -> Values:
+def start_refinement(group: RaftGroup) -> ConcreteState:
     return _initial_state(group.ids, group.config.members)
 
 
 @lru_cache(maxsize=64)
-def _initial_state(ids: tuple[int, ...], voters: int) -> Values:
+def _initial_state(ids: tuple[int, ...], voters: int) -> ConcreteState:
     sizes = range(voters // 2 + 1, voters + 1)
     quorums = [q for size in sizes for q in combinations(ids[:voters], size)]
     return Execution.start(
@@ -45,14 +49,16 @@ def _initial_state(ids: tuple[int, ...], voters: int) -> Values:
     ).values
 
 
-def step(values: Values, before: RaftGroup, _: None, after: RaftGroup) -> Values:
+def refine_step(
+    values: ConcreteState, before: RaftGroup, _: None, after: RaftGroup
+) -> ConcreteState:
     if after.members is before.members and after.network is before.network:
         return values
     run, sent = Execution(raft, values), _new_messages(before, after)
     for n, member in after.members.items():
         previous = before.members[n]
         if member is not previous or n in sent:
-            _MemberStep(run, n).check(previous, member, sent.get(n, []))
+            _MemberStepMapper(run, n).check(previous, member, sent.get(n, []))
     return run.values
 
 
@@ -66,7 +72,7 @@ def _new_messages(before: RaftGroup, after: RaftGroup) -> dict[int, list[Message
     return sent
 
 
-def _value(entry: Entry) -> Hashable:
+def _entry_value(entry: Entry) -> Hashable:
     return entry.data if entry.change is None else (entry.data, entry.change)
 
 
@@ -78,7 +84,7 @@ def _is_unchanged(old: Member, node: Node) -> bool:
     return was.term == node.term and was.vote == node.vote and was.log is node.log
 
 
-class _MemberStep:
+class _MemberStepMapper:
     """Finds and takes the abstract steps for one step of the member ``n``."""
 
     def __init__(self, run: Execution, n: int) -> None:
@@ -104,7 +110,7 @@ class _MemberStep:
         if new.memory and not (old.memory and old.memory.to_apply is new.memory.to_apply):
             for entry in new.memory.to_apply:
                 if not old.memory or entry not in old.memory.to_apply:
-                    self.apply(entry.index, entry.term, _value(entry), new.memory.node.term)
+                    self.apply(entry.index, entry.term, _entry_value(entry), new.memory.node.term)
         if disk is not old.disk.synced or any(
             start[name] is not run[name] for name in ("term", "voted_for", "log")
         ):
@@ -147,7 +153,7 @@ class _MemberStep:
                 self.run.take("append", self.n, w, i - 1, source[i - 1], i, source[i])
         return source[index]
 
-    def persist(self, disk: Stable) -> None:
+    def persist(self, disk: PersistentState) -> None:
         """Take the steps that no message announces: a new term, and the entries of a torn write."""
         self.enter(disk.term)
         last = disk.log.last_index, disk.log.last_term
@@ -155,7 +161,7 @@ class _MemberStep:
             sources = [w for w, *entry in self.run["leader_log"] if tuple(entry) == last]
             self.copy(max(sources, default=last[1]), last[0])
 
-    def compare(self, where: str, state: Stable | Node) -> None:
+    def compare(self, where: str, state: PersistentState | Node) -> None:
         run, n = self.run, self.n
         votes = [c for voter, c in run["voted_for"] if voter == n]
         run.expect(f"member {n}'s term {where}", self.term(), state.term)
@@ -168,7 +174,7 @@ class _MemberStep:
         where = f"the list of terms from index {log.compacted} in {what}"
         self.run.expect(where, terms[log.compacted :], concrete)
         for i, entry in enumerate(log.entries, log.compacted + 1):
-            if (i, stored.get((owner, i))) != (entry.index, _value(entry)):
+            if (i, stored.get((owner, i))) != (entry.index, _entry_value(entry)):
                 raise NotAStep(f"{what} has {entry.sentence()} at index {i}; its leader had not")
 
     # What is sent.
@@ -207,7 +213,7 @@ class _MemberStep:
         is_from_the_log = all(
             (w, i, t) in run["leader_log"] and i == named[0][0] + offset
             for offset, (i, t) in enumerate(named)
-        ) and all(run["leader_value"].get((w, e.index)) == _value(e) for e in message.entries)
+        ) and all(run["leader_value"].get((w, e.index)) == _entry_value(e) for e in message.entries)
         if (self.n, w) not in run["elected"] or not is_from_the_log:
             raise NotAStep(f"{message.sentence()} is not from the log of that term's leader")
         if commit and not any(self.commits(commit, w)):
@@ -228,7 +234,7 @@ class _MemberStep:
         for entry in node.log.entries_after(Index(len(self.terms_in("leader_log", w)) - 1)):
             if entry.change is not None:
                 raise NotCovered("a membership change")
-            run.take("propose", n, w, entry.index, _value(entry))
+            run.take("propose", n, w, entry.index, _entry_value(entry))
         self.compare_log(f"leader {n}'s log", "leader_log", "leader_value", w, node.log)
         if was is not None and node.commit > was.commit:
             entry_id = node.commit, node.log.term_at(node.commit) or 0
@@ -253,7 +259,7 @@ class _MemberStep:
             if not any((w, *snapshot) in self.run["leader_log"] for w, _ in commits):
                 raise NotAStep(f"member {self.n} has a snapshot that is not committed")
         for entry in log.between(Index(known), node.commit):
-            self.apply(entry.index, entry.term, _value(entry), node.term)
+            self.apply(entry.index, entry.term, _entry_value(entry), node.term)
 
     def apply(self, index: int, term: int, value: Hashable, own_term: int) -> None:
         commit = min(self.commits(index, own_term), default=(own_term, index))
@@ -261,4 +267,4 @@ class _MemberStep:
             self.run.take("apply", self.n, index, term, value, *commit)
 
 
-REFINEMENT = Refinement(start, step)
+REFINEMENT = Refinement(start_refinement, refine_step)

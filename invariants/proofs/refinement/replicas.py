@@ -13,9 +13,9 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import has_orphans, is_controlled_by
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import is_active_for
-from wavetank.invariants.proofs.language.interpreter import Execution, Values
+from wavetank.invariants.proofs.language.interpreter import ConcreteState, Execution
 from wavetank.invariants.proofs.refinement.mapping import NotCovered, Refinement
 from wavetank.invariants.proofs.replicas import replicas
 from wavetank.model.api.meta import is_deleting
@@ -33,10 +33,10 @@ EXPECTATIONS_TIMEOUT = 300
 
 
 @frozen
-class Converging:
+class AbstractRun:
     """An abstract run. ``cached`` and ``synced_at`` are as of the last sync."""
 
-    values: Values
+    values: ConcreteState
     replica_set: ReplicaSet
     process: str
     faults: Faults
@@ -44,17 +44,19 @@ class Converging:
     synced_at: int = 0
 
 
-Runs = FrozenMap[str, Converging | None]
+AbstractRuns = FrozenMap[str, AbstractRun | None]
 """The abstract run of each ReplicaSet, or None if it is not covered."""
 
 
-def start(plane: ControlPlane) -> Runs:
+def start_refinement(plane: ControlPlane) -> AbstractRuns:
     if plane.etcd is not None:
         raise NotCovered("requests can outlive their process with a replicated etcd")
     return FrozenMap()
 
 
-def step(runs: Runs, before: ControlPlane, seen: Any, after: ControlPlane) -> Runs:
+def refine_step(
+    runs: AbstractRuns, before: ControlPlane, seen: Any, after: ControlPlane
+) -> AbstractRuns:
     if isinstance(seen, ApiEvent):
         if seen.kind not in (Pod.kind, ReplicaSet.kind):
             return runs
@@ -65,26 +67,26 @@ def step(runs: Runs, before: ControlPlane, seen: Any, after: ControlPlane) -> Ru
     ):
         return runs
     for key, old in runs.items():
-        new = old and _advance(key, old, seen, after)
+        new = old and _advance_abstract_run(key, old, seen, after)
         if new is not old:
             runs = runs.set(key, new)
     if isinstance(seen, ReconcileBegan) and runs.get(str(seen.key)) is None:
         key = str(seen.key)
         if before.object(ReplicaSet.kind, key) is not None:
-            return runs.set(key, _enter(key, seen, after))
+            return runs.set(key, _start_abstract_run(key, seen, after))
     return runs
 
 
-def _counts(rs: ReplicaSet, pod: Pod | None) -> bool:
+def _counts_as_replica(rs: ReplicaSet, pod: Pod | None) -> bool:
     return pod is not None and is_controlled_by(pod, rs) and is_active_for(rs, pod)
 
 
-def _cached(rs: ReplicaSet, seen: ReconcileBegan) -> frozenset[str]:
+def _cached_replica_uids(rs: ReplicaSet, seen: ReconcileBegan) -> frozenset[str]:
     pods = seen.view.managed_by(Pod, rs.metadata.uid)
-    return frozenset(pod.metadata.uid for pod in pods if _counts(rs, pod))
+    return frozenset(pod.metadata.uid for pod in pods if _counts_as_replica(rs, pod))
 
 
-def _enter(key: str, seen: ReconcileBegan, plane: ControlPlane) -> Converging | None:
+def _start_abstract_run(key: str, seen: ReconcileBegan, plane: ControlPlane) -> AbstractRun | None:
     """Start an abstract run if the state is one of the proof's initial states."""
     rs = plane.object(ReplicaSet.kind, key)
     lag = min(plane.synced(seen.process, kind) for kind in (Pod.kind, ReplicaSet.kind))
@@ -97,22 +99,24 @@ def _enter(key: str, seen: ReconcileBegan, plane: ControlPlane) -> Converging | 
     expected = seen.memory.get(rs.metadata.uid)
     if expected is not None and (expected.creations > 0 or expected.deletions):
         return None
-    if is_deleting(rs) or has_orphans(seen.view, rs, Pod):
+    if is_deleting(rs) or selects_cached_orphan(seen.view, rs, Pod):
         return None
-    pods = sum(_counts(rs, pod) for pod in plane.objects(Pod.kind))
-    cached = _cached(rs, seen)
+    pods = sum(_counts_as_replica(rs, pod) for pod in plane.objects(Pod.kind))
+    cached = _cached_replica_uids(rs, seen)
     run = Execution.start(
         replicas, desired=rs.spec.replicas, burst=BURST_REPLICAS, pods=pods, cached=len(cached)
     )
-    return _sync(Converging(run.values, rs, seen.process, plane.faults, cached), seen)
+    return _refine_sync(AbstractRun(run.values, rs, seen.process, plane.faults, cached), seen)
 
 
-def _advance(key: str, state: Converging, seen: Any, plane: ControlPlane) -> Converging | None:
+def _advance_abstract_run(
+    key: str, state: AbstractRun, seen: Any, plane: ControlPlane
+) -> AbstractRun | None:
     """Return the run after an observation, or None if an assumption of the proof has failed."""
     if isinstance(seen, StoppedLeading | Corrupted) or plane.faults != state.faults:
         return None
     if isinstance(seen, ApiEvent):
-        return _written(key, state, seen)
+        return _refine_write(key, state, seen)
     if seen.process != state.process:
         return None
     if isinstance(seen, Answered):
@@ -120,21 +124,21 @@ def _advance(key: str, state: Converging, seen: Any, plane: ControlPlane) -> Con
     if str(seen.key) != key:
         return state
     if isinstance(seen, ReconcileBegan):
-        return _sync(state, seen)
+        return _refine_sync(state, seen)
     run = Execution(replicas, state.values)
     run.expect(f"the number of pods that the sync of {key} left to create", 0, run["to_create"])
     run.expect(f"the number of pods that the sync of {key} left to delete", 0, run["to_delete"])
     return state
 
 
-def _sync(state: Converging, seen: ReconcileBegan) -> Converging | None:
-    run, cached = Execution(replicas, state.values), _cached(state.replica_set, seen)
+def _refine_sync(state: AbstractRun, seen: ReconcileBegan) -> AbstractRun | None:
+    run, cached = Execution(replicas, state.values), _cached_replica_uids(state.replica_set, seen)
     for _ in cached - state.cached:
         run.take("observe_creation")
     for _ in state.cached - cached:
         run.take("observe_deletion")
     has_expired = run["expected"] > 0 and seen.view.now - state.synced_at > EXPECTATIONS_TIMEOUT
-    if has_expired or has_orphans(seen.view, state.replica_set, Pod):
+    if has_expired or selects_cached_orphan(seen.view, state.replica_set, Pod):
         return None
     if run.is_enabled("sync"):
         run.take("sync")
@@ -142,12 +146,15 @@ def _sync(state: Converging, seen: ReconcileBegan) -> Converging | None:
     return evolve(state, values=run.values, cached=cached) if run.steps else state
 
 
-def _written(key: str, state: Converging, seen: ApiEvent) -> Converging | None:
+def _refine_write(key: str, state: AbstractRun, seen: ApiEvent) -> AbstractRun | None:
     rs = state.replica_set
     if seen.kind == ReplicaSet.kind:
         is_edited = seen.key == key and (seen.obj.spec != rs.spec or is_deleting(seen.obj))
         return None if is_edited else state
-    had, has = _counts(rs, seen.before), seen.verb != "deleted" and _counts(rs, seen.obj)
+    had, has = (
+        _counts_as_replica(rs, seen.before),
+        seen.verb != "deleted" and _counts_as_replica(rs, seen.obj),
+    )
     if had == has:
         return state
     if seen.by != state.process or not isinstance(seen.request, Create | Delete):
@@ -157,14 +164,14 @@ def _written(key: str, state: Converging, seen: ApiEvent) -> Converging | None:
     return evolve(state, values=run.values)
 
 
-def gap(runs: Runs) -> str:
+def coverage_gap(runs: AbstractRuns) -> str:
     is_covered = all(run is not None for run in runs.values())
     return "" if is_covered else "a fault or an edit, after which the cache has not caught up"
 
 
 REFINEMENT = Refinement(
-    start,
-    step,
+    start_refinement,
+    refine_step,
     (ApiEvent, ReconcileBegan, Answered, ReconcileRan, StoppedLeading, Corrupted),
-    gap,
+    coverage_gap,
 )

@@ -12,10 +12,10 @@ from typing import Any
 from attrs import evolve, frozen
 
 from wavetank.invariants.kube.oracle.names import DEPLOYMENT_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import selected_dependents, selects_cached_orphan
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
-    is_scaling,
+    is_scaling_event,
     owned_replica_sets,
     rollout_bounds,
 )
@@ -31,7 +31,7 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 @frozen
-class Sync:
+class SyncRecord:
     """A sync in progress: its cached objects, and its requests so far. ``gap``: why not covered."""
 
     gap: str = ""
@@ -40,52 +40,54 @@ class Sync:
     requests: tuple[Request, ...] = ()
 
 
-Syncs = FrozenMap[tuple[str, str], Sync]
+SyncRecords = FrozenMap[tuple[str, str], SyncRecord]
 """By process and key, the sync in progress, or the last one if it was not covered."""
 
 
-def step(syncs: Syncs, before: ControlPlane, seen: Any, after: ControlPlane) -> Syncs:
+def refine_step(
+    syncs: SyncRecords, before: ControlPlane, seen: Any, after: ControlPlane
+) -> SyncRecords:
     if not seen.process.startswith(DEPLOYMENT_CONTROLLER):
         return syncs
     if isinstance(seen, Answered):
         if not seen.response.ok and isinstance(seen.request, Create | Update):
             for where, each in syncs.items():
                 if seen.request in each.requests:
-                    syncs = syncs.set(where, Sync("a write of the sync failed"))
+                    syncs = syncs.set(where, SyncRecord("a write of the sync failed"))
         return syncs
     where = seen.process, str(seen.key)
     if isinstance(seen, ReconcileBegan):
-        return syncs.set(where, _begin(seen))
+        return syncs.set(where, _begin_sync(seen))
     sync = syncs.get(where)
     if sync is None or sync.gap:
         return syncs
     if isinstance(seen, Asked):
         return syncs.set(where, evolve(sync, requests=(*sync.requests, seen.request)))
     if sync.deployment is not None:
-        _check(sync.deployment, sync)
+        _check_sync_refines(sync.deployment, sync)
     return syncs.discard(where)
 
 
-def _begin(seen: ReconcileBegan) -> Sync:
+def _begin_sync(seen: ReconcileBegan) -> SyncRecord:
     view = seen.view
     deployment = view.get(Deployment, str(seen.key))
     if deployment is None or is_deleting(deployment):
-        return Sync()
+        return SyncRecord()
     spec = deployment.spec
     owned = owned_replica_sets(deployment, view.managed_by(ReplicaSet, deployment.metadata.uid))
     if spec.paused or spec.strategy.type == "Recreate":
-        return Sync("a paused or Recreate Deployment")
+        return SyncRecord("a paused or Recreate Deployment")
     is_releasing = len(selected_dependents(view, deployment, ReplicaSet)) != len(owned)
-    if is_releasing or has_orphans(view, deployment, ReplicaSet):
-        return Sync("adoption or release of a ReplicaSet")
-    if any(is_scaling(rs, deployment) for rs in owned):
-        return Sync("a resized Deployment")
+    if is_releasing or selects_cached_orphan(view, deployment, ReplicaSet):
+        return SyncRecord("adoption or release of a ReplicaSet")
+    if any(is_scaling_event(rs, deployment) for rs in owned):
+        return SyncRecord("a resized Deployment")
     if any(rs.status.available_replicas > rs.spec.replicas for rs in owned):
-        return Sync("a status that lags behind a scale-down")
-    return Sync("", deployment, tuple(owned))
+        return SyncRecord("a status that lags behind a scale-down")
+    return SyncRecord("", deployment, tuple(owned))
 
 
-def _abstract(deployment: Deployment, sets: list[ReplicaSet]) -> dict[str, int]:
+def _abstract_replica_counts(deployment: Deployment, sets: list[ReplicaSet]) -> dict[str, int]:
     current = next((rs for rs in sets if has_current_template(rs, deployment)), None)
     sums = dict.fromkeys(("new", "new_available", "old", "old_available"), 0)
     for rs in sets:
@@ -95,10 +97,13 @@ def _abstract(deployment: Deployment, sets: list[ReplicaSet]) -> dict[str, int]:
     return sums
 
 
-def _check(deployment: Deployment, sync: Sync) -> None:
+def _check_sync_refines(deployment: Deployment, sync: SyncRecord) -> None:
     written = [each.obj for each in sync.requests if isinstance(each, Create | Update)]
     sets = {rs.metadata.name: rs for rs in (*sync.owned, *written) if isinstance(rs, ReplicaSet)}
-    old, new = _abstract(deployment, list(sync.owned)), _abstract(deployment, list(sets.values()))
+    old, new = (
+        _abstract_replica_counts(deployment, list(sync.owned)),
+        _abstract_replica_counts(deployment, list(sets.values())),
+    )
     if old == new and (
         len(sets) > len(sync.owned) or any(o.kind == Deployment.kind for o in written)
     ):
@@ -129,7 +134,7 @@ def _check(deployment: Deployment, sync: Sync) -> None:
 
 REFINEMENT = Refinement(
     lambda plane: FrozenMap(),
-    step,
+    refine_step,
     (ReconcileBegan, Asked, Answered, ReconcileRan),
     lambda syncs: next((sync.gap for sync in syncs.values() if sync.gap), ""),
 )

@@ -14,15 +14,15 @@ from operator import attrgetter
 
 from wavetank.invariants.differences import describe_differences
 from wavetank.invariants.invariant import sometimes, transition
-from wavetank.invariants.kube.apiserver.reads import versions_at
-from wavetank.invariants.kube.oracle.public_facts import is_up
+from wavetank.invariants.kube.apiserver.reads import resource_versions_at
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.api_server import ApiServer
-from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Cached, WatchCache
+from wavetank.model.apiserver.watch_cache import NO_OBJECTS, CachedObject, WatchCache
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.stalls import STALL
+from wavetank.model.cluster.stalls import STALL_API_SERVER_FAULT
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -30,7 +30,7 @@ from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
 REGISTRY_PREFIX = "/registry/"
-NO_CACHED_OBJECTS: FrozenMap[str, Cached] = FrozenMap()
+NO_CACHED_OBJECTS: FrozenMap[str, CachedObject] = FrozenMap()
 
 
 @transition(
@@ -53,10 +53,10 @@ def watch_cache_matches_etcd_history(
             or was.since != cache.since
             or was.revision < after.store.compact_revision - 1
         ):
-            differs = _compare_snapshot(after.store, cache)
+            differs = _find_snapshot_mismatches(after.store, cache)
         else:
-            differs = _compare_increment(after.store, was, cache)
-            yield from _wrong_contents(name, after.store, was, cache)
+            differs = _find_increment_mismatches(after.store, was, cache)
+            yield from _find_wrong_cached_objects(name, after.store, was, cache)
         for key, version in differs:
             how = f"at resourceVersion {version}" if version else "absent, as in etcd"
             yield (
@@ -65,7 +65,9 @@ def watch_cache_matches_etcd_history(
             )
 
 
-def _wrong_contents(name: str, store: Store, was: WatchCache, now: WatchCache) -> Iterator[str]:
+def _find_wrong_cached_objects(
+    name: str, store: Store, was: WatchCache, now: WatchCache
+) -> Iterator[str]:
     """Yield evidence for each newly cached object that differs from etcd's at the same version."""
     for event in store.events_after(was.revision, now.revision):
         obj = event.current.value
@@ -79,11 +81,11 @@ def _wrong_contents(name: str, store: Store, was: WatchCache, now: WatchCache) -
             )
 
 
-def _compare_snapshot(store: Store, cache: WatchCache) -> Iterator[tuple[str, int]]:
+def _find_snapshot_mismatches(store: Store, cache: WatchCache) -> Iterator[tuple[str, int]]:
     """Yield (key, expected version) where a newly filled cache is wrong. 0 means absent."""
     if not store.compact_revision <= cache.revision <= store.revision:
         return
-    expected = versions_at(store, REGISTRY_PREFIX, cache.revision)
+    expected = resource_versions_at(store, REGISTRY_PREFIX, cache.revision)
     actual = {
         store_key(kind, key): cached.resource_version
         for kind, objects in cache.objects.items()
@@ -94,7 +96,9 @@ def _compare_snapshot(store: Store, cache: WatchCache) -> Iterator[tuple[str, in
             yield key, expected.get(key, 0)
 
 
-def _compare_increment(store: Store, was: WatchCache, now: WatchCache) -> Iterator[tuple[str, int]]:
+def _find_increment_mismatches(
+    store: Store, was: WatchCache, now: WatchCache
+) -> Iterator[tuple[str, int]]:
     """Yield (key, expected version) where a cache's changes differ from etcd's events."""
     happened: dict[tuple[str, str], int] = {}
     for event in store.events_after(was.revision, now.revision):
@@ -164,15 +168,15 @@ def _cache_revision(server: ApiServer) -> int:
     return -1 if server.cache is None else server.cache.revision
 
 
-def _cached_pods(server: ApiServer) -> FrozenMap[str, Cached]:
+def _cached_pods(server: ApiServer) -> FrozenMap[str, CachedObject]:
     return NO_OBJECTS if server.cache is None else server.cache.objects.get(Pod.kind, NO_OBJECTS)
 
 
-def _may_stall(plane: ControlPlane) -> bool:
-    return len(plane.servers) > 1 and not plane.faults.is_spent(STALL)
+def _may_stall_api_server(plane: ControlPlane) -> bool:
+    return len(plane.servers) > 1 and not plane.faults.is_spent(STALL_API_SERVER_FAULT)
 
 
-@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall_api_server)
 def stale_apiserver_shows_deleted_pod(plane: ControlPlane) -> bool:
     """A stalled API server shows a pod that another API server knows to be deleted."""
     return any(True for _ in _stale_pods(plane))
@@ -190,13 +194,13 @@ def _replaced_pods(plane: ControlPlane) -> Iterator[tuple[str, str]]:
             yield each.server, node
 
 
-@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall_api_server)
 def stale_apiserver_shows_replaced_pod(plane: ControlPlane) -> bool:
     """A stalled API server shows a stopped pod whose replacement runs on another node."""
     return any(True for _ in _replaced_pods(plane))
 
 
-@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall_api_server)
 def kubelet_connected_to_stale_apiserver(plane: ControlPlane) -> bool:
     """A kubelet is connected to an API server that still shows a replaced pod on its node."""
     return any(
@@ -204,10 +208,11 @@ def kubelet_connected_to_stale_apiserver(plane: ControlPlane) -> bool:
     )
 
 
-@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall)
+@sometimes("kube", source=STALE_CACHE_ISSUE, needs=_may_stall_api_server)
 def kubelet_will_restart_from_stale_list(plane: ControlPlane) -> bool:
     """A kubelet is down and will restart from a list that still has a replaced pod on its node."""
     return any(
-        plane.connections[_kubelet_name(node)] == name and not is_up(plane, _kubelet_name(node))
+        plane.connections[_kubelet_name(node)] == name
+        and not is_process_up(plane, _kubelet_name(node))
         for name, node in _replaced_pods(plane)
     )

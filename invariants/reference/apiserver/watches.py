@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.reference.oracle.state import informers
 from wavetank.model.api.meta import key_of
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.process_actions import Receive
 from wavetank.model.interface import Action
 
@@ -28,7 +28,7 @@ def watch_delivers_each_change_once_in_order(
     """An open watch delivers every change to its resource, exactly once and in order."""
     if not isinstance(action, Receive):
         return
-    process, stream = process_and_stream(action.informer)
+    process, stream = split_informer_name(action.informer)
     was = before.informers[stream][process].position
     now = after.informers[stream][process].position
     if now <= was:

@@ -11,11 +11,12 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.oracle.set_syncs import (
-    REVISION,
+    REVISION_KIND,
     SET_CONTROLLERS,
-    Sync,
-    Syncs,
+    SetSync,
+    SetSyncs,
     current_revision,
+    find_update_revision,
     finished_sync,
     may_own,
     object_created_by,
@@ -23,14 +24,13 @@ from wavetank.invariants.reference.oracle.set_syncs import (
     revision_data,
     revisions_of,
     running_syncs,
-    update_revision,
 )
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked, ReconcileRan
 
 
@@ -42,7 +42,7 @@ from wavetank.model.client.observed import Asked, ReconcileRan
     ghosts=(running_syncs,),
 )
 def controllerrevision_created_once_per_template(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A ControllerRevision is created only for a template that has none, and gets the next number.
 
@@ -50,12 +50,16 @@ def controllerrevision_created_once_per_template(
     workload's annotations. An existing revision is renumbered only for a rollback to its template.
     """
     sync, request = syncs.get(seen.process), seen.request
-    if sync is None or not isinstance(request, Create | Update) or request.obj.kind != REVISION:
+    if (
+        sync is None
+        or not isinstance(request, Create | Update)
+        or request.obj.kind != REVISION_KIND
+    ):
         return
     revision: ControllerRevision = request.obj
     owner, metadata = sync.owner, revision.metadata
-    if object_created_by(seen, REVISION):
-        if existing := update_revision(sync):
+    if object_created_by(seen, REVISION_KIND):
+        if existing := find_update_revision(sync):
             yield f"{seen.sentence()}, although {key_of(existing)} already holds the template"
         if [(o.uid, o.controller) for o in metadata.owner_references] != [
             (owner.metadata.uid, True)
@@ -68,10 +72,10 @@ def controllerrevision_created_once_per_template(
             yield f"{seen.sentence()} without the labels of the template"
         if metadata.annotations != owner.metadata.annotations:
             yield f"{seen.sentence()} without the annotations of {owner.kind} {seen.key}"
-        if any(sync.sent(Create, REVISION)) and not _collision_count(sync):
+        if any(sync.sent(Create, REVISION_KIND)) and not _collision_count(sync):
             yield f"{seen.sentence()} again, although no different revision has the first name"
     elif (
-        cached := sync.view.get(REVISION, key_of(revision))
+        cached := sync.view.get(REVISION_KIND, key_of(revision))
     ) and cached.revision == revision.revision:
         return
     number = 1 + max((each.revision for each in revisions_of(sync)), default=0)
@@ -81,23 +85,23 @@ def controllerrevision_created_once_per_template(
         yield f"{seen.sentence()} with revision={revision.revision}; expected {number}"
 
 
-def _collision_count(sync: Sync) -> int:
+def _collision_count(sync: SetSync) -> int:
     """Return how often this sync found a different revision under the name that it tried."""
     data = revision_data(sync.owner.spec.template)
-    return sum(e.response.ok and e.response.obj.data != data for e in sync.sent(Get, REVISION))
+    return sum(e.response.ok and e.response.obj.data != data for e in sync.sent(Get, REVISION_KIND))
 
 
-def expected_collision_count(sync: Sync) -> int:
+def expected_collision_count(sync: SetSync) -> int:
     """Return the ``status.collisionCount`` that the sync should report."""
     return int(sync.owner.status.collision_count) + _collision_count(sync)
 
 
-def _surplus_revisions(sync: Sync) -> list[str]:
+def _surplus_revisions(sync: SetSync) -> list[str]:
     """Return the keys of the unused revisions beyond revisionHistoryLimit, oldest first.
 
     A DaemonSet's old revisions count towards the limit even while pods use them.
     """
-    owner, revisions, update = sync.owner, revisions_of(sync), update_revision(sync)
+    owner, revisions, update = sync.owner, revisions_of(sync), find_update_revision(sync)
     if not 0 <= owner.spec.revision_history_limit < len(revisions) - 1:
         return []
     used = {pod.metadata.labels.get(REVISION_HASH_LABEL) for pod in pods_of(sync).values()}
@@ -118,7 +122,7 @@ def _surplus_revisions(sync: Sync) -> list[str]:
     ghosts=(running_syncs,),
 )
 def controllerrevisions_pruned_to_history_limit(
-    nothing: None, seen: Asked | ReconcileRan, syncs: Syncs
+    nothing: None, seen: Asked | ReconcileRan, syncs: SetSyncs
 ) -> Iterator[str]:
     """A sync deletes exactly the oldest unused revisions beyond revisionHistoryLimit.
 
@@ -126,7 +130,7 @@ def controllerrevisions_pruned_to_history_limit(
     """
     if isinstance(seen, Asked):
         sync, request = syncs.get(seen.process), seen.request
-        is_cleanup = isinstance(request, Delete) and request.kind == REVISION
+        is_cleanup = isinstance(request, Delete) and request.kind == REVISION_KIND
         if sync and is_cleanup and request.key not in _surplus_revisions(sync):  # type: ignore[union-attr]
             yield (
                 f"{seen.sentence()}, although that revision is in use, within revisionHistoryLimit="
@@ -136,35 +140,35 @@ def controllerrevisions_pruned_to_history_limit(
     sync = finished_sync(seen, syncs)
     if sync is None:
         return
-    update = update_revision(sync)
+    update = find_update_revision(sync)
     if update is None:
         yield f"{seen.sentence()}, but no ControllerRevision holds the current template"
         return
     newest = revisions_of(sync)[-1]
-    if update.revision < newest.revision and not any(sync.sent(Get, REVISION)):
+    if update.revision < newest.revision and not any(sync.sent(Get, REVISION_KIND)):
         yield (
             f"{seen.sentence()}, but {key_of(update)} holds the current template and has "
             f"revision={update.revision}, while {key_of(newest)} has {newest.revision}"
         )
     for key in _surplus_revisions(sync):
-        if key not in sync.keys(Delete, REVISION):
+        if key not in sync.keys(Delete, REVISION_KIND):
             yield f"{seen.sentence()}, but keeps ControllerRevision {key} beyond the history limit"
 
 
-def _ownership_changes(sync: Sync) -> Iterator[tuple[str, str, bool]]:
+def _ownership_changes(sync: SetSync) -> Iterator[tuple[str, str, bool]]:
     """Yield (kind, key, is_adoption) for each object that the owner should adopt or release."""
     owner = sync.owner
-    for kind in () if is_deleting(owner) else (Pod.kind, REVISION):
-        for uid in (owner.metadata.uid, ORPHANS):
+    for kind in () if is_deleting(owner) else (Pod.kind, REVISION_KIND):
+        for uid in (owner.metadata.uid, ORPHAN_INDEX_KEY):
             for obj in sync.view.managed_by(kind, uid):
-                if uid == ORPHANS and obj.metadata.namespace != owner.metadata.namespace:
+                if uid == ORPHAN_INDEX_KEY and obj.metadata.namespace != owner.metadata.namespace:
                     continue
                 fits = selector_matches(owner.spec.selector, obj.metadata.labels) and may_own(
                     owner, obj
                 )
-                if uid != ORPHANS and not fits:
+                if uid != ORPHAN_INDEX_KEY and not fits:
                     yield kind, key_of(obj), False
-                elif uid == ORPHANS and fits and not is_deleting(obj):
+                elif uid == ORPHAN_INDEX_KEY and fits and not is_deleting(obj):
                     yield kind, key_of(obj), True
 
 
@@ -176,7 +180,7 @@ def _ownership_changes(sync: Sync) -> Iterator[tuple[str, str, bool]]:
     ghosts=(running_syncs,),
 )
 def statefulset_and_daemonset_adopt_by_selector(
-    nothing: None, seen: Asked | ReconcileRan, syncs: Syncs
+    nothing: None, seen: Asked | ReconcileRan, syncs: SetSyncs
 ) -> Iterator[str]:
     """A StatefulSet or DaemonSet adopts exactly the orphaned pods and revisions that it selects.
 
@@ -191,7 +195,11 @@ def statefulset_and_daemonset_adopt_by_selector(
                 yield f"{seen.sentence()}, but does not {verb} {kind} {key}"
         return
     sync, request = syncs.get(seen.process), seen.request
-    if sync is None or type(request) is not Update or request.obj.kind not in (Pod.kind, REVISION):
+    if (
+        sync is None
+        or type(request) is not Update
+        or request.obj.kind not in (Pod.kind, REVISION_KIND)
+    ):
         return
     kind, key, new = request.obj.kind, key_of(request.obj), controller_of(request.obj)
     cached = sync.view.get(kind, key)

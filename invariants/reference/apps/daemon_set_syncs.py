@@ -14,26 +14,26 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.daemon_sets import (
     EXPECTATIONS_TIMEOUT,
     added_tolerations,
-    daemon_pod_range,
+    daemon_pod_count_range,
     pods_by_node,
+    rolling_update_limits,
     target_node,
-    update_limits,
 )
 from wavetank.invariants.kube.oracle.names import DAEMON_SET_CONTROLLER, REVISION_HASH_LABEL
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
-from wavetank.invariants.reference.apps.daemon_sets import BACKOFF_RESET
+from wavetank.invariants.reference.apps.daemon_sets import BACKOFF_RESET_SECONDS
 from wavetank.invariants.reference.oracle.set_syncs import (
-    REVISION,
-    Sync,
-    Syncs,
+    REVISION_KIND,
+    SetSync,
+    SetSyncs,
     finished_sync,
     has_update_hash,
     object_created_by,
     pod_deleted_by,
     pods_of,
     running_syncs,
-    update_hash,
+    update_revision_hash,
 )
 from wavetank.invariants.topics import Only
 from wavetank.model.api.affinity import Affinity, NodeAffinity
@@ -46,16 +46,16 @@ from wavetank.model.client.observed import Asked, Notified, ReconcileBegan, Reco
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-BURST = 250
+BURST_REPLICAS = 250
 """The most pods that one sync creates, and the most that it deletes."""
 
 
 @frozen
-class _Nodes:
+class _NodeSnapshot:
     """What a sync's caches show of the nodes.
 
     - ``ranges``: the minimum and maximum number of pods of each node.
@@ -72,24 +72,26 @@ class _Nodes:
     max_unavailable: int
 
 
-def _nodes_of(sync: Sync) -> _Nodes:
+def _node_snapshot_of(sync: SetSync) -> _NodeSnapshot:
     ranges = _pod_ranges_by_node(sync.owner, sync.view)
     eligible = [name for name, (fewest, _) in ranges.items() if fewest]
     pods = pods_by_node(pods_of(sync).values())
     live = {name: [pod for pod in here if not is_deleting(pod)] for name, here in pods.items()}
-    return _Nodes(ranges, eligible, pods, live, *update_limits(sync.owner, len(eligible)))
+    return _NodeSnapshot(
+        ranges, eligible, pods, live, *rolling_update_limits(sync.owner, len(eligible))
+    )
 
 
-@once
+@memoize_last_call
 def _pod_ranges_by_node(owner: DaemonSet, view: Any) -> dict[str, tuple[int, int]]:
-    return {node.metadata.name: daemon_pod_range(owner, node) for node in view.list(Node)}
+    return {node.metadata.name: daemon_pod_count_range(owner, node) for node in view.list(Node)}
 
 
-def _surges(sync: Sync) -> bool:
-    return bool(update_limits(sync.owner, 1)[0])
+def _has_max_surge(sync: SetSync) -> bool:
+    return bool(rolling_update_limits(sync.owner, 1)[0])
 
 
-def _why_surplus(sync: Sync, nodes: _Nodes, pod: Pod) -> str:
+def _surplus_pod_reason(sync: SetSync, nodes: _NodeSnapshot, pod: Pod) -> str:
     """Return why a live pod must be deleted whatever the limits of an update, or ""."""
     node = target_node(pod)
     if node not in nodes.ranges:
@@ -99,7 +101,7 @@ def _why_surplus(sync: Sync, nodes: _Nodes, pod: Pod) -> str:
     if is_terminal(pod):
         return f"has the phase {pod.status.phase}"
     running = [each for each in nodes.live[node] if not is_terminal(each)]
-    if not _surges(sync):
+    if not _has_max_surge(sync):
         return "" if pod is running[0] else "is not the oldest pod on its node"
     is_updated = has_update_hash(sync, pod)
     if pod is not next(each for each in running if has_update_hash(sync, each) == is_updated):
@@ -110,7 +112,7 @@ def _why_surplus(sync: Sync, nodes: _Nodes, pod: Pod) -> str:
     return ""
 
 
-def _lone_old_pods(sync: Sync, nodes: _Nodes) -> list[Pod]:
+def _sole_outdated_pods(sync: SetSync, nodes: _NodeSnapshot) -> list[Pod]:
     """Return the outdated pods that are the only live pod of their node."""
     return [
         here[0]
@@ -119,13 +121,13 @@ def _lone_old_pods(sync: Sync, nodes: _Nodes) -> list[Pod]:
     ]
 
 
-def _deletion_budget(sync: Sync, nodes: _Nodes) -> int:
+def _deletion_budget(sync: SetSync, nodes: _NodeSnapshot) -> int:
     """Return maxUnavailable minus the nodes without exactly one pod, which is available."""
     every = (nodes.live.get(name, []) for name in {*nodes.eligible, *nodes.pods})
     return nodes.max_unavailable - sum(len(e) != 1 or not sync.is_available(e[0]) for e in every)
 
 
-def _spare_available_pods(sync: Sync, nodes: _Nodes) -> int:
+def _spare_available_pods(sync: SetSync, nodes: _NodeSnapshot) -> int:
     """Return how many more nodes are served than are eligible. A surging node's old pod decides."""
     served = 0
     for here in nodes.live.values():
@@ -134,14 +136,14 @@ def _spare_available_pods(sync: Sync, nodes: _Nodes) -> int:
     return served - len(nodes.eligible)
 
 
-def _replaceable_pods(sync: Sync, nodes: _Nodes) -> tuple[list[Pod], int]:
+def _replaceable_pods(sync: SetSync, nodes: _NodeSnapshot) -> tuple[list[Pod], int]:
     """Return the old pods that a rolling update may delete, and how many available ones of them.
 
     With maxSurge, these are only pods on nodes that will get no replacement.
     """
     if sync.owner.spec.update_strategy.type != "RollingUpdate":
         return [], 0
-    old = _lone_old_pods(sync, nodes)
+    old = _sole_outdated_pods(sync, nodes)
     if not nodes.max_surge:
         return old, max(0, _deletion_budget(sync, nodes))
     stranded = [pod for pod in old if nodes.ranges.get(target_node(pod), (1, 1))[0] == 0]
@@ -155,7 +157,9 @@ def _replaceable_pods(sync: Sync, nodes: _Nodes) -> tuple[list[Pod], int]:
     by=(DAEMON_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
-def daemonset_deletes_only_unwanted_pods(nothing: None, seen: Asked, syncs: Syncs) -> Iterator[str]:
+def daemonset_deletes_only_unwanted_pods(
+    nothing: None, seen: Asked, syncs: SetSyncs
+) -> Iterator[str]:
     """A DaemonSet deletes only its own misplaced, terminal, duplicate or outdated pods.
 
     An available outdated pod is deleted only within maxUnavailable or, with maxSurge, once its
@@ -164,11 +168,11 @@ def daemonset_deletes_only_unwanted_pods(nothing: None, seen: Asked, syncs: Sync
     key, sync = pod_deleted_by(seen), syncs.get(seen.process)
     if key is None or sync is None:
         return
-    pod, nodes = pods_of(sync).get(key), _nodes_of(sync)
+    pod, nodes = pods_of(sync).get(key), _node_snapshot_of(sync)
     if pod is None or is_deleting(pod) or is_deleting(sync.owner) or not target_node(pod):
         yield f"{seen.sentence()}, which is not a live pod of a live DaemonSet {seen.key} on a node"
         return
-    if _why_surplus(sync, nodes, pod):
+    if _surplus_pod_reason(sync, nodes, pod):
         return
     old, budget = _replaceable_pods(sync, nodes)
     if not any(pod is each for each in old):
@@ -178,36 +182,36 @@ def daemonset_deletes_only_unwanted_pods(nothing: None, seen: Asked, syncs: Sync
         used = sum(
             key_of(each) in deleted
             and sync.is_available(each)
-            and not _why_surplus(sync, nodes, each)
+            and not _surplus_pod_reason(sync, nodes, each)
             for each in old
         )
         if used >= budget:
             yield f"{seen.sentence()}, exceeding the budget of {budget} available pods"
 
 
-def _lacks_a_pod(sync: Sync, nodes: _Nodes, node: str) -> bool:
+def _needs_daemon_pod(sync: SetSync, nodes: _NodeSnapshot, node: str) -> bool:
     """Return whether a node needs a pod. Without maxSurge, its previous pod must be gone first."""
-    if _surges(sync):
+    if _has_max_surge(sync):
         return all(map(is_terminal, nodes.live.get(node, ())))
     return node not in nodes.pods
 
 
-def _without_placement(spec: PodSpec) -> PodSpec:
+def _without_placement_fields(spec: PodSpec) -> PodSpec:
     """Return the spec without its tolerations and required node affinity."""
     affinity = spec.affinity or Affinity()
     nodes = evolve(affinity.node_affinity or NodeAffinity(), required=None)
     return evolve(spec, tolerations=(), affinity=evolve(affinity, node_affinity=nodes))
 
 
-def _find_template_differences(sync: Sync, pod: Pod) -> Iterator[str]:
+def _find_template_differences(sync: SetSync, pod: Pod) -> Iterator[str]:
     template, metadata = sync.owner.spec.template, pod.metadata
-    if metadata.labels != template.labels.set(REVISION_HASH_LABEL, update_hash(sync)):
+    if metadata.labels != template.labels.set(REVISION_HASH_LABEL, update_revision_hash(sync)):
         yield "labels"
     if metadata.annotations != template.annotations:
         yield "annotations"
     if metadata.finalizers != template.metadata.finalizers:
         yield "finalizers"
-    if _without_placement(pod.spec) != _without_placement(template.spec):
+    if _without_placement_fields(pod.spec) != _without_placement_fields(template.spec):
         yield "spec"
     added = added_tolerations(template.spec)
     own = {e for e in template.spec.tolerations if evolve(e, toleration_seconds=None) not in added}
@@ -223,7 +227,7 @@ def _find_template_differences(sync: Sync, pod: Pod) -> Iterator[str]:
     ghosts=(running_syncs,),
 )
 def daemonset_creates_pod_only_where_needed(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A pod is created for an eligible node that lacks one or, with maxSurge, has only an old one.
 
@@ -232,19 +236,19 @@ def daemonset_creates_pod_only_where_needed(
     pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
     if pod is None or sync is None:
         return
-    nodes, node, prefix = _nodes_of(sync), target_node(pod), seen.sentence()
-    may_surge = nodes.max_surge and node in map(target_node, _lone_old_pods(sync, nodes))
+    nodes, node, prefix = _node_snapshot_of(sync), target_node(pod), seen.sentence()
+    may_surge = nodes.max_surge and node in map(target_node, _sole_outdated_pods(sync, nodes))
     if is_deleting(sync.owner):
         yield f"{prefix}, although the DaemonSet is being deleted"
     elif node not in nodes.eligible:
         yield f"{prefix} for node {node}, which is not eligible"
-    elif not _lacks_a_pod(sync, nodes, node) and not may_surge:
+    elif not _needs_daemon_pod(sync, nodes, node) and not may_surge:
         yield f"{prefix} for node {node}, which has pod {key_of(nodes.pods[node][0])}"
     for part in _find_template_differences(sync, pod):
         yield f"{prefix} with other {part} than its template implies"
 
 
-def _has_pending_expectations(memory: Any, sync: Sync) -> bool:
+def _has_pending_expectations(memory: Any, sync: SetSync) -> bool:
     expected = memory.get(sync.owner.metadata.uid)
     if expected is None or (expected.creations <= 0 and not expected.deletions):
         return False
@@ -259,7 +263,7 @@ def _has_pending_expectations(memory: Any, sync: Sync) -> bool:
     ghosts=(running_syncs,),
 )
 def daemonset_sets_and_awaits_expectations(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A sync records expectations before it creates or deletes pods, and waits for earlier ones."""
     sync, key = syncs.get(seen.process), pod_deleted_by(seen)
@@ -274,35 +278,37 @@ def daemonset_sets_and_awaits_expectations(
         yield f"{seen.sentence()} without expecting to observe the result"
 
 
-def _find_undone(sync: Sync) -> Iterator[str]:
+def _find_omitted_work(sync: SetSync) -> Iterator[str]:
     """Yield what a sync without failures should have done and did not."""
-    nodes, deleted = _nodes_of(sync), sync.keys(Delete, Pod.kind)
+    nodes, deleted = _node_snapshot_of(sync), sync.keys(Delete, Pod.kind)
     created = [target_node(each.request.obj) for each in sync.sent(Create, Pod.kind)]
-    if max(len(created), len(deleted)) >= BURST:
+    if max(len(created), len(deleted)) >= BURST_REPLICAS:
         return
-    missing = [node for node in nodes.eligible if _lacks_a_pod(sync, nodes, node)]
+    missing = [node for node in nodes.eligible if _needs_daemon_pod(sync, nodes, node)]
     yield from (f"create a pod for node {node}" for node in missing if node not in created)
     is_busy = bool(missing)
     for pod in (pod for here in nodes.live.values() for pod in here):
-        reason = _why_surplus(sync, nodes, pod)
+        reason = _surplus_pod_reason(sync, nodes, pod)
         is_busy |= bool(reason)
         if reason and key_of(pod) not in deleted and not _may_back_off(nodes, pod):
             yield f"delete pod {key_of(pod)}, which {reason}"
     if is_busy:
         return  # the update waits until the cache shows these changes
     old, budget = _replaceable_pods(sync, nodes)
-    yield from _find_undone_updates(
+    yield from _find_omitted_updates(
         sync, old, budget, [key_of(p) in deleted for p in old], "delete"
     )
     if nodes.max_surge:
-        old = [pod for pod in _lone_old_pods(sync, nodes) if target_node(pod) in nodes.eligible]
+        old = [
+            pod for pod in _sole_outdated_pods(sync, nodes) if target_node(pod) in nodes.eligible
+        ]
         budget = nodes.max_surge - sum(len(here) > 1 for here in nodes.live.values())
         done = [target_node(pod) in created for pod in old]
-        yield from _find_undone_updates(sync, old, budget, done, "create a replacement for")
+        yield from _find_omitted_updates(sync, old, budget, done, "create a replacement for")
 
 
-def _find_undone_updates(
-    sync: Sync, old: list[Pod], budget: int, done: list[bool], verb: str
+def _find_omitted_updates(
+    sync: SetSync, old: list[Pod], budget: int, done: list[bool], verb: str
 ) -> Iterator[str]:
     """Yield the old pods left alone: an unavailable one, or an available one within the budget."""
     pairs = list(zip(old, done, strict=True))
@@ -313,30 +319,30 @@ def _find_undone_updates(
             return
 
 
-def _has_written_only_revisions(sync: Sync) -> bool:
+def _has_written_only_revisions(sync: SetSync) -> bool:
     """Return whether the sync has written a revision, and has neither created nor deleted a pod."""
     if sync.keys(Create, Pod.kind) or sync.keys(Delete, Pod.kind):
         return False
-    return bool(sync.keys(Create, REVISION) or sync.keys(Update, REVISION))
+    return bool(sync.keys(Create, REVISION_KIND) or sync.keys(Update, REVISION_KIND))
 
 
-def _may_back_off(nodes: _Nodes, pod: Pod) -> bool:
+def _may_back_off(nodes: _NodeSnapshot, pod: Pod) -> bool:
     return pod.status.phase == "Failed" and bool(nodes.ranges.get(target_node(pod), (0, 0))[1])
 
 
-Failures = FrozenMap[tuple[str, str], tuple[int, int]]
+FailedPodDeletions = FrozenMap[tuple[str, str], tuple[int, int]]
 """(time of the last deletion, count) of failed pods, by DaemonSet UID and node."""
 
 
 @ghost(
     "kube",
-    start=lambda plane: None if plane.config.warm_up else Failures(),
+    start=lambda plane: None if plane.config.warm_up else FailedPodDeletions(),
     sees=(Asked,),
     by=(DAEMON_SET_CONTROLLER,),
 )
 def deleted_failed_daemons(
-    failures: Failures | None, before: ControlPlane, seen: Asked, after: ControlPlane
-) -> Failures | None:
+    failures: FailedPodDeletions | None, before: ControlPlane, seen: Asked, after: ControlPlane
+) -> FailedPodDeletions | None:
     """The failed daemon pods deleted so far; None if a warm-up may have hidden some."""
     if failures is None or not seen.process.startswith(DAEMON_SET_CONTROLLER):
         return failures
@@ -346,7 +352,7 @@ def deleted_failed_daemons(
         return failures
     place = owner.metadata.uid, target_node(pod)
     last, count = failures.get(place, (0, 0))
-    is_reset = seen.view.now - last > BACKOFF_RESET
+    is_reset = seen.view.now - last > BACKOFF_RESET_SECONDS
     return failures.set(place, (seen.view.now, 1 if is_reset else count + 1))
 
 
@@ -380,8 +386,8 @@ def daemon_sets_with_new_pods(
 def daemonset_sync_creates_and_deletes_all_due_pods(
     nothing: None,
     seen: ReconcileRan,
-    syncs: Syncs,
-    failures: Failures | None,
+    syncs: SetSyncs,
+    failures: FailedPodDeletions | None,
     overtaken: frozenset[str] = frozenset(),
 ) -> Iterator[str]:
     """A sync without pending expectations or failed requests creates and deletes all that it may.
@@ -397,19 +403,21 @@ def daemonset_sync_creates_and_deletes_all_due_pods(
         return
     if sync.owner.metadata.uid in overtaken and _has_written_only_revisions(sync):
         return
-    for action in _find_undone(sync):
+    for action in _find_omitted_work(sync):
         yield f"{seen.sentence()}, but does not {action}"
     deleted = sync.keys(Delete, Pod.kind)
-    for key, pod in pods_of(sync).items() if failures is not None and len(deleted) < BURST else ():
+    for key, pod in (
+        pods_of(sync).items() if failures is not None and len(deleted) < BURST_REPLICAS else ()
+    ):
         if pod.status.phase != "Failed" or is_deleting(pod) or key in deleted:
             continue
         place = sync.owner.metadata.uid, target_node(pod)
-        last, count = (failures or Failures()).get(place, (0, 0))
+        last, count = (failures or FailedPodDeletions()).get(place, (0, 0))
         backoff = min(2 ** (count - 1), 900) if count else 0
         is_waiting = (
             count and sync.view.now < last + backoff and 0 < (seen.requeue_after or 0) <= backoff
         )
-        if not is_waiting and _may_back_off(_nodes_of(sync), pod):
+        if not is_waiting and _may_back_off(_node_snapshot_of(sync), pod):
             yield (
                 f"{seen.sentence()}, but neither deletes the failed pod {key} nor waits for a "
                 f"backoff of at most {backoff} s"
@@ -441,9 +449,9 @@ def daemonset_enqueued_on_node_eligibility_change(
             names = {each.name for each in map(controller_of, pods) if each}
             for key, cached in after.informers[DaemonSet.kind][name].objects.items():
                 owner = cached.obj
-                fewest, most = limits = daemon_pod_range(owner, node)
+                fewest, most = limits = daemon_pod_count_range(owner, node)
                 if key in after.processes[name].queue or (
-                    old and daemon_pod_range(owner, old) == limits
+                    old and daemon_pod_count_range(owner, old) == limits
                 ):
                     continue
                 if any(is_controlled_by(pod, owner) for pod in pods):

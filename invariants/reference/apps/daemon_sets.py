@@ -10,21 +10,21 @@ from collections.abc import Generator, Iterable, Iterator
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.daemon_sets import (
     EXPECTATIONS_TIMEOUT,
-    daemon_pod_range,
-    expected_counts,
+    daemon_pod_count_range,
+    expected_status_counts,
     target_node,
 )
 from wavetank.invariants.kube.oracle.names import (
     DAEMON_SET_CONTROLLER,
+    MIN_SERVER_ERROR_CODE,
     REVISION_HASH_LABEL,
-    SERVER_ERROR,
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import (
     controlled_pods,
     has_controller_uid,
-    has_orphans,
     selected_dependents,
+    selects_cached_orphan,
 )
 from wavetank.invariants.kube.oracle.pods import (
     has_been_ready_for,
@@ -38,20 +38,20 @@ from wavetank.invariants.kube.oracle.state import (
     was_fault_injected,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.set_syncs import Syncs, has_update_hash, running_syncs
+from wavetank.invariants.reference.oracle.set_syncs import SetSyncs, has_update_hash, running_syncs
 from wavetank.invariants.reference.oracle.status_updates import (
     find_status_mismatches,
     status_update_of,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.apiserver.requests import Create, Delete
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -68,7 +68,7 @@ from wavetank.model.interface import Action
 )
 def daemonset_pods_may_be_uncounted(
     before: ControlPlane, seen: ReconcileBegan | Answered | ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """The controller cannot know of a pod that it created, or pods changed their owner.
 
     A creation is unknown if its response is an error, or if the expectations were lost or expired.
@@ -86,8 +86,8 @@ def daemonset_pods_may_be_uncounted(
     if not seen.process.startswith(DAEMON_SET_CONTROLLER):
         return False
     if isinstance(seen, Answered):
-        return isinstance(seen.request, Create) and seen.response.code >= SERVER_ERROR
-    if after.config.controller_replicas > 1 or was_fault_injected(after, *_FORGETFUL_FAULTS):
+        return isinstance(seen.request, Create) and seen.response.code >= MIN_SERVER_ERROR_CODE
+    if after.config.controller_replicas > 1 or was_fault_injected(after, *_STATE_LOSING_FAULTS):
         return True
     return any(
         getattr(each, "creations", 0) > 0 and seen.view.now - each.since > EXPECTATIONS_TIMEOUT
@@ -95,7 +95,7 @@ def daemonset_pods_may_be_uncounted(
     )
 
 
-_FORGETFUL_FAULTS = ("crash process", "restore etcd")
+_STATE_LOSING_FAULTS = ("crash process", "restore etcd")
 
 
 @transition(
@@ -126,7 +126,9 @@ def daemonset_creates_no_duplicate_pod_on_node(
         ]
         if len(keys) > 1:
             pods = f"{keys[0]} and {keys[1]}"
-            yield about(owner.uid, f"DaemonSet {owner.name} has two pods for node {node}: {pods}")
+            yield with_subject(
+                owner.uid, f"DaemonSet {owner.name} has two pods for node {node}: {pods}"
+            )
 
 
 @history(
@@ -197,13 +199,15 @@ def daemonset_update_respects_max_unavailable(
     owner, pod = view.get(DaemonSet, str(seen.key)), view.get(Pod, request.key)
     if owner is None or pod is None:
         return gone
-    if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHANS)):
+    if any(is_active_for(owner, each) for each in view.managed_by(Pod, ORPHAN_INDEX_KEY)):
         return gone  # it may have just adopted them
     pods = [each for each in controlled_pods(view, owner) if not is_deleting(each)]
-    if not _is_available(pod, owner, view.now) or _count_on_node(pods, target_node(pod)) > 1:
+    if not _is_available(pod, owner, view.now) or _count_pods_on_node(pods, target_node(pod)) > 1:
         return gone
     nodes = {
-        str(node.metadata.name) for node in view.list(Node) if daemon_pod_range(owner, node)[0]
+        str(node.metadata.name)
+        for node in view.list(Node)
+        if daemon_pod_count_range(owner, node)[0]
     }
     images = [container.image for container in owner.spec.template.spec.containers]
     settled = {
@@ -246,8 +250,14 @@ def daemonset_update_respects_max_surge(
         return made
     pods = [p for p in controlled_pods(view, owner) if is_active_for(owner, p)]
     node_pods = [each for each in pods if target_node(each) == target_node(pod)]
-    nodes = [node.metadata.name for node in view.list(Node) if daemon_pod_range(owner, node)[0]]
-    if not node_pods and target_node(pod) not in nodes and not view.managed_by(Pod, ORPHANS):
+    nodes = [
+        node.metadata.name for node in view.list(Node) if daemon_pod_count_range(owner, node)[0]
+    ]
+    if (
+        not node_pods
+        and target_node(pod) not in nodes
+        and not view.managed_by(Pod, ORPHAN_INDEX_KEY)
+    ):
         yield (
             f"{seen.sentence()} for node {target_node(pod)}, which should not run a pod of this "
             "DaemonSet"
@@ -256,7 +266,7 @@ def daemonset_update_respects_max_surge(
         return made
     update = owner.spec.update_strategy.rolling_update
     most = 0 if update is None else resolve_percentage(update.max_surge, len(nodes), up=True)
-    surging = made + sum(_count_on_node(pods, node) > 1 for node in nodes)
+    surging = made + sum(_count_pods_on_node(pods, node) > 1 for node in nodes)
     if surging >= most:
         yield (
             f"{seen.sentence()} next to an available pod, exceeding maxSurge={most}; nodes that "
@@ -285,7 +295,7 @@ def daemonset_keeps_up_to_date_pod(nothing: None, seen: Asked) -> Iterator[str]:
     if owner is None or pod is None or pod.status.phase in TERMINAL_PHASES:
         return
     uid, node = owner.metadata.uid, view.get(Node, target_node(pod))
-    if node is None or not daemon_pod_range(owner, node)[1]:
+    if node is None or not daemon_pod_count_range(owner, node)[1]:
         return
     versions = view.list(ControllerRevision, owner.metadata.namespace)
     owned = view.managed_by(ControllerRevision, uid)
@@ -298,7 +308,7 @@ def daemonset_keeps_up_to_date_pod(nothing: None, seen: Asked) -> Iterator[str]:
     is_new = newest == {pod.metadata.labels.get(REVISION_HASH_LABEL)} and _revision_fields(
         pod
     ) == _revision_fields(owner.spec.template)
-    if is_new and _count_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
+    if is_new and _count_pods_on_node(view.managed_by(Pod, uid), target_node(pod)) == 1:
         yield (
             f"{seen.sentence()}, although the pod is up to date and should keep running on node "
             f"{target_node(pod)}"
@@ -308,12 +318,14 @@ def daemonset_keeps_up_to_date_pod(nothing: None, seen: Asked) -> Iterator[str]:
 FailedPodDeletions = FrozenMap[str, tuple[int, int]]
 """(time of the last deletion, count) of failed pods, by process, DaemonSet and node."""
 
-BACKOFF_RESET = 1800
+BACKOFF_RESET_SECONDS = 1800
 """Seconds after which the backoff of a node that rejects pods is reset."""
 
 
 @trigger("kube", sees=(ApiEvent,), of=(DaemonSet.kind,))
-def daemonset_was_deleted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def daemonset_was_deleted(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A DaemonSet is deleted. The model then drops its backoff, even while it is being synced."""
     return seen.kind == DaemonSet.kind and seen.verb == "deleted" and (seen.uid,)
 
@@ -328,7 +340,7 @@ def daemonset_was_deleted(before: ControlPlane, seen: ApiEvent, after: ControlPl
     ghosts=(running_syncs,),
 )
 def daemonset_replaces_failed_pods_with_backoff(
-    gone: FailedPodDeletions, seen: ReconcileBegan | Asked, syncs: Syncs
+    gone: FailedPodDeletions, seen: ReconcileBegan | Asked, syncs: SetSyncs
 ) -> Generator[str, None, FailedPodDeletions]:
     """Failed daemon pods on a node are deleted with exponential backoff.
 
@@ -349,15 +361,15 @@ def daemonset_replaces_failed_pods_with_backoff(
     if sync is None or not has_update_hash(sync, pod):
         return gone  # a rolling update replaces it immediately
     node = seen.view.get(Node, target_node(pod))
-    if node is None or not daemon_pod_range(sync.owner, node)[1]:
+    if node is None or not daemon_pod_count_range(sync.owner, node)[1]:
         return gone  # it will not be replaced
     place, now = f"{seen.process} {owner.uid} {target_node(pod)}", seen.view.now
     last, times = gone.get(place, (0, 0))
-    if now - last > BACKOFF_RESET:
+    if now - last > BACKOFF_RESET_SECONDS:
         times = 0
     least = min(2 ** (times - 1), 900) if times else 0
     if now - last < least:
-        yield about(
+        yield with_subject(
             owner.uid,
             f"{seen.sentence()} only {now - last} s after it deleted the previous failed pod on "
             f"that node; the backoff is {least} s",
@@ -372,7 +384,7 @@ def _revision_fields(source: Pod | PodTemplate) -> tuple[list[str], FrozenMap[st
     return [each.image for each in source.spec.containers], source.spec.node_selector
 
 
-def _count_on_node(pods: Iterable[Pod], node: str) -> int:
+def _count_pods_on_node(pods: Iterable[Pod], node: str) -> int:
     return sum(target_node(pod) == node for pod in pods)
 
 
@@ -406,10 +418,10 @@ def daemonset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str,
     If a node has several pods, a bound pod counts before an unbound one, and then the oldest.
     """
     owner = status_update_of(seen, DaemonSet)
-    if owner is None or has_orphans(seen.view, owner, Pod):
+    if owner is None or selects_cached_orphan(seen.view, owner, Pod):
         return
     view = seen.view
-    counts = expected_counts(
+    counts = expected_status_counts(
         owner, view.list(Node), selected_dependents(view, owner, Pod), view.now
     )
     yield from find_status_mismatches(seen, owner.status, counts)

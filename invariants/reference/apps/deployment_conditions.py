@@ -1,7 +1,7 @@
 """The Available and Progressing conditions of a Deployment, and the counts that they rest on.
 
 Sources: Kubernetes documentation (Deployments: Deployment status) and ``progress.go``. Each status
-write is compared with the controller's cache. ``deployment_status.py`` checks whole syncs,
+write is compared with the controller's cache. ``validate_deployment_status.py`` checks whole syncs,
 including those that write no status.
 """
 
@@ -22,13 +22,13 @@ from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
 )
 from wavetank.invariants.kube.oracle.ownership import (
-    has_orphans,
+    selects_cached_orphan,
 )
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
     has_progressed,
     is_fully_rolled_out,
-    kept_replica_sets,
+    retained_replica_sets,
     rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
@@ -60,9 +60,9 @@ def deployment_status_sums_replicasets(nothing: None, seen: Asked) -> Generator[
         or owner.status.collision_count != cached_status(seen, Deployment).collision_count
     ):
         return
-    if is_deleting(owner) or has_orphans(seen.view, owner, ReplicaSet):
+    if is_deleting(owner) or selects_cached_orphan(seen.view, owner, ReplicaSet):
         return
-    sets = kept_replica_sets(seen.view, owner)
+    sets = retained_replica_sets(seen.view, owner)
     new = [rs for rs in sets if has_current_template(rs, owner)]
     creation_reasons = ("NewReplicaSetCreated", "ReplicaSetCreateError")
     if not new and any(each.reason in creation_reasons for each in owner.status.conditions):
@@ -118,7 +118,7 @@ def deployment_progressing_condition_is_accurate(
     if updated.status.collision_count != cached.status.collision_count:
         return  # this write updates nothing else
     if condition.reason in (CREATED, CREATE_FAILED):
-        sets = kept_replica_sets(seen.view, cached)
+        sets = retained_replica_sets(seen.view, cached)
         if not any(has_current_template(rs, cached) and not is_deleting(rs) for rs in sets):
             return
         if before is None or before.reason != condition.reason:

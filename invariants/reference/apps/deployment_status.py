@@ -20,16 +20,16 @@ from wavetank.invariants.reference.oracle.deployment_syncs import (
     finished_deployment_sync,
 )
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.model.api.meta import Condition, condition, is_deleting
 from wavetank.model.api.times import parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentStatus, ReplicaSet
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.evolve import evolve
 
-NO_DEADLINE = 2**31 - 1
+NO_PROGRESS_DEADLINE = 2**31 - 1
 """The progressDeadlineSeconds that disables the Progressing condition."""
 
 COMPLETE, TIMED_OUT = "NewReplicaSetAvailable", "ProgressDeadlineExceeded"
@@ -45,7 +45,7 @@ _STATUS_BY_REASON = {
 """The status of the Progressing condition for each reason; True for all others."""
 
 
-def _expected_counts(owner: Deployment, sets: Sequence[ReplicaSet]) -> dict[str, int]:
+def _expected_status_counts(owner: Deployment, sets: Sequence[ReplicaSet]) -> dict[str, int]:
     available = sum(rs.status.available_replicas for rs in sets)
     return {
         "replicas": sum(rs.status.replicas for rs in sets),
@@ -56,13 +56,13 @@ def _expected_counts(owner: Deployment, sets: Sequence[ReplicaSet]) -> dict[str,
     }
 
 
-def _reports_status(sync: DeploymentSync) -> bool:
+def _has_computed_status(sync: DeploymentSync) -> bool:
     """Return whether the sync got as far as computing the whole status."""
     is_done = sync.manages_replica_sets and not sync.creates and not sync.has_failed
     return is_done or is_deleting(sync.owner)
 
 
-def _describe(found: Condition | None) -> str:
+def _describe_condition(found: Condition | None) -> str:
     return "unset" if found is None else f"{found.status} ({found.reason})".removesuffix(" ()")
 
 
@@ -74,25 +74,25 @@ def _describe(found: Condition | None) -> str:
     ghosts=(syncs_in_progress,),
 )
 def deployment_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """After a sync, the counts and the Available and ReplicaFailure conditions are up to date.
 
     A condition keeps its lastTransitionTime until its status changes.
     """
     sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not _reports_status(sync):
+    if sync is None or not _has_computed_status(sync):
         return
     owner, prefix = sync.owner, seen.sentence()
-    status, counts = final_status(owner, sync.answers), _expected_counts(owner, sync.sets)
+    status, counts = final_status(owner, sync.answers), _expected_status_counts(owner, sync.sets)
     counts["updated_replicas"] = 0 if sync.new is None else sync.new.status.replicas
     yield from find_stale_fields(prefix, status, counts)
     least = owner.spec.replicas if sync.recreates else rollout_bounds(owner).least
     enough, found = counts["available_replicas"] >= least, condition(status.conditions, "Available")
     reason = "MinimumReplicasAvailable" if enough else "MinimumReplicasUnavailable"
-    is_full = sync.view.flag(FULL_STATUS)
+    is_full = sync.view.flag(FULL_STATUS_FLAG)
     if found is None or found.status != str(enough) or (is_full and found.reason != reason):
-        yield f"{prefix}, with Available={_describe(found)}; expected {enough}"
+        yield f"{prefix}, with Available={_describe_condition(found)}; expected {enough}"
     for before in owner.status.conditions:
         after = condition(status.conditions, before.type)
         if after is not None and after.status == before.status:  # noqa: SIM102
@@ -101,22 +101,24 @@ def deployment_sync_updates_status(
     if is_full and not is_deleting(owner) and not owner.spec.paused:
         sets = (sync.new, *sync.old) if sync.new else sync.old
         failures = (condition(rs.status.conditions, "ReplicaFailure") for rs in sets)
-        expected = _describe(next(filter(None, failures), None))
-        if (reported := _describe(condition(status.conditions, "ReplicaFailure"))) != expected:
+        expected = _describe_condition(next(filter(None, failures), None))
+        if (
+            reported := _describe_condition(condition(status.conditions, "ReplicaFailure"))
+        ) != expected:
             yield f"{prefix}, with ReplicaFailure={reported}; its ReplicaSets have {expected}"
 
 
-def _deadline_of(owner: Deployment, progressing: Condition) -> int:
+def _progress_deadline_time(owner: Deployment, progressing: Condition) -> int:
     since = parse_time(str(progressing.rest.get("lastUpdateTime", ""))) or 0
     return since + owner.spec.progress_deadline_seconds
 
 
-def _progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | None:
+def _expected_progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | None:
     """Return the reason that the Progressing condition should have, or None for no condition."""
     owner = sync.owner
     before = condition(owner.status.conditions, "Progressing")
     reason = None if before is None else before.reason
-    if owner.spec.progress_deadline_seconds == NO_DEADLINE:
+    if owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return reason if sync.creates else None
     if sync.creates:
         response = sync.answers[0].response
@@ -136,7 +138,7 @@ def _progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | No
         return None if sync.new is None else "FoundNewReplicaSet"
     if reason in (COMPLETE, PAUSED):
         return RESUMED if reason == PAUSED else COMPLETE
-    return TIMED_OUT if sync.view.now > _deadline_of(owner, before) else reason
+    return TIMED_OUT if sync.view.now > _progress_deadline_time(owner, before) else reason
 
 
 @history(
@@ -147,33 +149,38 @@ def _progress_reason(sync: DeploymentSync, status: DeploymentStatus) -> str | No
     ghosts=(syncs_in_progress,),
 )
 def deployment_sync_updates_progressing_reason(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """After a sync, the Progressing condition has the reason for the state of the rollout.
 
     A rollout that has not moved is synced again when its progress deadline passes.
     """
     sync = finished_deployment_sync(syncs, seen)
-    if sync is None or not sync.view.flag(FULL_STATUS) or not sync.manages_replica_sets:
+    if sync is None or not sync.view.flag(FULL_STATUS_FLAG) or not sync.manages_replica_sets:
         return
     if sync.has_failed and not sync.creates:
         return
     status = final_status(sync.owner, sync.answers)
-    found, reason = condition(status.conditions, "Progressing"), _progress_reason(sync, status)
+    found, reason = (
+        condition(status.conditions, "Progressing"),
+        _expected_progress_reason(sync, status),
+    )
     expected = "unset" if reason is None else f"{_STATUS_BY_REASON.get(reason, 'True')} ({reason})"
-    if _describe(found) != expected:
-        yield f"{seen.sentence()}, with Progressing={_describe(found)}; expected {expected}"
-    elif sync.owner.spec.progress_deadline_seconds == NO_DEADLINE:
+    if _describe_condition(found) != expected:
+        yield (
+            f"{seen.sentence()}, with Progressing={_describe_condition(found)}; expected {expected}"
+        )
+    elif sync.owner.spec.progress_deadline_seconds == NO_PROGRESS_DEADLINE:
         return  # a creation then writes no status, which may keep an earlier condition
     elif sync.creates and sync.answers[0].response.ok and status.updated_replicas:
         yield f"{seen.sentence()}, but still counts the previous template's pods as updated"
     elif found is not None and reason == UPDATED and has_progressed(sync.owner.status, status):
         if (
-            _deadline_of(sync.owner, found) - sync.view.now
+            _progress_deadline_time(sync.owner, found) - sync.view.now
             != sync.owner.spec.progress_deadline_seconds
         ):
             yield f"{seen.sentence()}, but its progress does not restart the progress deadline"
     elif found is not None and not sync.answers and reason not in (COMPLETE, TIMED_OUT, PAUSED):
-        wait = _deadline_of(sync.owner, found) + 1 - sync.view.now
+        wait = _progress_deadline_time(sync.owner, found) + 1 - sync.view.now
         if seen.requeue_after is None or seen.requeue_after > wait:
             yield f"{seen.sentence()}, but is not requeued for its progress deadline in {wait} s"

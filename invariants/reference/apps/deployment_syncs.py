@@ -23,7 +23,7 @@ from wavetank.invariants.kube.oracle.rollouts import (
     computed_max_replicas,
     has_current_template,
     is_fully_rolled_out,
-    is_scaling_forever,
+    is_stuck_scaling,
     rollout_bounds,
 )
 from wavetank.invariants.reference.oracle.deployment_syncs import (
@@ -34,44 +34,50 @@ from wavetank.invariants.reference.oracle.deployment_syncs import (
     annotated_number,
     finished_deployment_sync,
 )
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
-from wavetank.invariants.reference.oracle.workload_syncs import final_status, requests_of_type
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.workload_syncs import (
+    final_status,
+    responses_to_request_type,
+)
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.evolve import evolve
 
 LAST_APPLIED_ANNOTATION = "kubectl.kubernetes.io/last-applied-configuration"
 HISTORY_ANNOTATION = "deployment.kubernetes.io/revision-history"
 
-UNSHARED_ANNOTATIONS = (
+UNCOPIED_ANNOTATIONS = (
     LAST_APPLIED_ANNOTATION,
     *(REVISION_ANNOTATION, HISTORY_ANNOTATION, ROLLBACK_ANNOTATION),
     *(DESIRED_REPLICAS_ANNOTATION, MAX_REPLICAS_ANNOTATION),
 )
 """The annotations that are not copied between a Deployment and its ReplicaSets."""
 
-Sizes = dict[str, int]
+ReplicasByName = dict[str, int]
 """``spec.replicas`` by ReplicaSet name."""
 
 
-def _shared_annotations(obj: Any) -> dict[str, str]:
-    return {k: v for k, v in obj.metadata.annotations.items() if k not in UNSHARED_ANNOTATIONS}
+def _copied_annotations(obj: Any) -> dict[str, str]:
+    return {k: v for k, v in obj.metadata.annotations.items() if k not in UNCOPIED_ANNOTATIONS}
 
 
-def _revision(obj: Any) -> int:
+def _revision_number(obj: Any) -> int:
     return annotated_number(obj, REVISION_ANNOTATION) or 0
 
 
-def _current_revision(sync: DeploymentSync) -> int:
+def _expected_revision_number(sync: DeploymentSync) -> int:
     """Return the revision that the current template should have."""
-    return max(1 + max(map(_revision, sync.old), default=0), _revision(sync.new) if sync.new else 0)
+    return max(
+        1 + max(map(_revision_number, sync.old), default=0),
+        _revision_number(sync.new) if sync.new else 0,
+    )
 
 
-def _sizes_after_scaling(sync: DeploymentSync, sizes: Sizes) -> Sizes:
+def _sizes_after_scaling(sync: DeploymentSync, sizes: ReplicasByName) -> ReplicasByName:
     """Return the sizes for a paused or resized Deployment, in the controller's 32-bit numbers."""
     wanted, new = sync.owner.spec.replicas, sync.new
     active = [rs for rs in sync.sets if rs.spec.replicas]
@@ -109,7 +115,9 @@ def _size_with_surge(sync: DeploymentSync, size: int) -> int:
     return min(sync.owner.spec.replicas, size + max(0, room))
 
 
-def _sizes_after_rolling(sync: DeploymentSync, new: ReplicaSet, sizes: Sizes) -> Sizes | None:
+def _sizes_after_rolling(
+    sync: DeploymentSync, new: ReplicaSet, sizes: ReplicasByName
+) -> ReplicasByName | None:
     """Return the sizes after one step of a rolling update, or None if a status is out of date.
 
     Old pods go as far as maxUnavailable allows: unavailable ones first, and the oldest first.
@@ -141,7 +149,9 @@ def _has_old_pods(sync: DeploymentSync) -> bool:
     )
 
 
-def _required_step(sync: DeploymentSync, sizes: Sizes) -> tuple[str, Sizes | None, int | None]:
+def _expected_rollout_step(
+    sync: DeploymentSync, sizes: ReplicasByName
+) -> tuple[str, ReplicasByName | None, int | None]:
     """Return the kind of step, the sizes after it, and the size of a ReplicaSet to create."""
     if sync.is_scaling:
         return "scaling", _sizes_after_scaling(sync, sizes), None
@@ -166,7 +176,7 @@ def _format_sizes(sizes: Mapping[str, int]) -> str:
     ghosts=(syncs_in_progress,),
 )
 def deployment_scales_replicasets_per_strategy(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync creates and scales ReplicaSets exactly as far as the Deployment's strategy allows.
 
@@ -183,9 +193,10 @@ def deployment_scales_replicasets_per_strategy(
     if not sync.manages_replica_sets:
         return
     sizes = {rs.metadata.name: rs.spec.replicas for rs in sync.sets}
-    step, expected, initial = _required_step(sync, sizes)
+    step, expected, initial = _expected_rollout_step(sync, sizes)
     created = [
-        e.request.obj.spec.replicas for e in requests_of_type(sync.answers, Create, "ReplicaSet")
+        e.request.obj.spec.replicas
+        for e in responses_to_request_type(sync.answers, Create, "ReplicaSet")
     ]
     if created != ([] if initial is None else [initial]):
         did = f"creating a ReplicaSet with replicas={created[0]}" if created else "creating nothing"
@@ -193,7 +204,7 @@ def deployment_scales_replicasets_per_strategy(
         yield f"{seen.sentence()}, after {did}; {step} requires {due}"
     for rs in () if sync.has_failed else sync.requested.values():
         desired = annotated_number(rs, DESIRED_REPLICAS_ANNOTATION)
-        is_left = is_scaling_forever(sync.owner, sync.sets)  # anomaly B20
+        is_left = is_stuck_scaling(sync.owner, sync.sets)  # anomaly B20
         if rs.spec.replicas and desired not in (None, sync.owner.spec.replicas) and not is_left:
             yield (
                 f"{seen.sentence()}, but leaves desired-replicas={desired} on ReplicaSet "
@@ -216,7 +227,7 @@ def deployment_scales_replicasets_per_strategy(
     ghosts=(syncs_in_progress,),
 )
 def deployment_new_replicaset_has_latest_revision(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The new ReplicaSet has the highest revision, and its Deployment's annotations and template.
 
@@ -229,11 +240,13 @@ def deployment_new_replicaset_has_latest_revision(
     owner, prefix = sync.owner, f"{seen.sentence()}, but ReplicaSet"
     for rs in sync.old:
         after = sync.requested[rs.metadata.name]
-        if (_revision(rs), _shared_annotations(rs), rs.spec.min_ready_seconds) != (
-            (_revision(after), _shared_annotations(after), after.spec.min_ready_seconds)
+        if (_revision_number(rs), _copied_annotations(rs), rs.spec.min_ready_seconds) != (
+            (_revision_number(after), _copied_annotations(after), after.spec.min_ready_seconds)
         ):
             yield f"{prefix} {key_of(rs)} is an old revision, and more than its size was changed"
-    current = [each.request.obj for each in requests_of_type(sync.answers, Create, "ReplicaSet")]
+    current = [
+        each.request.obj for each in responses_to_request_type(sync.answers, Create, "ReplicaSet")
+    ]
     for rs in current:
         value = rs.spec.template.labels.get(TEMPLATE_HASH_LABEL)
         labels = owner.spec.selector.match_labels.set(TEMPLATE_HASH_LABEL, value)
@@ -244,8 +257,8 @@ def deployment_new_replicaset_has_latest_revision(
     if sync.new is not None and not sync.has_failed:
         current.append(sync.requested[sync.new.metadata.name])
     for rs in current:
-        earlier = {} if sync.new is None else _shared_annotations(sync.new)
-        if _shared_annotations(rs) != earlier | _shared_annotations(owner):
+        earlier = {} if sync.new is None else _copied_annotations(sync.new)
+        if _copied_annotations(rs) != earlier | _copied_annotations(owner):
             yield f"{prefix} {key_of(rs)} does not have the Deployment's annotations"
         for key in (LAST_APPLIED_ANNOTATION, ROLLBACK_ANNOTATION):
             if key in rs.metadata.annotations and not (
@@ -254,21 +267,23 @@ def deployment_new_replicaset_has_latest_revision(
                 yield f"{prefix} {key_of(rs)} has a copy of the Deployment's annotation {key}"
         if rs.spec.min_ready_seconds != owner.spec.min_ready_seconds:
             yield f"{prefix} {key_of(rs)} does not have the Deployment's minReadySeconds"
-        if _revision(rs) != (revision := _current_revision(sync)):
-            yield f"{prefix} {key_of(rs)} has revision {_revision(rs)}; expected {revision}"
-        if sync.new is not None and sync.view.flag(FULL_STATUS):
-            yield from (f"{prefix} {key_of(rs)} {why}" for why in _check_history(sync.new, rs))
-    if sync.new is not None and sync.view.flag(FULL_STATUS):  # noqa: SIM102
-        if _revision(owner) != _current_revision(sync):
+        if _revision_number(rs) != (revision := _expected_revision_number(sync)):
+            yield f"{prefix} {key_of(rs)} has revision {_revision_number(rs)}; expected {revision}"
+        if sync.new is not None and sync.view.flag(FULL_STATUS_FLAG):
+            yield from (
+                f"{prefix} {key_of(rs)} {why}" for why in _check_revision_history(sync.new, rs)
+            )
+    if sync.new is not None and sync.view.flag(FULL_STATUS_FLAG):  # noqa: SIM102
+        if _revision_number(owner) != _expected_revision_number(sync):
             yield f"{prefix} {key_of(sync.new)} and its Deployment have different revisions"
 
 
-def _check_history(before: ReplicaSet, after: ReplicaSet) -> Iterator[str]:
+def _check_revision_history(before: ReplicaSet, after: ReplicaSet) -> Iterator[str]:
     expected, found = (
         rs.metadata.annotations.get(HISTORY_ANNOTATION, "") for rs in (before, after)
     )
-    if _revision(before) not in (0, _revision(after)):
-        expected = f"{expected},{_revision(before)}".removeprefix(",")
+    if _revision_number(before) not in (0, _revision_number(after)):
+        expected = f"{expected},{_revision_number(before)}".removeprefix(",")
     if found != expected:
         yield f"has the revision history {found!r}; expected {expected!r}"
 
@@ -281,13 +296,13 @@ def _check_history(before: ReplicaSet, after: ReplicaSet) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def deployment_collision_count_tracks_hash_collisions(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """collisionCount grows exactly when another owner or template has the new ReplicaSet's name."""
     sync = finished_deployment_sync(syncs, seen)
     if sync is None:
         return
-    owner, reads = sync.owner, requests_of_type(sync.answers, Get, ReplicaSet.kind)
+    owner, reads = sync.owner, responses_to_request_type(sync.answers, Get, ReplicaSet.kind)
     holders = [each.response.obj for each in reads if each.response.ok]
     collides = any(
         not is_controlled_by(rs, owner) or not has_current_template(rs, owner) for rs in holders
@@ -308,7 +323,7 @@ def deployment_collision_count_tracks_hash_collisions(
     ghosts=(syncs_in_progress,),
 )
 def deployment_prunes_to_revision_history_limit(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A complete or paused Deployment deletes its oldest revisions beyond revisionHistoryLimit.
 
@@ -317,8 +332,8 @@ def deployment_prunes_to_revision_history_limit(
     sync = finished_deployment_sync(syncs, seen)
     if sync is None or not sync.manages_replica_sets:
         return
-    owner, deletions = sync.owner, requests_of_type(sync.answers, Delete, ReplicaSet.kind)
-    old = sorted((rs for rs in sync.old if not is_deleting(rs)), key=_revision)
+    owner, deletions = sync.owner, responses_to_request_type(sync.answers, Delete, ReplicaSet.kind)
+    old = sorted((rs for rs in sync.old if not is_deleting(rs)), key=_revision_number)
     is_observed = owner.status.observed_generation >= owner.metadata.generation
     cleans_up = owner.spec.paused or (is_observed and is_fully_rolled_out(owner))
     due = {
@@ -335,21 +350,23 @@ def deployment_prunes_to_revision_history_limit(
         yield f"{seen.sentence()}, but keeps ReplicaSet {key} beyond revisionHistoryLimit"
 
 
-def _is_rolled_back(sync: DeploymentSync, sent: Deployment) -> bool:
+def _performs_rollback(sync: DeploymentSync, sent: Deployment) -> bool:
     """Return whether an update carries out the requested rollback. 0 is the previous revision."""
-    owner, annotations = sync.owner, _shared_annotations(sent)
-    if ROLLBACK_ANNOTATION in sent.metadata.annotations or _revision(sent) != _revision(owner):
+    owner, annotations = sync.owner, _copied_annotations(sent)
+    if ROLLBACK_ANNOTATION in sent.metadata.annotations or _revision_number(
+        sent
+    ) != _revision_number(owner):
         return False
-    revisions = sorted({*map(_revision, sync.sets)} - {0})
+    revisions = sorted({*map(_revision_number, sync.sets)} - {0})
     wanted = annotated_number(owner, ROLLBACK_ANNOTATION)
     targets = [
-        rs for rs in sync.sets if _revision(rs) in ([wanted] if wanted else revisions[-2:-1])
+        rs for rs in sync.sets if _revision_number(rs) in ([wanted] if wanted else revisions[-2:-1])
     ]
     if sent.spec == owner.spec:
         is_due = targets and not any(has_current_template(rs, owner) for rs in targets)
-        return not is_due and annotations == _shared_annotations(owner)
+        return not is_due and annotations == _copied_annotations(owner)
     return any(
-        has_current_template(rs, sent) and annotations == _shared_annotations(rs) for rs in targets
+        has_current_template(rs, sent) and annotations == _copied_annotations(rs) for rs in targets
     )
 
 
@@ -361,7 +378,7 @@ def _is_rolled_back(sync: DeploymentSync, sent: Deployment) -> bool:
     ghosts=(syncs_in_progress,),
 )
 def deployment_updated_only_for_revision_or_rollback(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The controller updates a Deployment only to record its revision, or to roll it back.
 
@@ -370,14 +387,16 @@ def deployment_updated_only_for_revision_or_rollback(
     sync = finished_deployment_sync(syncs, seen)
     if sync is None:
         return
-    owner, updates = sync.owner, requests_of_type(sync.answers, Update, Deployment.kind)
+    owner, updates = sync.owner, responses_to_request_type(sync.answers, Update, Deployment.kind)
     if sync.rolls_back and not updates:
         yield f"{seen.sentence()}, but ignores the annotation that requests a rollback"
     for each in updates:
         sent, annotations = each.request.obj, owner.metadata.annotations
         if not sync.rolls_back:
-            annotations = annotations.set(REVISION_ANNOTATION, str(_current_revision(sync)))
+            annotations = annotations.set(REVISION_ANNOTATION, str(_expected_revision_number(sync)))
             if sent != evolve(owner, metadata=evolve(owner.metadata, annotations=annotations)):
-                yield f"{each.sentence()}; it may only set revision {_current_revision(sync)}"
-        elif not _is_rolled_back(sync, sent):
+                yield (
+                    f"{each.sentence()}; it may only set revision {_expected_revision_number(sync)}"
+                )
+        elif not _performs_rollback(sync, sent):
             yield f"{each.sentence()}, but that is not the requested rollback"

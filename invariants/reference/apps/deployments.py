@@ -17,15 +17,15 @@ from wavetank.invariants.kube.oracle.names import (
     TERMINAL_PHASES,
 )
 from wavetank.invariants.kube.oracle.ownership import (
-    has_orphans,
     is_controlled_by,
     selected_dependents,
+    selects_cached_orphan,
 )
 from wavetank.invariants.kube.oracle.rollouts import (
     computed_max_replicas,
     has_current_template,
-    is_scaling,
-    kept_replica_sets,
+    is_scaling_event,
+    retained_replica_sets,
     rollout_bounds,
 )
 from wavetank.invariants.plurals import format_count
@@ -40,7 +40,7 @@ from wavetank.model.interface import Observation
 from wavetank.model.values import frozen
 
 
-def _resolve_surge(amount: int | str, replicas: int) -> int:
+def _resolve_max_surge(amount: int | str, replicas: int) -> int:
     """Return maxSurge as a number of pods, rounded up."""
     return (
         -(-int(amount.removesuffix("%")) * replicas // 100) if isinstance(amount, str) else amount
@@ -119,9 +119,11 @@ def _initial_totals(view: View, owner: Deployment) -> SurgeTotals:
     spec, owned = owner.spec, selected_dependents(view, owner, ReplicaSet)
     sizes = {rs.metadata.name: rs.spec.replicas for rs in owned}
     rolls = spec.strategy.type == "RollingUpdate"
-    surge = _resolve_surge(spec.strategy.max_surge, spec.replicas) if rolls else 0
+    surge = _resolve_max_surge(spec.strategy.max_surge, spec.replicas) if rolls else 0
     before, most = sum(sizes.values()), spec.replicas + surge
-    is_proportional = before > most and (spec.paused or any(is_scaling(rs, owner) for rs in owned))
+    is_proportional = before > most and (
+        spec.paused or any(is_scaling_event(rs, owner) for rs in owned)
+    )
     largest = tuple(
         name for name in sizes if is_proportional and sizes[name] == max(sizes.values())
     )
@@ -156,11 +158,11 @@ def deployment_scale_down_respects_max_unavailable(
         return resized
     if deployment.spec.strategy.type != "RollingUpdate":
         return resized
-    if has_orphans(seen.view, deployment, ReplicaSet):
+    if selects_cached_orphan(seen.view, deployment, ReplicaSet):
         return resized
-    owned = {rs.metadata.name: rs for rs in kept_replica_sets(seen.view, deployment)}
+    owned = {rs.metadata.name: rs for rs in retained_replica_sets(seen.view, deployment)}
     new = next((rs for rs in owned.values() if has_current_template(rs, deployment)), None)
-    if new is None or any(is_scaling(rs, deployment) for rs in owned.values()):
+    if new is None or any(is_scaling_event(rs, deployment) for rs in owned.values()):
         return resized
     if any(rs.status.available_replicas > rs.spec.replicas for rs in owned.values()):
         return resized

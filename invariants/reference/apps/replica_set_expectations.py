@@ -12,12 +12,12 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import controlled_pods, has_orphans
+from wavetank.invariants.kube.oracle.ownership import controlled_pods, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import is_active_for
-from wavetank.invariants.kube.oracle.public_facts import is_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -90,7 +90,7 @@ def replicaset_creates_no_surplus_pods(
     ]
     if active + len(hidden) + 1 > rs.spec.replicas:
         # a late event explains only an excess that the cache does not show
-        yield about(
+        yield with_subject(
             rs.metadata.uid if active < rs.spec.replicas else None,
             f"{seen.process} creates a surplus pod for ReplicaSet {seen.key} "
             f"(spec.replicas={rs.spec.replicas}): its cache shows "
@@ -145,7 +145,7 @@ def replicaset_deletes_only_surplus_pods(
             expected is None or seen.view.now - int(expected.since) > EXPECTATIONS_TIMEOUT
         )
         return DeletedPods() if has_given_up and gone.uids else gone
-    if not isinstance(seen.request, Delete) or has_orphans(seen.view, rs, Pod):
+    if not isinstance(seen.request, Delete) or selects_cached_orphan(seen.view, rs, Pod):
         return gone
     active = [pod for pod in controlled_pods(seen.view, rs) if is_active_for(rs, pod)]
     uids = gone.uids | {pod.metadata.uid for pod in active if pod_key(pod) == seen.request.key}
@@ -305,7 +305,7 @@ def replicaset_expects_deletion_until_observed(
     """An expected deletion is cleared when it is observed or its request fails, and not earlier."""
     for observation in observed:
         was, now = (plane.processes[observation.process].memory or {} for plane in (before, after))
-        for owner, uid, is_over in _deletion_updates(observation, was):
+        for owner, uid, is_over in _deletion_expectation_updates(observation, was):
             expected = owner in was and uid in was[owner].deletions
             if expected and is_over == (uid in now[owner].deletions):
                 yield (
@@ -314,7 +314,7 @@ def replicaset_expects_deletion_until_observed(
                 )
 
 
-def _deletion_updates(
+def _deletion_expectation_updates(
     observation: Notified | Answered, owners: Iterable[str]
 ) -> Iterator[tuple[Any, ...]]:
     """Yield (possible owner UID, pod UID, whether the wait for that pod's deletion is over)."""
@@ -393,7 +393,7 @@ def replicaset_keeps_expectations_until_deleted(
     """Unfulfilled expectations are dropped only when their ReplicaSet is deleted or replaced."""
     name = observed[0].process
     was, now = before.processes[name].memory, after.processes[name].memory
-    if was is now or not is_up(after, name):
+    if was is now or not is_process_up(after, name):
         return
     for uid in was.keys() - now.keys():
         cached = after.informers[ReplicaSet.kind][name].objects.values()

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER, SERVER_ERROR
+from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE, REPLICA_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.public_facts import REQUESTS_AND_WRITES
@@ -19,7 +19,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
@@ -59,7 +59,9 @@ def pods_known_to_replicasets(
 ) -> frozenset[str]:
     """The initial pods and those that the controller knows it created, while they stay its own."""
     if isinstance(seen, Answered):
-        is_in_doubt = isinstance(seen.request, Create) and seen.response.code >= SERVER_ERROR
+        is_in_doubt = (
+            isinstance(seen.request, Create) and seen.response.code >= MIN_SERVER_ERROR_CODE
+        )
         return frozenset() if is_in_doubt else uids
     if seen.verb == "created":
         return uids | {seen.uid} if seen.by == REPLICA_SET_CONTROLLER else uids
@@ -110,7 +112,7 @@ def replicaset_creates_no_surplus_despite_cache_lag(
             for pod in after.objects(Pod.kind)
         )
         if count > most:
-            yield about(
+            yield with_subject(
                 owner.uid,
                 f"{REPLICA_SET_CONTROLLER} creates a surplus pod for ReplicaSet {key_of(rs)}, "
                 f"which already has {format_count(count - 1, 'active pod')}; spec.replicas has "

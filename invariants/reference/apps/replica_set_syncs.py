@@ -25,33 +25,33 @@ from wavetank.invariants.reference.apps.replica_set_expectations import (
 from wavetank.invariants.reference.controllers.work_queues import MAX_RETRY_DELAY
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
 from wavetank.invariants.reference.oracle.workload_syncs import (
-    Claim,
-    claim_of,
-    completed_claim,
+    DependentClaiming,
+    completed_claiming,
+    dependent_claiming_of,
     final_status,
     is_claimable,
-    is_failure,
-    requests_of_type,
+    is_failed_request,
+    responses_to_request_type,
 )
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import ReplicaSet
 from wavetank.model.apiserver.requests import Create, Delete, Get, Update, UpdateStatus
-from wavetank.model.client.flags import FULL_STATUS
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.flags import FULL_STATUS_FLAG
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 
 
-def _due_claims(view: View, claim: Claim) -> dict[str, str]:
+def _due_adoptions_and_releases(view: View, claim: DependentClaiming) -> dict[str, str]:
     """Return ``adopt`` or ``release`` by the key of each object that needs it."""
     owner, due = claim.owner, {}
     for uid, verb in (
-        () if is_deleting(owner) else ((owner.metadata.uid, "release"), (ORPHANS, "adopt"))
+        () if is_deleting(owner) else ((owner.metadata.uid, "release"), (ORPHAN_INDEX_KEY, "adopt"))
     ):
         for obj in filter(is_claimable, view.managed_by(claim.kind, uid)):
             is_selected = selector_matches(owner.spec.selector, obj.metadata.labels)
@@ -61,7 +61,7 @@ def _due_claims(view: View, claim: Claim) -> dict[str, str]:
     return due
 
 
-def _without_reference(obj: Any, owner: Any) -> Any:
+def _without_owner_reference(obj: Any, owner: Any) -> Any:
     others = tuple(each for each in obj.metadata.owner_references if each.uid != owner.metadata.uid)
     return evolve(obj, metadata=evolve(obj.metadata, owner_references=others))
 
@@ -74,26 +74,30 @@ def _without_reference(obj: Any, owner: Any) -> Any:
     ghosts=(syncs_in_progress,),
 )
 def workload_sync_adopts_and_releases_first(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A ReplicaSet or Deployment sync adopts and releases all that it should, or else stops.
 
     Adoption and release change only the reference to that owner.
     """
     sync = syncs.get(seen.process)
-    claim = None if sync is None else claim_of(sync)
+    claim = None if sync is None else dependent_claiming_of(sync)
     if sync is None or claim is None:
         return
-    due, kind = _due_claims(sync.view, claim), claim.kind.kind
+    due, kind = _due_adoptions_and_releases(sync.view, claim), claim.kind.kind
     for key, sent in claim.updates.items():
         cached = sync.view.get(sent.kind, key)
         if key not in due:
             yield f"{seen.sentence()}, after changing the controller of {kind} {key} for no reason"
-        elif _without_reference(sent, claim.owner) != _without_reference(cached, claim.owner):
+        elif _without_owner_reference(sent, claim.owner) != _without_owner_reference(
+            cached, claim.owner
+        ):
             yield f"{seen.sentence()}, after changing more of {kind} {key} than its controller"
         elif sum(e.uid == claim.owner.metadata.uid for e in sent.metadata.owner_references) > 1:
             yield f"{seen.sentence()}, after giving {kind} {key} two references to one owner"
-    if "adopt" not in due.values() and requests_of_type(sync.answers, Get, claim.owner.kind):
+    if "adopt" not in due.values() and responses_to_request_type(
+        sync.answers, Get, claim.owner.kind
+    ):
         yield f"{seen.sentence()}, after a live read of the owner although it can adopt nothing"
     if claim.failure is None:
         for key in sorted(due.keys() - claim.updates.keys()):
@@ -113,7 +117,7 @@ def workload_sync_adopts_and_releases_first(
     ghosts=(syncs_in_progress,),
 )
 def workload_sync_retries_forbidden_create(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync is retried soon if admission control rejected its pod or ReplicaSet.
 
@@ -151,20 +155,20 @@ def workload_updates_carry_resource_version(nothing: None, seen: Asked) -> Itera
     ghosts=(syncs_in_progress,),
 )
 def replicaset_sync_creates_or_deletes_exact_diff(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync creates all missing pods or deletes all surplus ones, and no others.
 
     It does neither for a terminating ReplicaSet, or while it still expects earlier changes. Only a
     failed creation ends it early.
     """
-    found = completed_claim(syncs, seen)
+    found = completed_claiming(syncs, seen)
     if found is None:
         return
     sync, claim = found
     rs, expected = claim.owner, sync.memory.get(claim.owner.metadata.uid)
-    creations = requests_of_type(claim.rest, Create, Pod.kind)
-    deleted = {each.request.key for each in requests_of_type(claim.rest, Delete, Pod.kind)}
+    creations = responses_to_request_type(claim.rest, Create, Pod.kind)
+    deleted = {each.request.key for each in responses_to_request_type(claim.rest, Delete, Pod.kind)}
     for key in sorted(deleted.difference(map(key_of, claim.owned))):
         yield f"{seen.sentence()}, after deleting pod {key}, which is not one of its active pods"
     gap = max(-BURST_REPLICAS, min(BURST_REPLICAS, rs.spec.replicas - len(claim.owned)))
@@ -204,7 +208,7 @@ def replicaset_pod_matches_template(nothing: None, seen: Asked) -> Iterator[str]
         yield f"{seen.sentence()}, but its spec differs from that of the template"
 
 
-def _pod_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> dict[str, int]:
+def _expected_status_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> dict[str, int]:
     ready = [pod for pod in pods if is_ready(pod)]
     seconds = rs.spec.min_ready_seconds
     return {
@@ -223,19 +227,19 @@ def _pod_counts(rs: ReplicaSet, pods: tuple[Pod, ...], now: int) -> dict[str, in
     ghosts=(syncs_in_progress,),
 )
 def replicaset_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """After a sync, a ReplicaSet's status counts its pods and reports a failure to manage them.
 
     The next sync is due no later than when a ready pod becomes available.
     """
-    found = completed_claim(syncs, seen)
+    found = completed_claiming(syncs, seen)
     if found is None:
         return
     sync, claim = found
     rs, now = claim.owner, sync.view.now
-    status, counts = final_status(rs, claim.rest), _pod_counts(rs, claim.owned, now)
-    if sync.view.flag(FULL_STATUS):
+    status, counts = final_status(rs, claim.rest), _expected_status_counts(rs, claim.owned, now)
+    if sync.view.flag(FULL_STATUS_FLAG):
         labels = rs.spec.template.labels.items()
         labelled = (labels <= pod.metadata.labels.items() for pod in claim.owned)
         counts["fully_labeled_replicas"] = sum(labelled)
@@ -251,11 +255,15 @@ def replicaset_sync_updates_status(
             yield f"{seen.sentence()}, but is not requeued to count {key_of(pod)} in {wait} s"
 
 
-def _check_replica_failure(seen: ReconcileRan, claim: Claim, status: Any) -> Iterator[str]:
+def _check_replica_failure(
+    seen: ReconcileRan, claim: DependentClaiming, status: Any
+) -> Iterator[str]:
     reasons = []
-    if not all(each.response.ok for each in requests_of_type(claim.rest, Create, Pod.kind)):
+    if not all(
+        each.response.ok for each in responses_to_request_type(claim.rest, Create, Pod.kind)
+    ):
         reasons = ["FailedCreate"]
-    elif any(map(is_failure, requests_of_type(claim.rest, Delete, Pod.kind))):
+    elif any(map(is_failed_request, responses_to_request_type(claim.rest, Delete, Pod.kind))):
         reasons = ["FailedDelete"]
     earlier, reported = (
         [

@@ -16,7 +16,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.apps.replica_sets import is_scale_down_deletion
 from wavetank.invariants.kube.oracle.names import REPLICA_SET_CONTROLLER
-from wavetank.invariants.kube.oracle.ownership import controlled_pods, has_orphans
+from wavetank.invariants.kube.oracle.ownership import controlled_pods, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import (
     has_been_ready_for,
     is_active,
@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.pods import (
     is_ready,
 )
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
@@ -54,7 +54,7 @@ def replicaset_status_matches_cache(nothing: None, seen: Asked) -> Generator[str
     if not isinstance(request, UpdateStatus) or not seen.process.startswith(REPLICA_SET_CONTROLLER):
         return
     rs, view = request.obj, seen.view
-    if not isinstance(rs, ReplicaSet) or has_orphans(view, rs, Pod):
+    if not isinstance(rs, ReplicaSet) or selects_cached_orphan(view, rs, Pod):
         return
     pods = [pod for pod in controlled_pods(view, rs) if is_active_for(rs, pod)]
     ready = [pod for pod in pods if is_ready(pod)]
@@ -104,7 +104,7 @@ def _is_new_orphan(event: WatchEvent) -> bool:
     )
 
 
-def _event_concerns(event: WatchEvent, key: str, rs: Any) -> bool:
+def _event_affects_replica_set(event: WatchEvent, key: str, rs: Any) -> bool:
     metadata = event.obj.metadata
     return key in (_replica_set_key(event.obj), _replica_set_key(event.old)) or (
         _is_new_orphan(event)
@@ -139,7 +139,7 @@ def replicaset_enqueued_on_pod_event(
                 if (
                     key not in new_queue
                     and key in known
-                    and _event_concerns(event, key, known[key].obj)
+                    and _event_affects_replica_set(event, key, known[key].obj)
                 ):
                     yield (
                         f"{notification.sentence()}, but does not enqueue the affected ReplicaSet "
@@ -147,7 +147,7 @@ def replicaset_enqueued_on_pod_event(
                     )
         for key in map(str, new_queue[len(old_queue) :]):
             if key in known and not any(
-                _event_concerns(e, key, known[key].obj) for e in notification.events
+                _event_affects_replica_set(e, key, known[key].obj) for e in notification.events
             ):
                 yield f"{notification.sentence()}, and enqueues the unrelated ReplicaSet {key}"
 
@@ -192,7 +192,7 @@ def _serving_rank(pod: Pod) -> tuple[bool, bool, bool]:
 DELETION_COST_ANNOTATION = "controller.kubernetes.io/pod-deletion-cost"
 
 
-def _log_age(moment: int | None, now: int) -> float:
+def _log2_age(moment: int | None, now: int) -> float:
     """Return floor(log2) of the age in nanoseconds. A missing timestamp ranks as the newest."""
     if not moment:
         return -inf
@@ -211,11 +211,11 @@ def _deletion_rank(pod: Pod, related_nodes: list[str], now: int) -> dict[str, An
         "is not ready": bool(ready),
         "has a lower pod-deletion-cost": int(cost) if cost.removeprefix("-").isdecimal() else 0,
         "is on a node with more pods of the Deployment": -related_nodes.count(pod.spec.node_name),
-        "has been ready for less time": ready and _log_age(ready[0].last_transition_time, now),
+        "has been ready for less time": ready and _log2_age(ready[0].last_transition_time, now),
         "has more container restarts": -max(
             (each.restart_count for each in status.container_statuses), default=0
         ),
-        "is newer": _log_age(pod.metadata.creation_timestamp, now),
+        "is newer": _log2_age(pod.metadata.creation_timestamp, now),
         "has the lower UID": pod.metadata.uid,
     }
 
@@ -287,7 +287,7 @@ def victim_was_not_ranked_by_node(
     It deleted several pods or had a stale cache, deletion costs or other revisions came first, or
     the ReplicaSet has no Deployment.
     """
-    view, key = view_of_writer(before, seen), _replica_set_key(seen.obj)
+    view, key = cache_view_of_writer(before, seen), _replica_set_key(seen.obj)
     rs = view.get(ReplicaSet, key) if view and key else None
     if view is None or rs is None:
         return True

@@ -13,15 +13,15 @@ from wavetank.invariants.invariant import eventually, history
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import (
     DEPLOYMENT_CONTROLLER,
-    LONGEST_DAEMON_SET_NAME,
+    MAX_DAEMON_SET_NAME_LENGTH,
     REVISION_HASH_LABEL,
 )
-from wavetank.invariants.kube.oracle.ownership import has_orphans, selected_dependents
+from wavetank.invariants.kube.oracle.ownership import selected_dependents, selects_cached_orphan
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.rollouts import (
     has_current_template,
-    kept_replica_sets,
     owned_replica_sets,
+    retained_replica_sets,
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.set_syncs import revision_data, unseen_revisions
@@ -73,7 +73,7 @@ def current_template_has_highest_revision(
                 )
     for process, kind in CONTROLLER_REVISION_OWNERS.items():
         for each in plane.objects(kind.kind) if has_process(plane, process) else ():
-            if len(each.metadata.name) > LONGEST_DAEMON_SET_NAME:
+            if len(each.metadata.name) > MAX_DAEMON_SET_NAME_LENGTH:
                 continue
             if not is_deleting(each) and each.metadata.uid not in unseen:
                 yield from _check_controller_revisions(plane, each)
@@ -95,14 +95,14 @@ def _check_replica_set_history(
                 )
     empty = [rs for rs in sets if rs not in new and not rs.spec.replicas and not is_deleting(rs)]
     limit = deployment.spec.revision_history_limit
-    if _is_complete(deployment) and len(empty) > limit:
+    if _is_rollout_complete(deployment) and len(empty) > limit:
         yield (
             f"Deployment {key_of(deployment)} keeps {format_count(len(empty), 'old ReplicaSet')}, "
             f"exceeding revisionHistoryLimit={limit}"
         )
 
 
-def _is_complete(deployment: Deployment) -> bool:
+def _is_rollout_complete(deployment: Deployment) -> bool:
     status = deployment.status
     counts = {status.updated_replicas, status.replicas, status.available_replicas}
     is_seen = status.observed_generation >= deployment.metadata.generation
@@ -206,9 +206,9 @@ def revision_pruning_keeps_revisions_in_use(
     if request.kind == ReplicaSet.kind:
         rs = view.get(ReplicaSet, request.key)
         deployment = view.get(Deployment, str(seen.key))
-        if rs is None or deployment is None or has_orphans(view, deployment, ReplicaSet):
+        if rs is None or deployment is None or selects_cached_orphan(view, deployment, ReplicaSet):
             return
-        sets = kept_replica_sets(view, deployment)
+        sets = retained_replica_sets(view, deployment)
         wanted = next((each for each in sets if has_current_template(each, deployment)), None)
         old = [each for each in sets if each is not wanted and not is_deleting(each)]
         limit = deployment.spec.revision_history_limit
@@ -218,7 +218,9 @@ def revision_pruning_keeps_revisions_in_use(
                 f"{seen.sentence()}, although that ReplicaSet still has pods or is not an old "
                 "revision"
             )
-        elif len(younger) > limit and not (deployment.spec.paused or _is_complete(deployment)):
+        elif len(younger) > limit and not (
+            deployment.spec.paused or _is_rollout_complete(deployment)
+        ):
             yield (
                 f"{seen.sentence()} before the rollout is complete; old revisions must be kept "
                 "until then for a rollback"

@@ -17,16 +17,20 @@ from wavetank.invariants.kube.oracle.names import (
     REPLICA_SET_CONTROLLER,
     SCHEDULER_PROCESS,
 )
-from wavetank.invariants.kube.oracle.ownership import has_orphans, is_controlled_by
+from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selects_cached_orphan
 from wavetank.invariants.kube.oracle.pods import is_terminal
-from wavetank.invariants.kube.oracle.rollouts import is_scaling, owned_replica_sets, rollout_bounds
+from wavetank.invariants.kube.oracle.rollouts import (
+    is_scaling_event,
+    owned_replica_sets,
+    rollout_bounds,
+)
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, must_be_scheduled
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
@@ -54,7 +58,7 @@ def _ready_after_scaling(plane: ControlPlane, rs: ReplicaSet) -> int:
     return min(rs.spec.replicas, sum(pod.metadata.uid in ready for pod in pods))
 
 
-def _rolled_deployment(plane: ControlPlane, seen: ApiEvent) -> Deployment | None:
+def _deployment_being_rolled(plane: ControlPlane, seen: ApiEvent) -> Deployment | None:
     """Return the Deployment for whose rollout the write scales down a ReplicaSet, or None."""
     if (seen.by, seen.kind, seen.verb) != (DEPLOYMENT_CONTROLLER, ReplicaSet.kind, "updated"):
         return None
@@ -64,7 +68,7 @@ def _rolled_deployment(plane: ControlPlane, seen: ApiEvent) -> Deployment | None
     if owner is None or owner.spec.paused:
         return None
     sets = owned_replica_sets(owner, plane.objects(ReplicaSet.kind))
-    return None if any(is_scaling(rs, owner) for rs in sets) else owner
+    return None if any(is_scaling_event(rs, owner) for rs in sets) else owner
 
 
 @ghost("kube", start=lambda plane: False, sees=(ApiEvent,), of=(ReplicaSet.kind,))
@@ -72,20 +76,20 @@ def scales_down_from_a_stale_cache(
     is_stale: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether the last scale-down of a rollout was based on an outdated spec or available count."""
-    owner = _rolled_deployment(before, seen)
+    owner = _deployment_being_rolled(before, seen)
     if owner is None:
         return is_stale
     running = before.processes[DEPLOYMENT_CONTROLLER].running.values()
     views = [each.waiting.arguments[0] for each in running if each.key == key_of(owner)]
     if not views or getattr(views[0].get(Deployment, key_of(owner)), "spec", None) != owner.spec:
         return True
-    if has_orphans(views[0], owner, ReplicaSet):
+    if selects_cached_orphan(views[0], owner, ReplicaSet):
         return True  # the sync has adopted them since, and also counts their pods
     cached = owned_replica_sets(owner, views[0].list(ReplicaSet))
     stored = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
-    return [(rs.spec, rs.status.available_replicas, is_scaling(rs, owner)) for rs in cached] != [
-        (rs.spec, _ready_after_scaling(before, rs), False) for rs in stored
-    ]
+    return [
+        (rs.spec, rs.status.available_replicas, is_scaling_event(rs, owner)) for rs in cached
+    ] != [(rs.spec, _ready_after_scaling(before, rs), False) for rs in stored]
 
 
 @transition(
@@ -101,7 +105,7 @@ def deployment_ready_pods_respect_max_unavailable(
 ) -> Iterator[str]:
     """A rollout removes no ready pod if that leaves fewer ready pods than maxUnavailable allows."""
     for seen in observed:
-        owner = _rolled_deployment(before, seen)
+        owner = _deployment_being_rolled(before, seen)
         if owner is None:
             continue
         sets = owned_replica_sets(owner, before.objects(ReplicaSet.kind))
@@ -120,9 +124,9 @@ def _exceeds_surge(plane: ControlPlane, owner: Deployment) -> bool:
     return sum(rs.spec.replicas for rs in sets) > rollout_bounds(owner).most
 
 
-def _is_informed_scaling(before: ControlPlane, seen: ApiEvent, owner: Deployment) -> bool:
+def _is_scaling_on_fresh_state(before: ControlPlane, seen: ApiEvent, owner: Deployment) -> bool:
     """Return whether the controller wrote a ReplicaSet of its own, from the stored specs."""
-    view = view_of_writer(before, seen) if seen.by == DEPLOYMENT_CONTROLLER else None
+    view = cache_view_of_writer(before, seen) if seen.by == DEPLOYMENT_CONTROLLER else None
     if view is None or seen.kind != ReplicaSet.kind:
         return False
     if seen.before is not None and controller_of(seen.before) != controller_of(seen.obj):
@@ -135,7 +139,7 @@ def _is_informed_scaling(before: ControlPlane, seen: ApiEvent, owner: Deployment
     return cached == stored and shown is not None and shown.spec == owner.spec
 
 
-def _over_surge(plane: ControlPlane) -> Iterator[tuple[Deployment, list[Pod]]]:
+def _deployments_over_surge(plane: ControlPlane) -> Iterator[tuple[Deployment, list[Pod]]]:
     """Yield each Deployment with pods of several revisions and too many in all, and those pods."""
     count = len(plane.objects(Pod.kind))
     for each in plane.objects(Deployment.kind):
@@ -163,7 +167,7 @@ def _has_uncounted_pods(plane: ControlPlane, owner: Deployment, pods: list[Pod])
 )
 def deployment_surge_has_uncounted_pods(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Deployment exceeds its surge with pods that the sizes of its ReplicaSets do not count.
 
     Or those sizes exceed it through a user's change, an adoption or a stale cache.
@@ -171,7 +175,7 @@ def deployment_surge_has_uncounted_pods(
     if seen.kind == Pod.kind:
         return seen.verb == "created" and [
             each.metadata.uid
-            for each, pods in _over_surge(after)
+            for each, pods in _deployments_over_surge(after)
             if _has_uncounted_pods(after, each, pods)
         ]
     if isinstance(seen.request, UpdateStatus):
@@ -179,7 +183,7 @@ def deployment_surge_has_uncounted_pods(
     return [
         each.metadata.uid
         for each in after.objects(Deployment.kind)
-        if _exceeds_surge(after, each) and not _is_informed_scaling(before, seen, each)
+        if _exceeds_surge(after, each) and not _is_scaling_on_fresh_state(before, seen, each)
     ]
 
 
@@ -200,26 +204,28 @@ def deployment_max_surge_includes_terminating_pods(
     Kubernetes does not count terminating pods in a rolling update.
     """
     for seen in observed:
-        for each, pods in _over_surge(after) if seen.verb == "created" else ():
+        for each, pods in _deployments_over_surge(after) if seen.verb == "created" else ():
             most = rollout_bounds(each).most
-            yield about(
+            yield with_subject(
                 each.metadata.uid,
                 f"{seen.sentence()}: Deployment {key_of(each)} now has {len(pods)} pods including "
                 f"terminating ones, but replicas + maxSurge allows only {most}",
             )
 
 
-def _unplaced_keys(plane: ControlPlane) -> Iterator[str]:
+def _unplaced_pod_keys(plane: ControlPlane) -> Iterator[str]:
     for name in filter(is_scheduler, plane.names):
         memory = plane.processes[name].memory
         yield from memory.failed
         yield from (key for key, each in memory.assumed.items() if each.waits_for)
 
 
-@trigger("kube", sees=(ReconcileRan,), by=(SCHEDULER_PROCESS,), initially=_unplaced_keys)
-def no_node_was_available(before: ControlPlane, seen: ReconcileRan, after: ControlPlane) -> Fired:
+@trigger("kube", sees=(ReconcileRan,), by=(SCHEDULER_PROCESS,), initially=_unplaced_pod_keys)
+def no_node_was_available(
+    before: ControlPlane, seen: ReconcileRan, after: ControlPlane
+) -> TriggerResult:
     """The scheduler fails to place a pod, or has to wait for a plugin before binding it."""
-    return _unplaced_keys(after)
+    return _unplaced_pod_keys(after)
 
 
 @eventually(
@@ -241,7 +247,7 @@ def deployment_that_fits_can_roll_out(plane: ControlPlane) -> Iterator[str]:
         pods = _selected_pods(plane, each)
         waiting = [pod for pod in pods if must_be_scheduled(plane, pod)]
         if waiting and len(pods) > each.spec.replicas:
-            yield about(
+            yield with_subject(
                 key_of(waiting[0]),
                 f"the rollout of Deployment {key_of(each)} is stuck: surge pod "
                 f"{key_of(waiting[0])} cannot be scheduled, and no old pod may be deleted until "

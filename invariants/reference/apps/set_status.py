@@ -11,37 +11,40 @@ from typing import Any
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle import daemon_sets, stateful_sets
-from wavetank.invariants.kube.oracle.daemon_sets import has_earlier_timer, ready_surge_pods
+from wavetank.invariants.kube.oracle.daemon_sets import (
+    has_earlier_min_ready_timer,
+    ready_surge_pods,
+)
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import REVISION_HASH_LABEL
 from wavetank.invariants.reference.apps.controller_revisions import expected_collision_count
 from wavetank.invariants.reference.oracle.set_syncs import (
-    REVISION,
+    REVISION_KIND,
     SET_CONTROLLERS,
-    Sync,
-    Syncs,
+    SetSync,
+    SetSyncs,
     current_revision,
+    find_update_revision,
     pods_of,
     running_syncs,
-    update_revision,
 )
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus, target_of
+from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus, request_target
 from wavetank.model.client.observed import Answered, ReconcileRan
 
 
-def _expected_status(sync: Sync, reported: Any, update: ControllerRevision) -> dict[str, object]:
+def _expected_status(sync: SetSync, reported: Any, update: ControllerRevision) -> dict[str, object]:
     """Return the status fields that the caches imply. ``reported`` is the owner with its status."""
     pods, now = list(pods_of(sync).values()), sync.view.now
     expected: dict[str, object] = {"collision_count": expected_collision_count(sync)}
     if reported.kind == "DaemonSet":
         hashed = update.metadata.labels.get(REVISION_HASH_LABEL)
-        return expected | daemon_sets.expected_counts(
+        return expected | daemon_sets.expected_status_counts(
             reported, sync.view.list(Node), pods, now, hashed
         )
-    counts, spec = stateful_sets.expected_counts(reported, pods, now), reported.spec
+    counts, spec = stateful_sets.expected_status_counts(reported, pods, now), reported.spec
     is_complete = spec.update_strategy.type == "RollingUpdate" and all(
         counts[each] == spec.replicas for each in ("replicas", "ready_replicas", "updated_replicas")
     )
@@ -50,10 +53,10 @@ def _expected_status(sync: Sync, reported: Any, update: ControllerRevision) -> d
     return expected | names | counts
 
 
-def _prevents_status(sync: Sync, failure: Answered) -> bool:
+def _prevents_status_update(sync: SetSync, failure: Answered) -> bool:
     """Return whether the failure leaves the sync without a complete list of pods or revisions."""
-    request, (kind, key) = failure.request, target_of(failure.request)
-    if kind == REVISION or not isinstance(request, Create | Delete | Update | UpdateStatus):
+    request, (kind, key) = failure.request, request_target(failure.request)
+    if kind == REVISION_KIND or not isinstance(request, Create | Delete | Update | UpdateStatus):
         return True
     if type(request) is not Update or kind != "Pod":
         return False
@@ -68,7 +71,7 @@ def _prevents_status(sync: Sync, failure: Answered) -> bool:
     ghosts=(running_syncs,),
 )
 def statefulset_and_daemonset_sync_updates_status(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: SetSyncs
 ) -> Iterator[str]:
     """After a sync, the whole status of a StatefulSet or DaemonSet agrees with the caches.
 
@@ -77,8 +80,8 @@ def statefulset_and_daemonset_sync_updates_status(
     sync = syncs.get(seen.process)
     if sync is None or (sync.owner.kind == "DaemonSet" and is_deleting(sync.owner)):
         return
-    update = update_revision(sync)
-    if update is None or any(_prevents_status(sync, each) for each in sync.failures):
+    update = find_update_revision(sync)
+    if update is None or any(_prevents_status_update(sync, each) for each in sync.failures):
         return
     *_, reported = sync.owner, *(e.request.obj for e in sync.sent(UpdateStatus, sync.owner.kind))
     for name, value in _expected_status(sync, reported, update).items():
@@ -97,7 +100,7 @@ def statefulset_and_daemonset_sync_updates_status(
     ghosts=(running_syncs,),
 )
 def statefulset_and_daemonset_requeue_on_error(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: SetSyncs
 ) -> Iterator[str]:
     """A StatefulSet or DaemonSet is synced again after a failed request, other than NotFound.
 
@@ -114,7 +117,7 @@ def statefulset_and_daemonset_requeue_on_error(
     pods = list(pods_of(sync).values()) if seconds and not sync.failures else []
     surging = ready_surge_pods(pods) if sync.owner.kind == "DaemonSet" else []
     for pod in pods:
-        if pod in surging and has_earlier_timer(pod, pods, seconds):
+        if pod in surging and has_earlier_min_ready_timer(pod, pods, seconds):
             continue
         for each in pod.status.conditions:
             if (each.type, each.status) != ("Ready", "True") or each.last_transition_time is None:

@@ -7,17 +7,17 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import STATEFUL_SET_CONTROLLER
 from wavetank.invariants.kube.oracle.stale_reads import (
-    Replaced,
+    ReplacedVersions,
     awaited_writes,
     is_syncing,
     versions_replaced_during_syncs,
 )
 from wavetank.invariants.kube.oracle.stateful_sets import (
     claim_keys_for,
-    ordinal_in,
+    parse_ordinal,
 )
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -29,7 +29,7 @@ from wavetank.model.interface import Action
 @trigger("kube", sees=(ApiEvent,), of=(PersistentVolumeClaim.kind,), only=Only(verbs=("deleted",)))
 def claim_was_deleted_during_a_sync(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A claim is deleted during a sync, which may have just created it."""
     return is_syncing(before, STATEFUL_SET_CONTROLLER) and (seen.key,)
 
@@ -48,12 +48,14 @@ def statefulset_creates_claims_before_their_pod(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    replaced: Replaced,
+    replaced: ReplacedVersions,
 ) -> Iterator[str]:
     """The claims of a StatefulSet's pod exist when the pod is created."""
     for write in awaited_writes(before, observed, replaced):
         seen = write.seen
         for owner in write.owners(StatefulSet.kind)[:1]:  # the templates are immutable
-            for key in claim_keys_for(owner, ordinal_in(seen.key)):
+            for key in claim_keys_for(owner, parse_ordinal(seen.key)):
                 if not any(write.versions(PersistentVolumeClaim.kind, key)):
-                    yield about(key, f"{seen.sentence()}, but its claim {key} does not exist")
+                    yield with_subject(
+                        key, f"{seen.sentence()}, but its claim {key} does not exist"
+                    )

@@ -19,7 +19,7 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.state import runs_controllers
 from wavetank.invariants.kube.oracle.volumes import claim_keys
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
@@ -104,7 +104,7 @@ def statefulset_pvcs_eventually_exist(plane: ControlPlane, gone: frozenset[str])
                 key = f"{pod.metadata.namespace}/{name}-{pod.metadata.name}"
                 is_there = plane.object(PersistentVolumeClaim.kind, key) is not None
                 if not is_there and key not in configured | gone and not is_deleting(pod):
-                    yield about(
+                    yield with_subject(
                         pod.metadata.uid,
                         f"pod {key_of(pod)} exists, but its PersistentVolumeClaim {key} does not",
                     )

@@ -15,31 +15,31 @@ from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_INDEX_LABEL,
     POD_NAME_LABEL,
-    by_ordinal,
     cached_claims,
+    cached_stale_claim_key,
     claim_keys_for,
     desired_ordinals,
     expected_claim_owners,
-    is_ordered,
+    is_ordered_ready,
     max_unavailable,
-    ordinal_in,
-    stale_claim,
-    updated_ordinals,
+    ordinals_to_update,
+    parse_ordinal,
+    pods_by_ordinal,
 )
 from wavetank.invariants.reference.oracle.set_syncs import (
-    Sync,
-    Syncs,
+    SetSync,
+    SetSyncs,
     current_revision,
+    find_update_revision,
     finished_sync,
     object_created_by,
     pod_deleted_by,
     pods_of,
     running_syncs,
-    update_revision,
 )
 from wavetank.model.api.codec import decode
 from wavetank.model.api.controller_revision import ControllerRevision
-from wavetank.model.api.json_mapping import Json, thaw
+from wavetank.model.api.json_mapping import FrozenJson, thaw
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -47,20 +47,20 @@ from wavetank.model.apiserver.requests import Create, Delete, Update
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.evolve import evolve
 
-CLAIM = PersistentVolumeClaim.kind
-SOURCE = "StatefulSet documentation"
+CLAIM_KIND = PersistentVolumeClaim.kind
+STATEFUL_SET_DOCS = "StatefulSet documentation"
 
 
-def _is_available(sync: Sync, pod: Pod | None) -> bool:
+def _is_available(sync: SetSync, pod: Pod | None) -> bool:
     return pod is not None and pod.status.phase == "Running" and sync.is_available(pod)
 
 
-def _is_outdated(sync: Sync, pod: Pod) -> bool:
-    update = update_revision(sync)
+def _is_outdated(sync: SetSync, pod: Pod) -> bool:
+    update = find_update_revision(sync)
     return not update or pod.metadata.labels.get(REVISION_HASH_LABEL) != update.metadata.name
 
 
-def _revision_for(sync: Sync, ordinal: int) -> ControllerRevision | None:
+def _revision_for_ordinal(sync: SetSync, ordinal: int) -> ControllerRevision | None:
     """Return the revision of a new pod: the current one below the partition, else the update.
 
     Without ``rollingUpdate``, the pods that have not been updated yet take the partition's place.
@@ -70,20 +70,22 @@ def _revision_for(sync: Sync, ordinal: int) -> ControllerRevision | None:
         kept = strategy.rolling_update.partition
     else:
         kept = owner.status.current_replicas if strategy.type == "RollingUpdate" else 0
-    return current_revision(sync) if ordinal - owner.spec.start < kept else update_revision(sync)
+    return (
+        current_revision(sync) if ordinal - owner.spec.start < kept else find_update_revision(sync)
+    )
 
 
 @lru_cache(maxsize=64)
-def _template_in(data: Json) -> PodTemplate:
+def _template_from_revision(data: FrozenJson) -> PodTemplate:
     return decode(PodTemplate, thaw(data["spec"]["template"].discard("$patch")))
 
 
-def _find_template_differences(sync: Sync, pod: Pod, template: PodTemplate) -> Iterator[str]:
+def _find_template_differences(sync: SetSync, pod: Pod, template: PodTemplate) -> Iterator[str]:
     """Yield the parts of a new pod that differ from the template and the pod's identity."""
     metadata, rest = pod.metadata, template.spec.rest
     identity = {
         POD_NAME_LABEL: metadata.name,
-        POD_INDEX_LABEL: str(ordinal_in(metadata.name)),
+        POD_INDEX_LABEL: str(parse_ordinal(metadata.name)),
         REVISION_HASH_LABEL: metadata.labels.get(REVISION_HASH_LABEL, ""),
     }
     if metadata.labels != template.labels.update(identity):
@@ -103,13 +105,13 @@ def _find_template_differences(sync: Sync, pod: Pod, template: PodTemplate) -> I
 
 @history(
     "kube",
-    source=f"{SOURCE}: stable storage, partitioned rolling updates",
+    source=f"{STATEFUL_SET_DOCS}: stable storage, partitioned rolling updates",
     sees=(Asked,),
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
 def statefulset_creates_pod_from_correct_revision(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A pod is created for a free ordinal, after its claims, from the template of its revision.
 
@@ -119,55 +121,60 @@ def statefulset_creates_pod_from_correct_revision(
     pod, sync = object_created_by(seen, Pod.kind), syncs.get(seen.process)
     if pod is None or sync is None:
         return
-    owner, ordinal, prefix = sync.owner, ordinal_in(pod.metadata.name), seen.sentence()
+    owner, ordinal, prefix = sync.owner, parse_ordinal(pod.metadata.name), seen.sentence()
     if is_deleting(owner):
         yield f"{prefix}, although the StatefulSet is being deleted"
     if key_of(pod) in pods_of(sync) or key_of(pod) in sync.keys(Create, Pod.kind):
         yield f"{prefix}, although that pod exists"
-    if is_ordered(owner) and sync.keys(Create, Pod.kind):
+    if is_ordered_ready(owner) and sync.keys(Create, Pod.kind):
         yield f"{prefix}, although OrderedReady creates one pod at a time"
     for each in sync.sent(Create, Pod.kind):  # slow start: batches of 1, 2, 4, ... ordinals
         batches = [
             (n - owner.spec.start + 1).bit_length()
-            for n in (ordinal_in(key_of(each.request.obj)), ordinal)
+            for n in (parse_ordinal(key_of(each.request.obj)), ordinal)
         ]
         if not each.response.ok and batches[0] < batches[1]:
             yield f"{prefix}, although a creation in an earlier slow-start batch failed"
-    created = [key_of(each.request.obj) for each in sync.sent(Create, CLAIM) if each.response.ok]
+    created = [
+        key_of(each.request.obj) for each in sync.sent(Create, CLAIM_KIND) if each.response.ok
+    ]
     for key in claim_keys_for(owner, ordinal):
-        if key not in created and sync.view.get(CLAIM, key) is None:
+        if key not in created and sync.view.get(CLAIM_KIND, key) is None:
             yield f"{prefix} before its PersistentVolumeClaim {key} exists"
-    if key := stale_claim(sync.view, owner, ordinal):
+    if key := cached_stale_claim_key(sync.view, owner, ordinal):
         yield f"{prefix}, although the previous pod owns its PersistentVolumeClaim {key}"
-    revision, label = _revision_for(sync, ordinal), pod.metadata.labels.get(REVISION_HASH_LABEL)
+    revision, label = (
+        _revision_for_ordinal(sync, ordinal),
+        pod.metadata.labels.get(REVISION_HASH_LABEL),
+    )
     if revision is None:
         yield f"{prefix}, although no ControllerRevision holds the template"
     elif label != revision.metadata.name:
         yield f"{prefix} at revision {label}; expected revision {revision.metadata.name}"
     else:
-        for part in _find_template_differences(sync, pod, _template_in(revision.data)):
+        for part in _find_template_differences(sync, pod, _template_from_revision(revision.data)):
             yield f"{prefix} with other {part} than the template of revision {label}"
 
 
-def _why_not_delete(sync: Sync, key: str) -> str:
+def _deletion_forbidden_reason(sync: SetSync, key: str) -> str:
     """Return why the sync must not delete this pod, or ""."""
     owner, pod = sync.owner, pods_of(sync).get(key)
     if pod is None or is_deleting(pod):
         return "the StatefulSet has no such pod that is not already terminating"
     if is_deleting(owner):
         return "the StatefulSet is being deleted"
-    pods, ordinal = by_ordinal(pods_of(sync).values()), ordinal_in(key)
+    pods, ordinal = pods_by_ordinal(pods_of(sync).values()), parse_ordinal(key)
     desired = desired_ordinals(owner)
     condemned = sorted(pods.keys() - desired)
     if ordinal in desired and is_terminal(pod):
         return ""
     if ordinal in desired and not _is_outdated(sync, pod):
         return "it has the update revision"
-    if ordinal in desired and ordinal not in updated_ordinals(owner):
+    if ordinal in desired and ordinal not in ordinals_to_update(owner):
         return "the update strategy does not replace it"
-    if ordinal in condemned and (claim := next(_find_unowned_claims(sync, pod), "")):
+    if ordinal in condemned and (claim := next(_claims_with_wrong_owners(sync, pod), "")):
         return f"the retention policy has not been applied to PersistentVolumeClaim {claim}"
-    if not is_ordered(owner):
+    if not is_ordered_ready(owner):
         return ""
     for other in desired:
         if not _is_available(sync, pods.get(other)):
@@ -175,11 +182,13 @@ def _why_not_delete(sync: Sync, key: str) -> str:
     if ordinal in desired:
         return "OrderedReady completes a scale-down before an update" if condemned else ""
     return (
-        "" if ordinal == _next_condemned(sync, pods) else "OrderedReady must wait for another pod"
+        ""
+        if ordinal == _next_condemned_ordinal(sync, pods)
+        else "OrderedReady must wait for another pod"
     )
 
 
-def _next_condemned(sync: Sync, pods: dict[int, Pod]) -> int | None:
+def _next_condemned_ordinal(sync: SetSync, pods: dict[int, Pod]) -> int | None:
     """Return the condemned ordinal that OrderedReady may delete now: the highest.
 
     It must wait if it is unavailable and so is a lower one.
@@ -191,13 +200,13 @@ def _next_condemned(sync: Sync, pods: dict[int, Pod]) -> int | None:
 
 @history(
     "kube",
-    source=f"{SOURCE}: deployment and scaling guarantees, update strategies",
+    source=f"{STATEFUL_SET_DOCS}: deployment and scaling guarantees, update strategies",
     sees=(Asked,),
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
 def statefulset_deletes_only_unwanted_pods(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A StatefulSet deletes only its own terminal, condemned or outdated pods, and never by force.
 
@@ -206,7 +215,7 @@ def statefulset_deletes_only_unwanted_pods(
     key, sync = pod_deleted_by(seen), syncs.get(seen.process)
     if key is None or sync is None:
         return
-    if reason := _why_not_delete(sync, key):
+    if reason := _deletion_forbidden_reason(sync, key):
         yield f"{seen.sentence()}, although {reason}"
     if getattr(seen.request, "grace_period_seconds", None) is not None:
         yield f"{seen.sentence()}, overriding the pod's own grace period"
@@ -216,24 +225,24 @@ def _owner_uids(claim: PersistentVolumeClaim) -> set[str]:
     return {each.uid for each in claim.metadata.owner_references}
 
 
-def _find_unowned_claims(sync: Sync, pod: Pod) -> Iterator[str]:
+def _claims_with_wrong_owners(sync: SetSync, pod: Pod) -> Iterator[str]:
     """Yield the keys of the pod's claims whose owners are wrong and have not been corrected."""
-    for claim in cached_claims(sync.view, sync.owner, ordinal_in(pod.metadata.name)):
+    for claim in cached_claims(sync.view, sync.owner, parse_ordinal(pod.metadata.name)):
         if _owner_uids(claim) != expected_claim_owners(sync.owner, pod, claim):
-            updates = (each for each in sync.sent(Update, CLAIM) if each.response.ok)
+            updates = (each for each in sync.sent(Update, CLAIM_KIND) if each.response.ok)
             if all(key_of(each.request.obj) != key_of(claim) for each in updates):
                 yield key_of(claim)
 
 
 @history(
     "kube",
-    source=f"{SOURCE}: volume claim templates, PersistentVolumeClaim retention",
+    source=f"{STATEFUL_SET_DOCS}: volume claim templates, PersistentVolumeClaim retention",
     sees=(Asked,),
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
 def statefulset_pvc_matches_claim_template(
-    nothing: None, seen: Asked, syncs: Syncs
+    nothing: None, seen: Asked, syncs: SetSyncs
 ) -> Iterator[str]:
     """A missing claim is created from its template, with the selector's labels.
 
@@ -245,9 +254,9 @@ def statefulset_pvc_matches_claim_template(
     owner, claim = sync.owner, request.obj
     if not isinstance(claim, PersistentVolumeClaim):
         return
-    key, ordinal, prefix = key_of(claim), ordinal_in(claim.metadata.name), seen.sentence()
-    keys, cached = claim_keys_for(owner, ordinal), sync.view.get(CLAIM, key)
-    pod = by_ordinal(pods_of(sync).values()).get(ordinal)
+    key, ordinal, prefix = key_of(claim), parse_ordinal(claim.metadata.name), seen.sentence()
+    keys, cached = claim_keys_for(owner, ordinal), sync.view.get(CLAIM_KIND, key)
+    pod = pods_by_ordinal(pods_of(sync).values()).get(ordinal)
     if key not in keys or is_deleting(owner):
         yield f"{prefix}, which is not a claim that StatefulSet {seen.key} needs"
     elif isinstance(request, Update):
@@ -267,55 +276,63 @@ def statefulset_pvc_matches_claim_template(
             yield f"{prefix} with another spec or other labels than its template and the selector"
 
 
-def _find_undone_for_ordinal(sync: Sync, ordinal: int, pod: Pod | None) -> Iterator[str]:
+def _find_omitted_ordinal_work(sync: SetSync, ordinal: int, pod: Pod | None) -> Iterator[str]:
     """Yield what is due for a desired ordinal and was not done."""
     owner = sync.owner
     key = f"{owner.metadata.namespace}/{owner.metadata.name}-{ordinal}"
     if pod is None:
-        if key not in sync.keys(Create, Pod.kind) and not stale_claim(sync.view, owner, ordinal):
+        if key not in sync.keys(Create, Pod.kind) and not cached_stale_claim_key(
+            sync.view, owner, ordinal
+        ):
             yield f"create pod {key}"
     elif is_terminal(pod):
         if not is_deleting(pod) and key not in sync.keys(Delete, Pod.kind):
             yield f"delete pod {key}, whose phase is {pod.status.phase}"
     else:
         for claim in claim_keys_for(owner, ordinal) if pod.status.phase == "Pending" else ():
-            if sync.view.get(CLAIM, claim) is None and claim not in sync.keys(Create, CLAIM):
+            if sync.view.get(CLAIM_KIND, claim) is None and claim not in sync.keys(
+                Create, CLAIM_KIND
+            ):
                 yield f"create PersistentVolumeClaim {claim} for the pending pod {key}"
-        is_waiting = is_ordered(owner) and not _is_available(sync, pod)
+        is_waiting = is_ordered_ready(owner) and not _is_available(sync, pod)
         if is_waiting and pod.status.phase != "Pending":
             return
-        if is_waiting or not _lacks_identity(pod):
-            yield from (f"set the owners of {each}" for each in _find_unowned_claims(sync, pod))
+        if is_waiting or not _lacks_pod_name_label(pod):
+            yield from (
+                f"set the owners of {each}" for each in _claims_with_wrong_owners(sync, pod)
+            )
         elif all(
-            key_of(each.request.obj) != key or _lacks_identity(each.request.obj)
+            key_of(each.request.obj) != key or _lacks_pod_name_label(each.request.obj)
             for each in sync.sent(Update, Pod.kind)
         ):
             yield f"restore the label {POD_NAME_LABEL} of pod {key}"
 
 
-def _lacks_identity(pod: Pod) -> bool:
+def _lacks_pod_name_label(pod: Pod) -> bool:
     return pod.metadata.labels.get(POD_NAME_LABEL) != pod.metadata.name
 
 
-def _find_undone(sync: Sync) -> Iterator[str]:
+def _find_omitted_work(sync: SetSync) -> Iterator[str]:
     """Yield what a sync without failures should have done and did not."""
-    owner, pods = sync.owner, by_ordinal(pods_of(sync).values())
-    desired, in_order = desired_ordinals(owner), is_ordered(owner)
+    owner, pods = sync.owner, pods_by_ordinal(pods_of(sync).values())
+    desired, in_order = desired_ordinals(owner), is_ordered_ready(owner)
     for ordinal in desired:
         pod = pods.get(ordinal)
-        yield from _find_undone_for_ordinal(sync, ordinal, pod)
-        if in_order and (pod is None or not _is_available(sync, pod) or _lacks_identity(pod)):
+        yield from _find_omitted_ordinal_work(sync, ordinal, pod)
+        if in_order and (pod is None or not _is_available(sync, pod) or _lacks_pod_name_label(pod)):
             return
     condemned = sorted(pods.keys() - desired)
     for ordinal in condemned:
-        yield from (f"set the owners of {key}" for key in _find_unowned_claims(sync, pods[ordinal]))
+        yield from (
+            f"set the owners of {key}" for key in _claims_with_wrong_owners(sync, pods[ordinal])
+        )
     if in_order and condemned:
-        due = [each for each in condemned if each == _next_condemned(sync, pods)]
+        due = [each for each in condemned if each == _next_condemned_ordinal(sync, pods)]
     else:
         budget = max_unavailable(owner) - sum(not _is_available(sync, pods.get(n)) for n in desired)
         outdated = [
             ordinal
-            for ordinal in reversed(updated_ordinals(owner))
+            for ordinal in reversed(ordinals_to_update(owner))
             if (pod := pods.get(ordinal)) and not is_deleting(pod) and _is_outdated(sync, pod)
         ]
         due = condemned + outdated[: max(0, budget)]
@@ -324,9 +341,9 @@ def _find_undone(sync: Sync) -> Iterator[str]:
             yield f"delete pod {key_of(pod)}, which is condemned or next in the rolling update"
 
 
-def _waits_for_terminating_claim(sync: Sync) -> bool:
+def _waits_for_terminating_claim(sync: SetSync) -> bool:
     """Return whether a claim of a desired pod is being deleted."""
-    owner, pods = sync.owner, by_ordinal(pods_of(sync).values())
+    owner, pods = sync.owner, pods_by_ordinal(pods_of(sync).values())
     return any(
         is_deleting(claim)
         for ordinal in (desired_ordinals(owner) if owner.spec.volume_claim_templates else ())
@@ -337,13 +354,13 @@ def _waits_for_terminating_claim(sync: Sync) -> bool:
 
 @history(
     "kube",
-    source=f"{SOURCE}: pod management policies, maximum unavailable pods",
+    source=f"{STATEFUL_SET_DOCS}: pod management policies, maximum unavailable pods",
     sees=(ReconcileRan,),
     by=(STATEFUL_SET_CONTROLLER,),
     ghosts=(running_syncs,),
 )
 def statefulset_sync_performs_all_due_pod_changes(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: SetSyncs
 ) -> Iterator[str]:
     """A sync in which no request fails creates, repairs and deletes every pod that it may.
 
@@ -353,5 +370,5 @@ def statefulset_sync_performs_all_due_pod_changes(
     sync = finished_sync(seen, syncs)
     if sync is None or (seen.requeue_after is not None and _waits_for_terminating_claim(sync)):
         return
-    for action in _find_undone(sync):
+    for action in _find_omitted_work(sync):
         yield f"{seen.sentence()}, but does not {action}"

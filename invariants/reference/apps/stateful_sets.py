@@ -14,15 +14,15 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.ownership import (
     controlled_pods,
-    has_orphans,
     selected_dependents,
+    selects_cached_orphan,
 )
 from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_active, is_ready
 from wavetank.invariants.kube.oracle.stateful_sets import (
     POD_NAME_LABEL,
-    expected_counts,
+    expected_status_counts,
     max_unavailable,
-    ordinal_in,
+    parse_ordinal,
 )
 from wavetank.invariants.reference.oracle.ownership import created_dependent
 from wavetank.invariants.reference.oracle.set_syncs import may_own
@@ -46,7 +46,7 @@ def _cached_pods(view: View, owner: StatefulSet) -> Mapping[int, Pod]:
     """Return the cached pods that are named after the StatefulSet, by ordinal."""
     name = str(owner.metadata.name)
     return {
-        ordinal_in(pod.metadata.name): pod
+        parse_ordinal(pod.metadata.name): pod
         for pod in view.list(Pod, owner.metadata.namespace)
         if pod.metadata.name.rpartition("-")[0] == name
     }
@@ -131,7 +131,7 @@ def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator
     if isinstance(seen.request, Create):
         if not isinstance(seen.request.obj, Pod):
             return
-        number = ordinal_in(seen.request.obj.metadata.name)
+        number = parse_ordinal(seen.request.obj.metadata.name)
         for before in range(first, number):
             if not _is_available(pods.get(before), owner, seen.view.now):
                 yield (
@@ -139,7 +139,7 @@ def statefulset_scales_in_ordinal_order(nothing: None, seen: Asked) -> Generator
                     f"{owner.metadata.name}-{before} to be available first"
                 )
     elif seen.request.kind == Pod.kind:
-        number = ordinal_in(seen.request.key)
+        number = parse_ordinal(seen.request.key)
         owned = controlled_pods(seen.view, owner)
         selected = [
             pod for pod in owned if selector_matches(owner.spec.selector, pod.metadata.labels)
@@ -174,7 +174,7 @@ def statefulset_updates_in_reverse_ordinal_order(
     owner = seen.view.get(StatefulSet, str(seen.key))
     if owner is None or not isinstance(request, Delete) or request.kind != Pod.kind:
         return gone
-    spec, number, pods = owner.spec, ordinal_in(request.key), _cached_pods(seen.view, owner)
+    spec, number, pods = owner.spec, parse_ordinal(request.key), _cached_pods(seen.view, owner)
     wanted = range(spec.start, spec.start + spec.replicas)
     pod = pods.get(number)
     if pod is None or number not in wanted or pod.status.phase in ("Failed", "Succeeded"):
@@ -187,7 +187,7 @@ def statefulset_updates_in_reverse_ordinal_order(
         )
     version = "controller-revision-hash"
     for other_pod in selected_dependents(seen.view, owner, Pod):
-        other = ordinal_in(other_pod.metadata.name)
+        other = parse_ordinal(other_pod.metadata.name)
         same = other_pod.metadata.labels.get(version) == pod.metadata.labels.get(version)
         stays = may_own(owner, other_pod) and other not in gone and is_active(other_pod)
         if other in wanted and other > number and same and stays:
@@ -220,10 +220,10 @@ def statefulset_status_matches_cache(nothing: None, seen: Asked) -> Generator[st
     currentRevision becomes updateRevision when a rolling update is complete, and not earlier.
     """
     owner = status_update_of(seen, StatefulSet)
-    if owner is None or has_orphans(seen.view, owner, Pod):
+    if owner is None or selects_cached_orphan(seen.view, owner, Pod):
         return
     pods = [pod for pod in selected_dependents(seen.view, owner, Pod) if may_own(owner, pod)]
-    status, counts = owner.status, expected_counts(owner, pods, seen.view.now)
+    status, counts = owner.status, expected_status_counts(owner, pods, seen.view.now)
     yield from find_status_mismatches(seen, status, counts)
     is_over = (
         counts["updated_replicas"] == counts["ready_replicas"] == len(pods) == owner.spec.replicas

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.reference.oracle.status_updates import find_stale_fields
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import condition
@@ -45,7 +45,7 @@ def _check_rescale(read: Answered, write: Answered) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def hpa_status_reports_scaling_outcome(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A sync changes only its target's replica count, and reports the outcome in its status.
 

@@ -13,19 +13,19 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.autoscaling.scaling_limits import (
-    HPA,
+    HPA_KIND,
     HPA_WRITES,
     SCALABLE_KINDS,
     check_scaling,
     is_scale_down_by_metrics,
-    rules_of,
-    target_of,
+    scale_target_of,
+    scaling_rules_of,
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import (
     awaited_requests,
-    clock_of,
     last_delivered,
+    process_clock,
 )
 from wavetank.invariants.kube.oracle.stale_decisions import overtaken_processes
 from wavetank.invariants.kube.oracle.state import ApiEvents, runs_controllers
@@ -39,31 +39,31 @@ DEFAULT_DOWNSCALE_WINDOW = 300
 
 
 def _downscale_window(scaler: Any) -> int:
-    rules = rules_of(scaler, "scaleDown")
+    rules = scaling_rules_of(scaler, "scaleDown")
     return int(rules.get("stabilizationWindowSeconds", DEFAULT_DOWNSCALE_WINDOW))
 
 
-FirstWindows = FrozenMap[str, tuple[int, int]]
+FirstWindowsByUid = FrozenMap[str, tuple[int, int]]
 """By an autoscaler's UID: when its window began, and the fewest replicas of its target since."""
 
 
-@ghost("kube", start=lambda plane: FirstWindows(), needs=runs_controllers(HPA_CONTROLLER))
+@ghost("kube", start=lambda plane: FirstWindowsByUid(), needs=runs_controllers(HPA_CONTROLLER))
 def first_stabilization_windows(
-    windows: FirstWindows, before: ControlPlane, seen: None, after: ControlPlane
-) -> FirstWindows:
+    windows: FirstWindowsByUid, before: ControlPlane, seen: None, after: ControlPlane
+) -> FirstWindowsByUid:
     """The autoscalers that their controller has known for less than a stabilization window.
 
     A window begins when the controller is first sent the autoscaler, also after a restart. It is
     dropped if the controller is sent another spec.
     """
     found = {}
-    for stored in after.objects(HPA):
-        was = last_delivered(before, HPA_CONTROLLER, HPA, key_of(stored))
-        now = last_delivered(after, HPA_CONTROLLER, HPA, key_of(stored))
+    for stored in after.objects(HPA_KIND):
+        was = last_delivered(before, HPA_CONTROLLER, HPA_KIND, key_of(stored))
+        now = last_delivered(after, HPA_CONTROLLER, HPA_KIND, key_of(stored))
         if now is None or not (was is None or now.metadata.uid in windows):
             continue
         # Ghosts are updated before invariants, which must not see the write that they judge.
-        target = before.stored_object(*target_of(now))
+        target = before.stored_object(*scale_target_of(now))
         replicas = target.spec.replicas if target and target.kind in SCALABLE_KINDS else 0
         if was is None and not awaited_requests(before, HPA_CONTROLLER):
             found[now.metadata.uid] = after.clock, replicas
@@ -88,7 +88,7 @@ def hpa_waits_a_stabilization_window_after_start(
     after: ControlPlane,
     observed: ApiEvents,
     overtaken: frozenset[str],
-    windows: FirstWindows,
+    windows: FirstWindowsByUid,
 ) -> Iterator[str]:
     """A new or restarted autoscaler does not shrink its target within the scale-down window.
 
@@ -100,7 +100,7 @@ def hpa_waits_a_stabilization_window_after_start(
         if scaler.metadata.uid not in windows or seen.by != HPA_CONTROLLER:
             return ""
         since, fewest = windows[scaler.metadata.uid]
-        age, window = clock_of(before, seen.by) - since, _downscale_window(scaler)
+        age, window = process_clock(before, seen.by) - since, _downscale_window(scaler)
         if age >= window or seen.obj.spec.replicas >= fewest:
             return ""
         is_early = is_scale_down_by_metrics(seen, scaler)

@@ -22,12 +22,16 @@ from wavetank.invariants.kube.autoscaling.scaling_rules import (
     HPA_DOCS,
     LOAD_PREFIX,
     USAGE_PREFIX,
-    shares_target,
+    shares_scale_target,
 )
 from wavetank.invariants.kube.oracle.names import HPA_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.reference.autoscaling.scaling_rules import DOWNSCALE_STABILIZATION
-from wavetank.invariants.reference.oracle.syncs import Sync, Syncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import (
+    ControllerSync,
+    ControllerSyncs,
+    syncs_in_progress,
+)
 from wavetank.invariants.reference.oracle.workload_syncs import final_status
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
@@ -52,7 +56,7 @@ DEFAULT_BEHAVIOR = {
 """The default stabilization window and policies of each scaling direction."""
 
 
-Reading = tuple[int, int | None] | None
+MetricReading = tuple[int, int | None] | None
 """A metric's current value in milli-units and its utilization, if any; None if unavailable."""
 
 
@@ -97,7 +101,7 @@ class ScalingHistory:
     entry: Recommendation | None = None
     conditions: tuple[tuple[str, str, str], ...] = ()
     is_shared: bool = False
-    readings: tuple[Reading, ...] = ()
+    readings: tuple[MetricReading, ...] = ()
 
 
 def _parse_milli(quantity: Any) -> int | None:
@@ -207,13 +211,13 @@ def _replicas_for_pod_metric(
     )
 
 
-def _source_of(metric: Any) -> Any:
+def _metric_source(metric: Any) -> Any:
     """Return the field of a MetricSpec or MetricStatus that its type names."""
     type = metric["type"]
     return metric[type[0].lower() + type[1:]]
 
 
-def _total_load(state: ScalingHistory, target: Any, source: Any) -> int | None:
+def _total_metric_value(state: ScalingHistory, target: Any, source: Any) -> int | None:
     """Return the value of an object or external metric, or None if it is unavailable."""
     described = source.get("describedObject")
     if described and (described["kind"], described["name"]) != (target.kind, target.metadata.name):
@@ -225,10 +229,10 @@ def _total_load(state: ScalingHistory, target: Any, source: Any) -> int | None:
 def _replicas_for_metric(
     state: ScalingHistory, target: Any, metric: Any, nudge: Fraction
 ) -> int | None:
-    source = _source_of(metric)
+    source = _metric_source(metric)
     if metric["type"] not in ("Object", "External"):
         return _replicas_for_pod_metric(state, target, source, nudge)
-    load = _total_load(state, target, source)
+    load = _total_metric_value(state, target, source)
     each, whole = (_parse_milli(source["target"].get(key)) for key in ("averageValue", "value"))
     replicas = (each and target.status.replicas) or state.had
     if load is None or not (goal := each * replicas if each else whole):
@@ -245,12 +249,12 @@ def _replicas_for_metric(
     )
 
 
-def _expected_reading(state: ScalingHistory, target: Any, metric: Any) -> Reading:
+def _expected_metric_reading(state: ScalingHistory, target: Any, metric: Any) -> MetricReading:
     if _replicas_for_metric(state, target, metric, Fraction(1)) is None:
         return None
-    source = _source_of(metric)
+    source = _metric_source(metric)
     if metric["type"] in ("Object", "External"):
-        load, replicas = _total_load(state, target, source) or 0, target.status.replicas
+        load, replicas = _total_metric_value(state, target, source) or 0, target.status.replicas
         is_average = source["target"].get("averageValue") is not None
         return ceil(Fraction(load, replicas or state.had)) if is_average else load, None
     measured = (_sample_pods(state, target, source) or ([],))[0]
@@ -314,7 +318,7 @@ def _apply_behavior(
     return stable, int(max(spec.min_replicas, min(spec.max_replicas, wanted)))
 
 
-def _limit_reason(spec: Any, stable: int, wanted: int) -> str:
+def _scaling_limited_reason(spec: Any, stable: int, wanted: int) -> str:
     """Return the ScalingLimited reason for a limit from ``stable`` to ``wanted``."""
     if wanted < stable:
         return "TooManyReplicas" if wanted == spec.max_replicas else "ScaleUpLimit"
@@ -323,7 +327,7 @@ def _limit_reason(spec: Any, stable: int, wanted: int) -> str:
     return "DesiredWithinRange"
 
 
-def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
+def _with_scale_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     uid, spec, current = state.scaler.metadata.uid, state.scaler.spec, target.spec.replicas
     pods = tuple(
         pod for pod in state.pods if selector_matches(target.spec.selector, pod.metadata.labels)
@@ -335,7 +339,7 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     if current == bounded > 0 and not (state.is_shared and pods):
         candidates = [_recommend_replicas(state, target, each) for each in ROUNDING_FACTORS]
         state = evolve(
-            state, readings=tuple(_expected_reading(state, target, m) for m in spec.metrics)
+            state, readings=tuple(_expected_metric_reading(state, target, m) for m in spec.metrics)
         )
     counts = [each for each in candidates if each is not None]
     if not counts:
@@ -348,7 +352,9 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     low, high = (_apply_behavior(state, (*earlier, entry), side) for side in (0, 1))
     conditions = [("ScalingActive", "True", "ValidMetricFound")]
     if low == high:
-        conditions.append(("ScalingLimited", str(low[0] != low[1]), _limit_reason(spec, *low)))
+        conditions.append(
+            ("ScalingLimited", str(low[0] != low[1]), _scaling_limited_reason(spec, *low))
+        )
     if low == high and entry.least == entry.most and low[1] == current:
         direction = "Up" if spec.behavior is not None and counts[0] > current else "Down"
         reason = "ReadyForNewScale" if low[0] == counts[0] else f"Scale{direction}Stabilized"
@@ -356,7 +362,7 @@ def _with_target(state: ScalingHistory, target: Any) -> ScalingHistory:
     return evolve(state, may=(low[1], high[1]), entry=entry, conditions=tuple(conditions))
 
 
-_NO_SYNCS = Syncs()
+_NO_SYNCS = ControllerSyncs()
 
 
 @history(
@@ -368,7 +374,9 @@ _NO_SYNCS = Syncs()
     ghosts=(syncs_in_progress,),
 )
 def hpa_replicas_match_metrics(
-    book: ScalingHistory, seen: ReconcileBegan | Answered | ReconcileRan, syncs: Syncs = _NO_SYNCS
+    book: ScalingHistory,
+    seen: ReconcileBegan | Answered | ReconcileRan,
+    syncs: ControllerSyncs = _NO_SYNCS,
 ) -> Generator[str, None, ScalingHistory]:
     """An autoscaler scales to exactly what its metrics require, within its windows and policies.
 
@@ -387,7 +395,7 @@ def hpa_replicas_match_metrics(
     if isinstance(seen, Answered) and isinstance(seen.request, Get):
         found = seen.response.obj if seen.response.ok else None
         scales = found is not None and found.kind in ("Deployment", "ReplicaSet", "StatefulSet")
-        return _with_target(book, found) if scales else ScalingHistory(book.entries)
+        return _with_scale_target(book, found) if scales else ScalingHistory(book.entries)
     if book.entry is None:
         return ScalingHistory(book.entries)
     code = 200
@@ -411,7 +419,7 @@ def hpa_replicas_match_metrics(
     return ScalingHistory(entries, conditions=book.conditions, readings=book.readings)
 
 
-def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Iterator[str]:
+def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: ControllerSync) -> Iterator[str]:
     scaler: Any = sync.view.get(HorizontalPodAutoscaler, sync.key)
     status = final_status(scaler, sync.answers)
     reported = {each.type: (each.status, each.reason) for each in status.conditions}
@@ -419,7 +427,7 @@ def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Itera
         found = reported.get(type, ("unset", ""))
         if found != (value, reason or found[1]):
             yield f"{seen.sentence()}, with {type}={' '.join(found)}; expected {value} {reason}"
-    readings = tuple(map(_reported_reading, status.current_metrics, scaler.spec.metrics))
+    readings = tuple(map(_reported_metric_reading, status.current_metrics, scaler.spec.metrics))
     if book.readings and readings != book.readings:
         yield (
             f"{seen.sentence()}, with the (value, utilization) {readings} in currentMetrics; "
@@ -427,11 +435,11 @@ def _check_status(book: ScalingHistory, seen: ReconcileRan, sync: Sync) -> Itera
         )
 
 
-def _reported_reading(reported: Any, metric: Any) -> Reading:
+def _reported_metric_reading(reported: Any, metric: Any) -> MetricReading:
     """Return the reading in a MetricStatus, or None unless it identifies this metric."""
     if reported["type"] != metric["type"]:
         return None
-    source, wanted = _source_of(reported), _source_of(metric)
+    source, wanted = _metric_source(reported), _metric_source(metric)
     current = source.get("current") or {}
     amount = _parse_milli(current.get("value" if wanted["target"].get("value") else "averageValue"))
     if amount is None or source.discard("current") != wanted.discard("target"):
@@ -456,6 +464,6 @@ def _start_sync(state: ScalingHistory, seen: ReconcileBegan) -> ScalingHistory:
         return ScalingHistory(entries.set(uid, None))
     pods, is_shared = (
         seen.view.list(Pod, scaler.metadata.namespace),
-        shares_target(seen.view.list(HorizontalPodAutoscaler), scaler),
+        shares_scale_target(seen.view.list(HorizontalPodAutoscaler), scaler),
     )
     return ScalingHistory(entries, scaler, pods, seen.view.now, is_shared=is_shared)

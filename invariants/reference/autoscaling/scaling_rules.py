@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.autoscaling.scaling_rules import (
-    FIRST_SAMPLE,
+    FIRST_SAMPLE_SECONDS,
     HPA_DOCS,
     LOAD_PREFIX,
     USAGE_PREFIX,
@@ -98,7 +98,10 @@ def scaled_on_other_pods(
         or stored is None
         or stored.mod_revision != getattr(seen.request, "resource_version", None)
         or not stored.value.spec.replicas == len(pods) == current
-        or any(is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE, now) for pod in pods)
+        or any(
+            is_deleting(pod) or not has_been_ready_for(pod, FIRST_SAMPLE_SECONDS, now)
+            for pod in pods
+        )
         or any(count >= target.spec.replicas for count, _ in earlier)
     )
 

@@ -9,16 +9,16 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.batch.cron_jobs import DOCS, SCHEDULED_TIME_ANNOTATION
-from wavetank.invariants.kube.oracle.jobs import is_scheduled
+from wavetank.invariants.kube.batch.cron_jobs import CRON_JOB_DOCS, SCHEDULED_TIME_ANNOTATION
+from wavetank.invariants.kube.oracle.jobs import is_owned_by_cron_job
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.public_facts import (
     any_api_server_lags,
     awaited_requests,
+    is_watching_stream,
     last_delivered,
-    watches,
 )
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.times import parse_time
@@ -41,11 +41,11 @@ def _run_identifier(seen: ApiEvent) -> str | None:
     return None if owner is None or at is None else f"{owner.uid} {at}"
 
 
-def _no_jobs(plane: ControlPlane) -> JobCounts:
+def _no_job_counts(plane: ControlPlane) -> JobCounts:
     return FrozenMap()
 
 
-@ghost("kube", start=_no_jobs, sees=(ApiEvent,), of=(Job.kind,))
+@ghost("kube", start=_no_job_counts, sees=(ApiEvent,), of=(Job.kind,))
 def started_jobs(
     started: JobCounts, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> JobCounts:
@@ -55,15 +55,17 @@ def started_jobs(
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,))
-def job_was_deleted_unrecorded(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def job_was_deleted_unrecorded(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A scheduled Job is deleted while a controller may not know that it has recorded that run."""
     if seen.kind != Job.kind or seen.verb != "deleted":
         return False
     at = seen.obj.metadata.annotations.get(SCHEDULED_TIME_ANNOTATION)
-    if not any(watches(after, name, CronJob.kind) for name in after.names):
+    if not any(is_watching_stream(after, name, CronJob.kind) for name in after.names):
         return False
     if at is None:  # a user's update has dropped the annotation
-        return is_scheduled(seen.obj) and (seen.key,)
+        return is_owned_by_cron_job(seen.obj) and (seen.key,)
     key = f"{seen.obj.metadata.namespace}/{seen.obj.metadata.name.rpartition('-')[0]}"
     shown = last_delivered(after, CRON_JOB_CONTROLLER, CronJob.kind, key)
     is_known = (
@@ -77,7 +79,7 @@ def job_was_deleted_unrecorded(before: ControlPlane, seen: ApiEvent, after: Cont
 
 @transition(
     "kube",
-    source=f"{DOCS}, limitations",
+    source=f"{CRON_JOB_DOCS}, limitations",
     unless=job_was_deleted_unrecorded,
     sees=(ApiEvent,),
     ghosts=(started_jobs,),
@@ -99,7 +101,7 @@ def cronjob_creates_one_job_per_scheduled_time(
         time = _run_identifier(seen)
         if time is not None and started[time] > 1:
             at = seen.obj.metadata.annotations[SCHEDULED_TIME_ANNOTATION]
-            yield about(
+            yield with_subject(
                 seen.key,
                 f"{seen.sentence()}: the CronJob has now created {started[time]} Jobs for the "
                 f"scheduled time {at}; expected 1",

@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.batch.cron_jobs import DOCS, SCHEDULED_TIME_ANNOTATION
+from wavetank.invariants.kube.batch.cron_jobs import CRON_JOB_DOCS, SCHEDULED_TIME_ANNOTATION
 from wavetank.invariants.kube.oracle.cron import (
     LOOKBACK_MINUTES,
-    every_interval,
     fixed_interval,
+    parse_every_interval,
     scheduled_times,
 )
-from wavetank.invariants.kube.oracle.jobs import terminal_condition, true_condition
+from wavetank.invariants.kube.oracle.jobs import find_true_condition, terminal_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
 from wavetank.invariants.reference.oracle.syncs import (
-    Sync,
-    Syncs,
+    ControllerSync,
+    ControllerSyncs,
     describe_requeue,
     is_requeued_within,
     syncs_in_progress,
@@ -33,10 +33,12 @@ from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response, UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
 
-DAY = 60 * LOOKBACK_MINUTES
+LOOKBACK_SECONDS = 60 * LOOKBACK_MINUTES
 
 
-def _finished_sync_and_cron_job(syncs: Syncs, seen: ReconcileRan) -> Iterator[tuple[Sync, CronJob]]:
+def _finished_sync_and_cron_job(
+    syncs: ControllerSyncs, seen: ReconcileRan
+) -> Iterator[tuple[ControllerSync, CronJob]]:
     """Yield the sync that has just ended with its CronJob, if the cache has that."""
     sync = syncs.get(seen.process)
     cron = None if sync is None else sync.view.get(CronJob, sync.key)
@@ -44,13 +46,13 @@ def _finished_sync_and_cron_job(syncs: Syncs, seen: ReconcileRan) -> Iterator[tu
         yield sync, cron
 
 
-def _is_final_error(response: Response) -> bool:
+def _is_fatal_error(response: Response) -> bool:
     return not response.ok and response.reason != "AlreadyExists"
 
 
-def _was_interrupted(sync: Sync, cron: CronJob) -> bool:
+def _was_interrupted(sync: ControllerSync, cron: CronJob) -> bool:
     """Return whether a request failed that the rest of the sync depends on."""
-    has_created, old = False, _beyond_history(sync, cron) if sync.answers else set[str]()
+    has_created, old = False, _jobs_over_history_limit(sync, cron) if sync.answers else set[str]()
     for request, response in sync.calls:
         has_created |= isinstance(request, Create)
         if isinstance(request, Delete) and request.key in old:
@@ -63,7 +65,7 @@ def _was_interrupted(sync: Sync, cron: CronJob) -> bool:
     return False
 
 
-def _still_active(sync: Sync, cron: CronJob) -> list[ObjectReference]:
+def _still_active_jobs(sync: ControllerSync, cron: CronJob) -> list[ObjectReference]:
     """Return the entries of status.active whose Job is not known to be finished or gone.
 
     A Job that the cache lacks may be new, so only a live read shows that it is gone.
@@ -81,51 +83,53 @@ def _still_active(sync: Sync, cron: CronJob) -> list[ObjectReference]:
     ]
 
 
-def _last_run(cron: CronJob) -> int:
+def _last_schedule_time(cron: CronJob) -> int:
     last = cron.status.last_schedule_time
     return cron.metadata.creation_timestamp if last is None else last
 
 
-def _due_time(cron: CronJob, now: int) -> int | None:
+def _due_schedule_time(cron: CronJob, now: int) -> int | None:
     """Return the latest scheduled time without a Job, if the controller is certain to find it.
 
     If several times of an uneven schedule were missed, it looks back only as far as the first two
     are apart (``mostRecentScheduleTime`` in ``utils.go``). An ``@every`` schedule counts from the
     starting deadline once that is later than the last run.
     """
-    spec, since = cron.spec, _last_run(cron)
+    spec, since = cron.spec, _last_schedule_time(cron)
     if spec.starting_deadline_seconds is not None:
         since = max(since, now - spec.starting_deadline_seconds)
-    if interval := every_interval(spec.schedule):
+    if interval := parse_every_interval(spec.schedule):
         is_due = spec.time_zone is None and now - since >= interval
         return now - (now - since) % interval if is_due else None
-    reach = fixed_interval(spec.schedule) or (60 if now - since > DAY else DAY)
+    reach = fixed_interval(spec.schedule) or (
+        60 if now - since > LOOKBACK_SECONDS else LOOKBACK_SECONDS
+    )
     missed = list(scheduled_times(spec.schedule, spec.time_zone, max(since, now - reach), now))
     if not missed or (len(missed) > 1 and now - missed[-1] >= missed[1] - missed[0]):
         return None
     return missed[-1]
 
 
-def _next_time(cron: CronJob, now: int) -> int | None:
+def _next_schedule_time(cron: CronJob, now: int) -> int | None:
     """Return the next scheduled time, or None if none is known within a day."""
     spec = cron.spec
-    if interval := every_interval(spec.schedule):
+    if interval := parse_every_interval(spec.schedule):
         if spec.time_zone is not None:
             return None
         is_exact = spec.starting_deadline_seconds is None
-        return now + interval - (now - _last_run(cron)) % interval * is_exact
-    return next(scheduled_times(spec.schedule, spec.time_zone, now, now + DAY), None)
+        return now + interval - (now - _last_schedule_time(cron)) % interval * is_exact
+    return next(scheduled_times(spec.schedule, spec.time_zone, now, now + LOOKBACK_SECONDS), None)
 
 
 @history(
     "kube",
-    source=f"{DOCS}, Job creation, concurrency policy, schedule suspension",
+    source=f"{CRON_JOB_DOCS}, Job creation, concurrency policy, schedule suspension",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def cronjob_creates_due_job_and_requeues(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A CronJob creates the Job that is due, and is requeued for its next scheduled time.
 
@@ -134,7 +138,7 @@ def cronjob_creates_due_job_and_requeues(
     """
     for sync, cron in _finished_sync_and_cron_job(syncs, seen):
         name, now, policy = f"CronJob {sync.key}", sync.view.now, cron.spec.concurrency_policy
-        active, creates = _still_active(sync, cron), sync.calls_of(Create)
+        active, creates = _still_active_jobs(sync, cron), sync.calls_of(Create)
         deleted = {r.key for r, answer in sync.calls_of(Delete) if answer.ok or answer.code == 404}
         for each in active if creates and policy != "Allow" else ():
             if policy == "Forbid" or f"{each.namespace}/{each.name}" not in deleted:
@@ -146,11 +150,11 @@ def cronjob_creates_due_job_and_requeues(
             continue
         if cron.spec.suspend or is_deleting(cron):
             continue
-        due = _due_time(cron, now)
+        due = _due_schedule_time(cron, now)
         is_started = creates or any(each.name.endswith(f"-{(due or 0) // 60}") for each in active)
         if due is not None and not is_started and not (active and policy == "Forbid"):
             yield f"{name} does not start the Job for the scheduled time {format_time(due)}"
-        upcoming = _next_time(cron, now)
+        upcoming = _next_schedule_time(cron, now)
         if upcoming is not None and not is_requeued_within(seen, upcoming - now):
             yield f"{name} is next due in {upcoming - now} s, but {describe_requeue(seen)}"
 
@@ -162,7 +166,9 @@ def cronjob_creates_due_job_and_requeues(
     by=(CRON_JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
-def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
+def cronjob_sync_updates_status(
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Iterator[str]:
     """After a sync, a CronJob's status has exactly its running Jobs, last run and last success.
 
     An existing Job with the name of the due one counts as that run only if the CronJob owns it.
@@ -173,7 +179,7 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
             continue
         status, name = writes[-1] if writes else cron.status, f"CronJob {sync.key}"
         jobs = sync.view.managed_by(Job, cron.metadata.uid)
-        active, last_run = _still_active(sync, cron), cron.status.last_schedule_time
+        active, last_run = _still_active_jobs(sync, cron), cron.status.last_schedule_time
         reads = {request.key for request, _ in sync.calls_of(Get)}
         for each in active:
             is_cached = any(job.metadata.uid == each.uid for job in jobs)
@@ -183,7 +189,7 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
         for request, _ in sync.calls_of(Create):
             if cron.spec.concurrency_policy == "Replace":
                 expected = []
-            if _was_interrupted(sync, cron) and _is_final_error(sync.calls[-1 - len(writes)][1]):
+            if _was_interrupted(sync, cron) and _is_fatal_error(sync.calls[-1 - len(writes)][1]):
                 continue  # the Job was not created, or the existing one not found (anomaly T22)
             answers = (response.obj for _, response in reversed(sync.calls) if response.ok)
             job = next((each for each in answers if isinstance(each, Job)), None)
@@ -198,7 +204,9 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
         if listed != sorted(expected):
             yield f"the sync of {name} leaves status.active={listed}; expected {sorted(expected)}"
         ends = [
-            job.status.completion_time for job in jobs if true_condition(job.status, "Complete")
+            job.status.completion_time
+            for job in jobs
+            if find_true_condition(job.status, "Complete")
         ]
         last_success = max(filter(None, (cron.status.last_successful_time, *ends)), default=None)
         for field, reported, time in (
@@ -212,7 +220,7 @@ def cronjob_sync_updates_status(nothing: None, seen: ReconcileRan, syncs: Syncs)
                 )
 
 
-def _beyond_history(sync: Sync, cron: CronJob) -> set[str]:
+def _jobs_over_history_limit(sync: ControllerSync, cron: CronJob) -> set[str]:
     """Return the keys of the finished Jobs that started before those within the history limits."""
     jobs = sorted(
         sync.view.managed_by(Job, cron.metadata.uid),
@@ -220,28 +228,28 @@ def _beyond_history(sync: Sync, cron: CronJob) -> set[str]:
         reverse=True,
     )
     spec = cron.spec
-    complete = [job for job in jobs if true_condition(job.status, "Complete")]
-    failed = [job for job in jobs if true_condition(job.status, "Failed")]
+    complete = [job for job in jobs if find_true_condition(job.status, "Complete")]
+    failed = [job for job in jobs if find_true_condition(job.status, "Failed")]
     old = complete[spec.successful_jobs_history_limit :] + failed[spec.failed_jobs_history_limit :]
     return set(map(key_of, old))
 
 
 @history(
     "kube",
-    source=f"{DOCS}, jobs history limits; cronjob/injection.go: DeleteJob",
+    source=f"{CRON_JOB_DOCS}, jobs history limits; cronjob/injection.go: DeleteJob",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def cronjob_prunes_jobs_to_history_limits(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """Every sync deletes the Jobs beyond the history limits, even of a suspended CronJob.
 
     It deletes another Job only to replace it with a new one, and never orphans a Job's pods.
     """
     for sync, cron in _finished_sync_and_cron_job(syncs, seen):
-        old, name = _beyond_history(sync, cron), f"CronJob {sync.key}"
+        old, name = _jobs_over_history_limit(sync, cron), f"CronJob {sync.key}"
         deletions = {request.key: request for request, _ in sync.calls_of(Delete)}
         for key in sorted(old - deletions.keys()):
             yield f"{name} keeps Job {key}, which is beyond its history limit"
@@ -254,13 +262,13 @@ def cronjob_prunes_jobs_to_history_limits(
 
 @history(
     "kube",
-    source=f"{DOCS}, Job template",
+    source=f"{CRON_JOB_DOCS}, Job template",
     sees=(ReconcileRan,),
     by=(CRON_JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def cronjob_job_name_encodes_scheduled_time(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job's name ends in its scheduled minute, so that no second Job can exist for that time.
 
@@ -272,7 +280,7 @@ def cronjob_job_name_encodes_scheduled_time(
             due = parse_time(metadata.annotations.get(SCHEDULED_TIME_ANNOTATION, "")) or 0
             if metadata.name != f"{cron.metadata.name}-{due // 60}":
                 yield f"{prefix} for {format_time(due)}, but names it {metadata.name!r}"
-            if any(each.name == metadata.name for each in _still_active(sync, cron)):
+            if any(each.name == metadata.name for each in _still_active_jobs(sync, cron)):
                 yield f"{prefix} named {metadata.name}, which is already one of its active Jobs"
             for key in cron.spec.job_template.metadata.annotations:
                 if key not in metadata.annotations:

@@ -9,7 +9,7 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.batch.cron_jobs import (
-    DOCS,
+    CRON_JOB_DOCS,
     SCHEDULED_TIME_ANNOTATION,
     history_limit_of,
     scheduled_time_of,
@@ -18,12 +18,12 @@ from wavetank.invariants.kube.oracle.cron import (
     is_scheduled_at,
     latest_scheduled_time,
 )
-from wavetank.invariants.kube.oracle.jobs import true_condition
+from wavetank.invariants.kube.oracle.jobs import find_true_condition
 from wavetank.invariants.kube.oracle.names import CRON_JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.times import format_time, parse_time
@@ -36,7 +36,7 @@ from wavetank.model.interface import Action
 
 @history(
     "kube",
-    source=f"{DOCS}, schedule syntax, time zones, deadline for delayed start",
+    source=f"{CRON_JOB_DOCS}, schedule syntax, time zones, deadline for delayed start",
     sees=(Asked,),
     by=(CRON_JOB_CONTROLLER,),
 )
@@ -86,7 +86,9 @@ def cronjob_starts_only_latest_run_within_deadline(
         yield f"{prefix} for {when}, but schedule {spec.schedule!r} {instead}"
 
 
-@history("kube", source=f"{DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+@history(
+    "kube", source=f"{CRON_JOB_DOCS}, concurrency policy", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
+)
 def cronjob_forbid_prevents_concurrent_jobs(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
@@ -103,7 +105,9 @@ def cronjob_forbid_prevents_concurrent_jobs(
     for job in seen.view.managed_by(Job, cron.metadata.uid):
         if job.metadata.uid not in active:
             continue
-        if not true_condition(job.status, "Complete") and not true_condition(job.status, "Failed"):
+        if not find_true_condition(job.status, "Complete") and not find_true_condition(
+            job.status, "Failed"
+        ):
             yield (
                 f"{seen.sentence()}, although concurrencyPolicy is Forbid and Job {key_of(job)} "
                 "is still running"
@@ -112,7 +116,7 @@ def cronjob_forbid_prevents_concurrent_jobs(
 
 @history(
     "kube",
-    source=f"{DOCS}, concurrency policy",
+    source=f"{CRON_JOB_DOCS}, concurrency policy",
     start=(),
     sees=(ReconcileBegan, Asked, Answered),
     by=(CRON_JOB_CONTROLLER,),
@@ -146,7 +150,7 @@ def cronjob_replace_deletes_running_jobs_first(
                 or key_of(job) in gone
             ):
                 continue
-            if not true_condition(job.status, "Complete") and not true_condition(
+            if not find_true_condition(job.status, "Complete") and not find_true_condition(
                 job.status, "Failed"
             ):
                 yield (
@@ -156,7 +160,7 @@ def cronjob_replace_deletes_running_jobs_first(
     return gone
 
 
-@history("kube", source=f"{DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+@history("kube", source=f"{CRON_JOB_DOCS}, status", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
 def cronjob_status_active_lists_running_jobs(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
@@ -174,7 +178,7 @@ def cronjob_status_active_lists_running_jobs(
     for each in cron.status.active:
         job = jobs.get(each.uid)
         if job is not None and (
-            true_condition(job.status, "Complete") or true_condition(job.status, "Failed")
+            find_true_condition(job.status, "Complete") or find_true_condition(job.status, "Failed")
         ):
             yield f"{seen.sentence()}: status.active lists Job {each.name}, which has finished"
     listed = {each.uid for each in cron.status.active}
@@ -182,8 +186,8 @@ def cronjob_status_active_lists_running_jobs(
         job = jobs.get(each.uid)
         is_over = (
             job is None
-            or true_condition(job.status, "Complete")
-            or true_condition(job.status, "Failed")
+            or find_true_condition(job.status, "Complete")
+            or find_true_condition(job.status, "Failed")
         )
         if not is_over and each.uid not in listed and cron.spec.concurrency_policy != "Replace":
             yield f"{seen.sentence()}: status.active drops Job {each.name}, which is still running"
@@ -195,7 +199,9 @@ def cronjob_status_active_lists_running_jobs(
         )
 
 
-@history("kube", source=f"{DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,))
+@history(
+    "kube", source=f"{CRON_JOB_DOCS}, jobs history limits", sees=(Asked,), by=(CRON_JOB_CONTROLLER,)
+)
 def cronjob_prunes_only_oldest_finished_jobs(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
@@ -220,9 +226,9 @@ def cronjob_prunes_only_oldest_finished_jobs(
     if owner is None or owner.uid != cron.metadata.uid:
         yield f"{seen.sentence()}, but the CronJob does not own that Job"
     for type in ("Complete", "Failed"):
-        if true_condition(job.status, type):
+        if find_true_condition(job.status, type):
             jobs = seen.view.managed_by(Job, cron.metadata.uid)
-            same_outcome = [each for each in jobs if true_condition(each.status, type)]
+            same_outcome = [each for each in jobs if find_true_condition(each.status, type)]
             younger = [each for each in same_outcome if _start_time(each) >= _start_time(job)]
             if len(younger) <= history_limit_of(cron, type):
                 yield (
@@ -245,12 +251,12 @@ def _start_time(job: Job) -> int:
 @trigger("kube", sees=(ApiEvent,), of=(Job.kind,), only=Only(verbs=("created",)))
 def job_started_within_its_deadline(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Job is created by a user, or before the starting deadline that the controller saw."""
     due, owner = scheduled_time_of(seen), controller_of(seen.obj)
     if due is None or owner is None:
         return False
-    view = view_of_writer(before, seen) if seen.by.startswith(CRON_JOB_CONTROLLER) else None
+    view = cache_view_of_writer(before, seen) if seen.by.startswith(CRON_JOB_CONTROLLER) else None
     cron = view.get(CronJob, f"{seen.obj.metadata.namespace}/{owner.name}") if view else None
     deadline = None if cron is None else cron.spec.starting_deadline_seconds
     return (view is None or deadline is None or view.now - due <= deadline) and (seen.uid,)
@@ -282,7 +288,7 @@ def cronjob_forbid_skips_overlapped_run(
             continue
         for job in before.objects(Job.kind):
             if is_controlled_by(job, cron) and (job.status.completion_time or 0) > due:
-                yield about(
+                yield with_subject(
                     seen.uid,
                     f"{seen.sentence()}, {seen.at - due} s late; with concurrencyPolicy Forbid "
                     f"this run should be skipped, because Job {key_of(job)} was still running at "

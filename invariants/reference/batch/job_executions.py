@@ -13,10 +13,10 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER, KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -33,7 +33,7 @@ def _job_uid(pod: Pod | None) -> str:
     return owner.uid if owner is not None and owner.kind == Job.kind else ""
 
 
-def _pods_of(plane: ControlPlane, job_uid: str) -> list[Pod]:
+def _pods_of_job(plane: ControlPlane, job_uid: str) -> list[Pod]:
     return [pod for pod in plane.objects(Pod.kind) if _job_uid(pod) == job_uid]
 
 
@@ -49,10 +49,10 @@ def _activity_fields(pod: Pod | None) -> object:
     return pod.metadata.uid, _job_uid(pod), pod.metadata.labels, is_terminal(pod), is_deleting(pod)
 
 
-def _may_overlap(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
+def _may_run_concurrently(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
     """Return whether the pod that joins a Job in this write may run beside one of its others."""
     is_created = seen.verb == "created" and seen.by.startswith(JOB_CONTROLLER)
-    view = view_of_writer(before, seen) if is_created else None
+    view = cache_view_of_writer(before, seen) if is_created else None
     job = view and next((each for each in view.list(Job) if each.metadata.uid == uid), None)
     if view is None or not job or job.spec.completions != 1:
         return True
@@ -60,7 +60,7 @@ def _may_overlap(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
         (is_deleting(pod) and not is_terminal(pod))
         or not selector_matches(job.spec.selector, pod.metadata.labels)
         or _activity_fields(view.get(Pod, key_of(pod))) != _activity_fields(pod)
-        for pod in _pods_of(before, uid)
+        for pod in _pods_of_job(before, uid)
     )
 
 
@@ -73,7 +73,7 @@ def _may_overlap(before: ControlPlane, seen: ApiEvent, uid: str) -> bool:
 )
 def job_pod_may_be_replaced_early(
     before: ControlPlane, seen: ApiEvent | PodStarted | PodRejected, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Job adopts a pod, or creates one beside a terminating pod or from a stale cache; or a pod's
     terminal phase does not mean that it has stopped for good.
     """
@@ -85,7 +85,7 @@ def job_pod_may_be_replaced_early(
     if not uid:
         return False
     if uid != _job_uid(seen.before):
-        return _may_overlap(before, seen, uid) and (uid,)
+        return _may_run_concurrently(before, seen, uid) and (uid,)
     was_over, is_over = is_terminal(seen.before), is_terminal(seen.obj)
     is_confirmed = is_over and seen.by.startswith(KUBELET_PREFIX)
     return was_over != is_over and not is_confirmed and (uid,)
@@ -113,14 +113,14 @@ def job_with_one_completion_never_runs_concurrently(
     for job in after.objects(Job.kind) if started else ():
         if job.metadata.uid not in started or job.spec.completions != 1:
             continue
-        pods = _pods_of(after, job.metadata.uid)
+        pods = _pods_of_job(after, job.metadata.uid)
         nodes = [
             name
             for name, each in after.machines.items()
             if any(_is_running_on(each, p) for p in pods)
         ]
         if len(nodes) > 1:
-            yield about(
+            yield with_subject(
                 job.metadata.uid,
                 f"Job {key_of(job)} has completions=1, but runs on nodes {' and '.join(nodes)} at "
                 "the same time",

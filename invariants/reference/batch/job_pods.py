@@ -11,11 +11,11 @@ from collections.abc import Generator, Iterator
 
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.jobs import (
-    FAILURE_COUNTS,
+    FAILURE_COUNT_ANNOTATIONS,
     JOB_DOCS,
     completion_index,
-    earlier_failures,
-    failure_action,
+    earlier_index_failures,
+    failure_policy_action,
     has_tracking_finalizer,
     parse_indexes,
     terminal_condition,
@@ -33,13 +33,13 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.job_syncs import (
     EXPECTATIONS_TIMEOUT,
     JobSync,
-    is_done,
-    job_sync,
+    finished_job_sync,
+    is_ok_or_not_found,
 )
 from wavetank.invariants.reference.oracle.late_events import pod_may_be_uncached_and_unexpected
 from wavetank.invariants.reference.oracle.ownership import created_dependent
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
-from wavetank.invariants.triggers import about
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
@@ -48,7 +48,7 @@ from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, Reco
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 
-INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
+INDEX_ENV_VARIABLE = "JOB_COMPLETION_INDEX"
 
 
 @history(
@@ -59,14 +59,14 @@ INDEX_VARIABLE = "JOB_COMPLETION_INDEX"
     ghosts=(syncs_in_progress,),
 )
 def job_respects_parallelism_and_completions(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job creates no pod beyond its parallelism or its remaining completions.
 
     It creates none for an index that has finished or has a pod, and none once its outcome is
     decided. With podReplacementPolicy Failed, a terminating pod still holds its place.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not sync.created:
         return
     for index in Counter(map(completion_index, sync.created)) - Counter(sync.vacancies):
@@ -82,7 +82,7 @@ def _progress_rank(pod: Pod) -> tuple[bool, bool, bool]:
     return bool(pod.spec.node_name), pod.status.phase == "Running", is_ready(pod)
 
 
-def _check_victims(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
+def _check_deleted_pods(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     """Check that the pods that stay have their own indexes, and have come furthest."""
     staying = [pod for pod in sync.active if pod not in victims]
     indexes = [completion_index(pod) for pod in staying]
@@ -107,14 +107,14 @@ def _check_victims(sync: JobSync, victims: list[Pod]) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_deletes_exactly_surplus_pods(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job deletes exactly the active pods that it has no use for, the least advanced first.
 
     Once its outcome is decided, it deletes all of them. Otherwise it first removes the tracking
     finalizer, so that a pod deleted by suspension or scaling does not count as failed.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not (sync.active or sync.deleted):
         return
     for key in sorted(sync.deleted.keys() - map(key_of, sync.active)):
@@ -128,15 +128,15 @@ def job_deletes_exactly_surplus_pods(
             f"{format_count(len(sync.active), 'active pod')}; expected {expected}"
         )
     elif victims and sync.may_resize:
-        yield from _check_victims(sync, victims)
+        yield from _check_deleted_pods(sync, victims)
         untracked = {key_of(pod) for pod in victims if not has_tracking_finalizer(pod)}
         for request, response in sync.calls:
             if isinstance(request, Delete) and request.key not in untracked:
                 yield f"{sync.name} deletes surplus pod {request.key} with its tracking finalizer"
-            elif not isinstance(request, Create | UpdateStatus) and is_done(response):
+            elif not isinstance(request, Create | UpdateStatus) and is_ok_or_not_found(response):
                 untracked.add(key_of(request.obj) if isinstance(request, Update) else request.key)
         for key in map(key_of, victims):
-            if key not in sync.deleted and is_done(sync.untracked[key]):
+            if key not in sync.deleted and is_ok_or_not_found(sync.untracked[key]):
                 yield f"{sync.name} stops tracking active pod {key}, but does not delete it"
 
 
@@ -147,19 +147,21 @@ def job_deletes_exactly_surplus_pods(
     by=(JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
-def job_sync_updates_pod_counts(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
+def job_sync_updates_pod_counts(
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Iterator[str]:
     """Every sync leaves current counts of the active, ready and terminating pods in the status.
 
     After a failed request, the counts may be those from before the sync, but never assume that the
     request took effect. The key is then requeued.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     if sync.errors and seen.requeue_after is None:
         yield f"a request in the sync of {sync.name} failed, but it is not requeued"
     created = sum(response.ok for request, response in sync.calls if isinstance(request, Create))
-    staying = [pod for pod in sync.active if not is_done(sync.deleted.get(key_of(pod)))]
+    staying = [pod for pod in sync.active if not is_ok_or_not_found(sync.deleted.get(key_of(pod)))]
     active, terminating, status = len(sync.active), len(sync.terminating), sync.status
     counts = {
         "active": (active, len(staying) + created),
@@ -174,7 +176,7 @@ def job_sync_updates_pod_counts(nothing: None, seen: ReconcileRan, syncs: Syncs)
             yield f"the sync of {sync.name} leaves status.{field}={reported}; expected {after}"
 
 
-def _check_index(sync: JobSync, pod: Pod) -> Iterator[str]:
+def _check_completion_index(sync: JobSync, pod: Pod) -> Iterator[str]:
     """Yield what the pod of an Indexed Job lacks."""
     job, index = sync.job, completion_index(pod)
     if pod.metadata.labels.get(COMPLETION_INDEX_ANNOTATION) != str(index):
@@ -183,16 +185,19 @@ def _check_index(sync: JobSync, pod: Pod) -> Iterator[str]:
         yield f"the hostname {job.metadata.name}-{index}"
     for container in (*pod.spec.init_containers, *pod.spec.containers):
         if [each.get("name") for each in container.rest.get("env") or ()].count(
-            INDEX_VARIABLE
+            INDEX_ENV_VARIABLE
         ) != 1:
-            yield f"exactly one variable {INDEX_VARIABLE} in container {container.name}"
+            yield f"exactly one variable {INDEX_ENV_VARIABLE} in container {container.name}"
     if job.spec.backoff_limit_per_index is None:
         return
     previous, expected = sync.last_failure_of(index), [0, 0]
     if previous is not None:
-        expected = earlier_failures(previous)
-        expected[failure_action(job, previous) == "Ignore"] += 1
-    if earlier_failures(pod) != expected or FAILURE_COUNTS[0] not in pod.metadata.annotations:
+        expected = earlier_index_failures(previous)
+        expected[failure_policy_action(job, previous) == "Ignore"] += 1
+    if (
+        earlier_index_failures(pod) != expected
+        or FAILURE_COUNT_ANNOTATIONS[0] not in pod.metadata.annotations
+    ):
         yield f"annotations for {expected[0]} counted and {expected[1]} ignored failures"
 
 
@@ -204,14 +209,14 @@ def _check_index(sync: JobSync, pod: Pod) -> Iterator[str]:
     ghosts=(syncs_in_progress,),
 )
 def job_pod_metadata_matches_template(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A new Job pod has the annotations and finalizers of its template.
 
     In an Indexed Job, it also has its index in a label, its hostname and an environment variable,
     and the failure counts of its index in annotations.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     for pod in sync.created:
@@ -223,26 +228,26 @@ def job_pod_metadata_matches_template(
             f"the finalizer {f}" for f in template.finalizers if f not in metadata.finalizers
         ]
         if sync.job.spec.is_indexed:
-            lacking += _check_index(sync, pod)
+            lacking += _check_completion_index(sync, pod)
         for each in lacking:
             yield f"{sync.name} creates a pod without {each}"
 
 
-Finished = frozenset[tuple[str, str]]
+FinishedJobs = frozenset[tuple[str, str]]
 """Pairs of a process and the UID of a Job that it has marked finished."""
 
 
 @history(
     "kube",
     source="job_controller.go: finishedJobExpectations",
-    start=Finished(),
+    start=FinishedJobs(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def job_not_resynced_after_finishing(
-    finished: Finished, seen: ReconcileRan, syncs: Syncs
-) -> Generator[str, None, Finished]:
+    finished: FinishedJobs, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Generator[str, None, FinishedJobs]:
     """A controller that has marked a Job finished leaves it alone, even if its cache is stale.
 
     After a restart, it knows only what its cache shows.
@@ -314,7 +319,7 @@ def job_creates_no_surplus_despite_cache_lag(
         most = 1 if job.spec.parallelism is None else job.spec.parallelism
         if len(running) + unseen >= most:
             # a late event explains only an excess that the cache does not show
-            yield about(
+            yield with_subject(
                 uid if len(running) < most else None,
                 f"{seen.sentence()}, exceeding parallelism={most}: its cache shows "
                 f"{format_count(len(running), 'active pod')}, and it has created {unseen} more "

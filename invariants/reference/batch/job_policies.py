@@ -14,19 +14,23 @@ from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     backoff_seconds,
     completion_index,
-    earlier_failures,
+    earlier_index_failures,
+    find_true_condition,
     finish_time,
     has_tracking_finalizer,
     interim_condition,
     terminal_condition,
-    true_condition,
     uncounted_pods,
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
 from wavetank.invariants.kube.oracle.pods import is_active
-from wavetank.invariants.reference.oracle.job_syncs import MAX_PODS_PER_SYNC, JobSync, job_sync
+from wavetank.invariants.reference.oracle.job_syncs import (
+    MAX_PODS_PER_SYNC,
+    JobSync,
+    finished_job_sync,
+)
 from wavetank.invariants.reference.oracle.syncs import (
-    Syncs,
+    ControllerSyncs,
     describe_requeue,
     is_requeued_within,
     syncs_in_progress,
@@ -37,7 +41,7 @@ from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
 
-TERMINAL_TYPES = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
+TERMINAL_CONDITION_TYPES = {"FailureTarget": "Failed", "SuccessCriteriaMet": "Complete"}
 """The terminal condition that follows each interim condition."""
 
 
@@ -63,18 +67,20 @@ def _applicable_outcomes(sync: JobSync) -> dict[tuple[str, str], str]:
     ghosts=(syncs_in_progress,),
 )
 def job_ends_exactly_when_policy_requires(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job ends exactly when one of its policies requires it, and reports a reason that applies.
 
     The controller defers this to the next sync if it could not delete a pod or has unfulfilled
     expectations (``syncJob``). It requeues the Job in time for its deadline.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     outcomes = _applicable_outcomes(sync)
-    reported = [c for type in TERMINAL_TYPES if (c := true_condition(sync.status, type))]
+    reported = [
+        c for type in TERMINAL_CONDITION_TYPES if (c := find_true_condition(sync.status, type))
+    ]
     for each in reported:
         prefix = f"{sync.name} gets the condition {each.type} with reason {each.reason}"
         if (each.type, each.reason) not in outcomes:
@@ -96,13 +102,13 @@ def job_ends_exactly_when_policy_requires(
     ghosts=(syncs_in_progress,),
 )
 def job_finishes_once_all_pods_terminated(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job becomes Complete or Failed exactly when all its pods have terminated and are counted.
 
     That condition has the reason of the SuccessCriteriaMet or FailureTarget condition before it.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or len(sync.tracked) > MAX_PODS_PER_SYNC:
         return
     status, uncounted = sync.status, uncounted_pods(sync.status)
@@ -115,7 +121,7 @@ def job_finishes_once_all_pods_terminated(
     elif not is_due:
         yield f"{sync.name} is marked {terminal.type} before all its pods are stopped and counted"
     elif interim is None or (
-        (TERMINAL_TYPES[interim.type], interim.reason) != (terminal.type, terminal.reason)
+        (TERMINAL_CONDITION_TYPES[interim.type], interim.reason) != (terminal.type, terminal.reason)
     ):
         yield f"{sync.name} is marked {terminal.type} without the matching interim condition"
     elif {terminal.last_transition_time, status.completion_time or sync.now} != {sync.now}:
@@ -130,17 +136,19 @@ def job_finishes_once_all_pods_terminated(
     ghosts=(syncs_in_progress,),
 )
 def job_suspension_updates_condition_and_start_time(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Suspended condition follows the spec, and startTime is the last start or resumption.
 
     The condition changes only in a sync that also deletes or creates the pods.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     job, status = sync.job, sync.status
-    was, is_suspended = (true_condition(s, "Suspended") is not None for s in (job.status, status))
+    was, is_suspended = (
+        find_true_condition(s, "Suspended") is not None for s in (job.status, status)
+    )
     expected = job.spec.suspend if sync.may_resize and not sync.concludes else was
     if is_suspended != expected:
         yield f"the sync of {sync.name} leaves Suspended={is_suspended}; expected {expected}"
@@ -154,14 +162,14 @@ def job_suspension_updates_condition_and_start_time(
         yield f"{sync.name} has two conditions of one type: {', '.join(types)}"
 
 
-Streak = tuple[int, int]
+FailureStreak = tuple[int, int]
 """The number of pod failures since a Job's last success, and the time of the latest."""
 
-Streaks = FrozenMap[tuple[str, str], Streak]
+FailureStreaks = FrozenMap[tuple[str, str], FailureStreak]
 """The streaks that the controllers know, by process and Job UID."""
 
 
-def _extend_streak(streak: Streak, sync: JobSync) -> Streak:
+def _extend_failure_streak(streak: FailureStreak, sync: JobSync) -> FailureStreak:
     """Return the streak after the pods that this sync sees finished for the first time."""
     times = list(map(finish_time, sync.new_failures))
     if sync.new_successes:
@@ -182,7 +190,9 @@ def _has_recorded_failures(sync: JobSync) -> bool:
     return False
 
 
-def _backoffs(streaks: Streaks, seen: ReconcileRan, syncs: Syncs) -> tuple[dict[int, int], Streaks]:
+def _remaining_backoffs(
+    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+) -> tuple[dict[int, int], FailureStreaks]:
     """Return the seconds of backoff left for each vacancy of the sync, and the updated streaks.
 
     A controller keeps the streaks in memory, and adds to one when it has written the status.
@@ -194,17 +204,17 @@ def _backoffs(streaks: Streaks, seen: ReconcileRan, syncs: Syncs) -> tuple[dict[
     entry, known = (seen.process, job.metadata.uid), record.memory.get(job.metadata.uid)
     if known is None or terminal_condition(job.status):
         streaks = streaks.discard(entry)
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return {}, streaks
     # the failures during the warm-up were not observed
     initial = getattr(known, "failures", 0), getattr(known, "last_failure", None) or 0
     before = streaks.get(entry, initial)
-    streak, waits = _extend_streak(before, sync), {}
+    streak, waits = _extend_failure_streak(before, sync), {}
     for index in set(sync.vacancies):
         failures, last = streak if job.spec.backoff_limit_per_index is None else (0, 0)
         if pod := sync.last_failure_of(index):
-            failures, last = sum(earlier_failures(pod)) + 1, finish_time(pod)
+            failures, last = sum(earlier_index_failures(pod)) + 1, finish_time(pod)
         waits[index] = max(0, last + backoff_seconds(failures) - sync.now) if failures else 0
     return waits, streaks.set(entry, streak if _has_recorded_failures(sync) else before)
 
@@ -219,21 +229,21 @@ BACKOFF_DOCS = f"{JOB_DOCS}, pod backoff failure policy, backoff limit per index
 @history(
     "kube",
     source=BACKOFF_DOCS,
-    start=Streaks(),
+    start=FailureStreaks(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def job_replaces_failed_pods_with_backoff(
-    streaks: Streaks, seen: ReconcileRan, syncs: Syncs
-) -> Generator[str, None, Streaks]:
+    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Generator[str, None, FailureStreaks]:
     """A Job waits 10 s before it replaces a failed pod, and twice as long after each next failure.
 
     A success or a restart of the controller resets the delay. With backoffLimitPerIndex, each index
     has its own.
     """
-    waits, streaks = _backoffs(streaks, seen, syncs)
-    if sync := job_sync(syncs, seen):
+    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
+    if sync := finished_job_sync(syncs, seen):
         for index in sorted(set(map(completion_index, sync.created))):
             if left := waits.get(index):
                 yield f"{sync.name} creates {_describe_pod(index)} with {left} s of backoff left"
@@ -243,17 +253,17 @@ def job_replaces_failed_pods_with_backoff(
 @history(
     "kube",
     source=BACKOFF_DOCS,
-    start=Streaks(),
+    start=FailureStreaks(),
     sees=(ReconcileRan,),
     by=(JOB_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
 def job_creates_missing_pods_after_backoff(
-    streaks: Streaks, seen: ReconcileRan, syncs: Syncs
-) -> Generator[str, None, Streaks]:
+    streaks: FailureStreaks, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Generator[str, None, FailureStreaks]:
     """A Job creates every missing pod whose backoff is over, or is requeued until one is."""
-    waits, streaks = _backoffs(streaks, seen, syncs)
-    sync = job_sync(syncs, seen)
+    waits, streaks = _remaining_backoffs(streaks, seen, syncs)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not waits or Create in sync.errors:
         return streaks
     due = Counter(index for index in sync.vacancies if not waits[index])

@@ -14,10 +14,10 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.batch.job_status import reported_counts, updated_jobs
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
+    find_true_condition,
     has_tracking_finalizer,
     interim_condition,
     terminal_condition,
-    true_condition,
 )
 from wavetank.invariants.kube.oracle.names import (
     JOB_CONTROLLER,
@@ -25,8 +25,8 @@ from wavetank.invariants.kube.oracle.names import (
 )
 from wavetank.invariants.kube.oracle.ownership import (
     controlled_pods,
-    has_orphans,
     selected_dependents,
+    selects_cached_orphan,
 )
 from wavetank.invariants.kube.oracle.pods import is_active, is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_replica_set_pod_write, was_fault_injected
@@ -103,7 +103,7 @@ def finished_job_pods(
     if owner is None or owner.kind != Job.kind:
         return known
     metadata, phase = seen.obj.metadata, seen.obj.status.phase
-    if seen.verb == "updated" and _is_tracked_anew(seen.before, seen.obj):
+    if seen.verb == "updated" and _may_be_tracked_again(seen.before, seen.obj):
         known = _allow_recount(known, owner.uid, seen)
     entry = (owner.uid, metadata.uid)
     if phase == "Succeeded":
@@ -116,7 +116,7 @@ def finished_job_pods(
     return evolve(known, badly=known.badly | {entry})
 
 
-def _is_tracked_anew(old: Pod, new: Pod) -> bool:
+def _may_be_tracked_again(old: Pod, new: Pod) -> bool:
     """Return whether the update may return a pod to those that its Job has still to count.
 
     Those are the pods that it controls and selects, and that have the tracking finalizer.
@@ -233,7 +233,7 @@ def job_complete_or_failed_condition_is_justified(
         if interim_condition(was) or terminal_condition(was):
             continue
         complete, failed = (
-            true_condition(job.status, interim) or true_condition(job.status, terminal)
+            find_true_condition(job.status, interim) or find_true_condition(job.status, terminal)
             for interim, terminal in (
                 ("SuccessCriteriaMet", "Complete"),
                 ("FailureTarget", "Failed"),
@@ -304,7 +304,7 @@ def job_status_matches_cache(
     if not isinstance(request, UpdateStatus) or not isinstance(request.obj, Job) or not done.well:
         return syncs
     job, status = request.obj, request.obj.status
-    if has_orphans(seen.view, job, Pod):
+    if selects_cached_orphan(seen.view, job, Pod):
         return syncs
     owned = selected_dependents(seen.view, job, Pod)
     pods = [p for p in owned if not is_terminal(p)]
@@ -322,7 +322,7 @@ def job_status_matches_cache(
             f"{seen.sentence()}: the Job is marked finished while it still has active or "
             "terminating pods"
         )
-    if (status.completion_time is None) != (true_condition(status, "Complete") is None):
+    if (status.completion_time is None) != (find_true_condition(status, "Complete") is None):
         yield f"{seen.sentence()}: completionTime must be set if and only if the Job is Complete"
     if status.start_time is None and not job.spec.suspend:
         yield f"{seen.sentence()}: the Job is not suspended, but has no startTime"

@@ -13,13 +13,13 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.jobs import (
     JOB_DOCS,
     completion_index,
-    failure_action,
+    counts_as_failed,
+    failure_policy_action,
+    find_true_condition,
     has_tracking_finalizer,
-    is_failure,
     is_managed_externally,
     parse_indexes,
     terminal_condition,
-    true_condition,
     uncounted_pods,
 )
 from wavetank.invariants.kube.oracle.names import JOB_CONTROLLER
@@ -33,17 +33,17 @@ from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.reference.oracle.job_syncs import (
     MAX_PODS_PER_SYNC,
     JobSync,
-    is_done,
-    job_sync,
+    finished_job_sync,
+    is_ok_or_not_found,
 )
-from wavetank.invariants.reference.oracle.syncs import Syncs, syncs_in_progress
+from wavetank.invariants.reference.oracle.syncs import ControllerSyncs, syncs_in_progress
 from wavetank.invariants.selection import selector_matches
-from wavetank.invariants.triggers import Excused, Fired, about, trigger
+from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Update, UpdateStatus
-from wavetank.model.client.index import ORPHANS
+from wavetank.model.client.index import ORPHAN_INDEX_KEY
 from wavetank.model.client.observed import Asked, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -58,32 +58,32 @@ def _counted_outcome(sync: JobSync, pod: Pod) -> str:
         return ""
     if pod.status.phase == "Succeeded":
         return "succeeded"
-    job_fails = sync.concludes and true_condition(sync.status, "FailureTarget") is not None
-    has_failed = is_failure(sync.job, pod) or job_fails
-    return "failed" if has_failed and failure_action(sync.job, pod) != "Ignore" else ""
+    job_fails = sync.concludes and find_true_condition(sync.status, "FailureTarget") is not None
+    has_failed = counts_as_failed(sync.job, pod) or job_fails
+    return "failed" if has_failed and failure_policy_action(sync.job, pod) != "Ignore" else ""
 
 
-def _is_recorded(sync: JobSync, pod: Pod, status: JobStatus) -> bool:
+def _is_recorded_in_status(sync: JobSync, pod: Pod, status: JobStatus) -> bool:
     outcome, uncounted = _counted_outcome(sync, pod), uncounted_pods(status)
     if outcome == "succeeded" and sync.job.spec.is_indexed:
         return completion_index(pod) in parse_indexes(status.completed_indexes)
     return not outcome or pod.metadata.uid in (*uncounted.succeeded, *uncounted.failed)
 
 
-def _is_due(sync: JobSync, pod: Pod) -> bool | None:
+def _must_remove_finalizer(sync: JobSync, pod: Pod) -> bool | None:
     """Return whether the pod's finalizer must be removed now, or None if either is right.
 
     With backoffLimitPerIndex, the last failed pod of an index is kept until its replacement exists.
     """
     if sync.concludes or is_deleting(sync.job) or pod.status.phase == "Succeeded":
         return True
-    if not is_failure(sync.job, pod):
+    if not counts_as_failed(sync.job, pod):
         return False
     index = completion_index(pod)
     settled = {*map(completion_index, sync.active), *sync.completed_indexes, *sync.failed_indexes}
     if not sync.is_countable(pod) or index in settled or sync.last_failure_of(index) != pod:
         return True
-    others = (each for each in sync.terminating if not is_failure(sync.job, each))
+    others = (each for each in sync.terminating if not counts_as_failed(sync.job, each))
     return None if index in map(completion_index, others) else False
 
 
@@ -95,13 +95,13 @@ def _is_due(sync: JobSync, pod: Pod) -> bool | None:
     ghosts=(syncs_in_progress,),
 )
 def job_removes_pod_finalizer_once_recorded(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod loses its tracking finalizer as soon as it has finished and the status records it.
 
     It keeps the finalizer until then, unless the Job deletes it as surplus.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or not sync.tracked:
         return
     pods, stored = {key_of(pod): pod for pod in sync.tracked}, sync.job.status
@@ -115,13 +115,13 @@ def job_removes_pod_finalizer_once_recorded(
             pods[key_of(pod)] = pod
             continue
         prefix = f"{seen.process} removes the tracking finalizer of pod {key_of(pod)}"
-        if _is_due(sync, pod) is False:
+        if _must_remove_finalizer(sync, pod) is False:
             yield f"{prefix}, which has not finished or whose index still needs its failure count"
-        elif not _is_recorded(sync, pod, stored):
+        elif not _is_recorded_in_status(sync, pod, stored):
             outcome = _counted_outcome(sync, pod)
             yield f"{prefix} before the status of {sync.name} records it as {outcome}"
     if UpdateStatus not in sync.errors and len(sync.tracked) <= MAX_PODS_PER_SYNC:
-        for key in (key for key, pod in pods.items() if _is_due(sync, pod)):
+        for key in (key for key, pod in pods.items() if _must_remove_finalizer(sync, pod)):
             yield f"the sync of {sync.name} leaves the tracking finalizer on finished pod {key}"
 
 
@@ -133,18 +133,20 @@ def job_removes_pod_finalizer_once_recorded(
     ghosts=(syncs_in_progress,),
 )
 def job_counters_match_uncounted_terminated_pods(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A pod enters uncountedTerminatedPods under its real outcome, and leaves it for that counter.
 
     It leaves exactly when its tracking finalizer is gone. The index lists of an Indexed Job name
     exactly the completed and the failed indexes.
     """
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None:
         return
     pods = {pod.metadata.uid: pod for pod in sync.tracked}
-    held = {uid for uid, pod in pods.items() if not is_done(sync.untracked.get(key_of(pod)))}
+    held = {
+        uid for uid, pod in pods.items() if not is_ok_or_not_found(sync.untracked.get(key_of(pod)))
+    }
     for outcome in ("failed",) if sync.job.spec.is_indexed else ("succeeded", "failed"):
         field = f"uncountedTerminatedPods.{outcome}"
         for old, new in pairwise(sync.statuses):
@@ -168,7 +170,7 @@ def job_counters_match_uncounted_terminated_pods(
         yield from _check_indexes(sync)
 
 
-def _index_list(indexes: set[int]) -> str:
+def _format_indexes(indexes: set[int]) -> str:
     """Return the indexes in ascending order, with three or more in a row as a range."""
     text = ""
     for index in sorted(indexes):
@@ -183,8 +185,8 @@ def _check_indexes(sync: JobSync) -> Iterator[str]:
         ("completedIndexes", status.completed_indexes, sync.completed_indexes),
         ("failedIndexes", status.failed_indexes, sync.failed_indexes),
     ):
-        if (text or "") != _index_list(expected):
-            yield f"{sync.name} has {field}={text!r}; expected {_index_list(expected)!r}"
+        if (text or "") != _format_indexes(expected):
+            yield f"{sync.name} has {field}={text!r}; expected {_format_indexes(expected)!r}"
     if status.succeeded != sync.succeeded or uncounted_pods(status).succeeded:
         yield f"{sync.name} does not report succeeded={sync.succeeded}, one per completed index"
     if (status.failed_indexes is None) != (sync.job.spec.backoff_limit_per_index is None):
@@ -192,7 +194,7 @@ def _check_indexes(sync: JobSync) -> Iterator[str]:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> TriggerResult:
     """An existing pod gets the tracking finalizer, or a new controller while it has it."""
     if seen.kind != Pod.kind or seen.verb != "updated" or not has_tracking_finalizer(seen.obj):
         return False
@@ -200,7 +202,7 @@ def pod_was_adopted(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -
     return not (is_same and has_tracking_finalizer(seen.before)) and (seen.uid,)
 
 
-def may_overlook_finalizer(plane: ControlPlane, adopted: Excused) -> bool:
+def may_overlook_finalizer(plane: ControlPlane, adopted: ExcusedSubjects) -> bool:
     """Return whether an ``adopted`` pod has a new finalizer that the controller takes for removed.
 
     It observes the removal of the old one only if its cache shows that on a pod of the Job
@@ -234,7 +236,7 @@ def job_counts_pod_only_after_finalizer_removal(
             uid, stored = pod.metadata.uid, after.stored_object(Pod.kind, key_of(pod))
             is_there = stored is not None and stored.metadata.uid == uid
             if uid in gone and is_there and has_tracking_finalizer(stored):
-                yield about(
+                yield with_subject(
                     uid,
                     f"{seen.sentence()}, and counts pod {key_of(pod)}, which still has the "
                     "tracking finalizer",
@@ -249,7 +251,7 @@ def job_counts_pod_only_after_finalizer_removal(
     ghosts=(syncs_in_progress,),
 )
 def job_sync_skips_unmanaged_jobs_and_foreign_pods(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """The Job controller leaves alone a finished or externally managed Job, and other Jobs' pods.
 
@@ -286,17 +288,17 @@ def job_sync_skips_unmanaged_jobs_and_foreign_pods(
     ghosts=(syncs_in_progress,),
 )
 def job_adopts_and_releases_pods_by_selector(
-    nothing: None, seen: ReconcileRan, syncs: Syncs
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
 ) -> Iterator[str]:
     """A Job adopts the orphans that it selects, tracks them, and releases other pods."""
-    sync = job_sync(syncs, seen)
+    sync = finished_job_sync(syncs, seen)
     if sync is None or is_deleting(sync.job):
         return
     job, view = sync.job, syncs[seen.process].view
     updates = [request.obj for request, _ in sync.calls if isinstance(request, Update)]
     adopted = {key_of(p) for p in updates if is_controlled_by(p, job) and has_tracking_finalizer(p)}
     released = {key_of(pod) for pod in updates if not is_controlled_by(pod, job)}
-    for pod in view.managed_by(Pod, ORPHANS):
+    for pod in view.managed_by(Pod, ORPHAN_INDEX_KEY):
         is_near = pod.metadata.namespace == job.metadata.namespace and not is_deleting(pod)
         is_selected = is_near and selector_matches(job.spec.selector, pod.metadata.labels)
         if is_selected != (key_of(pod) in adopted):

@@ -10,13 +10,13 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.jobs import (
     expiry_time,
-    is_expired,
+    is_ttl_expired,
 )
 from wavetank.invariants.kube.oracle.names import (
     TTL_CONTROLLER,
 )
 from wavetank.invariants.reference.oracle.syncs import (
-    Syncs,
+    ControllerSyncs,
     describe_requeue,
     is_requeued_within,
     syncs_in_progress,
@@ -36,7 +36,9 @@ from wavetank.model.interface import Action
     by=(TTL_CONTROLLER,),
     ghosts=(syncs_in_progress,),
 )
-def job_deleted_when_ttl_expires(nothing: None, seen: ReconcileRan, syncs: Syncs) -> Iterator[str]:
+def job_deleted_when_ttl_expires(
+    nothing: None, seen: ReconcileRan, syncs: ControllerSyncs
+) -> Iterator[str]:
     """A Job is deleted with its pods once its time to live expires, and is requeued until then.
 
     The deletion names the UID of the Job that was last read, and is not repeated while that Job is
@@ -83,6 +85,6 @@ def job_not_deleted_before_ttl(
         if isinstance(seen, Answered):
             job = seen.response.obj
         elif isinstance(seen.request, Delete) and not (
-            isinstance(job, Job) and is_expired(job, seen.view.now)
+            isinstance(job, Job) and is_ttl_expired(job, seen.view.now)
         ):
             yield f"{seen.sentence()} before ttlSecondsAfterFinished has expired"

@@ -11,10 +11,10 @@ from collections.abc import Hashable, Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always
-from wavetank.invariants.kube.oracle.state import no_state
+from wavetank.invariants.kube.oracle.state import read_no_state
 from wavetank.model.apiserver.requests import Create, Delete, Get, Request
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
-from wavetank.model.client.process import Running
+from wavetank.model.client.process import RunningProgram
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import ProcessName
@@ -23,7 +23,7 @@ from wavetank.model.values import frozen
 MAX_ATTEMPTS = 5
 """The longest retry loop within one sync: ``nodeStatusUpdateRetry``, ``retry.DefaultRetry``."""
 
-BUILT_IN_PROGRAMS = (
+BUILT_IN_MODULE_PREFIXES = (
     *(f"wavetank.model.{each}" for each in ("controllers", "scheduler", "kubelet", "services")),
     "wavetank.core.defects",
 )
@@ -31,7 +31,7 @@ BUILT_IN_PROGRAMS = (
 
 
 @frozen
-class Rejection:
+class RejectedRequest:
     """A ``request`` of a ``process`` for a work queue ``key``, rejected since its last back-off.
 
     ``sender``: the running program that sent it. It is None once the sync has ended and the key
@@ -45,42 +45,45 @@ class Rejection:
 
 
 @frozen
-class Retries:
+class RetryHistory:
     """The ``rejections`` that no back-off has followed, and a message about a ``repeat``, or ""."""
 
-    rejections: tuple[Rejection, ...] = ()
+    rejections: tuple[RejectedRequest, ...] = ()
     repeat: str = ""
 
 
-NO_RETRIES = Retries()
+NO_RETRIES = RetryHistory()
 
 
-def _program_identity(running: Running) -> tuple[str, int]:
+def _program_identity(running: RunningProgram) -> tuple[str, int]:
     """Distinguish the programs of one key: a binding runs beside the pod's status update."""
     return running.waiting.program, running.nth
 
 
-def _with_response(retries: Retries, before: ControlPlane, seen: Answered) -> Retries:
+def _record_response(retries: RetryHistory, before: ControlPlane, seen: Answered) -> RetryHistory:
     request, response = seen.request, seen.response
     process = before.processes.get(seen.process)
     programs = () if process is None else process.running.values()
     sender = next((each for each in programs if each.request is request), None)
-    if sender is None or not sender.waiting.program.startswith(BUILT_IN_PROGRAMS):
+    if sender is None or not sender.waiting.program.startswith(BUILT_IN_MODULE_PREFIXES):
         return retries
-    rejection, repeat = Rejection(seen.process, sender.key, request, _program_identity(sender)), ""
+    rejection, repeat = (
+        RejectedRequest(seen.process, sender.key, request, _program_identity(sender)),
+        "",
+    )
     is_batch = isinstance(request, Create) and not request.obj.metadata.name
     if evolve(rejection, sender=None) in retries.rejections:
         repeat = "after a rejection, it requeued the key without a rate limit and sent it again"
     elif not is_batch and retries.rejections.count(rejection) >= MAX_ATTEMPTS:
         repeat = f"the same sync has already had it rejected {MAX_ATTEMPTS} times"
     if repeat:
-        return Retries(repeat=f"{seen.sentence()}; {repeat}")
+        return RetryHistory(repeat=f"{seen.sentence()}; {repeat}")
     if response.ok or (response.code == 404 and isinstance(request, Get | Delete)):
         return retries
-    return Retries((*retries.rejections, rejection))
+    return RetryHistory((*retries.rejections, rejection))
 
 
-def _is_requeued_at_once(before: ControlPlane, seen: ReconcileRan, after: ControlPlane) -> bool:
+def _is_requeued_immediately(before: ControlPlane, seen: ReconcileRan, after: ControlPlane) -> bool:
     if seen.is_rate_limited:
         return False
     if seen.requeue_after is not None and seen.requeue_after <= 0:
@@ -91,15 +94,15 @@ def _is_requeued_at_once(before: ControlPlane, seen: ReconcileRan, after: Contro
 
 @ghost("kube", start=lambda plane: NO_RETRIES, sees=(ReconcileBegan, Answered, ReconcileRan))
 def retries_without_backoff(
-    retries: Retries,
+    retries: RetryHistory,
     before: ControlPlane,
     seen: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
-) -> Retries:
+) -> RetryHistory:
     """The rejected requests whose sync is still running, or was requeued without a rate limit."""
     if type(seen) is Answered:
         is_relevant = retries.rejections or not seen.response.ok
-        return _with_response(retries, before, seen) if is_relevant else retries
+        return _record_response(retries, before, seen) if is_relevant else retries
     if not retries.rejections or isinstance(seen, Answered):
         return retries
     own = [e for e in retries.rejections if (e.process, e.key) == (seen.process, seen.key)]
@@ -111,23 +114,23 @@ def retries_without_backoff(
         for e in plane.processes[seen.process].running.values()
         if e.key == seen.key
     }
-    if isinstance(seen, ReconcileRan) and _is_requeued_at_once(before, seen, after):
+    if isinstance(seen, ReconcileRan) and _is_requeued_immediately(before, seen, after):
         kept = list(dict.fromkeys(evolve(each, sender=None) for each in own))
     else:
         is_retry = bool(running) or isinstance(seen, ReconcileBegan)
         kept = [each for each in own if (each.sender in running if each.sender else is_retry)]
     others = (each for each in retries.rejections if each not in own)
-    return Retries((*others, *kept))
+    return RetryHistory((*others, *kept))
 
 
 @always(
     "kube",
     source="client-go workqueue: AddRateLimited; Kubernetes community: Writing Controllers",
-    reads=no_state,
+    reads=read_no_state,
     ghosts=(retries_without_backoff,),
 )
 def controller_retries_rejected_request_with_backoff(
-    nothing: None, retries: Retries
+    nothing: None, retries: RetryHistory
 ) -> Iterator[str]:
     """A rejected request is sent again only after a rate-limited requeue, a timer or an event.
 

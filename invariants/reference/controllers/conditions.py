@@ -8,24 +8,24 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, is_built_in
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, is_built_in_process
 from wavetank.invariants.kube.oracle.state import ApiEvents
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.client.flags import PDB_CONDITIONS_FLAG
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-CONVENTIONS = "Kubernetes API conventions: typical status properties"
+STATUS_CONVENTIONS_DOCS = "Kubernetes API conventions: typical status properties"
 
 _STATUS_UPDATES = Only(requests=(UpdateStatus,))
 
 
-@transition("kube", source=CONVENTIONS, sees=(ApiEvent,), only=_STATUS_UPDATES)
+@transition("kube", source=STATUS_CONVENTIONS_DOCS, sees=(ApiEvent,), only=_STATUS_UPDATES)
 def status_conditions_follow_api_conventions(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
@@ -35,7 +35,7 @@ def status_conditions_follow_api_conventions(
     """
     for seen in observed:
         was, now = (getattr(each.status, "conditions", ()) for each in (seen.before, seen.obj))
-        if was == now or not is_built_in(seen.by):
+        if was == now or not is_built_in_process(seen.by):
             continue
         old = {each.type: each for each in was}
         if len(now) - len({each.type for each in now}) > len(was) - len(old):
@@ -52,7 +52,7 @@ def status_conditions_follow_api_conventions(
                 yield f"{seen.sentence()}: the reason {new.reason} does not fit {new.message!r}"
 
 
-@transition("kube", source=CONVENTIONS, sees=(ApiEvent,), of=("PodDisruptionBudget",))
+@transition("kube", source=STATUS_CONVENTIONS_DOCS, sees=(ApiEvent,), of=("PodDisruptionBudget",))
 def pdb_condition_matches_disruptions_allowed(
     before: ControlPlane, action: Action, after: ControlPlane, observed: ApiEvents
 ) -> Iterator[str]:
@@ -62,7 +62,7 @@ def pdb_condition_matches_disruptions_allowed(
         is_allowed = status.disruptions_allowed > 0
         conditions = status.rest.get("conditions") or ()
         is_missing = all(each["type"] != "DisruptionAllowed" for each in conditions)
-        if is_missing and BUDGET_CONDITIONS in after.config.flags:
+        if is_missing and PDB_CONDITIONS_FLAG in after.config.flags:
             yield f"{seen.sentence()}: it has no DisruptionAllowed condition"
         for each in conditions:
             found = each["status"] == "True", each.get("reason") == "SufficientPods"
@@ -75,7 +75,7 @@ def pdb_condition_matches_disruptions_allowed(
 
 @transition(
     "kube",
-    source=CONVENTIONS,
+    source=STATUS_CONVENTIONS_DOCS,
     sees=(Asked,),
     only=_STATUS_UPDATES,
     by=(KUBELET_PREFIX, "scheduler"),

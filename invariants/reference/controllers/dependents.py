@@ -114,7 +114,7 @@ SLOW_START_CONTROLLERS = ("replicaset-controller", "daemonset-controller", "job-
 
 
 @frozen
-class SlowStart:
+class SlowStartBatch:
     """Pod creations in the current sync.
 
     ``asked`` counts the requests so far. ``most`` is the limit once one has failed, and 0 until
@@ -125,13 +125,13 @@ class SlowStart:
     most: int = 0
 
 
-SlowStarts = FrozenMap[str, SlowStart]
+SlowStartBatches = FrozenMap[str, SlowStartBatch]
 
 
 @history(
     "kube",
     source="controller_utils.go: slowStartBatch",
-    start=SlowStarts(),
+    start=SlowStartBatches(),
     sees=(
         ReconcileBegan,
         Answered,
@@ -139,14 +139,14 @@ SlowStarts = FrozenMap[str, SlowStart]
     by=SLOW_START_CONTROLLERS,
 )
 def workload_creates_pods_in_slow_start_batches(
-    making: SlowStarts, seen: ReconcileBegan | Answered
-) -> Generator[str, None, SlowStarts]:
+    making: SlowStartBatches, seen: ReconcileBegan | Answered
+) -> Generator[str, None, SlowStartBatches]:
     """Pods are created in batches of 1, 2, 4 and so on, and a batch with a failure is the last."""
     if isinstance(seen, ReconcileBegan):
         return making.discard(seen.process)
     if not isinstance(seen.request, Create) or not isinstance(seen.request.obj, Pod):
         return making
-    so_far = making.get(seen.process, SlowStart())
+    so_far = making.get(seen.process, SlowStartBatch())
     asked, most = so_far.asked + 1, so_far.most
     if most and asked > most:
         yield (
@@ -155,7 +155,7 @@ def workload_creates_pods_in_slow_start_batches(
         )
     if not most and not seen.response.ok:
         most = 2 ** asked.bit_length() - 1
-    return making.set(seen.process, SlowStart(asked, most))
+    return making.set(seen.process, SlowStartBatch(asked, most))
 
 
 ADOPTED_KINDS = (Pod.kind, ReplicaSet.kind, "ControllerRevision")

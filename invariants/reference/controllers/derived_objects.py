@@ -6,53 +6,65 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.api_objects import at
+from wavetank.invariants.kube.oracle.api_objects import value_at_path
 from wavetank.invariants.kube.oracle.state import has_http_requests
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.assembled.kube import ONLY_FOR_CLIENTS
+from wavetank.model.assembled.kube import HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.api_requests import Exchanged
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 
-_MIRRORING = {"endpointslice.kubernetes.io/managed-by": "endpointslicemirroring-controller.k8s.io"}
-_NOT_MIRRORED = ("/last-applied-configuration", "/last-change-trigger-time")
+_MIRRORING_MANAGED_BY_LABEL = {
+    "endpointslice.kubernetes.io/managed-by": "endpointslicemirroring-controller.k8s.io"
+}
+_UNMIRRORED_KEY_SUFFIXES = ("/last-applied-configuration", "/last-change-trigger-time")
 
 
-def _live(plane: ControlPlane, kind: str) -> dict[str, Any]:
+def _live_objects_as_json(plane: ControlPlane, kind: str) -> dict[str, Any]:
     objects = (each for each in plane.objects(kind) if each.metadata.deletion_timestamp is None)
     return {key_of(each): encode_object(each) for each in objects}
 
 
-def _endpoint(ip: str, is_ready: bool, address: Any, ports: Any, metadata: Any) -> str:
+def _format_endpoint(ip: str, is_ready: bool, address: Any, ports: Any, metadata: Any) -> str:
     numbers = sorted((e["port"], e.get("appProtocol", "")) for e in ports)
-    maps = (dict(sorted(at(metadata, key, {}).items())) for key in ("labels", "annotations"))
+    maps = (
+        dict(sorted(value_at_path(metadata, key, {}).items())) for key in ("labels", "annotations")
+    )
     fields = is_ready, address.get("hostname"), numbers, *maps
     return f"{ip} (ready, hostname, ports, labels, annotations) = {fields}"
 
 
-def _mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
-    services, expected = _live(plane, "Service"), set()
-    for key, source in _live(plane, "Endpoints").items():
-        labels, notes = (at(source["metadata"], each, {}) for each in ("labels", "annotations"))
+def _check_mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
+    services, expected = _live_objects_as_json(plane, "Service"), set()
+    for key, source in _live_objects_as_json(plane, "Endpoints").items():
+        labels, notes = (
+            value_at_path(source["metadata"], each, {}) for each in ("labels", "annotations")
+        )
         is_skipped = labels.get("endpointslice.kubernetes.io/skip-mirror") == "true"
-        if is_skipped or key not in services or at(services[key], "spec.selector"):
+        if is_skipped or key not in services or value_at_path(services[key], "spec.selector"):
             continue
         metadata = {
-            "labels": labels | _MIRRORING | {"kubernetes.io/service-name": key.partition("/")[2]},
-            "annotations": {k: v for k, v in notes.items() if not k.endswith(_NOT_MIRRORED)},
+            "labels": labels
+            | _MIRRORING_MANAGED_BY_LABEL
+            | {"kubernetes.io/service-name": key.partition("/")[2]},
+            "annotations": {
+                k: v for k, v in notes.items() if not k.endswith(_UNMIRRORED_KEY_SUFFIXES)
+            },
         }
         expected |= {
-            _endpoint(each["ip"], field == "addresses", each, subset["ports"], metadata)
+            _format_endpoint(each["ip"], field == "addresses", each, subset["ports"], metadata)
             for subset in source.get("subsets", ())
             for field in ("addresses", "notReadyAddresses")
             for each in subset.get(field, ())
         }
     found = {
-        _endpoint(ip, at(each, "conditions.ready", True), each, part["ports"], part["metadata"])
-        for part in _live(plane, "EndpointSlice").values()
-        if _MIRRORING.items() <= at(part, "metadata.labels", {}).items()
+        _format_endpoint(
+            ip, value_at_path(each, "conditions.ready", True), each, part["ports"], part["metadata"]
+        )
+        for part in _live_objects_as_json(plane, "EndpointSlice").values()
+        if _MIRRORING_MANAGED_BY_LABEL.items() <= value_at_path(part, "metadata.labels", {}).items()
         for each in part["endpoints"]
         for ip in each["addresses"]
     }
@@ -60,46 +72,55 @@ def _mirrored_endpoints(plane: ControlPlane) -> Iterator[str]:
     yield from (f"an EndpointSlice still mirrors {each}" for each in sorted(found - expected))
 
 
-def _aggregated_rules(plane: ControlPlane) -> Iterator[str]:
-    roles = _live(plane, "ClusterRole")
+def _check_aggregated_roles(plane: ControlPlane) -> Iterator[str]:
+    roles = _live_objects_as_json(plane, "ClusterRole")
     for name, role in roles.items():
-        selectors = at(role, "aggregationRule.clusterRoleSelectors", ())
+        selectors = value_at_path(role, "aggregationRule.clusterRoleSelectors", ())
         expected = {
             str(rule)
             for other in roles.values()
             for each in selectors
-            if at(each, "matchLabels", {}).items() <= at(other, "metadata.labels", {}).items()
-            for rule in at(other, "rules", ())
+            if value_at_path(each, "matchLabels", {}).items()
+            <= value_at_path(other, "metadata.labels", {}).items()
+            for rule in value_at_path(other, "rules", ())
         }
-        if selectors and sorted(map(str, at(role, "rules", ()))) != sorted(expected):
+        if selectors and sorted(map(str, value_at_path(role, "rules", ()))) != sorted(expected):
             yield f"ClusterRole {name} does not have the rules of the roles that it selects"
 
 
-def _root_certificates(plane: ControlPlane) -> Iterator[str]:
-    maps = _live(plane, "ConfigMap")
-    for name in _live(plane, "Namespace"):
-        if list(at(maps.get(f"{name}/kube-root-ca.crt"), "data", ())) != ["ca.crt"]:
+def _check_root_ca_config_maps(plane: ControlPlane) -> Iterator[str]:
+    maps = _live_objects_as_json(plane, "ConfigMap")
+    for name in _live_objects_as_json(plane, "Namespace"):
+        if list(value_at_path(maps.get(f"{name}/kube-root-ca.crt"), "data", ())) != ["ca.crt"]:
             yield f"namespace {name} has no ConfigMap kube-root-ca.crt with just the certificate"
 
 
-def _ephemeral_claims(plane: ControlPlane) -> Iterator[str]:
-    claims = _live(plane, "PersistentVolumeClaim")
-    for key, pod in _live(plane, "Pod").items():
-        for volume in (each for each in at(pod, "spec.volumes", ()) if "ephemeral" in each):
-            name, template = f"{key}-{volume['name']}", at(volume, "ephemeral.volumeClaimTemplate")
+def _check_ephemeral_claims(plane: ControlPlane) -> Iterator[str]:
+    claims = _live_objects_as_json(plane, "PersistentVolumeClaim")
+    for key, pod in _live_objects_as_json(plane, "Pod").items():
+        for volume in (
+            each for each in value_at_path(pod, "spec.volumes", ()) if "ephemeral" in each
+        ):
+            name, template = (
+                f"{key}-{volume['name']}",
+                value_at_path(volume, "ephemeral.volumeClaimTemplate"),
+            )
             paths = ("metadata.labels", "spec.accessModes", "spec.resources", "spec.volumeMode")
-            owners = [each["uid"] for each in at(claims.get(name), "metadata.ownerReferences", ())]
+            owners = [
+                each["uid"]
+                for each in value_at_path(claims.get(name), "metadata.ownerReferences", ())
+            ]
             if owners != [pod["metadata"]["uid"]] or any(
-                at(claims[name], e) != at(template, e) for e in paths
+                value_at_path(claims[name], e) != value_at_path(template, e) for e in paths
             ):
                 yield f"pod {key} owns no claim {name} that matches its template"
 
 
-_CHECKS: Mapping[str, Callable[[ControlPlane], Iterator[str]]] = {
-    "endpointslice-mirroring-controller": _mirrored_endpoints,
-    "clusterrole-aggregation-controller": _aggregated_rules,
-    "root-ca-certificate-publisher-controller": _root_certificates,
-    "ephemeral-volume-controller": _ephemeral_claims,
+_CHECKS_BY_CONTROLLER: Mapping[str, Callable[[ControlPlane], Iterator[str]]] = {
+    "endpointslice-mirroring-controller": _check_mirrored_endpoints,
+    "clusterrole-aggregation-controller": _check_aggregated_roles,
+    "root-ca-certificate-publisher-controller": _check_root_ca_config_maps,
+    "ephemeral-volume-controller": _check_ephemeral_claims,
 }
 
 
@@ -113,6 +134,9 @@ def derived_objects_match_their_source(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Exchanged, ...]
 ) -> Iterator[str]:
     """Mirrored slices, aggregated roles, root CA maps and ephemeral claims follow their source."""
-    for each in ONLY_FOR_CLIENTS:
+    for each in HTTP_CLIENT_CONTROLLERS:
         if each.name in before.processes and is_idle(before, each):
-            yield from (f"{each.name} is idle, but {error}" for error in _CHECKS[each.name](before))
+            yield from (
+                f"{each.name} is idle, but {error}"
+                for error in _CHECKS_BY_CONTROLLER[each.name](before)
+            )

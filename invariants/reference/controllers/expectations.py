@@ -14,7 +14,7 @@ from wavetank.invariants.invariant import eventually, transition
 from wavetank.invariants.kube.oracle.stalls import expected_pod_was_never_observed
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Excused, Fired, about, trigger
+from wavetank.invariants.triggers import ExcusedSubjects, TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create
@@ -82,7 +82,9 @@ def may_miss_a_pod(
 
 
 @trigger("kube", sees=(Notified,), only=Only(streams=("Pod",)), by=CONTROLLERS_WITH_EXPECTATIONS)
-def controller_relisted_pods(before: ControlPlane, seen: Notified, after: ControlPlane) -> Fired:
+def controller_relisted_pods(
+    before: ControlPlane, seen: Notified, after: ControlPlane
+) -> TriggerResult:
     """A controller with expectations has relisted its pods."""
     if seen.stream != Pod.kind or seen.process not in CONTROLLERS_WITH_EXPECTATIONS:
         return False
@@ -105,7 +107,7 @@ def _awaits_pod_events(plane: ControlPlane, name: ProcessName, stored: Set[str])
     unless=expected_pod_was_never_observed,
 )
 def controller_expectations_eventually_clear(
-    plane: ControlPlane, missed: MissedPods, relisted: Excused = False
+    plane: ControlPlane, missed: MissedPods, relisted: ExcusedSubjects = False
 ) -> Iterator[str]:
     """Once its cache is current, a controller expects no creation or deletion that has happened."""
     uids = {pod.metadata.uid for pod in plane.objects(Pod.kind)}
@@ -127,4 +129,6 @@ def controller_expectations_eventually_clear(
                     f"{format_count(expected.creations, 'pod creation')} and "
                     f"{format_count(len(gone), 'pod deletion')} for owner {uid}"
                 )
-                yield about(uid, f"{name} still expects {waits}, although its cache is up to date")
+                yield with_subject(
+                    uid, f"{name} still expects {waits}, although its cache is up to date"
+                )

@@ -10,31 +10,35 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.oracle.field_changes import field_of
+from wavetank.invariants.kube.oracle.field_changes import get_api_field
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.topics import Only
-from wavetank.model.api.codec import layout
+from wavetank.model.api.codec import field_codecs
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Update, UpdateStatus
 from wavetank.model.client.observed import Asked
 
-_OWNERS = "metadata.ownerReferences"
-_ENDPOINTS = ("metadata.labels", "endpoints", "ports", "subsets")
+_OWNER_REFERENCES_PATH = "metadata.ownerReferences"
+_ENDPOINT_PATHS = ("metadata.labels", "endpoints", "ports", "subsets")
 
 OWNED_FIELDS: dict[str, tuple[str, ...]] = {
     "attachdetach-controller": ("status.volumesAttached",),
     "cordon-taint-controller": ("spec.taints",),
     "cronjob-controller": ("status",),
-    "daemonset-controller": ("status", _OWNERS, "revision"),
+    "daemonset-controller": ("status", _OWNER_REFERENCES_PATH, "revision"),
     "deployment-controller": (
-        *("status", _OWNERS, "metadata.annotations"),
+        *("status", _OWNER_REFERENCES_PATH, "metadata.annotations"),
         *("spec.replicas", "spec.minReadySeconds", "spec.template"),
     ),
     "disruption-controller": ("status",),
-    "endpoint-controller": _ENDPOINTS,
-    "endpointslice-controller": _ENDPOINTS,
+    "endpoint-controller": _ENDPOINT_PATHS,
+    "endpointslice-controller": _ENDPOINT_PATHS,
     "horizontal-pod-autoscaler": ("status",),
-    "job-controller": ("status", _OWNERS, "metadata.finalizers.batch.kubernetes.io/job-tracking"),
+    "job-controller": (
+        "status",
+        _OWNER_REFERENCES_PATH,
+        "metadata.finalizers.batch.kubernetes.io/job-tracking",
+    ),
     "namespace-controller": ("status",),
     "node-lifecycle-controller": ("spec.taints", "status.conditions"),
     "persistentvolume-binder": ("status.phase",),
@@ -47,14 +51,14 @@ OWNED_FIELDS: dict[str, tuple[str, ...]] = {
         "metadata.finalizers.kubernetes.io/pvc-protection",
     ),
     "pod-garbage-collector": ("status.conditions", "status.phase", "status.observedGeneration"),
-    "replicaset-controller": ("status", _OWNERS),
+    "replicaset-controller": ("status", _OWNER_REFERENCES_PATH),
     "resourcequota-controller": ("status",),
     "statefulset-controller": (
-        *("status", _OWNERS, "revision", "spec.volumes"),
+        *("status", _OWNER_REFERENCES_PATH, "revision", "spec.volumes"),
         "metadata.labels.statefulset.kubernetes.io/pod-name",
         "metadata.labels.apps.kubernetes.io/pod-index",
     ),
-    **dict.fromkeys(GARBAGE_COLLECTORS, (_OWNERS, "metadata.finalizers")),
+    **dict.fromkeys(GARBAGE_COLLECTORS, (_OWNER_REFERENCES_PATH, "metadata.finalizers")),
 }
 """The paths that each controller may change in an existing object."""
 
@@ -75,22 +79,26 @@ OWNED_CONDITIONS = {
 }
 """The types of the conditions that the controller of each kind maintains."""
 
-_PARENTS = ("metadata", "spec", "status")
-_SETS = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
+_TOP_LEVEL_PATHS = ("metadata", "spec", "status")
+_PER_ENTRY_PATHS = ("metadata.labels", "metadata.annotations", "metadata.finalizers")
 
 
-def _foreign_changes(was: Any, now: Any, owned: tuple[str, ...], prefix: str = "") -> Iterator[str]:
+def _changes_to_unowned_fields(
+    was: Any, now: Any, owned: tuple[str, ...], prefix: str = ""
+) -> Iterator[str]:
     """Yield the paths outside ``owned`` at which two values differ."""
-    fields = [(e.key, getattr(was, e.name), getattr(now, e.name)) for e in layout(was.__class__)]
+    fields = [
+        (e.key, getattr(was, e.name), getattr(now, e.name)) for e in field_codecs(was.__class__)
+    ]
     if was.rest is not now.rest:
         keys = (key for key in {**was.rest, **now.rest} if key[:1].isalpha())
         fields += [(key, was.rest.get(key), now.rest.get(key)) for key in keys]
     for key, old, new in fields:
         if old is new or (path := prefix + key) in owned or old == new:
             continue
-        if path in _PARENTS and hasattr(old, "rest"):
-            yield from _foreign_changes(old, new, owned, f"{path}.")
-        elif path in _SETS:
+        if path in _TOP_LEVEL_PATHS and hasattr(old, "rest"):
+            yield from _changes_to_unowned_fields(old, new, owned, f"{path}.")
+        elif path in _PER_ENTRY_PATHS:
             one, other = (dict.fromkeys(e) if isinstance(e, tuple) else e for e in (old, new))
             paths = {f"{path}.{name}" for name, _ in {*one.items()} ^ {*other.items()}}
             yield from sorted(paths.difference(owned))
@@ -115,10 +123,10 @@ def controller_updates_only_its_own_fields(nothing: None, seen: Asked) -> Iterat
     old = view.get(new.kind, key_of(new)) if new.kind in view.kinds else None
     if old is None or request.resource_version != view.resource_version(old):
         return  # it is based on a response
-    for path in _foreign_changes(old, new, owned):
+    for path in _changes_to_unowned_fields(old, new, owned):
         yield f"{seen.sentence()}, and changes {path}, which is not the controller's"
     if (types := OWNED_CONDITIONS.get(new.kind)) is not None:
-        was, now = (field_of(each.status, "conditions") or () for each in (old, new))
+        was, now = (get_api_field(each.status, "conditions") or () for each in (old, new))
         for each in () if was is now else was:
-            if each not in now and (name := field_of(each, "type")) not in types:
+            if each not in now and (name := get_api_field(each, "type")) not in types:
                 yield f"{seen.sentence()}, and overwrites another writer's condition {name}"

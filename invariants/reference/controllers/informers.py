@@ -13,16 +13,16 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import eventually, sometimes, transition
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.pods import is_ready
-from wavetank.invariants.kube.oracle.public_facts import is_up
-from wavetank.invariants.kube.oracle.state import no_state, was_fault_injected
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
+from wavetank.invariants.kube.oracle.state import read_no_state, was_fault_injected
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.reference.oracle.state import informers
 from wavetank.invariants.topics import Only
-from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.index import Cache
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Notified, ReconcileBegan
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import Relist
 from wavetank.model.interface import Action
@@ -40,7 +40,7 @@ def informer_relist_is_never_older_than_cache(
 ) -> Iterator[str]:
     """While a process runs, a relist is never older than the state that its informer has seen."""
     if isinstance(action, Relist):
-        process, stream = process_and_stream(action.informer)
+        process, stream = split_informer_name(action.informer)
         was = before.informers[stream][process].position
         now = after.informers[stream][process].position
         if now < was:
@@ -65,14 +65,18 @@ def informer_notifies_handlers_once_per_change(
     for notification in observed:
         was = before.informers[notification.stream][notification.process].objects
         now = after.informers[notification.stream][notification.process].objects
-        if _is_reported_exactly(was, now, notification):
+        if _is_single_matching_event(was, now, notification):
             continue
         changed = {
             key: (None if old is None else old.obj, None if new is None else new.obj)
             for key, old, new in now.objects.changes_from(was.objects)
         }
         for event in notification.events:
-            key = f"{event.kind} {event.key}" if notification.stream == EVERYTHING else event.key
+            key = (
+                f"{event.kind} {event.key}"
+                if notification.stream == ALL_KINDS_STREAM
+                else event.key
+            )
             old, new = changed.pop(key, (None, None))
             why = _find_event_mismatch(event, old, new)
             if why:
@@ -88,10 +92,16 @@ def informer_notifies_handlers_once_per_change(
                 )
 
 
-def _is_reported_exactly(was: Cache, now: Cache, notification: Notified) -> bool:
+def _is_single_matching_event(
+    was: InformerCache, now: InformerCache, notification: Notified
+) -> bool:
     """Return whether one object changed and one event holds those very values: the usual case."""
     changes = now.objects.changes_from(was.objects)
-    if len(changes) != 1 or len(notification.events) != 1 or notification.stream == EVERYTHING:
+    if (
+        len(changes) != 1
+        or len(notification.events) != 1
+        or notification.stream == ALL_KINDS_STREAM
+    ):
         return False
     (key, old, new), event = changes[0], notification.events[0]
     if old is None or new is None or event.type != "MODIFIED":
@@ -141,10 +151,10 @@ def reconcile_needs_leader_synced_cache_and_free_key(
 def informer_caches_converge(plane: ControlPlane) -> Iterator[str]:
     """Every informer of a running process eventually shows exactly the stored objects."""
     for kind, processes in plane.informers.items():
-        if "@" in kind or kind == EVERYTHING:
+        if "@" in kind or kind == ALL_KINDS_STREAM:
             continue
         for name, informer in processes.items():
-            if not is_up(plane, name) or _has_pending_events(plane, name, kind):
+            if not is_process_up(plane, name) or _has_pending_events(plane, name, kind):
                 continue
             for key, cached in informer.objects.items():
                 now = plane.object(kind, key)
@@ -203,7 +213,7 @@ def pod_name_was_reused(
     "kube",
     source="kubernetes/kubernetes pull request 133565: an object is recreated with a new UID",
     ghosts=(pod_name_was_reused,),
-    when=no_state,
+    when=read_no_state,
 )
 def informer_shows_old_pod_of_reused_name(plane: ControlPlane, taken_over: bool) -> bool:
     """A cache shows a deleted pod whose name a new pod now has."""
@@ -227,7 +237,7 @@ def a_pod_got_ready_unseen(
     "kube",
     source="client-go reflector: a list returns only the current state",
     ghosts=(a_pod_got_ready_unseen,),
-    reads=no_state,
+    reads=read_no_state,
     needs=lambda plane: plane.config.faults.get("break watch", 0) > 0,
 )
 def informer_first_sees_pod_already_ready(nothing: None, was_unseen: bool) -> bool:

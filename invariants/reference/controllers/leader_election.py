@@ -14,21 +14,26 @@ from wavetank.invariants.invariant import always, eventually, history, sometimes
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.state import has_leader_election
 from wavetank.invariants.reference.oracle.state import processes
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.coordination import Lease
 from wavetank.model.apiserver.requests import Get
 from wavetank.model.client.election_state import (
-    ELECTION,
-    LEADER_LEASES,
+    LEADER_ELECTION_KEY,
+    LEADER_LEASE_NAMESPACE,
     LEASE_DURATION,
     RENEW_DEADLINE,
     RETRY_PERIOD,
-    Candidacy,
+    ElectionState,
 )
 from wavetank.model.client.observed import Answered, Asked, OfElection
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
-from wavetank.model.cluster.leadership import MISS_DEADLINE, candidates, elects, leaders
+from wavetank.model.cluster.controller_registry import component_name_of
+from wavetank.model.cluster.leadership import (
+    MISS_DEADLINE_FAULT,
+    election_candidates,
+    is_leader_election_enabled,
+    leaders,
+)
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -39,21 +44,21 @@ MAX_SAFE_RESPONSE_DELAY = LEASE_DURATION - RENEW_DEADLINE - RETRY_PERIOD
 """The longest response delay, in seconds, that cannot cause two leaders at once."""
 
 
-def _concurrent_leaders(plane: ControlPlane) -> Iterator[tuple[Candidacy, ...]]:
+def _concurrent_leaders(plane: ControlPlane) -> Iterator[tuple[ElectionState, ...]]:
     """Yield the leaders of each component that has more than one."""
-    found: dict[str, list[Candidacy]] = {}
+    found: dict[str, list[ElectionState]] = {}
     for leader in leaders(plane):
         found.setdefault(leader.component, []).append(leader)
     return (tuple(each) for each in found.values() if len(each) > 1)
 
 
-def _join_names(rivals: tuple[Candidacy, ...]) -> str:
+def _join_leader_names(rivals: tuple[ElectionState, ...]) -> str:
     return " and ".join(each.name for each in rivals)
 
 
-def _overlap_has_a_cause(plane: ControlPlane, rivals: tuple[Candidacy, ...]) -> bool:
+def _is_leader_overlap_explained(plane: ControlPlane, rivals: tuple[ElectionState, ...]) -> bool:
     """Return whether one of these leaders had a slow response, or misses its renew deadline."""
-    if MISS_DEADLINE in plane.config.faults and any(e.again == e.until for e in rivals):
+    if MISS_DEADLINE_FAULT in plane.config.faults and any(e.again == e.until for e in rivals):
         return True
     return any(each.response_delay > MAX_SAFE_RESPONSE_DELAY for each in rivals)
 
@@ -73,16 +78,19 @@ def leader_is_unique_unless_responses_are_slow(plane: ControlPlane) -> Iterator[
     if plane.config.controller_replicas == 1:
         return
     for rivals in _concurrent_leaders(plane):
-        if not _overlap_has_a_cause(plane, rivals):
+        if not _is_leader_overlap_explained(plane, rivals):
             yield (
-                f"{_join_names(rivals)} are both leader, although no Lease response took longer "
+                f"{_join_leader_names(rivals)} are both "
+                f"leader, although no Lease response took longer "
                 f"than {MAX_SAFE_RESPONSE_DELAY} s"
             )
 
 
 def _components_with_late_leaders(plane: ControlPlane) -> frozenset[str]:
     overlaps = _concurrent_leaders(plane) if plane.config.controller_replicas > 1 else ()
-    return frozenset(each[0].component for each in overlaps if _overlap_has_a_cause(plane, each))
+    return frozenset(
+        each[0].component for each in overlaps if _is_leader_overlap_explained(plane, each)
+    )
 
 
 @ghost("kube", start=_components_with_late_leaders, sees=(OfElection,))
@@ -106,9 +114,9 @@ def leader_is_always_unique(plane: ControlPlane) -> Iterator[str]:
     """A component has at most one leader at any time."""
     for rivals in _concurrent_leaders(plane) if plane.config.controller_replicas > 1 else ():
         ends = ", ".join(f"{each.name} until t={each.until} s" for each in rivals)
-        yield about(
+        yield with_subject(
             rivals[0].component,
-            f"{_join_names(rivals)} are both leader at t={plane.clock} s ({ends})",
+            f"{_join_leader_names(rivals)} are both leader at t={plane.clock} s ({ends})",
         )
 
 
@@ -135,13 +143,13 @@ class LeaseHolders:
 @trigger("kube", sees=(ApiEvent,), of=(Lease.kind,))
 def lease_changed_hands_during_work(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A Lease is written while another replica believes that it leads or has a write in flight."""
-    if seen.kind != Lease.kind or not seen.key.startswith(f"{LEADER_LEASES}/"):
+    if seen.kind != Lease.kind or not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
         return False
-    component = seen.key.removeprefix(f"{LEADER_LEASES}/")
+    component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
     holder = seen.obj.spec.holder_identity.rpartition("_")[0]
-    if not elects(after) or not has_process(after, holder):
+    if not is_leader_election_enabled(after) or not has_process(after, holder):
         return bool(holder) and (component,)  # a user wrote the Lease, or released it
     is_in_flight = after.sent or any(server.handling for server in after.servers.values())
     is_handover = (
@@ -165,17 +173,17 @@ def deposed_leader_never_writes(
 ) -> Generator[str, None, LeaseHolders]:
     """A process makes no write after another process has acquired its Lease."""
     if seen.kind == Lease.kind:
-        if not seen.key.startswith(f"{LEADER_LEASES}/"):
+        if not seen.key.startswith(f"{LEADER_LEASE_NAMESPACE}/"):
             return deposed
-        component = seen.key.removeprefix(f"{LEADER_LEASES}/")
+        component = seen.key.removeprefix(f"{LEADER_LEASE_NAMESPACE}/")
         holder = seen.obj.spec.holder_identity.rpartition("_")[0]
         return LeaseHolders(deposed.holders.set(component, holder), deposed.writes)
-    holder = deposed.holders.get(component_of(ProcessName(seen.by)), "")
+    holder = deposed.holders.get(component_name_of(ProcessName(seen.by)), "")
     if holder in ("", seen.by):
         return deposed
     deposed = LeaseHolders(deposed.holders, deposed.writes + 1)
-    yield about(
-        component_of(ProcessName(seen.by)),
+    yield with_subject(
+        component_name_of(ProcessName(seen.by)),
         f"{seen.sentence()}, although {holder} now holds the leader Lease (writes by a former "
         f"leader so far: {deposed.writes})",
     )
@@ -195,35 +203,37 @@ def leader_election_eventually_stabilizes(
     """Each replicated component eventually has a stable leader."""
     found = leaders(plane)
     led = {each.component for each in found}
-    for component in sorted({each.component for each in candidates(plane)} - led):
+    for component in sorted({each.component for each in election_candidates(plane)} - led):
         yield f"{component} has no leader"
     return tuple(each.identity for each in found)
 
 
-@sometimes("kube", source="client-go leaderelection: a lease expires", needs=elects)
+@sometimes(
+    "kube", source="client-go leaderelection: a lease expires", needs=is_leader_election_enabled
+)
 def lease_taken_over(plane: ControlPlane) -> bool:
     """A leader has taken over the Lease from an earlier holder."""
     return any(each.record.lease_transitions for each in leaders(plane))
 
 
 def _may_delay_responses(plane: ControlPlane) -> bool:
-    return elects(plane) and not plane.faults.is_spent("slow answer")
+    return is_leader_election_enabled(plane) and not plane.faults.is_spent("slow answer")
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 44887", needs=_may_delay_responses)
 def lease_renewal_response_in_flight(plane: ControlPlane) -> bool:
     """A leader's Lease renewal has succeeded, but the response has not arrived."""
     return any(
-        each.key == ELECTION and each.answer is not None and each.answer.ok
+        each.key == LEADER_ELECTION_KEY and each.answer is not None and each.answer.ok
         for leader in leaders(plane)
         for each in plane.processes[leader.name].running.values()
     )
 
 
-def _standbys(plane: ControlPlane) -> Iterator[tuple[Candidacy, Candidacy]]:
+def _leader_standby_pairs(plane: ControlPlane) -> Iterator[tuple[ElectionState, ElectionState]]:
     """Yield (leader, standby) for each process that waits for that leader's Lease."""
     for leader in leaders(plane):
-        for each in candidates(plane):
+        for each in election_candidates(plane):
             holder = each.record.holder_identity
             if not each.leads and holder == leader.identity:
                 yield leader, each
@@ -232,7 +242,10 @@ def _standbys(plane: ControlPlane) -> Iterator[tuple[Candidacy, Candidacy]]:
 @sometimes("kube", source="kubernetes/kubernetes issue 44887", needs=_may_delay_responses)
 def lease_renewal_seen_by_standby_before_leader(plane: ControlPlane) -> bool:
     """A standby has observed a Lease renewal whose response the leader has not received."""
-    return any(other.resource_version > lead.resource_version for lead, other in _standbys(plane))
+    return any(
+        other.resource_version > lead.resource_version
+        for lead, other in _leader_standby_pairs(plane)
+    )
 
 
 @sometimes("kube", source="kubernetes/kubernetes issue 44887", needs=_may_delay_responses)
@@ -240,32 +253,32 @@ def lease_expires_before_leader_renew_deadline(plane: ControlPlane) -> bool:
     """A standby will acquire the Lease before the leader's renew deadline passes."""
     return any(
         other.record == lead.record and other.observed + LEASE_DURATION < (lead.until or 0)
-        for lead, other in _standbys(plane)
+        for lead, other in _leader_standby_pairs(plane)
     )
 
 
-def _may_miss_deadlines(plane: ControlPlane) -> bool:
-    return elects(plane) and not plane.faults.is_spent(MISS_DEADLINE)
+def _may_miss_renew_deadlines(plane: ControlPlane) -> bool:
+    return is_leader_election_enabled(plane) and not plane.faults.is_spent(MISS_DEADLINE_FAULT)
 
 
-def _leaders_with_backlog(plane: ControlPlane) -> list[Candidacy]:
+def _leaders_with_backlog(plane: ControlPlane) -> list[ElectionState]:
     """Return the leaders that have more than one key in their work queue."""
     return [each for each in leaders(plane) if len(plane.processes[each.name].queue) > 1]
 
 
-@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_deadlines)
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_renew_deadlines)
 def controller_leader_has_several_queued_keys(plane: ControlPlane) -> bool:
     """A leader has several queued keys and has not started on any."""
     return any(not plane.processes[each.name].running for each in _leaders_with_backlog(plane))
 
 
-@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_deadlines)
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_renew_deadlines)
 def leader_with_queued_keys_stopped_renewing(plane: ControlPlane) -> bool:
     """A leader with several queued keys has stopped renewing its Lease."""
     return any(each.again == each.until for each in _leaders_with_backlog(plane))
 
 
-@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_deadlines)
+@sometimes("kube", source="kubernetes/kubernetes issue 65257", needs=_may_miss_renew_deadlines)
 def two_leaders_have_queued_keys(plane: ControlPlane) -> bool:
     """Two leaders of one component both have several queued keys."""
     return any(

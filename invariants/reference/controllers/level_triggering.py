@@ -16,23 +16,23 @@ from operator import attrgetter
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.daemon_sets import may_have_missed_node_update
-from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.endpoints import managing_service_key
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.own.trial_restart import run_trial_restart
 from wavetank.invariants.reference.batch.job_tracking import may_overlook_finalizer, pod_was_adopted
 from wavetank.invariants.reference.controllers.wakeups import (
-    Excuses,
+    ExcusedKeys,
     is_history_cleanup,
     keys_with_unhandled_events,
 )
 from wavetank.invariants.reference.oracle.deferred_work import deferred_keys
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.invariants.reference.oracle.set_syncs import unseen_revisions
-from wavetank.invariants.triggers import Excused
+from wavetank.invariants.triggers import ExcusedSubjects
 from wavetank.model.api.meta import controller_of, key_of
-from wavetank.model.assembled.kube import ON_REQUEST, STOCK
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLLERS
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
@@ -42,7 +42,7 @@ CHECK_INTERVAL = 30
 UNWATCHED_KIND = "ControllerRevision"
 """A kind whose loss triggers no sync. It is recreated in the next sync, whenever that is."""
 
-LEVEL_TRIGGERED = (
+LEVEL_TRIGGERED_CONTROLLERS = (
     "attachdetach-controller",
     "batch-garbage-collector",
     "config-garbage-collector",
@@ -82,7 +82,7 @@ def _is_missed_upstream(
     if name == "cronjob-controller":  # the deletion of an orphaned Job triggers no sync
         return is_history_cleanup(first) or first.key in (unhandled or ())
     if name == "endpointslice-controller":  # deleting or relabelling a node triggers no sync
-        return unhandled is None or managing_service(first.obj) in unhandled
+        return unhandled is None or managing_service_key(first.obj) in unhandled
     if name != "statefulset-controller":
         return False
     if first.kind == "StatefulSet" and first.obj.metadata.deletion_timestamp is not None:
@@ -112,25 +112,25 @@ def idle_controller_writes_nothing_on_restart(
     after: ControlPlane,
     asleep: MissedKeys,
     unseen: frozenset[str] = frozenset(),
-    excuses: Excuses | None = None,
+    excuses: ExcusedKeys | None = None,
     deferred: MissedKeys = frozenset(),
-    adopted: Excused = False,
+    adopted: ExcusedSubjects = False,
 ) -> Iterator[str]:
     """An idle controller would make no write if it restarted.
 
     So neither a crash nor a missed event changes the state that it converges to.
     """
     if (
-        not before.config.rare_wishes
+        not before.config.rare_user_operations
         or before.clock // CHECK_INTERVAL == after.clock // CHECK_INTERVAL
     ):
         return
     # served clusters run different controllers under the same names
-    if has_process(before, CLIENTS):
+    if has_process(before, CLIENTS_PROCESS):
         return
-    for each in (*STOCK, *ON_REQUEST):
+    for each in (*DEFAULT_CONTROLLERS, *OPTIONAL_CONTROLLERS):
         if (
-            each.name in LEVEL_TRIGGERED
+            each.name in LEVEL_TRIGGERED_CONTROLLERS
             and has_process(before, each.name)
             and is_idle(before, each)
             and all(name != each.name for name, _ in asleep | deferred)

@@ -28,9 +28,9 @@ from wavetank.invariants.kube.oracle.public_facts import has_process, has_receiv
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.own.trial_sync import (
     built_in_controller,
-    first_write,
-    is_built_in,
-    keys_on_add,
+    first_write_of_sync,
+    is_built_in_controller,
+    keys_enqueued_on_add,
 )
 from wavetank.invariants.reference.oracle.deferred_work import deferred_keys
 from wavetank.invariants.topics import Only
@@ -40,7 +40,7 @@ from wavetank.model.client.controller import WatchEvent
 from wavetank.model.client.observed import Notified, ReconcileBegan
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -60,7 +60,7 @@ IDLE_QUEUES = ((), ("heartbeat",))
 
 QUOTA_CONTROLLER = "resourcequota-controller"
 
-KEYED_BY = {
+QUEUE_KEY_KINDS = {
     "cordon-taint-controller": ("Node",),
     "cronjob-controller": ("CronJob",),
     "daemonset-controller": ("DaemonSet",),
@@ -86,7 +86,7 @@ KEYED_BY = {
 For a controller with other keys, the keys are those that its handlers enqueue for a new object.
 """
 
-POLLING = (KUBELET_PREFIX, "namespace-controller", *GARBAGE_COLLECTORS)
+POLLING_CONTROLLERS = (KUBELET_PREFIX, "namespace-controller", *GARBAGE_COLLECTORS)
 """The controllers that poll for what they do not watch, so that any pending timer is in time."""
 
 
@@ -98,7 +98,7 @@ def _controller_name(process: str) -> str:
     return process.partition("#")[0].removesuffix("-2").removesuffix("-3")
 
 
-_WITHOUT_SOME_HANDLERS = frozenset(
+_CONTROLLERS_LACKING_HANDLERS = frozenset(
     f"{name}-controller"
     for name in (
         "cronjob",
@@ -158,21 +158,21 @@ def _has_cached_owner(plane: ControlPlane, name: ProcessName, obj: Any, kind: st
     return cached is not None and cached.obj.metadata.uid == owner.uid
 
 
-Excuses = FrozenMap[ProcessName, frozenset[str]]
+ExcusedKeys = FrozenMap[ProcessName, frozenset[str]]
 
 
 @ghost(
     "kube",
-    start=lambda plane: Excuses(),
+    start=lambda plane: ExcusedKeys(),
     sees=(Notified, ReconcileBegan, ApiEvent),
     only=Only(verbs=("deleted",)),
 )
 def keys_with_unhandled_events(
-    excuses: Excuses,
+    excuses: ExcusedKeys,
     before: ControlPlane,
     seen: Notified | ReconcileBegan | ApiEvent,
     after: ControlPlane,
-) -> Excuses:
+) -> ExcusedKeys:
     """For each default controller, the keys not synced since a change that it may never handle.
 
     A process is listed once an event has shown that it runs the default controller.
@@ -188,19 +188,23 @@ def keys_with_unhandled_events(
         for name, informer in after.informers[seen.kind].items():
             shown = informer.objects.get(seen.key)
             if name in excuses and (shown is None or shown.obj.metadata.uid != seen.uid):
-                excuses = _excuse_all(excuses, after, name)  # a relist would not report it
+                excuses = _excuse_all_keys(excuses, after, name)  # a relist would not report it
         return excuses
     name, role = seen.process, _controller_name(seen.process)
     if name not in excuses:
-        if role not in KEYED_BY or seen.controller is None or not is_built_in(seen.controller):
+        if (
+            role not in QUEUE_KEY_KINDS
+            or seen.controller is None
+            or not is_built_in_controller(seen.controller)
+        ):
             return excuses
         excuses = excuses.set(name, frozenset())
-    for event in seen.events if role in _WITHOUT_SOME_HANDLERS else ():
+    for event in seen.events if role in _CONTROLLERS_LACKING_HANDLERS else ():
         if not _is_unhandled_upstream(after, name, event):
             continue
         affected = _affected_keys(after, name, event)
         if affected is None:
-            return _excuse_all(excuses, after, name)
+            return _excuse_all_keys(excuses, after, name)
         if not affected <= excuses[name]:
             excuses = excuses.set(name, excuses[name] | affected)
     return excuses
@@ -231,12 +235,14 @@ def _affected_keys(plane: ControlPlane, name: ProcessName, event: WatchEvent) ->
     return None
 
 
-def _excuse_all(excuses: Excuses, plane: ControlPlane, name: ProcessName) -> Excuses:
-    caches = (plane.informers[kind][name].objects for kind in KEYED_BY[_controller_name(name)])
+def _excuse_all_keys(excuses: ExcusedKeys, plane: ControlPlane, name: ProcessName) -> ExcusedKeys:
+    caches = (
+        plane.informers[kind][name].objects for kind in QUEUE_KEY_KINDS[_controller_name(name)]
+    )
     return excuses.set(name, frozenset(key for cache in caches for key in cache.objects))
 
 
-def _is_checked(plane: ControlPlane, name: ProcessName) -> bool:
+def _is_ready_for_check(plane: ControlPlane, name: ProcessName) -> bool:
     """Return whether the process is free to work and has seen every change.
 
     The quota controller must enqueue a quota for each freed resource, even if its caches lag.
@@ -247,15 +253,15 @@ def _is_checked(plane: ControlPlane, name: ProcessName) -> bool:
         and not process.running
         and (process.candidacy is None or process.candidacy.leads)
         and (_controller_name(name) == QUOTA_CONTROLLER or has_received_all_events(plane, name))
-        and not has_process(plane, CLIENTS)
+        and not has_process(plane, CLIENTS_PROCESS)
         and len(plane.store.keys) <= MAX_OBJECTS
         and not was_fault_injected(plane, "restore etcd")
     )
 
 
-def _is_waiting(role: str, process: Process, view: View, key: Any) -> bool:
+def _waits_without_event(role: str, process: Process, view: View, key: Any) -> bool:
     """Return whether the key waits for something that the controller gets no event for."""
-    memory, kinds = process.memory, KEYED_BY[role]
+    memory, kinds = process.memory, QUEUE_KEY_KINDS[role]
     if role in GARBAGE_COLLECTORS:
         obj = view.get(key.kind, key.key)
         return obj is None or any(o.kind not in view.kinds for o in obj.metadata.owner_references)
@@ -286,7 +292,7 @@ def is_history_cleanup(write: ApiEvent) -> bool:
     return is_deletion and terminal_condition(write.obj.status) is not None
 
 
-def _may_be_late(role: str, write: ApiEvent, has_timer: bool) -> bool:
+def _is_deferred_upstream(role: str, write: ApiEvent, has_timer: bool) -> bool:
     """Return whether the real controller also leaves this write to a later sync."""
     if role == "cronjob-controller":
         return is_history_cleanup(write)
@@ -309,27 +315,29 @@ def _find_unqueued_work(
         plane.processes[name],
     )
     view = plane.view(controller)
-    keys: list[Hashable] = [key for kind in KEYED_BY[role] for key in view.cache(kind).objects]
+    keys: list[Hashable] = [
+        key for kind in QUEUE_KEY_KINDS[role] for key in view.cache(kind).objects
+    ]
     if events is None:
-        for kind in () if KEYED_BY[role] else view.kinds:
-            keys += keys_on_add(controller, view, kind, view.cache(kind).objects)
+        for kind in () if QUEUE_KEY_KINDS[role] else view.kinds:
+            keys += keys_enqueued_on_add(controller, view, kind, view.cache(kind).objects)
     elif role == QUOTA_CONTROLLER:  # other changes to the usage wait for its resync
         freed = {each.obj.metadata.namespace for each in events if _frees_quota(each)}
         keys = [key for key in keys if str(key).partition("/")[0] in freed]
-    elif not KEYED_BY[role]:
+    elif not QUEUE_KEY_KINDS[role]:
         for each in events:
-            keys += keys_on_add(controller, view, each.kind, (each.key,))
+            keys += keys_enqueued_on_add(controller, view, each.kind, (each.key,))
     timers = {key: due - view.now for due, key in process.later}
     for key in dict.fromkeys(keys):
         timer = timers.get(key)
         if key in process.queue or key in excused or (name, str(key)) in asleep:
             continue
-        if timer is not None and (timer <= MAX_RETRY_DELAY or role in POLLING):
+        if timer is not None and (timer <= MAX_RETRY_DELAY or role in POLLING_CONTROLLERS):
             continue
-        if _is_waiting(role, process, view, key):
+        if _waits_without_event(role, process, view, key):
             continue
-        write = first_write(controller, plane, key)
-        if write is not None and not _may_be_late(role, write, timer is not None):
+        write = first_write_of_sync(controller, plane, key)
+        if write is not None and not _is_deferred_upstream(role, write, timer is not None):
             when = "is not queued" if timer is None else f"is not due for another {timer} s"
             yield (
                 f"{key} {when}, although its reconcile would make this write now: {write.kind} "
@@ -348,7 +356,7 @@ def _frees_quota(event: WatchEvent) -> bool:
     "kube",
     source="Kubernetes community: Writing Controllers; each controller's event handlers",
     sees=(Notified,),
-    by=tuple(KEYED_BY),
+    by=tuple(QUEUE_KEY_KINDS),
     ghosts=(keys_with_unhandled_events, missed_wakeups, deferred_keys),
 )
 def controller_enqueues_event_that_needs_reconcile(
@@ -356,7 +364,7 @@ def controller_enqueues_event_that_needs_reconcile(
     action: Action,
     after: ControlPlane,
     observed: tuple[Notified, ...],
-    excuses: Excuses,
+    excuses: ExcusedKeys,
     asleep: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
@@ -373,7 +381,7 @@ def controller_enqueues_event_that_needs_reconcile(
         and after.next_change(name, seen.stream) is not None
     ):
         return  # the usual reason why it is not checked
-    if not _is_checked(after, name):
+    if not _is_ready_for_check(after, name):
         return
     for work in _find_unqueued_work(after, name, excuses[name], asleep | deferred, seen.events):
         yield f"{seen.sentence()}, but {work}"
@@ -390,7 +398,7 @@ def controller_requeues_time_based_work(
     before: ControlPlane,
     action: Action,
     after: ControlPlane,
-    excuses: Excuses,
+    excuses: ExcusedKeys,
     asleep: MissedKeys,
     deferred: MissedKeys,
 ) -> Iterator[str]:
@@ -401,6 +409,6 @@ def controller_requeues_time_based_work(
     if before.clock // CHECK_INTERVAL == after.clock // CHECK_INTERVAL:
         return
     for name, excused in excuses.items():
-        if _controller_name(name) != QUOTA_CONTROLLER and _is_checked(after, name):
+        if _controller_name(name) != QUOTA_CONTROLLER and _is_ready_for_check(after, name):
             for work in _find_unqueued_work(after, name, excused, asleep | deferred):
                 yield f"{name} has seen every change at t={after.clock} s, but {work}"

@@ -23,7 +23,7 @@ from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Asked
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 
@@ -53,7 +53,7 @@ def _dependent_purpose(obj: Any) -> Hashable:
     return None
 
 
-def _may_have_lost_track(plane: ControlPlane, obj: Any) -> bool:
+def _may_be_unaware_of_dependent(plane: ControlPlane, obj: Any) -> bool:
     """Return whether a controller may not know that this dependent, which it cannot see, exists."""
     config = plane.config
     if config.controller_replicas > 1 or plane.etcd is not None:
@@ -85,7 +85,7 @@ def controller_creates_no_duplicate_dependents(
     for seen in observed:
         if (
             not isinstance(seen.request, Create)
-            or component_of(seen.process) not in REACTIVE_CONTROLLERS
+            or component_name_of(seen.process) not in REACTIVE_CONTROLLERS
         ):
             continue
         new = seen.request.obj
@@ -101,7 +101,7 @@ def controller_creates_no_duplicate_dependents(
             if cached is None:
                 prefix = new.metadata.generate_name
                 is_own = prefix and other.metadata.generate_name == prefix
-                if not is_own or _may_have_lost_track(after, other):
+                if not is_own or _may_be_unaware_of_dependent(after, other):
                     continue
             elif controller_of(cached) != owner or _dependent_purpose(cached) != purpose:
                 continue

@@ -15,7 +15,7 @@ from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.lifecycle.node_taints import taint_update_was_dropped
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
-from wavetank.invariants.kube.oracle.names import SERVER_ERROR
+from wavetank.invariants.kube.oracle.names import MIN_SERVER_ERROR_CODE
 from wavetank.invariants.kube.oracle.state import has_rare_operations
 from wavetank.invariants.selection import selector_matches
 from wavetank.model.api.pod import Pod
@@ -58,7 +58,7 @@ CHECKED_CONTROLLERS = (
 )
 """The controllers whose syncs are checked. The scheduler and users retry in their own ways."""
 
-IGNORE_NOT_FOUND = (
+CONTROLLERS_IGNORING_404 = (
     "cronjob-controller",
     "daemonset-controller",
     "job-controller",
@@ -108,14 +108,14 @@ def controller_requeues_on_error_not_on_success(
         sync, response = syncs.get(process, NO_ERRORS), seen.response
         if process.startswith("cronjob-") and isinstance(seen.request, Delete) and seen.request.uid:
             return syncs  # a failure to delete an old Job is left to the next sync
-        if response.code >= SERVER_ERROR:
+        if response.code >= MIN_SERVER_ERROR_CODE:
             return syncs.set(process, SyncErrors(seen.request, seen.sentence(), refused=True))
         if isinstance(seen.request, Finalize) and isinstance(sync.vain, UpdateStatus):
             sync = SyncErrors(refused=True)  # the conditions of a finalized namespace do not matter
             syncs = syncs.set(process, sync)
         if (
             response.code == 404
-            and process in IGNORE_NOT_FOUND
+            and process in CONTROLLERS_IGNORING_404
             and isinstance(seen.request, Delete)
         ):
             return syncs
@@ -207,7 +207,7 @@ def pod_event_enqueues_matching_services_and_pdbs(
     Those that selected the pod before the event may also be enqueued. Anomalies F21 and J23 are the
     exceptions.
     """
-    for notification in observed if after.config.rare_wishes else ():
+    for notification in observed if after.config.rare_user_operations else ():
         name = notification.process
         if notification.stream != Pod.kind or name not in POD_SELECTING_KINDS:
             continue

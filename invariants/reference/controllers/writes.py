@@ -11,7 +11,7 @@ from typing import Any
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.oracle.endpoints import managing_service
+from wavetank.invariants.kube.oracle.endpoints import managing_service_key
 from wavetank.invariants.kube.oracle.field_names import json_field_name
 from wavetank.invariants.kube.oracle.names import (
     GARBAGE_COLLECTORS,
@@ -27,7 +27,7 @@ from wavetank.invariants.kube.oracle.public_facts import (
 )
 from wavetank.invariants.reference.controllers.work_queues import CHECKED_CONTROLLERS
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -69,9 +69,9 @@ def controller_sends_no_noop_update(nothing: None, seen: Asked) -> Iterator[str]
     ):
         yield f"{seen.sentence()}, but the update changes nothing"
     if isinstance(request, UpdateStatus):
-        if obj.status != cached.status and _without_times(obj.status) == _without_times(
-            cached.status
-        ):
+        if obj.status != cached.status and _without_transition_times(
+            obj.status
+        ) == _without_transition_times(cached.status):
             yield f"{seen.sentence()}, but the update changes only a lastTransitionTime"
         before = {each.type: each for each in getattr(cached.status, "conditions", ())}
         for each in getattr(obj.status, "conditions", ()):
@@ -89,10 +89,10 @@ def _replaces_empty_slice(view: View, obj: Any) -> bool:
     """Return whether the object is an empty EndpointSlice, and its Service has another slice."""
     if getattr(obj, "endpoints", None) != ():
         return False
-    return [*map(managing_service, view.list(obj.kind))].count(managing_service(obj)) > 1
+    return [*map(managing_service_key, view.list(obj.kind))].count(managing_service_key(obj)) > 1
 
 
-def _without_times(status: Any) -> Any:
+def _without_transition_times(status: Any) -> Any:
     """Return the status without the transition times of its conditions."""
     conditions = getattr(status, "conditions", ())
     if not conditions:
@@ -100,7 +100,7 @@ def _without_times(status: Any) -> Any:
     return evolve(status, conditions=tuple(evolve(c, last_transition_time=0) for c in conditions))
 
 
-BaseObjects = FrozenMap[str, Any]
+UpdateBaseObjects = FrozenMap[str, Any]
 """The cached object on which each unconditional update was based, by writer and object."""
 
 
@@ -111,7 +111,9 @@ BaseObjects = FrozenMap[str, Any]
     sees=(Asked, ApiEvent),
     only=Only(requests=(Update,)),
 )
-def no_lost_update(based: BaseObjects, seen: Asked | ApiEvent) -> Generator[str, None, BaseObjects]:
+def no_lost_update(
+    based: UpdateBaseObjects, seen: Asked | ApiEvent
+) -> Generator[str, None, UpdateBaseObjects]:
     """An update without a resourceVersion does not revert spec changes that its writer has not
     seen.
 
@@ -166,20 +168,20 @@ def kubelet_and_ttl_deletes_use_uid_precondition(nothing: None, seen: Asked) -> 
         )
 
 
-DELETE_BY_UID = (KUBELET_PREFIX, TTL_CONTROLLER, *GARBAGE_COLLECTORS)
+UID_PRECONDITION_DELETERS = (KUBELET_PREFIX, TTL_CONTROLLER, *GARBAGE_COLLECTORS)
 """Name prefixes of the processes whose every deletion has a UID precondition upstream."""
 
 
 @trigger("kube", sees=(Asked,), only=Only(requests=(Delete,)))
 def deleted_without_uid_precondition(
     before: ControlPlane, seen: Asked, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A process that need not send UID preconditions deletes an object by name only."""
     is_by_name = isinstance(seen.request, Delete) and not seen.request.uid
-    return is_by_name and not seen.process.startswith(DELETE_BY_UID) and (seen.process,)
+    return is_by_name and not seen.process.startswith(UID_PRECONDITION_DELETERS) and (seen.process,)
 
 
-Targets = FrozenMap[str, tuple[str, int | None]]
+EvictionTargets = FrozenMap[str, tuple[str, int | None]]
 
 
 @ghost(
@@ -191,8 +193,8 @@ Targets = FrozenMap[str, tuple[str, int | None]]
     only=Only(writers=(NODE_LIFECYCLE_CONTROLLER,)),
 )
 def eviction_targets(
-    targets: Targets, before: ControlPlane, seen: Asked | ApiEvent, after: ControlPlane
-) -> Targets:
+    targets: EvictionTargets, before: ControlPlane, seen: Asked | ApiEvent, after: ControlPlane
+) -> EvictionTargets:
     """For each pod name, the UID that the taint manager had been sent when it began to evict it.
 
     An eviction is the requests of one second about that name, and the deletion that follows them.
@@ -226,7 +228,7 @@ def delete_never_hits_recreated_object(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    targets: Targets,
+    targets: EvictionTargets,
 ) -> Iterator[str]:
     """A controller's deletion does not hit a new object that has taken the name of its target.
 
@@ -243,7 +245,7 @@ def delete_never_hits_recreated_object(
             sent = (each for each in delivered_objects(before, seen.by) if each.kind == seen.kind)
             uid = next((each.metadata.uid for each in sent if key_of(each) == seen.key), "")
         if uid and uid != seen.uid:
-            yield about(
+            yield with_subject(
                 seen.by,
                 f"{seen.by} intended to delete {seen.kind} {seen.key} with UID {uid}, but deleted "
                 f"the recreated object of that name with UID {seen.uid}",

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.invariants.etcd.leases import LeaseHistory, etcd_config_of, lease_times
 from wavetank.invariants.etcd.request_effects import store_before_request
 from wavetank.invariants.invariant import always, transition
-from wavetank.model.etcd.cluster import EtcdConfig, EtcdWorld
+from wavetank.model.etcd.cluster import EtcdConfig, EtcdState
 from wavetank.model.etcd.lease_requests import LeaseCheckpoint, LeaseKeepAlive
 from wavetank.model.etcd.observed import Executed
 from wavetank.model.etcd.requests import Refused
@@ -25,7 +25,7 @@ def etcd_lease_expires_on_time(config: EtcdConfig, timed: LeaseHistory) -> Itera
 
 @transition("etcd", source="etcd server/lease: Checkpoint", sees=(Executed,))
 def etcd_lease_checkpoint_changes_only_as_requested(
-    before: EtcdWorld, action: Action, after: EtcdWorld, observed: tuple[Executed, ...]
+    before: EtcdState, action: Action, after: EtcdState, observed: tuple[Executed, ...]
 ) -> Iterator[str]:
     """A lease's remaining TTL is set by a checkpoint, cleared by a keepalive, and else kept."""
     for seen in observed:

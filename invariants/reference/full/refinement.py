@@ -11,7 +11,7 @@ from wavetank.invariants.etcd.servers import describe_changed_keys
 from wavetank.invariants.invariant import sometimes, transition
 from wavetank.model.api.kinds import store_key
 from wavetank.model.apiserver.api_server import ApiServer
-from wavetank.model.assembled.full_state import FullWorld
+from wavetank.model.assembled.full_state import FullState
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
@@ -43,7 +43,7 @@ _servers_and_store = attrgetter("plane.servers", "plane.store")
     when=_servers_and_store,
 )
 def watch_cache_matches_etcd_at_same_revision(
-    before: FullWorld, action: Action, after: FullWorld
+    before: FullState, action: Action, after: FullState
 ) -> Iterator[str]:
     """An API server's watch cache equals etcd's contents when both are at the same revision."""
     plane = after.plane
@@ -68,7 +68,7 @@ def watch_cache_matches_etcd_at_same_revision(
     when=attrgetter("plane.servers"),
 )
 def watch_cache_revision_never_decreases(
-    before: FullWorld, action: Action, after: FullWorld
+    before: FullState, action: Action, after: FullState
 ) -> Iterator[str]:
     """A running API server's cache revision never decreases, whichever etcd member it uses."""
     for name, server in after.plane.servers.items():
@@ -81,9 +81,9 @@ def watch_cache_revision_never_decreases(
 
 
 @sometimes("full", source="etcd documentation: a member may lag", when=_servers_and_store)
-def apiserver_behind_etcd_write(world: FullWorld) -> bool:
+def apiserver_behind_etcd_write(state: FullState) -> bool:
     """An API server has not yet observed a write that etcd has applied."""
-    return any(world.plane.is_behind(name) for name in world.plane.servers)
+    return any(state.plane.is_behind(name) for name in state.plane.servers)
 
 
 @sometimes(
@@ -91,14 +91,14 @@ def apiserver_behind_etcd_write(world: FullWorld) -> bool:
     source="Kubernetes: a request that times out may have taken effect",
     when=attrgetter("plane.servers", "plane.sent"),
 )
-def etcd_txn_in_flight_after_request_ended(world: FullWorld) -> bool:
+def etcd_txn_in_flight_after_request_ended(state: FullState) -> bool:
     """A transaction is in flight in etcd, but no API request is waiting for it any more."""
     waited_for = {
         handling.call
-        for server in world.plane.servers.values()
+        for server in state.plane.servers.values()
         for handling in server.handling.values()
     }
-    return any(call not in waited_for for call in world.plane.sent)
+    return any(call not in waited_for for call in state.plane.sent)
 
 
 @sometimes(
@@ -106,10 +106,10 @@ def etcd_txn_in_flight_after_request_ended(world: FullWorld) -> bool:
     source="Raft paper, section 5.2",
     when=attrgetter("plane.servers", "etcd.group.members"),
 )
-def etcd_leader_changed_under_apiserver(world: FullWorld) -> bool:
+def etcd_leader_changed_under_apiserver(state: FullState) -> bool:
     """An API server's etcd member knows a leader in a term later than the first."""
-    for server in world.plane.servers.values():
-        node = world.etcd.group.node(server.member)
+    for server in state.plane.servers.values():
+        node = state.etcd.group.node(server.member)
         if node is not None and node.term > 1 and node.leader != 0:
             return True
     return False

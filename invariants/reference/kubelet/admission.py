@@ -11,23 +11,23 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.containers import is_static
+from wavetank.invariants.kube.oracle.containers import is_static_pod
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests, total_requests
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.invariants.reference.kubelet.node_pressure import CRITICAL_PRIORITY
-from wavetank.invariants.reference.oracle.kubelet_syncs import synced_view
+from wavetank.invariants.reference.oracle.kubelet_syncs import view_for_pod_sync
 from wavetank.invariants.reference.oracle.state import is_not_a_later_kubelet_sync
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import Taint
 from wavetank.model.apiserver.requests import Get
-from wavetank.model.client.index import Cache
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
@@ -42,7 +42,7 @@ OUT_OF_RESOURCE_PREFIX = "OutOf"
 """Prefix of the rejection reasons for insufficient resources, such as ``OutOfcpu``."""
 
 
-def _kubelet_cache(plane: ControlPlane, node: str, kind: str) -> Cache:
+def _kubelet_cache(plane: ControlPlane, node: str, kind: str) -> InformerCache:
     """Return the kubelet's cache for this kind."""
     return plane.informers[f"{kind}@{node}"][ProcessName(f"kubelet-{node}")].objects
 
@@ -53,16 +53,16 @@ def cached_pod(plane: ControlPlane, node: str, key: str) -> Pod | None:
     return None if cached is None else cached.obj
 
 
-def _as_allocated(pod: Pod) -> Pod:
+def _without_pending_resize(pod: Pod) -> Pod:
     """Return the pod without a pending resize, which takes no part in admission."""
-    spec = reserved_spec(pod, with_desired=False)
+    spec = spec_with_max_resources(pod, with_desired=False)
     return pod if spec is pod.spec else Pod(pod.metadata, spec)
 
 
-def _fit_together(pods: Iterable[Pod], node: Node) -> bool:
+def _fit_node_allocatable(pods: Iterable[Pod], node: Node) -> bool:
     """Return whether the pods' total requests fit into the node's allocatable resources."""
     allocatable = node.status.allocatable
-    total = total_requests(map(_as_allocated, pods))
+    total = total_requests(map(_without_pending_resize, pods))
     return all(amount <= allocatable.get(resource, 0) for resource, amount in total.items())
 
 
@@ -73,11 +73,11 @@ def _matches_node(pod: Pod, node: Node) -> bool:
     return matches_node_affinity(pod.spec.node_selector, required, meta.labels, meta.name)
 
 
-def _known_node(view: View, machine: Machine) -> Node:
+def _node_known_to_kubelet(view: View, machine: Machine) -> Node:
     return view.get(Node, machine.name) or machine.node
 
 
-def _nodes_read(observed: Iterable[object]) -> list[Node | None]:
+def _node_read_results(observed: Iterable[object]) -> list[Node | None]:
     """Return the result of each live read of a Node in a step; None for one that failed."""
     return [
         each.response.obj if each.response.ok else None
@@ -88,7 +88,7 @@ def _nodes_read(observed: Iterable[object]) -> list[Node | None]:
     ]
 
 
-def _as_checkpointed(pod: Pod, machine: Machine) -> Pod:
+def _with_allocated_resources(pod: Pod, machine: Machine) -> Pod:
     """Return a resized pod at the size that its node allocated, which its status may not list."""
     sandbox, spec = machine.pods.get(pod.metadata.uid), pod.spec
     allocated = sandbox.allocated if sandbox else machine.allocations.get(pod.metadata.uid)
@@ -101,13 +101,15 @@ def _as_checkpointed(pod: Pod, machine: Machine) -> Pod:
     return Pod(pod.metadata, evolve(spec, resources=whole, init_containers=init, containers=main))
 
 
-def _startup_decisions(
+def _startup_admission_decisions(
     seen: ReconcileBegan, machine: Machine, after: ControlPlane
 ) -> tuple[list[Pod], list[Pod]]:
     """Return the pods that a starting kubelet has to decide on, and those that it admitted."""
     rejected = after.processes[seen.process].memory.refused
-    pods = [p for p in seen.view.list(Pod) if not (is_terminal(p) or is_static(machine, key_of(p)))]
-    pods = [_as_checkpointed(pod, machine) for pod in pods]
+    pods = [
+        p for p in seen.view.list(Pod) if not (is_terminal(p) or is_static_pod(machine, key_of(p)))
+    ]
+    pods = [_with_allocated_resources(pod, machine) for pod in pods]
     return pods, [pod for pod in pods if pod.metadata.uid not in rejected]
 
 
@@ -129,12 +131,12 @@ def unfit_at_startup(
     if not seen.process.startswith(KUBELET_PREFIX) or seen.memory.has_begun:
         return uids
     machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
-    pods, admitted = _startup_decisions(seen, machine, after)
-    node = _known_node(seen.view, machine)
+    pods, admitted = _startup_admission_decisions(seen, machine, after)
+    node = _node_known_to_kubelet(seen.view, machine)
     for pod in (each for each in pods if each not in admitted):
         created = pod.metadata.creation_timestamp
         ahead = [each for each in admitted if each.metadata.creation_timestamp <= created]
-        fits = _fit_together((*machine.static, *ahead, pod), machine.node)
+        fits = _fit_node_allocatable((*machine.static, *ahead, pod), machine.node)
         if not fits or not _matches_node(pod, node):
             uids |= {pod.metadata.uid}
     return uids
@@ -162,12 +164,12 @@ def pods_rejected_until_restart(
     if not seen.process.startswith(KUBELET_PREFIX) or seen.memory.has_begun:
         return barred
     machine = before.machines[seen.process.removeprefix(KUBELET_PREFIX)]
-    pods, admitted = _startup_decisions(seen, machine, after)
+    pods, admitted = _startup_admission_decisions(seen, machine, after)
     uids = set()
     for pod in pods:
         created = pod.metadata.creation_timestamp
         older = [each for each in admitted if each.metadata.creation_timestamp < created]
-        if not _fit_together((*machine.static, *older, pod), machine.node):
+        if not _fit_node_allocatable((*machine.static, *older, pod), machine.node):
             uids.add(pod.metadata.uid)
     return barred.set(machine.name, frozenset(uids))
 
@@ -191,7 +193,7 @@ def kubelet_admission_is_final_and_oldest_first(
     """
     for seen in observed:
         is_barred = seen.uid in barred.get(seen.node, ())
-        if is_barred and not is_static(after.machines[seen.node], seen.pod):
+        if is_barred and not is_static_pod(after.machines[seen.node], seen.pod):
             yield f"{seen.sentence()}, although it was rejected or older pods need its capacity"
 
 
@@ -210,10 +212,10 @@ def _pods_holding_capacity(machine: Machine) -> list[Sandbox]:
     ]
 
 
-def _fits_on(machine: Machine, pod: Pod) -> bool:
+def _fits_on_machine(machine: Machine, pod: Pod) -> bool:
     """Return whether the pod fits beside the other pods that hold capacity on the machine."""
     others = [each for each in _pods_holding_capacity(machine) if each.uid != pod.metadata.uid]
-    for resource, amount in pod_requests(_as_allocated(pod)).items():
+    for resource, amount in pod_requests(_without_pending_resize(pod)).items():
         taken = sum(1 if resource == "pods" else each.requests.get(resource, 0) for each in others)
         if amount and taken + amount > machine.node.status.allocatable.get(resource, 0):
             return False
@@ -242,11 +244,11 @@ def kubelet_rejects_only_pods_that_do_not_fit(
     for seen in observed:
         if not isinstance(seen, PodRejected):
             continue
-        pod = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
+        pod = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
         if pod is None or pod.metadata.uid != seen.uid:
             continue
         if seen.reason == "NodeAffinity":
-            node = (_nodes_read(observed) or [before.object(Node.kind, seen.node)])[0]
+            node = (_node_read_results(observed) or [before.object(Node.kind, seen.node)])[0]
             if node is not None and _matches_node(pod, node):
                 yield (
                     f"{seen.sentence()}, although the node's labels match the pod's nodeSelector "
@@ -255,8 +257,9 @@ def kubelet_rejects_only_pods_that_do_not_fit(
         elif (
             seen.reason != "Evicted"
             and seen.uid not in without_room
-            and _fits_on(
-                after.machines[seen.node], _as_checkpointed(pod, before.machines[seen.node])
+            and _fits_on_machine(
+                after.machines[seen.node],
+                _with_allocated_resources(pod, before.machines[seen.node]),
             )
         ):
             yield f"{seen.sentence()}, although the pod fits alongside all pods running on the node"
@@ -281,21 +284,23 @@ def kubelet_admission_checks_labels_and_requests(
     for seen in observed:
         if not isinstance(seen, PodStarted):
             continue
-        view, machine = synced_view(before, seen.node, seen.pod), after.machines[seen.node]
+        view, machine = view_for_pod_sync(before, seen.node, seen.pod), after.machines[seen.node]
         pod, sandbox = view.get(Pod, seen.pod), machine.pods.get(seen.uid)
         if pod is None or pod.metadata.uid != seen.uid or sandbox is None:
             continue
-        nodes = (_known_node(view, machine), *filter(None, _nodes_read(observed)))
+        nodes = (_node_known_to_kubelet(view, machine), *filter(None, _node_read_results(observed)))
         if not any(_matches_node(pod, node) for node in nodes):
             yield f"{seen.sentence()}, although the node's labels do not satisfy the pod"
-        requests = pod_requests(_as_allocated(_as_checkpointed(pod, before.machines[seen.node])))
+        requests = pod_requests(
+            _without_pending_resize(_with_allocated_resources(pod, before.machines[seen.node]))
+        )
         if sandbox.resize == "Completed":
             requests = pod_requests(Pod(pod.metadata, pod.spec))
         for resource, amount in requests.items():
             if resource != "pods" and sandbox.requests.get(resource, 0) != amount:
                 yield (
                     f"{seen.sentence()}, but does not reserve its request of "
-                    f"{resource}={format_amount(resource, amount)}"
+                    f"{resource}={format_resource_quantity(resource, amount)}"
                 )
 
 
@@ -325,11 +330,11 @@ def kubelet_admission_follows_node_pressure(
 ) -> Iterator[str]:
     """A kubelet rejects a new pod for node pressure exactly when that pressure applies to it."""
     for seen in observed:
-        view, machine = synced_view(before, seen.node, seen.pod), before.machines[seen.node]
+        view, machine = view_for_pod_sync(before, seen.node, seen.pod), before.machines[seen.node]
         pod = view.get(Pod, seen.pod)
-        if pod is None or is_static(machine, seen.pod):
+        if pod is None or is_static_pod(machine, seen.pod):
             continue
-        is_blocked = _is_blocked_by_pressure(pod, _known_node(view, machine))
+        is_blocked = _is_blocked_by_pressure(pod, _node_known_to_kubelet(view, machine))
         if isinstance(seen, PodStarted):
             if is_blocked:
                 yield (
@@ -349,16 +354,16 @@ def _bound_pods(plane: ControlPlane, node: str) -> dict[str, Pod]:
     return {pod.metadata.uid: pod for pod in pods if not is_terminal(pod)}
 
 
-def _is_smaller(pod: Pod, size: Mapping[str, int]) -> bool:
+def _has_smaller_resources(pod: Pod, size: Mapping[str, int]) -> bool:
     """Return whether a resized pod is stored with less of some resource than ``size``."""
-    listed = pod_requests(_as_allocated(pod))
+    listed = pod_requests(_without_pending_resize(pod))
     return pod.metadata.generation > 1 and any(listed.get(name, 0) < n for name, n in size.items())
 
 
 @trigger("kube", sees=(PodRejected, ReconcileBegan), by=(KUBELET_PREFIX,))
 def admitted_beside_unlisted_pods(
     before: ControlPlane, seen: PodRejected | ReconcileBegan, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """The node and the store disagreed about the node's pods when a pod went through admission.
 
     A pod that is deleted or terminal in the store still held capacity, or the admission took place
@@ -372,11 +377,13 @@ def admitted_beside_unlisted_pods(
     stored = _bound_pods(before, seen.node)
     if not {seen.uid, *sizes} <= stored.keys():
         return (seen.uid,)
-    rejected = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
+    rejected = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
     if rejected is not None:
-        rejected = _as_checkpointed(rejected, before.machines[seen.node])
-        sizes[seen.uid] = pod_requests(_as_allocated(rejected))
-    return any(_is_smaller(stored[uid], size) for uid, size in sizes.items()) and (seen.uid,)
+        rejected = _with_allocated_resources(rejected, before.machines[seen.node])
+        sizes[seen.uid] = pod_requests(_without_pending_resize(rejected))
+    return any(_has_smaller_resources(stored[uid], size) for uid, size in sizes.items()) and (
+        seen.uid,
+    )
 
 
 @transition(
@@ -393,8 +400,10 @@ def kubelet_admits_bound_pods_that_fit(
     for seen in observed:
         if not seen.reason.startswith(OUT_OF_RESOURCE_PREFIX):
             continue
-        if _fit_together(_bound_pods(before, seen.node).values(), before.machines[seen.node].node):
-            yield about(
+        if _fit_node_allocatable(
+            _bound_pods(before, seen.node).values(), before.machines[seen.node].node
+        ):
+            yield with_subject(
                 seen.uid,
                 f"{seen.sentence()}, although all pods bound to the node fit within its "
                 "allocatable resources",
@@ -415,7 +424,7 @@ def kubelet_never_rejects_running_pod(
     for seen in observed:
         sandbox = before.machines[seen.node].pods.get(seen.uid)
         if sandbox is not None and sandbox.state == "running":
-            yield about(
+            yield with_subject(
                 seen.uid,
                 f"{seen.sentence()}, although the pod has been running on the node since "
                 f"t={sandbox.start_time} s",

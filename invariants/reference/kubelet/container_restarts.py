@@ -12,8 +12,8 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
     has_started,
-    is_static,
-    must_stop,
+    is_static_pod,
+    must_stop_pod,
     should_start,
     started_containers,
 )
@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.pods import is_active
 from wavetank.invariants.kube.oracle.state import machines, was_fault_injected
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
-    completed_syncs,
+    completed_pod_syncs,
     last_kubelet_sync,
     synced_pod_of,
 )
@@ -50,7 +50,7 @@ def _initial_back_offs(plane: ControlPlane) -> BackOffs:
     return FrozenMap({name: (last.seconds, last.since, 0) for name, last in known})
 
 
-def earliest_restart(known: BackOffs, name: str, run: ContainerRun) -> int:
+def earliest_restart_time(known: BackOffs, name: str, run: ContainerRun) -> int:
     """Return the earliest time, on the node's clock, at which the container may restart."""
     if run.finished_at is None:
         return 0
@@ -70,7 +70,7 @@ def back_offs(known: BackOffs, before: ControlPlane, seen: None, after: ControlP
             known = known.discard(name)
         seconds, since, _ = known.get(name, (0, 0, 0))
         again = seconds and run.finished_at - since <= BACKOFF_RESET
-        early = max(0, earliest_restart(known, name, run) - now)
+        early = max(0, earliest_restart_time(known, name, run) - now)
         known = known.set(
             name, (min(2 * seconds, MAX_BACKOFF) if again else INITIAL_BACKOFF, now, early)
         )
@@ -98,9 +98,9 @@ def kubelet_follows_init_order_and_restart_policy(
         name = f"container {run.name} of pod {sandbox.key}"
         if sandbox.state != "running":
             yield f"{name} was started while its pod is {sandbox.state}"
-        if reason := _why_nothing_may_start(pod, before.machines[node].pods.get(sandbox.uid)):
+        if reason := _start_forbidden_reason(pod, before.machines[node].pods.get(sandbox.uid)):
             yield f"{name} was started, although its pod {reason}"
-        last = previous or _run_from_status(pod, run.name)
+        last = previous or _container_run_from_status(pod, run.name)
         if not should_start(pod, last):
             yield (
                 f"{name} exited with code {last.exit_code} and was restarted, although its "
@@ -131,11 +131,11 @@ def kubelet_follows_init_order_and_restart_policy(
                 )
 
 
-def _why_nothing_may_start(pod: Pod, sandbox: Sandbox | None) -> str:
+def _start_forbidden_reason(pod: Pod, sandbox: Sandbox | None) -> str:
     """Return why no container may start in this pod, as far as its sync could know, or ""."""
     if sandbox is None:
         return ""
-    if sandbox.evicted or (sandbox.stops_since is not None and must_stop(pod, sandbox, 0)):
+    if sandbox.evicted or (sandbox.stops_since is not None and must_stop_pod(pod, sandbox, 0)):
         return "is being stopped by the kubelet"
     return "" if is_active(pod) else "is terminal or being deleted"
 
@@ -159,7 +159,7 @@ def _check_lost_container(pod: Pod, run: ContainerRun, name: str, on_disk: int) 
                 )
 
 
-def _run_from_status(pod: Pod, name: str) -> ContainerRun:
+def _container_run_from_status(pod: Pod, name: str) -> ContainerRun:
     """Return a container of which the node has no record, as the pod's status describes it."""
     status = next((each for each in pod.status.container_statuses if each.name == name), None)
     ended = None if status is None else status.state.terminated
@@ -182,10 +182,10 @@ def kubelet_starts_all_due_containers(
     known: BackOffs,
 ) -> Iterator[str]:
     """A pod sync starts every container that is due, and schedules a sync for the next one."""
-    for sync in completed_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, look):
         if sync.sandbox is None:
             key = key_of(sync.pod)
-            if is_static(sync.machine, key) and key in sync.process.memory.untold:
+            if is_static_pod(sync.machine, key) and key in sync.process.memory.untold:
                 continue  # rejected, but the status write failed, and awaits the next resync
             yield (
                 f"{sync.process.name} synced pod {sync.pod.metadata.name}, but neither started "
@@ -205,7 +205,7 @@ def kubelet_starts_all_due_containers(
         for run in sync.runs:
             name = f"container {run.name} of pod {sync.sandbox.key}"
             if run.state != "running" and not run.held_up_by and should_start(sync.pod, run):
-                due = earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
+                due = earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
                 if due <= sync.now:
                     yield f"{name} is due to start, but the pod sync did not start it"
                 elif run.state != "waiting":
@@ -216,7 +216,7 @@ def kubelet_starts_all_due_containers(
                         "scheduled a sync by then"
                     )
             retry = max(
-                sync.now + 10, earliest_restart(known, f"{sync.sandbox.uid}/{run.name}", run)
+                sync.now + 10, earliest_restart_time(known, f"{sync.sandbox.uid}/{run.name}", run)
             )
             if run.held_up_by and should_start(sync.pod, run) and not sync.looks_again_by(retry):
                 yield (

@@ -12,10 +12,10 @@ from wavetank.invariants.kube.oracle.containers import container_statuses, sandb
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_active, is_terminal
 from wavetank.invariants.kube.oracle.probes import simulate_probes
-from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.state import machines
-from wavetank.invariants.reference.kubelet.resizes import find_size_errors
-from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of, synced_view
+from wavetank.invariants.reference.kubelet.resizes import find_resize_status_errors
+from wavetank.invariants.reference.oracle.kubelet_syncs import synced_pod_of, view_for_pod_sync
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import condition, key_of
 from wavetank.model.api.node import Node
@@ -26,8 +26,8 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
 
-_OWN_FIELDS = ("message", "resources", "allocatedResources")
-_OWN_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
+_KUBELET_STATUS_FIELDS = ("message", "resources", "allocatedResources")
+_KUBELET_NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
 
 
 @transition("kube", source="kuberuntime_manager.go: computePodActions", when=machines)
@@ -51,12 +51,12 @@ def kubelet_leaves_healthy_containers_alone(
         pod = synced_pod_of(before, node, new)
         if pod and is_active(pod) and new.stops_since is None:
             # The clock may have been set back since the sync began.
-            now = max(clock_of(after, process), synced_view(before, node, new.key).now)
-            for error in _disturbances(pod, old, new, now):
+            now = max(process_clock(after, process), view_for_pod_sync(before, node, new.key).now)
+            for error in _find_sandbox_disruptions(pod, old, new, now):
                 yield f"{process} {error} of pod {new.key} without a cause"
 
 
-def _disturbances(pod: Pod, old: Sandbox, new: Sandbox, now: int) -> Iterator[str]:
+def _find_sandbox_disruptions(pod: Pod, old: Sandbox, new: Sandbox, now: int) -> Iterator[str]:
     if old.start_time != new.start_time:
         yield "changes the startTime"
     if old.evicted and not new.evicted:
@@ -98,44 +98,47 @@ def kubelet_status_write_loses_nothing(
         obj, node = seen.request.obj, seen.process.removeprefix(KUBELET_PREFIX)
         errors: list[str] = []
         if isinstance(obj, Node) and seen.key == "heartbeat":
-            errors += _node_losses(seen.view.get(Node, node) or obj, obj)
+            errors += _find_lost_node_status(seen.view.get(Node, node) or obj, obj)
         elif isinstance(obj, Pod) and seen.key not in before.processes[seen.process].memory.untold:
             cached, stored = seen.view.get(Pod, key_of(obj)), after.object(Pod.kind, key_of(obj))
             if cached and cached == stored and obj.metadata.uid:
-                errors += _pod_losses(cached, obj)
+                errors += _find_lost_pod_status(cached, obj)
             sandbox = sandbox_of(after.machines[node], obj) or sandbox_of(
                 before.machines[node], obj
             )
             is_complete = after.config.running is None  # imported sandboxes lack init containers
             if is_complete and sandbox and sandbox.containers and obj.status.container_statuses:
-                errors += (*_history_errors(obj, sandbox), *find_size_errors(obj, sandbox))
+                errors += (
+                    *_container_history_errors(obj, sandbox),
+                    *find_resize_status_errors(obj, sandbox),
+                )
         yield from (f"{seen.sentence()}, but {each}" for each in errors)
 
 
-def _node_losses(old: Node, new: Node) -> Iterator[str]:
+def _find_lost_node_status(old: Node, new: Node) -> Iterator[str]:
     for was in old.status.conditions:
         now = condition(new.status.conditions, was.type)
-        is_transition = now and now.status != was.status and was.type in _OWN_NODE_CONDITIONS
+        is_transition = now and now.status != was.status and was.type in _KUBELET_NODE_CONDITIONS
         if now != was and not is_transition:
             yield f"it changes the condition {was.type} without a transition"
     if old.status.rest.discard("volumesInUse") != new.status.rest.discard("volumesInUse"):
         yield "it changes fields that it does not own"
 
 
-def _pod_losses(old: Pod, new: Pod) -> Iterator[str]:
+def _find_lost_pod_status(old: Pod, new: Pod) -> Iterator[str]:
     was, now = ([each.type for each in pod.status.conditions] for pod in (old, new))
     for name in sorted({*was} - {*now, "PodResizePending"}):
         yield f"it drops the condition {name}"
     if len(now) - len({*now}) > len(was) - len({*was}):
         yield "it lists a condition twice"
     for name, value in old.status.rest.items():
-        if name not in _OWN_FIELDS and new.status.rest.get(name) != value:
+        if name not in _KUBELET_STATUS_FIELDS and new.status.rest.get(name) != value:
             yield f"it changes status.{name}"
     if old.status.pod_ip and not new.status.pod_ip:
         yield "it drops the podIP"
 
 
-def _history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+def _container_history_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     statuses, containers = (
         container_statuses(pod),
         (*pod.spec.init_containers, *pod.spec.containers),

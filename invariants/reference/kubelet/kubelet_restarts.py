@@ -12,7 +12,7 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import container_statuses
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.state import machines
-from wavetank.invariants.reference.oracle.kubelet_syncs import synced_view
+from wavetank.invariants.reference.oracle.kubelet_syncs import view_for_pod_sync
 from wavetank.invariants.reference.oracle.state import is_not_a_later_kubelet_sync
 from wavetank.invariants.topics import Only
 from wavetank.model.api.container_status import ContainerStatus
@@ -67,7 +67,7 @@ def kubelet_keeps_pod_history_across_reboot(
     exited keeps its exit code, and one that was running counts as failed.
     """
     for seen in observed:
-        view = synced_view(before, seen.node, seen.pod)
+        view = view_for_pod_sync(before, seen.node, seen.pod)
         pod, sandbox = view.get(Pod, seen.pod), after.machines[seen.node].pods.get(seen.uid)
         if pod is None or pod.metadata.uid != seen.uid or sandbox is None:
             continue
@@ -76,11 +76,13 @@ def kubelet_keeps_pod_history_across_reboot(
             yield f"{seen.sentence()} with startTime={sandbox.start_time}; expected {expected}"
         statuses = {each.name: each for each in container_statuses(pod)}
         for run in sandbox.containers:
-            if run.name in statuses and (error := _resume_error(pod, run, statuses[run.name])):
+            if run.name in statuses and (
+                error := _status_error_after_reboot(pod, run, statuses[run.name])
+            ):
                 yield f"{seen.sentence()} again, but container {run.name} {error}"
 
 
-def _resume_error(pod: Pod, run: ContainerRun, status: ContainerStatus) -> str:
+def _status_error_after_reboot(pod: Pod, run: ContainerRun, status: ContainerStatus) -> str:
     """Return how a container contradicts its status from before the reboot, or ""."""
     ended = status.state.terminated or status.last_state.terminated
     if ended is None and status.state.running is None:
@@ -112,7 +114,7 @@ def pod_ready_transition_time_is_current(
             if sandbox is old or not sandbox.ready or sandbox.gated or sandbox.overdue:
                 continue
             if old is None or not old.ready or old.gated:
-                now = synced_view(before, node, sandbox.key).now
+                now = view_for_pod_sync(before, node, sandbox.key).now
                 if sandbox.ready_since is None or sandbox.ready_since < now:
                     yield (
                         f"pod {sandbox.key} becomes ready at t={now} s, but counts as ready since "

@@ -12,7 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
-from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.state import has_scripted_containers, machines
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
@@ -31,7 +31,7 @@ from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import NodeName, ProcessName
 
-HEARTBEAT = "heartbeat"
+HEARTBEAT_KEY = "heartbeat"
 PRESSURE_CONDITIONS = {"MemoryPressure": "memory", "DiskPressure": "ephemeral-storage"}
 
 MEMORY_THRESHOLD = 100 * 1024 * 1024
@@ -122,7 +122,7 @@ def last_pressure_times(
             known = known.discard(f"{node} {name}")  # a restarted kubelet has forgotten it
         shown = seen.view.cache(Node).objects.get(node)
         begun = {node: seen.view.now, f"{node} version": shown.resource_version if shown else 0}
-        return known.update(begun) if seen.key == HEARTBEAT else known
+        return known.update(begun) if seen.key == HEARTBEAT_KEY else known
     if isinstance(seen.request, Update) and isinstance(seen.request.obj, Lease):
         for name, resource in PRESSURE_CONDITIONS.items():
             if is_under_pressure(before.machines[node], resource, known[node]):
@@ -161,7 +161,7 @@ def node_pressure_condition_matches_pressure(
             stored = after.store.keys.get(store_key(Node.kind, name))
             if was_refused or not stored or stored.mod_revision != known.get(f"{name} version"):
                 continue  # the write failed, or the kubelet's cached Node was stale
-            node = stored.value if seen.key == HEARTBEAT else None
+            node = stored.value if seen.key == HEARTBEAT_KEY else None
         if not isinstance(node, Node):
             continue
         conditions = {each.type for each in node.status.conditions if each.status == "True"}
@@ -194,9 +194,9 @@ def kubelet_evicts_by_pressure_ranking(
         old_machine = before.machines.get(node)
         if old_machine is None or machine.pods is old_machine.pods:
             continue
-        if not is_current_sync(look, after, KUBELET_PREFIX + node, HEARTBEAT):
+        if not is_current_sync(look, after, KUBELET_PREFIX + node, HEARTBEAT_KEY):
             continue
-        now = clock_of(after, KUBELET_PREFIX + node)
+        now = process_clock(after, KUBELET_PREFIX + node)
         for uid, sandbox in machine.pods.items():
             if not sandbox.evicted or uid not in old_machine.pods or old_machine.pods[uid].evicted:
                 continue
@@ -260,10 +260,10 @@ def kubelet_evicts_under_node_pressure(
     for seen in observed:
         if not isinstance(getattr(seen.request, "obj", None), Lease) or seen.response.code == 404:
             continue
-        if not is_current_sync(look, after, seen.process, HEARTBEAT):
+        if not is_current_sync(look, after, seen.process, HEARTBEAT_KEY):
             continue
         node = NodeName(seen.process[8:])
-        machine, now = after.machines[node], clock_of(after, seen.process)
+        machine, now = after.machines[node], process_clock(after, seen.process)
         if machine.attaches or any(each.evicted for each in machine.pods.values()):
             continue
         scarce = [

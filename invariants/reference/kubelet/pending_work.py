@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.containers import (
     MIN_GRACE_AFTER_HOOK,
     MIRROR_ANNOTATION,
     grace_period,
-    is_static,
+    is_static_pod,
     longest_pre_stop,
     sandbox_of,
     termination_start,
@@ -23,10 +23,10 @@ from wavetank.invariants.kube.oracle.containers import (
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_ready, is_terminal
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.reference.kubelet.node_pressure import HEARTBEAT
+from wavetank.invariants.reference.kubelet.node_pressure import HEARTBEAT_KEY
 from wavetank.invariants.reference.kubelet.pod_status import (
     failed_status_updates,
-    find_status_errors,
+    find_pod_status_errors,
 )
 from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.model.api.coordination import Lease
@@ -44,11 +44,11 @@ from wavetank.model.semantic_types import ProcessName
 LEASE_RENEW_INTERVAL = 10
 
 
-def _is_syncing(process: Process, key: str) -> bool:
+def _is_queued_or_syncing(process: Process, key: str) -> bool:
     return key in process.queue or process.works_on(key)
 
 
-def _next_sync(process: Process, key: str) -> int | None:
+def _next_sync_time(process: Process, key: str) -> int | None:
     return next((when for when, each in process.later if each == key), None)
 
 
@@ -80,17 +80,21 @@ def kubelet_synced_pod_matches_stored_pod(
             stored, pod = before.store.keys.get(store_key(Pod.kind, key)), cached.obj
             if not stored or stored.mod_revision != cached.resource_version:
                 continue
-            uid = "" if is_static(machine, key) else pod.metadata.uid
-            if _is_syncing(process, key) or (uid in in_doubt and _next_sync(process, key)):
+            uid = "" if is_static_pod(machine, key) else pod.metadata.uid
+            if _is_queued_or_syncing(process, key) or (
+                uid in in_doubt and _next_sync_time(process, key)
+            ):
                 continue
-            for error in _find_pod_errors(before, machine, pod, _next_sync(process, key)):
+            for error in _find_pod_errors(before, machine, pod, _next_sync_time(process, key)):
                 yield f"{process.name} has no pending sync of pod {key}, but {error}"
-        for sandbox in () if _is_syncing(process, HEARTBEAT) else machine.pods.values():
+        for sandbox in (
+            () if _is_queued_or_syncing(process, HEARTBEAT_KEY) else machine.pods.values()
+        ):
             if (
                 sandbox.state != "stopped"
                 and cached_pod_of(before, node, sandbox) is None
-                and not is_static(machine, sandbox.key)
-                and not _is_syncing(process, sandbox.key)
+                and not is_static_pod(machine, sandbox.key)
+                and not _is_queued_or_syncing(process, sandbox.key)
             ):
                 yield f"{process.name} has seen the removal of pod {sandbox.key}, but still runs it"
 
@@ -118,12 +122,12 @@ def _find_pod_errors(
     else:
         yield from _find_termination_errors(pod, sandbox, next_sync)
         if not (is_deleting(pod) and sandbox.is_known):
-            yield from find_status_errors(pod, sandbox, plane.config.granted)
-        elif is_ready(pod) and any(_fails_readiness(pod, sandbox)):
+            yield from find_pod_status_errors(pod, sandbox, plane.config.granted)
+        elif is_ready(pod) and any(_readiness_probe_failures(pod, sandbox)):
             yield "the pod is reported as ready, although its readiness probe fails"
 
 
-def _fails_readiness(pod: Pod, sandbox: Sandbox) -> Iterator[bool]:
+def _readiness_probe_failures(pod: Pod, sandbox: Sandbox) -> Iterator[bool]:
     probed = {each.name for each in pod.spec.containers if each.readiness_probe}
     return (not run.ready for run in sandbox.containers if run.name in probed)
 
@@ -166,7 +170,7 @@ def kubelet_renews_node_lease(
             if seen.response.code == 404 and _is_lease_update(seen.request):  # noqa: SIM102
                 if not any(isinstance(each, Lease) for each in sent):
                     yield f"{seen.sentence()}, but does not create the missing Lease"
-        elif seen.key != HEARTBEAT:
+        elif seen.key != HEARTBEAT_KEY:
             continue
         elif isinstance(seen, ReconcileBegan):
             if not any(isinstance(e, Lease) and e.spec.renew_time == seen.view.now for e in sent):

@@ -12,7 +12,7 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.pod_dependencies import (
     find_stale_mounts,
-    has_dependencies,
+    has_start_dependencies,
     is_running_normally,
 )
 from wavetank.invariants.kube.oracle.config_references import (
@@ -26,15 +26,15 @@ from wavetank.invariants.kube.oracle.containers import (
     should_start,
     started_containers,
 )
-from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, SERVER_ERROR
-from wavetank.invariants.kube.oracle.pod_health import is_refused_as_root
+from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX, MIN_SERVER_ERROR_CODE
+from wavetank.invariants.kube.oracle.pod_health import violates_run_as_non_root
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.state import is_not_a_success, machines
 from wavetank.invariants.kube.oracle.volumes import claim_keys
 from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
-    completed_syncs,
+    completed_pod_syncs,
     is_current_sync,
     last_kubelet_sync,
     synced_pod_of,
@@ -49,7 +49,7 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-_READ_KINDS = ("ConfigMap", "Secret", "PersistentVolumeClaim", "Node")
+_DEPENDENCY_KINDS = ("ConfigMap", "Secret", "PersistentVolumeClaim", "Node")
 
 
 @transition(
@@ -69,7 +69,7 @@ def container_starts_only_with_image_config_and_volumes(
         name = f"container {run.name} of pod {sandbox.key}"
         if container.image in after.config.missing_images:
             yield f"{name} was started, although its image {container.image} does not exist"
-        if is_refused_as_root(pod.spec, container):
+        if violates_run_as_non_root(pod.spec, container):
             yield f"{name} was started as root, although it has runAsNonRoot"
         namespace = pod.metadata.namespace
         from_volumes, from_env = volume_references(pod.spec), env_references(container)
@@ -99,7 +99,7 @@ def container_starts_only_with_image_config_and_volumes(
     "kube",
     start=lambda plane: True,
     sees=(ReconcileBegan, Answered, ApiEvent),
-    of=_READ_KINDS,
+    of=_DEPENDENCY_KINDS,
     only=Only(where=is_not_a_success),
 )
 def reads_may_be_outdated(
@@ -110,7 +110,7 @@ def reads_may_be_outdated(
 ) -> bool:
     """Whether a request failed, or what a pod depends on changed, since a kubelet began a sync."""
     if isinstance(seen, ApiEvent):
-        return outdated or seen.kind in _READ_KINDS
+        return outdated or seen.kind in _DEPENDENCY_KINDS
     if isinstance(seen, Answered):
         return outdated or not (seen.response.ok or seen.response.code == 404)
     return outdated and not seen.process.startswith(KUBELET_PREFIX)
@@ -132,7 +132,7 @@ def kubelet_sync_starts_container_with_dependencies(
     outdated: bool,
 ) -> Iterator[str]:
     """A pod sync does not leave the next container waiting if everything that it needs exists."""
-    for sync in () if outdated else completed_syncs(after, observed, look):
+    for sync in () if outdated else completed_pod_syncs(after, observed, look):
         unfinished = (
             run
             for run in sync.runs
@@ -145,7 +145,7 @@ def kubelet_sync_starts_container_with_dependencies(
         if (
             container
             and sync.sandbox
-            and has_dependencies(after, sync.pod, sync.sandbox, container)
+            and has_start_dependencies(after, sync.pod, sync.sandbox, container)
         ):
             yield (
                 f"container {run.name} of pod {key_of(sync.pod)} is waiting ({run.held_up_by}), "
@@ -198,7 +198,7 @@ def container_waits_on_config_read_error(
     if len(observed) != 1 or not isinstance(observed[0].request, Get):
         return
     seen, kind = observed[0], observed[0].request.kind
-    if kind not in ("ConfigMap", "Secret") or seen.response.code < SERVER_ERROR:
+    if kind not in ("ConfigMap", "Secret") or seen.response.code < MIN_SERVER_ERROR_CODE:
         return
     first = [
         sandbox
@@ -280,7 +280,7 @@ def mounted_config_resyncs_every_minute(
     look: SyncStart,
 ) -> Iterator[str]:
     """A running pod that mounts a ConfigMap or Secret is synced at least once a minute."""
-    for sync in completed_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, look):
         if (
             any(volume_references(sync.pod.spec, refreshed=True))
             and sync.sandbox is not None
@@ -310,6 +310,6 @@ def kubelet_sync_refreshes_mounted_config(
     outdated: bool,
 ) -> Iterator[str]:
     """Each sync of a running pod brings its ConfigMap and Secret volumes up to date."""
-    for sync in () if outdated else completed_syncs(after, observed, look):
+    for sync in () if outdated else completed_pod_syncs(after, observed, look):
         if sync.sandbox is not None:
             yield from find_stale_mounts(after, sync.machine.name, sync.pod, sync.sandbox)

@@ -32,7 +32,9 @@ from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Sandbox
 
 
-def _as_reported(pod: Pod, sandbox: Sandbox, creating_reason: str) -> Iterator[ContainerRun]:
+def _containers_as_reported(
+    pod: Pod, sandbox: Sandbox, creating_reason: str
+) -> Iterator[ContainerRun]:
     """Yield the containers as a status shows them.
 
     A container is waiting while its postStart hook runs, and before a restart caused by a probe.
@@ -45,11 +47,13 @@ def _as_reported(pod: Pod, sandbox: Sandbox, creating_reason: str) -> Iterator[C
             yield evolve(run, state="waiting") if is_restarted and run.state == "ended" else run
 
 
-def find_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
+def find_pod_status_errors(pod: Pod, sandbox: Sandbox, granted: tuple[str, ...]) -> Iterator[str]:
     """Yield each difference between the pod's status and its containers."""
     creating_reason = "PodInitializing" if pod.spec.init_containers else "ContainerCreating"
     any_running = any(run.state == "running" for run in sandbox.containers)
-    sandbox = evolve(sandbox, containers=tuple(_as_reported(pod, sandbox, creating_reason)))
+    sandbox = evolve(
+        sandbox, containers=tuple(_containers_as_reported(pod, sandbox, creating_reason))
+    )
     reported, actual = pod.status.phase, expected_phase(pod, sandbox)
     if any_running and actual in ("Succeeded", "Failed"):  # sidecars must stop first
         is_early = any(r.state == "waiting" and r.exit_code is None for r in sandbox.containers)
@@ -151,7 +155,7 @@ def pod_status_matches_containers(
             continue
         if sandbox.evicted:
             continue
-        for difference in find_status_errors(pod, sandbox, after.config.granted):
+        for difference in find_pod_status_errors(pod, sandbox, after.config.granted):
             yield f"{seen.sentence()}: {difference}"
 
 

@@ -18,12 +18,12 @@ from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.reference.kubelet.admission import cached_pod
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
-    completed_syncs,
+    completed_pod_syncs,
     last_kubelet_sync,
     synced_pod_of,
-    synced_view,
+    view_for_pod_sync,
 )
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import ReconcileRan
@@ -52,7 +52,7 @@ def container_state_follows_probe_thresholds(
     """A container is started, ready or killed exactly when its probes reach their thresholds."""
     if not after.config.behaviours:
         return
-    for sync in completed_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, look):
         for run, timeline in sync.lives:
             may_be_ready = timeline.is_ready(sync.now) or timeline.is_over(sync.now)
             if run.started_at == sync.now and (not run.ready or may_be_ready):
@@ -98,7 +98,7 @@ def kubelet_syncs_by_next_probe_result(
     """A kubelet syncs a pod again no later than the next change of a probe result."""
     if not after.config.behaviours:
         return
-    for sync in completed_syncs(after, observed, look):
+    for sync in completed_pod_syncs(after, observed, look):
         for run, timeline in sync.lives:
             next_change = timeline.next_turn(sync.now)
             if (
@@ -127,7 +127,7 @@ def readiness_probes_continue_during_termination(
     look: SyncStart,
 ) -> Iterator[str]:
     """The containers of a deleted pod follow their readiness probes until they exit."""
-    for sync in completed_syncs(after, observed, look, deleted=True):
+    for sync in completed_pod_syncs(after, observed, look, deleted=True):
         for run in sync.sandbox.containers if sync.sandbox else ():
             container = container_of(sync.pod, run.name)
             if not (container and container.readiness_probe and run.behaviour):
@@ -160,7 +160,7 @@ def container_ready_only_after_readiness_probe(
             continue
         for uid, sandbox in machine.pods.items():
             if sandbox is not old_machine.pods.get(uid):
-                for run in _newly_ready(sandbox, old_machine.pods.get(uid)):
+                for run in _newly_ready_containers(sandbox, old_machine.pods.get(uid)):
                     pod = cached_pod(after, name, sandbox.key)
                     if pod is None or _inherits_readiness(before, name, pod, run):
                         continue
@@ -209,7 +209,7 @@ def probe_kills_only_at_failure_threshold(
             for was, run in zip(old.containers, sandbox.containers, strict=False):
                 if was.stopped_for or not run.stopped_for or was.state != "running":
                     continue
-                view = synced_view(before, node, sandbox.key)
+                view = view_for_pod_sync(before, node, sandbox.key)
                 pod = view.get(Pod, sandbox.key)
                 container = container_of(pod, run.name) if pod and pod.metadata.uid == uid else None
                 if container and not simulate_probes(container, was).is_over(view.now):
@@ -228,7 +228,7 @@ def _inherits_readiness(plane: ControlPlane, node: str, pod: Pod, run: Container
     return not memory.has_begun and (run.name, run.restarts) in reported_ready
 
 
-def _newly_ready(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
+def _newly_ready_containers(now: Sandbox, before: Sandbox | None) -> Iterator[ContainerRun]:
     """Yield the containers that have just become ready and have no configured behaviour."""
     runs = {run.name: run for run in before.containers} if before is not None else {}
     for run in now.containers:
@@ -253,9 +253,7 @@ def _failed_containers(sandbox: Sandbox) -> list[ContainerRun]:
     return [run for run in sandbox.containers if run.exit_code and run.stage == "main"]
 
 
-def _pods_that_failed_by_themselves(
-    before: ControlPlane | None, after: ControlPlane
-) -> Iterator[str]:
+def _self_failed_pods(before: ControlPlane | None, after: ControlPlane) -> Iterator[str]:
     for node, machine in after.machines.items():
         old = None if before is None else before.machines.get(node)
         for uid, sandbox in () if old is machine else machine.pods.items():
@@ -278,10 +276,10 @@ def _is_kubelet_step(before: ControlPlane, after: ControlPlane, node: str) -> bo
     return was.running is not now.running or len(now.queue) < len(was.queue)
 
 
-@trigger("kube", when=machines, initially=lambda p: _pods_that_failed_by_themselves(None, p))
-def pod_failed_by_itself(before: ControlPlane, seen: None, after: ControlPlane) -> Fired:
+@trigger("kube", when=machines, initially=lambda p: _self_failed_pods(None, p))
+def pod_failed_by_itself(before: ControlPlane, seen: None, after: ControlPlane) -> TriggerResult:
     """A container crashes, is overloaded, follows its script or loses its node."""
-    return _pods_that_failed_by_themselves(before, after)
+    return _self_failed_pods(before, after)
 
 
 @always(
@@ -305,7 +303,7 @@ def container_failure_does_not_cascade_to_all_pods(plane: ControlPlane) -> Itera
             pods.append(sandbox)
     failed = list(filter(_failed_containers, pods))
     for sandbox in failed if len(failed) > 1 else ():
-        yield about(
+        yield with_subject(
             sandbox.uid,
             f"a container of pod {sandbox.key} has failed, and none of the {len(pods)} pods is "
             "ready; expected at least one to keep serving",

@@ -7,21 +7,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.feasibility.problem import requests_of
+from wavetank.invariants.feasibility.problem import effective_requests
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.kubelet.resizes import expected_resize_reason
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_active
-from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, reserved_spec
+from wavetank.invariants.kube.oracle.resizes import pending_resize_reason, spec_with_max_resources
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.api.resize_resources import Sizes
+from wavetank.model.api.resize_resources import PodResources
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 from wavetank.model.machines.machine import Sandbox
 
 
-def _sizes(spec: PodSpec) -> Sizes:
+def _pod_resource_sizes(spec: PodSpec) -> PodResources:
     return spec.resources, *(each.resources for each in (*spec.init_containers, *spec.containers))
 
 
@@ -45,14 +45,14 @@ def kubelet_sync_allocates_resize_if_it_fits(
             continue
         if new.stops_since is not None or uid in after.processes[seen.process].memory.refused:
             continue
-        desired = _sizes(pod.spec)
+        desired = _pod_resource_sizes(pod.spec)
         reason = (
             "" if desired == old.allocated else expected_resize_reason(after.machines[node], pod)
         )
         expected = (
             (old.allocated, old.requests)
             if reason
-            else (desired, requests_of(pod.spec).discard("pods"))
+            else (desired, effective_requests(pod.spec).discard("pods"))
         )
         if new.resize.removeprefix("Completed") != reason:
             yield f"{seen.sentence()}: its resize is {new.resize!r}, not {reason or 'Completed'}"
@@ -60,13 +60,13 @@ def kubelet_sync_allocates_resize_if_it_fits(
             yield f"{seen.sentence()}, which then lacks its {'old' if reason else 'desired'} size"
 
 
-def find_size_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+def find_resize_status_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield where a status contradicts the resources that the node has allocated to the pod."""
     if pod.metadata.generation < 2 or not sandbox.allocated or not sandbox.resize:
         return
     if pending_resize_reason(pod) != sandbox.resize.removeprefix("Completed"):
         yield f"PodResizePending does not show that the resize is {sandbox.resize}"
-    listed = _sizes(reserved_spec(pod, with_desired=False))
+    listed = _pod_resource_sizes(spec_with_max_resources(pod, with_desired=False))
     for shown, held in zip(listed, sandbox.allocated, strict=True):
         if shown and held and (shown.requests, shown.limits) != (held.requests, held.limits):
             yield "it does not list the allocated requests and limits"

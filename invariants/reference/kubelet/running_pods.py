@@ -13,7 +13,7 @@ from wavetank.invariants.kube.oracle.containers import MIRROR_ANNOTATION
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import is_terminal
 from wavetank.invariants.kube.oracle.state import has_static_pods
-from wavetank.invariants.reference.oracle.kubelet_syncs import synced_view
+from wavetank.invariants.reference.oracle.kubelet_syncs import view_for_pod_sync
 from wavetank.invariants.selection import tolerates_taint
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -37,7 +37,7 @@ def kubelet_starts_only_pods_of_its_node(
     for seen in observed:
         if any(key_of(pod) == seen.pod for pod in before.machines[seen.node].static):
             continue
-        pod = synced_view(before, seen.node, seen.pod).get(Pod, seen.pod)
+        pod = view_for_pod_sync(before, seen.node, seen.pod).get(Pod, seen.pod)
         if pod is None or pod.metadata.uid != seen.uid or pod.spec.node_name != seen.node:
             yield (
                 f"{seen.sentence()}, but the kubelet's cache does not show that pod as bound to "
@@ -75,7 +75,7 @@ def kubelet_deletes_only_outdated_mirror_pods(
             if isinstance(seen.request, Create) and isinstance(seen.request.obj, Pod):
                 node = seen.view.get(Node, machine.name)
                 yield from (
-                    f"{seen.sentence()}, {e}" for e in _mirror_errors(seen.request.obj, node)
+                    f"{seen.sentence()}, {e}" for e in _mirror_pod_errors(seen.request.obj, node)
                 )
         elif mirror := seen.view.get(Pod, key_of(static)):
             is_outdated = (
@@ -89,7 +89,7 @@ def kubelet_deletes_only_outdated_mirror_pods(
                 yield f"{seen.sentence()}, and {verdict} mirror pod"
 
 
-def _mirror_errors(mirror: Pod, node: Node | None) -> Iterator[str]:
+def _mirror_pod_errors(mirror: Pod, node: Node | None) -> Iterator[str]:
     if node and [each.uid for each in mirror.metadata.owner_references] != [node.metadata.uid]:
         yield "but the mirror pod is not owned by its Node"
     if not any(tolerates_taint(t, Taint("any", "", "NoExecute")) for t in mirror.spec.tolerations):

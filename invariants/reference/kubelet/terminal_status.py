@@ -10,7 +10,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.containers import container_statuses, is_static, sandbox_of
+from wavetank.invariants.kube.oracle.containers import container_statuses, is_static_pod, sandbox_of
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import (
     container_of,
@@ -36,7 +36,7 @@ SIGNAL_EXIT_CODES = (137, 143)
 """The exit codes after SIGKILL and SIGTERM."""
 
 
-def _written_pods(observed: tuple[Asked, ...]) -> Iterator[tuple[Asked, str, Pod]]:
+def _pod_status_writes(observed: tuple[Asked, ...]) -> Iterator[tuple[Asked, str, Pod]]:
     """Yield (request, node, pod) for each pod status that a kubelet sends."""
     for seen in observed:
         if isinstance(seen.request, UpdateStatus) and isinstance(seen.request.obj, Pod):
@@ -70,11 +70,11 @@ def pod_terminal_only_after_containers_stop(
     It has Succeeded exactly if all app containers exited with code 0 and the kubelet did not fail
     it. An evicted pod is a disruption target, and an overdue one has the reason DeadlineExceeded.
     """
-    for seen, node, pod in _written_pods(observed):
+    for seen, node, pod in _pod_status_writes(observed):
         if not is_terminal(pod):
             continue
         was_reported = bool(pod.status.container_statuses)
-        errors = list(_inconsistencies(pod)) if was_reported else []
+        errors = list(_terminal_status_errors(pod)) if was_reported else []
         current = sandbox_of(after.machines[node], pod)
         if current and current.state != "stopped" and _running_containers(current):
             errors.append(f"container {_running_containers(current)[0]} is still running")
@@ -83,7 +83,7 @@ def pod_terminal_only_after_containers_stop(
         if uid in rejected and pod.status.reason:
             errors += _container_differences(pod, sandbox) if sandbox and was_reported else ()
         elif sandbox is not None and sandbox.containers:
-            errors += (*_container_differences(pod, sandbox), *_reason_errors(pod, sandbox))
+            errors += (*_container_differences(pod, sandbox), *_failure_reason_errors(pod, sandbox))
         elif current is None and not is_deleting(pod):
             errors.append("the pod was neither rejected, nor deleted, nor run on the node")
         for error in errors:
@@ -102,7 +102,7 @@ def _exit_codes(pod: Pod) -> dict[str, int | None]:
     }
 
 
-def _inconsistencies(pod: Pod) -> Iterator[str]:
+def _terminal_status_errors(pod: Pod) -> Iterator[str]:
     """Yield the contradictions within a terminal status."""
     status, codes = pod.status, _exit_codes(pod)
     if is_ready(pod) or any(each.ready for each in status.container_statuses):
@@ -143,7 +143,7 @@ def _fails_a_probe(pod: Pod, run: ContainerRun) -> bool:
     return simulate_probes(container, run).killed is not None
 
 
-def _reason_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
+def _failure_reason_errors(pod: Pod, sandbox: Sandbox) -> Iterator[str]:
     """Yield an error if the reason does not say why the kubelet stopped the pod."""
     reason = pod.status.reason
     # Without a deadline, `stops_since` is the start of the sync that found the pod finished.
@@ -175,12 +175,12 @@ def kubelet_preserves_pod_ip_and_foreign_conditions(
 
     It sets DisruptionTarget only when it evicts the pod, and names the pod's UID in every update.
     """
-    for seen, node, pod in _written_pods(observed):
+    for seen, node, pod in _pod_status_writes(observed):
         machine, cached = before.machines[node], seen.view.get(Pod, key_of(pod))
         sandbox = machine.pods.get(pod.metadata.uid)
-        if not pod.metadata.uid and not is_static(machine, key_of(pod)):
+        if not pod.metadata.uid and not is_static_pod(machine, key_of(pod)):
             yield f"{seen.sentence()} without a UID, so it may change another pod of that name"
-        if not (cached and sandbox and sandbox.containers) or is_static(machine, sandbox.key):
+        if not (cached and sandbox and sandbox.containers) or is_static_pod(machine, sandbox.key):
             continue
         if cached.status.pod_ip not in ("", pod.status.pod_ip):
             yield f"{seen.sentence()}, which changes podIP from {cached.status.pod_ip}"

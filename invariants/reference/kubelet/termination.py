@@ -12,24 +12,24 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.containers import (
     MIN_GRACE_AFTER_HOOK,
     grace_period,
-    is_static,
+    is_static_pod,
     kill_deadline,
     longest_pre_stop,
-    must_stop,
+    must_stop_pod,
     termination_start,
 )
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import hook_duration, simulate_probes
-from wavetank.invariants.kube.oracle.public_facts import clock_of
+from wavetank.invariants.kube.oracle.public_facts import process_clock
 from wavetank.invariants.kube.oracle.state import machines
 from wavetank.invariants.reference.oracle.containers import cached_pod_of
 from wavetank.invariants.reference.oracle.kubelet_syncs import (
     SyncStart,
-    completed_syncs,
+    completed_pod_syncs,
     last_kubelet_sync,
     synced_pod_of,
-    synced_view,
+    view_for_pod_sync,
 )
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
@@ -56,7 +56,7 @@ def kubelet_never_kills_before_grace_period_ends(
         sandbox = before.machines[seen.node].pods.get(seen.uid)
         if sandbox is None or sandbox.evicted or not process.up:
             continue
-        if is_static(after.machines[seen.node], seen.pod):
+        if is_static_pod(after.machines[seen.node], seen.pod):
             continue
         pod = cached_pod_of(after, seen.node, sandbox)
         if pod is None or is_terminal(pod) or seen.why.startswith("rejected"):
@@ -98,15 +98,15 @@ def kubelet_stops_containers_by_grace_period_end(
     deadline.
     """
     for sync in (
-        *completed_syncs(after, observed, look, deleted=True),
-        *completed_syncs(after, observed, look),
+        *completed_pod_syncs(after, observed, look, deleted=True),
+        *completed_pod_syncs(after, observed, look),
     ):
         if sync.sandbox is None or sync.sandbox.state == "stopped" or sync.sandbox.evicted:
             continue
         deadline = kill_deadline(sync.pod, sync.sandbox)
         if deadline is None:
             runs = any(run.state == "running" for run in sync.sandbox.containers)
-            if runs and must_stop(sync.pod, sync.sandbox, sync.now):
+            if runs and must_stop_pod(sync.pod, sync.sandbox, sync.now):
                 yield (
                     f"pod {sync.sandbox.key} should be terminating, but the kubelet does not stop "
                     "its containers"
@@ -153,7 +153,7 @@ def container_stop_order_is_prestop_sigterm_sigkill(
                     continue
                 if run.state == "running" and earlier.ends_at != run.ends_at:
                     pod = synced_pod_of(before, node, sandbox)
-                    now = synced_view(before, node, sandbox.key).now
+                    now = view_for_pod_sync(before, node, sandbox.key).now
                     yield from _check_container_stop(pod, sandbox, run, now)
 
 
@@ -227,7 +227,7 @@ def sigterm_waits_for_prestop_hook(
             begins = None if pod is None else termination_start(pod, sandbox)
             if pod is None or begins is None:
                 continue
-            now = clock_of(after, KUBELET_PREFIX + node)
+            now = process_clock(after, KUBELET_PREFIX + node)
             grace = grace_period(pod)
             if now < begins + min(grace, longest_pre_stop(pod, sandbox)):
                 yield (

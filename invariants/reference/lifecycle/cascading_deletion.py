@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.owner_references import (
     FOREGROUND_FINALIZER,
     ORPHAN_FINALIZER,
     is_out_of_scope,
-    is_watched,
+    is_owner_kind_watched,
     owner_keys,
     waits_for_dependents,
 )
@@ -114,7 +114,7 @@ def gc_keeps_object_with_unresolvable_owner(nothing: None, seen: Asked) -> Itera
     if isinstance(request, Delete) and request.kind in view.kinds:
         obj = view.get(request.kind, request.key)
         for each in () if obj is None else obj.metadata.owner_references:
-            if is_out_of_scope(obj, each) or not is_watched(each, view.kinds):
+            if is_out_of_scope(obj, each) or not is_owner_kind_watched(each, view.kinds):
                 yield (
                     f"{seen.sentence()}, although it cannot know whether the owner {each.kind} "
                     f"{each.name} ({each.api_version}) exists"

@@ -12,10 +12,10 @@ from typing import Any
 from wavetank.invariants.invariant import history, sometimes, transition
 from wavetank.invariants.kube.oracle.names import GARBAGE_COLLECTORS
 from wavetank.invariants.kube.oracle.state import has_rare_operations
-from wavetank.invariants.reference.oracle.state import processes, processes_where
+from wavetank.invariants.reference.oracle.state import processes, select_processes
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.apiserver.requests import Delete, Get
-from wavetank.model.apiserver.watch_cache import EVERYTHING
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM
 from wavetank.model.client.observed import Answered, Asked, Notified, ReconcileBegan, ReconcileRan
 from wavetank.model.client.process import Process
 from wavetank.model.cluster.cluster import ControlPlane
@@ -147,9 +147,9 @@ def gc_enqueues_dependents_of_deleted_owner(
 
     A relist can hide the deletion of an owner that was recreated (anomaly I7).
     """
-    for notification in observed if after.config.rare_wishes else ():
+    for notification in observed if after.config.rare_user_operations else ():
         name = notification.process
-        if name not in GARBAGE_COLLECTORS or notification.stream == EVERYTHING:
+        if name not in GARBAGE_COLLECTORS or notification.stream == ALL_KINDS_STREAM:
             continue
         old_queue, new_queue = (
             set(map(str, each.processes[name].queue)) for each in (before, after)
@@ -176,7 +176,7 @@ def gc_enqueues_dependents_of_deleted_owner(
     "kube",
     source="garbagecollector.go: attemptToDeleteItem, live read of the owner",
     each=processes,
-    when=processes_where(GARBAGE_COLLECTORS.__contains__),
+    when=select_processes(GARBAGE_COLLECTORS.__contains__),
 )
 def gc_live_owner_lookup_in_flight(name: str, process: Process) -> bool:
     """The garbage collector is reading an owner that it does not know from the API server."""

@@ -9,12 +9,12 @@ from collections.abc import Generator, Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import eventually, history
-from wavetank.invariants.kube.lifecycle.namespaces import FINALIZER
+from wavetank.invariants.kube.lifecycle.namespaces import NAMESPACE_FINALIZER
 from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import NAMESPACE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import all_objects, runs_controllers
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.apiserver.requests import List
@@ -26,7 +26,7 @@ MAX_POLL_DELAY = 60
 """A namespace is not checked while the controller waits longer than this for a grace period."""
 
 
-def _find_unfinished_work(namespace: Namespace, inside: list[Any]) -> Iterator[str]:
+def _find_unfinished_cleanup(namespace: Namespace, inside: list[Any]) -> Iterator[str]:
     pods = [obj for obj in inside if obj.kind == "Pod"]
     built_in = [obj for obj in inside if obj.kind in KINDS]
     if not inside:
@@ -59,13 +59,13 @@ def namespace_is_emptied_despite_blocking_finalizer(plane: ControlPlane) -> Iter
     postponed = {key for due, key in process.later if due - plane.now(process) > MAX_POLL_DELAY}
     for namespace in plane.objects(Namespace.kind):
         name = namespace.metadata.name
-        if is_deleting(namespace) and FINALIZER in namespace.spec.finalizers:
+        if is_deleting(namespace) and NAMESPACE_FINALIZER in namespace.spec.finalizers:
             inside = [obj for obj in all_objects(plane) if obj.metadata.namespace == name]
-            for why in () if name in postponed else _find_unfinished_work(namespace, inside):
+            for why in () if name in postponed else _find_unfinished_cleanup(namespace, inside):
                 yield f"namespace {name} is terminating: {why}"
 
 
-FINALIZER_ESTIMATE = 15
+FINALIZER_ESTIMATE_SECONDS = 15
 """The estimated seconds until an object without a grace period is removed."""
 
 
@@ -90,13 +90,15 @@ def namespace_requeued_after_half_grace_period(
         if not isinstance(seen.request, List) or not seen.response.ok:
             return left
         kind = seen.request.kind
-        if left.get(kind) == 0 or not kind_named(kind).namespaced:
+        if left.get(kind) == 0 or not kind_by_name(kind).namespaced:
             yield (
                 f"{seen.sentence()}, but this LIST is unnecessary: the kind is cluster-scoped or "
                 "was already found empty"
             )
         graces = (kv.value.metadata.deletion_grace_period_seconds for kv in seen.response.obj)
-        return left.set(kind, max((each or FINALIZER_ESTIMATE for each in graces), default=0))
+        return left.set(
+            kind, max((each or FINALIZER_ESTIMATE_SECONDS for each in graces), default=0)
+        )
     longest = max(left.values(), default=0)
     if (
         isinstance(seen, ReconcileRan)

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.names import NODE_LIFECYCLE_CONTROLLER
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
-from wavetank.invariants.triggers import Fired, about, trigger
-from wavetank.model.api.coordination import NODE_LEASES, Lease
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE, Lease
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -40,11 +40,13 @@ def _has_no_execute_taint(node: Node | None) -> bool:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,))
-def evicted_from_a_stale_cache(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def evicted_from_a_stale_cache(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A taint eviction relies on a cached taint that is gone, or on an earlier pod of that name."""
     if not _is_taint_eviction(seen):
         return False
-    view, name = view_of_writer(before, seen), seen.before.spec.node_name
+    view, name = cache_view_of_writer(before, seen), seen.before.spec.node_name
     if view is None:
         return (seen.uid,)
     cached = view.get(Pod, seen.key)
@@ -70,14 +72,14 @@ def taint_eviction_requires_current_noexecute_taint(
     for seen in filter(_is_taint_eviction, observed):
         node = before.object(Node.kind, seen.before.spec.node_name)
         if node is not None and not _has_no_execute_taint(node):
-            yield about(
+            yield with_subject(
                 seen.uid,
                 f"{seen.sentence()}: this is a taint eviction, but node {node.metadata.name} has "
                 "no NoExecute taint",
             )
 
 
-def _marks_unknown(seen: ApiEvent) -> bool:
+def _marks_node_unknown(seen: ApiEvent) -> bool:
     return (
         seen.by.startswith(NODE_LIFECYCLE_CONTROLLER)
         and seen.obj.status.ready == "Unknown"
@@ -86,11 +88,13 @@ def _marks_unknown(seen: ApiEvent) -> bool:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Node.kind,))
-def heartbeat_was_missed(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def heartbeat_was_missed(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A node is marked Unknown from a cache without its latest Lease, or while clocks disagree."""
-    if not _marks_unknown(seen):
+    if not _marks_node_unknown(seen):
         return False
-    view, key = view_of_writer(before, seen), f"{NODE_LEASES}/{seen.key}"
+    view, key = cache_view_of_writer(before, seen), f"{NODE_LEASE_NAMESPACE}/{seen.key}"
     if view is None or view.get(Lease, key) != after.object(Lease.kind, key):
         return (seen.key,)
     heard = before.processes[ProcessName(seen.by)].memory.heard.get(seen.key)
@@ -110,12 +114,12 @@ def node_with_fresh_lease_is_not_marked_unknown(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """A node is not marked Unknown within one renewal interval of renewing its Lease."""
-    for seen in filter(_marks_unknown, observed):
-        lease = after.object(Lease.kind, f"{NODE_LEASES}/{seen.key}")
+    for seen in filter(_marks_node_unknown, observed):
+        lease = after.object(Lease.kind, f"{NODE_LEASE_NAMESPACE}/{seen.key}")
         grace = after.config.flags.get("node-monitor-grace-period", LEASE_RENEWAL_SECONDS)
         age = -1 if lease is None else seen.at - lease.spec.renew_time
         if 0 <= age <= min(grace, LEASE_RENEWAL_SECONDS):
             when = f"only {age} s after" if age else "in the same second in which"
-            yield about(
+            yield with_subject(
                 seen.key, f"node {seen.key} was marked Ready=Unknown {when} it renewed its Lease"
             )

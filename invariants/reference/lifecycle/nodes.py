@@ -20,7 +20,7 @@ from wavetank.invariants.kube.oracle.node_taints import (
 )
 from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_ready
 from wavetank.invariants.kube.oracle.state import stored_keys
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
 from wavetank.invariants.selection import tolerates_taint
 from wavetank.invariants.topics import Only
 from wavetank.model.api.coordination import Lease
@@ -253,7 +253,7 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
                 f"{seen.sentence()} only {now - eviction.since} s after its node was tainted, but "
                 f"the pod has tolerationSeconds={eviction.seconds}"
             )
-        return _mark_done(health, f"deletion of Pod {request.key}")
+        return _mark_write_done(health, f"deletion of Pod {request.key}")
     if isinstance(request, UpdateStatus):
         obj = request.obj
         if isinstance(obj, Pod):
@@ -269,11 +269,11 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
                 f"{seen.sentence()}, although node {obj.metadata.name} sent a heartbeat within "
                 "its grace period"
             )
-        return _mark_done(health, f"status update of {obj.kind} {key_of(obj)}")
+        return _mark_write_done(health, f"status update of {obj.kind} {key_of(obj)}")
     if not isinstance(request, Update) or not isinstance(request.obj, Node):
         return health
     name = request.obj.metadata.name
-    health, cached = _mark_done(health, f"taint update of Node {name}"), view.get(Node, name)
+    health, cached = _mark_write_done(health, f"taint update of Node {name}"), view.get(Node, name)
     if cached is not None:
         is_evicting = _has_eviction_taint(cached) or _has_eviction_taint(request.obj)
         actual = sorted(condition_taints(request.obj))
@@ -301,7 +301,7 @@ def _check_request(health: NodeHealth, seen: Asked) -> Generator[str, None, Node
             f"{seen.sentence()} to add a NoExecute taint only {now - last} s after tainting "
             f"another node of the zone; the eviction rate limit requires {pause} s"
         )
-    return _mark_done(
+    return _mark_write_done(
         evolve(health, emptied=health.emptied.set(zone, now)), f"NoExecute taint in zone {zone}"
     )
 
@@ -316,15 +316,15 @@ def _check_pod_update(
         eviction = health.leaving.get(key)
         if eviction is None or now - eviction.since < eviction.seconds:
             yield f"{seen.sentence()} to add DisruptionTarget, although its eviction is not due"
-        health = _mark_done(health, f"DisruptionTarget condition of Pod {key}")
+        health = _mark_write_done(health, f"DisruptionTarget condition of Pod {key}")
     if is_ready(pod) or not is_ready(cached):
         return health
     if pod.spec.node_name not in health.silent and node and _ready_status(node) == "True":
         yield f"{seen.sentence()} to mark the pod not ready, although its node is healthy"
-    return _mark_done(health, f"status update of Pod {key}")
+    return _mark_write_done(health, f"status update of Pod {key}")
 
 
-def _mark_done(health: NodeHealth, write: str) -> NodeHealth:
+def _mark_write_done(health: NodeHealth, write: str) -> NodeHealth:
     return evolve(health, due=health.due.discard(write)) if write in health.due else health
 
 
@@ -366,7 +366,7 @@ def unreachable_node_is_tainted_and_evicted_on_time(
 NODE_WRITES = Only(verbs=("updated",), writers=(NODE_LIFECYCLE_CONTROLLER,))
 
 
-def _starts_evicting(seen: ApiEvent) -> bool:
+def _adds_first_eviction_taint(seen: ApiEvent) -> bool:
     """Return whether the write gives a node its first not-ready or unreachable NoExecute taint."""
     had, has = (
         any(t.effect == "NoExecute" and t.key.startswith("node.kubernetes.io/") for t in taints)
@@ -380,9 +380,9 @@ def some_node_seemed_ready(
     found: bool, before: ControlPlane, seen: ApiEvent, after: ControlPlane
 ) -> bool:
     """Whether the controller's cache had another Ready node when it last began to evict."""
-    if not _starts_evicting(seen):
+    if not _adds_first_eviction_taint(seen):
         return found
-    view = view_of_writer(before, seen)
+    view = cache_view_of_writer(before, seen)
     return view is None or any(
         n.status.ready == "True" and key_of(n) != seen.key for n in view.list(Node)
     )
@@ -406,7 +406,7 @@ def unreachable_zone_gets_no_noexecute_taints(
     Kubernetes stops evictions only if every zone is unreachable.
     """
     for seen in observed:
-        if seen.kind == Node.kind and _starts_evicting(seen):
+        if seen.kind == Node.kind and _adds_first_eviction_taint(seen):
             zone = seen.obj.metadata.labels.get(ZONE_LABEL)
             nodes = (
                 n for n in after.objects(Node.kind) if n.metadata.labels.get(ZONE_LABEL) == zone

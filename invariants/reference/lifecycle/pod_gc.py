@@ -12,7 +12,7 @@ from collections.abc import Generator, Iterator
 from attrs import evolve
 
 from wavetank.invariants.invariant import history
-from wavetank.invariants.kube.lifecycle.pod_gc import THRESHOLD_FLAG
+from wavetank.invariants.kube.lifecycle.pod_gc import GC_THRESHOLD_FLAG
 from wavetank.invariants.kube.oracle.names import POD_GC
 from wavetank.invariants.kube.oracle.pods import is_disruption_target, is_terminal
 from wavetank.invariants.plurals import format_count
@@ -28,7 +28,7 @@ from wavetank.model.values import frozen
 OUT_OF_SERVICE_TAINT = "node.kubernetes.io/out-of-service"
 
 
-def _is_stuck(pod: Pod, node: Node | None) -> bool:
+def _is_stuck_terminating(pod: Pod, node: Node | None) -> bool:
     """Return whether the pod is terminating and no kubelet will ever confirm that it has
     stopped.
     """
@@ -64,8 +64,8 @@ def podgc_deletes_only_collectable_pods(
     pod = seen.view.get(Pod, request.key) if isinstance(request, Delete) else None
     if pod is None or pod.spec.node_name in gone:
         return gone
-    too_many = sum(map(is_terminal, seen.view.list(Pod))) > seen.view.flag(THRESHOLD_FLAG)
-    if not (too_many and is_terminal(pod)) and not _is_stuck(
+    too_many = sum(map(is_terminal, seen.view.list(Pod))) > seen.view.flag(GC_THRESHOLD_FLAG)
+    if not (too_many and is_terminal(pod)) and not _is_stuck_terminating(
         pod, seen.view.get(Node, pod.spec.node_name)
     ):
         yield (
@@ -183,7 +183,9 @@ def podgc_pass_deletes_all_collectable_pods(
     if work.view is None:
         return work
     if isinstance(seen, ReconcileRan):
-        yield from (f"{seen.sentence()}, but {each}" for each in _find_omissions(work, work.view))
+        yield from (
+            f"{seen.sentence()}, but {each}" for each in _find_unhandled_pod_errors(work, work.view)
+        )
         return PodGcWork()
     match seen.request:
         case Get(key=name) if seen.response.code == 404:
@@ -207,26 +209,26 @@ def podgc_pass_deletes_all_collectable_pods(
     return work
 
 
-def _find_omissions(work: PodGcWork, view: View) -> Iterator[str]:
+def _find_unhandled_pod_errors(work: PodGcWork, view: View) -> Iterator[str]:
     """Yield what is wrong with the set of pods that a finished pass has handled."""
     terminated, surplus, kept = 0, list[Pod](), list[Pod]()
     for pod in view.list(Pod):
         node, is_handled = pod.spec.node_name, key_of(pod) in work.handled
-        is_garbage = node in work.gone or _is_stuck(pod, view.get(Node, node))
+        is_garbage = node in work.gone or _is_stuck_terminating(pod, view.get(Node, node))
         terminated += is_terminal(pod)
         if is_garbage and not is_handled:
             yield f"has not deleted pod {key_of(pod)}, which is orphaned or stuck terminating"
         elif is_terminal(pod) and not is_garbage:
             (surplus if is_handled else kept).append(pod)
-    threshold = view.flag(THRESHOLD_FLAG)
+    threshold = view.flag(GC_THRESHOLD_FLAG)
     if len(kept) > threshold or len(surplus) > max(0, terminated - threshold):
         yield (
             f"keeps {len(kept)} of {format_count(terminated, 'terminated pod')} with "
-            f"--{THRESHOLD_FLAG}={threshold}"
+            f"--{GC_THRESHOLD_FLAG}={threshold}"
         )
-    elif surplus and kept and max(map(_gc_order, surplus)) > min(map(_gc_order, kept)):
+    elif surplus and kept and max(map(_gc_sort_key, surplus)) > min(map(_gc_sort_key, kept)):
         yield "did not delete evicted pods first, and then the oldest terminated pods"
 
 
-def _gc_order(pod: Pod) -> tuple[bool, int]:
+def _gc_sort_key(pod: Pod) -> tuple[bool, int]:
     return pod.status.reason != "Evicted", pod.metadata.creation_timestamp

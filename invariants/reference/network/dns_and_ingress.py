@@ -13,7 +13,7 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.invariants.invariant import transition
-from wavetank.invariants.kube.oracle.public_facts import is_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.network.kube_proxy import slices_of
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.service import EndpointSlice, Service
@@ -83,7 +83,7 @@ def ingress_routes_by_most_specific_rule(
     prefix.
     """
     for seen in observed:
-        if ":" in seen.to or not is_up(before, INGRESSES):
+        if ":" in seen.to or not is_process_up(before, INGRESSES):
             continue
         host, _, path = seen.to.partition("/")
         wanted = _expected_backends(

@@ -32,7 +32,7 @@ from wavetank.model.machines.observed import RulesWritten
 PROXY_PROCESS_PREFIX = "kube-proxy-"
 
 
-def _hinted_backends(
+def _hinted_backend_sets(
     port: ServicePort, slices: Iterable[EndpointSlice], node: str, only_here: bool
 ) -> Iterator[Backends]:
     """Yield the backend sets that topology hints allow, for each zone that the node could be in."""
@@ -77,7 +77,7 @@ def kube_proxy_rules_match_cache(
                 yield f"{seen.sentence()}, but has no rule for the Service's address {at}"
             elif chain_backends(written[at]) not in (
                 ends,
-                *_hinted_backends(port, slices, seen.node, only_here),
+                *_hinted_backend_sets(port, slices, seen.node, only_here),
             ):
                 yield (
                     f"{seen.sentence()}; expected the backends of {at} to be "

@@ -18,7 +18,7 @@ from wavetank.invariants.kube.oracle.endpoints import (
 )
 from wavetank.invariants.network.requests import has_restricted_backends, serving_pod_keys
 from wavetank.invariants.reference.oracle.endpoint_lag import routing_may_lag
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Service
@@ -102,7 +102,7 @@ def failed_on_outdated_routing(
 def service_never_routes_to_stopped_pod(nothing: None, failures: RequestFailures) -> Iterator[str]:
     """While a Service has a serving pod, no request is sent to a pod that has stopped serving."""
     if failures.sent_in_vain:
-        yield about("sent_in_vain", failures.sent_in_vain)
+        yield with_subject("sent_in_vain", failures.sent_in_vain)
 
 
 @always(
@@ -118,4 +118,4 @@ def service_with_serving_pod_has_endpoints(
 ) -> Iterator[str]:
     """While a Service has a serving pod, no node rejects a request for lack of endpoints."""
     if failures.sent_nowhere:
-        yield about("sent_nowhere", failures.sent_nowhere)
+        yield with_subject("sent_nowhere", failures.sent_nowhere)

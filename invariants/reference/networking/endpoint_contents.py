@@ -11,17 +11,17 @@ from typing import Any
 
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.networking.endpoint_contents import (
-    find_content_errors,
     find_hint_error,
-    ports_of,
+    find_slice_content_errors,
+    slice_ports,
 )
 from wavetank.invariants.kube.networking.endpoint_slices import find_membership_errors
 from wavetank.invariants.kube.oracle.endpoints import (
     backend_pods,
-    has_only_placeholder,
-    is_managed_for,
+    has_managed_endpoints,
+    has_only_placeholder_slice,
+    is_slice_of_service,
     resolved_ports,
-    selects_pods,
 )
 from wavetank.invariants.kube.oracle.ignored_events import keys_stalled_by
 from wavetank.invariants.kube.oracle.missed_events import MissedKeys, missed_wakeups
@@ -51,7 +51,7 @@ def _find_topology_errors(view: View, service: Service, each: EndpointSlice) -> 
 
 def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: list[Pod]) -> str:
     """Return the name of a cached slice that stays in use and can take all missing endpoints."""
-    ports = ports_of(new)
+    ports = slice_ports(new)
     wanted = {
         (p.metadata.name, p.status.pod_ip) for p in pods if resolved_ports(service, p) == ports
     }
@@ -59,7 +59,7 @@ def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: lis
     listed = {
         each.metadata.name: [(e.pod, *e.addresses) for e in each.endpoints]
         for each in view.list(EndpointSlice, service.metadata.namespace)
-        if is_managed_for(each, service) and is_controlled_by(each, service)
+        if is_slice_of_service(each, service) and is_controlled_by(each, service)
         if each.ports == new.ports
     }
     everywhere = Counter(endpoint for each in listed.values() for endpoint in each)
@@ -71,7 +71,7 @@ def _slice_with_room(view: View, service: Service, new: EndpointSlice, pods: lis
     return ""
 
 
-def _dropped_pods(
+def _wrongly_dropped_pods(
     view: View, service: Service, old: EndpointSlice, kept: Iterable[Endpoint]
 ) -> Iterator[str]:
     """Yield the pods that still belong in a slice, but would be in none after it is written."""
@@ -80,11 +80,11 @@ def _dropped_pods(
     if not dropped or names != [port.name for port in service.spec.ports if port.name in names]:
         return
     for other in view.list(EndpointSlice, namespace):
-        if other is not old and is_managed_for(other, service):
+        if other is not old and is_slice_of_service(other, service):
             dropped -= {(e.pod, *e.addresses) for e in other.endpoints}
     for pod in backend_pods(service, view.list(Pod, namespace)):
         is_dropped = (pod.metadata.name, pod.status.pod_ip) in dropped
-        if is_dropped and resolved_ports(service, pod) == ports_of(old):
+        if is_dropped and resolved_ports(service, pod) == slice_ports(old):
             yield pod.metadata.name
 
 
@@ -105,14 +105,14 @@ def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Ite
     service = view.get(Service, str(seen.key))
     if service is None or not isinstance(request, Create | Update | Delete):
         return
-    if not selects_pods(service):
+    if not has_managed_endpoints(service):
         yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
         return
     each = getattr(request, "obj", None)
     if not isinstance(request, Create):
         key = request.key if isinstance(request, Delete) else key_of(request.obj)
         cached = view.get(EndpointSlice, key)
-        if cached is not None and not is_managed_for(cached, service):
+        if cached is not None and not is_slice_of_service(cached, service):
             yield (
                 f"{seen.sentence()}, although that slice is being deleted, or belongs to another "
                 "manager or Service"
@@ -121,13 +121,13 @@ def endpointslice_writes_match_cached_service(nothing: None, seen: Asked) -> Ite
             kept = getattr(each, "endpoints", ())
             if cached.endpoints and not kept and getattr(each, "ports", ()):
                 yield f"{seen.sentence()}, which leaves the slice empty instead of deleting it"
-            for name in _dropped_pods(view, service, cached, kept):
+            for name in _wrongly_dropped_pods(view, service, cached, kept):
                 yield f"{seen.sentence()}, which removes the only endpoint of pod {name}"
     if not isinstance(each, EndpointSlice):
         return
     pods = backend_pods(service, view.list(Pod, service.metadata.namespace))
     errors = (
-        *find_content_errors(service, each, pods),
+        *find_slice_content_errors(service, each, pods),
         *_find_topology_errors(view, service, each),
     )
     yield from (f"{seen.sentence()}: {why}" for why in errors)
@@ -158,15 +158,17 @@ def endpointslice_sync_skips_no_needed_write(
         return
     view = began.view
     service = view.get(Service, str(began.key))
-    if service is None or is_deleting(service) or not selects_pods(service):
+    if service is None or is_deleting(service) or not has_managed_endpoints(service):
         return
     namespace = service.metadata.namespace
-    slices = [s for s in view.list(EndpointSlice, namespace) if is_managed_for(s, service)]
+    slices = [s for s in view.list(EndpointSlice, namespace) if is_slice_of_service(s, service)]
     pods = backend_pods(service, view.list(Pod, namespace))
     errors = list(find_membership_errors(service, slices, pods))
     for each in slices:
-        if not is_controlled_by(each, service) and not has_only_placeholder(service, slices):  # J21
+        if not is_controlled_by(each, service) and not has_only_placeholder_slice(
+            service, slices
+        ):  # J21
             errors.append(f"the Service does not own EndpointSlice {key_of(each)}")
-        errors += find_content_errors(service, each, pods)
+        errors += find_slice_content_errors(service, each, pods)
         errors += _find_topology_errors(view, service, each)
     yield from (f"{began.sentence()} and writes nothing, although {why}" for why in errors)

@@ -14,9 +14,9 @@ from wavetank.invariants.kube.oracle.endpoints import (
     EndpointConditions,
     backend_pods,
     endpoint_conditions,
-    is_managed_for,
-    managing_service,
-    selects_pods,
+    has_managed_endpoints,
+    is_slice_of_service,
+    managing_service_key,
 )
 from wavetank.invariants.kube.oracle.names import ENDPOINT_SLICE_CONTROLLER
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by
@@ -24,7 +24,7 @@ from wavetank.invariants.kube.oracle.state import (
     machines,
 )
 from wavetank.invariants.reference.oracle.endpoint_lag import slices_may_lag
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import Endpoint, EndpointSlice, Service
@@ -78,7 +78,9 @@ def endpointslice_endpoints_match_cached_pods(
             )
 
 
-def _stopped_endpoints(plane: ControlPlane) -> Iterator[tuple[EndpointSlice, Endpoint, Uid, str]]:
+def _ready_endpoints_of_stopped_pods(
+    plane: ControlPlane,
+) -> Iterator[tuple[EndpointSlice, Endpoint, Uid, str]]:
     """Yield (slice, endpoint, pod UID, node) for each ready endpoint whose pod has stopped."""
     stopped = {
         sandbox.uid: node
@@ -93,16 +95,16 @@ def _stopped_endpoints(plane: ControlPlane) -> Iterator[tuple[EndpointSlice, End
                 yield each, endpoint, uid, stopped[uid]
 
 
-def _stopped_before_removal(plane: ControlPlane) -> frozenset[Uid]:
+def _stopped_pods_awaiting_removal(plane: ControlPlane) -> frozenset[Uid]:
     found = set()
-    for each, _, uid, _ in _stopped_endpoints(plane):
-        service = plane.object(Service.kind, managing_service(each) or "")
+    for each, _, uid, _ in _ready_endpoints_of_stopped_pods(plane):
+        service = plane.object(Service.kind, managing_service_key(each) or "")
         if (
             service is None
             or is_deleting(service)
-            or not (selects_pods(service) and is_controlled_by(each, service))
-            or not is_managed_for(each, service)
-            or slices_may_lag(plane, managing_service(each))
+            or not (has_managed_endpoints(service) and is_controlled_by(each, service))
+            or not is_slice_of_service(each, service)
+            or slices_may_lag(plane, managing_service_key(each))
             or any(
                 pod.metadata.uid == uid and endpoint_conditions(service, pod)[0]
                 for pod in backend_pods(service, plane.objects(Pod.kind))
@@ -112,12 +114,12 @@ def _stopped_before_removal(plane: ControlPlane) -> frozenset[Uid]:
     return frozenset(found)
 
 
-@ghost("kube", start=_stopped_before_removal, when=machines)
+@ghost("kube", start=_stopped_pods_awaiting_removal, when=machines)
 def stop_is_not_propagated_yet(
     uids: frozenset[Uid], before: ControlPlane, seen: None, after: ControlPlane
 ) -> frozenset[Uid]:
     """The stopped pods whose status or EndpointSlice controller lags, or whose slice has none."""
-    now = _stopped_before_removal(after)
+    now = _stopped_pods_awaiting_removal(after)
     return uids if now == uids else now
 
 
@@ -133,8 +135,8 @@ def endpoint_is_unready_before_pod_stops(plane: ControlPlane) -> Iterator[str]:
 
     Kubernetes does not promise this: the kubelet does not wait for the EndpointSlice controller.
     """
-    for each, endpoint, uid, node in _stopped_endpoints(plane):
-        yield about(
+    for each, endpoint, uid, node in _ready_endpoints_of_stopped_pods(plane):
+        yield with_subject(
             uid,
             f"EndpointSlice {each.metadata.name} still lists pod {endpoint.pod} as ready, "
             f"although its containers have stopped on node {node}",

@@ -9,9 +9,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.invariants.invariant import history, transition
-from wavetank.invariants.kube.networking.endpoints_objects import ENDPOINTS_MANAGER, find_errors
+from wavetank.invariants.kube.networking.endpoints_objects import (
+    ENDPOINTS_MANAGED_BY_LABEL,
+    find_endpoints_errors,
+)
 from wavetank.invariants.kube.oracle.endpoints import (
-    selects_pods,
+    has_managed_endpoints,
 )
 from wavetank.invariants.kube.oracle.names import (
     ENDPOINTS_CONTROLLER,
@@ -34,9 +37,9 @@ def endpoints_of_selectorless_service_are_untouched(nothing: None, seen: Asked) 
     if isinstance(seen.request, Delete):
         cached = seen.view.get("Endpoints", seen.request.key)
         labels = {} if cached is None else dict(cached.metadata.labels)
-        if service is not None or not ENDPOINTS_MANAGER.items() <= labels.items():
+        if service is not None or not ENDPOINTS_MANAGED_BY_LABEL.items() <= labels.items():
             yield f"{seen.sentence()}, although a Service or a user still manages that object"
-    elif service is None or not selects_pods(service):
+    elif service is None or not has_managed_endpoints(service):
         yield f"{seen.sentence()}, although Service {seen.key} selects no pods"
 
 
@@ -55,8 +58,8 @@ def endpoints_object_matches_cached_pods(
         return
     view, key = began.view, str(began.key)
     service = view.get(Service, key)
-    if service is not None and selects_pods(service):
+    if service is not None and has_managed_endpoints(service):
         endpoints = getattr(asked[0].request, "obj", None) if asked else view.get("Endpoints", key)
         pods = view.list(Pod, service.metadata.namespace)
-        for why in find_errors(service, endpoints, pods):
+        for why in find_endpoints_errors(service, endpoints, pods):
             yield f"{began.sentence()}, after which {why}"

@@ -14,10 +14,10 @@ from attrs import evolve
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.networking.service_allocation import (
     REPAIR_CONTROLLER,
-    allocated_values,
-    allocations_of,
+    allocated_ips_and_ports,
+    range_allocation_values,
 )
-from wavetank.model.apiserver.range_allocator import PORTS, RangeAllocation
+from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE_NAME, RangeAllocation
 from wavetank.model.apiserver.requests import Get, List, Update
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.cluster.cluster import ControlPlane
@@ -83,7 +83,7 @@ class RepairPass:
 @history(
     "kube",
     source="ipallocator/controller/repair.go: numRepairsBeforeLeakCleanup",
-    start=RepairPass(range=PORTS),
+    start=RepairPass(range=NODE_PORT_RANGE_NAME),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=(REPAIR_CONTROLLER,),
 )
@@ -115,10 +115,10 @@ def service_repair_frees_leaks_after_three_passes(
         is_none = isinstance(seen.request, Get) and seen.response.code == 404
         return RepairPass(repair.misses) if is_none else repair
     if isinstance(seen.request, List):
-        taken = (each for kv in seen.response.obj for each in allocations_of(kv.value))
-        mark = "port" if repair.range == PORTS else "."
+        taken = (each for kv in seen.response.obj for each in allocated_ips_and_ports(kv.value))
+        mark = "port" if repair.range == NODE_PORT_RANGE_NAME else "."
         return evolve(repair, used=frozenset(each for each in taken if mark in each))
-    given = allocated_values(seen.response.obj)
+    given = range_allocation_values(seen.response.obj)
     if isinstance(seen.request, Update) and (given != repair.left or given == repair.given):
         yield (
             f"{seen.sentence()}: the allocations go from {sorted(repair.given)} to "

@@ -15,7 +15,7 @@ from wavetank.invariants.kube.operators.database import (
     GIB,
     has_operator,
 )
-from wavetank.invariants.kube.oracle.public_facts import is_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.topics import Only
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
@@ -24,7 +24,7 @@ from wavetank.model.apiserver.watch_cache import NO_OBJECTS
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.stalls import STALL
+from wavetank.model.cluster.stalls import STALL_API_SERVER_FAULT
 from wavetank.model.semantic_types import Uid
 
 
@@ -168,7 +168,7 @@ def _servers_missing_recreation(plane: ControlPlane) -> Iterator[str]:
 
 
 def _may_see_stale_state(plane: ControlPlane) -> bool:
-    return has_operator(plane) and not plane.faults.is_spent(STALL)
+    return has_operator(plane) and not plane.faults.is_spent(STALL_API_SERVER_FAULT)
 
 
 @sometimes("kube", source="Sieve, OSDI 2022: stale states", needs=_may_see_stale_state)
@@ -192,6 +192,6 @@ def stalled_apiserver_shows_replaced_database(plane: ControlPlane) -> bool:
 @sometimes("kube", source="Sieve, OSDI 2022: stale states", needs=_may_see_stale_state)
 def database_operator_will_restart_from_stale_list(plane: ControlPlane) -> bool:
     """The operator is down and will restart from a list that predates a Database's recreation."""
-    return not is_up(plane, DATABASE_OPERATOR) and plane.connections[
+    return not is_process_up(plane, DATABASE_OPERATOR) and plane.connections[
         DATABASE_OPERATOR
     ] in _servers_missing_recreation(plane)

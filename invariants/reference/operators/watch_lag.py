@@ -34,12 +34,12 @@ LONG_LAG = 60
 DesiredMembers = FrozenMap[Uid, tuple[int, Moment]]
 """The desired member count of each Database and the time when it was set, by UID."""
 
-NOTHING_SENT: DesiredMembers = FrozenMap()
+NO_DESIRED_MEMBERS: DesiredMembers = FrozenMap()
 
 
 @ghost(
     "kube",
-    start=lambda plane: NOTHING_SENT,
+    start=lambda plane: NO_DESIRED_MEMBERS,
     when=attrgetter("servers"),
     needs=runs_controllers(DATABASE_OPERATOR),
 )
@@ -49,7 +49,7 @@ def sent_to_the_operator(
     """The member counts that the API server has sent on the operator's watch, processed or not."""
     cache = after.cache_for(DATABASE_OPERATOR) if has_operator(after) else None
     if cache is None or not after.is_watching(DATABASE_OPERATOR, DATABASE_KIND):
-        return NOTHING_SENT
+        return NO_DESIRED_MEMBERS
     sent = {}
     for each in cache.objects.get(DATABASE_KIND, NO_OBJECTS).values():
         uid, members = each.obj.metadata.uid, each.obj.spec["members"]

@@ -11,7 +11,7 @@ from typing import Any
 from wavetank.invariants.kube.oracle.claims import StorageObjects
 from wavetank.model.api.pod import Pod
 
-_IN_TREE = {
+_IN_TREE_PROVISIONERS = {
     "kubernetes.io/aws-ebs": ("ebs.csi.aws.com", "awsElasticBlockStore", "volumeID"),
     "kubernetes.io/azure-disk": ("disk.csi.azure.com", "azureDisk", "diskURI"),
     "kubernetes.io/cinder": ("cinder.csi.openstack.org", "cinder", "volumeID"),
@@ -20,7 +20,7 @@ _IN_TREE = {
 """By in-tree provisioner: its CSI driver, its volume source, and the field that names a disk."""
 
 
-def _disks(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]]:
+def _disks_of_pod(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]]:
     """Yield the driver and an identity of each disk of the pod."""
     for source in pod.spec.rest.get("volumes") or ():
         name = (source.get("persistentVolumeClaim") or {}).get("claimName")
@@ -30,20 +30,23 @@ def _disks(storage: StorageObjects, pod: Any) -> Iterator[tuple[str, str]]:
             if volume := storage.volume_of(claim):
                 source = volume.spec.rest
             elif found := storage.class_of(claim):
-                yield _IN_TREE.get(found.provisioner, (found.provisioner,))[0], claim.metadata.uid
+                yield (
+                    _IN_TREE_PROVISIONERS.get(found.provisioner, (found.provisioner,))[0],
+                    claim.metadata.uid,
+                )
         if handle := (source.get("csi") or {}).get("volumeHandle"):
             yield source["csi"]["driver"], handle
-        for driver, kind, field in _IN_TREE.values():
+        for driver, kind, field in _IN_TREE_PROVISIONERS.values():
             if kind in source:
                 yield driver, source[kind].get(field)
 
 
-def find_exceeded_limit(
+def find_exceeded_attach_limit(
     storage: StorageObjects, csi_node: Any, pods: Iterable[Pod], neighbours: Iterable[Pod]
 ) -> str | None:
     """Return a message if the pods add a disk beyond one of the limits in ``csi_node``."""
-    attached = {disk for each in neighbours for disk in _disks(storage, each)}
-    new = {disk for each in pods for disk in _disks(storage, each)} - attached
+    attached = {disk for each in neighbours for disk in _disks_of_pod(storage, each)}
+    new = {disk for each in pods for disk in _disks_of_pod(storage, each)} - attached
     for each in csi_node.rest.get("spec", {}).get("drivers") or ():
         limit = (each.get("allocatable") or {}).get("count")
         disks = {disk for disk in attached | new if disk[0] == each["name"]}

@@ -8,18 +8,18 @@ from wavetank.invariants.kube.oracle.rollouts import (
     DESIRED_REPLICAS_ANNOTATION,
     has_current_template,
 )
-from wavetank.invariants.reference.oracle.syncs import Sync, Syncs
+from wavetank.invariants.reference.oracle.syncs import ControllerSync, ControllerSyncs
 from wavetank.invariants.reference.oracle.workload_syncs import (
-    claim_of,
-    is_failure,
-    requests_of_type,
+    dependent_claiming_of,
+    is_failed_request,
+    responses_to_request_type,
 )
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 from wavetank.model.apiserver.requests import Create, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.client.view import View
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.values import frozen
 
 REVISION_ANNOTATION = "deployment.kubernetes.io/revision"
@@ -74,20 +74,22 @@ class DeploymentSync:
         )
 
 
-def finished_deployment_sync(syncs: Syncs, seen: ReconcileRan) -> DeploymentSync | None:
+def finished_deployment_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> DeploymentSync | None:
     """Return the sync that has just ended, unless it had no Deployment or its claim failed."""
     sync = syncs.get(seen.process)
-    return None if sync is None else _deployment_sync(sync)
+    return None if sync is None else _build_deployment_sync(sync)
 
 
-@once
-def _deployment_sync(sync: Sync) -> DeploymentSync | None:
-    claim = claim_of(sync)
+@memoize_last_call
+def _build_deployment_sync(sync: ControllerSync) -> DeploymentSync | None:
+    claim = dependent_claiming_of(sync)
     if claim is None or claim.failure is not None:
         return None
     owner, sets, answers = claim.owner, claim.owned, claim.rest
     new = next((rs for rs in sets if has_current_template(rs, owner)), None)
-    updated = (each.request.obj for each in requests_of_type(answers, Update, ReplicaSet.kind))
+    updated = (
+        each.request.obj for each in responses_to_request_type(answers, Update, ReplicaSet.kind)
+    )
     is_live = not is_deleting(owner)
     is_requested = ROLLBACK_ANNOTATION in owner.metadata.annotations
     return DeploymentSync(
@@ -99,7 +101,9 @@ def _deployment_sync(sync: Sync) -> DeploymentSync | None:
         old=[rs for rs in sets if rs is not new],
         requested={rs.metadata.name: rs for rs in (*sets, *updated)},
         rolls_back=is_live and is_requested and not owner.spec.paused,
-        manages_replica_sets=is_live and not requests_of_type(answers, Update, owner.kind),
-        creates=bool(requests_of_type(answers, Create, ReplicaSet.kind)),
-        has_failed=any(is_failure(e) for e in answers if not isinstance(e.request, UpdateStatus)),
+        manages_replica_sets=is_live and not responses_to_request_type(answers, Update, owner.kind),
+        creates=bool(responses_to_request_type(answers, Create, ReplicaSet.kind)),
+        has_failed=any(
+            is_failed_request(e) for e in answers if not isinstance(e.request, UpdateStatus)
+        ),
     )

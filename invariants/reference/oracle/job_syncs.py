@@ -10,12 +10,12 @@ from functools import cached_property
 
 from wavetank.invariants.kube.oracle.jobs import (
     completion_index,
-    earlier_failures,
-    failure_action,
+    counts_as_failed,
+    earlier_index_failures,
+    failure_policy_action,
     finish_time,
     has_tracking_finalizer,
     interim_condition,
-    is_failure,
     is_managed_externally,
     parse_indexes,
     terminal_condition,
@@ -25,13 +25,13 @@ from wavetank.invariants.kube.oracle.jobs import (
 from wavetank.invariants.kube.oracle.ownership import is_controlled_by, selected_dependents
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.syncs import Sync, Syncs
+from wavetank.invariants.reference.oracle.syncs import ControllerSync, ControllerSyncs
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response, Update, UpdateStatus
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 EXPECTATIONS_TIMEOUT = 300
 """Seconds after which the controller stops waiting to observe the pods that it has created."""
@@ -55,7 +55,7 @@ class JobSync:
     - ``errors``: the types of the requests that failed, other than for a pod that is gone.
     """
 
-    def __init__(self, sync: Sync, job: Job) -> None:
+    def __init__(self, sync: ControllerSync, job: Job) -> None:
         self.job, self.now, self.calls = job, sync.view.now, sync.calls
         self.name = f"Job {sync.key}"
         self.pods = selected_dependents(sync.view, job, Pod)
@@ -78,7 +78,7 @@ class JobSync:
         removed = getattr(known, "let_go", ())
         self.tracked = [pod for pod in self._with_finalizer if pod.metadata.uid not in removed]
 
-    def _read_calls(self, sync: Sync) -> None:
+    def _read_calls(self, sync: ControllerSync) -> None:
         owned = set(map(key_of, self.pods))
         for request, response in sync.calls:
             is_error = not response.ok and response.code != 404
@@ -139,7 +139,7 @@ class JobSync:
         """The failed pods that the cached status does not record yet, including ignored ones."""
         recorded = uncounted_pods(self.job.status).failed
         pods = (p for p in self.tracked if p.metadata.uid not in recorded and self.is_countable(p))
-        return [pod for pod in pods if is_failure(self.job, pod)]
+        return [pod for pod in pods if counts_as_failed(self.job, pod)]
 
     @cached_property
     def completed_indexes(self) -> set[int]:
@@ -155,9 +155,11 @@ class JobSync:
         if limit is None:
             return set()
         known = parse_indexes(job.status.failed_indexes)
-        for pod in (each for each in self._with_finalizer if is_failure(job, each)):
-            action = failure_action(job, pod)
-            if action == "FailIndex" or (action != "Ignore" and earlier_failures(pod)[0] >= limit):
+        for pod in (each for each in self._with_finalizer if counts_as_failed(job, each)):
+            action = failure_policy_action(job, pod)
+            if action == "FailIndex" or (
+                action != "Ignore" and earlier_index_failures(pod)[0] >= limit
+            ):
                 known.add(completion_index(pod))
         return {index for index in known if index in self.indexes}
 
@@ -173,7 +175,7 @@ class JobSync:
     def failed(self) -> int:
         """The number of pod failures that count towards backoffLimit."""
         status = self.job.status
-        new = sum(failure_action(self.job, pod) != "Ignore" for pod in self.new_failures)
+        new = sum(failure_policy_action(self.job, pod) != "Ignore" for pod in self.new_failures)
         return status.failed + len(uncounted_pods(status).failed) + new
 
     def last_failure_of(self, index: int) -> Pod | None:
@@ -181,8 +183,8 @@ class JobSync:
         if self.job.spec.backoff_limit_per_index is None:
             return None
         pods = (pod for pod in self._with_finalizer if completion_index(pod) == index)
-        failed = [pod for pod in pods if is_failure(self.job, pod)]
-        failed.sort(key=lambda pod: (sum(earlier_failures(pod)), finish_time(pod)))
+        failed = [pod for pod in pods if counts_as_failed(self.job, pod)]
+        failed.sort(key=lambda pod: (sum(earlier_index_failures(pod)), finish_time(pod)))
         return failed[-1] if failed else None
 
     @cached_property
@@ -193,7 +195,7 @@ class JobSync:
     def _failure_reasons(self) -> Iterator[tuple[str, str]]:
         job, spec = self.job, self.job.spec
         for pod in self.pods:
-            if pod.status.phase == "Failed" and failure_action(job, pod) == "FailJob":
+            if pod.status.phase == "Failed" and failure_policy_action(job, pod) == "FailJob":
                 yield "PodFailurePolicy", f"failed pod {key_of(pod)} matches a FailJob rule"
         if (left := self.seconds_to_deadline) is not None and left <= 0:
             yield "DeadlineExceeded", f"activeDeadlineSeconds={spec.active_deadline_seconds} passed"
@@ -252,7 +254,7 @@ class JobSync:
         """Whether enough pods have succeeded, and the sync leaves none active."""
         completions = self.job.spec.completions
         return self.succeeded >= (1 if completions is None else completions) and all(
-            is_done(self.deleted.get(key_of(pod))) for pod in self.active
+            is_ok_or_not_found(self.deleted.get(key_of(pod))) for pod in self.active
         )
 
     @property
@@ -297,12 +299,12 @@ class JobSync:
         return [index for index in self.indexes[: count + len(taken)] if index not in taken][:count]
 
 
-def is_done(response: Response | None) -> bool:
+def is_ok_or_not_found(response: Response | None) -> bool:
     """Return whether a request about a pod succeeded, or found the pod gone."""
     return response is not None and (response.ok or response.code == 404)
 
 
-def _is_cleanup(sync: Sync, job: Job, request: object) -> bool:
+def _is_old_job_cleanup(sync: ControllerSync, job: Job, request: object) -> bool:
     """Return whether the request serves to release a pod of an earlier Job with the same name."""
     if isinstance(request, Get):
         return request.kind == Pod.kind
@@ -311,23 +313,25 @@ def _is_cleanup(sync: Sync, job: Job, request: object) -> bool:
     return not is_controlled_by(sync.view.get(Pod, key_of(request.obj)), job)
 
 
-@once
-def _job_sync(sync: Sync) -> JobSync | None:
+@memoize_last_call
+def _build_job_sync(sync: ControllerSync) -> JobSync | None:
     job = sync.view.get(Job, sync.key)
     if job is None or terminal_condition(job.status) or is_managed_externally(job):
         return None
     if getattr(sync.memory.get(job.metadata.uid), "has_ended", False):
         return None
     found = JobSync(sync, job)
-    is_cleanup = bool(sync.calls) and all(_is_cleanup(sync, job, each) for each, _ in sync.calls)
+    is_cleanup = bool(sync.calls) and all(
+        _is_old_job_cleanup(sync, job, each) for each, _ in sync.calls
+    )
     return found if found.has_pods and not is_cleanup else None
 
 
-def job_sync(syncs: Syncs, seen: ReconcileRan) -> JobSync | None:
+def finished_job_sync(syncs: ControllerSyncs, seen: ReconcileRan) -> JobSync | None:
     """Return the sync that has just ended, or None if it had no Job to work on.
 
     The result is also None if the sync failed before it had adopted and released its pods, or did
     nothing but clean up after an earlier Job.
     """
     sync = syncs.get(seen.process)
-    return None if sync is None else _job_sync(sync)
+    return None if sync is None else _build_job_sync(sync)

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.invariants.ghosts import ghost
-from wavetank.invariants.kube.oracle.containers import must_stop
+from wavetank.invariants.kube.oracle.containers import must_stop_pod
 from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.oracle.pods import container_of, is_terminal
 from wavetank.invariants.kube.oracle.probes import ProbeTimeline, simulate_probes
@@ -22,7 +22,7 @@ from wavetank.model.client.observed import Notified, ReconcileBegan, ReconcileRa
 from wavetank.model.client.process import Process
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.machines.container import ContainerRun
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import Moment, ProcessName
@@ -57,7 +57,7 @@ def is_current_sync(look: SyncStart, plane: ControlPlane, process: str, key: obj
     )
 
 
-def synced_view(before: ControlPlane, node: str, key: str) -> View:
+def view_for_pod_sync(before: ControlPlane, node: str, key: str) -> View:
     """Return the caches from which a kubelet syncs a pod in the step that follows ``before``.
 
     A sync that has waited for a response still works from the caches as they were at its start.
@@ -74,13 +74,13 @@ def synced_view(before: ControlPlane, node: str, key: str) -> View:
 
 def synced_pod_of(before: ControlPlane, node: str, sandbox: Sandbox) -> Pod | None:
     """Return the sandbox's pod as its sync sees it, or None if that cache lacks its UID."""
-    cached = synced_view(before, node, sandbox.key).get(Pod, sandbox.key)
+    cached = view_for_pod_sync(before, node, sandbox.key).get(Pod, sandbox.key)
     pod = pod_to_run(before.machines[node], sandbox.key, cached)
     return pod if pod is not None and pod.metadata.uid == sandbox.uid else None
 
 
 @frozen
-class CompletedSync:
+class CompletedPodSync:
     """A pod sync that a kubelet has just completed.
 
     ``now`` is the time on the node's clock. ``sandbox`` is the pod's runtime state, or None if it
@@ -99,7 +99,7 @@ class CompletedSync:
         sandbox = self.sandbox
         if sandbox is None or sandbox.state != "running" or sandbox.evicted:
             return ()
-        return () if must_stop(self.pod, sandbox, self.now) else sandbox.containers
+        return () if must_stop_pod(self.pod, sandbox, self.now) else sandbox.containers
 
     @property
     def lives(self) -> Iterator[tuple[ContainerRun, ProbeTimeline]]:
@@ -122,26 +122,26 @@ class CompletedSync:
         )
 
 
-def completed_syncs(
+def completed_pod_syncs(
     plane: ControlPlane,
     observed: tuple[ReconcileRan, ...],
     look: SyncStart,
     *,
     deleted: bool = False,
-) -> tuple[CompletedSync, ...]:
+) -> tuple[CompletedPodSync, ...]:
     """Return the pod syncs that completed in a step, for pods that are not being deleted.
 
     With ``deleted``, return those of pods that are being deleted instead.
     """
-    return _syncs_by_deletion(plane, observed, look)[deleted]
+    return _live_and_deleted_pod_syncs(plane, observed, look)[deleted]
 
 
-@once
-def _syncs_by_deletion(
+@memoize_last_call
+def _live_and_deleted_pod_syncs(
     plane: ControlPlane, observed: tuple[ReconcileRan, ...], look: SyncStart
-) -> tuple[tuple[CompletedSync, ...], tuple[CompletedSync, ...]]:
+) -> tuple[tuple[CompletedPodSync, ...], tuple[CompletedPodSync, ...]]:
     """Return the completed syncs of live pods and of deleted pods. Many invariants read them."""
-    found: tuple[list[CompletedSync], list[CompletedSync]] = [], []
+    found: tuple[list[CompletedPodSync], list[CompletedPodSync]] = [], []
     for seen in observed:
         if not is_current_sync(look, plane, seen.process, seen.key):
             continue
@@ -157,6 +157,6 @@ def _syncs_by_deletion(
             continue
         if not is_terminal(pod):
             sandbox = machine.pods.get(pod.metadata.uid)
-            sync = CompletedSync(plane.now(process), process, machine, pod, sandbox)
+            sync = CompletedPodSync(plane.now(process), process, machine, pod, sandbox)
             found[is_deleting(pod)].append(sync)
     return tuple(found[False]), tuple(found[True])

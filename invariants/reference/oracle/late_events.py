@@ -8,36 +8,36 @@ from __future__ import annotations
 
 from wavetank.invariants.kube.oracle.names import (
     JOB_CONTROLLER,
+    MIN_SERVER_ERROR_CODE,
     REPLICA_SET_CONTROLLER,
-    SERVER_ERROR,
 )
 from wavetank.invariants.kube.oracle.ownership import WORKLOAD_KINDS
 from wavetank.invariants.kube.oracle.public_facts import any_api_server_lags
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.reference.oracle.job_syncs import EXPECTATIONS_TIMEOUT
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Answered, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 
-_CONTROLLERS = (REPLICA_SET_CONTROLLER, JOB_CONTROLLER)
+_TRACKED_CONTROLLERS = (REPLICA_SET_CONTROLLER, JOB_CONTROLLER)
 
 
-@trigger("kube", sees=(ReconcileBegan, Answered), by=_CONTROLLERS)
+@trigger("kube", sees=(ReconcileBegan, Answered), by=_TRACKED_CONTROLLERS)
 def pod_may_be_uncached_and_unexpected(
     before: ControlPlane, seen: ReconcileBegan | Answered, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A ReplicaSet or Job may have a pod that is neither in the cache nor expected.
 
     Its creation got a server error, its expectation expired, or the controller lost that in a
     restart and began with a stale cache.
     """
-    if seen.process not in _CONTROLLERS:
+    if seen.process not in _TRACKED_CONTROLLERS:
         return False
     if isinstance(seen, Answered):
-        if not isinstance(seen.request, Create) or seen.response.code < SERVER_ERROR:
+        if not isinstance(seen.request, Create) or seen.response.code < MIN_SERVER_ERROR_CODE:
             return False
         reference = controller_of(seen.request.obj)
         return reference is not None and (reference.uid,)

@@ -13,13 +13,13 @@ from wavetank.invariants.kube.oracle.devices import (
     CLAIM,
     CLASS,
     SLICE,
-    alternatives,
-    count_of,
-    has_distinct_choices,
-    published,
-    reaches,
-    requests_of,
-    verdicts,
+    device_requests_of,
+    device_selector_results,
+    has_complete_matching,
+    is_accessible_from_node,
+    published_devices,
+    request_alternatives,
+    requested_device_count,
 )
 from wavetank.invariants.kube.oracle.filters import PlacedPods
 from wavetank.model.api.node import Node
@@ -30,46 +30,57 @@ Device = tuple[Any, Any, Any]
 """A device's slice spec, its own fields, and whichever of the two selects its nodes."""
 
 
-class _Undecided(Exception):
+class _UndecidedError(Exception):
     """A selector is not understood, or a placed pod has lost its class."""
 
 
 def find_device_conflict(view: View, pod: Pod, node: Node, placed: PlacedPods) -> str | None:
     """Return why the pod cannot get its devices on the node, "" if it can, or None if unknown."""
-    own = dict(_claims(view, pod))
+    own = dict(_resource_claims_of(view, pod))
     if not all(own.values()):
         return "one of its claims or templates does not exist"
-    ways = (way for claim in own.values() for r in requests_of(claim) for way in alternatives(r))
+    ways = (
+        way
+        for claim in own.values()
+        for r in device_requests_of(claim)
+        for way in request_alternatives(r)
+    )
     if not all(view.get(CLASS, str(way["deviceClassName"])) for way in ways):
         return "one of its device classes does not exist"
     devices, held = _current_devices(view), dict[str, Any]()
     attached = [each for each in devices if not each[2].get("nodeName")]
-    here = [each for each in devices if reaches(node, each[2])]
+    here = [each for each in devices if is_accessible_from_node(node, each[2])]
     try:
         for other, name in placed:
-            for key, claim in _claims(view, other):
+            for key, claim in _resource_claims_of(view, other):
                 if name == node.metadata.name:
                     held[key] = claim
                 elif key in own and not all(
-                    any(_suitable(view, way, attached) for way in alternatives(request))
-                    for request in requests_of(claim)
+                    any(
+                        _matching_devices(view, way, attached)
+                        for way in request_alternatives(request)
+                    )
+                    for request in device_requests_of(claim)
                 ):
                     return f"its claim {key} is in use on node {name}"
         wanted: list[set[str]] = []
         for key, claim in (held | own).items():
-            for request in requests_of(claim) if claim else ():
-                if key in held and len(held) > 1 and len(alternatives(request)) > 1:
+            for request in device_requests_of(claim) if claim else ():
+                if key in held and len(held) > 1 and len(request_alternatives(request)) > 1:
                     return None  # the choice depends on the order of the pods
-                options = ([*wanted, *_needs(view, way, here)] for way in alternatives(request))
-                if (found := next(filter(has_distinct_choices, options), None)) is None:
+                options = (
+                    [*wanted, *_device_candidate_sets(view, way, here)]
+                    for way in request_alternatives(request)
+                )
+                if (found := next(filter(has_complete_matching, options), None)) is None:
                     return None if key in held else "the node has too few free devices"
                 wanted = found
-    except _Undecided:
+    except _UndecidedError:
         return None
     return ""
 
 
-def _claims(view: View, pod: Any) -> Iterator[tuple[str, Any]]:
+def _resource_claims_of(view: View, pod: Any) -> Iterator[tuple[str, Any]]:
     """Yield a key and the claim or template, if it exists. Shared claims have equal keys."""
     namespace = pod.metadata.namespace
     for each in pod.spec.rest.get("resourceClaims") or ():
@@ -89,26 +100,28 @@ def _current_devices(view: View) -> list[Device]:
     newest = dict(sorted(version(each.spec.rest) for each in view.list(SLICE))).items()
     return [
         (spec, device, device if spec.get("perDeviceNodeSelection") else spec)
-        for _, spec, device in published(view.list(SLICE))
+        for _, spec, device in published_devices(view.list(SLICE))
         if version(spec) in newest
     ]
 
 
-def _suitable(view: View, request: Any, devices: Sequence[Device]) -> dict[str, Device]:
+def _matching_devices(view: View, request: Any, devices: Sequence[Device]) -> dict[str, Device]:
     device_class, found = view.get(CLASS, request["deviceClassName"]), {}
     for number, each in enumerate(devices):
-        said = verdicts(request, device_class, *each[:2]) if device_class else {None}
+        said = device_selector_results(request, device_class, *each[:2]) if device_class else {None}
         if False not in said:
             if None in said:
-                raise _Undecided
+                raise _UndecidedError
             found[str(number)] = each
     return found
 
 
-def _needs(view: View, request: Any, devices: Sequence[Device]) -> list[set[str]]:
+def _device_candidate_sets(view: View, request: Any, devices: Sequence[Device]) -> list[set[str]]:
     """Return the candidates for each device that the request takes for itself."""
-    suitable = _suitable(view, request, devices)
-    count = len(suitable) if request.get("allocationMode") == "All" else count_of(request)
+    suitable = _matching_devices(view, request, devices)
+    count = (
+        len(suitable) if request.get("allocationMode") == "All" else requested_device_count(request)
+    )
     if not 0 < count <= len(suitable):
         return [set()]
     exclusive = {

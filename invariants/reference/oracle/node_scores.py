@@ -15,45 +15,45 @@ from statistics import pstdev
 from wavetank.invariants.feasibility.problem import (
     PodGroup,
     counts_for_spread,
-    is_spread_node,
-    requests_of,
+    effective_requests,
+    is_eligible_for_spread,
 )
-from wavetank.invariants.kube.oracle.filters import is_same_domain, term_selects
+from wavetank.invariants.kube.oracle.filters import affinity_term_selects, is_same_topology_domain
 from wavetank.invariants.kube.oracle.names import ZONE_LABEL
 from wavetank.invariants.kube.oracle.pods import is_active, pod_requests, total_requests
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
 from wavetank.invariants.selection import matches_node_affinity, tolerates_taint
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, TopologySpreadConstraint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import recent
+from wavetank.model.identity_cache import memoize_recent_calls
 
 MIB = 2**20
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 
-_SYSTEM_SPREAD = (
+_SYSTEM_DEFAULT_SPREAD = (
     TopologySpreadConstraint(HOSTNAME_LABEL, 3, "ScheduleAnyway"),
     TopologySpreadConstraint(ZONE_LABEL, 5, "ScheduleAnyway"),
 )
 
 
-def _relative_to_highest(values: Sequence[int]) -> list[int]:
+def _normalize_scores(values: Sequence[int]) -> list[int]:
     return [100 * each // (max(values) or 1) for each in values]
 
 
-def _taints(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _taint_toleration_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     def untolerated(node: Node) -> int:
         soft = (each for each in node.spec.taints if each.effect == "PreferNoSchedule")
         tolerations = attempt.pod.spec.tolerations
         return sum(not any(tolerates_taint(each, taint) for each in tolerations) for taint in soft)
 
-    return [100 - each for each in _relative_to_highest(list(map(untolerated, nodes)))]
+    return [100 - each for each in _normalize_scores(list(map(untolerated, nodes)))]
 
 
-def _node_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _node_affinity_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     own, added = attempt.pod.spec.affinity, attempt.setting("added_affinity")
     terms = (*(own.preferred_nodes if own else ()), *(added.preferred if added else ()))
 
@@ -63,7 +63,7 @@ def _node_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
             e.weight for e in terms if matches_node_affinity({}, (e.preference,), labels, name)
         )
 
-    return _relative_to_highest(list(map(weight, nodes)))
+    return _normalize_scores(list(map(weight, nodes)))
 
 
 def _with_default_requests(pod: Pod) -> Pod:
@@ -71,14 +71,16 @@ def _with_default_requests(pod: Pod) -> Pod:
 
     A pod on a node that has pod-level requests gets them only for what it does not request at all.
     """
-    return Pod(pod.metadata, _spec_with_default_requests(reserved_spec(pod)))
+    return Pod(pod.metadata, _spec_with_default_requests(spec_with_max_resources(pod)))
 
 
-@recent(256)
+@memoize_recent_calls(256)
 def _spec_with_default_requests(spec: PodSpec) -> PodSpec:
     least = FrozenMap({"cpu": 100, "memory": 200 * MIB})
     if spec.resources is not None and spec.resources.requests:
-        least = FrozenMap({name: n for name, n in least.items() if name not in requests_of(spec)})
+        least = FrozenMap(
+            {name: n for name, n in least.items() if name not in effective_requests(spec)}
+        )
 
     def filled(containers: tuple[Container, ...]) -> tuple[Container, ...]:
         return tuple(
@@ -91,7 +93,10 @@ def _spec_with_default_requests(spec: PodSpec) -> PodSpec:
 
 
 def _resource_usage(
-    attempt: Attempt, node: Node, names: Sequence[str], adapt: Callable[[Pod], Pod] = lambda it: it
+    attempt: SchedulingAttempt,
+    node: Node,
+    names: Sequence[str],
+    adapt: Callable[[Pod], Pod] = lambda it: it,
 ) -> Iterator[tuple[str, int, int]]:
     """Yield (resource, requested with the pod, allocatable) for the resources that are scored."""
     pods = (attempt.pod, *(each for each, on in attempt.placed if on == node.metadata.name))
@@ -103,14 +108,14 @@ def _resource_usage(
             yield name, min(requested.get(name, 0), allocatable), allocatable
 
 
-def _interpolate(shape: Sequence[tuple[int, int]], percent: int) -> int:
+def _interpolate_score_shape(shape: Sequence[tuple[int, int]], percent: int) -> int:
     for (left, low), (right, high) in pairwise(shape):
         if left <= percent < right:
             return 10 * low + int(10 * (high - low) * (percent - left) / (right - left))
     return 10 * shape[0 if percent < shape[0][0] else -1][1]
 
 
-def _allocation_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _resource_fit_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     weights = attempt.setting("resources", {"cpu": 1, "memory": 1})
     strategy = attempt.setting("scoring_strategy", "LeastAllocated")
     is_shaped = strategy == "RequestedToCapacityRatio"
@@ -127,7 +132,11 @@ def _allocation_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
         }
         if is_shaped:
             shape = attempt.setting("shape")
-            scores = {k: n for k, percent in scores.items() if (n := _interpolate(shape, percent))}
+            scores = {
+                k: n
+                for k, percent in scores.items()
+                if (n := _interpolate_score_shape(shape, percent))
+            }
         mean = sum(n * weights[k] for k, n in scores.items()) / (sum(map(weights.get, scores)) or 1)
         return int(mean + 0.5 * is_shaped)
 
@@ -135,21 +144,21 @@ def _allocation_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
 
 
 @lru_cache(1024)  # pstdev computes with fractions, which is slow
-def _balance_score(shares: tuple[float, ...]) -> int:
+def _balanced_allocation_score(shares: tuple[float, ...]) -> int:
     return int(100 * (1 - pstdev(shares or [0.0])))
 
 
-def _balance_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _balanced_allocation_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     names = attempt.setting("balanced_resources", ("cpu", "memory"))
     if not any(map(pod_requests(attempt.pod).get, names)):
         return [0] * len(nodes)
     shares = (
         [used / total for _, used, total in _resource_usage(attempt, e, names)] for e in nodes
     )
-    return [_balance_score(tuple(each)) for each in shares]
+    return [_balanced_allocation_score(tuple(each)) for each in shares]
 
 
-def _images(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _image_locality_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     containers = (*attempt.pod.spec.init_containers, *attempt.pod.spec.containers)
     images = [
         e.image + ("" if ":" in e.image.rpartition("/")[2] else ":latest") for e in containers
@@ -171,7 +180,7 @@ def _images(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     return list(map(score, nodes))
 
 
-def _pod_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _pod_affinity_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     pod, hard_weight = attempt.pod, attempt.setting("hard_pod_affinity_weight", 1)
     matched: list[tuple[int, PodAffinityTerm, Node]] = []
     for other, name in attempt.placed:
@@ -180,15 +189,18 @@ def _pod_affinity(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
             required = affinity.pod if affinity and owner is other else ()
             weighted = [*(affinity.preferred_pods if affinity else ())]
             for weight, term in (*weighted, *((hard_weight, each) for each in required)):
-                if term_selects(term, owner, target, attempt.namespaces):
+                if affinity_term_selects(term, owner, target, attempt.namespaces):
                     matched.append((weight, term, attempt.nodes[name]))
-    sums = [sum(n for n, term, on in matched if is_same_domain(term, each, on)) for each in nodes]
+    sums = [
+        sum(n for n, term, on in matched if is_same_topology_domain(term, each, on))
+        for each in nodes
+    ]
     return [100 * (each - min(sums)) // (max(sums) - min(sums) or 1) for each in sums]
 
 
-def _spread_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
+def _topology_spread_scores(attempt: SchedulingAttempt, nodes: Sequence[Node]) -> list[int]:
     defaults = attempt.setting("default_constraints")
-    pod = attempt.with_default_spread(_SYSTEM_SPREAD if defaults is None else defaults)
+    pod = attempt.with_default_spread(_SYSTEM_DEFAULT_SPREAD if defaults is None else defaults)
     every = pod.spec.topology_spread_constraints
     soft = [each for each in every if each.when_unsatisfiable == "ScheduleAnyway"]
     if not soft:
@@ -208,7 +220,7 @@ def _spread_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
             for name, each in attempt.nodes.items()
             if each.metadata.labels.get(key) == node.metadata.labels[key]
             and needed <= each.metadata.labels.keys()
-            and is_spread_node(spread, group, each)
+            and is_eligible_for_spread(spread, group, each)
         }
         if key == HOSTNAME_LABEL:
             domains, members = len(scored), {node.metadata.name}
@@ -225,22 +237,24 @@ def _spread_scores(attempt: Attempt, nodes: Sequence[Node]) -> list[int]:
     return [scores.get(each.metadata.name, 0) for each in nodes]
 
 
-_PLUGINS: Mapping[str, tuple[int, Callable[[Attempt, Sequence[Node]], list[int]]]] = {
-    "TaintToleration": (3, _taints),
-    "NodeAffinity": (2, _node_affinity),
-    "NodeResourcesFit": (1, _allocation_scores),
-    "PodTopologySpread": (2, _spread_scores),
-    "InterPodAffinity": (2, _pod_affinity),
-    "NodeResourcesBalancedAllocation": (1, _balance_scores),
-    "ImageLocality": (1, _images),
+_SCORE_PLUGINS: Mapping[
+    str, tuple[int, Callable[[SchedulingAttempt, Sequence[Node]], list[int]]]
+] = {
+    "TaintToleration": (3, _taint_toleration_scores),
+    "NodeAffinity": (2, _node_affinity_scores),
+    "NodeResourcesFit": (1, _resource_fit_scores),
+    "PodTopologySpread": (2, _topology_spread_scores),
+    "InterPodAffinity": (2, _pod_affinity_scores),
+    "NodeResourcesBalancedAllocation": (1, _balanced_allocation_scores),
+    "ImageLocality": (1, _image_locality_scores),
 }
 
 
-def weighted_scores(attempt: Attempt, names: Sequence[str]) -> dict[str, dict[str, int]]:
+def weighted_scores(attempt: SchedulingAttempt, names: Sequence[str]) -> dict[str, dict[str, int]]:
     """Return the weighted scores of the feasible nodes ``names``, by node and then by plugin."""
     nodes = [attempt.nodes[name] for name in names]
     result: dict[str, dict[str, int]] = {name: {} for name in names}
-    for plugin, (default, score) in _PLUGINS.items():
+    for plugin, (default, score) in _SCORE_PLUGINS.items():
         if attempt.is_enabled("score", plugin):
             weight = attempt.setting("weights", {}).get(plugin, default)
             for name, points in zip(names, score(attempt, nodes), strict=True):

@@ -8,7 +8,7 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.semantic_types import ProcessName
 
 
-def view_of_writer(before: ControlPlane, seen: ApiEvent) -> View | None:
+def cache_view_of_writer(before: ControlPlane, seen: ApiEvent) -> View | None:
     """Return the cache from which a sync decided on this write, or None if no sync awaits it."""
     process = before.processes.get(ProcessName(seen.by))
     for each in process.running.values() if process is not None else ():

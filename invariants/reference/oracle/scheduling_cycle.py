@@ -19,10 +19,10 @@ from wavetank.invariants.kube.oracle.pods import total_requests
 from wavetank.invariants.kube.oracle.scheduling import (
     has_empty_spread_selector,
     namespace_labels,
-    placed_in_snapshot,
+    pods_placed_in_snapshot,
 )
 from wavetank.invariants.kube.oracle.volumes import find_volume_conflict, is_volume_fit_uncertain
-from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_limit
+from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_attach_limit
 from wavetank.invariants.reference.oracle.node_devices import find_device_conflict
 from wavetank.invariants.selection import matches_node_affinity
 from wavetank.model.api.meta import controller_of, key_of
@@ -33,7 +33,7 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 MAX_CHECKED_NODES = 16
 """The largest cluster in which invariants evaluate every node after every event."""
@@ -53,7 +53,7 @@ def scheduler_view(plane: ControlPlane, process: str) -> View:
 
 
 @define(slots=False)
-class Attempt:
+class SchedulingAttempt:
     """An attempt to schedule ``pod``, given a scheduler's ``view`` and ``memory``."""
 
     view: View
@@ -110,7 +110,7 @@ class Attempt:
     @cached_property
     def placed(self) -> PlacedPods:
         """The other pods that are bound to, or assumed on, a cached node."""
-        found = placed_in_snapshot(self.view, self.memory.assumed, key_of(self.pod))
+        found = pods_placed_in_snapshot(self.view, self.memory.assumed, key_of(self.pod))
         return [each for each in found if each[1] in self.nodes]
 
     @cached_property
@@ -176,7 +176,7 @@ class Attempt:
             ) or find_volume_conflict(self.storage, self.pod, node, pods)
             if not why and self.storage and (csi_node := self.csi_nodes.get(name)):
                 neighbours = (each for each, on in pods if on == name)
-                why = find_exceeded_limit(self.storage, csi_node, [self.pod], neighbours)
+                why = find_exceeded_attach_limit(self.storage, csi_node, [self.pod], neighbours)
             if why is not None:
                 return f"{why}, counting the nominated pods" if has_nominees else why
         return None
@@ -213,7 +213,7 @@ class Attempt:
         return self.find_conflict(name, placed) is None and self.is_certain(name, placed)
 
 
-@once
-def shared_attempt(view: View, memory: Any, pod: Pod) -> Attempt:
+@memoize_last_call
+def cached_scheduling_attempt(view: View, memory: Any, pod: Pod) -> SchedulingAttempt:
     """Return the attempt, with what other invariants have computed for it in the same step."""
-    return Attempt(view, memory, pod)
+    return SchedulingAttempt(view, memory, pod)

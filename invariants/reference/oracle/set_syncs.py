@@ -22,21 +22,21 @@ from wavetank.invariants.kube.oracle.pods import has_been_ready_for, is_ready
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.daemon_set import DaemonSet
-from wavetank.model.api.json_mapping import Json, freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod, PodTemplate
 from wavetank.model.api.stateful_set import StatefulSet
-from wavetank.model.apiserver.requests import Create, Delete, Get, Update, target_of
+from wavetank.model.apiserver.requests import Create, Delete, Get, Update, request_target
 from wavetank.model.client.observed import Answered, Asked, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once, recent
+from wavetank.model.identity_cache import memoize_last_call, memoize_recent_calls
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-REVISION = ControllerRevision.kind
+REVISION_KIND = ControllerRevision.kind
 
 OWNER_KINDS: dict[str, str] = {
     STATEFUL_SET_CONTROLLER: "StatefulSet",
@@ -46,7 +46,7 @@ SET_CONTROLLERS = tuple(OWNER_KINDS)
 
 
 @frozen
-class Sync:
+class SetSync:
     """A sync of ``owner``: the ``view`` and ``memory`` at its start, and its ``answers``."""
 
     owner: Any
@@ -57,12 +57,12 @@ class Sync:
     def sent(self, verb: type[Any], kind: str) -> Iterator[Any]:
         """Yield the answers to the requests of this type for objects of this kind."""
         for each in self.answers:
-            if type(each.request) is verb and target_of(each.request)[0] == kind:
+            if type(each.request) is verb and request_target(each.request)[0] == kind:
                 yield each
 
     def keys(self, verb: type[Any], kind: str) -> list[str]:
         """Return the keys of the objects that such requests addressed."""
-        return [target_of(each.request)[1] for each in self.sent(verb, kind)]
+        return [request_target(each.request)[1] for each in self.sent(verb, kind)]
 
     @property
     def failures(self) -> list[Answered]:
@@ -70,9 +70,9 @@ class Sync:
         return [each for each in self.answers if self._is_failure(each)]
 
     def _is_failure(self, answer: Answered) -> bool:
-        response, (kind, _) = answer.response, target_of(answer.request)
+        response, (kind, _) = answer.response, request_target(answer.request)
         if not response.ok:  # a revision whose name is taken is read instead
-            return (response.reason, kind) != ("AlreadyExists", REVISION)
+            return (response.reason, kind) != ("AlreadyExists", REVISION_KIND)
         if not isinstance(answer.request, Get) or kind != self.owner.kind:
             return False
         return response.obj.metadata.uid != self.owner.metadata.uid or is_deleting(response.obj)
@@ -84,21 +84,21 @@ class Sync:
         return has_been_ready_for(pod, self.owner.spec.min_ready_seconds, self.view.now)
 
 
-Syncs = FrozenMap[str, Sync]
+SetSyncs = FrozenMap[str, SetSync]
 
 
 @ghost(
     "kube",
-    start=lambda plane: Syncs(),
+    start=lambda plane: SetSyncs(),
     sees=(ReconcileBegan, Answered, ReconcileRan),
     by=SET_CONTROLLERS,
 )
 def running_syncs(
-    syncs: Syncs,
+    syncs: SetSyncs,
     before: ControlPlane,
     seen: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
-) -> Syncs:
+) -> SetSyncs:
     """The running sync of each StatefulSet and DaemonSet controller, except those of 1.20."""
     name = seen.process
     if not name.startswith(SET_CONTROLLERS):
@@ -107,15 +107,15 @@ def running_syncs(
     if isinstance(seen, Answered):
         if sync is None:
             return syncs
-        return syncs.set(name, Sync(sync.owner, sync.view, sync.memory, (*sync.answers, seen)))
+        return syncs.set(name, SetSync(sync.owner, sync.view, sync.memory, (*sync.answers, seen)))
     if isinstance(seen, ReconcileBegan) and after.config.release != "1.20":
         kind, view = OWNER_KINDS.get(name.partition("#")[0], ""), seen.view
-        if {kind, REVISION} <= {*view.kinds} and (owner := view.get(kind, str(seen.key))):
-            return syncs.set(name, Sync(owner, view, seen.memory))
+        if {kind, REVISION_KIND} <= {*view.kinds} and (owner := view.get(kind, str(seen.key))):
+            return syncs.set(name, SetSync(owner, view, seen.memory))
     return syncs if sync is None else syncs.discard(name)
 
 
-def finished_sync(seen: ReconcileRan, syncs: Syncs) -> Sync | None:
+def finished_sync(seen: ReconcileRan, syncs: SetSyncs) -> SetSync | None:
     """Return the sync that just ended, if nothing kept it from doing all its work."""
     sync = syncs.get(seen.process)
     return None if sync is None or sync.failures or is_deleting(sync.owner) else sync
@@ -141,7 +141,7 @@ def may_own(owner: Any, obj: Any) -> bool:
     return bool(name == owner.metadata.name and ordinal.isdecimal())
 
 
-def _owned_objects(sync: Sync, kind: type[Any]) -> dict[str, Any]:
+def _owned_objects(sync: SetSync, kind: type[Any]) -> dict[str, Any]:
     """Return the owner's objects by key, including those that this sync has adopted."""
     owner, view = sync.owner, sync.view
     cached = selected_dependents(view, owner, kind)
@@ -155,26 +155,26 @@ def _owned_objects(sync: Sync, kind: type[Any]) -> dict[str, Any]:
     return owned
 
 
-@once
-def pods_of(sync: Sync) -> dict[str, Pod]:
+@memoize_last_call
+def pods_of(sync: SetSync) -> dict[str, Pod]:
     """Return the owner's pods by key."""
     return _owned_objects(sync, Pod)
 
 
-@recent(64)
-def revision_data(template: PodTemplate) -> Json:
+@memoize_recent_calls(64)
+def revision_data(template: PodTemplate) -> FrozenJson:
     """Return the ``data`` of a revision of this template: a patch that replaces the template."""
     return freeze({"spec": {"template": encode(template) | {"$patch": "replace"}}})
 
 
-@once
-def revisions_of(sync: Sync) -> list[ControllerRevision]:
+@memoize_last_call
+def revisions_of(sync: SetSync) -> list[ControllerRevision]:
     """Return the owner's revisions, oldest first, including one that this sync created or found."""
     revisions, data = (
         _owned_objects(sync, ControllerRevision),
         revision_data(sync.owner.spec.template),
     )
-    for each in (*sync.sent(Create, REVISION), *sync.sent(Get, REVISION)):
+    for each in (*sync.sent(Create, REVISION_KIND), *sync.sent(Get, REVISION_KIND)):
         if each.response.ok and each.response.obj.data == data:
             revisions[key_of(each.response.obj)] = each.response.obj
     return sorted(
@@ -183,29 +183,29 @@ def revisions_of(sync: Sync) -> list[ControllerRevision]:
     )
 
 
-@once
-def update_revision(sync: Sync) -> ControllerRevision | None:
+@memoize_last_call
+def find_update_revision(sync: SetSync) -> ControllerRevision | None:
     """Return the newest revision that holds the owner's template, or None."""
     data = revision_data(sync.owner.spec.template)
     return next((each for each in reversed(revisions_of(sync)) if each.data == data), None)
 
 
-def update_hash(sync: Sync) -> str | None:
+def update_revision_hash(sync: SetSync) -> str | None:
     """Return the hash label of the update revision, which a DaemonSet gives its pods."""
-    update = update_revision(sync)
+    update = find_update_revision(sync)
     return None if update is None else update.metadata.labels.get(REVISION_HASH_LABEL)
 
 
-def has_update_hash(sync: Sync, pod: Pod) -> bool:
+def has_update_hash(sync: SetSync, pod: Pod) -> bool:
     """Return whether a DaemonSet's pod has the update revision."""
-    return pod.metadata.labels.get(REVISION_HASH_LABEL) == update_hash(sync)
+    return pod.metadata.labels.get(REVISION_HASH_LABEL) == update_revision_hash(sync)
 
 
-def current_revision(sync: Sync) -> ControllerRevision | None:
+def current_revision(sync: SetSync) -> ControllerRevision | None:
     """Return a StatefulSet's ``status.currentRevision`` if it exists, else the update revision."""
     name = sync.owner.status.current_revision
     named = (each for each in revisions_of(sync) if each.metadata.name == name)
-    return next(named, update_revision(sync))
+    return next(named, find_update_revision(sync))
 
 
 def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[DaemonSet]:
@@ -216,7 +216,9 @@ def _daemon_sets_with_freed_name(plane: ControlPlane, seen: ApiEvent) -> list[Da
     owner = plane.object(DaemonSet.kind, seen.key.rpartition("-")[0])
     if seen.verb != "deleted" or owner is None:
         return []
-    informer = plane.informers.get(REVISION, FrozenMap()).get(ProcessName(DAEMON_SET_CONTROLLER))
+    informer = plane.informers.get(REVISION_KIND, FrozenMap()).get(
+        ProcessName(DAEMON_SET_CONTROLLER)
+    )
     shown = seen if informer is None else informer.objects.get(seen.key)
     is_noticed = shown and all(is_controlled_by(each.obj, owner) for each in (seen, shown))
     return [] if is_noticed else [owner]
@@ -239,7 +241,9 @@ def unseen_revisions(
     """
     kind = ControllerRevision.kind
     if isinstance(seen, ApiEvent):
-        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(GIVEN_UP)
+        is_own = seen.by.startswith(STATEFUL_SET_CONTROLLER) and not seen.by.endswith(
+            ABANDONED_WRITER_SUFFIX
+        )
         if seen.kind != kind or is_own:
             return uids
         missing = (*after.objects(StatefulSet.kind), *_daemon_sets_with_freed_name(after, seen))

@@ -10,10 +10,10 @@ from collections.abc import Hashable, Iterable
 
 from wavetank.invariants.kube.oracle.pods import is_terminal, pod_requests
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, namespace_labels
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -40,10 +40,10 @@ def node_facts(nodes: Iterable[Node]) -> frozenset[Hashable]:
     return frozenset((n.metadata.name, n.metadata.labels, n.status.allocatable) for n in nodes)
 
 
-def is_informed_binding(before: ControlPlane, seen: ApiEvent) -> bool:
+def is_binding_on_fresh_state(before: ControlPlane, seen: ApiEvent) -> bool:
     """Return whether a scheduler with the default filters chose the node from the stored state."""
     is_binding = isinstance(seen.request, Bind) and is_scheduler(seen.by)
-    view = view_of_writer(before, seen) if is_binding else None
+    view = cache_view_of_writer(before, seen) if is_binding else None
     pod = None if view is None else view.get(Pod, seen.key)
     if view is None or pod is None or pod.metadata.labels != seen.obj.metadata.labels:
         return False
@@ -51,7 +51,7 @@ def is_informed_binding(before: ControlPlane, seen: ApiEvent) -> bool:
     assumed = memory.assumed.get(seen.key)
     if memory.plugins or assumed is None or assumed.is_slow:
         return False  # it decided from an earlier view
-    attempt = Attempt(view, memory, pod)
+    attempt = SchedulingAttempt(view, memory, pod)
     stored = (
         (each, each.spec.node_name)
         for each in before.objects(Pod.kind)
@@ -67,6 +67,8 @@ def is_informed_binding(before: ControlPlane, seen: ApiEvent) -> bool:
 
 
 @trigger("kube", sees=(ApiEvent,), of=(Pod.kind,), only=Only(requests=(Bind,)))
-def bound_from_a_stale_snapshot(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+def bound_from_a_stale_snapshot(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A pod is bound by a client, or by a scheduler whose snapshot differs from the store."""
-    return not is_informed_binding(before, seen) and (seen.uid,)
+    return not is_binding_on_fresh_state(before, seen) and (seen.uid,)

@@ -9,7 +9,7 @@ from typing import Any
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.client.observed import ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 processes = attrgetter("processes")
 """The processes, by name."""
@@ -18,9 +18,9 @@ informers = attrgetter("informers")
 """The informers, by stream and process."""
 
 
-def processes_where(is_wanted: Callable[[str], bool]) -> Callable[[ControlPlane], tuple[Any, ...]]:
+def select_processes(is_wanted: Callable[[str], bool]) -> Callable[[ControlPlane], tuple[Any, ...]]:
     """Return an accessor for ``when=``: the processes whose names pass the test."""
-    wanted = once(lambda names: tuple(filter(is_wanted, names)))
+    wanted = memoize_last_call(lambda names: tuple(filter(is_wanted, names)))
 
     @depends_on("processes")
     def selected(plane: ControlPlane) -> tuple[Any, ...]:

@@ -24,11 +24,11 @@ from wavetank.model.apiserver.requests import Response
 from wavetank.model.client.observed import Answered, ReconcileBegan, ReconcileRan
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-_RECORDED: dict[str, tuple[str, ...] | None] = {
+_RECORDED_CONTROLLERS: dict[str, tuple[str, ...] | None] = {
     DEPLOYMENT_CONTROLLER: None,
     REPLICA_SET_CONTROLLER: None,
     HPA_CONTROLLER: None,
@@ -38,12 +38,12 @@ _RECORDED: dict[str, tuple[str, ...] | None] = {
 }
 """The controllers, with any kinds that distinguish them from a user's controller of that name."""
 
-Call = tuple[Any, Response]
+RequestResponse = tuple[Any, Response]
 """A request and its response."""
 
 
 @frozen
-class Sync:
+class ControllerSync:
     """A sync of ``key`` by ``controller``: its initial ``view`` and ``memory``, and ``answers``."""
 
     controller: str
@@ -53,46 +53,51 @@ class Sync:
     answers: tuple[Answered, ...] = ()
 
     @property
-    def calls(self) -> list[Call]:
+    def calls(self) -> list[RequestResponse]:
         """The requests with their responses, in order."""
         return [(each.request, each.response) for each in self.answers]
 
-    def calls_of(self, type: type[Any]) -> list[Call]:
+    def calls_of(self, type: type[Any]) -> list[RequestResponse]:
         """Return the calls with this type of request, in order."""
         return [call for call in self.calls if isinstance(call[0], type)]
 
 
-Syncs = FrozenMap[str, Sync]
+ControllerSyncs = FrozenMap[str, ControllerSync]
 
-_NO_SYNCS = Syncs()
+_NO_SYNCS = ControllerSyncs()
 
 
 @ghost(
     "kube",
     start=lambda plane: _NO_SYNCS,
     sees=(ReconcileBegan, Answered, ReconcileRan),
-    by=tuple(_RECORDED),
+    by=tuple(_RECORDED_CONTROLLERS),
 )
 def syncs_in_progress(
-    syncs: Syncs,
+    syncs: ControllerSyncs,
     before: ControlPlane,
     seen: ReconcileBegan | Answered | ReconcileRan,
     after: ControlPlane,
-) -> Syncs:
+) -> ControllerSyncs:
     """The sync in progress, by process."""
     name = seen.process
     if isinstance(seen, ReconcileBegan):
-        controller = component_of(name)
-        if controller not in _RECORDED or _RECORDED[controller] not in (None, seen.view.kinds):
+        controller = component_name_of(name)
+        if controller not in _RECORDED_CONTROLLERS or _RECORDED_CONTROLLERS[controller] not in (
+            None,
+            seen.view.kinds,
+        ):
             return syncs
-        return syncs.set(name, Sync(controller, str(seen.key), seen.view, seen.memory))
+        return syncs.set(name, ControllerSync(controller, str(seen.key), seen.view, seen.memory))
     sync = syncs.get(name)
     if sync is None:
         return syncs
     if isinstance(seen, ReconcileRan):
         return _NO_SYNCS if len(syncs) == 1 else syncs.discard(name)
     answers = (*sync.answers, seen)
-    return syncs.set(name, Sync(sync.controller, sync.key, sync.view, sync.memory, answers))
+    return syncs.set(
+        name, ControllerSync(sync.controller, sync.key, sync.view, sync.memory, answers)
+    )
 
 
 def describe_requeue(seen: ReconcileRan) -> str:

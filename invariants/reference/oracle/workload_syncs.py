@@ -10,22 +10,24 @@ from wavetank.invariants.kube.oracle.ownership import (
     selected_dependents,
 )
 from wavetank.invariants.kube.oracle.pods import is_active
-from wavetank.invariants.reference.oracle.syncs import Sync, Syncs
+from wavetank.invariants.reference.oracle.syncs import ControllerSync, ControllerSyncs
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Get, Update, UpdateStatus
 from wavetank.model.client.observed import Answered, ReconcileRan
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.values import frozen
 
 
-def is_failure(answer: Answered) -> bool:
+def is_failed_request(answer: Answered) -> bool:
     """Return whether a request failed for another reason than that its object is gone."""
     return not answer.response.ok and answer.response.code != 404
 
 
-def requests_of_type(answers: tuple[Answered, ...], type: type[Any], kind: str) -> list[Any]:
+def responses_to_request_type(
+    answers: tuple[Answered, ...], type: type[Any], kind: str
+) -> list[Any]:
     """Return the answers to requests of this type for objects of this kind."""
     return [
         each
@@ -37,12 +39,12 @@ def requests_of_type(answers: tuple[Answered, ...], type: type[Any], kind: str) 
 
 def final_status(owner: Any, answers: tuple[Answered, ...]) -> Any:
     """Return the status that a sync requested for its object or, if none, the cached status."""
-    updates = requests_of_type(answers, UpdateStatus, owner.kind)
+    updates = responses_to_request_type(answers, UpdateStatus, owner.kind)
     return (updates[-1].request.obj if updates else owner).status
 
 
 @frozen
-class Claim:
+class DependentClaiming:
     """How a sync of ``owner`` began: by adopting and releasing dependents of the class ``kind``.
 
     - ``updates``: the objects that it sent to adopt or release them, by key.
@@ -64,8 +66,8 @@ def is_claimable(obj: Any) -> bool:
     return not isinstance(obj, Pod) or is_active(obj)
 
 
-@once
-def claim_of(sync: Sync) -> Claim | None:
+@memoize_last_call
+def dependent_claiming_of(sync: ControllerSync) -> DependentClaiming | None:
     """Return the claim of a Deployment or ReplicaSet sync, or None if its object is not cached."""
     owner_kind, kind = WORKLOAD_KINDS[sync.controller]
     owner = sync.view.get(owner_kind, sync.key)
@@ -85,18 +87,20 @@ def claim_of(sync: Sync) -> Claim | None:
             if cached is None or controller_of(cached) == controller_of(request.obj):
                 break
             updates[key_of(cached)] = request.obj
-            failure = answer if is_failure(answer) else None
+            failure = answer if is_failed_request(answer) else None
             if answer.response.ok and is_controlled_by(live, owner):
                 owned.append(live)
         else:
             break
         rest = rest[1:]
     owned.sort(key=lambda obj: (obj.metadata.creation_timestamp, obj.metadata.name))
-    return Claim(owner, kind, FrozenMap(updates), failure, tuple(owned), rest)
+    return DependentClaiming(owner, kind, FrozenMap(updates), failure, tuple(owned), rest)
 
 
-def completed_claim(syncs: Syncs, seen: ReconcileRan) -> tuple[Sync, Claim] | None:
+def completed_claiming(
+    syncs: ControllerSyncs, seen: ReconcileRan
+) -> tuple[ControllerSync, DependentClaiming] | None:
     """Return the sync that has just ended and its claim, unless that failed or was not made."""
     sync = syncs.get(seen.process)
-    claim = None if sync is None else claim_of(sync)
+    claim = None if sync is None else dependent_claiming_of(sync)
     return None if sync is None or claim is None or claim.failure else (sync, claim)

@@ -21,7 +21,7 @@ from wavetank.invariants.kube.policy.disruption_budgets import (
 from wavetank.invariants.kube.policy.evictions import paid_for
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.selection import selector_matches
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -70,14 +70,14 @@ def pdb_status_matches_cache(nothing: None, seen: Asked) -> Generator[str, None,
         return
     if cached is None:
         return
-    is_fail_safe = _is_fail_safe(budget, cached)
+    is_fail_safe = _is_fail_safe_status(budget, cached)
     if is_fail_safe and not isinstance(budget.spec.min_available, int):
         return  # if the expected number of pods is unknown, no disruption is allowed
     if wrong := _find_sync_error(budget, cached, view):
         yield f"{seen.sentence()}: {wrong}"
 
 
-def _is_fail_safe(budget: PodDisruptionBudget, cached: PodDisruptionBudget) -> bool:
+def _is_fail_safe_status(budget: PodDisruptionBudget, cached: PodDisruptionBudget) -> bool:
     """Return whether a status keeps the cached counts but allows no disruption."""
     return budget.status == evolve(cached.status, disruptions_allowed=0, rest=budget.status.rest)
 
@@ -112,7 +112,7 @@ ScaleReads = tuple[tuple[str, int, str, int | None], ...]
 """The scale reads of the current sync: (kind and key, status code, UID, replicas)."""
 
 
-Syncs = FrozenMap[str, tuple[View, ScaleReads]]
+SyncReadsByProcess = FrozenMap[str, tuple[View, ScaleReads]]
 """The view and the reads of each process's current sync, until it writes or a read fails."""
 
 
@@ -167,13 +167,13 @@ def _find_scale_error(budget: PodDisruptionBudget, view: View, read: ScaleReads)
 @history(
     "kube",
     source="disruption.go: getExpectedScale, failSafe",
-    start=Syncs(),
+    start=SyncReadsByProcess(),
     sees=(ReconcileBegan, Asked, Answered, ReconcileRan),
     by=(DISRUPTION_CONTROLLER,),
 )
 def pdb_expected_pods_sums_desired_replicas(
-    syncs: Syncs, seen: ReconcileBegan | Asked | Answered | ReconcileRan
-) -> Generator[str, None, Syncs]:
+    syncs: SyncReadsByProcess, seen: ReconcileBegan | Asked | Answered | ReconcileRan
+) -> Generator[str, None, SyncReadsByProcess]:
     """A budget's expectedPods is the sum of its workloads' desired replicas, not of existing pods.
 
     If that sum is unknown, the budget allows no disruption. A sync omits its write only if the
@@ -210,7 +210,7 @@ def pdb_expected_pods_sums_desired_replicas(
 @trigger("kube", sees=(ReconcileBegan,), by=(DISRUPTION_CONTROLLER,))
 def evicted_pod_is_not_cached(
     before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A sync starts whose cache lacks the pod of a disruptedPods entry among the budget's pods."""
     if not seen.process.startswith(DISRUPTION_CONTROLLER):
         return False
@@ -254,7 +254,7 @@ def pdb_keeps_evicted_pod_in_disrupted_pods(
                 continue
             is_selected = selector_matches(seen.obj.spec.selector, pod.metadata.labels)
             if is_selected and key_of(pod) in paid and pod.metadata.creation_timestamp <= at:
-                yield about(
+                yield with_subject(
                     (seen.uid, name, at),
                     f"{seen.sentence()}: pod {name} was dropped from disruptedPods only "
                     f"{now - at} s after its eviction, although it is not terminating yet",

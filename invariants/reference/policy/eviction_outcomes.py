@@ -21,8 +21,8 @@ from wavetank.invariants.kube.oracle.pods import is_ready
 from wavetank.invariants.kube.oracle.public_facts import requests_in_flight
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.requests_in_flight import view_of_writer
-from wavetank.invariants.triggers import Fired, about, trigger
+from wavetank.invariants.reference.oracle.requests_in_flight import cache_view_of_writer
+from wavetank.invariants.triggers import TriggerResult, trigger, with_subject
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
@@ -31,24 +31,24 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Action
 
-POD_OR_BUDGET = (Pod.kind, PodDisruptionBudget.kind)
+POD_AND_BUDGET_KINDS = (Pod.kind, PodDisruptionBudget.kind)
 
 
 def _is_healthy(pod: Pod | None) -> bool:
     return pod is not None and is_ready(pod) and not is_deleting(pod)
 
 
-def _is_guarded_eviction(seen: ApiEvent) -> bool:
+def _evicts_healthy_pod(seen: ApiEvent) -> bool:
     """Return whether this write to a pod evicts it while it is running and healthy."""
     pod = seen.before
     return isinstance(seen.request, Evict) and _is_healthy(pod) and pod.status.phase == "Running"
 
 
-def _guarded_evictions(
+def _healthy_pod_evictions(
     plane: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[tuple[ApiEvent, PodDisruptionBudget]]:
     """Yield each write that evicts a healthy pod, with each budget that selects the pod."""
-    for seen in filter(_is_guarded_eviction, observed):
+    for seen in filter(_evicts_healthy_pod, observed):
         for budget in plane.objects(PodDisruptionBudget.kind):
             if pods_covered_by(budget, (seen.before,)):
                 yield seen, budget
@@ -64,7 +64,7 @@ def _evictions_in_flight(before: ControlPlane, after: ControlPlane) -> set[str]:
     return {each.key for each in requests if isinstance(each, Evict)}
 
 
-def _is_edited(seen: ApiEvent) -> bool:
+def _is_user_budget_edit(seen: ApiEvent) -> bool:
     """Return whether a user creates a budget, or changes its spec or status."""
     if isinstance(seen.request, Evict) or seen.by.startswith(DISRUPTION_CONTROLLER):
         return False
@@ -81,8 +81,8 @@ def _uncounted_evictions(before: ControlPlane, seen: ApiEvent, after: ControlPla
             seen.before
         ) != _budget_relevant_fields(seen.obj)
         return [seen.key] if is_changed else []
-    view = view_of_writer(before, seen)
-    if _is_edited(seen) or view is None or was_fault_injected(after, "skew clock"):
+    view = cache_view_of_writer(before, seen)
+    if _is_user_budget_edit(seen) or view is None or was_fault_injected(after, "skew clock"):
         return sorted(keys)
     return [
         key
@@ -96,10 +96,10 @@ def _uncounted_evictions(before: ControlPlane, seen: ApiEvent, after: ControlPla
     ]
 
 
-@trigger("kube", sees=(ApiEvent,), of=POD_OR_BUDGET)
+@trigger("kube", sees=(ApiEvent,), of=POD_AND_BUDGET_KINDS)
 def eviction_raced_with_pod_or_pdb_change(
     before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """During an eviction, its disruptedPods entry expires, its pod or budget changes, or the
     disruption controller has a stale copy of the pod.
     """
@@ -120,10 +120,10 @@ def pdb_counts_in_flight_evictions(
     """A disruption that an eviction has used is not granted again while that eviction is in
     flight.
     """
-    for seen, budget in _guarded_evictions(after, observed):
+    for seen, budget in _healthy_pod_evictions(after, observed):
         status = budget.status
         if status.disruptions_allowed and seen.obj.metadata.name not in status.disrupted_pods:
-            yield about(
+            yield with_subject(
                 seen.key,
                 f"pod {seen.key} was evicted, but PodDisruptionBudget {key_of(budget)} no "
                 "longer counts that eviction and allows another "
@@ -131,7 +131,7 @@ def pdb_counts_in_flight_evictions(
             )
 
 
-def _initially_overstated(plane: ControlPlane) -> Iterator[str]:
+def _initially_overstated_namespaces(plane: ControlPlane) -> Iterator[str]:
     """Yield the namespace of each budget that starts with more disruptions than it can spare."""
     for budget in plane.objects(PodDisruptionBudget.kind):
         status, pods = budget.status, pods_covered_by(budget, plane.objects(Pod.kind))
@@ -143,7 +143,7 @@ def _initially_overstated(plane: ControlPlane) -> Iterator[str]:
 def _loses_a_healthy_pod(seen: ApiEvent) -> bool:
     """Return whether a healthy pod fails, is deleted or is relabelled, at no cost to a budget."""
     was, now = seen.before, seen.obj
-    if not _is_healthy(was) or _is_guarded_eviction(seen):
+    if not _is_healthy(was) or _evicts_healthy_pod(seen):
         return False
     is_relabelled = was.metadata.labels != now.metadata.labels
     return seen.verb == "deleted" or is_relabelled or not _is_healthy(now)
@@ -156,7 +156,7 @@ def _overstates_a_budget(before: ControlPlane, seen: ApiEvent, after: ControlPla
     was, now = seen.before.status, seen.obj.status
     if not seen.by.startswith(DISRUPTION_CONTROLLER):
         return bool(was != now)
-    view = view_of_writer(before, seen)
+    view = cache_view_of_writer(before, seen)
     if view is None:
         return True
     if now.desired_healthy > was.desired_healthy and _evictions_in_flight(before, after):
@@ -171,8 +171,12 @@ def _overstates_a_budget(before: ControlPlane, seen: ApiEvent, after: ControlPla
     )
 
 
-@trigger("kube", sees=(ApiEvent,), of=POD_OR_BUDGET, initially=_initially_overstated)
-def pdb_status_became_stale(before: ControlPlane, seen: ApiEvent, after: ControlPlane) -> Fired:
+@trigger(
+    "kube", sees=(ApiEvent,), of=POD_AND_BUDGET_KINDS, initially=_initially_overstated_namespaces
+)
+def pdb_status_became_stale(
+    before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> TriggerResult:
     """A healthy pod is lost without an eviction, a budget's status counts a lost pod, or an
     eviction in flight is overtaken.
     """
@@ -199,11 +203,11 @@ def eviction_leaves_pdb_minimum_ready(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[ApiEvent, ...]
 ) -> Iterator[str]:
     """After an eviction, at least as many pods are ready as the PodDisruptionBudget requires."""
-    for seen, budget in _guarded_evictions(after, observed):
+    for seen, budget in _healthy_pod_evictions(after, observed):
         left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
         least = desired_healthy(budget, budget.status.expected_pods)
         if left < least:
-            yield about(
+            yield with_subject(
                 budget.metadata.namespace,
                 f"the eviction of pod {seen.key} leaves {format_count(left, 'ready pod')}, "
                 f"but PodDisruptionBudget {key_of(budget)} requires {least}",

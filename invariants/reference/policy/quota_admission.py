@@ -12,30 +12,30 @@ from typing import Any
 from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.kube.apiserver.conflicts import (
-    WritesByRequest,
+    WriteCountsByRequest,
     concurrent_quota_writes,
     unconditional_conflicts,
 )
 from wavetank.invariants.kube.oracle.public_facts import is_in_flight
 from wavetank.invariants.kube.oracle.quotas import (
-    OBJECT_COUNTS,
+    OBJECT_COUNT_ENTRIES,
     QUOTA_CONTROLLER,
-    amounts_of,
     is_in_scope,
     kind_limited_by,
+    quota_amounts,
     unspecified_resources,
     usage_increase,
 )
-from wavetank.invariants.kube.oracle.state import is_not_a_success, no_state, runs_controllers
+from wavetank.invariants.kube.oracle.state import is_not_a_success, read_no_state, runs_controllers
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.apiserver.requests import Create, Patch, Update, target_of
+from wavetank.model.apiserver.requests import Create, Patch, Update, request_target
 from wavetank.model.client.observed import Answered
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import ReceiveAnswer
 from wavetank.model.evolve import evolve
@@ -43,16 +43,16 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
-Charges = FrozenMap[str, tuple[FrozenMap[str, int], ...]]
+ChargesByQuota = FrozenMap[str, tuple[FrozenMap[str, int], ...]]
 
 
-def _is_checked(plane: ControlPlane) -> bool:
+def _can_check_admission(plane: ControlPlane) -> bool:
     processes = plane.processes
-    return QUOTA_CONTROLLER in processes and plane.etcd is None and CLIENTS not in processes
+    return QUOTA_CONTROLLER in processes and plane.etcd is None and CLIENTS_PROCESS not in processes
 
 
 @frozen
-class Admission:
+class PendingAdmission:
     """A ``request`` whose handler has started while its object had the revision ``base``.
 
     ``charges`` lists its charges so far, for each quota whose terms have not changed meanwhile.
@@ -60,24 +60,24 @@ class Admission:
 
     request: Any
     base: int
-    charges: Charges
+    charges: ChargesByQuota
 
 
 @frozen
-class Admissions:
+class AdmissionTracker:
     """The ``pending`` admissions, and the ``errors`` in the one that the last write completed."""
 
-    pending: tuple[Admission, ...] = ()
+    pending: tuple[PendingAdmission, ...] = ()
     errors: tuple[str, ...] = ()
 
 
 def _revision_of_target(plane: ControlPlane, request: Any) -> int:
     """Return the revision of the stored object that the request writes, or 0 if there is none."""
-    found = plane.store.get(store_key(*target_of(request)))
+    found = plane.store.get(store_key(*request_target(request)))
     return 0 if found is None else found.mod_revision
 
 
-def _new_admission(plane: ControlPlane, request: Any) -> Admission:
+def _new_admission(plane: ControlPlane, request: Any) -> PendingAdmission:
     """Return a new admission. Nothing is known of a handler that started in an earlier step.
 
     A patch is first applied to the watch cache's copy of its object, even if that is stale.
@@ -86,24 +86,26 @@ def _new_admission(plane: ControlPlane, request: Any) -> Admission:
     is_enforced = all(cache.objects.get(ResourceQuota.kind) for cache in caches)
     is_known = is_enforced and not is_in_flight(plane, request)
     keys = map(key_of, plane.objects(ResourceQuota.kind) if is_known else ())
-    base, (kind, key) = _revision_of_target(plane, request), target_of(request)
+    base, (kind, key) = _revision_of_target(plane, request), request_target(request)
     if isinstance(request, Patch):
         copies = (cache.objects.get(kind, FrozenMap()).get(key) for cache in caches)
         base = min((each.resource_version for each in copies if each is not None), default=base)
-    return Admission(request, base, FrozenMap(dict.fromkeys(keys, ())))
+    return PendingAdmission(request, base, FrozenMap(dict.fromkeys(keys, ())))
 
 
-def _quota_terms(quota: Any) -> Any:
+def _quota_spec_and_hard(quota: Any) -> Any:
     return quota and (quota.spec, quota.status.rest.get("hard"))
 
 
-def _charge_of(seen: ApiEvent) -> FrozenMap[str, int]:
-    was, now = amounts_of(seen.before, "used"), amounts_of(seen.obj, "used")
+def _charged_amounts(seen: ApiEvent) -> FrozenMap[str, int]:
+    was, now = quota_amounts(seen.before, "used"), quota_amounts(seen.obj, "used")
     changes = {name: now.get(name, 0) - was.get(name, 0) for name in was | now}
     return FrozenMap({name: n for name, n in changes.items() if n})
 
 
-def _find_charge_errors(plane: ControlPlane, admission: Admission, seen: ApiEvent) -> Iterator[str]:
+def _find_charge_errors(
+    plane: ControlPlane, admission: PendingAdmission, seen: ApiEvent
+) -> Iterator[str]:
     if seen.verb == "deleted" or _revision_of_target(plane, admission.request) != admission.base:
         return
     for key, charges in admission.charges.items():
@@ -125,27 +127,28 @@ def _find_charge_errors(plane: ControlPlane, admission: Admission, seen: ApiEven
 
 @ghost(
     "kube",
-    start=lambda plane: Admissions(),
+    start=lambda plane: AdmissionTracker(),
     sees=(ApiEvent,),
     needs=runs_controllers(QUOTA_CONTROLLER),
 )
 def quota_admissions(
-    state: Admissions, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Admissions:
+    state: AdmissionTracker, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> AdmissionTracker:
     """The charges of the requests in flight, which are compared with their object's write."""
-    if not _is_checked(after):
+    if not _can_check_admission(after):
         return state
     request, is_quota = seen.request, seen.kind == ResourceQuota.kind
     is_write = isinstance(request, Create | Update | Patch)
     is_charged = is_write and getattr(request, "subresource", "") in ("", "resize")
-    kind = target_of(request)[0] if is_charged else ""  # type: ignore[arg-type]
-    if kind not in OBJECT_COUNTS:
+    kind = request_target(request)[0] if is_charged else ""  # type: ignore[arg-type]
+    if kind not in OBJECT_COUNT_ENTRIES:
         is_new = is_quota and (
-            seen.verb != "updated" or _quota_terms(seen.before) != _quota_terms(seen.obj)
+            seen.verb != "updated"
+            or _quota_spec_and_hard(seen.before) != _quota_spec_and_hard(seen.obj)
         )
         if not is_new:
             return state
-        return Admissions(
+        return AdmissionTracker(
             tuple(evolve(a, charges=a.charges.discard(seen.key)) for a in state.pending)
         )
     if not is_quota and seen.kind != kind:
@@ -155,15 +158,19 @@ def quota_admissions(
     )
     others = tuple(a for a in state.pending if a is not own and is_in_flight(after, a.request))
     if not is_quota:
-        return Admissions(others, tuple(_find_charge_errors(before, own, seen)))
+        return AdmissionTracker(others, tuple(_find_charge_errors(before, own, seen)))
     if seen.key in own.charges:
-        charges = (*own.charges[seen.key], _charge_of(seen))
+        charges = (*own.charges[seen.key], _charged_amounts(seen))
         own = evolve(own, charges=own.charges.set(seen.key, charges))
-    return Admissions((*others, own))
+    return AdmissionTracker((*others, own))
 
 
-@always("kube", source="Resource Quotas documentation", reads=no_state, ghosts=(quota_admissions,))
-def quota_admission_charges_exact_usage_delta(nothing: None, state: Admissions) -> Iterator[str]:
+@always(
+    "kube", source="Resource Quotas documentation", reads=read_no_state, ghosts=(quota_admissions,)
+)
+def quota_admission_charges_exact_usage_delta(
+    nothing: None, state: AdmissionTracker
+) -> Iterator[str]:
     """A create, update or resize is charged once to each quota in scope, by the usage that it adds.
 
     A quota on CPU or memory admits only pods whose containers all specify that resource.
@@ -177,7 +184,7 @@ def quota_admission_charges_exact_usage_delta(nothing: None, state: Admissions) 
 _DEFAULTING_KINDS = ("LimitRange", "RuntimeClass", "StorageClass", "MutatingWebhookConfiguration")
 
 
-def _may_be_mutated(plane: ControlPlane, obj: Any) -> bool:
+def _may_admission_change_usage(plane: ControlPlane, obj: Any) -> bool:
     """Return whether admission or defaulting may change what the object uses, or its scopes."""
     has_default = any(each.global_default for each in plane.objects("PriorityClass"))
     totals = obj.spec.resources if obj.kind == "Pod" else None
@@ -188,7 +195,7 @@ def _may_be_mutated(plane: ControlPlane, obj: Any) -> bool:
 def _lacks_required_resources(quota: ResourceQuota, old: Any, new: Any) -> bool:
     if not is_in_scope(quota, new):
         return False
-    hard, used = amounts_of(quota, "hard"), amounts_of(quota, "used")
+    hard, used = quota_amounts(quota, "hard"), quota_amounts(quota, "used")
     if any(name not in used for name in hard if kind_limited_by(name) == new.kind):
         return True
     increase = usage_increase(quota, old, new)
@@ -215,9 +222,13 @@ def quota_denies_only_requests_over_limit(
     """
     for seen in observed:
         request, response = seen.request, seen.response
-        if response.code != 403 or " quota: " not in response.message or not _is_checked(before):
+        if (
+            response.code != 403
+            or " quota: " not in response.message
+            or not _can_check_admission(before)
+        ):
             continue
-        if not isinstance(request, Create | Update) or request.obj.kind not in OBJECT_COUNTS:
+        if not isinstance(request, Create | Update) or request.obj.kind not in OBJECT_COUNT_ENTRIES:
             continue
         if isinstance(action, ReceiveAnswer) or is_in_flight(before, request):
             continue
@@ -226,13 +237,13 @@ def quota_denies_only_requests_over_limit(
         if isinstance(obj, Pod):  # the API server ignores the status in the request
             obj = evolve(obj, status=PodStatus() if old is None else old.status)
         quotas = before.objects(ResourceQuota.kind)
-        if not _may_be_mutated(before, obj) and not any(
+        if not _may_admission_change_usage(before, obj) and not any(
             _lacks_required_resources(q, old, obj) for q in quotas
         ):
             yield f"{seen.sentence()}, although it fits every quota ({response.message})"
 
 
-QUOTA_ATTEMPTS = 4
+MAX_QUOTA_ATTEMPTS = 4
 """Number of times that quota admission tries to charge a quota before it reports the conflict."""
 
 
@@ -248,9 +259,9 @@ def quota_admission_retries_conflicts(
     action: Action,
     after: ControlPlane,
     observed: tuple[Answered, ...],
-    writes: WritesByRequest,
+    writes: WriteCountsByRequest,
 ) -> Iterator[str]:
     """Quota admission reports a conflict only after it has lost four races for a ResourceQuota."""
     for seen, races in unconditional_conflicts(observed, writes):
-        if 0 < races < QUOTA_ATTEMPTS:
+        if 0 < races < MAX_QUOTA_ATTEMPTS:
             yield f"{seen.sentence()} after only {format_count(races, 'concurrent quota write')}"

@@ -14,7 +14,7 @@ from wavetank.invariants.kube.oracle.quotas import (
     is_in_scope,
     usage_increase,
 )
-from wavetank.invariants.kube.policy.resource_quotas import find_status_errors
+from wavetank.invariants.kube.policy.resource_quotas import find_quota_status_errors
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import ResourceQuota
@@ -43,7 +43,7 @@ def quota_status_matches_cache(nothing: None, seen: Asked) -> Iterator[str]:
         if request.resource_version != view.resource_version(request.obj):
             yield f"{seen.sentence()} without the resourceVersion that its counts are based on"
         namespace = request.obj.metadata.namespace
-        errors = find_status_errors(request.obj, lambda kind: view.list(kind, namespace))
+        errors = find_quota_status_errors(request.obj, lambda kind: view.list(kind, namespace))
         yield from (f"{seen.sentence()}: {why}" for why in errors)
 
 

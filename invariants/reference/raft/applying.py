@@ -13,7 +13,7 @@ from wavetank.invariants.invariant import always, transition
 from wavetank.invariants.raft.evidence import describe_entry
 from wavetank.invariants.raft.inputs import input_invariant, remains_leader
 from wavetank.invariants.raft.quorums import changed_nodes, members_of
-from wavetank.invariants.reference.raft.flow_control import encoded_size, payload_of
+from wavetank.invariants.reference.raft.flow_control import dummy_payload_of, encoded_size
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
@@ -22,7 +22,7 @@ from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
 from wavetank.model.semantic_types import MemberId
 
-_WAIT_FOR_DISK_TYPES = (
+_MESSAGE_TYPES_AWAITING_DISK = (
     Type.APP_RESP,
     Type.VOTE,
     Type.VOTE_RESP,
@@ -75,7 +75,9 @@ def raft_apply_reduces_uncommitted_size(
         return
     old, new = was.memory.node, now.memory.node
     if new.applied > old.applied and remains_leader(old, new) and new.log is old.log:
-        freed = sum(len(payload_of(each)) for each in old.log.between(old.applied, new.applied))
+        freed = sum(
+            len(dummy_payload_of(each)) for each in old.log.between(old.applied, new.applied)
+        )
         if new.uncommitted_size != max(0, old.uncommitted_size - freed):
             yield (
                 f"leader {member_id} applied {freed} of its {old.uncommitted_size} uncommitted "
@@ -140,7 +142,7 @@ def raft_ready_includes_all_messages_and_reads(
         yield f"member {member_id} has pending messages or read states that no Ready contains"
     if node.config.async_storage_writes and memory.writes:
         for message in memory.writes[-1].messages:
-            if message.type not in _WAIT_FOR_DISK_TYPES:
+            if message.type not in _MESSAGE_TYPES_AWAITING_DISK:
                 yield (
                     f"member {member_id} delays {message.sentence()} until a disk write "
                     "completes, although that message type does not need durability"

@@ -177,7 +177,12 @@ def raft_unstable_snapshot_has_pending_write(member_id: MemberId, member: Member
     Until the snapshot is stable, the node neither applies entries nor campaigns.
     """
     memory = member.memory
-    if memory and memory.node.unstable.snapshot and not memory.writes and not memory.told:
+    if (
+        memory
+        and memory.node.unstable.snapshot
+        and not memory.writes
+        and not memory.storage_responses
+    ):
         yield (
             f"member {member_id} is waiting for a snapshot to be persisted, but no disk write or "
             "acknowledgement is pending"

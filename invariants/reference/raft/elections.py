@@ -9,7 +9,7 @@ from collections.abc import Iterator
 
 from wavetank.invariants.invariant import transition
 from wavetank.invariants.raft.elections import VOTE_REQUESTS, VOTE_RESPONSES, has_older_log
-from wavetank.invariants.raft.inputs import TICK, input_invariant, sent_messages
+from wavetank.invariants.raft.inputs import TICK_MESSAGE_TYPE, input_invariant, sent_messages
 from wavetank.invariants.raft.quorums import (
     Members,
     can_campaign,
@@ -19,9 +19,9 @@ from wavetank.invariants.raft.quorums import (
     voters_in,
 )
 from wavetank.model.interface import Action
-from wavetank.model.raft.message import TRANSFER, Message
+from wavetank.model.raft.message import CAMPAIGN_TRANSFER, Message
 from wavetank.model.raft.message import MessageType as Type
-from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.node import NO_MEMBER, Node, Role
 
 
 @transition("raft", source="does not reset its election timer", reads=members_of)
@@ -42,12 +42,12 @@ LEADER_MESSAGES = (Type.APP, Type.HEARTBEAT, Type.SNAP)
 
 
 def _is_within_leader_lease(request: Message, node: Node) -> bool:
-    heard = node.leader != NONE and node.election_elapsed < node.config.election_timeout
-    unseats = request.term > node.term and request.context != TRANSFER
+    heard = node.leader != NO_MEMBER and node.election_elapsed < node.config.election_timeout
+    unseats = request.term > node.term and request.context != CAMPAIGN_TRANSFER
     return node.config.check_quorum and heard and unseats
 
 
-def _campaigns(old: Node, new: Node) -> bool:
+def _starts_campaign(old: Node, new: Node) -> bool:
     """Return whether the input made the node request votes, even if only its own."""
     return bool(sent_messages(old, new, *VOTE_REQUESTS)) or any(
         m.target == new.id for m in sent_messages(old, new, *VOTE_RESPONSES)
@@ -105,19 +105,19 @@ def raft_node_answers_and_grants_valid_vote_requests(
             )
 
 
-@input_invariant(TICK, *LEADER_MESSAGES, source="Raft paper, section 5.2")
+@input_invariant(TICK_MESSAGE_TYPE, *LEADER_MESSAGES, source="Raft paper, section 5.2")
 def raft_follower_waits_election_timeout_to_campaign(
     old: Node, given: Message, new: Node
 ) -> Iterator[str]:
     """A node that hears from a leader follows it, and waits a full election timeout to campaign."""
-    if given.type is not TICK:
+    if given.type is not TICK_MESSAGE_TYPE:
         follows = (new.role, new.leader) == (Role.FOLLOWER, given.source)
         if given.term >= old.term and (not follows or new.election_elapsed):
             how = "does not reset its election timer" if follows else "does not become its follower"
             yield f"receives a message from leader {given.source}, but {how}"
     elif old.role is not Role.LEADER:
         waited, timeout = old.election_elapsed + 1, old.config.election_timeout
-        if new.election_elapsed > waited or (waited < timeout and _campaigns(old, new)):
+        if new.election_elapsed > waited or (waited < timeout and _starts_campaign(old, new)):
             yield (
                 "does not wait for its election timeout: it campaigns or advances its timer "
                 f"early, at tick {waited} of {timeout}"
@@ -131,7 +131,9 @@ def raft_eligible_voter_campaigns_on_timeout(old: Node, given: Message, new: Nod
     This includes the voters of both halves of a joint configuration.
     """
     is_valid_order = old.role is Role.FOLLOWER and given.term == old.term
-    if (given.type is Type.HUP or is_valid_order) and _campaigns(old, new) != can_campaign(old):
+    if (given.type is Type.HUP or is_valid_order) and _starts_campaign(old, new) != can_campaign(
+        old
+    ):
         what = "does not campaign, but is" if can_campaign(old) else "campaigns, but is not"
         yield (
             f"{what} eligible (applied={old.applied}, commit={old.commit}; configuration: "
@@ -140,7 +142,7 @@ def raft_eligible_voter_campaigns_on_timeout(old: Node, given: Message, new: Nod
 
 
 @input_invariant(
-    TICK,
+    TICK_MESSAGE_TYPE,
     Type.HUP,
     Type.TIMEOUT_NOW,
     *VOTE_RESPONSES,
@@ -156,16 +158,16 @@ def raft_candidate_requests_and_counts_votes_correctly(
         expected_role = Role.CANDIDATE if given.type is Type.VOTE_RESP else Role.PRE_CANDIDATE
         if old.role is not expected_role and (old.role, old.votes) != (new.role, new.votes):
             yield f"counts {given.sentence()} as a vote, although it is a {old.role.value}"
-    if not _campaigns(old, new):
+    if not _starts_campaign(old, new):
         return
-    if new.votes or new.leader != NONE:
+    if new.votes or new.leader != NO_MEMBER:
         yield "starts an election without clearing its previous votes or leader"
     if not new.log.last_index and new.log.last_term:
         yield (
             f"starts an election with an empty log, but lastLogTerm={new.log.last_term}; expected 0"
         )
-    context = TRANSFER if given.type is Type.TIMEOUT_NOW else ""
-    is_pre_vote = new.config.pre_vote and given.type in (TICK, Type.HUP)
+    context = CAMPAIGN_TRANSFER if given.type is Type.TIMEOUT_NOW else ""
+    is_pre_vote = new.config.pre_vote and given.type in (TICK_MESSAGE_TYPE, Type.HUP)
     kind, term = (Type.PRE_VOTE, new.term + 1) if is_pre_vote else (Type.VOTE, new.term)
     requests, log = sent_messages(old, new, *VOTE_REQUESTS), new.log
     for voter in sorted(voters_in(new.configuration) - {new.id}):

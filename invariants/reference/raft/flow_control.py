@@ -8,8 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.invariants.raft.inputs import TICK, input_invariant, remains_leader, sent_messages
-from wavetank.model.raft.log import Entry, Explicit, Log
+from wavetank.invariants.raft.inputs import (
+    TICK_MESSAGE_TYPE,
+    input_invariant,
+    remains_leader,
+    sent_messages,
+)
+from wavetank.model.raft.log import Entry, ExplicitEmptyData, Log
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
 from wavetank.model.raft.node import Node
@@ -25,25 +30,25 @@ def _encode_field(value: int | bytes) -> bytes:
     return bytes((0, *digits)) + content
 
 
-def payload_of(entry: Entry) -> bytes:
+def dummy_payload_of(entry: Entry) -> bytes:
     """Return bytes of the same length as the entry's payload on the wire."""
     change, data = entry.change, entry.data
     if change is None:
-        if isinstance(data, Explicit):
+        if isinstance(data, ExplicitEmptyData):
             return b""
         return data.encode() if isinstance(data, str) else bytes(data.size())  # type: ignore[attr-defined]
     singles = [_encode_field(0) + _encode_field(each.node) for each in change.changes]
     if change.v1:
         return singles[0]
-    has_transition = isinstance(data, Explicit) or not change.leaves_joint
+    has_transition = isinstance(data, ExplicitEmptyData) or not change.leaves_joint
     return _encode_field(0) * has_transition + b"".join(map(_encode_field, singles))
 
 
 def encoded_size(entry: Entry) -> int:
     """Return the size of an entry in a message, in bytes."""
     has_type, payload = (
-        entry.change is not None or isinstance(entry.data, Explicit),
-        payload_of(entry),
+        entry.change is not None or isinstance(entry.data, ExplicitEmptyData),
+        dummy_payload_of(entry),
     )
     head = _encode_field(0) * has_type + _encode_field(entry.term) + _encode_field(entry.index)
     return len(head + (payload and _encode_field(payload)))
@@ -59,7 +64,7 @@ def raft_leader_tracks_and_limits_uncommitted_size(
     if not remains_leader(old, new):
         return
     appended = new.log.entries[len(old.log.entries) :]
-    size = sum(len(payload_of(each)) for each in appended or given.entries)
+    size = sum(len(dummy_payload_of(each)) for each in appended or given.entries)
     used, limit = old.uncommitted_size, old.config.max_uncommitted_size
     if appended and new.uncommitted_size != used + size:
         yield (
@@ -174,7 +179,9 @@ def raft_append_rejection_hints_last_possible_match(
                 )
 
 
-@input_invariant(TICK, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go")
+@input_invariant(
+    TICK_MESSAGE_TYPE, Type.PROP, Type.APP_RESP, Type.HEARTBEAT_RESP, source="tracker/progress.go"
+)
 def raft_leader_tracks_sent_commit_and_inflights(
     old: Node, given: Message, new: Node
 ) -> Iterator[str]:
@@ -200,14 +207,14 @@ def raft_leader_tracks_sent_commit_and_inflights(
             if now.paused != bool(message.entries):
                 what = "pauses probing after the empty" if now.paused else "keeps probing after the"
                 yield f"{what} append {message.sentence()}"
-        elif message.entries and _is_window_full(new, now.inflights[:-1]):
+        elif message.entries and _is_inflight_window_full(new, now.inflights[:-1]):
             yield (
                 f"sends {message.sentence()}, although the in-flight window for that follower is "
                 "full"
             )
 
 
-def _is_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
+def _is_inflight_window_full(node: Node, inflights: tuple[tuple[int, int], ...]) -> bool:
     most = node.config.max_inflight_bytes
     is_heavy = most is not None and sum(size for _, size in inflights) >= most
     return is_heavy or len(inflights) >= node.config.max_inflight
@@ -236,7 +243,7 @@ def raft_leader_fills_send_window_after_response(
             f"{given.sentence()}"
         )
     elif given.index > was.match:
-        if now.next <= new.log.last_index and not _is_window_full(new, now.inflights):
+        if now.next <= new.log.last_index and not _is_inflight_window_full(new, now.inflights):
             yield (
                 f"does not send the entry at index {now.next} to member {peer}, although the "
                 "in-flight window is not full"

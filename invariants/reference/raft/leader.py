@@ -6,12 +6,17 @@ from collections.abc import Iterator
 
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.raft.evidence import describe_entry
-from wavetank.invariants.raft.inputs import TICK, input_invariant, remains_leader, sent_messages
+from wavetank.invariants.raft.inputs import (
+    TICK_MESSAGE_TYPE,
+    input_invariant,
+    remains_leader,
+    sent_messages,
+)
 from wavetank.invariants.raft.quorums import is_quorum, members_in, voters_in
 from wavetank.invariants.reference.raft.flow_control import encoded_size
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
-from wavetank.model.raft.node import NONE, Node, Role
+from wavetank.model.raft.node import NO_MEMBER, Node, Role
 from wavetank.model.raft.progress import ProgressState
 
 
@@ -19,7 +24,7 @@ def _is_election_timeout_due(node: Node) -> bool:
     return node.election_elapsed + 1 >= node.config.election_timeout
 
 
-@input_invariant(TICK, source="Raft paper, section 5.2")
+@input_invariant(TICK_MESSAGE_TYPE, source="Raft paper, section 5.2")
 def raft_leader_sends_heartbeats_on_timeout(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A leader sends a heartbeat to every member when the heartbeat timeout elapses, and not
     before.
@@ -39,14 +44,16 @@ def raft_leader_sends_heartbeats_on_timeout(old: Node, given: Message, new: Node
         yield "does not advance its heartbeat timer by one tick"
 
 
-@input_invariant(TICK, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum")
+@input_invariant(
+    TICK_MESSAGE_TYPE, Type.APP_RESP, Type.HEARTBEAT_RESP, source="dissertation 6.2: CheckQuorum"
+)
 def raft_leader_steps_down_without_quorum(old: Node, given: Message, new: Node) -> Iterator[str]:
     """With CheckQuorum, a leader steps down if and only if no quorum responded in an election
     timeout.
     """
     if old.role is not Role.LEADER or not old.config.check_quorum:
         return
-    if given.type is not TICK:
+    if given.type is not TICK_MESSAGE_TYPE:
         known = new.progress.get(given.source)
         if given.term == old.term and known is not None and not known.active:
             yield (
@@ -93,7 +100,7 @@ def raft_proposals_are_forwarded_and_appended(
     """A follower forwards proposals, and a leader appends them unless it is transferring or
     full.
     """
-    if old.role is Role.FOLLOWER and old.leader != NONE:
+    if old.role is Role.FOLLOWER and old.leader != NO_MEMBER:
         passed = [
             (message.target, message.entries) for message in sent_messages(old, new, Type.PROP)
         ]
@@ -103,7 +110,9 @@ def raft_proposals_are_forwarded_and_appended(
         elif passed != [(old.leader, given.entries)]:
             yield f"does not forward a proposal to leader {old.leader}"
     may_be_full = old.config.max_uncommitted_size is not None and old.applied < old.log.last_index
-    is_open = old.id in voters_in(old.configuration) and old.transferee == NONE and not may_be_full
+    is_open = (
+        old.id in voters_in(old.configuration) and old.transferee == NO_MEMBER and not may_be_full
+    )
     is_taken = new.log.last_index == old.log.last_index + len(given.entries)
     if old.role is Role.LEADER and is_open and not is_taken:
         yield (
@@ -112,7 +121,7 @@ def raft_proposals_are_forwarded_and_appended(
         )
 
 
-@input_invariant(TICK, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
+@input_invariant(TICK_MESSAGE_TYPE, Type.TRANSFER_LEADER, Type.APP_RESP, source="dissertation 3.10")
 def raft_transfer_proceeds_or_times_out(old: Node, given: Message, new: Node) -> Iterator[str]:
     """A leader sends MsgTimeoutNow once the transferee has caught up, or aborts after a timeout."""
     if not remains_leader(old, new):
@@ -123,7 +132,7 @@ def raft_transfer_proceeds_or_times_out(old: Node, given: Message, new: Node) ->
         yield f"ignores a request to transfer leadership to member {given.source}"
     if transferee not in new.progress:
         return
-    if given.type is TICK and _is_election_timeout_due(old):
+    if given.type is TICK_MESSAGE_TYPE and _is_election_timeout_due(old):
         yield (
             f"does not abort the leadership transfer to member {transferee} after an election "
             "timeout"

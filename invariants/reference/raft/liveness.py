@@ -9,14 +9,14 @@ from wavetank.invariants.plurals import format_count
 from wavetank.invariants.raft.liveness import (
     current_leader,
     has_disruptive_server,
+    raft_liveness_rounds,
     required_commit_index,
-    rounds_to_settle,
 )
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 
 
-@eventually("raft", source="dissertation 3.10 and 6.4", within=rounds_to_settle)
+@eventually("raft", source="dissertation 3.10 and 6.4", within=raft_liveness_rounds)
 def raft_pending_reads_and_transfers_complete(group: RaftGroup) -> Iterator[str]:
     """A leader eventually confirms pending reads, ends its transfer and clears its uncommitted
     size.
@@ -30,7 +30,7 @@ def raft_pending_reads_and_transfers_complete(group: RaftGroup) -> Iterator[str]
     waiting = len(leader.pending_reads) + len(leader.postponed_reads)
     if waiting and group.used.get("reads") and not group.used.get("changes"):
         yield f"leader {leader.id} still has {format_count(waiting, 'unconfirmed read')}"
-    if leader.transferee != NONE:
+    if leader.transferee != NO_MEMBER:
         yield (
             f"leader {leader.id} has neither completed nor aborted the leadership transfer to "
             f"member {leader.transferee}"

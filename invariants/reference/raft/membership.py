@@ -14,9 +14,14 @@ from wavetank.invariants.raft.quorums import (
     voters_in,
 )
 from wavetank.model.interface import Action
-from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration, Transition
+from wavetank.model.raft.conf_change import (
+    ChangeType,
+    ConfChange,
+    ConfChangeTransition,
+    Configuration,
+)
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.node import NONE, Role
+from wavetank.model.raft.node import NO_MEMBER, Role
 from wavetank.model.semantic_types import MemberId
 
 
@@ -72,7 +77,7 @@ def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
     roles = dict.fromkeys(now.voters, vote) | dict.fromkeys(now.learners + now.learners_next, learn)
     roles |= {c.node: c.type for c in change.changes if c.type is not ChangeType.UPDATE_NODE}
     voters, learners = (sorted(i for i in roles if roles[i] is part) for part in (vote, learn))
-    is_joint = len(change.changes) > 1 or change.transition is not Transition.AUTO
+    is_joint = len(change.changes) > 1 or change.transition is not ConfChangeTransition.AUTO
     if not voters or (now.outgoing and (change.changes or is_joint)):
         return now
     old = now.voters if is_joint else ()
@@ -81,7 +86,7 @@ def _apply_conf_change(now: Configuration, change: ConfChange) -> Configuration:
         old,
         tuple(i for i in learners if i not in old),
         tuple(i for i in learners if i in old),
-        is_joint and change.transition is not Transition.EXPLICIT,
+        is_joint and change.transition is not ConfChangeTransition.EXPLICIT,
     )
 
 
@@ -133,12 +138,14 @@ def raft_progress_tracker_matches_config(member_id: MemberId, member: Member) ->
             f"member {member_id} tracks progress for members {list(node.progress)} (learners: "
             f"{learners}), which does not match its configuration {now.sentence()}"
         )
-    if node.role is not Role.LEADER and (node.transferee != NONE or node.pending_reads):
+    if node.role is not Role.LEADER and (node.transferee != NO_MEMBER or node.pending_reads):
         yield (
             f"member {member_id} is not leader, but still has a leadership transfer or pending "
             "reads"
         )
-    elif node.transferee != NONE and voters_in(now) & {member_id, node.transferee} == {member_id}:
+    elif node.transferee != NO_MEMBER and voters_in(now) & {member_id, node.transferee} == {
+        member_id
+    }:
         yield (
             f"leader {member_id} is transferring leadership to member {node.transferee}, which is "
             f"not a voter (configuration: {now.sentence()})"

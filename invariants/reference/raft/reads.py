@@ -9,7 +9,7 @@ from wavetank.invariants.raft.inputs import input_invariant, remains_leader, sen
 from wavetank.invariants.raft.quorums import is_quorum, voters_in
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.message import MessageType as Type
-from wavetank.model.raft.node import NONE, Node, ReadOnly, Role
+from wavetank.model.raft.node import NO_MEMBER, Node, ReadOnlyOption, Role
 
 READ_INPUT_TYPES = (Type.READ_INDEX, Type.READ_INDEX_RESP, Type.HEARTBEAT_RESP, Type.APP_RESP)
 
@@ -44,7 +44,7 @@ def raft_read_index_waits_for_quorum(old: Node, given: Message, new: Node) -> It
             )
     if any(len({*read.acks}) < len(read.acks) for read in new.pending_reads):
         yield f"counts the acknowledgement of member {given.source} twice for one read"
-    if old.config.read_only is not ReadOnly.SAFE or len(voters_in(old.configuration)) == 1:
+    if old.config.read_only is not ReadOnlyOption.SAFE or len(voters_in(old.configuration)) == 1:
         return
     heard = len(old.pending_reads) if given.type is Type.HEARTBEAT_RESP else 0
     if heard and given.context.isdigit():
@@ -56,7 +56,9 @@ def raft_read_index_waits_for_quorum(old: Node, given: Message, new: Node) -> It
             )
     confirmed = 0
     for number, read in enumerate(old.pending_reads, start=1):
-        if is_quorum(old.configuration, (*read.acks, given.source if number <= heard else NONE)):
+        if is_quorum(
+            old.configuration, (*read.acks, given.source if number <= heard else NO_MEMBER)
+        ):
             confirmed = number
     expected = [(read.context, read.index) for read in old.pending_reads[:confirmed]]
     if (
@@ -85,7 +87,7 @@ def raft_read_request_is_never_dropped(old: Node, given: Message, new: Node) -> 
                 f"had {format_count(had, 'read')} to handle, but the number now pending or "
                 f"answered is {has}"
             )
-    elif old.role is Role.FOLLOWER and old.leader != NONE:
+    elif old.role is Role.FOLLOWER and old.leader != NO_MEMBER:
         if is_request and [m.target for m in sent_messages(old, new, Type.READ_INDEX)] != [
             old.leader
         ]:

@@ -14,8 +14,8 @@ from wavetank.invariants.kube.oracle.convergence import rounds_to_converge
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.public_facts import has_process
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
-from wavetank.invariants.kube.oracle.state import no_state, stored_keys
-from wavetank.invariants.reference.oracle.state import processes, processes_where
+from wavetank.invariants.kube.oracle.state import read_no_state, stored_keys
+from wavetank.invariants.reference.oracle.state import processes, select_processes
 from wavetank.invariants.topics import Only
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
@@ -26,7 +26,7 @@ from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import ProcessName
 
-_schedulers = processes_where(is_scheduler)
+_schedulers = select_processes(is_scheduler)
 
 
 @always(
@@ -107,7 +107,7 @@ def a_pod_was_not_bound(
     "kube",
     source="schedule_one.go: handleBindingCycleError",
     ghosts=(a_pod_was_not_bound,),
-    reads=no_state,
+    reads=read_no_state,
     needs=lambda plane: plane.config.faults.get("refuse write", 0) > 0,
 )
 def scheduler_binding_failed(nothing: None, was_refused: bool) -> bool:

@@ -10,7 +10,7 @@ from collections.abc import Generator
 from wavetank.invariants.invariant import history
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import shared_attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import cached_scheduling_attempt
 from wavetank.invariants.step_diff import depends_on
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, Reserves
@@ -31,6 +31,6 @@ def scheduler_never_overcommits_devices(
     pod = choice and seen.view.get(Pod, choice[0])
     if not choice or not pod or not pod.spec.rest.get("resourceClaims"):
         return
-    attempt = shared_attempt(seen.view, seen.memory, pod)
+    attempt = cached_scheduling_attempt(seen.view, seen.memory, pod)
     if choice[1] in attempt.nodes and (why := attempt.device_conflict(choice[1])):
         yield f"{seen.sentence()}, although {why}"

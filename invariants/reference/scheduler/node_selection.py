@@ -14,7 +14,10 @@ from wavetank.invariants.kube.oracle.pods import pod_requests
 from wavetank.invariants.kube.oracle.scheduling import needs_scheduling, scheduler_names
 from wavetank.invariants.reference.oracle.node_scores import weighted_scores
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import MAX_CHECKED_NODES, shared_attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import (
+    MAX_CHECKED_NODES,
+    cached_scheduling_attempt,
+)
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.observed import Asked, NodesEvaluated, Reserves
@@ -60,7 +63,7 @@ def scheduler_picks_nominated_or_top_scoring_node(
     if choice is None or not 1 < len(seen.view.cache(Node)) <= MAX_CHECKED_NODES:
         return
     pod, chosen = seen.view.get(Pod, choice[0]), choice[1]
-    attempt = pod and shared_attempt(seen.view, seen.memory, pod)
+    attempt = pod and cached_scheduling_attempt(seen.view, seen.memory, pod)
     if not attempt or not all(map(attempt.is_certain, attempt.nodes)):
         return
     feasible = [name for name in attempt.nodes if attempt.find_conflict(name) is None]
@@ -99,7 +102,7 @@ def scheduler_filters_and_scores_every_node(
     pod = seen.view.get(Pod, seen.pod)
     if pod is None or len(seen.view.cache(Node)) > MAX_CHECKED_NODES:
         return
-    attempt = shared_attempt(seen.view, seen.memory, pod)
+    attempt = cached_scheduling_attempt(seen.view, seen.memory, pod)
     if unknown := {*seen.scores, *seen.rejections} - attempt.nodes.keys():
         yield f"{seen.sentence()}, including node {min(unknown)}, which is not in its cache"
         return
@@ -108,7 +111,7 @@ def scheduler_filters_and_scores_every_node(
         yield f"{seen.sentence()}, and rejects node {name} ({reasons}), although the pod fits there"
     is_standard = attempt.has_default_filters and attempt.setting("release") != "1.20"
     for name, refusal in seen.rejections.items() if is_standard and not seen.memory.plugins else ():
-        if _is_unresolvable(pod, attempt.nodes[name], refusal.reasons[0]) is (
+        if _is_unresolvable_rejection(pod, attempt.nodes[name], refusal.reasons[0]) is (
             not refusal.unresolvable
         ):
             yield f"{seen.sentence()}, and misjudges whether preemption could help on node {name}"
@@ -124,7 +127,7 @@ def scheduler_filters_and_scores_every_node(
         yield f"{seen.sentence()}, and scores them {dict(seen.scores)}; expected {totals}"
 
 
-def _is_unresolvable(pod: Pod, node: Node, reason: str) -> bool | None:
+def _is_unresolvable_rejection(pod: Pod, node: Node, reason: str) -> bool | None:
     """Return whether a rejection would remain on an empty node, or None if that is unknown."""
     if reason.startswith(("Insufficient", "Too many pods")):
         room = node.status.allocatable

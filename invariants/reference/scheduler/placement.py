@@ -23,9 +23,9 @@ from wavetank.invariants.kube.oracle.volumes import (
 )
 from wavetank.invariants.kube.scheduler.placement import check_bindings
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import shared_attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import cached_scheduling_attempt
 from wavetank.invariants.reference.oracle.stale_snapshots import bound_from_a_stale_snapshot
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Bind
@@ -61,7 +61,7 @@ def scheduler_binds_only_to_nodes_passing_filters(
             "scheduler's cache"
         )
         return
-    why = shared_attempt(view, seen.memory, pod).find_conflict(name)
+    why = cached_scheduling_attempt(view, seen.memory, pod).find_conflict(name)
     if why is not None:
         yield (
             f"{seen.sentence()}, although the node fails a filter in the scheduler's own "
@@ -121,7 +121,7 @@ def anti_affinity_holds_across_scheduler_failover(
         for seen in (each for each in observed if each.by == old.name):
             for wrong in check_bindings(after, (seen,), ANTI_AFFINITY_CONFLICT):
                 yield wrong
-                yield about(
+                yield with_subject(
                     seen.uid,
                     f"{old.name} and {new.name} are both acting as leader, but {new.name} holds "
                     "the Lease",

@@ -20,12 +20,12 @@ from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_limit
+from wavetank.invariants.reference.oracle.attach_limits import find_exceeded_attach_limit
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
 from wavetank.invariants.reference.oracle.state import processes
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -80,7 +80,7 @@ def preemption_victims_are_sufficient_and_minimal(
     pod = seen.view.get(Pod, seen.pod)
     if pod is None:
         return
-    attempt = Attempt(seen.view, seen.memory, pod)
+    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     victims = [each for each in attempt.placed if key_of(each[0]) in seen.victims]
     left = [each for each in attempt.placed if key_of(each[0]) not in seen.victims]
     why = attempt.find_conflict(seen.node, left)
@@ -89,7 +89,9 @@ def preemption_victims_are_sufficient_and_minimal(
     # A node over its attach limit admits only disks that it has, so sparing a pod can make room.
     storage, csi_node = attempt.storage, attempt.csi_nodes.get(seen.node)
     neighbours = [each for each, on in attempt.placed if on == seen.node]
-    is_over_limit = storage and csi_node and find_exceeded_limit(storage, csi_node, neighbours, ())
+    is_over_limit = (
+        storage and csi_node and find_exceeded_attach_limit(storage, csi_node, neighbours, ())
+    )
     for victim in victims:
         if victim[1] != seen.node:
             yield f"{seen.sentence()}, but pod {key_of(victim[0])} is on node {victim[1]}"
@@ -125,7 +127,7 @@ def preemption_picks_lowest_cost_node(nothing: None, seen: MakesRoom) -> Generat
     pod = seen.view.get(Pod, seen.pod)
     if pod is None or len(seen.view.cache(Node)) > MAX_EXHAUSTIVE_NODES:
         return
-    attempt = Attempt(seen.view, seen.memory, pod)
+    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return
     known = PodDisruptionBudget.kind in seen.view.kinds
@@ -150,7 +152,7 @@ def preemption_picks_lowest_cost_node(nothing: None, seen: MakesRoom) -> Generat
             )
 
 
-def can_preemption_help(attempt: Attempt, name: str) -> bool:
+def can_preemption_help(attempt: SchedulingAttempt, name: str) -> bool:
     """Return whether the pod fits on the node once all pods of lower priority there are gone.
 
     Preemption does not resolve unmet pod affinity or a lack of volumes.
@@ -167,7 +169,7 @@ def can_preemption_help(attempt: Attempt, name: str) -> bool:
 
 
 def preemption_cost(
-    attempt: Attempt,
+    attempt: SchedulingAttempt,
     name: str,
     budgets: Sequence[PodDisruptionBudget],
     chosen: Sequence[str] | None = None,
@@ -200,7 +202,7 @@ def choose_victims(
     candidates = [each for each, on in placed if on == name and each.spec.priority < least]
     stay = [(each, on) for each, on in placed if on != name or each.spec.priority >= least]
     candidates.sort(key=lambda each: (-each.spec.priority, _start_time(each)))
-    violating, victims = _over_budget(candidates, budgets), []
+    violating, victims = _pods_violating_budgets(candidates, budgets), []
     for each in sorted(candidates, key=lambda e: key_of(e) not in violating):
         if fits([*stay, (each, name)]):
             stay.append((each, name))
@@ -237,7 +239,9 @@ def _victims_charged_to(budget: PodDisruptionBudget, pods: Sequence[Pod]) -> lis
     return [each for each in covered if each.metadata.labels and each.metadata.name not in awaited]
 
 
-def _over_budget(pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]) -> set[str]:
+def _pods_violating_budgets(
+    pods: Sequence[Pod], budgets: Sequence[PodDisruptionBudget]
+) -> set[str]:
     """Return the keys of the pods that would violate a budget if all were evicted in this order."""
     return {
         key_of(each)
@@ -298,7 +302,7 @@ def preemption_reserves_freed_capacity(
     bound, node = view.get(Pod, request.key), view.get(Node, request.node_name)
     if bound is None or node is None or not (rooms or memory.nominated):
         return rooms
-    attempt = Attempt(view, memory, bound)
+    attempt = SchedulingAttempt(view, memory, bound)
     placed = attempt.placed
     expected = list(attempt.nominated)
     known = {key_of(each) for each, _ in (*placed, *expected)}
@@ -312,7 +316,7 @@ def preemption_reserves_freed_capacity(
             expected.append((waiting, kept.node))
     name = request.node_name
     nominees = [each for each in expected if each[1] == name]
-    without_nominees = Attempt(view, evolve(memory, nominated=FrozenMap()), bound)
+    without_nominees = SchedulingAttempt(view, evolve(memory, nominated=FrozenMap()), bound)
     why = without_nominees.find_conflict(name, [*placed, *nominees]) if nominees else None
     if why is not None and without_nominees.find_conflict(name) is None:
         preemptors = ", ".join(key_of(each) for each, _ in nominees)
@@ -324,7 +328,7 @@ def preemption_reserves_freed_capacity(
 
 
 @frozen
-class AllBut:
+class AllSubjectsExcept:
     """An excuse for every subject except these ``keys``."""
 
     keys: frozenset[str] = frozenset()
@@ -349,7 +353,7 @@ def _has_no_better_node(seen: MakesRoom) -> bool:
         for each in budgets
     ):
         return True
-    attempt = Attempt(view, seen.memory, pod)
+    attempt = SchedulingAttempt(view, seen.memory, pod)
     if not all(map(attempt.is_certain, attempt.nodes)):
         return True
     helpful = (name for name in attempt.nodes if can_preemption_help(attempt, name))
@@ -369,13 +373,13 @@ def budgets_exceeded_by(seen: MakesRoom) -> list[PodDisruptionBudget]:
     ]
 
 
-@ghost("kube", start=lambda plane: AllBut(), sees=(MakesRoom,))
+@ghost("kube", start=lambda plane: AllSubjectsExcept(), sees=(MakesRoom,))
 def budgets_cannot_be_kept(
-    excused: AllBut, before: ControlPlane, seen: MakesRoom, after: ControlPlane
-) -> AllBut:
+    excused: AllSubjectsExcept, before: ControlPlane, seen: MakesRoom, after: ControlPlane
+) -> AllSubjectsExcept:
     """The victims of preemptions that could not keep their budgets, or saw outdated ones."""
     if budgets_exceeded_by(seen) and not _has_no_better_node(seen):
-        return AllBut(excused.keys.union(seen.victims))
+        return AllSubjectsExcept(excused.keys.union(seen.victims))
     return excused
 
 
@@ -400,7 +404,7 @@ def preemption_respects_pdbs(
             if count_healthy(pods_covered_by(budget, (seen.before,)), {}, seen.at):
                 left = count_healthy(pods_covered_by(budget, after.objects(Pod.kind)), {}, seen.at)
                 if left < (least := desired_healthy(budget, budget.status.expected_pods)):
-                    yield about(
+                    yield with_subject(
                         seen.key,
                         f"{seen.by} preempts pod {seen.key} and leaves "
                         f"{format_count(left, 'ready pod')}, but PodDisruptionBudget "

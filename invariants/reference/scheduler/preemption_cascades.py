@@ -12,10 +12,10 @@ from wavetank.invariants.ghosts import ghost
 from wavetank.invariants.invariant import history, transition
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.state import was_fault_injected
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
 from wavetank.invariants.reference.oracle.stale_snapshots import node_facts, placement_facts
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import about
+from wavetank.invariants.triggers import with_subject
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Delete
@@ -30,11 +30,11 @@ from wavetank.model.values import frozen
 LOOP_THRESHOLD = 3
 """Repetitions after which evictions for the same reason count as an endless loop."""
 
-Victims = frozenset[tuple[str, int, str, int]]
+PreemptionVictims = frozenset[tuple[str, int, str, int]]
 
 
 @frozen
-class Cascade:
+class PreemptionCascade:
     """The preemptions so far.
 
     ``driven_out`` maps the (owner, priority) of each victim to the length of the chain of
@@ -51,7 +51,7 @@ def _owner_and_priority(pod: Pod) -> tuple[str, int]:
     return (pod.metadata.uid if owner is None else owner.uid), pod.spec.priority
 
 
-def record_preemption(so_far: Cascade, seen: MakesRoom) -> tuple[Cascade, int]:
+def record_preemption(so_far: PreemptionCascade, seen: MakesRoom) -> tuple[PreemptionCascade, int]:
     """Return the updated cascade and this preemption's depth in it, starting at 1."""
     pod = seen.view.get(Pod, seen.pod)
     if pod is None:
@@ -67,12 +67,12 @@ def record_preemption(so_far: Cascade, seen: MakesRoom) -> tuple[Cascade, int]:
 @history(
     "kube",
     source="Kubernetes documentation: Pod Priority and Preemption",
-    start=Cascade(),
+    start=PreemptionCascade(),
     sees=(MakesRoom,),
 )
 def preemption_chain_bounded_by_priority_levels(
-    so_far: Cascade, seen: MakesRoom
-) -> Generator[str, None, Cascade]:
+    so_far: PreemptionCascade, seen: MakesRoom
+) -> Generator[str, None, PreemptionCascade]:
     """A chain of preemptions is no longer than the number of distinct preemptor priorities.
 
     In a chain, each preemptor replaces a victim of the previous preemption.
@@ -96,20 +96,20 @@ def a_lower_priority_pod_is_placed(
         return found
     return any(
         node == seen.node and each.spec.priority < pod.spec.priority
-        for each, node in Attempt(seen.view, seen.memory, pod).placed
+        for each, node in SchedulingAttempt(seen.view, seen.memory, pod).placed
     )
 
 
 @ghost(
     "kube",
-    start=lambda plane: Victims(),
+    start=lambda plane: PreemptionVictims(),
     sees=(ApiEvent,),
     of=(Pod.kind,),
     only=Only(requests=(Delete,), writers=(SCHEDULER_PROCESS,)),
 )
 def preemption_victims(
-    victims: Victims, before: ControlPlane, seen: ApiEvent, after: ControlPlane
-) -> Victims:
+    victims: PreemptionVictims, before: ControlPlane, seen: ApiEvent, after: ControlPlane
+) -> PreemptionVictims:
     """The owner UID, priority and node of each pod that a scheduler has deleted, and its rank."""
     return victims | {(*_owner_and_priority(seen.obj), seen.obj.spec.node_name, len(victims))}
 
@@ -129,7 +129,7 @@ def preemption_does_not_cascade(
     action: Action,
     after: ControlPlane,
     observed: tuple[ApiEvent, ...],
-    victims: Victims,
+    victims: PreemptionVictims,
 ) -> Iterator[str]:
     """The replacement of a preemption victim does not preempt other pods.
 
@@ -149,7 +149,7 @@ def preemption_does_not_cascade(
 
 
 @frozen
-class Preemptors:
+class PreemptorHistory:
     """What each preemptor's last decision ``relied_on``, and the keys of those ``overtaken``.
 
     With the premises of a decision go the keys of the pods that were on its node then.
@@ -162,7 +162,7 @@ class Preemptors:
         return key in self.overtaken
 
 
-def _preemption_premises(attempt: Attempt, node: str, victims: Sequence[str]) -> Hashable:
+def _preemption_inputs(attempt: SchedulingAttempt, node: str, victims: Sequence[str]) -> Hashable:
     """Return what a preemption on this node relies on.
 
     That omits the pods there that the preemptor's scheduler must keep from taking its room.
@@ -188,14 +188,14 @@ def _preemption_premises(attempt: Attempt, node: str, victims: Sequence[str]) ->
 
 @ghost(
     "kube",
-    start=lambda plane: Preemptors(),
+    start=lambda plane: PreemptorHistory(),
     sees=(MakesRoom, ApiEvent),
     of=(Pod.kind,),
     only=Only(verbs=("created",)),
 )
 def a_preemption_was_overtaken(
-    known: Preemptors, before: ControlPlane, seen: MakesRoom | ApiEvent, after: ControlPlane
-) -> Preemptors:
+    known: PreemptorHistory, before: ControlPlane, seen: MakesRoom | ApiEvent, after: ControlPlane
+) -> PreemptorHistory:
     """The preemptors whose room a nomination did not protect between two of their preemptions.
 
     It does not protect against other schedulers, higher priorities, changes to nodes, or faults.
@@ -204,22 +204,26 @@ def a_preemption_was_overtaken(
     """
     if isinstance(seen, ApiEvent):
         is_bypass = known.relied_on and seen.obj.spec.node_name
-        return Preemptors(overtaken=known.overtaken.union(known.relied_on)) if is_bypass else known
+        return (
+            PreemptorHistory(overtaken=known.overtaken.union(known.relied_on))
+            if is_bypass
+            else known
+        )
     pod = seen.view.get(Pod, seen.pod)
     if pod is None or seen.pod in known:
         return known
-    attempt, last = Attempt(seen.view, seen.memory, pod), known.relied_on.get(seen.pod)
+    attempt, last = SchedulingAttempt(seen.view, seen.memory, pod), known.relied_on.get(seen.pod)
     if last is not None and (
-        last[0] != _preemption_premises(attempt, seen.node, ())
+        last[0] != _preemption_inputs(attempt, seen.node, ())
         or last[1].issuperset(seen.victims)
         or not attempt.is_certain(seen.node)
         or after.config.controller_replicas > 1
         or was_fault_injected(after, "crash process", "refuse write", "lose answer")
     ):
-        return Preemptors(known.relied_on.discard(seen.pod), known.overtaken | {seen.pod})
-    premises = _preemption_premises(attempt, seen.node, seen.victims)
+        return PreemptorHistory(known.relied_on.discard(seen.pod), known.overtaken | {seen.pod})
+    premises = _preemption_inputs(attempt, seen.node, seen.victims)
     present = frozenset(key_of(each) for each, on in attempt.placed if on == seen.node)
-    return Preemptors(known.relied_on.set(seen.pod, (premises, present)), known.overtaken)
+    return PreemptorHistory(known.relied_on.set(seen.pod, (premises, present)), known.overtaken)
 
 
 @history(
@@ -240,7 +244,7 @@ def preemption_does_not_repeat_endlessly(
     """
     so_far = victims.get(seen.pod, frozenset()) | set(seen.victims[:1])
     if len(so_far) >= LOOP_THRESHOLD:
-        yield about(
+        yield with_subject(
             seen.pod,
             f"{seen.sentence()}: preemption loop for pod {seen.pod} (victims so far: "
             f"{', '.join(sorted(so_far))})",

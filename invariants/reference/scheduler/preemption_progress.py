@@ -23,7 +23,10 @@ from wavetank.invariants.kube.oracle.scheduling import (
     needs_scheduling,
     scheduler_names,
 )
-from wavetank.invariants.reference.oracle.scheduling_cycle import MAX_CHECKED_NODES, Attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import (
+    MAX_CHECKED_NODES,
+    SchedulingAttempt,
+)
 from wavetank.invariants.reference.scheduler.preemption import can_preemption_help
 from wavetank.invariants.reference.scheduler.requeueing import cached_pod, pending_last_victim
 from wavetank.invariants.topics import Only
@@ -54,7 +57,7 @@ def _is_preempted(pod: Pod) -> bool:
     )
 
 
-def _terminating_victims(attempt: Attempt) -> list[str]:
+def _terminating_victims(attempt: SchedulingAttempt) -> list[str]:
     """Return the preempted pods of lower priority that are still on the pod's nominated node."""
     pod, counts_all = attempt.pod, attempt.setting("release") == "1.20"
     return [
@@ -94,7 +97,7 @@ def unschedulable_pod_preempts_or_loses_nomination(
         yield f"{seen.sentence()} again, while it is still deleting its victim {victim}"
     if made and key in after.processes[seen.process].queue:
         yield f"{made[0].sentence()}, and requeues the pod before any of them is gone"
-    attempt = Attempt(seen.view, seen.memory, pod)
+    attempt = SchedulingAttempt(seen.view, seen.memory, pod)
     is_allowed = attempt.is_enabled("post_filter", "DefaultPreemption")
     if not is_allowed or pod.spec.rest.get("preemptionPolicy") == "Never":
         if made:
@@ -125,7 +128,7 @@ def unschedulable_pod_preempts_or_loses_nomination(
 
 
 @frozen
-class PreemptionWork:
+class PreemptionRequests:
     """The requests of the preemptions so far. Each pair is the key of a preemptor and of a pod.
 
     - ``victims``: the pods that may be deleted.
@@ -144,13 +147,13 @@ class PreemptionWork:
 
 @ghost(
     "kube",
-    start=lambda plane: PreemptionWork(),
+    start=lambda plane: PreemptionRequests(),
     sees=(MakesRoom, Asked, Answered, ReconcileBegan),
     by=(SCHEDULER_PROCESS,),
 )
 def preemption_work(
-    work: PreemptionWork, before: ControlPlane, seen: Any, after: ControlPlane
-) -> PreemptionWork:
+    work: PreemptionRequests, before: ControlPlane, seen: Any, after: ControlPlane
+) -> PreemptionRequests:
     """What each preemption must do, and what it has done."""
     if isinstance(seen, MakesRoom):
         priority = seen.view.cache(Pod)[seen.pod].obj.spec.priority
@@ -215,7 +218,7 @@ def preemption_marks_and_deletes_exactly_victims(
     action: Action,
     after: ControlPlane,
     observed: tuple[Asked | ReconcileRan, ...],
-    work: PreemptionWork,
+    work: PreemptionRequests,
 ) -> Iterator[str]:
     """The scheduler deletes exactly the victims, each after adding the DisruptionTarget condition.
 

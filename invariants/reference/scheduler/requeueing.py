@@ -15,12 +15,12 @@ from wavetank.invariants.invariant import transition
 from wavetank.invariants.kube.oracle.claims import StorageObjects
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal, pod_requests
-from wavetank.invariants.kube.oracle.public_facts import is_up
+from wavetank.invariants.kube.oracle.public_facts import is_process_up
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
 from wavetank.invariants.kube.oracle.volumes import unbound_claims
 from wavetank.invariants.reference.oracle.scheduling_cycle import (
     MAX_CHECKED_NODES,
-    Attempt,
+    SchedulingAttempt,
     scheduler_view,
 )
 from wavetank.model.api.meta import is_deleting, key_of
@@ -36,7 +36,7 @@ from wavetank.model.interface import Action
 MAX_CHECKED_PODS = 48
 """The largest number of cached pods for which every event is checked."""
 
-MAX_CHECKED_ASSUMED = 8
+MAX_CHECKED_ASSUMED_PODS = 8
 """The largest number of assumed pods for which every outcome of their bindings is checked."""
 
 
@@ -54,7 +54,9 @@ def cached_pod(plane: ControlPlane, process: Any, key: Any) -> Pod | None:
     return None if cached is None else cached.obj
 
 
-def _is_unannounced(event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memory: Any) -> bool:
+def _lacks_queueing_hint(
+    event: WatchEvent, pod: Pod, plugins: tuple[str, ...], memory: Any
+) -> bool:
     """Return whether the event may help a pod that these plugins rejected, yet has no hint."""
     was, now = event.old, None if event.type == "DELETED" else event.obj
     by_spread, by_affinity = "PodTopologySpread" in plugins, "InterPodAffinity" in plugins
@@ -161,14 +163,14 @@ def waiting_for_the_flush(
     else:
         for key, failed in now.failed.items():
             pod = cached_pod(after, name, key)
-            if pod and any(_is_unannounced(e, pod, failed.plugins, was) for e in seen.events):
+            if pod and any(_lacks_queueing_hint(e, pod, failed.plugins, was) for e in seen.events):
                 missed.add(key)
     return keys if missed <= keys else keys | missed
 
 
-def parked_pods(
+def unschedulable_pod_attempts(
     plane: ControlPlane, process: Process, excused: frozenset[str]
-) -> Iterator[Attempt]:
+) -> Iterator[SchedulingAttempt]:
     """Yield an attempt for each unschedulable pod that only an event or the flush will requeue."""
     memory, view = process.memory, None
     for key, failed in memory.failed.items():
@@ -181,10 +183,10 @@ def parked_pods(
             return
         pod = view.get(Pod, key)
         if pod is not None and needs_scheduling(pod):
-            yield Attempt(view, memory, pod)
+            yield SchedulingAttempt(view, memory, pod)
 
 
-def _fits_without_further_events(attempt: Attempt, name: str) -> bool:
+def _fits_without_further_events(attempt: SchedulingAttempt, name: str) -> bool:
     """Return whether the pod fits, whatever becomes of the assumed pods and old nominations.
 
     Every subset of the assumed pods counts: a spread can admit the pod beside none and beside all
@@ -194,7 +196,7 @@ def _fits_without_further_events(attempt: Attempt, name: str) -> bool:
         return False
     bound = [each for each in attempt.placed if each[0].spec.node_name]
     assumed = [each for each in attempt.placed if not each[0].spec.node_name]
-    if len(assumed) > MAX_CHECKED_ASSUMED:
+    if len(assumed) > MAX_CHECKED_ASSUMED_PODS:
         return False
     shown = [
         (each, each.status.nominated_node_name)
@@ -230,7 +232,7 @@ def scheduler_requeues_pod_once_it_fits(
     is_unchanged = was.assumed is now.assumed and was.nominated is now.nominated
     if is_unchanged and len(observed) == 1 and isinstance(seen, ReconcileRan):
         excused |= now.failed.keys() - {seen.key}  # an earlier step has checked them
-    for attempt in parked_pods(after, after.processes[seen.process], excused):
+    for attempt in unschedulable_pod_attempts(after, after.processes[seen.process], excused):
         for name in attempt.nodes:
             if _fits_without_further_events(attempt, name):
                 yield (
@@ -240,7 +242,7 @@ def scheduler_requeues_pod_once_it_fits(
                 break
 
 
-def _changes_nothing(event: WatchEvent) -> bool:
+def _is_irrelevant_status_update(event: WatchEvent) -> bool:
     """Return whether the event is a status update of a pod or node that no filter depends on."""
     was, now = event.old, event.obj
     if event.type != "MODIFIED" or event.kind not in (Pod.kind, Node.kind):
@@ -273,7 +275,12 @@ def scheduler_does_not_requeue_on_status_updates(
     was, now = (each.processes[seen.process] for each in (before, after))
     if was.queue is now.queue or not is_scheduler(seen.process) or now.memory.plugins:
         return
-    events = [event for each in observed for event in each.events if not _changes_nothing(event)]
+    events = [
+        event
+        for each in observed
+        for event in each.events
+        if not _is_irrelevant_status_update(event)
+    ]
     for key in now.queue[len(was.queue) :]:
         failed = now.memory.failed.get(key)
         is_rejected = failed and not failed.is_error and key not in now.memory.assumed
@@ -281,11 +288,13 @@ def scheduler_does_not_requeue_on_status_updates(
             continue
         if not events:
             yield f"{seen.sentence()}, and requeues pod {key}, although only a status has changed"
-        elif not any(e.key == key or _may_concern(e, failed.plugins, was.memory) for e in events):
+        elif not any(
+            e.key == key or _may_affect_plugins(e, failed.plugins, was.memory) for e in events
+        ):
             yield f"{seen.sentence()}, and requeues pod {key}, which that event cannot help"
 
 
-def _may_concern(event: WatchEvent, plugins: tuple[str, ...], memory: Any) -> bool:
+def _may_affect_plugins(event: WatchEvent, plugins: tuple[str, ...], memory: Any) -> bool:
     """Return whether the event changes anything that one of these plugins reads."""
     was, now = event.old or event.obj, event.obj
     if event.kind == Node.kind:
@@ -361,7 +370,7 @@ def scheduler_assumes_pod_until_binding_resolves(
     A failed binding releases the pod's resources at once, and counts as an error.
     """
     name = observed[0].process
-    if not is_scheduler(name) or not is_up(after, name):
+    if not is_scheduler(name) or not is_process_up(after, name):
         return
     was, now = before.processes[name].memory, after.processes[name].memory
     refused = {
@@ -390,11 +399,11 @@ def scheduler_assumes_pod_until_binding_resolves(
             has_failed or ((key, assumed.uid) in refused and not was.plugins)
         ):
             yield f"{name} still assumes pod {key} after its binding failed"
-        elif (key, assumed.uid) not in refused and has_failed and _was_bound_by(observed, key):
+        elif (key, assumed.uid) not in refused and has_failed and _was_bound_in_step(observed, key):
             yield f"{name} treats the successful binding of pod {key} as an error"
 
 
-def _was_bound_by(observed: tuple[Any, ...], key: str) -> bool:
+def _was_bound_in_step(observed: tuple[Any, ...], key: str) -> bool:
     answered = (
         each.request for each in observed if isinstance(each, Answered) and each.response.ok
     )

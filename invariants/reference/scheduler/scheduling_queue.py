@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.scheduling import (
 from wavetank.invariants.kube.scheduler.placement import pods_unlabelled_before_binding_seen
 from wavetank.invariants.reference.oracle.idleness import is_idle
 from wavetank.invariants.reference.oracle.scheduling import scheduling_decision
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt
 from wavetank.invariants.reference.scheduler.requeueing import (
     pending_last_victim,
     waiting_for_the_flush,
@@ -62,13 +62,16 @@ def _schedulable_pod(seen: ReconcileBegan, key: Any) -> Pod | None:
     )
 
 
-def _is_held_back(seen: ReconcileBegan, pod: Pod, process: Process) -> bool:
+def _waits_for_backoff_or_victims(seen: ReconcileBegan, pod: Pod, process: Process) -> bool:
     """Return whether the pod waits for its backoff, or for the requests of its preemption."""
     memory, failed = seen.memory, seen.memory.failed.get(seen.key)
     if (
         failed
         and failed.until > seen.view.now
-        and (failed.is_error or Attempt(seen.view, memory, pod).setting("release") == "1.20")
+        and (
+            failed.is_error
+            or SchedulingAttempt(seen.view, memory, pod).setting("release") == "1.20"
+        )
     ):
         return True
     is_preempting = memory.preempting.get(seen.key) == pod.metadata.uid or pending_last_victim(seen)
@@ -129,14 +132,16 @@ def scheduler_cycle_assumes_or_requeues_pod(
                 "node and is in no queue"
             )
         failed = memory.failed.get(key)
-        if failed is seen.memory.failed.get(key) and not _is_held_back(seen, pod, process):
+        if failed is seen.memory.failed.get(key) and not _waits_for_backoff_or_victims(
+            seen, pod, process
+        ):
             yield f"{seen.sentence()}, but skips its cycle, although nothing holds the pod back"
         if failed is None or failed is seen.memory.failed.get(key) or failed.is_error:
             continue
         timers = {*process.later}.difference(before.processes[seen.process].later)
         if any(key == each and due > seen.view.now + FLUSH_INTERVAL for due, each in timers):
             yield f"{seen.process} does not retry pod {key} within {FLUSH_INTERVAL} s"
-        attempt = Attempt(seen.view, seen.memory, pod)
+        attempt = SchedulingAttempt(seen.view, seen.memory, pod)
         for name in filter(attempt.surely_fits, attempt.nodes):
             yield f"{seen.process} marks pod {key} unschedulable, although it fits on node {name}"
 
@@ -285,7 +290,7 @@ def scheduler_requeues_on_event_before_periodic_flush(
     This compares an idle scheduler with the store, in clusters of any size. The changes that
     requeue nothing in Kubernetes are listed in ``waiting_for_the_flush``.
     """
-    process = before.processes.get(SCHEDULER.name) if before.config.rare_wishes else None
+    process = before.processes.get(SCHEDULER.name) if before.config.rare_user_operations else None
     if process is None or not process.memory.failed or not is_idle(before, SCHEDULER):
         return
     memory = process.memory

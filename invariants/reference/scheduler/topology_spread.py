@@ -15,11 +15,14 @@ from wavetank.invariants.invariant import always, history
 from wavetank.invariants.kube.oracle.pods import is_active, is_terminal
 from wavetank.invariants.kube.oracle.state import stored
 from wavetank.invariants.plurals import format_count
-from wavetank.invariants.reference.oracle.stale_snapshots import is_informed_binding, node_facts
+from wavetank.invariants.reference.oracle.stale_snapshots import (
+    is_binding_on_fresh_state,
+    node_facts,
+)
 from wavetank.invariants.reference.scheduler.preemption_cascades import LOOP_THRESHOLD
 from wavetank.invariants.selection import selector_matches
 from wavetank.invariants.topics import Only
-from wavetank.invariants.triggers import Fired, trigger
+from wavetank.invariants.triggers import TriggerResult, trigger
 from wavetank.model.api.meta import controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, TopologySpreadConstraint
@@ -31,11 +34,11 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 
-Spread = tuple[str, TopologySpreadConstraint]
+NamespacedSpread = tuple[str, TopologySpreadConstraint]
 """A spread constraint and the namespace whose pods it counts."""
 
 
-def _violated_spreads(plane: ControlPlane) -> dict[Spread, dict[str, int]]:
+def _violated_spreads(plane: ControlPlane) -> dict[NamespacedSpread, dict[str, int]]:
     """Return the number of pods in each domain, for each constraint whose maxSkew is exceeded."""
     pods, violated = plane.objects(Pod.kind), {}
     spreads = ((p.metadata.namespace, c) for p in pods for c in p.spec.topology_spread_constraints)
@@ -89,7 +92,7 @@ def _leaves_counts_unchanged(seen: ApiEvent) -> bool:
 )
 def max_skew_exceeded_outside_scheduler(
     before: ControlPlane, seen: ApiEvent | Asked, after: ControlPlane
-) -> Fired:
+) -> TriggerResult:
     """A maxSkew is exceeded through a change that the scheduler does not check against it.
 
     That is any change to pods or nodes, except the binding of a pod that has the constraint as a
@@ -102,7 +105,7 @@ def max_skew_exceeded_outside_scheduler(
         return False
     new = violated.keys() - _violated_spreads(before).keys()
     return bool(new) and not (
-        is_informed_binding(before, seen)
+        is_binding_on_fresh_state(before, seen)
         and all(_has_hard_constraint(before, seen.obj, spread) for _, spread in new)
     )
 

@@ -15,7 +15,7 @@ from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.invariants.kube.storage.attachments import (
     ATTACH_DETACH_CONTROLLER,
     attached_volumes,
-    is_single_node,
+    is_single_node_volume,
     needed_volumes,
 )
 from wavetank.model.api.node import Node
@@ -30,7 +30,7 @@ from wavetank.model.interface import Action
 MAX_WAIT_FOR_UNMOUNT = 360
 """Seconds after which a volume is detached from a node that is not ready, even if it is mounted."""
 
-Unneeded = FrozenMap[tuple[str, str], int]
+UnneededSince = FrozenMap[tuple[str, str], int]
 
 
 @history(
@@ -56,7 +56,7 @@ def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[s
         volume = view.get(PersistentVolume, name)
         if name not in wanted:
             yield f"{prefix}: it attaches volume {name}, which no pod on that node needs"
-        for other in view.list(Node) if volume is None or is_single_node(volume) else ():
+        for other in view.list(Node) if volume is None or is_single_node_volume(volume) else ():
             if other.metadata.name != node.metadata.name and name in attached_volumes(other):
                 yield (
                     f"{prefix}: it attaches single-node volume {name}, which is still attached to "
@@ -72,11 +72,14 @@ def volume_attached_only_where_needed(nothing: None, seen: Asked) -> Generator[s
 
 
 @ghost(
-    "kube", start=lambda plane: Unneeded(), sees=(ReconcileBegan,), by=(ATTACH_DETACH_CONTROLLER,)
+    "kube",
+    start=lambda plane: UnneededSince(),
+    sees=(ReconcileBegan,),
+    by=(ATTACH_DETACH_CONTROLLER,),
 )
 def unneeded_since(
-    since: Unneeded, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
-) -> Unneeded:
+    since: UnneededSince, before: ControlPlane, seen: ReconcileBegan, after: ControlPlane
+) -> UnneededSince:
     """When the controller first saw that no pod needs an attached volume, by (node, volume)."""
     if seen.process != ATTACH_DETACH_CONTROLLER:
         return since
@@ -87,7 +90,7 @@ def unneeded_since(
         for node in view.list(Node)
         for volume in attached_volumes(node) - needed.get(node.metadata.name, set())
     )
-    found: Unneeded = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
+    found: UnneededSince = FrozenMap({pair: since.get(pair, view.now) for pair in pairs})
     return since if found == since else found
 
 
@@ -103,7 +106,7 @@ def volume_force_detaches_after_six_minutes(
     action: Action,
     after: ControlPlane,
     observed: tuple[Any, ...],
-    since: Unneeded,
+    since: UnneededSince,
 ) -> Iterator[str]:
     """A volume that is mounted on a node that is not ready is force-detached after six minutes.
 

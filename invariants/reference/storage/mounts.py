@@ -12,7 +12,7 @@ from wavetank.invariants.kube.oracle.names import KUBELET_PREFIX
 from wavetank.invariants.kube.storage.attachments import (
     volumes_in_use,
 )
-from wavetank.invariants.kube.storage.mounts import SOURCE, mounted_volumes
+from wavetank.invariants.kube.storage.mounts import VOLUME_MANAGER_SOURCE, mounted_volumes
 from wavetank.invariants.topics import Only
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.node import Node
@@ -23,7 +23,11 @@ from wavetank.model.interface import Action
 
 
 @transition(
-    "kube", source=SOURCE, sees=(Asked,), by=(KUBELET_PREFIX,), only=Only(requests=(UpdateStatus,))
+    "kube",
+    source=VOLUME_MANAGER_SOURCE,
+    sees=(Asked,),
+    by=(KUBELET_PREFIX,),
+    only=Only(requests=(UpdateStatus,)),
 )
 def volumes_in_use_keeps_mounted_volume(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Asked, ...]

@@ -24,7 +24,7 @@ from wavetank.invariants.kube.storage.attachments import (
     BINDER,
 )
 from wavetank.invariants.kube.storage.persistent_volumes import (
-    DOCS,
+    PERSISTENT_VOLUME_DOCS,
     LostVolumes,
     claim_uid_of,
     has_claim,
@@ -37,7 +37,7 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Delete, Update
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.client.observed import Asked, ReconcileBegan
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.observed import ApiEvent
@@ -45,7 +45,12 @@ from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
 
 
-@history("kube", source=f"{DOCS}, binding and provisioning", sees=(Asked,), by=(BINDER,))
+@history(
+    "kube",
+    source=f"{PERSISTENT_VOLUME_DOCS}, binding and provisioning",
+    sees=(Asked,),
+    by=(BINDER,),
+)
 def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str, None, None]:
     """A claim is bound to the smallest volume that has its class, access modes and capacity.
 
@@ -87,7 +92,7 @@ def pvc_binds_smallest_matching_pv(nothing: None, seen: Asked) -> Generator[str,
         elif volume.spec.rest.get("persistentVolumeReclaimPolicy") != policy:
             yield f"{prefix} with the wrong reclaim policy; its StorageClass specifies {policy}"
     elif not storage.reserved_for(claim):
-        better = [each for each in better if _match_rank(each) < _match_rank(volume)]
+        better = [each for each in better if _volume_match_rank(each) < _volume_match_rank(volume)]
     if better:
         yield (
             f"{prefix}, although the free PersistentVolume {better[0].metadata.name} is a better "
@@ -129,11 +134,11 @@ def _find_topology_errors(seen: Asked, volume: PersistentVolume, claim: Any) -> 
                 )
 
 
-def _match_rank(volume: PersistentVolume) -> tuple[int, int]:
+def _volume_match_rank(volume: PersistentVolume) -> tuple[int, int]:
     return len(access_modes(volume)), capacity_of(volume)
 
 
-@history("kube", source=f"{DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
+@history("kube", source=f"{PERSISTENT_VOLUME_DOCS}, reclaiming", sees=(Asked,), by=(BINDER,))
 def pv_deleted_only_if_unclaimed_with_delete_policy(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
@@ -176,7 +181,7 @@ def binder_reserves_volume_before_naming_it(
 
 @transition(
     "kube",
-    source=f"{DOCS}, retroactive default StorageClass assignment",
+    source=f"{PERSISTENT_VOLUME_DOCS}, retroactive default StorageClass assignment",
     sees=(ReconcileBegan, Asked),
     by=(BINDER,),
 )
@@ -201,6 +206,6 @@ def binder_assigns_default_class_to_classless_claims(
         for each in (() if has_class or is_bound else view.list("StorageClass"))
         if each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true"
     ]
-    if now not in defaults and (now != was or (defaults and view.flag(FULL_STATUS))):
+    if now not in defaults and (now != was or (defaults and view.flag(FULL_STATUS_FLAG))):
         expected = defaults[0] if defaults else was
         yield f"{seen.sentence()}, and leaves storageClassName={now!r}; expected {expected!r}"

@@ -22,7 +22,7 @@ from wavetank.invariants.kube.oracle.claims import (
 from wavetank.invariants.kube.oracle.names import SCHEDULER_PROCESS
 from wavetank.invariants.kube.oracle.scheduling import is_scheduler, needs_scheduling
 from wavetank.invariants.kube.oracle.volumes import claim_keys, unbound_claims
-from wavetank.invariants.reference.oracle.scheduling_cycle import Attempt, scheduler_view
+from wavetank.invariants.reference.oracle.scheduling_cycle import SchedulingAttempt, scheduler_view
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
@@ -32,12 +32,14 @@ from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action
 
-SOURCE = "plugins/volumebinding/binder.go"
+VOLUME_BINDER_SOURCE = "plugins/volumebinding/binder.go"
 
-_ALL_BOUND = "all are bound"
+_ALL_BOUND_REASON = "all are bound"
 
 
-@history("kube", source=f"{SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,))
+@history(
+    "kube", source=f"{VOLUME_BINDER_SOURCE}: BindPodVolumes", sees=(Asked,), by=(SCHEDULER_PROCESS,)
+)
 def scheduler_binds_pod_only_after_its_pvcs(
     nothing: None, seen: Asked
 ) -> Generator[str, None, None]:
@@ -70,7 +72,7 @@ def scheduler_binds_pod_only_after_its_pvcs(
         yield f"{seen.sentence()}, which does not serve an unbound claim of pod {seen.key}"
         return
     sizes = {each.metadata.name: capacity_of(each) for each in storage.candidates(claim, node)}
-    others = (each for each, _ in Attempt(view, seen.memory, pod).placed)
+    others = (each for each, _ in SchedulingAttempt(view, seen.memory, pod).placed)
     is_alone = len(unbound) == 1 and not any(unbound_claims(storage, each) for each in others)
     if obj.kind == VOLUME and obj.metadata.name not in sizes:
         yield f"{seen.sentence()}, but claim {key_of(claim)} cannot use it on {assumed.node_name}"
@@ -84,7 +86,7 @@ def scheduler_binds_pod_only_after_its_pvcs(
         yield f"{seen.sentence()}, but does not select node {assumed.node_name}"
 
 
-def _why_wait_is_over(attempt: Attempt, now: int) -> str | None:
+def _binding_wait_end_reason(attempt: SchedulingAttempt, now: int) -> str | None:
     """Return why an assumed pod must no longer wait for its claims, or None."""
     view, pod = attempt.view, attempt.pod
     assumed, storage = attempt.memory.assumed[key_of(pod)], StorageObjects.of(view)
@@ -103,12 +105,12 @@ def _why_wait_is_over(attempt: Attempt, now: int) -> str | None:
         selected = claim.metadata.annotations.get(SELECTED_NODE_ANNOTATION)
         if selected != assumed.node_name and (key_of(claim), claim.metadata.uid) not in reserved:
             return f"claim {key_of(claim)} has neither a reserved volume nor the selected node"
-    return _ALL_BOUND if not unbound and all(map(storage.volume_of, claims)) else None
+    return _ALL_BOUND_REASON if not unbound and all(map(storage.volume_of, claims)) else None
 
 
 @transition(
     "kube",
-    source=f"{SOURCE}: checkBindings",
+    source=f"{VOLUME_BINDER_SOURCE}: checkBindings",
     sees=(Notified, ReconcileRan),
     by=(SCHEDULER_PROCESS,),
 )
@@ -132,7 +134,9 @@ def scheduler_volume_binding_wait_ends(
         view = scheduler_view(after, name)
         pod = view.get(Pod, key)
         if pod and pod.metadata.uid == assumed.uid and needs_scheduling(pod):
-            if why := _why_wait_is_over(Attempt(view, process.memory, pod), after.now(process)):
+            if why := _binding_wait_end_reason(
+                SchedulingAttempt(view, process.memory, pod), after.now(process)
+            ):
                 yield f"{name} keeps pod {key} waiting for its claims, although {why}"
             elif all(each != key for _, each in process.later):
                 yield f"{name} keeps pod {key} waiting for its claims without a timeout"
@@ -145,8 +149,10 @@ def scheduler_volume_binding_wait_ends(
         pod = view.get(Pod, key)
         if not pod or not failed.is_error or pod.metadata.uid != assumed.uid:
             continue
-        why = _why_wait_is_over(Attempt(view, was, pod), after.now(process) + 1)
-        if why is None or (why == _ALL_BOUND and _can_reach_volumes(view, pod, assumed.node_name)):
+        why = _binding_wait_end_reason(SchedulingAttempt(view, was, pod), after.now(process) + 1)
+        if why is None or (
+            why == _ALL_BOUND_REASON and _can_reach_volumes(view, pod, assumed.node_name)
+        ):
             yield f"{name} gives up on pod {key}, although its claims are bound or can still be"
 
 
@@ -156,7 +162,12 @@ def _can_reach_volumes(view: View, pod: Pod, name: str) -> bool:
     return node is not None and not any(violates_volume_affinity(each, node) for each in volumes)
 
 
-@transition("kube", source=f"{SOURCE}: bindAPIUpdate", sees=(Answered,), by=(SCHEDULER_PROCESS,))
+@transition(
+    "kube",
+    source=f"{VOLUME_BINDER_SOURCE}: bindAPIUpdate",
+    sees=(Answered,),
+    by=(SCHEDULER_PROCESS,),
+)
 def scheduler_records_volume_write_versions(
     before: ControlPlane, action: Action, after: ControlPlane, observed: tuple[Answered, ...]
 ) -> Iterator[str]:

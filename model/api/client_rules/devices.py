@@ -5,56 +5,59 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, Cause
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.struct_validation import StructRule
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.struct_validation import StructValidator
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
 Causes = Iterator[Cause]
 
-MAX_ATTRIBUTES = 32
+MAX_DEVICE_ATTRIBUTES = 32
 
 
-def _claim(claim: Rest, path: str) -> Causes:
+def _validate_device_claim(claim: UntypedFields, path: str) -> Causes:
     """Validate that constraints and configurations name requests of the claim."""
     names = []
-    for _, request in items_of(claim, "requests"):
-        names.append(name := text_of(request, "name"))
-        names += (f"{name}/{text_of(e, 'name')}" for _, e in items_of(request, "firstAvailable"))
+    for _, request in enumerate_list_field(claim, "requests"):
+        names.append(name := string_field(request, "name"))
+        names += (
+            f"{name}/{string_field(e, 'name')}"
+            for _, e in enumerate_list_field(request, "firstAvailable")
+        )
     for key in ("constraints", "config"):
-        for number, entry in items_of(claim, key):
+        for number, entry in enumerate_list_field(claim, key):
             for place, name in enumerate(entry.get("requests") or ()):
                 if name not in names:
                     what = f"{name!r} is not a request of the claim ({', '.join(names) or 'none'})"
                     yield Cause(f"{path}.{key}[{number}].requests[{place}]", INVALID, what)
 
 
-def _toleration(toleration: Rest, path: str) -> Causes:
+def _validate_device_toleration(toleration: UntypedFields, path: str) -> Causes:
     if toleration.get("operator") == "Exists" and toleration.get("value"):
         yield Cause(f"{path}.value", INVALID, "must be empty for the operator Exists")
 
 
-def _slice(spec: Rest, path: str) -> Causes:
-    for number, device in items_of(spec, "devices"):
+def _validate_resource_slice_spec(spec: UntypedFields, path: str) -> Causes:
+    for number, device in enumerate_list_field(spec, "devices"):
         at = f"{path}.devices[{number}]"
         has_nodes = any(key in device for key in ("nodeName", "nodeSelector", "allNodes"))
         if has_nodes != bool(spec.get("perDeviceNodeSelection")):
             what = "must select nodes if, and only if, perDeviceNodeSelection is true"
             yield Cause(at, INVALID, what)
-        capacity = within(device, "capacity")
-        if len(within(device, "attributes")) + len(capacity) > MAX_ATTRIBUTES:
+        capacity = nested_object(device, "capacity")
+        if len(nested_object(device, "attributes")) + len(capacity) > MAX_DEVICE_ATTRIBUTES:
             yield Cause(
-                at, INVALID, f"must have at most {MAX_ATTRIBUTES} attributes and capacities"
+                at, INVALID, f"must have at most {MAX_DEVICE_ATTRIBUTES} attributes and capacities"
             )
         if ("bindingConditions" in device) != ("bindingFailureConditions" in device):
             yield Cause(at, INVALID, "bindingConditions and bindingFailureConditions go together")
         for name in () if device.get("allowMultipleAllocations") else capacity:
-            if "requestPolicy" in within(capacity, name):
+            if "requestPolicy" in nested_object(capacity, name):
                 what = "requires allowMultipleAllocations: true"
                 yield Cause(f"{at}.capacity[{name}].requestPolicy", FORBIDDEN, what)
 
 
-RULES: Mapping[str, StructRule] = {
-    "resource/v1/DeviceClaim": _claim,
-    "resource/v1/DeviceToleration": _toleration,
-    "resource/v1/ResourceSliceSpec": _slice,
+DRA_STRUCT_VALIDATORS: Mapping[str, StructValidator] = {
+    "resource/v1/DeviceClaim": _validate_device_claim,
+    "resource/v1/DeviceToleration": _validate_device_toleration,
+    "resource/v1/ResourceSliceSpec": _validate_resource_slice_spec,
 }

@@ -14,7 +14,7 @@ The last two forms apply to each item of a list. ``=a|b`` in place of a field re
 of these fields, and ``?a|b`` at most one. Rules that ``validation`` has are not repeated here.
 """
 
-TABLE = """
+FIELD_CONSTRAINTS = """
 [core]
 AppArmorProfile type:Localhost|RuntimeDefault|Unconfined localhostProfile:trimmed
 Container,EphemeralContainer resizePolicy:unique=resourceName restartPolicyRules:<=20

@@ -11,9 +11,9 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.openapi import struct_fields
 
-_UNSET: Mapping[str, Mapping[str, Any]] = {
+_UNSET_VALUES_BY_STRUCT: Mapping[str, Mapping[str, Any]] = {
     "apiextensions/v1/CustomResourceDefinitionStatus": {"conditions": None},
     "autoscaling/v1/HorizontalPodAutoscalerStatus": {"currentReplicas": 0},
     "autoscaling/v2/HorizontalPodAutoscalerStatus": {"currentMetrics": None},
@@ -35,18 +35,23 @@ _UNSET: Mapping[str, Mapping[str, Any]] = {
     "resource/v1/ResourceSliceSpec": {"devices": None},
     "storage/v1/CSINodeDriver": {"topologyKeys": None},
 }
-_TIMED = ("Condition", "/Event", "/ContainerStateRunning", "/ContainerStateTerminated")
+_STRUCTS_WITH_NULL_TIMES = (
+    "Condition",
+    "/Event",
+    "/ContainerStateRunning",
+    "/ContainerStateTerminated",
+)
 
 
 @cache
-def unset(name: str) -> Mapping[str, Any]:
+def always_serialized_fields(name: str) -> Mapping[str, Any]:
     """Return a struct's always-serialized fields, each with its JSON value when unset."""
-    found, fields = dict(_UNSET.get(name, {})), struct(name)
-    if name.endswith(_TIMED):
+    found, fields = dict(_UNSET_VALUES_BY_STRUCT.get(name, {})), struct_fields(name)
+    if name.endswith(_STRUCTS_WITH_NULL_TIMES):
         found |= {key: None for key, field in fields.items() if field.type in ("time", "micro")}
     if name.endswith("Condition") and "status" in fields:
         found |= {"type": "", "status": ""}
     if "nodeInfo" in fields:
-        node_info = struct(fields["nodeInfo"].type)
+        node_info = struct_fields(fields["nodeInfo"].type)
         found["nodeInfo"] = {key: "" for key, field in node_info.items() if field.required}
     return found

@@ -16,7 +16,7 @@ from wavetank.model.api.schema import openapi
 from wavetank.model.values import frozen
 
 
-class Shape(Protocol):
+class MergeType(Protocol):
     """The ownership structure of an object or a list. Any other value is a single field."""
 
     @property
@@ -30,7 +30,7 @@ class Shape(Protocol):
     def has_field(self, name: str) -> bool:
         """Return whether the schema declares a field of this name."""
 
-    def inside(self, name: str = "") -> Shape:
+    def inside(self, name: str = "") -> MergeType:
         """Return the shape of a field, or of the items of a list or a map."""
 
     def default_of(self, name: str) -> Any:
@@ -38,10 +38,10 @@ class Shape(Protocol):
 
 
 @frozen
-class Published:
+class OpenApiMergeType:
     """The shape of a type in the published schema.
 
-    ``type``: as in ``openapi.Field``. ``is_atomic``, ``list_keys``: see :class:`Shape`.
+    ``type``: as in ``openapi.Field``. ``is_atomic``, ``list_keys``: see :class:`MergeType`.
     """
 
     type: str
@@ -49,15 +49,19 @@ class Published:
     list_keys: tuple[str, ...] | None = None
 
     def has_field(self, name: str) -> bool:
-        return "/" in self.type and self.type[0] not in "[{" and name in openapi.struct(self.type)
+        return (
+            "/" in self.type
+            and self.type[0] not in "[{"
+            and name in openapi.struct_fields(self.type)
+        )
 
-    def inside(self, name: str = "") -> Shape:
-        return _inside(self.type, name)
+    def inside(self, name: str = "") -> MergeType:
+        return _child_merge_type(self.type, name)
 
     def default_of(self, name: str) -> Any:
         if not self.has_field(name):
             return None
-        field = openapi.struct(self.type)[name]
+        field = openapi.struct_fields(self.type)[name]
         zero = (
             {"string": "", "int32": 0}.get(field.type) if field.required or name == "name" else None
         )
@@ -65,25 +69,31 @@ class Published:
 
 
 @cache
-def _inside(type: str, name: str) -> Shape:
+def _child_merge_type(type: str, name: str) -> MergeType:
     if type.startswith(("[]", "{}")):
-        field = openapi.Field(type[2:], is_atomic=type[2:4] == "[]")
+        field = openapi.FieldSchema(type[2:], is_atomic=type[2:4] == "[]")
     else:
-        field = (openapi.struct(type) if "/" in type else {}).get(name, openapi.Field("any"))
+        field = (openapi.struct_fields(type) if "/" in type else {}).get(
+            name, openapi.FieldSchema("any")
+        )
     if field.type == "any":
-        return Deduced(is_atomic=True) if type == "apps/v1/ControllerRevision" else ANY
+        return (
+            DeducedMergeType(is_atomic=True)
+            if type == "apps/v1/ControllerRevision"
+            else DEDUCED_MERGE_TYPE
+        )
     is_struct = "/" in field.type and not field.type.startswith(("[]", "{}"))
-    is_atomic = field.is_atomic or (is_struct and openapi.is_atomic(field.type))
+    is_atomic = field.is_atomic or (is_struct and openapi.is_atomic_struct(field.type))
     if (type, name) == ("core/v1/PersistentVolumeSpec", "claimRef"):
         is_atomic = False  # the only field that overrides its struct, with +structType=granular
-    return Published(field.type, is_atomic, None if is_atomic else field.list_keys)
+    return OpenApiMergeType(field.type, is_atomic, None if is_atomic else field.list_keys)
 
 
 @frozen
-class Deduced:
+class DeducedMergeType:
     """The shape of a value without a schema: map entries are owned separately, lists are atomic.
 
-    ``is_atomic``, ``list_keys``: see :class:`Shape`.
+    ``is_atomic``, ``list_keys``: see :class:`MergeType`.
     """
 
     is_atomic: bool = False
@@ -92,18 +102,18 @@ class Deduced:
     def has_field(self, name: str) -> bool:
         return False
 
-    def inside(self, name: str = "") -> Shape:
-        return ANY
+    def inside(self, name: str = "") -> MergeType:
+        return DEDUCED_MERGE_TYPE
 
     def default_of(self, name: str) -> Any:
         return None
 
 
-ANY = Deduced()
+DEDUCED_MERGE_TYPE = DeducedMergeType()
 
 
 @frozen(eq=False)
-class Structural:
+class StructuralMergeType:
     """The shape of a value that a CustomResourceDefinition's structural schema describes.
 
     ``schema``: the value's schema, as JSON data.
@@ -124,10 +134,10 @@ class Structural:
     def has_field(self, name: str) -> bool:
         return name in self.schema.get("properties", {})
 
-    def inside(self, name: str = "") -> Shape:
+    def inside(self, name: str = "") -> MergeType:
         if self.schema.get("type") == "array":
-            return _structural(self.schema.get("items"))
-        return _structural(
+            return _structural_merge_type(self.schema.get("items"))
+        return _structural_merge_type(
             self.schema.get("properties", {}).get(name, self.schema.get("additionalProperties"))
         )
 
@@ -135,42 +145,44 @@ class Structural:
         return self.schema.get("properties", {}).get(name, {}).get("default")
 
 
-def _structural(schema: Any) -> Shape:
-    return Structural(schema) if isinstance(schema, dict) and schema else ANY
+def _structural_merge_type(schema: Any) -> MergeType:
+    return (
+        StructuralMergeType(schema) if isinstance(schema, dict) and schema else DEDUCED_MERGE_TYPE
+    )
 
 
-METADATA = Published("meta/v1/ObjectMeta")
+METADATA_MERGE_TYPE = OpenApiMergeType("meta/v1/ObjectMeta")
 
 
 @frozen(eq=False)
-class CustomResource:
+class CustomResourceMergeType:
     """The shape of a whole custom resource, whose metadata is the standard ObjectMeta.
 
-    ``schema``: its structural schema. ``is_atomic``, ``list_keys``: see :class:`Shape`.
+    ``schema``: its structural schema. ``is_atomic``, ``list_keys``: see :class:`MergeType`.
     """
 
-    schema: Structural
+    schema: StructuralMergeType
     is_atomic: bool = False
     list_keys: tuple[str, ...] | None = None
 
     def has_field(self, name: str) -> bool:
         return name in ("apiVersion", "kind", "metadata") or self.schema.has_field(name)
 
-    def inside(self, name: str = "") -> Shape:
-        return METADATA if name == "metadata" else self.schema.inside(name)
+    def inside(self, name: str = "") -> MergeType:
+        return METADATA_MERGE_TYPE if name == "metadata" else self.schema.inside(name)
 
     def default_of(self, name: str) -> Any:
         return None
 
 
-Schema: TypeAlias = str | Mapping[str, Any] | None
+KindSchema: TypeAlias = str | Mapping[str, Any] | None
 """A kind's schema: a struct name in the tables, a custom ``openAPIV3Schema``, or None."""
 
 
-def shape_of(schema: Schema) -> Shape:
+def merge_type_of(schema: KindSchema) -> MergeType:
     """Return the shape of the objects of a kind with this schema."""
     if schema is None:
-        return ANY
+        return DEDUCED_MERGE_TYPE
     if isinstance(schema, str):
-        return Published(schema)
-    return CustomResource(Structural(schema))
+        return OpenApiMergeType(schema)
+    return CustomResourceMergeType(StructuralMergeType(schema))

@@ -12,9 +12,9 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from wavetank.model.api.schema.openapi import Field
+from wavetank.model.api.schema.openapi import FieldSchema
 
-_POINTERS = """
+_POINTER_FIELDS_TABLE = """
 admissionregistration/v1/MatchResources matchPolicy
 admissionregistration/v1/MutatingWebhook failurePolicy matchPolicy timeoutSeconds reinvocationPolicy
 admissionregistration/v1/ParamRef parameterNotFoundAction
@@ -139,9 +139,9 @@ storage/v1/VolumeNodeResources count
 
 
 @cache
-def _pointers() -> Mapping[str, frozenset[str]]:
+def _pointer_fields_by_struct() -> Mapping[str, frozenset[str]]:
     found: dict[str, set[str]] = {}
-    for line in _POINTERS.split("\n"):
+    for line in _POINTER_FIELDS_TABLE.split("\n"):
         name, *fields = line.split() or [""]
         found.setdefault(name, set()).update(fields)
     return {name: frozenset(fields) for name, fields in found.items()}
@@ -150,7 +150,7 @@ def _pointers() -> Mapping[str, frozenset[str]]:
 _ZERO_VALUES = {"string": "", "byte": "", "bool": False, "int32": 0, "int64": 0, "number": 0}
 
 
-def is_written(value: Any, name: str, key: str, field: Field) -> bool:
+def is_serialized(value: Any, name: str, key: str, field: FieldSchema) -> bool:
     """Return whether Kubernetes serializes this value of the field ``key`` of struct ``name``."""
     if value is None:
         return False
@@ -163,4 +163,4 @@ def is_written(value: Any, name: str, key: str, field: Field) -> bool:
     zero = _ZERO_VALUES.get(field.type)
     if type(value) is not type(zero) or value != zero:  # a zero of the wrong type is an error
         return True
-    return key in _pointers().get(name, frozenset())
+    return key in _pointer_fields_by_struct().get(name, frozenset())

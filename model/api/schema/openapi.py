@@ -27,20 +27,20 @@ from wavetank.model.api.causes import (
     NOT_SUPPORTED,
     REQUIRED,
     TYPE_INVALID,
-    UNKNOWN,
+    UNKNOWN_FIELD,
     Cause,
     UnknownFieldCause,
-    join,
-    near_words,
-    nearest,
-    words,
+    close_matches,
+    describe_json_value,
+    did_you_mean,
+    join_field_path,
 )
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 from wavetank.model.api.schema.tables import TABLES
 from wavetank.model.api.times import parse_time
 from wavetank.model.values import frozen
 
-_FIELD = re.compile(
+_FIELD_SPEC_RE = re.compile(
     r"(?P<name>[^:!]+)(?P<required>!?):(?P<type>[^#@~^=]+)(?P<atomic>#?)"
     r"(?P<list>@(?P<keys>[^~^=]*))?(?:~(?P<merge>[^^=]+))?"
     r"(?:\^(?P<strategy>[^=]+))?(?:=(?P<values>.+))?\Z"
@@ -48,7 +48,7 @@ _FIELD = re.compile(
 
 
 @frozen
-class Field:
+class FieldSchema:
     """The schema of one struct field.
 
     - ``type``: a scalar, a struct, or ``[]``/``{}`` followed by the item type.
@@ -71,18 +71,18 @@ class Field:
 
 
 @cache
-def _lines() -> Mapping[str, str]:
+def _table_lines_by_struct() -> Mapping[str, str]:
     return {line.partition(" ")[0]: line.partition(" ")[2] for line in TABLES.splitlines()}
 
 
 @cache
-def struct(name: str) -> Mapping[str, Field]:
+def struct_fields(name: str) -> Mapping[str, FieldSchema]:
     """Return a struct's fields by JSON name, or raise ``KeyError`` for an unknown struct."""
     fields = {}
-    for text in _lines()[name].removeprefix("# ").split():
-        found = _FIELD.match(text)
+    for text in _table_lines_by_struct()[name].removeprefix("# ").split():
+        found = _FIELD_SPEC_RE.match(text)
         assert found is not None, text
-        fields[found["name"]] = Field(
+        fields[found["name"]] = FieldSchema(
             found["type"],
             bool(found["required"]),
             bool(found["atomic"]) or (found["type"].startswith("[]") and found["list"] is None),
@@ -94,134 +94,160 @@ def struct(name: str) -> Mapping[str, Field]:
     return fields
 
 
-def is_atomic(name: str) -> bool:
+def is_atomic_struct(name: str) -> bool:
     """Return whether a struct has a single owner in server-side apply, not one per field."""
-    return _lines()[name].startswith("#")
+    return _table_lines_by_struct()[name].startswith("#")
 
 
-def struct_of(api_version: str, kind: str) -> str | None:
+def struct_name_of(api_version: str, kind: str) -> str | None:
     """Return a kind's struct name (``apps/v1/Deployment``), or None if it is not in the tables."""
     group, _, version = api_version.rpartition("/")
     name = f"{group.partition('.')[0] or 'core'}/{version}/{kind}"
-    return name if name in _lines() else None
+    return name if name in _table_lines_by_struct() else None
 
 
-def check(data: Any, name: str, path: str = "", *, strict: bool = True) -> Iterator[Cause]:
+def validate_against_openapi(
+    data: Any, name: str, path: str = "", *, strict: bool = True
+) -> Iterator[Cause]:
     """Validate JSON data against the named struct, yielding causes in the order of the data.
 
     With ``strict``, required fields and enum values are checked too. Otherwise only field names and
     types are checked, as is always the case for a status.
     """
     if not isinstance(data, dict):
-        yield Cause(path, TYPE_INVALID, f"expected an object, found {words(data)}")
+        yield Cause(path, TYPE_INVALID, f"expected an object, found {describe_json_value(data)}")
         return
-    fields = struct(name)
+    fields = struct_fields(name)
     for key, value in data.items():
-        at = join(path, key)
+        at = join_field_path(path, key)
         field = fields.get(key)
         if field is None:
-            near = near_words(key, fields)
-            yield UnknownFieldCause(at, UNKNOWN, f"unknown field{nearest(key, near)}", near)
+            near = close_matches(key, fields)
+            yield UnknownFieldCause(
+                at, UNKNOWN_FIELD, f"unknown field{did_you_mean(key, near)}", near
+            )
         elif value is not None:
-            causes = _check(value, field.type, at, strict and key != "status")
-            yield from map(_without_value, causes) if name == _SECRET else causes
+            causes = _validate_value(value, field.type, at, strict and key != "status")
+            yield from map(_redact_secret_value, causes) if name == _SECRET_STRUCT else causes
             if strict and field.values and isinstance(value, str) and value not in field.values:
-                what = f"expected one of {', '.join(field.values)}, found {words(value)}"
-                yield Cause(at, NOT_SUPPORTED, what + nearest(value, field.values))
+                what = (
+                    f"expected one of {', '.join(field.values)}, found {describe_json_value(value)}"
+                )
+                yield Cause(at, NOT_SUPPORTED, what + did_you_mean(value, field.values))
     for key, field in fields.items() if strict else ():
         if field.required and data.get(key) is None:
-            yield Cause(join(path, key), REQUIRED, "the field is missing")
+            yield Cause(join_field_path(path, key), REQUIRED, "the field is missing")
 
 
-_SECRET = "core/v1/Secret"
+_SECRET_STRUCT = "core/v1/Secret"
 
 
-def _without_value(cause: Cause) -> Cause:
+def _redact_secret_value(cause: Cause) -> Cause:
     """Remove the quoted value from an error in a Secret's data or annotations."""
     if not re.search(r"(^|\.)(data|stringData|annotations)\b", cause.field):
         return cause
     expected, _, found = cause.message.partition(", found ")
     hint = "; quote it" if found.endswith("; quote it") else ""
-    if expected == NO_BASE64:
+    if expected == INVALID_BASE64_MESSAGE:
         hint = "; encode the value, or move it to stringData"
     return Cause(cause.field, cause.reason, expected + hint)
 
 
-def _check(value: Any, type: str, path: str, strict: bool) -> Iterator[Cause]:
+def _validate_value(value: Any, type: str, path: str, strict: bool) -> Iterator[Cause]:
     if type.startswith("[]"):
         if not isinstance(value, list):
-            yield Cause(path, TYPE_INVALID, f"expected a list, found {words(value)}")
+            yield Cause(path, TYPE_INVALID, f"expected a list, found {describe_json_value(value)}")
             return
         for number, item in enumerate(value):
-            yield from _check(item, type[2:], f"{path}[{number}]", strict)
+            yield from _validate_value(item, type[2:], f"{path}[{number}]", strict)
     elif type.startswith("{}"):
         if not isinstance(value, dict):
-            yield Cause(path, TYPE_INVALID, f"expected an object, found {words(value)}")
+            yield Cause(
+                path, TYPE_INVALID, f"expected an object, found {describe_json_value(value)}"
+            )
             return
         for key, item in value.items():
             if item is not None or type == "{}string":
-                yield from _check(item, type[2:], join(path, key), strict)
+                yield from _validate_value(item, type[2:], join_field_path(path, key), strict)
     elif "/" in type:
-        yield from check(value, type, path, strict=strict)
+        yield from validate_against_openapi(value, type, path, strict=strict)
     else:
-        yield from _check_leaf(value, type, path)
+        yield from _validate_scalar(value, type, path)
 
 
-NO_BASE64 = "expected base64"
-_BASE64 = re.compile(r"[A-Za-z0-9+/\s]*+={0,2}\s*\Z")
-_RANGES = {"int32": 31, "int64": 63}
+INVALID_BASE64_MESSAGE = "expected base64"
+_BASE64_RE = re.compile(r"[A-Za-z0-9+/\s]*+={0,2}\s*\Z")
+_INT_MAGNITUDE_BITS = {"int32": 31, "int64": 63}
 
 
-def _check_leaf(value: Any, type: str, path: str) -> Iterator[Cause]:
+def _validate_scalar(value: Any, type: str, path: str) -> Iterator[Cause]:
     if type == "any":
         return
-    if type in _RANGES:
+    if type in _INT_MAGNITUDE_BITS:
         is_huge = isinstance(value, float) and abs(value) >= 2**63
         if isinstance(value, bool) or not (isinstance(value, int) or is_huge):
-            yield Cause(path, TYPE_INVALID, f"expected a whole number, found {words(value)}")
-        elif not -(2 ** _RANGES[type]) <= value < 2 ** _RANGES[type]:
-            most = 2 ** _RANGES[type] - 1
-            yield Cause(path, INVALID, f"expected at most {most}, found {words(value)}")
+            yield Cause(
+                path, TYPE_INVALID, f"expected a whole number, found {describe_json_value(value)}"
+            )
+        elif not -(2 ** _INT_MAGNITUDE_BITS[type]) <= value < 2 ** _INT_MAGNITUDE_BITS[type]:
+            most = 2 ** _INT_MAGNITUDE_BITS[type] - 1
+            yield Cause(
+                path, INVALID, f"expected at most {most}, found {describe_json_value(value)}"
+            )
     elif type == "bool":
         if not isinstance(value, bool):
-            yield Cause(path, TYPE_INVALID, f"expected true or false, found {words(value)}")
+            yield Cause(
+                path, TYPE_INVALID, f"expected true or false, found {describe_json_value(value)}"
+            )
     elif type == "number":
         finite = isinstance(value, int | float) and isfinite(value)
         if isinstance(value, bool) or not finite:
-            yield Cause(path, TYPE_INVALID, f"expected a number, found {words(value)}")
+            yield Cause(
+                path, TYPE_INVALID, f"expected a number, found {describe_json_value(value)}"
+            )
     elif type == "quantity":
-        yield from _check_quantity(value, path)
+        yield from _validate_quantity(value, path)
     elif type == "intstr":
         if isinstance(value, bool) or not isinstance(value, int | str):
-            what = f"expected a whole number or a percentage like '25%', found {words(value)}"
+            what = (
+                f"expected a whole number or a percentage "
+                f"like '25%', found {describe_json_value(value)}"
+            )
             yield Cause(path, TYPE_INVALID, what)
         elif isinstance(value, int) and not -(2**31) <= value < 2**31:
-            yield Cause(path, INVALID, f"expected at most {2**31 - 1}, found {words(value)}")
+            yield Cause(
+                path, INVALID, f"expected at most {2**31 - 1}, found {describe_json_value(value)}"
+            )
     elif not isinstance(value, str):
         hint = "; quote it" if isinstance(value, int | float) else ""
-        yield Cause(path, TYPE_INVALID, f"expected a string, found {words(value)}{hint}")
-    elif type == "byte" and (not _BASE64.match(value) or len("".join(value.split())) % 4):
-        yield Cause(path, INVALID, f"{NO_BASE64}, found {words(value)}")
+        yield Cause(
+            path, TYPE_INVALID, f"expected a string, found {describe_json_value(value)}{hint}"
+        )
+    elif type == "byte" and (not _BASE64_RE.match(value) or len("".join(value.split())) % 4):
+        yield Cause(path, INVALID, f"{INVALID_BASE64_MESSAGE}, found {describe_json_value(value)}")
     elif type in ("time", "micro") and parse_time(value) is None:
-        what = f"expected a time like 2026-11-28T13:00:00Z, found {words(value)}"
+        what = f"expected a time like 2026-11-28T13:00:00Z, found {describe_json_value(value)}"
         yield Cause(path, INVALID, what)
     elif type == "micro" and not re.search(r"[.,]\d{6}\D", value):
-        what = f"expected microseconds, as in 2026-11-28T13:00:00.000000Z, found {words(value)}"
+        what = (
+            f"expected microseconds, as in 2026-11-28T13:00:00.000000Z, "
+            f"found {describe_json_value(value)}"
+        )
         yield Cause(path, INVALID, what)
 
 
-def _check_quantity(value: Any, path: str) -> Iterator[Cause]:
+def _validate_quantity(value: Any, path: str) -> Iterator[Cause]:
     if isinstance(value, bool) or not isinstance(value, int | float | str):
-        what = f"expected a quantity like 500m or 1Gi, found {words(value)}"
+        what = f"expected a quantity like 500m or 1Gi, found {describe_json_value(value)}"
         yield Cause(path, TYPE_INVALID, what)
         return
     try:
-        parse_quantity(_number(value))
+        parse_quantity(_quantity_to_text(value))
     except NotAQuantity as error:
         yield Cause(path, INVALID, str(error))
 
 
-def _number(value: int | float | str) -> str:
+def _quantity_to_text(value: int | float | str) -> str:
     """Convert a quantity to text. An integer too long for ``str`` gives an invalid quantity."""
     if isinstance(value, int) and abs(value) >= 10**40:
         return "1" + 70 * "0"

@@ -16,67 +16,70 @@ from wavetank.model.api.causes import INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.structural.cel_validation import spellings
+from wavetank.model.api.structural.cel_validation import escaped_field_names
 from wavetank.model.api.structural.schema import (
-    EMBEDDED,
-    HEAD,
-    NOTHING_SAID,
-    RULES,
-    Node,
-    of_field,
-    of_items,
+    EMPTY_SCHEMA,
+    IMPLICIT_ROOT_FIELDS,
+    X_EMBEDDED_RESOURCE,
+    X_VALIDATIONS,
+    SchemaNode,
+    items_schema,
+    property_schema,
 )
 
-_TOKEN = re.compile(
+_TOKEN_RE = re.compile(
     r"""//[^\n]*|[bB]?[rR](?:\"{3}.*?\"{3}|'{3}.*?'{3}|"[^"]*"|'[^']*')"""
     r"""|[bB]?(?:\"{3}.*?\"{3}|'{3}.*?'{3}|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')"""
     r"|`[^`]*`|\d[\w.]*|\w+|\.\?|\S",
     re.DOTALL,
 )
-_CLOSING = {"(": ")", "[": "]", "{": "}"}
-_OVER_ITEMS = ("all", "exists", "exists_one", "existsOne", "map", "filter")
-_PREDECLARED = """bool bytes double dyn false format google in int ip list lists map math net null
+_CLOSING_BRACKETS = {"(": ")", "[": "]", "{": "}"}
+_COMPREHENSION_MACROS = ("all", "exists", "exists_one", "existsOne", "map", "filter")
+_PREDECLARED_IDENTIFIERS = """bool bytes double dyn false format google in int ip list lists map
+math net null
 null_type optional optional_type sets string strings true type uint base64 cel regex kubernetes"""
-_OPERATORS = "&|=<>!+-*/%?:."
+_OPERATOR_CHARS = "&|=<>!+-*/%?:."
 
 
 class _CompileError(ValueError):
     """An error in a rule."""
 
 
-def rule_errors(definition: CustomResourceDefinition) -> Iterator[Cause]:
+def validate_cel_rules_compile(definition: CustomResourceDefinition) -> Iterator[Cause]:
     """Yield a cause for each rule of a structurally valid definition that does not compile."""
     schemas = [thaw(version.rest.get("schema")) or {} for version in definition.spec.versions]
     is_shared = all(same_json(each, schemas[0]) for each in schemas)
     for number, each in enumerate(schemas[:1] if is_shared else schemas):
         at = "spec.validation" if is_shared else f"spec.versions[{number}].schema"
         root = each.get("openAPIV3Schema") or {}
-        yield from _in_schema({**root, EMBEDDED: True}, f"{at}.openAPIV3Schema")
+        yield from _compile_errors_in_schema(
+            {**root, X_EMBEDDED_RESOURCE: True}, f"{at}.openAPIV3Schema"
+        )
 
 
-def _in_schema(node: Any, path: str) -> Iterator[Cause]:
+def _compile_errors_in_schema(node: Any, path: str) -> Iterator[Cause]:
     if not isinstance(node, Mapping):
         return
-    for number, entry in enumerate(node.get(RULES) or ()):
-        at = f"{path}.{RULES}[{number}]"
+    for number, entry in enumerate(node.get(X_VALIDATIONS) or ()):
+        at = f"{path}.{X_VALIDATIONS}[{number}]"
         if not str(entry.get("rule") or "").strip():
             yield Cause(f"{at}.rule", REQUIRED, "rule is not specified")
         for field in ("rule", "messageExpression"):
             if error := compile_error(str(entry.get(field) or ""), node):
                 yield Cause(f"{at}.{field}", INVALID, f"compilation failed: ERROR: {error}")
     for name, inside in (node.get("properties") or {}).items():
-        yield from _in_schema(inside, f"{path}.properties[{name}]")
+        yield from _compile_errors_in_schema(inside, f"{path}.properties[{name}]")
     for key in ("items", "additionalProperties"):
-        yield from _in_schema(node.get(key), f"{path}.{key}")
+        yield from _compile_errors_in_schema(node.get(key), f"{path}.{key}")
 
 
-def compile_error(rule: str, node: Node) -> str:
+def compile_error(rule: str, node: SchemaNode) -> str:
     """Return the first error of a rule about a value with this schema, or ""."""
-    tokens = [each for each in _TOKEN.findall(rule) if not each.startswith("//")]
+    tokens = [each for each in _TOKEN_RE.findall(rule) if not each.startswith("//")]
     try:
-        if tokens and (tokens[-1] in _OPERATORS or {"'", '"'}.intersection(tokens)):
+        if tokens and (tokens[-1] in _OPERATOR_CHARS or {"'", '"'}.intersection(tokens)):
             raise _CompileError("Syntax error: unexpected end of input")
-        _check(_nested(tokens), {"self": node, "oldSelf": node})
+        _check_token_group(_group_by_brackets(tokens), {"self": node, "oldSelf": node})
     except _CompileError as error:
         return str(error)
     except RecursionError:
@@ -84,75 +87,77 @@ def compile_error(rule: str, node: Node) -> str:
     return ""
 
 
-def _nested(tokens: list[str]) -> list[Any]:
+def _group_by_brackets(tokens: list[str]) -> list[Any]:
     """Return the tokens with each bracketed part as a list that starts with its bracket."""
     stack: list[list[Any]] = [[""]]
     for token in tokens:
-        if token in _CLOSING:
+        if token in _CLOSING_BRACKETS:
             stack[-1].append([token])
             stack.append(stack[-1][-1])
-        elif token not in _CLOSING.values():
+        elif token not in _CLOSING_BRACKETS.values():
             stack[-1].append(token)
-        elif _CLOSING.get(stack.pop()[0]) != token:
+        elif _CLOSING_BRACKETS.get(stack.pop()[0]) != token:
             raise _CompileError(f"Syntax error: extraneous input '{token}'")
     if len(stack) > 1:
-        raise _CompileError(f"Syntax error: missing '{_CLOSING[stack[-1][0]]}'")
+        raise _CompileError(f"Syntax error: missing '{_CLOSING_BRACKETS[stack[-1][0]]}'")
     return stack[0]
 
 
-def _check(group: list[Any], scope: Mapping[str, Node]) -> None:
+def _check_token_group(group: list[Any], scope: Mapping[str, SchemaNode]) -> None:
     """Check one bracketed part. ``current`` is the schema of the value so far, if it is known."""
-    current, items = NOTHING_SAID, enumerate(group[1:], 1)
+    current, items = EMPTY_SCHEMA, enumerate(group[1:], 1)
     for at, token in items:
         following: Any = group[at + 1] if at + 1 < len(group) else ""
         is_call = isinstance(following, list) and following[0] == "("
         if isinstance(token, list):
-            _check(token, scope)
-            current = _element(current) if token[0] == "[" else NOTHING_SAID
+            _check_token_group(token, scope)
+            current = _element_schema(current) if token[0] == "[" else EMPTY_SCHEMA
         elif token in (".", ".?"):
             continue
         elif not token.isidentifier():
-            current = NOTHING_SAID
+            current = EMPTY_SCHEMA
         elif is_call:
             next(items)
-            _check(following, {**scope, **_declared(token, following, current)})
-            current = current if token == "filter" else NOTHING_SAID
+            _check_token_group(following, {**scope, **_macro_variables(token, following, current)})
+            current = current if token == "filter" else EMPTY_SCHEMA
         elif group[at - 1] in (".", ".?"):
-            current = _field(current, token)
-        elif token in scope or token in _PREDECLARED.split() or group[0] == "{":
-            current = scope.get(token, NOTHING_SAID)
+            current = _selected_field_schema(current, token)
+        elif token in scope or token in _PREDECLARED_IDENTIFIERS.split() or group[0] == "{":
+            current = scope.get(token, EMPTY_SCHEMA)
         else:
             raise _CompileError(f"undeclared reference to '{token}'")
 
 
-def _declared(function: str, arguments: list[Any], target: Node) -> dict[str, Node]:
+def _macro_variables(
+    function: str, arguments: list[Any], target: SchemaNode
+) -> dict[str, SchemaNode]:
     """Return the variables that a call declares if it is a macro, with their schemas."""
     names = []
     for name, comma in zip(arguments[1:5:2], arguments[2:5:2], strict=False):
         if comma != "," or not isinstance(name, str) or not name.isidentifier():
             break
         names.append(name)
-    if function in _OVER_ITEMS and len(names) == 1:
-        return {names[0]: of_items(target)}
-    is_macro = function in (*_OVER_ITEMS, "bind", "sortBy") or function.startswith(
+    if function in _COMPREHENSION_MACROS and len(names) == 1:
+        return {names[0]: items_schema(target)}
+    is_macro = function in (*_COMPREHENSION_MACROS, "bind", "sortBy") or function.startswith(
         ("transform", "opt")
     )
-    return dict.fromkeys(names if is_macro else (), NOTHING_SAID)
+    return dict.fromkeys(names if is_macro else (), EMPTY_SCHEMA)
 
 
-def _element(node: Node) -> Node:
+def _element_schema(node: SchemaNode) -> SchemaNode:
     """Return the schema of a list's items or of a map's values."""
-    return of_items(node) or of_field(node, "") or NOTHING_SAID
+    return items_schema(node) or property_schema(node, "") or EMPTY_SCHEMA
 
 
-def _field(node: Node, name: str) -> Node:
+def _selected_field_schema(node: SchemaNode, name: str) -> SchemaNode:
     """Return the schema of a selected field. Raises ``_CompileError`` if there is none."""
-    if node.get(EMBEDDED) and name in HEAD:
-        return NOTHING_SAID
+    if node.get(X_EMBEDDED_RESOURCE) and name in IMPLICIT_ROOT_FIELDS:
+        return EMPTY_SCHEMA
     if not node.get("properties"):
-        return _element(node) if node.get("type") == "object" else NOTHING_SAID
+        return _element_schema(node) if node.get("type") == "object" else EMPTY_SCHEMA
     for field, inside in node["properties"].items():
-        if name in spellings(field):
-            found: Node = inside
+        if name in escaped_field_names(field):
+            found: SchemaNode = inside
             return found
     raise _CompileError(f"undefined field '{name}'")

@@ -15,32 +15,39 @@ from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED, Cause
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.label_validation import among
-from wavetank.model.api.structural.name_validation import names_are_good
-from wavetank.model.api.structural.patterns import syntax_problem
-from wavetank.model.api.structural.prune_and_default import completed_as, pruned_as
+from wavetank.model.api.label_validation import validate_one_of
+from wavetank.model.api.structural.name_validation import validate_crd_names
+from wavetank.model.api.structural.patterns import pattern_syntax_error
+from wavetank.model.api.structural.prune_and_default import (
+    apply_schema_defaults,
+    prune_unknown_fields,
+)
 from wavetank.model.api.structural.re2_syntax import InvalidPattern
-from wavetank.model.api.structural.schema import INT_OR_STRING, PRESERVES, Node
-from wavetank.model.api.structural.value_validation import check
+from wavetank.model.api.structural.schema import (
+    X_INT_OR_STRING,
+    X_PRESERVE_UNKNOWN_FIELDS,
+    SchemaNode,
+)
+from wavetank.model.api.structural.value_validation import validate_against_schema
 
 Causes = Iterator[Cause]
 
-DEPTH_LIMIT = 100
+MAX_SCHEMA_DEPTH = 100
 """The maximum nesting depth of a schema. The real API server is limited only by its memory."""
 
 
-def definition(obj: CustomResourceDefinition) -> Causes:
+def validate_crd(obj: CustomResourceDefinition) -> Causes:
     """Validate a CustomResourceDefinition."""
-    yield from names_are_good(obj)
-    if "validation" not in obj.spec.rest and obj.rest.get("apiVersion") != _OLD:
-        yield from schemas(obj)
+    yield from validate_crd_names(obj)
+    if "validation" not in obj.spec.rest and obj.rest.get("apiVersion") != _V1BETA1_API_VERSION:
+        yield from validate_crd_schemas(obj)
 
 
-_OLD = "apiextensions.k8s.io/v1beta1"
+_V1BETA1_API_VERSION = "apiextensions.k8s.io/v1beta1"
 """The API version in which schemas are optional and need not be structural."""
 
 
-def schemas(definition: CustomResourceDefinition) -> Causes:
+def validate_crd_schemas(definition: CustomResourceDefinition) -> Causes:
     """Validate the schemas of a definition."""
     spec = definition.spec
     if spec.rest.get("preserveUnknownFields") is True:
@@ -54,70 +61,83 @@ def schemas(definition: CustomResourceDefinition) -> Causes:
             yield Cause(at, REQUIRED, "schemas are required")
         elif all(same_json(each, other) for other in found):
             if not number:
-                yield from _root(root, "spec.validation.openAPIV3Schema")
+                yield from _validate_root_schema(root, "spec.validation.openAPIV3Schema")
         else:
-            yield from _root(root, at)
+            yield from _validate_root_schema(root, at)
 
 
-_UNSUPPORTED = ("$ref", "$schema", "definitions", "dependencies", "id", "patternProperties")
-_TYPES = ("array", "boolean", "integer", "number", "object", "string")
+_UNSUPPORTED_KEYWORDS = (
+    "$ref",
+    "$schema",
+    "definitions",
+    "dependencies",
+    "id",
+    "patternProperties",
+)
+_SCHEMA_TYPES = ("array", "boolean", "integer", "number", "object", "string")
 
 
-def _root(node: Node, path: str) -> Causes:
+def _validate_root_schema(node: SchemaNode, path: str) -> Causes:
     if node.get("type") not in (None, "object"):
         yield Cause(f"{path}.type", INVALID, "must be object at the root")
     if node.get("nullable"):
         yield Cause(f"{path}.nullable", FORBIDDEN, "cannot be true at the root")
-    yield from _node(node, path, 0)
+    yield from _validate_schema_node(node, path, 0)
 
 
-def _node(node: Any, path: str, depth: int) -> Causes:
+def _validate_schema_node(node: Any, path: str, depth: int) -> Causes:
     """Validate one schema node, recursively."""
-    if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
-        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
+    if not isinstance(node, Mapping) or depth > MAX_SCHEMA_DEPTH:
+        yield Cause(
+            path, INVALID, f"expected a schema nested at most {MAX_SCHEMA_DEPTH} levels deep"
+        )
         return
     if not isinstance(node.get("type") or "", str):
         yield Cause(f"{path}.type", INVALID, "must be a string")
         return
-    is_untyped = node.get(PRESERVES) or node.get(INT_OR_STRING)
+    is_untyped = node.get(X_PRESERVE_UNKNOWN_FIELDS) or node.get(X_INT_OR_STRING)
     if not node.get("type") and not is_untyped:
         where = "at the root" if not depth else "for specified object fields"
         yield Cause(f"{path}.type", REQUIRED, f"must not be empty {where}")
-    for key in filter(node.get, _UNSUPPORTED):
+    for key in filter(node.get, _UNSUPPORTED_KEYWORDS):
         yield Cause(f"{path}.{key}", FORBIDDEN, "is not supported")
     if node.get("additionalItems") is not None:
         yield Cause(f"{path}.additionalItems", FORBIDDEN, "is not supported")
     map_type = node.get("x-kubernetes-map-type")
-    yield from among(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
+    yield from validate_one_of(map_type, ("atomic", "granular"), f"{path}.x-kubernetes-map-type")
     if map_type is not None and node.get("type") != "object":
         yield Cause(f"{path}.type", INVALID, "must be object if x-kubernetes-map-type is set")
-    yield from among(node.get("type") or None, _TYPES, f"{path}.type")
-    if node.get(PRESERVES) is False:
-        yield Cause(f"{path}.{PRESERVES}", INVALID, "must be true or unset")
+    yield from validate_one_of(node.get("type") or None, _SCHEMA_TYPES, f"{path}.type")
+    if node.get(X_PRESERVE_UNKNOWN_FIELDS) is False:
+        yield Cause(f"{path}.{X_PRESERVE_UNKNOWN_FIELDS}", INVALID, "must be true or unset")
     if node.get("uniqueItems"):
         what = "uniqueItems cannot be set to true since the runtime complexity becomes quadratic"
         yield Cause(f"{path}.uniqueItems", FORBIDDEN, what)
-    causes = [*_inside(node, path, depth), *_list(node, path), *_pattern(node, path)]
+    causes = [
+        *_validate_child_schemas(node, path, depth),
+        *_validate_list_type(node, path),
+        *_validate_pattern(node, path),
+    ]
     yield from causes
     if node.get("default") is not None and not causes:
-        yield from _default(node, path)
+        yield from _validate_schema_default(node, path)
 
 
-def _pattern(node: Node, path: str) -> Causes:
+def _validate_pattern(node: SchemaNode, path: str) -> Causes:
     pattern = node.get("pattern")
     if pattern is not None and not isinstance(pattern, str):
         yield Cause(f"{path}.pattern", INVALID, "must be a string")
-    elif pattern and isinstance(problem := syntax_problem(pattern), InvalidPattern):
+    elif pattern and isinstance(problem := pattern_syntax_error(pattern), InvalidPattern):
         what = f"must be a valid regular expression in RE2's syntax, but isn't: {problem}"
         yield Cause(f"{path}.pattern", INVALID, what)
 
 
-def _inside(node: Node, path: str, depth: int) -> Causes:
+def _validate_child_schemas(node: SchemaNode, path: str, depth: int) -> Causes:
     fields, additional, items = (
         node.get(key) for key in ("properties", "additionalProperties", "items")
     )
     for name, inside in (fields or {}).items():
-        yield from _node(inside, f"{path}.properties[{name}]", depth + 1)
+        yield from _validate_schema_node(inside, f"{path}.properties[{name}]", depth + 1)
     if additional is False:
         what = "must not be false"
         yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
@@ -126,12 +146,12 @@ def _inside(node: Node, path: str, depth: int) -> Causes:
             what = "additionalProperties and properties are mutual exclusive"
             yield Cause(f"{path}.additionalProperties", FORBIDDEN, what)
         if additional is not True:
-            yield from _node(additional, f"{path}.additionalProperties", depth + 1)
+            yield from _validate_schema_node(additional, f"{path}.additionalProperties", depth + 1)
     if isinstance(items, list):
         what = "items must be a schema object and not an array"
         yield Cause(f"{path}.items", FORBIDDEN, what)
     elif items is not None:
-        yield from _node(items, f"{path}.items", depth + 1)
+        yield from _validate_schema_node(items, f"{path}.items", depth + 1)
     elif node.get("type") == "array":
         yield Cause(f"{path}.items", REQUIRED, "must be specified")
     for key in ("allOf", "anyOf", "oneOf", "not"):
@@ -139,20 +159,29 @@ def _inside(node: Node, path: str, depth: int) -> Causes:
         for number, each in enumerate(given if isinstance(given, list) else [given]):
             at = f"{path}.{key}" if key == "not" else f"{path}.{key}[{number}]"
             if each is not None:
-                yield from _of_values(each, node, at, depth + 1)
+                yield from _validate_combinator_schema(each, node, at, depth + 1)
 
 
-_NOT_OF_VALUES = ("type", "default", "additionalProperties", "nullable", "description", "title")
+_FORBIDDEN_IN_COMBINATORS = (
+    "type",
+    "default",
+    "additionalProperties",
+    "nullable",
+    "description",
+    "title",
+)
 
 
-def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
+def _validate_combinator_schema(node: Any, parent: SchemaNode, path: str, depth: int) -> Causes:
     """Validate that a schema under ``allOf`` or the like contains only value validations."""
-    if not isinstance(node, Mapping) or depth > DEPTH_LIMIT:
-        yield Cause(path, INVALID, f"expected a schema nested at most {DEPTH_LIMIT} levels deep")
+    if not isinstance(node, Mapping) or depth > MAX_SCHEMA_DEPTH:
+        yield Cause(
+            path, INVALID, f"expected a schema nested at most {MAX_SCHEMA_DEPTH} levels deep"
+        )
         return
-    yield from _pattern(node, path)
-    for key in _NOT_OF_VALUES:
-        is_type = key == "type" and parent.get(INT_OR_STRING)
+    yield from _validate_pattern(node, path)
+    for key in _FORBIDDEN_IN_COMBINATORS:
+        is_type = key == "type" and parent.get(X_INT_OR_STRING)
         if node.get(key) and not is_type:
             yield Cause(f"{path}.{key}", FORBIDDEN, "must be empty to be structural")
     for name, inside in (node.get("properties") or {}).items():
@@ -161,22 +190,24 @@ def _of_values(node: Any, parent: Node, path: str, depth: int) -> Causes:
         if known is None:
             what = f"because it is defined in {path}.properties[{name}]"
             yield Cause(at, REQUIRED, what)
-        yield from _of_values(inside, known or {}, at, depth + 1)
+        yield from _validate_combinator_schema(inside, known or {}, at, depth + 1)
     items = node.get("items")
     if items is not None:
-        yield from _of_values(items, parent.get("items") or {}, f"{path}.items", depth + 1)
+        yield from _validate_combinator_schema(
+            items, parent.get("items") or {}, f"{path}.items", depth + 1
+        )
     for key in ("allOf", "anyOf", "oneOf", "not"):
         given = node.get(key)
         for each in given if isinstance(given, list) else [given]:
             if each is not None:
-                yield from _of_values(each, parent, f"{path}.{key}", depth + 1)
+                yield from _validate_combinator_schema(each, parent, f"{path}.{key}", depth + 1)
 
 
-def _list(node: Node, path: str) -> Causes:
+def _validate_list_type(node: SchemaNode, path: str) -> Causes:
     """Validate list types: a list-map must have keys, and its items must declare them."""
     of_keys, of_type = "x-kubernetes-list-map-keys", "x-kubernetes-list-type"
     keys, type, items = node.get(of_keys) or (), node.get(of_type), node.get("items")
-    yield from among(type, ("atomic", "set", "map"), f"{path}.{of_type}")
+    yield from validate_one_of(type, ("atomic", "set", "map"), f"{path}.{of_type}")
     if type is not None and node.get("type") != "array":
         reason = INVALID if node.get("type") else REQUIRED
         yield Cause(f"{path}.type", reason, f"must be array if {of_type} is set")
@@ -205,10 +236,12 @@ def _list(node: Node, path: str) -> Causes:
                 yield Cause(f"{path}.items.properties[{key}].default", REQUIRED, what)
 
 
-def _default(node: Node, path: str) -> Causes:
+def _validate_schema_default(node: SchemaNode, path: str) -> Causes:
     """Validate a default: it must satisfy the schema and contain no unknown fields."""
     default = node["default"]
-    if not same_json(pruned_as(default, node), default):
+    if not same_json(prune_unknown_fields(default, node), default):
         yield Cause(f"{path}.default", INVALID, "must not have unknown fields")
-    for cause in check(completed_as(default, node), node, f"{path}.default"):
+    for cause in validate_against_schema(
+        apply_schema_defaults(default, node), node, f"{path}.default"
+    ):
         yield Cause(cause.field, cause.reason, cause.message)

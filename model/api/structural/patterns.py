@@ -11,11 +11,11 @@ from collections.abc import Iterator, Mapping
 from functools import lru_cache
 from typing import Any
 
-from wavetank.model.api.causes import join
+from wavetank.model.api.causes import join_field_path
 from wavetank.model.api.structural.re2_syntax import (
     InvalidPattern,
-    Node,
     PatternNotUnderstood,
+    RegexNode,
     parse_pattern,
 )
 
@@ -23,15 +23,15 @@ MAX_STATES = 100_000
 """Maximum size of an automaton. A larger pattern is not understood."""
 
 _MAX_CACHED_STEPS = 2_000
-_ACCEPT = 0
+_ACCEPT_STATE = 0
 
 
 class Automaton:
     """A compiled pattern. Each state is (kind, argument, successors)."""
 
-    def __init__(self, node: Node) -> None:
+    def __init__(self, node: RegexNode) -> None:
         self._states: list[tuple[str, Any, list[int]]] = [("accept", None, [])]
-        self._start = self._compile(node, _ACCEPT)
+        self._start = self._compile(node, _ACCEPT_STATE)
 
     def _add(self, kind: str, argument: Any, successors: list[int]) -> int:
         if len(self._states) >= MAX_STATES:
@@ -39,7 +39,7 @@ class Automaton:
         self._states.append((kind, argument, successors))
         return len(self._states) - 1
 
-    def _compile(self, node: Node, after: int) -> int:
+    def _compile(self, node: RegexNode, after: int) -> int:
         """Add the states that match ``node`` and continue at ``after``. Return the first."""
         if node[0] == "all":
             for each in reversed(node[1]):
@@ -76,16 +76,16 @@ class Automaton:
             following = steps[key]
             if following is None:
                 return True
-            current, before = following, _class_of(char)
+            current, before = following, _boundary_char_class(char)
         return False
 
     def _step(self, current: frozenset[int], before: str, char: str) -> frozenset[int] | None:
         """Return the states after ``char`` ("" at the end), or None if a match ends before it."""
-        holding = _assertions_between(before, _class_of(char))
+        holding = _assertions_between(before, _boundary_char_class(char))
         waiting, seen, following = [self._start, *current], set(), set()
         while waiting:
             state = waiting.pop()
-            if state == _ACCEPT:
+            if state == _ACCEPT_STATE:
                 return None
             if state not in seen:
                 seen.add(state)
@@ -97,7 +97,7 @@ class Automaton:
         return frozenset(following)
 
 
-def _class_of(char: str) -> str:
+def _boundary_char_class(char: str) -> str:
     """Reduce a character to what assertions can tell apart."""
     if char in ("", "\n"):
         return char
@@ -132,7 +132,7 @@ def may_match(pattern: str, text: str) -> bool:
 
 
 @lru_cache(maxsize=1024)
-def syntax_problem(pattern: str) -> InvalidPattern | PatternNotUnderstood | None:
+def pattern_syntax_error(pattern: str) -> InvalidPattern | PatternNotUnderstood | None:
     """Return what is wrong with a pattern, without the cost of compiling it."""
     try:
         parse_pattern(pattern)
@@ -141,7 +141,9 @@ def syntax_problem(pattern: str) -> InvalidPattern | PatternNotUnderstood | None
     return None
 
 
-def unchecked_values(value: Any, schema: Any, path: str = "") -> Iterator[tuple[str, str]]:
+def values_with_unsupported_pattern(
+    value: Any, schema: Any, path: str = ""
+) -> Iterator[tuple[str, str]]:
     """Yield the path of each string whose pattern is not understood, with the reason."""
     if not isinstance(schema, Mapping):
         return
@@ -150,11 +152,13 @@ def unchecked_values(value: Any, schema: Any, path: str = "") -> Iterator[tuple[
             yield path, f"not checked against the pattern '{pattern}': {problem}"
     elif isinstance(value, list):
         for number, item in enumerate(value):
-            yield from unchecked_values(item, schema.get("items"), f"{path}[{number}]")
+            yield from values_with_unsupported_pattern(
+                item, schema.get("items"), f"{path}[{number}]"
+            )
     elif isinstance(value, dict):
         for name, item in value.items():
             inside = (schema.get("properties") or {}).get(name, schema.get("additionalProperties"))
-            yield from unchecked_values(item, inside, join(path, name))
+            yield from values_with_unsupported_pattern(item, inside, join_field_path(path, name))
     for key in ("allOf", "anyOf", "oneOf"):
         for each in schema.get(key) or ():
-            yield from unchecked_values(value, each, path)
+            yield from values_with_unsupported_pattern(value, each, path)

@@ -11,10 +11,10 @@ from collections.abc import Callable
 from typing import Any
 from unicodedata import category
 
-Node = tuple[Any, ...]
+RegexNode = tuple[Any, ...]
 """("char", test), ("assert", name), ("all", nodes), ("any", nodes), ("repeat", node, min, max)."""
 
-CharTest = Callable[[str], bool]
+CharPredicate = Callable[[str], bool]
 
 MAX_REPEAT = 1000
 """RE2's limit for a repeat count, and for the product of nested ones."""
@@ -30,7 +30,7 @@ class PatternNotUnderstood(ValueError):
     """The pattern may be valid, but this implementation cannot evaluate it."""
 
 
-_POSIX = {
+_POSIX_CLASSES = {
     "alnum": "09AZaz",
     "alpha": "AZaz",
     "ascii": "\x00\x7f",
@@ -48,21 +48,23 @@ _POSIX = {
 }
 """The named classes. Each pair of characters is a range."""
 
-_PERL = {"d": _POSIX["digit"], "s": "\t\n\f\r  ", "w": _POSIX["word"]}
-_CONTROLS = {"a": "\a", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
-_ASSERTIONS = {"A": "text start", "z": "text end", "b": "boundary", "B": "no boundary"}
+_PERL_CLASSES = {"d": _POSIX_CLASSES["digit"], "s": "\t\n\f\r  ", "w": _POSIX_CLASSES["word"]}
+_CONTROL_ESCAPES = {"a": "\a", "f": "\f", "n": "\n", "r": "\r", "t": "\t", "v": "\v"}
+_ASSERTION_ESCAPES = {"A": "text start", "z": "text end", "b": "boundary", "B": "no boundary"}
 
-_CATEGORY = re.compile(r"C[cfnos]?|L[lmotu]?|M[cen]?|N[dlo]?|P[cdefios]?|S[ckmo]?|Z[lps]?")
-_REPEAT = re.compile(r"(?:[*+?]|\{(0|[1-9][0-9]*)(?:(,)(0|[1-9][0-9]*)?)?\})\??")
-_GROUP = re.compile(r"\((?:\?P?<[0-9A-Za-z_]+>|\?([imsU]*)(?:-([imsU]+))?([:)])|(?!\?))")
-_POSIX_CLASS = re.compile(r"\[:(\^?)([^\]]*?):\]")
-_CLASS_ESCAPE = re.compile(r"\\(?:([dDsSwW])|([pP])(?:\{(\^?)(\w+)\}|([A-Z])))")
-_NUMERIC_ESCAPE = re.compile(
+_UNICODE_CATEGORY_RE = re.compile(
+    r"C[cfnos]?|L[lmotu]?|M[cen]?|N[dlo]?|P[cdefios]?|S[ckmo]?|Z[lps]?"
+)
+_REPEAT_RE = re.compile(r"(?:[*+?]|\{(0|[1-9][0-9]*)(?:(,)(0|[1-9][0-9]*)?)?\})\??")
+_GROUP_START_RE = re.compile(r"\((?:\?P?<[0-9A-Za-z_]+>|\?([imsU]*)(?:-([imsU]+))?([:)])|(?!\?))")
+_POSIX_CLASS_RE = re.compile(r"\[:(\^?)([^\]]*?):\]")
+_CLASS_ESCAPE_RE = re.compile(r"\\(?:([dDsSwW])|([pP])(?:\{(\^?)(\w+)\}|([A-Z])))")
+_NUMERIC_ESCAPE_RE = re.compile(
     r"\\(?:(0[0-7]{0,2}|[1-7][0-7]{1,2})|x([0-9A-Fa-f]{2})|x\{([0-9A-Fa-f]+)\})"
 )
 
 
-def parse_pattern(pattern: str) -> Node:
+def parse_pattern(pattern: str) -> RegexNode:
     """Parse a pattern. Raises :class:`InvalidPattern` or :class:`PatternNotUnderstood`."""
     parser = _Parser(pattern)
     node = parser.alternatives(0)
@@ -71,23 +73,23 @@ def parse_pattern(pattern: str) -> Node:
     return node
 
 
-def _in_ranges(ends: str) -> CharTest:
+def _char_range_predicate(ends: str) -> CharPredicate:
     ranges = tuple(zip(ends[::2], ends[1::2], strict=True))
     return lambda char: any(low <= char <= high for low, high in ranges)
 
 
-def _in_unicode_class(name: str) -> CharTest:
+def _unicode_class_predicate(name: str) -> CharPredicate:
     if name == "Any":
         return lambda _: True
-    if not _CATEGORY.fullmatch(name):
+    if not _UNICODE_CATEGORY_RE.fullmatch(name):
         raise PatternNotUnderstood(f"the Unicode class {name} is not supported")
     return lambda char: category(char).startswith(name)
 
 
-def _repeat_product(node: Node) -> int:
+def _nested_repeat_count(node: RegexNode) -> int:
     if node[0] == "repeat":
-        return int(max(node[2], node[3] or 1) * _repeat_product(node[1]))
-    return max(map(_repeat_product, node[1]), default=1) if node[0] in ("all", "any") else 1
+        return int(max(node[2], node[3] or 1) * _nested_repeat_count(node[1]))
+    return max(map(_nested_repeat_count, node[1]), default=1) if node[0] in ("all", "any") else 1
 
 
 class _Parser:
@@ -106,7 +108,7 @@ class _Parser:
         self.at += len(expected) * is_next
         return is_next
 
-    def alternatives(self, depth: int) -> Node:
+    def alternatives(self, depth: int) -> RegexNode:
         if depth > MAX_DEPTH:
             raise PatternNotUnderstood(f"groups are nested more than {MAX_DEPTH} levels deep")
         branches = [self._sequence(depth)]
@@ -114,30 +116,30 @@ class _Parser:
             branches.append(self._sequence(depth))
         return ("any", tuple(branches))
 
-    def _sequence(self, depth: int) -> Node:
-        items: list[Node] = []
+    def _sequence(self, depth: int) -> RegexNode:
+        items: list[RegexNode] = []
         while self.at < len(self.text) and self.text[self.at] not in "|)":
-            if not (repeat := self._take(_REPEAT)):
+            if not (repeat := self._take(_REPEAT_RE)):
                 items += self._atoms(depth)
             elif not items:
                 raise InvalidPattern(f"missing argument to repetition operator: {repeat[0]}")
-            elif again := self._take(_REPEAT):
+            elif again := self._take(_REPEAT_RE):
                 raise InvalidPattern(f"invalid nested repetition operator: {repeat[0]}{again[0]}")
             else:
                 items[-1] = self._repeated(items[-1], repeat)
         return ("all", tuple(items))
 
-    def _repeated(self, node: Node, repeat: re.Match[str]) -> Node:
+    def _repeated(self, node: RegexNode, repeat: re.Match[str]) -> RegexNode:
         if repeat[1] is None:
             return ("repeat", node, int(repeat[0][0] == "+"), 1 if repeat[0][0] == "?" else None)
         least = int(repeat[1][:9])
         most = int(repeat[3][:9]) if repeat[3] else None if repeat[2] else least
         node = ("repeat", node, least, most)
-        if (most is not None and most < least) or _repeat_product(node) > MAX_REPEAT:
+        if (most is not None and most < least) or _nested_repeat_count(node) > MAX_REPEAT:
             raise InvalidPattern(f"invalid repeat count: {repeat[0]}")
         return node
 
-    def _atoms(self, depth: int) -> list[Node]:
+    def _atoms(self, depth: int) -> list[RegexNode]:
         """Parse one element. A change of flags yields no node, and quoted text yields many."""
         char = self.text[self.at]
         if char == "(":
@@ -149,7 +151,7 @@ class _Parser:
         if self._skip("^") or self._skip("$"):
             unit = "line" if "m" in self.flags else "text"
             return [("assert", f"{unit} {'start' if char == '^' else 'end'}")]
-        if char == "\\" and (name := _ASSERTIONS.get(self.text[self.at + 1 : self.at + 2])):
+        if char == "\\" and (name := _ASSERTION_ESCAPES.get(self.text[self.at + 1 : self.at + 2])):
             self.at += 2
             return [("assert", name)]
         if self._skip("\\Q"):
@@ -158,8 +160,8 @@ class _Parser:
             return [("char", self._with_case(each.__eq__)) for each in quoted]
         return [("char", self._class_escape() or self._with_case(self._character().__eq__))]
 
-    def _group(self, depth: int) -> list[Node]:
-        opening, outer = self._take(_GROUP), self.flags
+    def _group(self, depth: int) -> list[RegexNode]:
+        opening, outer = self._take(_GROUP_START_RE), self.flags
         if opening is None:
             start = self.text[self.at : self.at + 3]
             raise InvalidPattern(f"invalid or unsupported Perl syntax: {start}")
@@ -172,7 +174,7 @@ class _Parser:
         self.flags = outer
         return [node]
 
-    def _with_case(self, test: CharTest, is_negated: bool = False) -> CharTest:
+    def _with_case(self, test: CharPredicate, is_negated: bool = False) -> CharPredicate:
         """Apply the flag ``i`` to a test, and then the negation."""
         if "i" not in self.flags:
             return (lambda char: not test(char)) if is_negated else test
@@ -183,17 +185,19 @@ class _Parser:
 
         return test_any_case
 
-    def _class_escape(self) -> CharTest | None:
-        if not (found := self._take(_CLASS_ESCAPE)):
+    def _class_escape(self) -> CharPredicate | None:
+        if not (found := self._take(_CLASS_ESCAPE_RE)):
             return None
         if found[1]:
-            return self._with_case(_in_ranges(_PERL[found[1].lower()]), found[1].isupper())
+            return self._with_case(
+                _char_range_predicate(_PERL_CLASSES[found[1].lower()]), found[1].isupper()
+            )
         is_negated = (found[2] == "P") != bool(found[3])
-        return self._with_case(_in_unicode_class(found[4] or found[5]), is_negated)
+        return self._with_case(_unicode_class_predicate(found[4] or found[5]), is_negated)
 
     def _character(self) -> str:
         """Parse one literal or escaped character."""
-        if found := self._take(_NUMERIC_ESCAPE):
+        if found := self._take(_NUMERIC_ESCAPE_RE):
             code = int(found[1], 8) if found[1] else int(found[2] or found[3], 16)
             if code > 0x10FFFF:
                 raise InvalidPattern(f"invalid escape sequence: {found[0]}")
@@ -205,22 +209,22 @@ class _Parser:
             raise InvalidPattern("trailing backslash" if is_escaped else "missing closing ]")
         if not is_escaped or (char.isascii() and not char.isalnum()):
             return char
-        if char not in _CONTROLS:
+        if char not in _CONTROL_ESCAPES:
             raise InvalidPattern(f"invalid escape sequence: \\{char}")
-        return _CONTROLS[char]
+        return _CONTROL_ESCAPES[char]
 
-    def _bracket_class(self) -> CharTest:
+    def _bracket_class(self) -> CharPredicate:
         is_negated = self._skip("^")
         tests = [self._class_item()]
         while not self._skip("]"):
             tests.append(self._class_item())
         return lambda char: any(test(char) for test in tests) != is_negated
 
-    def _class_item(self) -> CharTest:
-        if named := self._take(_POSIX_CLASS):
-            if named[2] not in _POSIX:
+    def _class_item(self) -> CharPredicate:
+        if named := self._take(_POSIX_CLASS_RE):
+            if named[2] not in _POSIX_CLASSES:
                 raise InvalidPattern(f"invalid character class range: {named[0]}")
-            return self._with_case(_in_ranges(_POSIX[named[2]]), bool(named[1]))
+            return self._with_case(_char_range_predicate(_POSIX_CLASSES[named[2]]), bool(named[1]))
         if test := self._class_escape():
             return test
         low = high = self._character()
@@ -228,4 +232,4 @@ class _Parser:
             high = self._character()
         if high < low:
             raise InvalidPattern(f"invalid character class range: {low}-{high}")
-        return self._with_case(_in_ranges(low + high))
+        return self._with_case(_char_range_predicate(low + high))

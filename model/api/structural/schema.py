@@ -13,22 +13,22 @@ from wavetank.model.api.custom_resources import CustomResourceDefinition, Custom
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.values import frozen
 
-Node = Mapping[str, Any]
+SchemaNode = Mapping[str, Any]
 """The schema of one value; ``{}`` imposes no constraints."""
 
-NOTHING_SAID: Node = {}
+EMPTY_SCHEMA: SchemaNode = {}
 
-PRESERVES = "x-kubernetes-preserve-unknown-fields"
-INT_OR_STRING = "x-kubernetes-int-or-string"
-EMBEDDED = "x-kubernetes-embedded-resource"
-RULES = "x-kubernetes-validations"
+X_PRESERVE_UNKNOWN_FIELDS = "x-kubernetes-preserve-unknown-fields"
+X_INT_OR_STRING = "x-kubernetes-int-or-string"
+X_EMBEDDED_RESOURCE = "x-kubernetes-embedded-resource"
+X_VALIDATIONS = "x-kubernetes-validations"
 
-HEAD = ("apiVersion", "kind", "metadata")
+IMPLICIT_ROOT_FIELDS = ("apiVersion", "kind", "metadata")
 """The fields that every object has, regardless of its schema."""
 
 
 @frozen(eq=False)
-class Schema:
+class StructuralSchema:
     """The schema and related settings of one version of a custom kind.
 
     - ``root``: the schema of the whole object.
@@ -39,48 +39,54 @@ class Schema:
     - ``selectable``: the fields that field selectors may use, such as ``spec.color``.
     """
 
-    root: Node
+    root: SchemaNode
     keeps_all: bool = False
     scale: Mapping[str, str] = {}
     has_rules: bool = False
-    stored: Schema | None = None
+    stored: StructuralSchema | None = None
     selectable: tuple[str, ...] = ()
 
 
-def schema_of(definition: CustomResourceDefinition, version: CustomResourceVersion) -> Schema:
+def build_structural_schema(
+    definition: CustomResourceDefinition, version: CustomResourceVersion
+) -> StructuralSchema:
     """Build the schema of one version of a definition."""
     validation = thaw(version.rest.get("schema")) or {}
-    root = validation.get("openAPIV3Schema") or NOTHING_SAID
+    root = validation.get("openAPIV3Schema") or EMPTY_SCHEMA
     scale = thaw(version.subresources.get("scale")) or {}
     keeps_all = definition.spec.rest.get("preserveUnknownFields") is True or not root
     stored = None
     if not version.storage and "webhook" not in (definition.spec.rest.get("conversion") or ()):
         storage_schemas = (
-            schema_of(definition, each) for each in definition.spec.versions if each.storage
+            build_structural_schema(definition, each)
+            for each in definition.spec.versions
+            if each.storage
         )
         stored = next(storage_schemas, None)
     fields = version.rest.get("selectableFields") or ()
     selectable = tuple(each.get("jsonPath", "").removeprefix(".") for each in fields)
-    return Schema(root, keeps_all, scale, _has(root, RULES), stored, selectable)
+    return StructuralSchema(
+        root, keeps_all, scale, _contains_keyword(root, X_VALIDATIONS), stored, selectable
+    )
 
 
-def _has(node: Any, key: str) -> bool:
+def _contains_keyword(node: Any, key: str) -> bool:
     if isinstance(node, Mapping):
-        return key in node or any(_has(item, key) for item in node.values())
-    return isinstance(node, list) and any(_has(item, key) for item in node)
+        return key in node or any(_contains_keyword(item, key) for item in node.values())
+    return isinstance(node, list) and any(_contains_keyword(item, key) for item in node)
 
 
-def of_field(node: Node, name: str) -> Node | None:
+def property_schema(node: SchemaNode, name: str) -> SchemaNode | None:
     """Return the schema of an object's field or map entry, or None if it is not declared."""
-    found: Node | None = (node.get("properties") or {}).get(name)
+    found: SchemaNode | None = (node.get("properties") or {}).get(name)
     if found is not None:
         return found
     additional = node.get("additionalProperties")
     if additional is None or additional is False:
         return None
-    return additional if isinstance(additional, Mapping) else NOTHING_SAID
+    return additional if isinstance(additional, Mapping) else EMPTY_SCHEMA
 
 
-def of_items(node: Node) -> Node:
+def items_schema(node: SchemaNode) -> SchemaNode:
     """Return the schema of a list's items."""
-    return node.get("items") or NOTHING_SAID
+    return node.get("items") or EMPTY_SCHEMA

@@ -17,56 +17,60 @@ from wavetank.model.api.causes import (
     REQUIRED,
     TYPE_INVALID,
     Cause,
-    join,
-    words,
+    describe_json_value,
+    join_field_path,
 )
 from wavetank.model.api.codec import same_json
 from wavetank.model.api.json_mapping import ABSENT
-from wavetank.model.api.structural.formats import is_of_format
+from wavetank.model.api.structural.formats import matches_format
 from wavetank.model.api.structural.patterns import may_match
 from wavetank.model.api.structural.schema import (
-    EMBEDDED,
-    HEAD,
-    INT_OR_STRING,
-    Node,
-    of_field,
-    of_items,
+    IMPLICIT_ROOT_FIELDS,
+    X_EMBEDDED_RESOURCE,
+    X_INT_OR_STRING,
+    SchemaNode,
+    items_schema,
+    property_schema,
 )
 
 Causes = Iterator[Cause]
 
 TOO_LONG, TOO_MANY = "FieldValueTooLong", "FieldValueTooMany"
 
-BLOCKING = (REQUIRED, NOT_SUPPORTED, TOO_LONG, TOO_MANY, TYPE_INVALID)
+CEL_BLOCKING_REASONS = (REQUIRED, NOT_SUPPORTED, TOO_LONG, TOO_MANY, TYPE_INVALID)
 """Error reasons that prevent the CEL validation rules from being evaluated."""
 
 
-def check(value: Any, node: Node, path: str = "", old: Any = ABSENT) -> Causes:
+def validate_against_schema(
+    value: Any, node: SchemaNode, path: str = "", old: Any = ABSENT
+) -> Causes:
     """Validate a value against a schema node. ``old`` is its previous value, if known."""
     if old is not ABSENT and same_json(old, value):
         return
     if value is None and node.get("nullable"):
         return
     wanted = node.get("type")
-    if node.get(INT_OR_STRING):
+    if node.get(X_INT_OR_STRING):
         if isinstance(value, bool) or not isinstance(value, int | str):
-            yield _of_type(path, "integer,string", value)
+            yield _wrong_type_cause(path, "integer,string", value)
             return
     elif wanted and not _is_of_type(value, wanted):
-        yield _of_type(path, wanted, value)
+        yield _wrong_type_cause(path, wanted, value)
         return
-    yield from _check_value(value, node, path)
+    yield from _check_value_constraints(value, node, path)
     if isinstance(value, dict):
-        yield from _check_fields(value, node, path, old)
+        yield from _check_properties(value, node, path, old)
     elif isinstance(value, list):
         yield from _check_items(value, node, path, old)
 
 
-def _of_type(path: str, wanted: str, value: Any) -> Cause:
-    return Cause(path, TYPE_INVALID, f"{path} in body must be of type {wanted}: {words(value)}")
+def _wrong_type_cause(path: str, wanted: str, value: Any) -> Cause:
+    return Cause(
+        path, TYPE_INVALID, f"{path} in body must be of type {wanted}: {describe_json_value(value)}"
+    )
 
 
-_TYPES: Mapping[str, type | tuple[type, ...]] = {
+_PYTHON_TYPES: Mapping[str, type | tuple[type, ...]] = {
     "object": dict,
     "array": list,
     "string": str,
@@ -81,27 +85,27 @@ def _is_of_type(value: Any, wanted: str) -> bool:
         return wanted == "boolean"
     if wanted == "integer" and isinstance(value, float):
         return value.is_integer()
-    return isinstance(value, _TYPES.get(wanted, ()))
+    return isinstance(value, _PYTHON_TYPES.get(wanted, ()))
 
 
 # -- single values ------------------------------------------------------------------------------
 
 
-def _check_value(value: Any, node: Node, path: str) -> Causes:
+def _check_value_constraints(value: Any, node: SchemaNode, path: str) -> Causes:
     """Apply the schema's constraints on the value itself, without descending into it."""
     values = node.get("enum")
     if values and not any(same_json(value, each) for each in values):
-        supported = ", ".join(map(words, values))
-        what = f"Unsupported value: {words(value)}: supported values: {supported}"
+        supported = ", ".join(map(describe_json_value, values))
+        what = f"Unsupported value: {describe_json_value(value)}: supported values: {supported}"
         yield Cause(path, NOT_SUPPORTED, what)
     if isinstance(value, str):
-        yield from _check_text(value, node, path)
+        yield from _check_string(value, node, path)
     elif isinstance(value, int | float) and not isinstance(value, bool):
         yield from _check_number(value, node, path)
-    yield from _check_alternatives(value, node, path)
+    yield from _check_schema_combinators(value, node, path)
 
 
-def _check_text(value: str, node: Node, path: str) -> Causes:
+def _check_string(value: str, node: SchemaNode, path: str) -> Causes:
     most, least = node.get("maxLength"), node.get("minLength")
     if most is not None and len(value) > most:
         yield Cause(path, TOO_LONG, f"Too long: may not be more than {most} characters")
@@ -110,15 +114,15 @@ def _check_text(value: str, node: Node, path: str) -> Causes:
     elif (pattern := node.get("pattern")) and not may_match(pattern, value):
         yield Cause(path, INVALID, f"{path} in body should match '{pattern}'")
     format = node.get("format")
-    if format and not is_of_format(value, format):
-        yield _of_type(path, format, value)
+    if format and not matches_format(value, format):
+        yield _wrong_type_cause(path, format, value)
 
 
-_RANGES = {"int32": 31, "int64": 63}
+_INT_MAGNITUDE_BITS = {"int32": 31, "int64": 63}
 
 
-def _check_number(value: int | float, node: Node, path: str) -> Causes:
-    bits = _RANGES.get(node.get("format", ""))
+def _check_number(value: int | float, node: SchemaNode, path: str) -> Causes:
+    bits = _INT_MAGNITUDE_BITS.get(node.get("format", ""))
     if bits is not None and not -(2**bits) <= value < 2**bits:
         yield Cause(path, INVALID, f"{path} in body must be of type {node['format']}")
     for field, sign, what in (("maximum", 1, "less than"), ("minimum", -1, "greater than")):
@@ -130,13 +134,13 @@ def _check_number(value: int | float, node: Node, path: str) -> Causes:
             or_equal = "" if excluded else " or equal to"
             yield Cause(path, INVALID, f"{path} in body should be {what}{or_equal} {bound}")
     factor = node.get("multipleOf")
-    if factor and not _is_multiple(value, factor):
+    if factor and not _is_multiple_of(value, factor):
         yield Cause(path, INVALID, f"{path} in body should be a multiple of {factor}")
     elif factor is not None and factor <= 0:
         yield Cause(path, INVALID, f"the multipleOf of {path} must be positive, found {factor}")
 
 
-def _is_multiple(value: int | float, factor: int | float) -> bool:
+def _is_multiple_of(value: int | float, factor: int | float) -> bool:
     """Kubernetes truncates the quotient, so it tolerates only a rounding error that raises it."""
     if isinstance(value, int) and isinstance(factor, int):
         return value % factor == 0
@@ -144,14 +148,14 @@ def _is_multiple(value: int | float, factor: int | float) -> bool:
     return quotient % 1 <= 2e-9 * max(quotient, 0)
 
 
-def _check_alternatives(value: Any, node: Node, path: str) -> Causes:
+def _check_schema_combinators(value: Any, node: SchemaNode, path: str) -> Causes:
     """Apply ``allOf``, ``anyOf``, ``oneOf`` and ``not``."""
 
-    def holds(each: Node) -> bool:
-        return next(check(value, each, path), None) is None
+    def holds(each: SchemaNode) -> bool:
+        return next(validate_against_schema(value, each, path), None) is None
 
     for each in node.get("allOf") or ():
-        yield from check(value, each, path)
+        yield from validate_against_schema(value, each, path)
     if node.get("anyOf") and not any(map(holds, node["anyOf"])):
         yield Cause(path, INVALID, f"{path} in body must validate at least one schema (anyOf)")
     if node.get("oneOf"):
@@ -167,7 +171,7 @@ def _check_alternatives(value: Any, node: Node, path: str) -> Causes:
 # -- objects and lists --------------------------------------------------------------------------
 
 
-def _check_fields(value: dict[str, Any], node: Node, path: str, old: Any) -> Causes:
+def _check_properties(value: dict[str, Any], node: SchemaNode, path: str, old: Any) -> Causes:
     before = old if isinstance(old, dict) else {}
     most, least = node.get("maxProperties"), node.get("minProperties")
     if most is not None and len(value) > most:
@@ -176,44 +180,46 @@ def _check_fields(value: dict[str, Any], node: Node, path: str, old: Any) -> Cau
         yield Cause(path, INVALID, f"{path} in body should have at least {least} properties")
     for name in node.get("required") or ():
         if name not in value:
-            yield Cause(join(path, name), REQUIRED, "Required value")
-    if node.get(EMBEDDED):
-        yield from _check_embedded(value, path)
+            yield Cause(join_field_path(path, name), REQUIRED, "Required value")
+    if node.get(X_EMBEDDED_RESOURCE):
+        yield from _check_embedded_resource(value, path)
     for name, item in value.items():
-        inside = of_field(node, name)
-        if inside is not None and (path or name not in HEAD):
-            yield from check(item, inside, join(path, name), before.get(name, ABSENT))
+        inside = property_schema(node, name)
+        if inside is not None and (path or name not in IMPLICIT_ROOT_FIELDS):
+            yield from validate_against_schema(
+                item, inside, join_field_path(path, name), before.get(name, ABSENT)
+            )
 
 
-def _check_embedded(value: dict[str, Any], path: str) -> Causes:
+def _check_embedded_resource(value: dict[str, Any], path: str) -> Causes:
     """Validate that an embedded resource has an apiVersion and a kind."""
     for name in ("apiVersion", "kind"):
         if not isinstance(value.get(name), str) or not value[name]:
-            yield Cause(join(path, name), REQUIRED, "must not be empty")
+            yield Cause(join_field_path(path, name), REQUIRED, "must not be empty")
 
 
-def _check_items(value: list[Any], node: Node, path: str, old: Any) -> Causes:
+def _check_items(value: list[Any], node: SchemaNode, path: str, old: Any) -> Causes:
     most, least = node.get("maxItems"), node.get("minItems")
     if most is not None and len(value) > most:
         yield Cause(path, TOO_MANY, f"Too many: {len(value)}: must have at most {most} items")
     if least is not None and len(value) < least:
         yield Cause(path, INVALID, f"{path} in body should have at least {least} items")
-    inside, kind = of_items(node), node.get("x-kubernetes-list-type")
-    names = [_name_of(item, node) for item in value]
+    inside, kind = items_schema(node), node.get("x-kubernetes-list-type")
+    names = [_list_item_key(item, node) for item in value]
     before: dict[str, Any] = {}
     if kind == "map" and isinstance(old, list):
-        before = {_name_of(item, node): item for item in old}
+        before = {_list_item_key(item, node): item for item in old}
     seen: set[str] = set()
     for number, item in enumerate(value):
         at, name = f"{path}[{number}]", names[number]
-        yield from check(item, inside, at, before.get(name, ABSENT))
+        yield from validate_against_schema(item, inside, at, before.get(name, ABSENT))
         if kind in ("map", "set"):
             if name in seen:
                 yield Cause(at, DUPLICATE, f"Duplicate value: {name}")
             seen.add(name)
 
 
-def _name_of(item: Any, node: Node) -> str:
+def _list_item_key(item: Any, node: SchemaNode) -> str:
     """Return the item's identity in a list-map or a set, as text. 1 and true are distinct."""
     keys = node.get("x-kubernetes-list-map-keys") or ()
     if node.get("x-kubernetes-list-type") == "map" and isinstance(item, dict):

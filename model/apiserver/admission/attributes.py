@@ -5,19 +5,19 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.kind import Kind
-from wavetank.model.api.kinds import kind_named, store_key
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import FromCache, Part, read
+from wavetank.model.api.kinds import kind_by_name, store_key
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import GetFromCache, Subroutine, etcd_get
 from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.values import frozen
 
 CREATE, UPDATE, DELETE = "CREATE", "UPDATE", "DELETE"
-RESIZE = "resize"
+RESIZE_SUBRESOURCE = "resize"
 
 
 @frozen
-class About:
+class AdmissionAttributes:
     """The attributes of one admission request.
 
     - ``operation``: CREATE, UPDATE or DELETE.
@@ -46,22 +46,22 @@ class About:
     @property
     def row(self) -> Kind:
         """Return the object's :class:`Kind`."""
-        return self.defined or kind_named(self.subject.kind)
+        return self.defined or kind_by_name(self.subject.kind)
 
     @property
     def name(self) -> str:
         """Return the name for error messages: ``generateName`` if there is no name yet."""
         return str(self.subject.metadata.name or self.subject.metadata.generate_name)
 
-    def refused(self, why: str, policy: Policy = Policy.OTHER, *names: str) -> Response:
+    def refused(self, why: str, policy: DenialReason = DenialReason.OTHER, *names: str) -> Response:
         """Return the 403 Forbidden response with which a plugin rejects the request."""
         key = f"{self.subject.metadata.namespace}/{self.name}".removeprefix("/")
         return forbidden(self.subject.kind, key, why, policy, *names)
 
 
-def looked_up(kind: str, key: str) -> Part:
+def get_from_cache_or_etcd(kind: str, key: str) -> Subroutine:
     """Return an object from the watch cache, or from etcd on a miss; None if it does not exist."""
-    if cached := (yield FromCache(kind, key)):
+    if cached := (yield GetFromCache(kind, key)):
         return cached.obj
-    found = yield from read(store_key(kind, key))
+    found = yield from etcd_get(store_key(kind, key))
     return None if found is None else found.value

@@ -9,56 +9,64 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from wavetank.model.api.causes import nearest
+from wavetank.model.api.causes import did_you_mean
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
-from wavetank.model.api.structural.cel_validation import Rules
-from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Down, Webhook
+from wavetank.model.api.structural.cel_validation import CelEvaluator
+from wavetank.model.apiserver.admission.simulated_webhooks import (
+    FixedVerdictWebhook,
+    SimulatedWebhook,
+    UnreachableWebhook,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-LIFECYCLE = "NamespaceLifecycle"
-LIMIT_RANGER = "LimitRanger"
-SERVICE_ACCOUNT = "ServiceAccount"
-NODE_TAINT = "TaintNodesByCondition"
-POD_SECURITY = "PodSecurity"
-PRIORITY = "Priority"
-TOLERATIONS = "DefaultTolerationSeconds"
-STORAGE_CLASS = "DefaultStorageClass"
-STORAGE_IN_USE = "StorageObjectInUseProtection"
-CLAIM_RESIZE = "PersistentVolumeClaimResize"
-RUNTIME = "RuntimeClass"
-INGRESS_CLASS = "DefaultIngressClass"
-MUTATING = "MutatingAdmissionWebhook"
-VALIDATING = "ValidatingAdmissionWebhook"
-QUOTA = "ResourceQuota"
-POLICY = "ValidatingAdmissionPolicy"
-POLICY_KIND, POLICY_BINDING_KIND = POLICY, f"{POLICY}Binding"
+NAMESPACE_LIFECYCLE_PLUGIN = "NamespaceLifecycle"
+LIMIT_RANGER_PLUGIN = "LimitRanger"
+SERVICE_ACCOUNT_PLUGIN = "ServiceAccount"
+NODE_TAINT_PLUGIN = "TaintNodesByCondition"
+POD_SECURITY_PLUGIN = "PodSecurity"
+PRIORITY_PLUGIN = "Priority"
+DEFAULT_TOLERATIONS_PLUGIN = "DefaultTolerationSeconds"
+DEFAULT_STORAGE_CLASS_PLUGIN = "DefaultStorageClass"
+STORAGE_PROTECTION_PLUGIN = "StorageObjectInUseProtection"
+PVC_RESIZE_PLUGIN = "PersistentVolumeClaimResize"
+RUNTIME_CLASS_PLUGIN = "RuntimeClass"
+DEFAULT_INGRESS_CLASS_PLUGIN = "DefaultIngressClass"
+MUTATING_WEBHOOK_PLUGIN = "MutatingAdmissionWebhook"
+VALIDATING_WEBHOOK_PLUGIN = "ValidatingAdmissionWebhook"
+RESOURCE_QUOTA_PLUGIN = "ResourceQuota"
+VALIDATING_POLICY_PLUGIN = "ValidatingAdmissionPolicy"
+POLICY_KIND, POLICY_BINDING_KIND = VALIDATING_POLICY_PLUGIN, f"{VALIDATING_POLICY_PLUGIN}Binding"
 
-ACCOUNT_TOKEN = "ServiceAccountToken"
-EPHEMERAL_CLAIMS = "EphemeralClaims"
-RULE_COMPILATION = "RuleCompilation"
-"""These three steps and ``POLICY`` run only in a complete cluster (``apiserver/complete_cluster.py``)."""
+SERVICE_ACCOUNT_TOKEN_PLUGIN = "ServiceAccountToken"
+EPHEMERAL_CLAIMS_PLUGIN = "EphemeralClaims"
+CEL_COMPILATION_PLUGIN = "RuleCompilation"
+"""These three steps and ``VALIDATING_POLICY_PLUGIN`` run only in a complete cluster
+(``apiserver/complete_cluster.py``).
+"""
 
-PLUGINS = (
-    LIFECYCLE,
-    LIMIT_RANGER,
-    SERVICE_ACCOUNT,
-    NODE_TAINT,
-    POD_SECURITY,
-    PRIORITY,
-    TOLERATIONS,
-    STORAGE_CLASS,
-    STORAGE_IN_USE,
-    CLAIM_RESIZE,
-    RUNTIME,
-    INGRESS_CLASS,
-    MUTATING,
-    VALIDATING,
-    QUOTA,
+ALL_ORDERED_PLUGINS = (
+    NAMESPACE_LIFECYCLE_PLUGIN,
+    LIMIT_RANGER_PLUGIN,
+    SERVICE_ACCOUNT_PLUGIN,
+    NODE_TAINT_PLUGIN,
+    POD_SECURITY_PLUGIN,
+    PRIORITY_PLUGIN,
+    DEFAULT_TOLERATIONS_PLUGIN,
+    DEFAULT_STORAGE_CLASS_PLUGIN,
+    STORAGE_PROTECTION_PLUGIN,
+    PVC_RESIZE_PLUGIN,
+    RUNTIME_CLASS_PLUGIN,
+    DEFAULT_INGRESS_CLASS_PLUGIN,
+    MUTATING_WEBHOOK_PLUGIN,
+    VALIDATING_WEBHOOK_PLUGIN,
+    RESOURCE_QUOTA_PLUGIN,
 )
 """All modelled plugins, in call order."""
 
-DEFAULT = tuple(name for name in PLUGINS if name != SERVICE_ACCOUNT)
+DEFAULT_ENABLED_PLUGINS = tuple(
+    name for name in ALL_ORDERED_PLUGINS if name != SERVICE_ACCOUNT_PLUGIN
+)
 """The plugins enabled by default in current releases, except ServiceAccount.
 
 ServiceAccount is left out because the ``default`` service account may not exist yet.
@@ -77,10 +85,10 @@ class Admission:
     - ``disabled_gates``: the feature gates that are off. Their fields are dropped from requests.
     """
 
-    plugins: tuple[str, ...] = DEFAULT
-    webhooks: FrozenMap[str, Webhook] = FrozenMap()
-    others: Webhook = Down()
-    rules: Rules | None = None
+    plugins: tuple[str, ...] = DEFAULT_ENABLED_PLUGINS
+    webhooks: FrozenMap[str, SimulatedWebhook] = FrozenMap()
+    others: SimulatedWebhook = UnreachableWebhook()
+    rules: CelEvaluator | None = None
     disabled_gates: frozenset[str] = DISABLED_BY_DEFAULT
 
 
@@ -91,18 +99,31 @@ def plugins(enable: Iterable[str] = (), disable: Iterable[str] = ()) -> tuple[st
     """
     enable, disable = tuple(enable), tuple(disable)
     for name in (*enable, *disable):
-        if name not in PLUGINS:
-            raise ValueError(f"unknown admission plugin {name!r}{nearest(name, PLUGINS)}")
+        if name not in ALL_ORDERED_PLUGINS:
+            raise ValueError(
+                f"unknown admission plugin {name!r}{did_you_mean(name, ALL_ORDERED_PLUGINS)}"
+            )
     return tuple(
-        name for name in PLUGINS if name not in disable and (name in DEFAULT or name in enable)
+        name
+        for name in ALL_ORDERED_PLUGINS
+        if name not in disable and (name in DEFAULT_ENABLED_PLUGINS or name in enable)
     )
 
 
-UNGOVERNED = Admission((LIFECYCLE,))
+LIFECYCLE_ONLY_ADMISSION = Admission((NAMESPACE_LIFECYCLE_PLUGIN,))
 """Admission for simulated clients in a cluster without limits, quotas, classes or webhooks."""
 
-GOVERNED = Admission(
-    (LIFECYCLE, LIMIT_RANGER, PRIORITY, RUNTIME, MUTATING, VALIDATING, QUOTA), others=Answers()
+POLICY_ENFORCING_ADMISSION = Admission(
+    (
+        NAMESPACE_LIFECYCLE_PLUGIN,
+        LIMIT_RANGER_PLUGIN,
+        PRIORITY_PLUGIN,
+        RUNTIME_CLASS_PLUGIN,
+        MUTATING_WEBHOOK_PLUGIN,
+        VALIDATING_WEBHOOK_PLUGIN,
+        RESOURCE_QUOTA_PLUGIN,
+    ),
+    others=FixedVerdictWebhook(),
 )
 """Admission for simulated clients in a cluster with limits, quotas, classes or webhooks.
 

@@ -12,25 +12,25 @@ from typing import Any
 from wavetank.model.api.ingress import Ingress
 from wavetank.model.api.network_policy import IngressClass
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
-from wavetank.model.api.volume_binding import class_name
-from wavetank.model.apiserver.admission.attributes import About
-from wavetank.model.apiserver.effects import Part, SomeFromCache
+from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.effects import ListFromCache, Subroutine
 from wavetank.model.evolve import evolve
 
-IS_DEFAULT_STORAGE = (
+DEFAULT_STORAGE_ANNOTATIONS = (
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
 )
-IS_DEFAULT_INGRESS = ("ingressclass.kubernetes.io/is-default-class",)
+DEFAULT_INGRESS_ANNOTATIONS = ("ingressclass.kubernetes.io/is-default-class",)
 """Annotations that mark a class as the default; any one of them suffices."""
 
-INGRESS_CLASS = "kubernetes.io/ingress.class"
+INGRESS_CLASS_ANNOTATION = "kubernetes.io/ingress.class"
 """The legacy annotation for an Ingress's class, which predates ``ingressClassName``."""
 
 
-def _default(kind: str, default_annotations: tuple[str, ...]) -> Part:
+def _find_default_class(kind: str, default_annotations: tuple[str, ...]) -> Subroutine:
     """Return the name of the default class of this kind, or None if there is none."""
-    classes: tuple[Any, ...] = yield SomeFromCache(kind)
+    classes: tuple[Any, ...] = yield ListFromCache(kind)
     defaults = [
         each.metadata
         for each in classes
@@ -40,22 +40,26 @@ def _default(kind: str, default_annotations: tuple[str, ...]) -> Part:
     return None if newest is None else newest.name
 
 
-def with_storage_class(about: About) -> Part:
+def with_default_storage_class(about: AdmissionAttributes) -> Subroutine:
     """Return the claim with the default StorageClass if it specifies no class."""
     claim: PersistentVolumeClaim = about.obj
-    if class_name(claim) is not None:
+    if storage_class_name_of(claim) is not None:
         return claim
-    name: str | None = yield from _default(StorageClass.kind, IS_DEFAULT_STORAGE)
+    name: str | None = yield from _find_default_class(
+        StorageClass.kind, DEFAULT_STORAGE_ANNOTATIONS
+    )
     return evolve(claim, spec=evolve(claim.spec, storage_class_name=name))
 
 
-def with_ingress_class(about: About) -> Part:
+def with_default_ingress_class(about: AdmissionAttributes) -> Subroutine:
     """Return the Ingress with the default IngressClass if it specifies no class."""
     ingress: Ingress = about.obj
     rest = ingress.spec.rest
-    if "ingressClassName" in rest or INGRESS_CLASS in ingress.metadata.annotations:
+    if "ingressClassName" in rest or INGRESS_CLASS_ANNOTATION in ingress.metadata.annotations:
         return ingress
-    name: str | None = yield from _default(IngressClass.kind, IS_DEFAULT_INGRESS)
+    name: str | None = yield from _find_default_class(
+        IngressClass.kind, DEFAULT_INGRESS_ANNOTATIONS
+    )
     if name is None:
         return ingress
     return evolve(ingress, spec=evolve(ingress.spec, rest=rest.set("ingressClassName", str(name))))

@@ -9,78 +9,96 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.pod import Container, PodSpec
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount, parse_quantity
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.quantity import (
+    NotAQuantity,
+    format_resource_quantity,
+    parse_quantity,
+    parse_resource_quantity,
+)
 from wavetank.model.api.quota import LimitRange
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.admission.attributes import About
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import Part, SomeFromCache
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import ListFromCache, Subroutine
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
-ANNOTATION = "kubernetes.io/limit-ranger"
+LIMIT_RANGER_ANNOTATION = "kubernetes.io/limit-ranger"
 
-Amounts = Mapping[str, int]
+ResourceList = Mapping[str, int]
 
 
-def amounts_in(said: Rest) -> dict[str, int]:
+def parse_resource_list(said: UntypedFields) -> dict[str, int]:
     """Parse quantities by resource name into integer amounts, skipping invalid ones."""
     amounts = {}
     for name, text in said.items():
         try:
-            amounts[name] = parse_amount(name, str(text))
+            amounts[name] = parse_resource_quantity(name, str(text))
         except NotAQuantity:
             continue
     return amounts
 
 
-def _ranges(about: About) -> Part:
+def _limit_range_items(about: AdmissionAttributes) -> Subroutine:
     """Return the LimitRange items of the object's namespace; none for a terminating object."""
     if about.old is not None and about.old.metadata.deletion_timestamp is not None:
         return ()
-    ranges: tuple[LimitRange, ...] = yield SomeFromCache(
+    ranges: tuple[LimitRange, ...] = yield ListFromCache(
         LimitRange.kind, about.obj.metadata.namespace
     )
-    return tuple(item for each in ranges for _, item in items_of(each.spec.rest, "limits"))
+    return tuple(
+        item for each in ranges for _, item in enumerate_list_field(each.spec.rest, "limits")
+    )
 
 
 # -- defaults -----------------------------------------------------------------------------------
 
 
-def with_default_limits(about: About) -> Part:
+def with_default_limits(about: AdmissionAttributes) -> Subroutine:
     """Return the pod with default requests and limits set where its containers omit them."""
-    items: tuple[Rest, ...] = yield from _ranges(about)
+    items: tuple[UntypedFields, ...] = yield from _limit_range_items(about)
     pod, notes = about.obj, []
     for item in items:
-        if text_of(item, "type") != "Container":
+        if string_field(item, "type") != "Container":
             continue
-        requests = amounts_in(within(item, "defaultRequest"))
-        limits = amounts_in(within(item, "default"))
-        spec, added = with_defaults(pod.spec, requests, limits)
+        requests = parse_resource_list(nested_object(item, "defaultRequest"))
+        limits = parse_resource_list(nested_object(item, "default"))
+        spec, added = with_default_resources(pod.spec, requests, limits)
         pod = evolve(pod, spec=spec)
         notes += added
     if not notes:
         return pod
     text = f"LimitRanger plugin set: {'; '.join(notes)}"
     metadata = pod.metadata
-    metadata = evolve(metadata, annotations=metadata.annotations.set(ANNOTATION, text))
+    metadata = evolve(metadata, annotations=metadata.annotations.set(LIMIT_RANGER_ANNOTATION, text))
     return evolve(pod, metadata=metadata)
 
 
-def with_defaults(spec: PodSpec, requests: Amounts, limits: Amounts) -> tuple[PodSpec, list[str]]:
+def with_default_resources(
+    spec: PodSpec, requests: ResourceList, limits: ResourceList
+) -> tuple[PodSpec, list[str]]:
     """Return the spec with missing requests and limits defaulted, and descriptions of those set."""
     notes: list[str] = []
-    containers = tuple(_with(each, requests, limits, "", notes) for each in spec.containers)
-    init = tuple(_with(each, requests, limits, "init ", notes) for each in spec.init_containers)
+    containers = tuple(
+        _default_container_resources(each, requests, limits, "", notes) for each in spec.containers
+    )
+    init = tuple(
+        _default_container_resources(each, requests, limits, "init ", notes)
+        for each in spec.init_containers
+    )
     return evolve(spec, containers=containers, init_containers=init), notes
 
 
-def _with(
-    container: Container, requests: Amounts, limits: Amounts, prefix: str, notes: list[str]
+def _default_container_resources(
+    container: Container,
+    requests: ResourceList,
+    limits: ResourceList,
+    prefix: str,
+    notes: list[str],
 ) -> Container:
     resources = container.resources
     for field, amounts in (("requests", requests), ("limits", limits)):
@@ -96,33 +114,37 @@ def _with(
 # -- bounds -------------------------------------------------------------------------------------
 
 
-def within_limits(about: About) -> Part:
+def check_limit_ranges(about: AdmissionAttributes) -> Subroutine:
     """Return a rejection if the object violates a LimitRange of its namespace, otherwise None."""
-    items: tuple[Rest, ...] = yield from _ranges(about)
-    causes = [*dict.fromkeys(why for item in items for why in _out_of(item, about.obj))]
+    items: tuple[UntypedFields, ...] = yield from _limit_range_items(about)
+    causes = [
+        *dict.fromkeys(why for item in items for why in _limit_item_violations(item, about.obj))
+    ]
     if not causes:
         return None
     return about.refused(
-        causes[0] if len(causes) == 1 else f"[{', '.join(causes)}]", Policy.LIMIT_RANGE
+        causes[0] if len(causes) == 1 else f"[{', '.join(causes)}]", DenialReason.LIMIT_RANGE
     )
 
 
-def _out_of(item: Rest, obj: Any) -> Iterator[str]:
+def _limit_item_violations(item: UntypedFields, obj: Any) -> Iterator[str]:
     """Yield a message for each violation of one LimitRange item."""
-    type = text_of(item, "type")
+    type = string_field(item, "type")
     if isinstance(obj, PersistentVolumeClaim):
         if type == PersistentVolumeClaim.kind:
             requests = obj.spec.resources.requests
-            yield from _out_of_bounds(item, type, requests, requests)
+            yield from _resource_bound_violations(item, type, requests, requests)
     elif type == "Container":
         for each in (*obj.spec.containers, *obj.spec.init_containers):
-            yield from _out_of_bounds(item, type, each.requests, each.limits)
+            yield from _resource_bound_violations(item, type, each.requests, each.limits)
     elif type == "Pod":
         spec = evolve(obj.spec, overhead=FrozenMap())
-        yield from _out_of_bounds(item, type, requests_of(spec), limits_of(spec))
+        yield from _resource_bound_violations(
+            item, type, effective_requests(spec), effective_limits(spec)
+        )
 
 
-def limits_of(spec: PodSpec) -> Amounts:
+def effective_limits(spec: PodSpec) -> ResourceList:
     """Return the pod's total resource limits, aggregated in the same way as its requests."""
 
     def swapped(containers: Iterable[Container]) -> tuple[Container, ...]:
@@ -132,7 +154,7 @@ def limits_of(spec: PodSpec) -> Amounts:
         )
 
     whole = spec.resources
-    limits = requests_of(
+    limits = effective_requests(
         evolve(
             spec,
             containers=swapped(spec.containers),
@@ -144,24 +166,26 @@ def limits_of(spec: PodSpec) -> Amounts:
     return {name: amount + spec.overhead.get(name, 0) for name, amount in limits.items()}
 
 
-def _out_of_bounds(item: Rest, type: str, requests: Amounts, limits: Amounts) -> Iterator[str]:
-    for name, minimum in sorted(amounts_in(within(item, "min")).items()):
-        start = f"minimum {name} usage per {type} is {format_amount(name, minimum)}"
+def _resource_bound_violations(
+    item: UntypedFields, type: str, requests: ResourceList, limits: ResourceList
+) -> Iterator[str]:
+    for name, minimum in sorted(parse_resource_list(nested_object(item, "min")).items()):
+        start = f"minimum {name} usage per {type} is {format_resource_quantity(name, minimum)}"
         if name not in requests:
             yield f"{start}.  No request is specified"
         elif requests[name] < minimum:
-            yield f"{start}, but request is {format_amount(name, requests[name])}"
+            yield f"{start}, but request is {format_resource_quantity(name, requests[name])}"
         elif limits.get(name, minimum) < minimum:
-            yield f"{start}, but limit is {format_amount(name, limits[name])}"
-    for name, maximum in sorted(amounts_in(within(item, "max")).items()):
-        start = f"maximum {name} usage per {type} is {format_amount(name, maximum)}"
+            yield f"{start}, but limit is {format_resource_quantity(name, limits[name])}"
+    for name, maximum in sorted(parse_resource_list(nested_object(item, "max")).items()):
+        start = f"maximum {name} usage per {type} is {format_resource_quantity(name, maximum)}"
         if name not in limits:
             yield f"{start}.  No limit is specified"
         elif limits[name] > maximum:
-            yield f"{start}, but limit is {format_amount(name, limits[name])}"
+            yield f"{start}, but limit is {format_resource_quantity(name, limits[name])}"
         elif requests.get(name, maximum) > maximum:
-            yield f"{start}, but request is {format_amount(name, requests[name])}"
-    for name, text in sorted(within(item, "maxLimitRequestRatio").items()):
+            yield f"{start}, but request is {format_resource_quantity(name, requests[name])}"
+    for name, text in sorted(nested_object(item, "maxLimitRequestRatio").items()):
         start = f"{name} max limit to request ratio per {type} is {text}"
         if not requests.get(name):
             yield f"{start}, but no request is specified or request is 0"

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any
 from wavetank.model.api.causes import INVALID, Cause
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.apiserver.admission.attributes import About
-from wavetank.model.apiserver.admission.config import POD_SECURITY
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.admission.config import POD_SECURITY_PLUGIN
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import GetFromCache, ListFromCache, Subroutine
 from wavetank.model.apiserver.errors import invalid
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.values import frozen
 
@@ -33,52 +33,54 @@ LABEL_PREFIX = "pod-security.kubernetes.io/"
 ENFORCE, AUDIT, WARN = MODES = ("enforce", "audit", "warn")
 ENFORCE_LABEL = LABEL_PREFIX + ENFORCE
 PRIVILEGED, BASELINE, RESTRICTED = LEVELS = ("privileged", "baseline", "restricted")
-LATEST = "latest"
+LATEST_POLICY_VERSION = "latest"
 
-_VERSION = re.compile(r"latest|v1\.(0|[1-9][0-9]{0,17})")
-_FIRST_RELEASE = 23
+_POLICY_VERSION_RE = re.compile(r"latest|v1\.(0|[1-9][0-9]{0,17})")
+_ENABLED_SINCE_MINOR = 23
 """The minor number of the first release in which the plugin is on by default."""
 
 
 @frozen
-class Standard:
+class LevelVersion:
     """A ``level`` of the Pod Security Standards at a ``version``: ``latest`` or ``v1.30``."""
 
     level: str = PRIVILEGED
-    version: str = LATEST
+    version: str = LATEST_POLICY_VERSION
 
     def __str__(self) -> str:
         """Return the form used in messages, such as ``restricted:latest``."""
         return f"{self.level}:{self.version}"
 
-    def is_stricter_than(self, other: Standard) -> bool:
+    def is_stricter_than(self, other: LevelVersion) -> bool:
         """Return whether the level is stricter, whatever the versions."""
         return LEVELS.index(self.level) > LEVELS.index(other.level)
 
     def violations(
-        self, pod: Pod | PodTemplate, release: Release = CURRENT
+        self, pod: Pod | PodTemplate, release: Release = CURRENT_RELEASE
     ) -> tuple[Violation, ...]:
         """Return the checks that the pod fails. A version after the release counts as latest."""
         if self.level == PRIVILEGED:
             return ()
         # Imported on demand: most clusters have no Pod Security labels.
-        from wavetank.model.apiserver.admission.pod_security_standards import violations
+        from wavetank.model.apiserver.admission.pod_security_standards import (
+            pod_security_violations,
+        )
 
-        pinned = release.name if self.version == LATEST else self.version
-        version = min(_minor(pinned), _minor(release.name))
-        return violations(pod, restricted=self.level == RESTRICTED, version=version)
+        pinned = release.name if self.version == LATEST_POLICY_VERSION else self.version
+        version = min(_minor_version(pinned), _minor_version(release.name))
+        return pod_security_violations(pod, restricted=self.level == RESTRICTED, version=version)
 
-    def explain(self, pod: Pod | PodTemplate, release: Release = CURRENT) -> str:
+    def explain(self, pod: Pod | PodTemplate, release: Release = CURRENT_RELEASE) -> str:
         """Return the standard and the pod's violations of it as one text; "" if it complies."""
         found = self.violations(pod, release)
         return f'PodSecurity "{self}": {", ".join(map(str, found))}' if found else ""
 
 
-def _minor(version: str) -> int:
+def _minor_version(version: str) -> int:
     return int(version.partition(".")[2])
 
 
-def standard_of(labels: Mapping[str, str], mode: str = ENFORCE) -> Standard:
+def level_from_labels(labels: Mapping[str, str], mode: str = ENFORCE) -> LevelVersion:
     """Return the standard that a namespace's labels set for a mode.
 
     An invalid ``enforce`` level counts as restricted. Without a ``warn`` label, what is enforced is
@@ -86,93 +88,109 @@ def standard_of(labels: Mapping[str, str], mode: str = ENFORCE) -> Standard:
     """
     level, version = labels.get(LABEL_PREFIX + mode), labels.get(f"{LABEL_PREFIX}{mode}-version")
     if level is None and mode == WARN and labels.get(ENFORCE_LABEL) in LEVELS:
-        enforced = standard_of(labels)
+        enforced = level_from_labels(labels)
         level, version = enforced.level, version or enforced.version
     if level not in LEVELS:
         level = RESTRICTED if level is not None and mode == ENFORCE else PRIVILEGED
-    return Standard(level, version if version and _VERSION.fullmatch(version) else LATEST)
+    return LevelVersion(
+        level,
+        version if version and _POLICY_VERSION_RE.fullmatch(version) else LATEST_POLICY_VERSION,
+    )
 
 
-def label_errors(labels: Mapping[str, str]) -> Iterator[Cause]:
+def validate_pod_security_labels(labels: Mapping[str, str]) -> Iterator[Cause]:
     """Yield the errors in a namespace's Pod Security labels."""
     for key in (LABEL_PREFIX + mode for mode in MODES):
         if labels.get(key, PRIVILEGED) not in LEVELS:
             why = f'Invalid value: "{labels[key]}": must be one of {", ".join(LEVELS)}'
             yield Cause(f"metadata.labels[{key}]", INVALID, why)
-        if not _VERSION.fullmatch(version := labels.get(f"{key}-version", LATEST)):
+        if not _POLICY_VERSION_RE.fullmatch(
+            version := labels.get(f"{key}-version", LATEST_POLICY_VERSION)
+        ):
             why = f'Invalid value: "{version}": must be "latest" or "v1.x"'
             yield Cause(f"metadata.labels[{key}-version]", INVALID, why)
 
 
-def is_enabled(terms: Terms) -> bool:
+def is_pod_security_enabled(terms: HandlerOptions) -> bool:
     """Return whether the API server runs the plugin."""
-    return POD_SECURITY in terms.admission.plugins and _minor(terms.release.name) >= _FIRST_RELEASE
+    return (
+        POD_SECURITY_PLUGIN in terms.admission.plugins
+        and _minor_version(terms.release.name) >= _ENABLED_SINCE_MINOR
+    )
 
 
-def within_standard(about: About, terms: Terms) -> Part:
+def enforce_pod_security(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Return the rejection of a pod or of a namespace's labels, or None."""
     if isinstance(about.obj, Namespace):
-        return _invalid_labels(about)
-    if not isinstance(about.obj, Pod) or not _is_evaluated(about):
+        return _check_namespace_labels(about)
+    if not isinstance(about.obj, Pod) or not _needs_evaluation(about):
         return None
-    standard = yield from _standard_in(about.obj.metadata.namespace, ENFORCE)
+    standard = yield from _namespace_level(about.obj.metadata.namespace, ENFORCE)
     why = standard.explain(about.obj, terms.release)
-    return about.refused(f"violates {why}", Policy.POD_SECURITY) if why else None
+    return about.refused(f"violates {why}", DenialReason.POD_SECURITY) if why else None
 
 
-def _invalid_labels(about: About) -> Response | None:
-    causes = tuple(label_errors(about.obj.metadata.labels))
-    known = () if about.old is None else tuple(label_errors(about.old.metadata.labels))
+def _check_namespace_labels(about: AdmissionAttributes) -> Response | None:
+    causes = tuple(validate_pod_security_labels(about.obj.metadata.labels))
+    known = (
+        () if about.old is None else tuple(validate_pod_security_labels(about.old.metadata.labels))
+    )
     return invalid(Namespace.kind, about.name, causes) if causes and causes != known else None
 
 
-def _is_evaluated(about: About) -> bool:
+def _needs_evaluation(about: AdmissionAttributes) -> bool:
     """Return whether the request creates a pod, adds a container or changes an image."""
 
     def images(pod: Pod) -> list[object]:
-        added = (each.get("image") for _, each in items_of(pod.spec.rest, "ephemeralContainers"))
+        added = (
+            each.get("image")
+            for _, each in enumerate_list_field(pod.spec.rest, "ephemeralContainers")
+        )
         return [*(c.image for c in (*pod.spec.init_containers, *pod.spec.containers)), *added]
 
     return about.old is None or images(about.obj) != images(about.old)
 
 
-def _standard_in(namespace: str, mode: str) -> Part:
-    cached = yield FromCache(Namespace.kind, namespace)
-    return Standard() if cached is None else standard_of(cached.obj.metadata.labels, mode)
+def _namespace_level(namespace: str, mode: str) -> Subroutine:
+    cached = yield GetFromCache(Namespace.kind, namespace)
+    return LevelVersion() if cached is None else level_from_labels(cached.obj.metadata.labels, mode)
 
 
-def security_warnings(about: About, terms: Terms) -> Part:
+def pod_security_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Return the warnings for an admitted write of a pod, a workload or a namespace."""
-    if not is_enabled(terms):
+    if not is_pod_security_enabled(terms):
         return ()
     if isinstance(about.obj, Namespace):
-        return (yield from _of_existing_pods(about, terms))
+        return (yield from _existing_pod_warnings(about, terms))
     if isinstance(about.obj, Pod):
-        pod: Pod | PodTemplate | None = about.obj if _is_evaluated(about) else None
+        pod: Pod | PodTemplate | None = about.obj if _needs_evaluation(about) else None
     else:
-        pod = None if about.subresource else _template_of(about.obj)
+        pod = None if about.subresource else _pod_template_of(about.obj)
     if pod is None:
         return ()
-    standard = yield from _standard_in(about.obj.metadata.namespace, WARN)
+    standard = yield from _namespace_level(about.obj.metadata.namespace, WARN)
     why = standard.explain(pod, terms.release)
     return (f"would violate {why}",) if why else ()
 
 
-def _template_of(obj: Any) -> PodTemplate | None:
+def _pod_template_of(obj: Any) -> PodTemplate | None:
     spec = getattr(obj, "spec", None)
     template = getattr(getattr(getattr(spec, "job_template", None), "spec", spec), "template", None)
     return template if isinstance(template, PodTemplate) else None
 
 
-def _of_existing_pods(about: About, terms: Terms) -> Part:
+def _existing_pod_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Return the warnings about the pods that violate a namespace's new enforced standard."""
     if about.old is None:
         return ()
-    old, new = standard_of(about.old.metadata.labels), standard_of(about.obj.metadata.labels)
+    old, new = (
+        level_from_labels(about.old.metadata.labels),
+        level_from_labels(about.obj.metadata.labels),
+    )
     if new.level == PRIVILEGED or (new.version == old.version and not new.is_stricter_than(old)):
         return ()
     by_reasons = defaultdict(list)
-    for pod in (yield SomeFromCache(Pod.kind, about.name)):
+    for pod in (yield ListFromCache(Pod.kind, about.name)):
         if found := new.violations(pod, terms.release):
             by_reasons[", ".join(each.reason for each in found)].append(pod.metadata.name)
     lines = []

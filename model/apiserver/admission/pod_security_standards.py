@@ -10,10 +10,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from wavetank.model.api.codec import encode
-from wavetank.model.api.json_mapping import Rest, freeze
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.pod import Pod, PodTemplate
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 
 
 class Violation(NamedTuple):
@@ -27,86 +27,93 @@ class Violation(NamedTuple):
         return f"{self.reason} ({self.detail})"
 
 
-class _Subject(NamedTuple):
+class _PodUnderReview(NamedTuple):
     """The pod under review as JSON, and the policy version."""
 
     annotations: Mapping[str, str]
-    spec: Rest
-    containers: tuple[Rest, ...]
+    spec: UntypedFields
+    containers: tuple[UntypedFields, ...]
     version: int
 
     @property
-    def context(self) -> Rest:
-        return within(self.spec, "securityContext")
+    def context(self) -> UntypedFields:
+        return nested_object(self.spec, "securityContext")
 
     @property
     def is_windows(self) -> bool:
         """Whether the pod is exempt from the restricted checks that apply only to Linux."""
-        return self.version >= 25 and within(self.spec, "os").get("name") == "windows"
+        return self.version >= 25 and nested_object(self.spec, "os").get("name") == "windows"
 
     @property
     def has_user_namespace(self) -> bool:
         """Whether the pod is exempt from the checks that a user namespace makes unnecessary."""
         return self.version >= 35 and self.spec.get("hostUsers") is False
 
-    def where(self, is_bad: Callable[[Rest], object]) -> list[str]:
+    def where(self, is_bad: Callable[[UntypedFields], object]) -> list[str]:
         """Return the names of the containers whose security context satisfies the predicate."""
-        return [text_of(c, "name") for c in self.containers if is_bad(within(c, "securityContext"))]
+        return [
+            string_field(c, "name")
+            for c in self.containers
+            if is_bad(nested_object(c, "securityContext"))
+        ]
 
-    def setters(self, is_bad: Callable[[Rest], object]) -> list[str]:
+    def setters(self, is_bad: Callable[[UntypedFields], object]) -> list[str]:
         """Describe who has such a security context: the pod, some containers, both or neither."""
         names = self.where(is_bad)
-        return ["pod"] * bool(is_bad(self.context)) + [_containers(names)] * bool(names)
+        return ["pod"] * bool(is_bad(self.context)) + [_describe_containers(names)] * bool(names)
 
     def values(self, *path: str) -> set[str]:
         """Return the values of a string field in the security contexts of pod and containers."""
-        contexts = (self.context, *(within(c, "securityContext") for c in self.containers))
-        return {text_of(within(each, *path[:-1]), path[-1]) for each in contexts} - {""}
+        contexts = (self.context, *(nested_object(c, "securityContext") for c in self.containers))
+        return {string_field(nested_object(each, *path[:-1]), path[-1]) for each in contexts} - {""}
 
 
-def _quoted(words: Iterable[str]) -> str:
-    return ", ".join(map(json_text, words))
+def _join_quoted(words: Iterable[str]) -> str:
+    return ", ".join(map(to_canonical_json, words))
 
 
-def _counted(noun: str, items: Sequence[str]) -> str:
+def _pluralize(noun: str, items: Sequence[str]) -> str:
     return noun if len(items) == 1 else f"{noun}s"
 
 
-def _containers(names: Sequence[str]) -> str:
-    return f"{_counted('container', names)} {_quoted(names)}"
+def _describe_containers(names: Sequence[str]) -> str:
+    return f"{_pluralize('container', names)} {_join_quoted(names)}"
 
 
-def _use(items: Sequence[str]) -> str:
+def _use_or_uses(items: Sequence[str]) -> str:
     return "uses" if len(items) == 1 else "use"
 
 
-_APP_ARMOR = "container.apparmor.security.beta.kubernetes.io/"
-_CONFINED = ("", "RuntimeDefault", "Localhost")
+_APP_ARMOR_ANNOTATION_PREFIX = "container.apparmor.security.beta.kubernetes.io/"
+_CONFINED_PROFILE_TYPES = ("", "RuntimeDefault", "Localhost")
 
 
-def _is_unconfined(context: Rest, field: str) -> bool:
-    return text_of(within(context, field), "type") not in _CONFINED
+def _is_unconfined(context: UntypedFields, field: str) -> bool:
+    return string_field(nested_object(context, field), "type") not in _CONFINED_PROFILE_TYPES
 
 
 # -- baseline -----------------------------------------------------------------------------------
 
 
-def _app_armor(pod: _Subject) -> Violation | None:
+def _check_app_armor_profile(pod: _PodUnderReview) -> Violation | None:
     setters = pod.setters(lambda context: _is_unconfined(context, "appArmorProfile"))
     annotations = sorted(
-        f"{key}={json_text(value)}"
+        f"{key}={to_canonical_json(value)}"
         for key, value in pod.annotations.items()
-        if key.startswith(_APP_ARMOR)
+        if key.startswith(_APP_ARMOR_ANNOTATION_PREFIX)
         and value not in ("", "runtime/default")
         and not value.startswith("localhost/")
     )
-    values = [*sorted(pod.values("appArmorProfile", "type").difference(_CONFINED)), *annotations]
+    values = [
+        *sorted(pod.values("appArmorProfile", "type").difference(_CONFINED_PROFILE_TYPES)),
+        *annotations,
+    ]
     if not values:
         return None
-    setters += [_counted("annotation", annotations)] * bool(annotations)
+    setters += [_pluralize("annotation", annotations)] * bool(annotations)
     listed = ", ".join(f'"{each}"' for each in values)
     return Violation(
-        _counted("forbidden AppArmor profile", values),
+        _pluralize("forbidden AppArmor profile", values),
         f"{' and '.join(setters)} must not set AppArmor profile type to {listed}",
     )
 
@@ -119,123 +126,137 @@ _DEFAULT_CAPABILITIES = frozenset(
 )
 
 
-def _added_capabilities(pod: _Subject, allowed: frozenset[str]) -> str:
+def _describe_added_capabilities(pod: _PodUnderReview, allowed: frozenset[str]) -> str:
     """Describe the added capabilities that are not ``allowed``; "" if there are none."""
 
-    def added(context: Rest) -> set[str]:
-        return set(within(context, "capabilities").get("add") or ()) - allowed
+    def added(context: UntypedFields) -> set[str]:
+        return set(nested_object(context, "capabilities").get("add") or ()) - allowed
 
-    found = {name for each in pod.containers for name in added(within(each, "securityContext"))}
+    found = {
+        name for each in pod.containers for name in added(nested_object(each, "securityContext"))
+    }
     if not found:
         return ""
-    who, what = _containers(pod.where(added)), _quoted(sorted(found))
+    who, what = _describe_containers(pod.where(added)), _join_quoted(sorted(found))
     return f"{who} must not include {what} in securityContext.capabilities.add"
 
 
-def _default_capabilities(pod: _Subject) -> Violation | None:
-    detail = _added_capabilities(pod, _DEFAULT_CAPABILITIES)
+def _check_capabilities_baseline(pod: _PodUnderReview) -> Violation | None:
+    detail = _describe_added_capabilities(pod, _DEFAULT_CAPABILITIES)
     return Violation("non-default capabilities", detail) if detail else None
 
 
-def _host_namespaces(pod: _Subject) -> Violation | None:
+def _check_host_namespaces(pod: _PodUnderReview) -> Violation | None:
     shared = [f"{key}=true" for key in ("hostNetwork", "hostPID", "hostIPC") if pod.spec.get(key)]
     return Violation("host namespaces", ", ".join(shared)) if shared else None
 
 
-def _host_paths(pod: _Subject) -> Violation | None:
-    names = [text_of(v, "name") for _, v in items_of(pod.spec, "volumes") if "hostPath" in v]
-    detail = f"{_counted('volume', names)} {_quoted(names)}"
+def _check_host_path_volumes(pod: _PodUnderReview) -> Violation | None:
+    names = [
+        string_field(v, "name")
+        for _, v in enumerate_list_field(pod.spec, "volumes")
+        if "hostPath" in v
+    ]
+    detail = f"{_pluralize('volume', names)} {_join_quoted(names)}"
     return Violation("hostPath volumes", detail) if names else None
 
 
-def _host_ports(pod: _Subject) -> Violation | None:
+def _check_host_ports(pod: _PodUnderReview) -> Violation | None:
     used = [
-        (text_of(container, "name"), str(port["hostPort"]))
+        (string_field(container, "name"), str(port["hostPort"]))
         for container in pod.containers
-        for _, port in items_of(container, "ports")
+        for _, port in enumerate_list_field(container, "ports")
         if port.get("hostPort")
     ]
     if not used:
         return None
     names, ports = list(dict(used)), sorted({port for _, port in used})
-    listed = f"{_counted('hostPort', ports)} {', '.join(ports)}"
-    return Violation("hostPort", f"{_containers(names)} {_use(names)} {listed}")
+    listed = f"{_pluralize('hostPort', ports)} {', '.join(ports)}"
+    return Violation("hostPort", f"{_describe_containers(names)} {_use_or_uses(names)} {listed}")
 
 
-_HANDLERS = (
+_HANDLER_PATHS = (
     *(("livenessProbe",), ("readinessProbe",), ("startupProbe",)),
     *(("lifecycle", "postStart"), ("lifecycle", "preStop")),
 )
 
 
-def _probe_hosts(pod: _Subject) -> Violation | None:
+def _check_probe_hosts(pod: _PodUnderReview) -> Violation | None:
     used = [
-        (text_of(container, "name"), host)
+        (string_field(container, "name"), host)
         for container in pod.containers
-        for path in _HANDLERS
+        for path in _HANDLER_PATHS
         for action in ("httpGet", "tcpSocket")
-        if (host := text_of(within(container, *path, action), "host"))
+        if (host := string_field(nested_object(container, *path, action), "host"))
     ]
     if not used or pod.version < 34:
         return None
     names, hosts = sorted(dict(used)), sorted({host for _, host in used})
-    listed = f"{_counted('probe or lifecycle host', hosts)} {_quoted(hosts)}"
-    return Violation("probe or lifecycle host", f"{_containers(names)} {_use(names)} {listed}")
+    listed = f"{_pluralize('probe or lifecycle host', hosts)} {_join_quoted(hosts)}"
+    return Violation(
+        "probe or lifecycle host", f"{_describe_containers(names)} {_use_or_uses(names)} {listed}"
+    )
 
 
-def _privileged(pod: _Subject) -> Violation | None:
+def _check_privileged(pod: _PodUnderReview) -> Violation | None:
     names = pod.where(lambda context: context.get("privileged"))
-    detail = f"{_containers(names)} must not set securityContext.privileged=true"
+    detail = f"{_describe_containers(names)} must not set securityContext.privileged=true"
     return Violation("privileged", detail) if names else None
 
 
-def _masked_proc(pod: _Subject) -> Violation | None:
-    names = pod.where(lambda context: text_of(context, "procMount") not in ("", "Default"))
-    types = _quoted(sorted(pod.values("procMount") - {"Default"}))
-    detail = f"{_containers(names)} must not set securityContext.procMount to {types}"
+def _check_proc_mount_restricted(pod: _PodUnderReview) -> Violation | None:
+    names = pod.where(lambda context: string_field(context, "procMount") not in ("", "Default"))
+    types = _join_quoted(sorted(pod.values("procMount") - {"Default"}))
+    detail = f"{_describe_containers(names)} must not set securityContext.procMount to {types}"
     return Violation("procMount", detail) if names else None
 
 
-def _host_proc(pod: _Subject) -> Violation | None:
-    return None if pod.has_user_namespace else _masked_proc(pod)
+def _check_proc_mount_baseline(pod: _PodUnderReview) -> Violation | None:
+    return None if pod.has_user_namespace else _check_proc_mount_restricted(pod)
 
 
-def _se_linux(pod: _Subject) -> Violation | None:
+def _check_se_linux_options(pod: _PodUnderReview) -> Violation | None:
     allowed = {"", "container_t", "container_init_t", "container_kvm_t"}
     allowed |= {"container_engine_t"} if pod.version >= 31 else set()
 
-    def is_bad(context: Rest) -> object:
-        options = within(context, "seLinuxOptions")
-        return text_of(options, "type") not in allowed or options.get("user") or options.get("role")
+    def is_bad(context: UntypedFields) -> object:
+        options = nested_object(context, "seLinuxOptions")
+        return (
+            string_field(options, "type") not in allowed
+            or options.get("user")
+            or options.get("role")
+        )
 
     setters = pod.setters(is_bad)
     if not setters:
         return None
     types = sorted(pod.values("seLinuxOptions", "type") - allowed)
-    parts = [f"{_counted('type', types)} {_quoted(types)}"] * bool(types)
+    parts = [f"{_pluralize('type', types)} {_join_quoted(types)}"] * bool(types)
     parts += [f"{k} may not be set" for k in ("user", "role") if pod.values("seLinuxOptions", k)]
     detail = f"{' and '.join(setters)} set forbidden securityContext.seLinuxOptions"
     return Violation("seLinuxOptions", f"{detail}: {'; '.join(parts)}")
 
 
-def _seccomp_annotations(pod: _Subject) -> Violation | None:
+def _check_seccomp_annotations(pod: _PodUnderReview) -> Violation | None:
     prefix = "container.seccomp.security.alpha.kubernetes.io/"
-    keys = [prefix + text_of(each, "name") for each in pod.containers]
+    keys = [prefix + string_field(each, "name") for each in pod.containers]
     found = sorted(
-        f"{key}={json_text(value)}"
+        f"{key}={to_canonical_json(value)}"
         for key in ("seccomp.security.alpha.kubernetes.io/pod", *keys)
         if (value := pod.annotations.get(key)) not in (None, "runtime/default", "docker/default")
         and not str(value).startswith("localhost/")
     )
-    detail = f"forbidden {_counted('annotation', found)} {', '.join(found)}"
+    detail = f"forbidden {_pluralize('annotation', found)} {', '.join(found)}"
     return Violation("seccompProfile", detail) if found else None
 
 
-def _confined_seccomp(pod: _Subject) -> Violation | None:
+def _check_seccomp_baseline(pod: _PodUnderReview) -> Violation | None:
     if pod.version < 19:
-        return _seccomp_annotations(pod)
+        return _check_seccomp_annotations(pod)
     setters = pod.setters(lambda context: _is_unconfined(context, "seccompProfile"))
-    types = _quoted(sorted(pod.values("seccompProfile", "type").difference(_CONFINED)))
+    types = _join_quoted(
+        sorted(pod.values("seccompProfile", "type").difference(_CONFINED_PROFILE_TYPES))
+    )
     detail = f"{' and '.join(setters)} must not set securityContext.seccompProfile.type to {types}"
     return Violation("seccompProfile", detail) if setters else None
 
@@ -257,14 +278,16 @@ _SAFE_SYSCTLS = {
 """The first policy version that allows each sysctl."""
 
 
-def _sysctls(pod: _Subject) -> Violation | None:
-    names = (text_of(each, "name") for _, each in items_of(pod.context, "sysctls"))
+def _check_sysctls(pod: _PodUnderReview) -> Violation | None:
+    names = (string_field(each, "name") for _, each in enumerate_list_field(pod.context, "sysctls"))
     unsafe = [name for name in names if _SAFE_SYSCTLS.get(name, pod.version + 1) > pod.version]
     return Violation("forbidden sysctls", ", ".join(unsafe)) if unsafe else None
 
 
-def _host_process(pod: _Subject) -> Violation | None:
-    setters = pod.setters(lambda context: within(context, "windowsOptions").get("hostProcess"))
+def _check_windows_host_process(pod: _PodUnderReview) -> Violation | None:
+    setters = pod.setters(
+        lambda context: nested_object(context, "windowsOptions").get("hostProcess")
+    )
     detail = f"{' and '.join(setters)} must not set securityContext.windowsOptions.hostProcess=true"
     return Violation("hostProcess", detail) if setters else None
 
@@ -272,24 +295,31 @@ def _host_process(pod: _Subject) -> Violation | None:
 # -- restricted ---------------------------------------------------------------------------------
 
 
-def _privilege_escalation(pod: _Subject) -> Violation | None:
+def _check_privilege_escalation(pod: _PodUnderReview) -> Violation | None:
     names = pod.where(lambda context: context.get("allowPrivilegeEscalation") is not False)
     if not names or pod.is_windows:
         return None
-    detail = f"{_containers(names)} must set securityContext.allowPrivilegeEscalation=false"
+    detail = (
+        f"{_describe_containers(names)} must set securityContext.allowPrivilegeEscalation=false"
+    )
     return Violation("allowPrivilegeEscalation != false", detail)
 
 
-def _dropped_capabilities(pod: _Subject) -> Violation | None:
-    names = pod.where(lambda each: "ALL" not in (within(each, "capabilities").get("drop") or ()))
-    drop = f'{_containers(names)} must set securityContext.capabilities.drop=["ALL"]'
-    parts = (drop if names else "", _added_capabilities(pod, frozenset({"NET_BIND_SERVICE"})))
+def _check_capabilities_restricted(pod: _PodUnderReview) -> Violation | None:
+    names = pod.where(
+        lambda each: "ALL" not in (nested_object(each, "capabilities").get("drop") or ())
+    )
+    drop = f'{_describe_containers(names)} must set securityContext.capabilities.drop=["ALL"]'
+    parts = (
+        drop if names else "",
+        _describe_added_capabilities(pod, frozenset({"NET_BIND_SERVICE"})),
+    )
     if not any(parts) or pod.is_windows:
         return None
     return Violation("unrestricted capabilities", "; ".join(filter(None, parts)))
 
 
-_SAFE_VOLUMES = frozenset(
+_ALLOWED_VOLUME_TYPES = frozenset(
     (
         *("configMap", "csi", "downwardAPI", "emptyDir", "ephemeral", "image"),
         *("persistentVolumeClaim", "projected", "secret"),
@@ -297,22 +327,22 @@ _SAFE_VOLUMES = frozenset(
 )
 
 
-def _volume_types(pod: _Subject) -> Violation | None:
+def _check_restricted_volumes(pod: _PodUnderReview) -> Violation | None:
     used = [
-        (text_of(volume, "name"), source)
-        for _, volume in items_of(pod.spec, "volumes")
+        (string_field(volume, "name"), source)
+        for _, volume in enumerate_list_field(pod.spec, "volumes")
         for source in volume
-        if source != "name" and source not in _SAFE_VOLUMES
+        if source != "name" and source not in _ALLOWED_VOLUME_TYPES
     ]
     if not used:
         return None
     names, types = list(dict(used)), sorted({source for _, source in used})
-    listed = f"{_counted('restricted volume type', types)} {_quoted(types)}"
-    detail = f"{_counted('volume', names)} {_quoted(names)} {_use(names)} {listed}"
+    listed = f"{_pluralize('restricted volume type', types)} {_join_quoted(types)}"
+    detail = f"{_pluralize('volume', names)} {_join_quoted(names)} {_use_or_uses(names)} {listed}"
     return Violation("restricted volume types", detail)
 
 
-def _non_root(pod: _Subject) -> Violation | None:
+def _check_run_as_non_root(pod: _PodUnderReview) -> Violation | None:
     if pod.has_user_namespace:
         return None
     if setters := pod.setters(lambda context: context.get("runAsNonRoot") is False):
@@ -320,53 +350,70 @@ def _non_root(pod: _Subject) -> Violation | None:
     elif names := pod.where(
         lambda c: not (c.get("runAsNonRoot") or pod.context.get("runAsNonRoot"))
     ):
-        detail = f"pod or {_containers(names)} must set securityContext.runAsNonRoot=true"
+        detail = f"pod or {_describe_containers(names)} must set securityContext.runAsNonRoot=true"
     else:
         return None
     return Violation("runAsNonRoot != true", detail)
 
 
-def _non_root_user(pod: _Subject) -> Violation | None:
+def _check_run_as_user(pod: _PodUnderReview) -> Violation | None:
     setters = pod.setters(lambda context: context.get("runAsUser") == 0)
     if not setters or pod.has_user_namespace:
         return None
     return Violation("runAsUser=0", f"{' and '.join(setters)} must not set runAsUser=0")
 
 
-def _required_seccomp(pod: _Subject) -> Violation | None:
+def _check_seccomp_restricted(pod: _PodUnderReview) -> Violation | None:
     if pod.is_windows:
         return None
     names = pod.where(lambda c: not (c.get("seccompProfile") or pod.context.get("seccompProfile")))
     detail = (
-        f"pod or {_containers(names)} must set securityContext.seccompProfile.type to "
+        f"pod or {_describe_containers(names)} must set securityContext.seccompProfile.type to "
         '"RuntimeDefault" or "Localhost"'
     )
-    return _confined_seccomp(pod) or (Violation("seccompProfile", detail) if names else None)
+    return _check_seccomp_baseline(pod) or (Violation("seccompProfile", detail) if names else None)
 
 
-_Check = Callable[[_Subject], Violation | None]
+_Check = Callable[[_PodUnderReview], Violation | None]
 
-_BASELINE: tuple[_Check, ...] = (
-    *(_app_armor, _default_capabilities, _host_namespaces, _host_paths, _host_ports, _probe_hosts),
-    *(_privileged, _host_proc, _se_linux, _confined_seccomp, _sysctls, _host_process),
+_BASELINE_CHECKS: tuple[_Check, ...] = (
+    *(
+        _check_app_armor_profile,
+        _check_capabilities_baseline,
+        _check_host_namespaces,
+        _check_host_path_volumes,
+        _check_host_ports,
+        _check_probe_hosts,
+    ),
+    *(
+        _check_privileged,
+        _check_proc_mount_baseline,
+        _check_se_linux_options,
+        _check_seccomp_baseline,
+        _check_sysctls,
+        _check_windows_host_process,
+    ),
 )
 
-_RESTRICTED: tuple[tuple[_Check, int, _Check | None], ...] = (
-    (_privilege_escalation, 8, None),
-    (_dropped_capabilities, 22, _default_capabilities),
-    (_masked_proc, 35, _host_proc),
-    (_volume_types, 0, _host_paths),
-    (_non_root, 0, None),
-    (_non_root_user, 23, None),
-    (_required_seccomp, 19, _confined_seccomp),
+_RESTRICTED_CHECKS: tuple[tuple[_Check, int, _Check | None], ...] = (
+    (_check_privilege_escalation, 8, None),
+    (_check_capabilities_restricted, 22, _check_capabilities_baseline),
+    (_check_proc_mount_restricted, 35, _check_proc_mount_baseline),
+    (_check_restricted_volumes, 0, _check_host_path_volumes),
+    (_check_run_as_non_root, 0, None),
+    (_check_run_as_user, 23, None),
+    (_check_seccomp_restricted, 19, _check_seccomp_baseline),
 )
 """Each restricted check, its first version, and the baseline check that it replaces."""
 
 
-def _with_app_armor_field(container: Rest, pod: _Subject) -> Rest:
+def _with_app_armor_field(container: UntypedFields, pod: _PodUnderReview) -> UntypedFields:
     """Copy an ``unconfined`` annotation to the container's field, as the creation of a pod does."""
-    context = within(container, "securityContext")
-    is_annotated = pod.annotations.get(_APP_ARMOR + text_of(container, "name")) == "unconfined"
+    context = nested_object(container, "securityContext")
+    is_annotated = (
+        pod.annotations.get(_APP_ARMOR_ANNOTATION_PREFIX + string_field(container, "name"))
+        == "unconfined"
+    )
     is_inherited = _is_unconfined(pod.context, "appArmorProfile")
     if not is_annotated or is_inherited or "appArmorProfile" in context:
         return container
@@ -374,14 +421,18 @@ def _with_app_armor_field(container: Rest, pod: _Subject) -> Rest:
     return container.set("securityContext", context.set("appArmorProfile", profile))
 
 
-def violations(obj: Pod | PodTemplate, *, restricted: bool, version: int) -> tuple[Violation, ...]:
+def pod_security_violations(
+    obj: Pod | PodTemplate, *, restricted: bool, version: int
+) -> tuple[Violation, ...]:
     """Return the pod's violations of the baseline level or, with ``restricted``, of that level."""
     data = freeze(encode(obj.spec))
     lists = ("initContainers", "containers", "ephemeralContainers")
-    containers = tuple(each for key in lists for _, each in items_of(data, key))
-    pod = _Subject(obj.metadata.annotations, data, containers, version)
+    containers = tuple(each for key in lists for _, each in enumerate_list_field(data, key))
+    pod = _PodUnderReview(obj.metadata.annotations, data, containers, version)
     if isinstance(obj, Pod):
         pod = pod._replace(containers=tuple(_with_app_armor_field(c, pod) for c in containers))
-    stricter = {new: old for new, since, old in _RESTRICTED if restricted and since <= version}
-    checks = (*(each for each in _BASELINE if each not in stricter.values()), *stricter)
+    stricter = {
+        new: old for new, since, old in _RESTRICTED_CHECKS if restricted and since <= version
+    }
+    checks = (*(each for each in _BASELINE_CHECKS if each not in stricter.values()), *stricter)
     return tuple(filter(None, (check(pod) for check in checks)))

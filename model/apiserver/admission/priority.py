@@ -11,10 +11,10 @@ from typing import Any
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.quota import PriorityClass
-from wavetank.model.api.untyped_fields import text_of
-from wavetank.model.apiserver.admission.attributes import CREATE, About
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import Part, SomeFromCache
+from wavetank.model.api.untyped_fields import string_field
+from wavetank.model.apiserver.admission.attributes import CREATE, AdmissionAttributes
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import ListFromCache, Subroutine
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 
@@ -22,25 +22,31 @@ SYSTEM_PRIORITIES = {
     "system-cluster-critical": 2_000_000_000,
     "system-node-critical": 2_000_001_000,
 }
-_PREEMPTS = "PreemptLowerPriority"
+_PREEMPT_LOWER_PRIORITY = "PreemptLowerPriority"
 
 
-def with_priority(about: About) -> Part:
+def admit_pod_priority(about: AdmissionAttributes) -> Subroutine:
     """Return the pod with the priority of its class, the default class or 0; or a rejection."""
     pod: Pod = about.obj
     spec = pod.spec
-    name = text_of(spec.rest, "priorityClassName")
-    classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)
-    found = class_of(name, classes)
+    name = string_field(spec.rest, "priorityClassName")
+    classes: tuple[PriorityClass, ...] = yield ListFromCache(PriorityClass.kind)
+    found = find_priority_class(name, classes)
     if found is None:
-        return about.refused(f"no PriorityClass with name {name} was found", Policy.REFERENCE, name)
-    priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPTS))
-    if _is_said(spec, "priority") and spec.priority != priority:
-        return about.refused(_NOT_YOURS.format("integer", "priority", spec.priority, priority))
+        return about.refused(
+            f"no PriorityClass with name {name} was found", DenialReason.REFERENCE, name
+        )
+    priority, policy = found.value, str(found.rest.get("preemptionPolicy", _PREEMPT_LOWER_PRIORITY))
+    if _is_priority_set(spec, "priority") and spec.priority != priority:
+        return about.refused(
+            _PRIORITY_MISMATCH_MESSAGE.format("integer", "priority", spec.priority, priority)
+        )
     requested_policy = spec.rest.get("preemptionPolicy")
     if requested_policy is not None and requested_policy != policy:
         return about.refused(
-            _NOT_YOURS.format("string", "PreemptionPolicy", requested_policy, policy)
+            _PRIORITY_MISMATCH_MESSAGE.format(
+                "string", "PreemptionPolicy", requested_policy, policy
+            )
         )
     rest = spec.rest.discard("priority").set("preemptionPolicy", policy)
     if found.metadata.name:
@@ -50,17 +56,17 @@ def with_priority(about: About) -> Part:
     return evolve(pod, spec=evolve(spec, priority=priority, rest=rest))
 
 
-_NOT_YOURS = (
+_PRIORITY_MISMATCH_MESSAGE = (
     "the {} value of {} ({}) must not be provided in pod spec; priority admission controller "
     "computed {} from the given PriorityClass name"
 )
 
 
-def _is_said(spec: PodSpec, key: str) -> bool:
+def _is_priority_set(spec: PodSpec, key: str) -> bool:
     return spec.priority != 0 or spec.rest.get(key) == 0
 
 
-def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
+def find_priority_class(name: str, classes: tuple[PriorityClass, ...]) -> Any:
     """Return the named PriorityClass, or None if it does not exist.
 
     For an empty name, return the default class or, without one, an unnamed class with priority 0.
@@ -70,21 +76,21 @@ def class_of(name: str, classes: tuple[PriorityClass, ...]) -> Any:
             return each
     if name:
         value = SYSTEM_PRIORITIES.get(name)
-        return None if value is None else _nobodys(value, name)
+        return None if value is None else _synthetic_priority_class(value, name)
     defaults = [each for each in classes if each.global_default]
-    return min(defaults, key=lambda each: each.value, default=_nobodys(0, ""))
+    return min(defaults, key=lambda each: each.value, default=_synthetic_priority_class(0, ""))
 
 
-def _nobodys(value: int, name: str) -> PriorityClass:
+def _synthetic_priority_class(value: int, name: str) -> PriorityClass:
     return PriorityClass(ObjectMeta(name, ""), value)
 
 
-def with_same_priority(about: About) -> Pod:
+def with_stored_priority(about: AdmissionAttributes) -> Pod:
     """Return the updated pod, keeping the stored priority and preemption policy if omitted."""
     pod: Pod = about.obj
     old_spec: PodSpec = about.old.spec
     spec = pod.spec
-    if not _is_said(spec, "priority") and _is_said(old_spec, "priority"):
+    if not _is_priority_set(spec, "priority") and _is_priority_set(old_spec, "priority"):
         rest = spec.rest if old_spec.priority else spec.rest.set("priority", 0)
         spec = evolve(spec, priority=old_spec.priority, rest=rest)
     policy = old_spec.rest.get("preemptionPolicy")
@@ -93,11 +99,11 @@ def with_same_priority(about: About) -> Pod:
     return evolve(pod, spec=spec)
 
 
-def one_default(about: About) -> Part:
+def check_single_global_default(about: AdmissionAttributes) -> Subroutine:
     """Return a rejection if the PriorityClass would be a second global default, otherwise None."""
     if not about.obj.global_default:
         return None
-    classes: tuple[PriorityClass, ...] = yield SomeFromCache(PriorityClass.kind)
+    classes: tuple[PriorityClass, ...] = yield ListFromCache(PriorityClass.kind)
     for each in classes:
         name = each.metadata.name
         if each.global_default and (about.operation == CREATE or name != about.obj.metadata.name):

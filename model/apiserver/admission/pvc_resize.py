@@ -7,30 +7,32 @@ rejects shrinking a claim or expanding an unbound one.
 from __future__ import annotations
 
 from wavetank.model.api.storage import PersistentVolumeClaim, StorageClass
-from wavetank.model.api.volume_binding import class_name
-from wavetank.model.apiserver.admission.attributes import About
-from wavetank.model.apiserver.effects import FromCache, Part
+from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.effects import GetFromCache, Subroutine
 
-_REFUSED = (
+_NOT_EXPANDABLE_MESSAGE = (
     "only dynamically provisioned pvc can be resized and the storageclass that provisions the pvc "
     "must support resize"
 )
 
 
-def _size(claim: PersistentVolumeClaim) -> int:
+def _requested_storage(claim: PersistentVolumeClaim) -> int:
     return claim.spec.resources.requests["storage"]
 
 
-def may_grow(about: About) -> Part:
+def check_claim_expansion(about: AdmissionAttributes) -> Subroutine:
     """Return a rejection if the claim grows and its class does not allow expansion, else None."""
     claim: PersistentVolumeClaim = about.obj
     before: PersistentVolumeClaim = about.old
-    if _size(claim) <= _size(before):
+    if _requested_storage(claim) <= _requested_storage(before):
         return None
-    name = class_name(claim)
+    name = storage_class_name_of(claim)
     found = (
-        (yield FromCache(StorageClass.kind, name)) if name and name == class_name(before) else None
+        (yield GetFromCache(StorageClass.kind, name))
+        if name and name == storage_class_name_of(before)
+        else None
     )
     if found is not None and found.obj.rest.get("allowVolumeExpansion") is True:
         return None
-    return about.refused(_REFUSED)
+    return about.refused(_NOT_EXPANDABLE_MESSAGE)

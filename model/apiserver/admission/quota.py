@@ -12,131 +12,140 @@ from collections.abc import Iterable, Mapping
 
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.apiserver.admission.attributes import CREATE, RESIZE, UPDATE, About
-from wavetank.model.apiserver.admission.quota_usage import (
-    COMPUTE,
-    Usage,
-    amounts_in_quota,
-    counts,
-    has_deadline,
-    is_about,
-    resource_of,
-    said_in_quota,
-    usage_of,
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.admission.attributes import (
+    CREATE,
+    RESIZE_SUBRESOURCE,
+    UPDATE,
+    AdmissionAttributes,
 )
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import Part, read_all
-from wavetank.model.apiserver.requests import Response, Told
-from wavetank.model.apiserver.transaction import put_over
+from wavetank.model.apiserver.admission.quota_usage import (
+    COMPUTE_RESOURCES,
+    QuotaUsage,
+    base_resource_name,
+    entry_applies_to_kind,
+    format_quota_entries,
+    has_active_deadline,
+    matches_quota_scopes,
+    parse_quota_entries,
+    quota_usage_of,
+)
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import Subroutine, etcd_get_prefix
+from wavetank.model.apiserver.requests import Response, VerbatimErrorResponse
+from wavetank.model.apiserver.transaction import prepare_update_txn
 from wavetank.model.etcd.requests import KeyValue, TxnReply
 from wavetank.model.evolve import evolve
 
-RETRIES = 3
+MAX_QUOTA_RETRIES = 3
 
-LOST = (
+QUOTA_CONFLICT_MESSAGE = (
     'Operation cannot be fulfilled on resourcequotas "{}": the object has been modified; please '
     "apply your changes to the latest version and try again"
 )
 
 
-def within_quota(about: About, dry_run: bool) -> Part:
+def charge_quota(about: AdmissionAttributes, dry_run: bool) -> Subroutine:
     """Charge the namespace's quotas for the object; return a rejection, or None on success."""
     namespace = about.subject.metadata.namespace
-    if not namespace or not _may_use_more(about):
+    if not namespace or not _may_increase_usage(about):
         return None
     prefix = store_key(ResourceQuota.kind, f"{namespace}/")
     uncharged: set[str] | None = None
-    for _ in range(RETRIES + 1):
-        found: tuple[KeyValue, ...] = yield from read_all(prefix)
+    for _ in range(MAX_QUOTA_RETRIES + 1):
+        found: tuple[KeyValue, ...] = yield from etcd_get_prefix(prefix)
         quotas = [kv for kv in found if uncharged is None or kv.key in uncharged]
-        charged = _charged(quotas, about)
+        charged = _add_usage_to_quotas(quotas, about)
         if isinstance(charged, Response):
             return charged
         uncharged = set()
         for kv, quota in () if dry_run else charged:
-            result: TxnReply = yield put_over(kv, quota).txn
+            result: TxnReply = yield prepare_update_txn(kv, quota).txn
             if not result.succeeded:
                 uncharged.add(kv.key)
                 conflicted = quota.metadata.name
         if not uncharged:
             return None
-    return Told(409, "Conflict", LOST.format(conflicted))
+    return VerbatimErrorResponse(409, "Conflict", QUOTA_CONFLICT_MESSAGE.format(conflicted))
 
 
-def _may_use_more(about: About) -> bool:
+def _may_increase_usage(about: AdmissionAttributes) -> bool:
     if about.occasion != UPDATE:
-        return about.occasion in (CREATE, RESIZE)
+        return about.occasion in (CREATE, RESIZE_SUBRESOURCE)
     if isinstance(about.obj, Pod):  # a deadline moves the pod to another quota scope
-        return has_deadline(about.obj) != has_deadline(about.old)
+        return has_active_deadline(about.obj) != has_active_deadline(about.old)
     return isinstance(about.obj, Service | PersistentVolumeClaim)
 
 
-def _charged(
-    quotas: Iterable[KeyValue], about: About
+def _add_usage_to_quotas(
+    quotas: Iterable[KeyValue], about: AdmissionAttributes
 ) -> list[tuple[KeyValue, ResourceQuota]] | Response:
     """Return the quotas with the object's usage added, or a rejection if one does not admit it."""
     row, pertinent = about.row, []
     for kv in quotas:
         quota: ResourceQuota = kv.value
-        hard = amounts_in_quota(within(quota.status.rest, "hard"))
-        names = sorted(name for name in hard if counts(name, row))
-        if not is_about(quota, about.obj):
+        hard = parse_quota_entries(nested_object(quota.status.rest, "hard"))
+        names = sorted(name for name in hard if entry_applies_to_kind(name, row))
+        if not matches_quota_scopes(quota, about.obj):
             continue
-        missing = _unsaid(about.obj, names)
+        missing = _describe_missing_resources(about.obj, names)
         if missing:
             return about.refused(
                 f"failed quota: {quota.metadata.name}: must specify {missing}",
-                Policy.QUOTA_FIELDS,
-                *(name for name in names if _unsaid(about.obj, [name])),
+                DenialReason.QUOTA_FIELDS,
+                *(name for name in names if _describe_missing_resources(about.obj, [name])),
             )
-        used = amounts_in_quota(within(quota.status.rest, "used"))
+        used = parse_quota_entries(nested_object(quota.status.rest, "used"))
         if any(name not in used for name in names):
             message = (
                 f"status unknown for quota: {quota.metadata.name}, resources: {','.join(names)}"
             )
-            return about.refused(message, Policy.QUOTA_STATUS)
+            return about.refused(message, DenialReason.QUOTA_STATUS)
         pertinent.append((kv, hard, used))
     charged = []
     for kv, hard, used in pertinent:
         increase = {
-            name: amount for name, amount in _asked(about, kv.value).items() if name in hard
+            name: amount for name, amount in _usage_delta(about, kv.value).items() if name in hard
         }
         exceeded = sorted(
             name for name, amount in increase.items() if used[name] + amount > hard[name]
         )
         if exceeded:
-            texts = (f"{_text(amounts, exceeded)}" for amounts in (increase, used, hard))
+            texts = (f"{_format_usage(amounts, exceeded)}" for amounts in (increase, used, hard))
             details = "requested: {}, used: {}, limited: {}".format(*texts)
             return about.refused(
                 f"exceeded quota: {kv.value.metadata.name}, {details}",
-                Policy.QUOTA_LIMIT,
+                DenialReason.QUOTA_LIMIT,
                 *exceeded,
             )
         if increase:
-            charged.append((kv, _with_used(kv.value, used, increase)))
+            charged.append((kv, _with_added_usage(kv.value, used, increase)))
     return charged
 
 
-def _asked(about: About, quota: ResourceQuota) -> Usage:
+def _usage_delta(about: AdmissionAttributes, quota: ResourceQuota) -> QuotaUsage:
     """Return the increase in usage that the request causes under this quota."""
-    now = usage_of(about.obj, about.row)
-    before = usage_of(about.old, about.row) if about.old and is_about(quota, about.old) else {}
+    now = quota_usage_of(about.obj, about.row)
+    before = (
+        quota_usage_of(about.old, about.row)
+        if about.old and matches_quota_scopes(quota, about.old)
+        else {}
+    )
     return {name: n - before.get(name, 0) for name, n in now.items() if n > before.get(name, 0)}
 
 
-def _unsaid(obj: object, names: Iterable[str]) -> str:
+def _describe_missing_resources(obj: object, names: Iterable[str]) -> str:
     """Describe the containers that omit a CPU or memory value that the quota requires."""
     if not isinstance(obj, Pod) or obj.spec.resources is not None:
         return ""
     messages = []
     for name in names:
-        resource = resource_of(name)
-        if resource not in COMPUTE[:2]:
+        resource = base_resource_name(name)
+        if resource not in COMPUTE_RESOURCES[:2]:
             continue
         field = "limits" if name.startswith("limits.") else "requests"
         containers = (*obj.spec.containers, *obj.spec.init_containers)
@@ -146,14 +155,17 @@ def _unsaid(obj: object, names: Iterable[str]) -> str:
     return "; ".join(messages)
 
 
-def _text(amounts: Mapping[str, int], names: Iterable[str]) -> str:
-    return ",".join(f"{name}={format_amount(resource_of(name), amounts[name])}" for name in names)
+def _format_usage(amounts: Mapping[str, int], names: Iterable[str]) -> str:
+    return ",".join(
+        f"{name}={format_resource_quantity(base_resource_name(name), amounts[name])}"
+        for name in names
+    )
 
 
-def _with_used(quota: ResourceQuota, used: Usage, more: Usage) -> ResourceQuota:
+def _with_added_usage(quota: ResourceQuota, used: QuotaUsage, more: QuotaUsage) -> ResourceQuota:
     """Return the quota with ``more`` added to ``status.used``."""
-    quantities = within(quota.status.rest, "used").update(
-        said_in_quota({name: used[name] + more[name] for name in more})
+    quantities = nested_object(quota.status.rest, "used").update(
+        format_quota_entries({name: used[name] + more[name] for name in more})
     )
     return evolve(
         quota, status=evolve(quota.status, rest=quota.status.rest.set("used", quantities))

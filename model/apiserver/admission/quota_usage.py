@@ -12,29 +12,36 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from wavetank.model.api.defaults import qos_class
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kind import Kind
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.pod_requests import requests_of
-from wavetank.model.api.quantity import NotAQuantity, canonical, format_amount, parse_amount
+from wavetank.model.api.pod_requests import effective_requests
+from wavetank.model.api.quantity import (
+    NotAQuantity,
+    canonical_quantity,
+    format_resource_quantity,
+    parse_resource_quantity,
+)
 from wavetank.model.api.quota import ResourceQuota
-from wavetank.model.api.resize_resources import counted_spec
-from wavetank.model.api.selectors import Requirement, satisfies
+from wavetank.model.api.resize_resources import effective_resource_spec
+from wavetank.model.api.selectors import Requirement, matches_requirement
 from wavetank.model.api.service import Service
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.api.volume_binding import class_name
-from wavetank.model.apiserver.admission.limit_ranger import limits_of
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.apiserver.admission.limit_ranger import effective_limits
 from wavetank.model.frozen_map import FrozenMap
 
-Usage = Mapping[str, int]
+QuotaUsage = Mapping[str, int]
 
-COMPUTE = ("cpu", "memory", "ephemeral-storage")
-_BY_CLASS = ".storageclass.storage.k8s.io/"
-_ENTRIES = {
+COMPUTE_RESOURCES = ("cpu", "memory", "ephemeral-storage")
+_STORAGE_CLASS_INFIX = ".storageclass.storage.k8s.io/"
+_QUOTA_ENTRY_PATTERNS = {
     "ConfigMap": "configmaps",
-    "PersistentVolumeClaim": rf"(.+{_BY_CLASS})?(persistentvolumeclaims|requests\.storage)",
-    "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(COMPUTE)})|(requests\.)?hugepages-.+"
+    "PersistentVolumeClaim": (
+        rf"(.+{_STORAGE_CLASS_INFIX})?(persistentvolumeclaims|requests\.storage)"
+    ),
+    "Pod": rf"pods|(requests\.|limits\.)?({'|'.join(COMPUTE_RESOURCES)})|(requests\.)?hugepages-.+"
     r"|requests\..+/.+",
     "ReplicationController": "replicationcontrollers",
     "ResourceQuota": "resourcequotas",
@@ -44,72 +51,72 @@ _ENTRIES = {
 """For each kind, a pattern of the quota entries that apply to it, besides its ``count/`` entry."""
 
 
-def resource_of(name: str) -> str:
+def base_resource_name(name: str) -> str:
     """Return the resource that determines a quota entry's units: ``cpu`` for ``requests.cpu``."""
     return name.rpartition("/")[2].removeprefix("requests.").removeprefix("limits.")
 
 
-def amounts_in_quota(said: Rest) -> dict[str, int]:
+def parse_quota_entries(said: UntypedFields) -> dict[str, int]:
     """Parse quota entries into integer amounts, skipping invalid quantities."""
     amounts = {}
     for name, text in said.items():
         try:
-            amounts[name] = parse_amount(resource_of(name), str(text))
+            amounts[name] = parse_resource_quantity(base_resource_name(name), str(text))
         except NotAQuantity:
             continue
     return amounts
 
 
-def said_in_quota(amounts: Usage) -> Rest:
-    """Format integer amounts as quota entries; the inverse of :func:`amounts_in_quota`."""
+def format_quota_entries(amounts: QuotaUsage) -> UntypedFields:
+    """Format integer amounts as quota entries; the inverse of :func:`parse_quota_entries`."""
     return FrozenMap(
         {
-            name: canonical(format_amount(resource_of(name), amount))
+            name: canonical_quantity(format_resource_quantity(base_resource_name(name), amount))
             for name, amount in amounts.items()
         }
     )
 
 
-def count_name(row: Kind) -> str:
+def object_count_entry(row: Kind) -> str:
     """Return the object count entry of a kind, such as ``count/deployments.apps``."""
     return f"count/{row.plural}.{row.group}" if row.group else f"count/{row.plural}"
 
 
-def usage_of(obj: Any, row: Kind) -> Usage:
+def quota_usage_of(obj: Any, row: Kind) -> QuotaUsage:
     """Return the object's usage, by quota entry."""
-    used = {count_name(row): 1}
+    used = {object_count_entry(row): 1}
     if isinstance(obj, Pod):
         if obj.status.phase not in ("Succeeded", "Failed"):
             used["pods"] = 1
-            spec = counted_spec(obj)
-            used.update(_compute(requests_of(spec), limits_of(spec)))
+            spec = effective_resource_spec(obj)
+            used.update(_compute_resource_usage(effective_requests(spec), effective_limits(spec)))
         return used
-    if counts(row.plural, row):
+    if entry_applies_to_kind(row.plural, row):
         used[row.plural] = 1
     if isinstance(obj, Service):
-        used.update(_ports(obj))
+        used.update(_node_port_usage(obj))
     if isinstance(obj, PersistentVolumeClaim):
         size = obj.spec.resources.requests.get("storage")
         prefixes = [""]
-        if name := class_name(obj):
-            prefixes.append(f"{name}{_BY_CLASS}")
+        if name := storage_class_name_of(obj):
+            prefixes.append(f"{name}{_STORAGE_CLASS_INFIX}")
             used[f"{prefixes[1]}persistentvolumeclaims"] = 1
         if size is not None:
             used.update((f"{prefix}requests.storage", size) for prefix in prefixes)
     return used
 
 
-def _compute(requests: Usage, limits: Usage) -> Iterator[tuple[str, int]]:
+def _compute_resource_usage(requests: QuotaUsage, limits: QuotaUsage) -> Iterator[tuple[str, int]]:
     for name, amount in requests.items():
         yield f"requests.{name}", amount
-        if name in COMPUTE or name.startswith("hugepages-"):
+        if name in COMPUTE_RESOURCES or name.startswith("hugepages-"):
             yield name, amount
     for name, amount in limits.items():
-        if name in COMPUTE:
+        if name in COMPUTE_RESOURCES:
             yield f"limits.{name}", amount
 
 
-def _ports(service: Service) -> Usage:
+def _node_port_usage(service: Service) -> QuotaUsage:
     spec = service.spec
     if spec.type == "NodePort":
         return {"services.nodeports": len(spec.ports)}
@@ -120,54 +127,59 @@ def _ports(service: Service) -> Usage:
     return {"services.loadbalancers": 1, "services.nodeports": len(ports)}
 
 
-def counts(name: str, row: Kind) -> bool:
+def entry_applies_to_kind(name: str, row: Kind) -> bool:
     """Return whether a quota entry applies to objects of this kind."""
-    return name == count_name(row) or bool(re.fullmatch(_ENTRIES.get(row.name, ""), name))
+    return name == object_count_entry(row) or bool(
+        re.fullmatch(_QUOTA_ENTRY_PATTERNS.get(row.name, ""), name)
+    )
 
 
 # -- scopes -------------------------------------------------------------------------------------
 
 
-def is_about(quota: ResourceQuota, obj: Any) -> bool:
+def matches_quota_scopes(quota: ResourceQuota, obj: Any) -> bool:
     """Return whether the object matches all of the quota's scopes; only pods match any scope."""
     spec = quota.spec.rest
     scopes = [(str(scope), None) for scope in spec.get("scopes") or ()]
-    selector = within(spec, "scopeSelector")
+    selector = nested_object(spec, "scopeSelector")
     chosen = [
-        (text_of(each, "scopeName"), each) for _, each in items_of(selector, "matchExpressions")
+        (string_field(each, "scopeName"), each)
+        for _, each in enumerate_list_field(selector, "matchExpressions")
     ]
-    return all(isinstance(obj, Pod) and _is_in(obj, *scope) for scope in (*scopes, *chosen))
+    return all(
+        isinstance(obj, Pod) and _pod_matches_scope(obj, *scope) for scope in (*scopes, *chosen)
+    )
 
 
-def has_deadline(pod: Pod) -> bool:
+def has_active_deadline(pod: Pod) -> bool:
     """Return whether the pod has ``activeDeadlineSeconds``, and so is in the Terminating scope."""
     return pod.spec.rest.get("activeDeadlineSeconds") is not None
 
 
-def _is_in(pod: Pod, scope: str, chosen: Rest | None) -> bool:
+def _pod_matches_scope(pod: Pod, scope: str, chosen: UntypedFields | None) -> bool:
     match scope:
         case "Terminating" | "NotTerminating":
-            return has_deadline(pod) == (scope == "Terminating")
+            return has_active_deadline(pod) == (scope == "Terminating")
         case "BestEffort" | "NotBestEffort":
             return (qos_class(pod.spec) == "BestEffort") == (scope == "BestEffort")
         case "PriorityClass":
             named = pod.spec.rest.get("priorityClassName")
-            wanted = _requirement(scope, chosen)
-            return satisfies(wanted, {scope: named} if named else {})
+            wanted = _scope_requirement(scope, chosen)
+            return matches_requirement(wanted, {scope: named} if named else {})
         case "CrossNamespacePodAffinity":
-            return _looks_elsewhere(pod)
+            return _uses_cross_namespace_affinity(pod)
         case _:
             return False
 
 
-def _requirement(scope: str, chosen: Rest | None) -> Requirement:
+def _scope_requirement(scope: str, chosen: UntypedFields | None) -> Requirement:
     if chosen is None:
         return Requirement(scope, "Exists")
     values = tuple(map(str, chosen.get("values") or ()))
-    return Requirement(scope, text_of(chosen, "operator"), values)
+    return Requirement(scope, string_field(chosen, "operator"), values)
 
 
-def _looks_elsewhere(pod: Pod) -> bool:
+def _uses_cross_namespace_affinity(pod: Pod) -> bool:
     """Return whether the pod has affinity or anti-affinity terms that span namespaces."""
     affinity = pod.spec.affinity
     if affinity is None:

@@ -1,25 +1,25 @@
 """Recorded responses of real webhooks, which let a pure handler depend on a program outside.
 
 A request carries the responses that its webhooks gave. To collect them, the owner of the connection
-runs the handler as a trial that changes nothing. The trial stops with a :class:`Callout` at the
-first call without a response; the owner makes that call, adds the response and tries again.
+runs the handler as a trial that changes nothing. The trial stops with a :class:`PendingWebhookCall`
+at the first call without a response; the owner makes that call, adds the response and tries again.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 
-from wavetank.model.api.json_mapping import Json, Rest
-from wavetank.model.apiserver.admission.attributes import DELETE, About
-from wavetank.model.apiserver.admission.simulated_webhooks import Unanswered, Verdict
-from wavetank.model.apiserver.effects import Part
-from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.api.json_mapping import FrozenJson, UntypedFields
+from wavetank.model.apiserver.admission.attributes import DELETE, AdmissionAttributes
+from wavetank.model.apiserver.admission.simulated_webhooks import NoResponse, WebhookVerdict
+from wavetank.model.apiserver.effects import Subroutine
+from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
 MUTATE, REINVOKE, VALIDATE, CONVERT = "mutate", "reinvoke", "validate", "convert"
-SCALE = "scale"
-CONDITION_ERROR = "matchConditions: "
+SCALE_SUBRESOURCE = "scale"
+MATCH_CONDITION_ERROR_PREFIX = "matchConditions: "
 """The prefix of a ``failure`` that is an error in the webhook's conditions, not in the call."""
 
 
@@ -49,7 +49,7 @@ class WebhookReply:
 
 
 @frozen
-class Callout:
+class PendingWebhookCall:
     """A call to a real webhook that a trial needs.
 
     - ``phase``: ``mutate``, ``reinvoke``, ``validate`` or ``convert``.
@@ -59,16 +59,16 @@ class Callout:
     """
 
     phase: str
-    webhook: Rest
-    request: Json
+    webhook: UntypedFields
+    request: FrozenJson
     calls: tuple[tuple[str, int], ...]
 
 
 @frozen
-class Recorded:
+class RecordedReplies:
     """The behaviour of webhooks that are real: their ``replies`` to one request.
 
-    - ``is_trial``: a missing reply stops the handler with a :class:`Callout`.
+    - ``is_trial``: a missing reply stops the handler with a :class:`PendingWebhookCall`.
     - ``path``, ``query``, ``body``: the HTTP request, parts of which a review repeats.
     """
 
@@ -78,20 +78,24 @@ class Recorded:
     query: str = ""
     body: str = ""
 
-    def as_requested(self, about: About) -> About | None:
+    def as_requested(self, about: AdmissionAttributes) -> AdmissionAttributes | None:
         """Return the attributes that webhooks see, or None for a step that they do not see.
 
         A write to ``scale`` updates its parent, and an eviction deletes its pod, without a review.
         """
-        place = take_apart(self.path)
+        place = parse_api_path(self.path)
         subresource = "".join(place.within[2:3]) if place else ""
         if subresource == "eviction" and about.operation == DELETE:
             return None
-        return evolve(about, subresource=SCALE) if subresource == SCALE else about
+        return (
+            evolve(about, subresource=SCALE_SUBRESOURCE)
+            if subresource == SCALE_SUBRESOURCE
+            else about
+        )
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
         """Allow the review. Callers that know of real webhooks use :meth:`replies_to` instead."""
-        return Verdict()
+        return WebhookVerdict()
 
     def missing(self, calls: Sequence[tuple[str, int]]) -> list[int]:
         """Return the indices of the calls that a trial has yet to make."""
@@ -113,6 +117,6 @@ class Recorded:
         ]
 
 
-def call_out(callout: Callout) -> Part:
+def stop_for_webhook_call(callout: PendingWebhookCall) -> Subroutine:
     """Stop a trial. The handler is not resumed."""
     yield callout  # type: ignore[misc]

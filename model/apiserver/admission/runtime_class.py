@@ -9,61 +9,68 @@ from __future__ import annotations
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.runtime_class import RuntimeClass, Scheduling
 from wavetank.model.api.selectors import Toleration
-from wavetank.model.api.untyped_fields import text_of
-from wavetank.model.apiserver.admission.attributes import About, looked_up
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import Part
+from wavetank.model.api.untyped_fields import string_field
+from wavetank.model.apiserver.admission.attributes import (
+    AdmissionAttributes,
+    get_from_cache_or_etcd,
+)
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.evolve import evolve
 
 
-def with_runtime(about: About) -> Part:
+def admit_runtime_class(about: AdmissionAttributes) -> Subroutine:
     """Return the pod with its RuntimeClass's overhead and scheduling applied, or a rejection."""
     pod: Pod = about.obj
-    name = text_of(pod.spec.rest, "runtimeClassName")
+    name = string_field(pod.spec.rest, "runtimeClassName")
     spec = pod.spec
     if not name:
-        return about.refused(_UNFOUNDED) if spec.overhead else pod
-    runtime: RuntimeClass | None = yield from looked_up(RuntimeClass.kind, name)
+        return about.refused(_UNEXPECTED_OVERHEAD_MESSAGE) if spec.overhead else pod
+    runtime: RuntimeClass | None = yield from get_from_cache_or_etcd(RuntimeClass.kind, name)
     if runtime is None:
         return about.refused(
-            f'pod rejected: RuntimeClass "{name}" not found', Policy.REFERENCE, name
+            f'pod rejected: RuntimeClass "{name}" not found', DenialReason.REFERENCE, name
         )
     if runtime.overhead is None:
         if spec.overhead:
-            return about.refused(_UNFOUNDED)
+            return about.refused(_UNEXPECTED_OVERHEAD_MESSAGE)
     elif spec.overhead and spec.overhead != runtime.overhead.pod_fixed:
-        return about.refused(_ANOTHER)
+        return about.refused(_OVERHEAD_MISMATCH_MESSAGE)
     else:
         spec = evolve(spec, overhead=runtime.overhead.pod_fixed)
     if runtime.scheduling is not None:
         for key, value in runtime.scheduling.node_selector.items():
             pod_value = spec.node_selector.get(key, value)
             if pod_value != value:
-                return about.refused(_ELSEWHERE.format(key, value, key, pod_value))
-        spec = where_it_is(spec, runtime.scheduling)
+                return about.refused(_SELECTOR_CONFLICT_MESSAGE.format(key, value, key, pod_value))
+        spec = merge_runtime_scheduling(spec, runtime.scheduling)
     return evolve(pod, spec=spec)
 
 
-_UNFOUNDED = "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead"
-_ANOTHER = "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead"
-_ELSEWHERE = (
+_UNEXPECTED_OVERHEAD_MESSAGE = (
+    "pod rejected: Pod Overhead set without corresponding RuntimeClass defined Overhead"
+)
+_OVERHEAD_MISMATCH_MESSAGE = (
+    "pod rejected: Pod's Overhead doesn't match RuntimeClass's defined Overhead"
+)
+_SELECTOR_CONFLICT_MESSAGE = (
     "conflict: runtimeClass.scheduling.nodeSelector[{}] = {}; pod.spec.nodeSelector[{}] = {}"
 )
 
 
-def where_it_is(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
+def merge_runtime_scheduling(spec: PodSpec, scheduling: Scheduling) -> PodSpec:
     """Return the pod spec merged with the RuntimeClass's node selector and tolerations."""
     tolerations = (*spec.tolerations, *scheduling.tolerations)
     needed: list[Toleration] = []
     for number, each in enumerate(tolerations):
         later = [other for other in tolerations[number:] if other != each]
-        if not any(_stands_for(other, each) for other in (*needed, *later)):
+        if not any(_is_toleration_superset(other, each) for other in (*needed, *later)):
             needed.append(each)
     selector = spec.node_selector.update(scheduling.node_selector)
     return evolve(spec, node_selector=selector, tolerations=tuple(needed))
 
 
-def _stands_for(wide: Toleration, narrow: Toleration) -> bool:
+def _is_toleration_superset(wide: Toleration, narrow: Toleration) -> bool:
     """Return whether ``wide`` tolerates all that ``narrow`` does, for as long (``isSuperset``)."""
     if wide == narrow:
         return True

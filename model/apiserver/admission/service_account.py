@@ -7,19 +7,22 @@ restrict pods to the secrets they list.
 from __future__ import annotations
 
 from wavetank.model.api.account import ServiceAccount
-from wavetank.model.api.ephemeral_containers import MIRROR
+from wavetank.model.api.ephemeral_containers import MIRROR_POD_ANNOTATION
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.admission.attributes import About, looked_up
-from wavetank.model.apiserver.denial import Policy
-from wavetank.model.apiserver.effects import Part
+from wavetank.model.apiserver.admission.attributes import (
+    AdmissionAttributes,
+    get_from_cache_or_etcd,
+)
+from wavetank.model.apiserver.denial import DenialReason
+from wavetank.model.apiserver.effects import Subroutine
 from wavetank.model.evolve import evolve
 
 
-def with_account(about: About) -> Part:
+def admit_service_account(about: AdmissionAttributes) -> Subroutine:
     """Return the pod with its service account name and pull secrets set, or a rejection."""
     pod: Pod = about.obj
     rest, namespace = pod.spec.rest, pod.metadata.namespace
-    if MIRROR in pod.metadata.annotations:
+    if MIRROR_POD_ANNOTATION in pod.metadata.annotations:
         names_account = "serviceAccountName" in rest
         return (
             about.refused("a mirror pod may not reference service accounts")
@@ -28,11 +31,11 @@ def with_account(about: About) -> Part:
         )
     name = rest.get("serviceAccountName") or "default"
     key = f"{namespace}/{name}"
-    account: ServiceAccount | None = yield from looked_up(ServiceAccount.kind, key)
+    account: ServiceAccount | None = yield from get_from_cache_or_etcd(ServiceAccount.kind, key)
     if account is None:
         return about.refused(
             f'error looking up service account {key}: serviceaccount "{name}" not found',
-            Policy.REFERENCE,
+            DenialReason.REFERENCE,
             name,
         )
     # The deprecated serviceAccount field is added to responses and never stored.

@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Protocol
 
-from wavetank.model.api.json_mapping import Json
+from wavetank.model.api.json_mapping import FrozenJson
 from wavetank.model.values import frozen
 
 
 @frozen
-class Verdict:
+class WebhookVerdict:
     """A webhook's response to a review.
 
     - ``allowed``: whether the request is admitted.
@@ -28,18 +28,18 @@ class Verdict:
     message: str = ""
     reason: str = ""
     code: int = 0
-    patch: Json = ()
+    patch: FrozenJson = ()
 
 
-class Webhook(Protocol):
+class SimulatedWebhook(Protocol):
     """The interface of a simulated webhook."""
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
-        """Return the response to a review, or :class:`Unanswered` if it is late or missing."""
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
+        """Return the response to a review, or :class:`NoResponse` if it is late or missing."""
 
 
 @frozen
-class Unanswered:
+class NoResponse:
     """A webhook call that gets no immediate response.
 
     ``after`` is the delay in seconds, or None if the webhook is unreachable. ``late`` is the
@@ -47,68 +47,68 @@ class Unanswered:
     """
 
     after: int | None = None
-    late: Verdict = Verdict()
+    late: WebhookVerdict = WebhookVerdict()
 
 
 @frozen
-class Answers:
+class FixedVerdictWebhook:
     """A webhook that always responds with ``verdict``."""
 
-    verdict: Verdict = Verdict()
+    verdict: WebhookVerdict = WebhookVerdict()
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
         return self.verdict
 
 
 @frozen
-class InCluster:
+class InClusterWebhook:
     """A webhook served by the pods of its Service; allows requests while one of them is ready."""
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
-        return Verdict()
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
+        return WebhookVerdict()
 
 
 @frozen
-class Down:
+class UnreachableWebhook:
     """An unreachable webhook."""
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
-        return Unanswered()
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
+        return NoResponse()
 
 
 @frozen
-class Slow:
+class SlowWebhook:
     """A webhook that delays the response of another webhook, ``then``, by ``seconds``."""
 
     seconds: int
-    then: Any = Answers()
+    then: Any = FixedVerdictWebhook()
 
-    def answer(self, review: Json) -> Verdict | Unanswered:
+    def answer(self, review: FrozenJson) -> WebhookVerdict | NoResponse:
         found = self.then.answer(review)
-        return found if isinstance(found, Unanswered) else Unanswered(self.seconds, found)
+        return found if isinstance(found, NoResponse) else NoResponse(self.seconds, found)
 
 
-ANNOTATION = "webhook.wavetank/"
+BEHAVIOUR_ANNOTATION_PREFIX = "webhook.wavetank/"
 """Prefix of the configuration annotation that sets a webhook's behaviour; its name follows."""
 
 
-def behaviour_in(annotations: Mapping[str, str], name: str) -> Webhook | None:
+def webhook_from_annotations(annotations: Mapping[str, str], name: str) -> SimulatedWebhook | None:
     """Return the behaviour that the annotations set for a webhook; None if missing or unknown.
 
     The values are ``allow``, ``deny``, ``deny: no cats here``, ``down``, ``slow 15`` (allow after
     15 seconds) and ``in-cluster`` (allow while a pod of the webhook's Service is ready).
     """
-    word, _, argument = annotations.get(f"{ANNOTATION}{name}", "").partition(" ")
+    word, _, argument = annotations.get(f"{BEHAVIOUR_ANNOTATION_PREFIX}{name}", "").partition(" ")
     match word.rstrip(":"):
         case "allow":
-            return Answers()
+            return FixedVerdictWebhook()
         case "deny":
-            return Answers(Verdict(False, argument.strip(), "Forbidden", 403))
+            return FixedVerdictWebhook(WebhookVerdict(False, argument.strip(), "Forbidden", 403))
         case "in-cluster":
-            return InCluster()
+            return InClusterWebhook()
         case "down":
-            return Down()
+            return UnreachableWebhook()
         case "slow" if argument.isdecimal() and len(argument) < 10:
-            return Slow(int(argument))
+            return SlowWebhook(int(argument))
         case _:
             return None

@@ -8,24 +8,24 @@ from __future__ import annotations
 
 from wavetank.model.api.meta import KubeObject
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeClaim
-from wavetank.model.apiserver.admission.attributes import About
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.evolve import evolve
 
-FINALIZERS = {
+PROTECTION_FINALIZERS = {
     PersistentVolume.kind: "kubernetes.io/pv-protection",
     PersistentVolumeClaim.kind: "kubernetes.io/pvc-protection",
 }
 """The protection finalizer of each kind."""
 
 
-def protected(obj: KubeObject) -> KubeObject:
+def with_protection_finalizer(obj: KubeObject) -> KubeObject:
     """Return the object with its protection finalizer."""
-    metadata, name = obj.metadata, FINALIZERS[obj.kind]
+    metadata, name = obj.metadata, PROTECTION_FINALIZERS[obj.kind]
     if name in metadata.finalizers:
         return obj
     return evolve(obj, metadata=evolve(metadata, finalizers=(*metadata.finalizers, name)))
 
 
-def with_protection(about: About) -> KubeObject:
+def admit_storage_protection(about: AdmissionAttributes) -> KubeObject:
     """Return the new volume or claim with its protection finalizer."""
-    return protected(about.obj)
+    return with_protection_finalizer(about.obj)

@@ -1,8 +1,8 @@
 """ValidatingAdmissionPolicy admission plugin: evaluates the CEL expressions of bound policies.
 
 Models ``apiserver/pkg/admission/plugin/policy/validating``. An expression that the evaluator does
-not support, or that uses ``authorizer``, admits the request; :func:`unevaluated` lists those. Not
-modelled: audit annotations, cost limits and type checking.
+not support, or that uses ``authorizer``, admits the request; :func:`unsupported_expressions` lists
+those. Not modelled: audit annotations, cost limits and type checking.
 """
 
 from __future__ import annotations
@@ -13,31 +13,34 @@ from typing import Any
 
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import ADMINISTRATOR
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.structural.cel_validation import Failed, Rules
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.admission.attributes import About
+from wavetank.model.api.structural.cel_validation import CelErrorMessage, CelEvaluator
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
 from wavetank.model.apiserver.admission.config import POLICY_BINDING_KIND, POLICY_KIND
-from wavetank.model.apiserver.admission.webhook_requests import is_for, review_of
-from wavetank.model.apiserver.custom_resources import row_of_kind
-from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.requests import Told
+from wavetank.model.apiserver.admission.webhook_requests import (
+    admission_request_fields,
+    should_call_webhook,
+)
+from wavetank.model.apiserver.custom_resources import find_custom_kind
+from wavetank.model.apiserver.effects import GetFromCache, ListFromCache, Subroutine
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.requests import VerbatimErrorResponse
 from wavetank.model.values import frozen
 
-_CODES = {"Unauthorized": 401, "Forbidden": 403, "RequestEntityTooLarge": 413}
-_EVERYTHING = Rest(dict.fromkeys(("operations", "apiGroups", "apiVersions"), ("*",))).set(
-    "resources", ("*/*",)
-)
+_STATUS_CODES_BY_REASON = {"Unauthorized": 401, "Forbidden": 403, "RequestEntityTooLarge": 413}
+_MATCH_ALL_RULE = UntypedFields(
+    dict.fromkeys(("operations", "apiGroups", "apiVersions"), ("*",))
+).set("resources", ("*/*",))
 
 
 @frozen
-class Failure:
+class PolicyFailure:
     """A failed validation: its ``policy``, ``binding``, ``message`` and Status ``reason``."""
 
     policy: str
@@ -46,9 +49,9 @@ class Failure:
     reason: str = "Invalid"
 
 
-def refused_by_policies(about: About, terms: Terms) -> Part:
+def enforce_admission_policies(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Return the rejection by the first policy that denies the request, or None."""
-    failures: list[Failure] = yield from _failures(about, terms, "Deny")
+    failures: list[PolicyFailure] = yield from _evaluate_bindings(about, terms, "Deny")
     if not failures:
         return None
     first, row = failures[0], about.row
@@ -58,102 +61,125 @@ def refused_by_policies(about: About, terms: Terms) -> Part:
     )
     resource = f"{row.plural}.{row.group}".removesuffix(".")
     message = f'{resource} "{about.name}" is forbidden: {why}'
-    return Told(_CODES.get(first.reason, 422), first.reason, message, causes=(Cause("", "", why),))
+    return VerbatimErrorResponse(
+        _STATUS_CODES_BY_REASON.get(first.reason, 422),
+        first.reason,
+        message,
+        causes=(Cause("", "", why),),
+    )
 
 
-def policy_warnings(about: About, terms: Terms) -> Part:
+def policy_warnings(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Return the warnings of the bindings whose action is ``Warn``."""
     return tuple(
         f"Validation failed for ValidatingAdmissionPolicy '{each.policy}' with binding "
         f"'{each.binding}': {each.message}"
-        for each in (yield from _failures(about, terms, "Warn"))
+        for each in (yield from _evaluate_bindings(about, terms, "Warn"))
     )
 
 
-def _failures(about: About, terms: Terms, action: str) -> Part:
+def _evaluate_bindings(
+    about: AdmissionAttributes, terms: HandlerOptions, action: str
+) -> Subroutine:
     """Return the failures under the bindings that have this validation action."""
-    rules, found = terms.admission.rules, list[Failure]()
+    rules, found = terms.admission.rules, list[PolicyFailure]()
     if rules is None or about.subject.kind in (POLICY_KIND, POLICY_BINDING_KIND):
         return found
-    for binding in (yield SomeFromCache(POLICY_BINDING_KIND)):
+    for binding in (yield ListFromCache(POLICY_BINDING_KIND)):
         bound = binding.spec.rest
-        cached = yield FromCache(POLICY_KIND, text_of(bound, "policyName"))
+        cached = yield GetFromCache(POLICY_KIND, string_field(bound, "policyName"))
         if cached is None or action not in (bound.get("validationActions") or ()):
             continue
         spec = cached.obj.spec.rest
-        if not (yield from _selects(within(spec, "matchConstraints"), about, terms)):
+        if not (
+            yield from _matches_resources(nested_object(spec, "matchConstraints"), about, terms)
+        ):
             continue
-        if not (yield from _selects(within(bound, "matchResources"), about, terms)):
+        if not (
+            yield from _matches_resources(nested_object(bound, "matchResources"), about, terms)
+        ):
             continue
         names = cached.obj.metadata.name, binding.metadata.name
-        parameters = yield from _parameters(spec, within(bound, "paramRef"), about)
+        parameters = yield from _resolve_params(spec, nested_object(bound, "paramRef"), about)
         if isinstance(parameters, str):
             if spec.get("failurePolicy") != "Ignore":
-                found.append(Failure(*names, f"failed to configure binding: {parameters}"))
+                found.append(PolicyFailure(*names, f"failed to configure binding: {parameters}"))
             continue
         variables = yield from _request_variables(about, terms)
         for each in parameters:
-            results = _validate(spec, rules, variables | {"params": each})
-            found += (Failure(*names, *result) for result in results)
+            results = _evaluate_validations(spec, rules, variables | {"params": each})
+            found += (PolicyFailure(*names, *result) for result in results)
     return found
 
 
-def _selects(match: Rest, about: About, terms: Terms) -> Part:
+def _matches_resources(
+    match: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+) -> Subroutine:
     """Return whether a ``MatchResources`` selects the request. Without rules, any resource does."""
 
-    def by_any(rules: tuple[Rest, ...]) -> Part:
+    def by_any(rules: tuple[UntypedFields, ...]) -> Subroutine:
         named = (r for r in rules if about.name in (r.get("resourceNames") or (about.name,)))
-        return (yield from is_for(match.set("rules", tuple(named)), about, terms))
+        return (yield from should_call_webhook(match.set("rules", tuple(named)), about, terms))
 
     if (yield from by_any(match.get("excludeResourceRules") or ())):
         return False
-    return (yield from by_any(match.get("resourceRules") or (_EVERYTHING,)))
+    return (yield from by_any(match.get("resourceRules") or (_MATCH_ALL_RULE,)))
 
 
-def _parameters(policy: Rest, reference: Rest, about: About) -> Part:
+def _resolve_params(
+    policy: UntypedFields, reference: UntypedFields, about: AdmissionAttributes
+) -> Subroutine:
     """Return the parameter objects as JSON data, or the reason why the binding is unusable."""
-    of_kind = within(policy, "paramKind")
+    of_kind = nested_object(policy, "paramKind")
     if not of_kind or not reference:
         return [None]
-    kind, group = text_of(of_kind, "kind"), text_of(of_kind, "apiVersion").rpartition("/")[0]
+    kind, group = (
+        string_field(of_kind, "kind"),
+        string_field(of_kind, "apiVersion").rpartition("/")[0],
+    )
     row = KINDS.get(kind)
     if row is None or row.group != group:
-        row = yield from row_of_kind(f"{kind}.{group}")
+        row = yield from find_custom_kind(f"{kind}.{group}")
     if row is None:
         return f"failed to find resource referenced by paramKind: {kind}"
-    namespace = text_of(reference, "namespace") or about.subject.metadata.namespace
+    namespace = string_field(reference, "namespace") or about.subject.metadata.namespace
     if row.namespaced and not namespace:
         return (
             "cannot use namespaced paramRef in policy binding that matches cluster-scoped resources"
         )
-    objects = yield SomeFromCache(row.name, namespace if row.namespaced else "")
-    found = [encode_object(each) for each in objects if _is_referenced(each, reference)]
+    objects = yield ListFromCache(row.name, namespace if row.namespaced else "")
+    found = [encode_object(each) for each in objects if _matches_param_ref(each, reference)]
     if found or reference.get("parameterNotFoundAction") == "Allow":
         return found
     return "no params found for policy binding with `Deny` parameterNotFoundAction"
 
 
-def _is_referenced(obj: Any, reference: Rest) -> bool:
-    if name := text_of(reference, "name"):
+def _matches_param_ref(obj: Any, reference: UntypedFields) -> bool:
+    if name := string_field(reference, "name"):
         return bool(obj.metadata.name == name)
     try:
-        selector = decode(LabelSelector, thaw(within(reference, "selector")))
+        selector = decode(LabelSelector, thaw(nested_object(reference, "selector")))
     except Undecodable:
         return False
     return matches(selector, obj.metadata.labels)
 
 
-def _request_variables(about: About, terms: Terms) -> Part:
-    request, user = dict(review_of(about, terms.dry_run)), terms.user or ADMINISTRATOR
+def _request_variables(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
+    request, user = (
+        dict(admission_request_fields(about, terms.dry_run)),
+        terms.user or ADMINISTRATOR,
+    )
     variables = {name: request.pop(name) for name in ("object", "oldObject")}
     request["userInfo"] = {"username": user.name, "groups": list(user.groups)}
     request |= {"requestKind": request["kind"], "requestResource": request["resource"]}
-    cached = yield FromCache(Namespace.kind, about.subject.metadata.namespace)
+    cached = yield GetFromCache(Namespace.kind, about.subject.metadata.namespace)
     namespace = None if cached is None else encode_object(cached.obj)
     return variables | {"request": request, "namespaceObject": namespace}
 
 
-def _validate(policy: Rest, rules: Rules, given: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
+def _evaluate_validations(
+    policy: UntypedFields, rules: CelEvaluator, given: Mapping[str, Any]
+) -> Iterator[tuple[str, str]]:
     """Yield the message and reason of each validation that fails."""
     values: dict[str, Any] = {}
     unknown, variables = set[str](), {**given, "variables": values}
@@ -161,11 +187,11 @@ def _validate(policy: Rest, rules: Rules, given: Mapping[str, Any]) -> Iterator[
     def evaluate(expression: str) -> Any:
         """Return the value of an expression, or None if it cannot be evaluated."""
         used = re.findall(r"\bvariables\.(\w+)", expression)
-        if not _is_supported(expression, rules) or not unknown.isdisjoint(used):
+        if not _is_supported_expression(expression, rules) or not unknown.isdisjoint(used):
             return None
         return rules.evaluate(expression, variables)
 
-    def error(expression: str, result: Failed) -> Iterator[tuple[str, str]]:
+    def error(expression: str, result: CelErrorMessage) -> Iterator[tuple[str, str]]:
         if policy.get("failurePolicy") != "Ignore":
             yield f"expression '{expression}' resulted in error: {result}", "Invalid"
 
@@ -173,36 +199,40 @@ def _validate(policy: Rest, rules: Rules, given: Mapping[str, Any]) -> Iterator[
     if any(each is None or each is False for each in conditions.values()):
         return
     for expression, result in conditions.items():
-        if isinstance(result, Failed):
+        if isinstance(result, CelErrorMessage):
             yield from error(expression, result)
             return
-    for _, entry in items_of(policy, "variables"):
-        result = evaluate(text_of(entry, "expression"))
+    for _, entry in enumerate_list_field(policy, "variables"):
+        result = evaluate(string_field(entry, "expression"))
         if result is None:
-            unknown.add(text_of(entry, "name"))
-        elif not isinstance(result, Failed):  # otherwise an expression that uses it fails
-            values[text_of(entry, "name")] = result
-    for _, entry in items_of(policy, "validations"):
-        expression = text_of(entry, "expression").strip()
+            unknown.add(string_field(entry, "name"))
+        elif not isinstance(result, CelErrorMessage):  # otherwise an expression that uses it fails
+            values[string_field(entry, "name")] = result
+    for _, entry in enumerate_list_field(policy, "validations"):
+        expression = string_field(entry, "expression").strip()
         result = evaluate(expression)
-        if isinstance(result, Failed):
+        if isinstance(result, CelErrorMessage):
             yield from error(expression, result)
         elif result is False:
             text = evaluate(entry["messageExpression"]) if entry.get("messageExpression") else None
-            message = text if type(text) is str and text.strip() else text_of(entry, "message")
+            message = text if type(text) is str and text.strip() else string_field(entry, "message")
             yield message or f"failed expression: {expression}", entry.get("reason") or "Invalid"
 
 
-def _expressions(policy: Rest, field: str) -> Iterator[str]:
-    return (text_of(each, "expression") for _, each in items_of(policy, field))
+def _expressions(policy: UntypedFields, field: str) -> Iterator[str]:
+    return (string_field(each, "expression") for _, each in enumerate_list_field(policy, field))
 
 
-def _is_supported(expression: str, rules: Rules | None) -> bool:
+def _is_supported_expression(expression: str, rules: CelEvaluator | None) -> bool:
     uses_authorizer = re.search(r"(?<![.\w])authorizer\.", expression)
     return rules is not None and not uses_authorizer and rules.understands(expression)
 
 
-def unevaluated(policy: Rest, rules: Rules | None) -> Iterator[str]:
+def unsupported_expressions(policy: UntypedFields, rules: CelEvaluator | None) -> Iterator[str]:
     """Yield the expressions of a policy's spec that are not evaluated."""
     for field in ("matchConditions", "variables", "validations"):
-        yield from (each for each in _expressions(policy, field) if not _is_supported(each, rules))
+        yield from (
+            each
+            for each in _expressions(policy, field)
+            if not _is_supported_expression(each, rules)
+        )

@@ -11,53 +11,56 @@ from __future__ import annotations
 from typing import Any
 
 from wavetank.model.api.codec import Undecodable
-from wavetank.model.api.json_mapping import Rest, freeze, thaw
-from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
+from wavetank.model.api.json_mapping import UntypedFields, freeze, thaw
+from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.api.webhooks import (
     MutatingWebhookConfiguration,
     ValidatingWebhookConfiguration,
 )
-from wavetank.model.apiserver.admission.attributes import DELETE, About
+from wavetank.model.apiserver.admission.attributes import DELETE, AdmissionAttributes
 from wavetank.model.apiserver.admission.recorded_replies import MUTATE, REINVOKE, VALIDATE
 from wavetank.model.apiserver.admission.simulated_webhooks import (
-    Down,
-    InCluster,
-    Unanswered,
-    Verdict,
-    behaviour_in,
+    InClusterWebhook,
+    NoResponse,
+    UnreachableWebhook,
+    WebhookVerdict,
+    webhook_from_annotations,
 )
 from wavetank.model.apiserver.admission.webhook_requests import (
-    BEHAVES,
-    OWNER,
-    POSTED,
-    address_of,
-    denied,
+    BEHAVIOUR_KEY,
+    CONFIGURATION_NAME_KEY,
+    SUBRESOURCE_BODY_KINDS,
+    admission_request_fields,
+    call_failure_message,
     internal_error,
-    is_for,
-    is_real,
-    patched_deletion,
-    review_of,
-    why_unanswered,
+    is_real_webhook,
+    patch_on_delete_error,
+    should_call_webhook,
+    webhook_denial_response,
+    webhook_url,
 )
-from wavetank.model.apiserver.body_decoding import Unreadable, as_struct
-from wavetank.model.apiserver.custom_resources import struct_of_row
-from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.json_patch import json_patch
+from wavetank.model.apiserver.body_decoding import Unreadable, prune_to_struct
+from wavetank.model.apiserver.custom_resources import struct_name_of_kind
+from wavetank.model.apiserver.effects import GetFromCache, ListFromCache, Subroutine
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.json_patch import apply_json_patch
 from wavetank.model.apiserver.patch_errors import Unpatchable
 from wavetank.model.apiserver.requests import Response
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
-_CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
-_UNRESOLVED = "(unresolved)"
+_WEBHOOK_CONFIGURATION_KINDS = (
+    MutatingWebhookConfiguration.kind,
+    ValidatingWebhookConfiguration.kind,
+)
+_RESOLVE_ERROR_KEY = "(unresolved)"
 """Internal key of a webhook entry that holds why its Service reference has no address."""
 
 
 @frozen
-class Mutated:
+class MutationRound:
     """The state of one round of calls to the mutating webhooks.
 
     - ``obj``: the object as mutated so far.
@@ -70,98 +73,111 @@ class Mutated:
     asked: frozenset[int] = frozenset()
     due: frozenset[int] = frozenset()
 
-    def then(self, obj: Any) -> Mutated:
+    def then(self, obj: Any) -> MutationRound:
         """Record a mutation's result; a change marks the webhooks in ``asked`` for reinvocation."""
-        return self if obj == self.obj else Mutated(obj, due=self.due | self.asked)
+        return self if obj == self.obj else MutationRound(obj, due=self.due | self.asked)
 
 
-def changed_by_hooks(about: About, terms: Terms, before: Mutated | None = None) -> Part:
-    """Call the mutating webhooks; return a :class:`Mutated` or a rejection.
+def call_mutating_webhooks(
+    about: AdmissionAttributes, terms: HandlerOptions, before: MutationRound | None = None
+) -> Subroutine:
+    """Call the mutating webhooks; return a :class:`MutationRound` or a rejection.
 
     On the reinvocation pass, ``before`` is the result of the first pass.
     """
-    done = before or Mutated(about.obj)
-    for index, hook in enumerate((yield from _hooks(MutatingWebhookConfiguration.kind, about))):
+    done = before or MutationRound(about.obj)
+    for index, hook in enumerate(
+        (yield from _list_webhooks(MutatingWebhookConfiguration.kind, about))
+    ):
         about = evolve(about, obj=done.obj)
         if before is not None and index not in done.due:
             continue
-        if not (yield from is_for(hook, about, terms)):
+        if not (yield from should_call_webhook(hook, about, terms)):
             continue
-        if is_real(hook, terms):
-            changed = yield from _called(hook, about, terms, REINVOKE if before else MUTATE)
+        if is_real_webhook(hook, terms):
+            changed = yield from _call_real_webhook(
+                hook, about, terms, REINVOKE if before else MUTATE
+            )
             if isinstance(changed, Response):
                 return changed
             done = done.then(changed)
         else:
-            verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
+            verdict = _call_simulated_webhook(
+                (yield from _resolve_webhook_backend(hook, about)), about, terms
+            )
             if isinstance(verdict, Response):
                 return verdict
-            if verdict.patch and about.subresource not in POSTED:
-                changed = _patched(hook, about, verdict)
+            if verdict.patch and about.subresource not in SUBRESOURCE_BODY_KINDS:
+                changed = _apply_webhook_patch(hook, about, verdict)
                 if isinstance(changed, Response):
                     return changed
                 done = done.then(changed)
-        if text_of(hook, "reinvocationPolicy") == "IfNeeded":
+        if string_field(hook, "reinvocationPolicy") == "IfNeeded":
             done = evolve(done, asked=done.asked | {index})
     return done
 
 
-def refused_by_hooks(about: About, terms: Terms) -> Part:
+def call_validating_webhooks(about: AdmissionAttributes, terms: HandlerOptions) -> Subroutine:
     """Call the validating webhooks; return the first rejection, or None if all allow."""
     rejection = None
-    for hook in (yield from _hooks(ValidatingWebhookConfiguration.kind, about)):
-        if not (yield from is_for(hook, about, terms)):
+    for hook in (yield from _list_webhooks(ValidatingWebhookConfiguration.kind, about)):
+        if not (yield from should_call_webhook(hook, about, terms)):
             continue
-        if is_real(hook, terms):  # each of these is called, whatever the others respond
-            result = yield from _called(hook, about, terms, VALIDATE)
+        if is_real_webhook(hook, terms):  # each of these is called, whatever the others respond
+            result = yield from _call_real_webhook(hook, about, terms, VALIDATE)
             if rejection is None and isinstance(result, Response):
                 rejection = result
         else:
-            verdict = _asked((yield from _as_it_runs(hook, about)), about, terms)
+            verdict = _call_simulated_webhook(
+                (yield from _resolve_webhook_backend(hook, about)), about, terms
+            )
             if isinstance(verdict, Response):
                 return rejection or verdict
     return rejection
 
 
-def _called(hook: Rest, about: About, terms: Terms, phase: str) -> Part:
+def _call_real_webhook(
+    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions, phase: str
+) -> Subroutine:
     # Imported on demand: only external clients have real webhooks.
-    from wavetank.model.apiserver.admission.real_webhooks import called
+    from wavetank.model.apiserver.admission.real_webhooks import call_real_webhook
 
-    return called(hook, about, terms, phase)
+    return call_real_webhook(hook, about, terms, phase)
 
 
-def _hooks(kind: str, about: About) -> Part:
+def _list_webhooks(kind: str, about: AdmissionAttributes) -> Subroutine:
     """Return the webhooks in configuration order; none for a request on a webhook configuration."""
-    if about.subject.kind in _CONFIGURATIONS:
+    if about.subject.kind in _WEBHOOK_CONFIGURATION_KINDS:
         return ()
-    found = yield SomeFromCache(kind)
+    found = yield ListFromCache(kind)
     return tuple(
-        hook.set(BEHAVES, behaviour_in(each.metadata.annotations, text_of(hook, "name"))).set(
-            OWNER, each.metadata.name
-        )
+        hook.set(
+            BEHAVIOUR_KEY,
+            webhook_from_annotations(each.metadata.annotations, string_field(hook, "name")),
+        ).set(CONFIGURATION_NAME_KEY, each.metadata.name)
         for each in found
-        for _, hook in items_of(each.rest, "webhooks")
+        for _, hook in enumerate_list_field(each.rest, "webhooks")
     )
 
 
-def _as_it_runs(hook: Rest, about: About) -> Part:
+def _resolve_webhook_backend(hook: UntypedFields, about: AdmissionAttributes) -> Subroutine:
     """Return the webhook, marked as down if it runs in-cluster and its Service has no backend."""
-    if not isinstance(hook.get(BEHAVES), InCluster):
+    if not isinstance(hook.get(BEHAVIOUR_KEY), InClusterWebhook):
         return hook
-    reference = within(hook, "clientConfig", "service")
-    namespace, name = text_of(reference, "namespace"), text_of(reference, "name")
-    cached = yield FromCache(Service.kind, f"{namespace}/{name}")
-    down, number = hook.set(BEHAVES, Down()), reference.get("port", 443)
+    reference = nested_object(hook, "clientConfig", "service")
+    namespace, name = string_field(reference, "namespace"), string_field(reference, "name")
+    cached = yield GetFromCache(Service.kind, f"{namespace}/{name}")
+    down, number = hook.set(BEHAVIOUR_KEY, UnreachableWebhook()), reference.get("port", 443)
     if cached is None:
-        return down.set(_UNRESOLVED, f'service "{name}" not found')
+        return down.set(_RESOLVE_ERROR_KEY, f'service "{name}" not found')
     if cached.obj.spec.type == "ExternalName":
         return hook
     ports = [each.name for each in cached.obj.spec.ports if each.port == number]
     if not ports:
-        return down.set(_UNRESOLVED, f'no service port {number} found for service "{name}"')
+        return down.set(_RESOLVE_ERROR_KEY, f'no service port {number} found for service "{name}"')
     ready = [
         endpoint.target_ref
-        for each in (yield SomeFromCache(EndpointSlice.kind, namespace))
+        for each in (yield ListFromCache(EndpointSlice.kind, namespace))
         if each.metadata.labels.get(SERVICE_NAME_LABEL) == name
         and any(port.name in ports for port in each.ports)
         for endpoint in each.endpoints
@@ -170,38 +186,42 @@ def _as_it_runs(hook: Rest, about: About) -> Part:
     if about.subject.kind != EndpointSlice.kind:
         return hook if ready else down
     for pod in ready:  # the write under review may be the one that removes a lost pod
-        if pod is None or (yield FromCache("Pod", f"{namespace}/{pod.name}")):
+        if pod is None or (yield GetFromCache("Pod", f"{namespace}/{pod.name}")):
             return hook
     return down
 
 
-def _asked(hook: Rest, about: About, terms: Terms) -> Verdict | Response:
+def _call_simulated_webhook(
+    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+) -> WebhookVerdict | Response:
     """Call the webhook; return its verdict or a rejection. Failures follow ``failurePolicy``."""
-    name = text_of(hook, "name")
+    name = string_field(hook, "name")
     admission = terms.admission
-    webhook = hook.get(BEHAVES) or admission.webhooks.get(name, admission.others)
-    result = webhook.answer(freeze(dict(review_of(about, terms.dry_run))))
+    webhook = hook.get(BEHAVIOUR_KEY) or admission.webhooks.get(name, admission.others)
+    result = webhook.answer(freeze(dict(admission_request_fields(about, terms.dry_run))))
     seconds = hook.get("timeoutSeconds", 10)
-    if isinstance(result, Unanswered) and result.after is not None and result.after < seconds:
+    if isinstance(result, NoResponse) and result.after is not None and result.after < seconds:
         result = result.late
-    if isinstance(result, Verdict):
-        return result if result.allowed else denied(name, result)
-    if text_of(hook, "failurePolicy") == "Ignore":
-        return Verdict()
-    why = hook.get(_UNRESOLVED) or why_unanswered(result)
-    post = f'Post "{address_of(hook)}?timeout={seconds}s": {why}'
+    if isinstance(result, WebhookVerdict):
+        return result if result.allowed else webhook_denial_response(name, result)
+    if string_field(hook, "failurePolicy") == "Ignore":
+        return WebhookVerdict()
+    why = hook.get(_RESOLVE_ERROR_KEY) or call_failure_message(result)
+    post = f'Post "{webhook_url(hook)}?timeout={seconds}s": {why}'
     return internal_error(f'failed calling webhook "{name}": failed to call webhook: {post}')
 
 
-def _patched(hook: Rest, about: About, verdict: Verdict) -> Any:
+def _apply_webhook_patch(
+    hook: UntypedFields, about: AdmissionAttributes, verdict: WebhookVerdict
+) -> Any:
     """Return the object with the webhook's patch and defaults applied, or an error response."""
-    name = text_of(hook, "name")
+    name = string_field(hook, "name")
     if about.operation == DELETE:
-        return patched_deletion(name)
+        return patch_on_delete_error(name)
     try:
-        data = json_patch(encode_object(about.obj), thaw(verdict.patch))
-        if struct := struct_of_row(about.row):
-            data, _ = as_struct(data, struct, f"the patched object is no {about.row.kind}")
-        return as_stored(decode_object(data, row=about.row))
+        data = apply_json_patch(encode_object(about.obj), thaw(verdict.patch))
+        if struct := struct_name_of_kind(about.row):
+            data, _ = prune_to_struct(data, struct, f"the patched object is no {about.row.kind}")
+        return prepare_for_storage(decode_object(data, row=about.row))
     except (Unpatchable, Undecodable, Unreadable) as error:
         return internal_error(str(error))

@@ -10,108 +10,126 @@ from typing import Any
 
 from wavetank.model.api.causes import Cause
 from wavetank.model.api.codec import Undecodable, decode
-from wavetank.model.api.json_mapping import Rest, thaw
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.json_mapping import UntypedFields, thaw
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.admission.attributes import About
-from wavetank.model.apiserver.admission.lifecycle import definition_of
-from wavetank.model.apiserver.admission.recorded_replies import Recorded
-from wavetank.model.apiserver.admission.simulated_webhooks import Unanswered, Verdict
-from wavetank.model.apiserver.effects import FromCache, Part
-from wavetank.model.apiserver.handler_options import Terms
-from wavetank.model.apiserver.requests import Response, Told
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.admission.attributes import AdmissionAttributes
+from wavetank.model.apiserver.admission.lifecycle import cached_crd_of
+from wavetank.model.apiserver.admission.recorded_replies import RecordedReplies
+from wavetank.model.apiserver.admission.simulated_webhooks import NoResponse, WebhookVerdict
+from wavetank.model.apiserver.effects import GetFromCache, Subroutine
+from wavetank.model.apiserver.handler_options import HandlerOptions
+from wavetank.model.apiserver.requests import Response, VerbatimErrorResponse
 
-BEHAVES = "(behaves)"
+BEHAVIOUR_KEY = "(behaves)"
 """Internal key of a webhook entry that holds the behaviour from its configuration's annotations."""
-OWNER = "(owner)"
+CONFIGURATION_NAME_KEY = "(owner)"
 """Internal key of a webhook entry that holds the name of its configuration."""
 
-POSTED = {"binding": ("", "Binding"), "eviction": ("policy", "Eviction")}
+SUBRESOURCE_BODY_KINDS = {"binding": ("", "Binding"), "eviction": ("policy", "Eviction")}
 """The group and kind of the object that is posted to each of these pod subresources."""
 
 
 # -- webhook matching ---------------------------------------------------------------------------
 
 
-def is_real(hook: Rest, terms: Terms) -> bool:
+def is_real_webhook(hook: UntypedFields, terms: HandlerOptions) -> bool:
     """Return whether the webhook is really called: no simulated behaviour takes precedence."""
     admission = terms.admission
     return (
-        isinstance(admission.others, Recorded)
-        and hook.get(BEHAVES) is None
-        and text_of(hook, "name") not in admission.webhooks
+        isinstance(admission.others, RecordedReplies)
+        and hook.get(BEHAVIOUR_KEY) is None
+        and string_field(hook, "name") not in admission.webhooks
     )
 
 
-def equivalent_versions(hook: Rest, about: About, terms: Terms) -> Part:
+def equivalent_versions(
+    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+) -> Subroutine:
     """Return the apiVersions in which the webhook may get the request, the request's own first."""
     row = about.row
     served = [terms.api_version or row.api_version]
-    if text_of(hook, "matchPolicy") != "Exact":
+    if string_field(hook, "matchPolicy") != "Exact":
         served += [row.api_version, *row.served]
-        if about.defined and is_real(hook, terms) and (found := (yield from definition_of(row))):
-            served += [each.api_version for _, each in defined_kinds(found)]
+        if (
+            about.defined
+            and is_real_webhook(hook, terms)
+            and (found := (yield from cached_crd_of(row)))
+        ):
+            served += [each.api_version for _, each in kinds_from_crd(found)]
     return tuple(served)
 
 
-def has_rule_for(hook: Rest, about: About, api_versions: tuple[str, ...]) -> bool:
+def has_matching_rule(
+    hook: UntypedFields, about: AdmissionAttributes, api_versions: tuple[str, ...]
+) -> bool:
     """Return whether a rule of the webhook matches the request in one of these apiVersions."""
     versions = tuple(each.rpartition("/")[2] for each in api_versions)
-    return any(_names(rule, about, versions) for _, rule in items_of(hook, "rules"))
+    return any(
+        _rule_matches(rule, about, versions) for _, rule in enumerate_list_field(hook, "rules")
+    )
 
 
-def is_for(hook: Rest, about: About, terms: Terms) -> Part:
+def should_call_webhook(
+    hook: UntypedFields, about: AdmissionAttributes, terms: HandlerOptions
+) -> Subroutine:
     """Return whether the webhook's rules and selectors match the request."""
-    if isinstance(recorded := terms.admission.others, Recorded) and is_real(hook, terms):
+    if isinstance(recorded := terms.admission.others, RecordedReplies) and is_real_webhook(
+        hook, terms
+    ):
         if (requested := recorded.as_requested(about)) is None:
             return False
         about = requested
-    if not has_rule_for(hook, about, (yield from equivalent_versions(hook, about, terms))):
+    if not has_matching_rule(hook, about, (yield from equivalent_versions(hook, about, terms))):
         return False
     objects = [each for each in (about.obj, about.old) if each is not None]
-    if not any(_selects(hook, "objectSelector", each.metadata.labels) for each in objects):
+    if not any(_selector_matches(hook, "objectSelector", each.metadata.labels) for each in objects):
         return False
     namespace = about.subject.metadata.namespace
     if about.subject.kind == Namespace.kind:
-        return _selects(hook, "namespaceSelector", about.subject.metadata.labels)
-    if not namespace or not within(hook, "namespaceSelector"):
+        return _selector_matches(hook, "namespaceSelector", about.subject.metadata.labels)
+    if not namespace or not nested_object(hook, "namespaceSelector"):
         return True
-    cached = yield FromCache(Namespace.kind, namespace)
+    cached = yield GetFromCache(Namespace.kind, namespace)
     labels: Mapping[str, str] = {"kubernetes.io/metadata.name": namespace}
-    return _selects(
+    return _selector_matches(
         hook, "namespaceSelector", labels if cached is None else cached.obj.metadata.labels
     )
 
 
-def _selects(hook: Rest, field: str, labels: Mapping[str, str]) -> bool:
+def _selector_matches(hook: UntypedFields, field: str, labels: Mapping[str, str]) -> bool:
     try:
-        return matches(decode(LabelSelector, thaw(within(hook, field))), labels)
+        return matches(decode(LabelSelector, thaw(nested_object(hook, field))), labels)
     except Undecodable:
         return False
 
 
-def _names(rule: Rest, about: About, versions: tuple[str, ...]) -> bool:
+def _rule_matches(
+    rule: UntypedFields, about: AdmissionAttributes, versions: tuple[str, ...]
+) -> bool:
     """Return whether a rule matches the request's operation and resource."""
     row = about.row
     scope = rule.get("scope", "*")
     if scope not in ("*", "Namespaced" if about.subject.metadata.namespace else "Cluster"):
         return False
     return (
-        _has(rule, "operations", (about.operation,))
-        and _has(rule, "apiGroups", (row.group,))
-        and _has(rule, "apiVersions", versions)
-        and not {*_resources(row.plural, about.subresource)}.isdisjoint(rule.get("resources", ()))
+        _rule_field_matches(rule, "operations", (about.operation,))
+        and _rule_field_matches(rule, "apiGroups", (row.group,))
+        and _rule_field_matches(rule, "apiVersions", versions)
+        and not {*_resource_patterns(row.plural, about.subresource)}.isdisjoint(
+            rule.get("resources", ())
+        )
     )
 
 
-def _has(rule: Rest, field: str, words: tuple[str, ...]) -> bool:
+def _rule_field_matches(rule: UntypedFields, field: str, words: tuple[str, ...]) -> bool:
     return any(word in ("*", *words) for word in rule.get(field, ()))
 
 
-def _resources(plural: str, subresource: str) -> tuple[str, ...]:
+def _resource_patterns(plural: str, subresource: str) -> tuple[str, ...]:
     """Return the rule patterns that match a resource; a bare ``*`` matches no subresource."""
     if not subresource:
         return (plural, "*", f"{plural}/*", "*/*")
@@ -121,11 +139,13 @@ def _resources(plural: str, subresource: str) -> tuple[str, ...]:
 # -- reviews and errors -------------------------------------------------------------------------
 
 
-def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
+def admission_request_fields(
+    about: AdmissionAttributes, dry_run: bool
+) -> Iterator[tuple[str, Any]]:
     """Yield the fields of the AdmissionReview's ``request``."""
     row, metadata = about.row, about.subject.metadata
     group = {"group": row.group, "version": row.version}
-    posted_group, kind = POSTED.get(about.subresource, (row.group, row.kind))
+    posted_group, kind = SUBRESOURCE_BODY_KINDS.get(about.subresource, (row.group, row.kind))
     yield "kind", {**group, "group": posted_group, "kind": kind}
     yield "resource", {**group, "resource": row.plural}
     if about.subresource:
@@ -136,43 +156,43 @@ def review_of(about: About, dry_run: bool) -> Iterator[tuple[str, Any]]:
     yield "dryRun", dry_run
     for name, obj in (("object", about.obj), ("oldObject", about.old)):
         data = None if obj is None else encode_object(obj)
-        if data is not None and about.subresource in POSTED:
+        if data is not None and about.subresource in SUBRESOURCE_BODY_KINDS:
             version = f"{posted_group}/v1".removeprefix("/")
             data = {"apiVersion": version, "kind": kind, "metadata": data["metadata"]}
         yield name, data
 
 
-def why_unanswered(found: Unanswered) -> str:
+def call_failure_message(found: NoResponse) -> str:
     """Return Go's error text for a failed webhook call."""
     return "connect: connection refused" if found.after is None else "context deadline exceeded"
 
 
-def address_of(hook: Rest) -> str:
+def webhook_url(hook: UntypedFields) -> str:
     """Return the webhook's URL, derived from its ``clientConfig``."""
-    client = within(hook, "clientConfig")
-    service = within(client, "service")
+    client = nested_object(hook, "clientConfig")
+    service = nested_object(client, "service")
     if not service:
-        return text_of(client, "url")
-    host = f"{text_of(service, 'name')}.{text_of(service, 'namespace')}.svc"
-    return f"https://{host}:{service.get('port', 443)}/{text_of(service, 'path').lstrip('/')}"
+        return string_field(client, "url")
+    host = f"{string_field(service, 'name')}.{string_field(service, 'namespace')}.svc"
+    return f"https://{host}:{service.get('port', 443)}/{string_field(service, 'path').lstrip('/')}"
 
 
 def internal_error(why: str) -> Response:
     """Return a 500 InternalError response for a failed dependency of the server."""
-    return Told(
+    return VerbatimErrorResponse(
         500, "InternalError", f"Internal error occurred: {why}", causes=(Cause("", "", why),)
     )
 
 
-def denied(name: str, verdict: Verdict) -> Response:
+def webhook_denial_response(name: str, verdict: WebhookVerdict) -> Response:
     """Return the response for a webhook's denial, with a status code of at least 400."""
     why = verdict.message or verdict.reason
     text = f'admission webhook "{name}" denied the request'
     message = f"{text}: {why}" if why else f"{text} without explanation"
-    return Told(max(verdict.code, 400), verdict.reason, message)
+    return VerbatimErrorResponse(max(verdict.code, 400), verdict.reason, message)
 
 
-def patched_deletion(name: str) -> Response:
+def patch_on_delete_error(name: str) -> Response:
     """Return the error for a webhook that responds to a deletion with a patch."""
     message = "attempted to modify the object, which is not supported for this operation"
     return internal_error(f'admission webhook "{name}" {message}')

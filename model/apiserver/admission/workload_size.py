@@ -12,20 +12,23 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.errors import forbidden
 from wavetank.model.apiserver.requests import Response
 
-MOST_PODS = 2000
+MAX_PODS_PER_WORKLOAD = 2000
 """Maximum number of pods per workload."""
 
 
-def too_large(obj: Any, old: Any) -> Response | None:
+def check_workload_size(obj: Any, old: Any) -> Response | None:
     """Return a rejection if the workload grows beyond the limit. ``old`` is None on create."""
-    wanted = _pods(obj)
-    if wanted <= max(MOST_PODS, _pods(old)):
+    wanted = _requested_pod_count(obj)
+    if wanted <= max(MAX_PODS_PER_WORKLOAD, _requested_pod_count(old)):
         return None
-    why = f"it asks for {wanted} pods, and wavetank makes at most {MOST_PODS} of one workload"
+    why = (
+        f"it asks for {wanted} pods, and wavetank makes "
+        f"at most {MAX_PODS_PER_WORKLOAD} of one workload"
+    )
     return forbidden(obj.kind, key_of(obj), why)
 
 
-def _pods(obj: Any) -> int:
+def _requested_pod_count(obj: Any) -> int:
     spec = getattr(obj, "spec", None)
     spec = getattr(getattr(spec, "job_template", None), "spec", spec)
     counts = ("replicas", "min_replicas", "parallelism", "completions")

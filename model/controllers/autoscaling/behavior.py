@@ -11,65 +11,77 @@ from __future__ import annotations
 from math import ceil
 from typing import Any
 
-from wavetank.model.api.untyped_fields import full_behavior
+from wavetank.model.api.untyped_fields import set_hpa_behavior_defaults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Moment
 from wavetank.model.values import frozen
 
-DOWN_WINDOW = 300
+SCALE_DOWN_WINDOW_SECONDS = 300
 """Default scale-down stabilization window, in seconds."""
 
-Event = tuple[int, Moment]
+TimestampedCount = tuple[int, Moment]
 """A replica count, or a change in it, and its timestamp."""
 
 
 @frozen
-class History:
+class RecommendationHistory:
     """An autoscaler's recent recommendations and scale events, with timestamps.
 
     ``recommended``: replica counts computed from the metrics. ``changes``: replicas added by each
     scale event, negative for a scale-down.
     """
 
-    recommended: tuple[Event, ...] = ()
-    changes: tuple[Event, ...] = ()
+    recommended: tuple[TimestampedCount, ...] = ()
+    changes: tuple[TimestampedCount, ...] = ()
 
 
-def _rules(behavior: Any) -> tuple[Any, Any]:
+def _scaling_rules(behavior: Any) -> tuple[Any, Any]:
     """Return the ``scaleUp`` and ``scaleDown`` rules as JSON, with the API server's defaults."""
-    full = full_behavior(behavior or FrozenMap())
+    full = set_hpa_behavior_defaults(behavior or FrozenMap())
     return full["scaleUp"], full["scaleDown"]
 
 
-def _window(rules: Any) -> int:
-    return int(rules.get("stabilizationWindowSeconds", DOWN_WINDOW))
+def _stabilization_window(rules: Any) -> int:
+    return int(rules.get("stabilizationWindowSeconds", SCALE_DOWN_WINDOW_SECONDS))
 
 
-def _since(events: tuple[Event, ...], then: int) -> tuple[Event, ...]:
+def _events_since(events: tuple[TimestampedCount, ...], then: int) -> tuple[TimestampedCount, ...]:
     return tuple((count, at) for count, at in events if at > then)
 
 
-def stabilized(current: int, wanted: int, history: History, behavior: Any, now: int) -> int:
+def stabilize_recommendation(
+    current: int, wanted: int, history: RecommendationHistory, behavior: Any, now: int
+) -> int:
     """Return the replica count after applying the stabilization windows.
 
     Scale up no further than the lowest recent recommendation, and down no further than the highest.
     Without a ``behavior``, return the highest recent recommendation.
     """
     up, down = (
-        (wanted, *(count for count, _ in _since(history.recommended, now - _window(rules))))
-        for rules in _rules(behavior)
+        (
+            wanted,
+            *(
+                count
+                for count, _ in _events_since(
+                    history.recommended, now - _stabilization_window(rules)
+                )
+            ),
+        )
+        for rules in _scaling_rules(behavior)
     )
     return max(down) if behavior is None else min(max(current, min(up)), max(down))
 
 
-def _step(current: int, history: History, rules: Any, now: int, sign: int) -> int:
+def _max_replica_change(
+    current: int, history: RecommendationHistory, rules: Any, now: int, sign: int
+) -> int:
     """Return how many replicas the policies allow adding (``sign`` 1) or removing (-1)."""
     if rules["selectPolicy"] == "Disabled":
         return 0
     steps = []
     for policy in rules["policies"]:
         start = current - sum(
-            count for count, _ in _since(history.changes, now - policy["periodSeconds"])
+            count for count, _ in _events_since(history.changes, now - policy["periodSeconds"])
         )
         by = sign * policy["value"]
         limit = start + by if policy["type"] == "Pods" else start * (1 + by / 100)
@@ -77,8 +89,14 @@ def _step(current: int, history: History, rules: Any, now: int, sign: int) -> in
     return int(min(steps) if rules["selectPolicy"] == "Min" else max(steps))
 
 
-def limited(
-    current: int, wanted: int, least: int, most: int, history: History, behavior: Any, now: int
+def apply_scaling_limits(
+    current: int,
+    wanted: int,
+    least: int,
+    most: int,
+    history: RecommendationHistory,
+    behavior: Any,
+    now: int,
 ) -> tuple[int, str]:
     """Return the rate-limited replica count and the reason for the ``ScalingLimited`` condition.
 
@@ -86,9 +104,9 @@ def limited(
     """
     lowest, highest = least, max(2 * current, 4)
     if behavior is not None:
-        up, down = _rules(behavior)
-        lowest = current - _step(current, history, down, now, -1)
-        highest = current + _step(current, history, up, now, 1)
+        up, down = _scaling_rules(behavior)
+        lowest = current - _max_replica_change(current, history, down, now, -1)
+        highest = current + _max_replica_change(current, history, up, now, 1)
     if wanted > min(highest, most):
         return (highest, "ScaleUpLimit") if highest < most else (most, "TooManyReplicas")
     if wanted < max(lowest, least):
@@ -96,9 +114,13 @@ def limited(
     return wanted, "DesiredWithinRange"
 
 
-def remembered(history: History, behavior: Any, now: int, wanted: int) -> History:
+def record_recommendation(
+    history: RecommendationHistory, behavior: Any, now: int, wanted: int
+) -> RecommendationHistory:
     """Return the history with a new recommendation added and expired entries dropped."""
-    both = _rules(behavior)
+    both = _scaling_rules(behavior)
     period = max(each["periodSeconds"] for rules in both for each in rules["policies"])
-    recent = _since(history.recommended, now - max(map(_window, both)))
-    return History((*recent, (wanted, now)), _since(history.changes, now - period))
+    recent = _events_since(history.recommended, now - max(map(_stabilization_window, both)))
+    return RecommendationHistory(
+        (*recent, (wanted, now)), _events_since(history.changes, now - period)
+    )

@@ -14,31 +14,43 @@ from wavetank.model.api.autoscaling import (
     HorizontalPodAutoscaler,
     HorizontalPodAutoscalerStatus,
 )
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import Condition
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, format_cpu, parse_quantity
 from wavetank.model.api.selectors import LabelSelector
-from wavetank.model.api.untyped_fields import text_of, within
+from wavetank.model.api.untyped_fields import nested_object, string_field
 from wavetank.model.apiserver.requests import Get, Response, Update
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.effects import Ask, Recall, Reconciled, Reconciling, Remember, try_again
+from wavetank.model.client.effects import (
+    Effect,
+    Recall,
+    Reconciled,
+    Reconciling,
+    Remember,
+    try_again,
+)
 from wavetank.model.client.view import View
-from wavetank.model.controllers.autoscaling.behavior import History, limited, remembered, stabilized
+from wavetank.model.controllers.autoscaling.behavior import (
+    RecommendationHistory,
+    apply_scaling_limits,
+    record_recommendation,
+    stabilize_recommendation,
+)
 from wavetank.model.controllers.autoscaling.metrics import (
-    LOAD,
-    declared,
-    requests_of,
-    usage_of,
+    LOAD_ANNOTATION_PREFIX,
+    annotated_metric_value,
+    resource_requests_by_pod,
+    usage_by_pod,
 )
 from wavetank.model.controllers.autoscaling.replicas import (
-    Measured,
-    Proposal,
-    for_average,
-    for_object,
-    for_object_per_pod,
-    for_resource,
+    ReplicaCalculatorInput,
+    ReplicaProposal,
+    replicas_for_average_value,
+    replicas_for_object_average,
+    replicas_for_object_metric,
+    replicas_for_utilization,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -46,21 +58,21 @@ from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName, Uid
 from wavetank.model.values import frozen
 
-EVERY_SECONDS = 15
+SYNC_PERIOD_SECONDS = 15
 """Sync period, in seconds."""
 
-SOURCES = ("Resource", "ContainerResource", "Pods", "Object", "External")
+METRIC_SOURCE_TYPES = ("Resource", "ContainerResource", "Pods", "Object", "External")
 ABLE, ACTIVE, LIMITED = "AbleToScale", "ScalingActive", "ScalingLimited"
 
-Said = dict[str, tuple[str, str, str]]
+ConditionUpdates = dict[str, tuple[str, str, str]]
 """Conditions to set: (status, reason, message) by condition type."""
 
-Memory = FrozenMap[Uid, History]
+HistoryByHpa = FrozenMap[Uid, RecommendationHistory]
 """Scaling history of each autoscaler, by UID."""
 
 
 @frozen
-class Asked:
+class MetricResult:
     """Result of evaluating one metric.
 
     - ``proposal``: the proposed replica count, or None on error.
@@ -69,7 +81,7 @@ class Asked:
     - ``reason``: the reason of the condition that reports the error.
     """
 
-    proposal: Proposal | None = None
+    proposal: ReplicaProposal | None = None
     status: Any = FrozenMap({"type": ""})
     error: str = ""
     reason: str = ""
@@ -78,21 +90,21 @@ class Asked:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Evaluate one autoscaler's metrics and scale its target."""
-    return (yield from _sync(view, key, as_of_1_20=False))
+    return (yield from _sync_autoscaler(view, key, as_of_1_20=False))
 
 
 @program
 def reconcile_1_20(view: View, key: str) -> Reconciling:
     """Reconcile one autoscaler as Kubernetes 1.20 does."""
-    return (yield from _sync(view, key, as_of_1_20=True))
+    return (yield from _sync_autoscaler(view, key, as_of_1_20=True))
 
 
-def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconciled]:
+def _sync_autoscaler(view: View, key: str, *, as_of_1_20: bool) -> Program[Effect, Any, Reconciled]:
     hpa = view.get(HorizontalPodAutoscaler, key)
     if hpa is None:
         return Reconciled(note="the HorizontalPodAutoscaler no longer exists")
     reference, namespace = hpa.spec.scale_target_ref, hpa.metadata.namespace
-    known: Memory = yield Recall()  # the HPA's history may be dropped during the Get below
+    known: HistoryByHpa = yield Recall()  # the HPA's history may be dropped during the Get below
     found = Response(404, "NotFound", f"no kind {reference.kind}")
     if reference.kind in KINDS:
         found = yield Get(reference.kind, f"{namespace}/{reference.name}")
@@ -102,11 +114,15 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
             f"the HPA controller was unable to get the target's current scale: {found.message}"
         )
         return (
-            yield from _say(view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", message)})
+            yield from _update_status(
+                view, hpa, hpa.status, {ABLE: ("False", "FailedGetScale", message)}
+            )
         )
     target = found.obj
-    history = known.get(hpa.metadata.uid, History(((current, now),)))
-    wanted, conditions, metrics, history = _decided(view, hpa, target, history, as_of_1_20)
+    history = known.get(hpa.metadata.uid, RecommendationHistory(((current, now),)))
+    wanted, conditions, metrics, history = _compute_desired_replicas(
+        view, hpa, target, history, as_of_1_20
+    )
     status = evolve(hpa.status, current_replicas=current, current_metrics=metrics)
     if wanted == current:
         status = evolve(status, desired_replicas=wanted)
@@ -122,17 +138,17 @@ def _sync(view: View, key: str, *, as_of_1_20: bool) -> Program[Ask, Any, Reconc
             conditions[ABLE] = "True", "SucceededRescale", message
             history = evolve(history, changes=(*history.changes, (wanted - current, now)))
             status = evolve(status, desired_replicas=wanted, last_scale_time=now)
-    memory: Memory = yield Recall()
+    memory: HistoryByHpa = yield Recall()
     yield Remember(memory.set(hpa.metadata.uid, history))
-    return (yield from _say(view, hpa, status, conditions))
+    return (yield from _update_status(view, hpa, status, conditions))
 
 
-def _say(
+def _update_status(
     view: View,
     hpa: HorizontalPodAutoscaler,
     status: HorizontalPodAutoscalerStatus,
-    conditions: Said,
-) -> Program[Ask, Any, Reconciled]:
+    conditions: ConditionUpdates,
+) -> Program[Effect, Any, Reconciled]:
     """Set the conditions and write the status if it changed. The next sync repeats a failed
     write.
     """
@@ -144,19 +160,23 @@ def _say(
     status = evolve(status, conditions=tuple(by_type.values()))
     if status != hpa.status:
         yield view.update_status(evolve(hpa, status=status))
-    return Reconciled(EVERY_SECONDS, f"desiredReplicas={status.desired_replicas}")
+    return Reconciled(SYNC_PERIOD_SECONDS, f"desiredReplicas={status.desired_replicas}")
 
 
-def _decided(
-    view: View, hpa: HorizontalPodAutoscaler, target: Any, history: History, as_of_1_20: bool
-) -> tuple[int | None, Said, tuple[Any, ...], History]:
+def _compute_desired_replicas(
+    view: View,
+    hpa: HorizontalPodAutoscaler,
+    target: Any,
+    history: RecommendationHistory,
+    as_of_1_20: bool,
+) -> tuple[int | None, ConditionUpdates, tuple[Any, ...], RecommendationHistory]:
     """Return the desired replica count, conditions, metric statuses and updated history.
 
     The count is None if it cannot be computed.
     """
     spec, now, current = hpa.spec, view.now, target.spec.replicas
     message = "the HPA controller was able to get the target's scale"
-    conditions: Said = {ABLE: ("True", "SucceededGetScale", message)}
+    conditions: ConditionUpdates = {ABLE: ("True", "SucceededGetScale", message)}
     min_replicas, max_replicas = spec.min_replicas, spec.max_replicas
     if current == 0 and min_replicas != 0:
         message = "scaling is disabled since the replica count of the target is zero"
@@ -165,11 +185,13 @@ def _decided(
         return max(min_replicas, min(max_replicas, current)), conditions, (), history
     selector: LabelSelector | None = getattr(target.spec, "selector", None)
     pods = view.cache(Pod).selected(hpa.metadata.namespace, selector)
-    if pods and not as_of_1_20 and _is_shared(view, hpa):
+    if pods and not as_of_1_20 and _has_shared_target(view, hpa):
         message = "its pods are controlled by multiple HPAs"
         return None, conditions | {ACTIVE: ("False", "AmbiguousSelector", message)}, (), history
-    measured = Measured(pods, current, {}, "", now, as_of_1_20)
-    results = [_ask(hpa, target, metric, measured) for metric in spec.metrics or (None,)]
+    measured = ReplicaCalculatorInput(pods, current, {}, "", now, as_of_1_20)
+    results = [
+        _evaluate_metric(hpa, target, metric, measured) for metric in spec.metrics or (None,)
+    ]
     metrics = tuple(each.status for each in results)
     proposals = [each.proposal.replicas for each in results if each.proposal is not None]
     for each in results:
@@ -177,8 +199,8 @@ def _decided(
             message = f"the HPA was unable to compute the replica count: {each.error}"
             return None, conditions | {ACTIVE: ("False", each.reason, message)}, metrics, history
     recommended = max(proposals)
-    steady = stabilized(current, recommended, history, spec.behavior, now)
-    wanted, limit = limited(
+    steady = stabilize_recommendation(current, recommended, history, spec.behavior, now)
+    wanted, limit = apply_scaling_limits(
         current, steady, min_replicas, max_replicas, history, spec.behavior, now
     )
     is_up = spec.behavior is not None and recommended > current
@@ -189,10 +211,15 @@ def _decided(
         ACTIVE: ("True", "ValidMetricFound", "the HPA was able to calculate a replica count"),
         LIMITED: (str(wanted != steady), limit, f"its bounds and policies allow {wanted} replicas"),
     }
-    return wanted, conditions, metrics, remembered(history, spec.behavior, now, recommended)
+    return (
+        wanted,
+        conditions,
+        metrics,
+        record_recommendation(history, spec.behavior, now, recommended),
+    )
 
 
-def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
+def _has_shared_target(view: View, hpa: HorizontalPodAutoscaler) -> bool:
     """Return whether another HPA has the same target. Since 1.26, neither then uses its metrics."""
     autoscalers = view.list(HorizontalPodAutoscaler, hpa.metadata.namespace)
     reference = hpa.spec.scale_target_ref
@@ -200,57 +227,70 @@ def _is_shared(view: View, hpa: HorizontalPodAutoscaler) -> bool:
     return targets.count((reference.kind, reference.name)) > 1
 
 
-def _ask(hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: Measured) -> Asked:
+def _evaluate_metric(
+    hpa: HorizontalPodAutoscaler, target: Any, metric: Any, measured: ReplicaCalculatorInput
+) -> MetricResult:
     """Evaluate one metric."""
     type = metric.get("type", "") if isinstance(metric, Mapping) else ""
-    source = metric.get(f"{type[:1].lower()}{type[1:]}") if type in SOURCES else None
+    source = metric.get(f"{type[:1].lower()}{type[1:]}") if type in METRIC_SOURCE_TYPES else None
     if not isinstance(source, FrozenMap):
-        return Asked(error=f"unknown metric source type {type!r}", reason="InvalidMetricSourceType")
+        return MetricResult(
+            error=f"unknown metric source type {type!r}", reason="InvalidMetricSourceType"
+        )
     reason = f"FailedGet{type}Metric"
-    resource, goal = text_of(source, "name"), within(source, "target")
-    name, pods = resource or text_of(within(source, "metric"), "name"), measured.pods
-    measured = evolve(measured, usage=usage_of(target, pods, name), resource=resource)
-    proposal: Proposal | str
+    resource, goal = string_field(source, "name"), nested_object(source, "target")
+    name, pods = resource or string_field(nested_object(source, "metric"), "name"), measured.pods
+    measured = evolve(measured, usage=usage_by_pod(target, pods, name), resource=resource)
+    proposal: ReplicaProposal | str
     if type in ("Object", "External"):
-        described = hpa if type == "External" else _described(target, source)
-        amount = None if described is None else declared(described, LOAD, name)
-        proposal = _of_object(measured, target, amount, goal)
+        described = hpa if type == "External" else _described_object(target, source)
+        amount = (
+            None
+            if described is None
+            else annotated_metric_value(described, LOAD_ANNOTATION_PREFIX, name)
+        )
+        proposal = _object_metric_proposal(measured, target, amount, goal)
     elif goal.get("averageUtilization") is not None:
-        requests = requests_of(pods, name, text_of(source, "container"))
+        requests = resource_requests_by_pod(pods, name, string_field(source, "container"))
         proposal = f"missing request for {name}"
         if requests is not None:
-            proposal = for_resource(measured, requests, goal["averageUtilization"])
+            proposal = replicas_for_utilization(measured, requests, goal["averageUtilization"])
     else:
-        average = _amount(goal.get("averageValue"))
+        average = _parse_milli_value(goal.get("averageValue"))
         proposal = "neither an average utilization target nor an average value target was set"
         if average:
-            proposal = for_average(measured, average)
+            proposal = replicas_for_average_value(measured, average)
     if isinstance(proposal, str):
-        return Asked(error=f"failed to get {name}: {proposal}", reason=reason)
-    return Asked(proposal, _status(type, source, proposal, goal))
+        return MetricResult(error=f"failed to get {name}: {proposal}", reason=reason)
+    return MetricResult(proposal, _metric_status(type, source, proposal, goal))
 
 
-def _described(target: Any, source: Rest) -> Any:
+def _described_object(target: Any, source: UntypedFields) -> Any:
     """Return the metric's ``describedObject`` if it is the scale target; others are unsupported."""
-    named = within(source, "describedObject")
+    named = nested_object(source, "describedObject")
     is_target = (named.get("kind"), named.get("name")) == (target.kind, target.metadata.name)
     return target if is_target else None
 
 
-def _of_object(measured: Measured, target: Any, amount: int | None, goal: Rest) -> Proposal | str:
+def _object_metric_proposal(
+    measured: ReplicaCalculatorInput, target: Any, amount: int | None, goal: UntypedFields
+) -> ReplicaProposal | str:
     if amount is None:
         return "no metrics returned"
-    total, average = _amount(goal.get("value")), _amount(goal.get("averageValue"))
+    total, average = (
+        _parse_milli_value(goal.get("value")),
+        _parse_milli_value(goal.get("averageValue")),
+    )
     if average:
-        return for_object_per_pod(
+        return replicas_for_object_average(
             measured, target.status.replicas or measured.current, amount, average
         )
     if not total:
         return "neither a value target nor an average value target was set"
-    return for_object(measured, amount, total)
+    return replicas_for_object_metric(measured, amount, total)
 
 
-def _amount(quantity: Any) -> int | None:
+def _parse_milli_value(quantity: Any) -> int | None:
     """Parse a quantity into milli-units; return None if it is missing or invalid."""
     try:
         return parse_quantity(str(quantity), 1000)
@@ -258,8 +298,8 @@ def _amount(quantity: Any) -> int | None:
         return None
 
 
-def _status(
-    type: str, source: Mapping[str, Any], read: Proposal, goal: Mapping[str, Any]
+def _metric_status(
+    type: str, source: Mapping[str, Any], read: ReplicaProposal, goal: Mapping[str, Any]
 ) -> FrozenMap[str, Any]:
     """Return the observed value of a metric as MetricStatus JSON."""
     key = "value" if goal.get("value") is not None else "averageValue"
@@ -271,27 +311,27 @@ def _status(
     return FrozenMap({"type": type, f"{type[:1].lower()}{type[1:]}": source_status})
 
 
-def _observe(memory: Memory, event: WatchEvent) -> Memory:
+def _forget_deleted_hpa(memory: HistoryByHpa, event: WatchEvent) -> HistoryByHpa:
     """Drop the history of a deleted autoscaler."""
     return memory.discard(event.obj.metadata.uid) if event.type == "DELETED" else memory
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     """Enqueue a new autoscaler immediately. Later changes wait for the periodic sync."""
     return (
         (event.key,) if (event.kind, event.type) == (HorizontalPodAutoscaler.kind, "ADDED") else ()
     )
 
 
-AUTOSCALER = Controller(
+HPA_CONTROLLER = Controller(
     name=ProcessName("horizontal-pod-autoscaler"),
     watches=(HorizontalPodAutoscaler.kind, Pod.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     start=FrozenMap(),
-    observe=_observe,
+    observe=_forget_deleted_hpa,
     for_kinds=(HorizontalPodAutoscaler.kind,),
 )
 
-AUTOSCALER_1_20 = evolve(AUTOSCALER, reconcile=reconcile_1_20)
+HPA_CONTROLLER_1_20 = evolve(HPA_CONTROLLER, reconcile=reconcile_1_20)
 """The HPA controller of Kubernetes 1.20."""

@@ -18,14 +18,14 @@ from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quantity import NotAQuantity, parse_quantity
 
-LOAD = "load.wavetank.dev/"
+LOAD_ANNOTATION_PREFIX = "load.wavetank.dev/"
 """Prefix of the annotations that declare a load; the metric name follows."""
 
-USAGE = "usage.wavetank.dev/"
+USAGE_ANNOTATION_PREFIX = "usage.wavetank.dev/"
 """Prefix of the annotations that declare a single pod's usage."""
 
 
-def declared(obj: KubeObject, prefix: str, metric: str) -> int | None:
+def annotated_metric_value(obj: KubeObject, prefix: str, metric: str) -> int | None:
     """Return the amount in the object's annotation, or None if it is missing or invalid."""
     annotation = obj.metadata.annotations.get(f"{prefix}{metric}")
     if annotation is None:
@@ -36,13 +36,13 @@ def declared(obj: KubeObject, prefix: str, metric: str) -> int | None:
         return None
 
 
-def usage_of(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[str, int]:
+def usage_by_pod(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[str, int]:
     """Return each pod's usage of a metric, by pod name. Pods without a value are omitted."""
-    load = declared(target, LOAD, metric)
+    load = annotated_metric_value(target, LOAD_ANNOTATION_PREFIX, metric)
     serving = {pod.metadata.name for pod in pods if pod.status.ready and not is_deleting(pod)}
     usage: dict[str, int] = {}
     for pod in pods:
-        name, own = pod.metadata.name, declared(pod, USAGE, metric)
+        name, own = pod.metadata.name, annotated_metric_value(pod, USAGE_ANNOTATION_PREFIX, metric)
         if own is not None:
             usage[name] = own
         elif load is not None and pod.status.phase == "Running":
@@ -50,7 +50,9 @@ def usage_of(target: KubeObject, pods: Sequence[Pod], metric: str) -> Mapping[st
     return usage
 
 
-def requests_of(pods: Sequence[Pod], resource: str, container: str) -> Mapping[str, int] | None:
+def resource_requests_by_pod(
+    pods: Sequence[Pod], resource: str, container: str
+) -> Mapping[str, int] | None:
     """Return each pod's request for a resource, by pod name; None if a container lacks one.
 
     Sidecars count, and a pod-level request replaces those of the containers. ``container``

@@ -19,20 +19,20 @@ from wavetank.model.values import frozen
 TOLERANCE = 0.1
 """Largest relative deviation of usage from the target that does not trigger scaling."""
 
-CPU_INITIALIZATION = 300
+CPU_INITIALIZATION_PERIOD = 300
 """Seconds after a pod starts during which its CPU usage counts only while it is ready."""
 
-INITIAL_READINESS = 30
+INITIAL_READINESS_DELAY = 30
 """Initial readiness delay, in seconds. A pod unready since this period counts as never ready."""
 
-WINDOW = 30
+CPU_SAMPLE_WINDOW = 30
 """CPU sampling window, in seconds. A sample is valid this long after the pod became ready."""
 
-NO_METRICS = "did not receive metrics for any ready pods"
+NO_METRICS_MESSAGE = "did not receive metrics for any ready pods"
 
 
 @frozen
-class Proposal:
+class ReplicaProposal:
     """Replica count proposed by one metric.
 
     - ``replicas``: the proposed count.
@@ -46,7 +46,7 @@ class Proposal:
 
 
 @frozen
-class Measured:
+class ReplicaCalculatorInput:
     """Inputs to the replica calculation.
 
     - ``pods``: the target's pods.
@@ -67,7 +67,7 @@ class Measured:
     as_of_1_20: bool
 
 
-def _grouped(measured: Measured) -> tuple[dict[str, int], list[str], list[str]]:
+def _group_pods(measured: ReplicaCalculatorInput) -> tuple[dict[str, int], list[str], list[str]]:
     """Return the usage of the pods that count, the unready pods, and the pods without metrics."""
     counted, unready, missing = {}, [], []
     for pod in measured.pods:
@@ -78,55 +78,61 @@ def _grouped(measured: Measured) -> tuple[dict[str, int], list[str], list[str]]:
             unready.append(name)
         elif name not in measured.usage:
             missing.append(name)
-        elif measured.resource == "cpu" and _is_starting(pod, measured.now):
+        elif measured.resource == "cpu" and _is_cpu_initializing(pod, measured.now):
             unready.append(name)
         else:
             counted[name] = measured.usage[name]
     return counted, unready, missing
 
 
-def _is_starting(pod: Pod, now: int) -> bool:
+def _is_cpu_initializing(pod: Pod, now: int) -> bool:
     """Return whether the pod's CPU usage still reflects only its startup."""
     ready, began = condition(pod.status.conditions, READY), pod.status.start_time
     if ready is None or began is None:
         return True
     since = ready.last_transition_time or began
-    if began + CPU_INITIALIZATION > now:
-        return ready.status == "False" or now < since + WINDOW
-    return ready.status == "False" and began + INITIAL_READINESS > since
+    if began + CPU_INITIALIZATION_PERIOD > now:
+        return ready.status == "False" or now < since + CPU_SAMPLE_WINDOW
+    return ready.status == "False" and began + INITIAL_READINESS_DELAY > since
 
 
-def for_resource(of: Measured, requests: Mapping[str, int], target: int) -> Proposal | str:
+def replicas_for_utilization(
+    of: ReplicaCalculatorInput, requests: Mapping[str, int], target: int
+) -> ReplicaProposal | str:
     """Return the proposal for a utilization ``target`` in percent, or an error message."""
 
     def percent(usage: Mapping[str, int]) -> int:
         return sum(usage.values()) * 100 // sum(requests[name] for name in usage)
 
-    counted = _grouped(of)[0]
+    counted = _group_pods(of)[0]
     if not any(requests[name] for name in counted):
-        return NO_METRICS
+        return NO_METRICS_MESSAGE
     fallback = 100 if of.as_of_1_20 else max(100, target)
     guess = {name: amount * fallback // 100 for name, amount in requests.items()}
-    replicas = _proposed(of, lambda usage: percent(usage) / target, guess, may_turn=False)
-    return Proposal(replicas, _average(counted), percent(counted))
+    replicas = _replicas_for_usage_ratio(
+        of, lambda usage: percent(usage) / target, guess, may_turn=False
+    )
+    return ReplicaProposal(replicas, _average_usage(counted), percent(counted))
 
 
-def for_average(of: Measured, target: int) -> Proposal | str:
+def replicas_for_average_value(of: ReplicaCalculatorInput, target: int) -> ReplicaProposal | str:
     """Return the proposal for a per-pod average ``target`` in milli-units, or an error message."""
-    counted = _grouped(of)[0]
+    counted = _group_pods(of)[0]
     if not counted:
-        return NO_METRICS
+        return NO_METRICS_MESSAGE
     guess = {pod.metadata.name: target for pod in of.pods}
-    replicas = _proposed(of, lambda usage: _average(usage) / target, guess, may_turn=of.as_of_1_20)
-    return Proposal(replicas, _average(counted))
+    replicas = _replicas_for_usage_ratio(
+        of, lambda usage: _average_usage(usage) / target, guess, may_turn=of.as_of_1_20
+    )
+    return ReplicaProposal(replicas, _average_usage(counted))
 
 
-def _average(usage: Mapping[str, int]) -> int:
+def _average_usage(usage: Mapping[str, int]) -> int:
     return sum(usage.values()) // len(usage)
 
 
-def _proposed(
-    measured: Measured,
+def _replicas_for_usage_ratio(
+    measured: ReplicaCalculatorInput,
     ratio: Callable[[Mapping[str, int]], float],
     guess: Mapping[str, int],
     *,
@@ -138,7 +144,7 @@ def _proposed(
     metric on a scale-down. ``may_turn`` allows low usage to add pods, and high usage to remove
     them.
     """
-    counted, unready, missing = _grouped(measured)
+    counted, unready, missing = _group_pods(measured)
     measured_ratio = ratio(counted)
     if measured_ratio > 1.0:
         guessed = dict.fromkeys((*missing, *unready), 0)
@@ -148,7 +154,7 @@ def _proposed(
         guessed = dict.fromkeys(missing if may_turn else (), 0)
     adjusted_ratio = ratio(counted | guessed)
     if (
-        _is_tolerated(measured, adjusted_ratio)
+        _is_within_tolerance(measured, adjusted_ratio)
         or (measured_ratio - 1.0) * (adjusted_ratio - 1.0) < 0
     ):
         return measured.current
@@ -160,32 +166,36 @@ def _proposed(
     )
 
 
-def _is_tolerated(measured: Measured, ratio: float) -> bool:
+def _is_within_tolerance(measured: ReplicaCalculatorInput, ratio: float) -> bool:
     """Return whether the usage ratio is within the tolerance. In 1.20, exactly 1.1 is not."""
     if measured.as_of_1_20:
         return abs(1.0 - ratio) <= TOLERANCE
     return 1.0 - TOLERANCE <= ratio <= 1.0 + TOLERANCE
 
 
-def for_object(of: Measured, usage: int, target: int) -> Proposal | str:
+def replicas_for_object_metric(
+    of: ReplicaCalculatorInput, usage: int, target: int
+) -> ReplicaProposal | str:
     """Return the proposal for an object or external metric's total value, or an error message."""
     ratio = usage / target
     if of.current == 0:
-        return Proposal(ceil(ratio), usage)
-    if _is_tolerated(of, ratio):
-        return Proposal(of.current, usage)
+        return ReplicaProposal(ceil(ratio), usage)
+    if _is_within_tolerance(of, ratio):
+        return ReplicaProposal(of.current, usage)
     if not of.pods:
         return "no pods returned by selector while calculating replica count"
     ready = sum(pod.status.phase == "Running" and pod.status.ready for pod in of.pods)
-    return Proposal(ceil(ratio * ready), usage)
+    return ReplicaProposal(ceil(ratio * ready), usage)
 
 
-def for_object_per_pod(of: Measured, there: int, usage: int, target: int) -> Proposal:
+def replicas_for_object_average(
+    of: ReplicaCalculatorInput, there: int, usage: int, target: int
+) -> ReplicaProposal:
     """Return the proposal for an object or external metric averaged per pod.
 
     ``there`` is the replica count in the target's status.
     """
     if there == 0:
-        return Proposal(ceil(usage / target), usage)
-    is_near = _is_tolerated(of, usage / (target * there))
-    return Proposal(there if is_near else ceil(usage / target), ceil(usage / there))
+        return ReplicaProposal(ceil(usage / target), usage)
+    is_near = _is_within_tolerance(of, usage / (target * there))
+    return ReplicaProposal(there if is_near else ceil(usage / target), ceil(usage / there))

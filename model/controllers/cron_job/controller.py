@@ -12,25 +12,31 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.batch import CronJob, CronJobStatus, Job
-from wavetank.model.api.cron_syntax import not_a_schedule
+from wavetank.model.api.cron_syntax import cron_schedule_error
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.requests import Create, Delete, Get, Response
-from wavetank.model.client.controller import Controller, WatchEvent, owner_key
-from wavetank.model.client.effects import Ask, Reconciled, Reconciling, again_after, has_failed
-from wavetank.model.client.flags import CRON_JOB_LOOKUP
+from wavetank.model.client.controller import Controller, WatchEvent, owner_keys_for_event
+from wavetank.model.client.effects import (
+    Effect,
+    Reconciled,
+    Reconciling,
+    is_error_except_not_found,
+    requeue_after_error,
+)
+from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG
 from wavetank.model.client.view import View
-from wavetank.model.controllers.cron_job.schedule import Schedule, schedule
-from wavetank.model.controllers.cron_job.time_zones import Zone, zone_named
-from wavetank.model.controllers.job.conditions import COMPLETE, is_finished, is_true
+from wavetank.model.controllers.cron_job.schedule import Schedule, parse_schedule
+from wavetank.model.controllers.cron_job.time_zones import TimeZone, load_time_zone
+from wavetank.model.controllers.job.conditions import COMPLETE, is_condition_true, is_job_finished
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
 
-SCHEDULED = "batch.kubernetes.io/cronjob-scheduled-timestamp"
+SCHEDULED_TIME_ANNOTATION = "batch.kubernetes.io/cronjob-scheduled-timestamp"
 """Job annotation that records the scheduled time."""
 
 
@@ -41,32 +47,36 @@ def reconcile(view: View, key: str) -> Reconciling:
     if cron is None:
         return Reconciled(note="the CronJob no longer exists")
     jobs = view.managed_by(Job, cron.metadata.uid)
-    for old in too_old(cron, jobs):
+    for old in jobs_over_history_limit(cron, jobs):
         yield view.delete(old)  # on failure, the next sync retries
-    status = yield from _noted(cron, jobs)
+    status = yield from _sync_active_jobs(cron, jobs)
     if isinstance(status, Response):
-        return again_after(status)
-    zone = zone_named(cron.spec.time_zone)
+        return requeue_after_error(status)
+    zone = load_time_zone(cron.spec.time_zone)
     if is_deleting(cron) or cron.spec.suspend:
-        return (yield from _say(view, cron, status, None, "suspended or being deleted"))
-    if zone is None or not_a_schedule(cron.spec.schedule) is not None:
-        return (yield from _say(view, cron, status, None, "the schedule or time zone is invalid"))
-    times, now = schedule(cron.spec.schedule), view.now
-    due = missed(cron, times, zone, now)
-    next_time = times.next(_earliest(cron, now), now, zone)
+        return (yield from _update_status(view, cron, status, None, "suspended or being deleted"))
+    if zone is None or cron_schedule_error(cron.spec.schedule) is not None:
+        return (
+            yield from _update_status(
+                view, cron, status, None, "the schedule or time zone is invalid"
+            )
+        )
+    times, now = parse_schedule(cron.spec.schedule), view.now
+    due = most_recent_schedule_time(cron, times, zone, now)
+    next_time = times.next(_earliest_schedule_time(cron, now), now, zone)
     requeue_after = None if next_time is None else next_time - now
     if due is None:
-        return (yield from _say(view, cron, status, requeue_after, "no run is due yet"))
+        return (yield from _update_status(view, cron, status, requeue_after, "no run is due yet"))
     job = new_job(cron, due)
     if any(each.name == job.metadata.name for each in status.active):
         return (
-            yield from _say(
+            yield from _update_status(
                 view, cron, status, requeue_after, "the Job for this run already exists"
             )
         )
     if status.active and cron.spec.concurrency_policy == "Forbid":
         return (
-            yield from _say(
+            yield from _update_status(
                 view,
                 cron,
                 status,
@@ -77,21 +87,23 @@ def reconcile(view: View, key: str) -> Reconciling:
     if cron.spec.concurrency_policy == "Replace":
         for each in status.active:
             deleted: Response = yield Delete(Job.kind, f"{each.namespace}/{each.name}")
-            if has_failed(deleted):
-                return again_after(deleted)
+            if is_error_except_not_found(deleted):
+                return requeue_after_error(deleted)
         status = evolve(status, active=())
     created: Response = yield Create(job)
     if created.reason == "AlreadyExists":
-        if not view.flag(CRON_JOB_LOOKUP):  # the template's empty namespace (anomaly T22)
+        if not view.flag(CRON_JOB_LOOKUP_FLAG):  # the template's empty namespace (anomaly T22)
             job = evolve(job, metadata=evolve(job.metadata, namespace=""))
         created = yield Get(Job.kind, key_of(job))
     if not created.ok:
-        yield from _say(view, cron, status, None, "")  # ``sync`` writes it despite the error
-        return again_after(created)
+        yield from _update_status(
+            view, cron, status, None, ""
+        )  # ``sync`` writes it despite the error
+        return requeue_after_error(created)
     owner = controller_of(created.obj)
     if owner is None or owner.uid != cron.metadata.uid:
         return (
-            yield from _say(
+            yield from _update_status(
                 view,
                 cron,
                 status,
@@ -99,36 +111,44 @@ def reconcile(view: View, key: str) -> Reconciling:
                 "a Job with that name exists but does not belong to this CronJob",
             )
         )
-    if not is_finished(created.obj):
-        status = evolve(status, active=(*status.active, _reference(created.obj)))
+    if not is_job_finished(created.obj):
+        status = evolve(status, active=(*status.active, _job_reference(created.obj)))
     status = evolve(status, last_schedule_time=due)
-    return (yield from _say(view, cron, status, requeue_after, f"started Job {job.metadata.name}"))
+    return (
+        yield from _update_status(
+            view, cron, status, requeue_after, f"started Job {job.metadata.name}"
+        )
+    )
 
 
-def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
+def most_recent_schedule_time(
+    cron: CronJob, times: Schedule, zone: TimeZone, now: int
+) -> int | None:
     """Return the latest scheduled time that has no Job yet, or None."""
-    return times.last(_earliest(cron, now), now, zone)
+    return times.last(_earliest_schedule_time(cron, now), now, zone)
 
 
-def _earliest(cron: CronJob, now: int) -> int:
+def _earliest_schedule_time(cron: CronJob, now: int) -> int:
     """Return the cutoff time: only later scheduled times can still get a Job."""
     last, deadline = cron.status.last_schedule_time, cron.spec.starting_deadline_seconds
     since = cron.metadata.creation_timestamp if last is None else last
     return since if deadline is None else max(since, now - deadline)
 
 
-def _say(
+def _update_status(
     view: View, cron: CronJob, status: CronJobStatus, again: int | None, note: str
-) -> Program[Ask, Any, Reconciled]:
+) -> Program[Effect, Any, Reconciled]:
     """Write the status if it changed, and requeue after ``again`` seconds."""
     if status != cron.status:
         response: Response = yield view.update_status(evolve(cron, status=status))
-        if has_failed(response):
-            return again_after(response)
+        if is_error_except_not_found(response):
+            return requeue_after_error(response)
     return Reconciled(again, note)
 
 
-def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatus | Response]:
+def _sync_active_jobs(
+    cron: CronJob, jobs: Iterable[Job]
+) -> Program[Effect, Any, CronJobStatus | Response]:
     """Return the status with finished and deleted Jobs removed and lastSuccessfulTime updated."""
     by_uid = {job.metadata.uid: job for job in jobs}
     status, active = cron.status, []
@@ -140,7 +160,7 @@ def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatu
                 continue
             if not live.ok:
                 return live
-        elif is_finished(job):
+        elif is_job_finished(job):
             continue
         active.append(each)
     ends = (status.last_successful_time, *(job.status.completion_time for job in by_uid.values()))
@@ -148,7 +168,7 @@ def _noted(cron: CronJob, jobs: Iterable[Job]) -> Program[Ask, Any, CronJobStatu
     return evolve(status, active=tuple(active), last_successful_time=last)
 
 
-def _reference(job: Job) -> ObjectReference:
+def _job_reference(job: Job) -> ObjectReference:
     metadata = job.metadata
     version = FrozenMap({"apiVersion": "batch/v1"})
     return ObjectReference(Job.kind, metadata.namespace, metadata.name, metadata.uid, version)
@@ -162,18 +182,18 @@ def new_job(cron: CronJob, due: int) -> Job:
         f"{cron.metadata.name}-{due // 60}",
         cron.metadata.namespace,
         labels=template_metadata.labels,
-        annotations=template_metadata.annotations.set(SCHEDULED, format_time(due)),
+        annotations=template_metadata.annotations.set(SCHEDULED_TIME_ANNOTATION, format_time(due)),
         owner_references=(owner_of(cron),),
     )
     return Job(metadata, template.spec)
 
 
-def too_old(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
+def jobs_over_history_limit(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
     """Return the finished Jobs that exceed the history limits, oldest first."""
     ended: dict[bool, list[Job]] = {True: [], False: []}
     for job in jobs:
-        if is_finished(job):
-            ended[is_true(job, COMPLETE)].append(job)
+        if is_job_finished(job):
+            ended[is_condition_true(job, COMPLETE)].append(job)
     excess = []
     for succeeded, group in ended.items():
         spec = cron.spec
@@ -183,14 +203,14 @@ def too_old(cron: CronJob, jobs: Iterable[Job]) -> list[Job]:
     return excess
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
-    return (event.key,) if event.kind == CronJob.kind else owner_key(CronJob.kind, event)
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
+    return (event.key,) if event.kind == CronJob.kind else owner_keys_for_event(CronJob.kind, event)
 
 
-CRON_JOB = Controller(
+CRON_JOB_CONTROLLER = Controller(
     name=ProcessName("cronjob-controller"),
     watches=(CronJob.kind, Job.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     for_kinds=(CronJob.kind,),
 )

@@ -13,12 +13,12 @@ from collections.abc import Iterator
 from functools import cache
 from itertools import islice, pairwise
 
-from wavetank.model.api.cron_syntax import FIELDS
+from wavetank.model.api.cron_syntax import CRON_FIELDS
 from wavetank.model.api.times import format_time
-from wavetank.model.controllers.cron_job.time_zones import DAY, Zone, weekday
+from wavetank.model.controllers.cron_job.time_zones import SECONDS_PER_DAY, TimeZone, weekday
 from wavetank.model.values import frozen
 
-WORDS = {
+SCHEDULE_MACROS = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
     "@monthly": "0 0 1 * *",
@@ -28,11 +28,20 @@ WORDS = {
     "@hourly": "0 * * * *",
 }
 
-_STAR = re.compile(r"[*?][^/]*(/\+?0*1)?")
-_UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "μs": 1e-6, "ms": 1e-3, "s": 1, "m": 60, "h": 3600}
-_PART = re.compile(r"(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)")
+_WILDCARD_RE = re.compile(r"[*?][^/]*(/\+?0*1)?")
+_DURATION_UNITS = {
+    "ns": 1e-9,
+    "us": 1e-6,
+    "µs": 1e-6,
+    "μs": 1e-6,
+    "ms": 1e-3,
+    "s": 1,
+    "m": 60,
+    "h": 3600,
+}
+_DURATION_PART_RE = re.compile(r"(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)")
 
-LONGEST = 5 * 366 * DAY
+MAX_SEARCH_SECONDS = 5 * 366 * SECONDS_PER_DAY
 """Search horizon, in seconds. A schedule with no match by then (31 February) never fires."""
 
 
@@ -54,17 +63,17 @@ class Schedule:
     any_day: bool = True
     every: int = 0
 
-    def after(self, seconds: int, zone: Zone) -> int | None:
+    def after(self, seconds: int, zone: TimeZone) -> int | None:
         """Return the first activation time after ``seconds``, or None if there is none."""
         if self.every:
             return seconds + self.every
-        at, last = seconds // 60 * 60 + 60, seconds + LONGEST
+        at, last = seconds // 60 * 60 + 60, seconds + MAX_SEARCH_SECONDS
         while at <= last:
             local = zone.local(at)
             if not self._is_day(local):
-                at = _when(at, local, DAY, zone)
+                at = _next_boundary_time(at, local, SECONDS_PER_DAY, zone)
             elif local // 3600 % 24 not in self.hours:
-                at = _when(at, local, 3600, zone)
+                at = _next_boundary_time(at, local, 3600, zone)
             elif local // 60 % 60 not in self.minutes:
                 at += 60
             else:
@@ -78,11 +87,11 @@ class Schedule:
         fits = day in self.days, weekday(local) in self.weekdays
         return all(fits) if self.any_day else any(fits)
 
-    def next(self, since: int, now: int, zone: Zone) -> int | None:
+    def next(self, since: int, now: int, zone: TimeZone) -> int | None:
         """Return the next activation time after ``now``. ``every`` counts from ``since``."""
         return self.after(now - (now - since) % self.every if self.every else now, zone)
 
-    def last(self, after: int, until: int, zone: Zone) -> int | None:
+    def last(self, after: int, until: int, zone: TimeZone) -> int | None:
         """Return the latest activation time in (``after``, ``until``], or None.
 
         Like ``mostRecentScheduleTime``, this searches back less than twice the gap between the
@@ -93,14 +102,14 @@ class Schedule:
             after = until - (until - first) % gap - gap
         return max(self._between(after, until, zone), default=None)
 
-    def _between(self, after: int, until: int, zone: Zone) -> Iterator[int]:
+    def _between(self, after: int, until: int, zone: TimeZone) -> Iterator[int]:
         at = self.after(after, zone)
         while at is not None and at <= until:
             yield at
             at = self.after(at, zone)
 
 
-def _when(at: int, local: int, unit: int, zone: Zone) -> int:
+def _next_boundary_time(at: int, local: int, unit: int, zone: TimeZone) -> int:
     """Return the Unix time at which the next local day or hour begins, allowing for DST."""
     begins = (local // unit + 1) * unit
     then = at + begins - local
@@ -109,20 +118,23 @@ def _when(at: int, local: int, unit: int, zone: Zone) -> int:
 
 
 @cache
-def schedule(text: str) -> Schedule:
+def parse_schedule(text: str) -> Schedule:
     """Parse a schedule that ``api/cron_syntax.py`` has already validated."""
     if text.startswith("@every"):
-        parts = [] if "-" in text else _PART.findall(text)
-        return Schedule(every=max(1, int(sum(float(n) * _UNITS[unit] for n, unit in parts))))
-    fields = WORDS.get(text, text).split()
+        parts = [] if "-" in text else _DURATION_PART_RE.findall(text)
+        return Schedule(
+            every=max(1, int(sum(float(n) * _DURATION_UNITS[unit] for n, unit in parts)))
+        )
+    fields = SCHEDULE_MACROS.get(text, text).split()
     minutes, hours, days, months, weekdays = (
-        _values(field, *limits[1:]) for field, limits in zip(fields, FIELDS, strict=True)
+        _expand_cron_field(field, *limits[1:])
+        for field, limits in zip(fields, CRON_FIELDS, strict=True)
     )
-    any_day = any(map(_STAR.fullmatch, (*fields[2].split(","), *fields[4].split(","))))
+    any_day = any(map(_WILDCARD_RE.fullmatch, (*fields[2].split(","), *fields[4].split(","))))
     return Schedule(minutes, hours, days, months, weekdays, any_day)
 
 
-def _values(text: str, least: int, most: int, words: dict[str, int]) -> frozenset[int]:
+def _expand_cron_field(text: str, least: int, most: int, words: dict[str, int]) -> frozenset[int]:
     """Expand one cron field, such as ``*/15``, ``1-5``, ``mon,wed`` or ``10/5``."""
     values: set[int] = set()
     for part in filter(None, text.split(",")):

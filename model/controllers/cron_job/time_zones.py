@@ -13,16 +13,16 @@ from wavetank.model.api.time_zones import ZONES
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.values import frozen
 
-DAY = 86400
+SECONDS_PER_DAY = 86400
 
-_RULE = re.compile(
+_POSIX_TZ_RE = re.compile(
     r"(?:<[^>]+>|[A-Za-z]+)([-+\d:]+)(?:(?:<[^>]+>|[A-Za-z]+)([-+\d:]*),(.+),(.+))?\Z"
 )
-_CHANGE = re.compile(r"M(\d+)\.(\d)\.(\d)(?:/([-+\d:]+))?\Z")
+_DST_TRANSITION_RE = re.compile(r"M(\d+)\.(\d)\.(\d)(?:/([-+\d:]+))?\Z")
 
 
 @frozen
-class Change:
+class DstTransition:
     """A yearly daylight saving time transition.
 
     - ``month``: the month, from 1.
@@ -38,7 +38,7 @@ class Change:
 
 
 @frozen
-class Zone:
+class TimeZone:
     """A time zone.
 
     - ``standard``: the UTC offset of standard time, in seconds.
@@ -48,15 +48,15 @@ class Zone:
 
     standard: int = 0
     summer: int = 0
-    changes: tuple[Change, Change] | None = None
+    changes: tuple[DstTransition, DstTransition] | None = None
 
     def ahead(self, seconds: int) -> int:
         """Return the UTC offset at a Unix time, in seconds."""
         if self.changes is None:
             return self.standard
         year = format_time(seconds)[:4]
-        begins = _when(year, self.changes[0]) - self.standard
-        ends = _when(year, self.changes[1]) - self.summer
+        begins = _dst_transition_time(year, self.changes[0]) - self.standard
+        ends = _dst_transition_time(year, self.changes[1]) - self.summer
         if begins < ends:
             return self.summer if begins <= seconds < ends else self.standard
         return self.standard if ends <= seconds < begins else self.summer
@@ -66,16 +66,16 @@ class Zone:
         return seconds + self.ahead(seconds)
 
 
-def zone_named(name: str | None) -> Zone | None:
+def load_time_zone(name: str | None) -> TimeZone | None:
     """Return the zone for a name such as ``Europe/Berlin``, or None if unknown. None means UTC."""
     if name is None:
-        return Zone()
-    rule = _rules().get(name)
-    return None if rule is None else _zone(rule)
+        return TimeZone()
+    rule = _tz_rules_by_name().get(name)
+    return None if rule is None else _parse_posix_tz(rule)
 
 
 @cache
-def _rules() -> dict[str, str]:
+def _tz_rules_by_name() -> dict[str, str]:
     found, rule = {}, ""
     for line in ZONES.split("\n"):
         names = line.split()
@@ -86,23 +86,27 @@ def _rules() -> dict[str, str]:
 
 
 @cache
-def _zone(rule: str) -> Zone:
-    found = _RULE.match(rule)
+def _parse_posix_tz(rule: str) -> TimeZone:
+    found = _POSIX_TZ_RE.match(rule)
     assert found is not None, f"{rule} is not a valid POSIX TZ rule"
-    standard = -_duration(found[1])
+    standard = -_parse_offset(found[1])
     if found[3] is None:
-        return Zone(standard)
-    summer = -_duration(found[2]) if found[2] else standard + 3600
-    return Zone(standard, summer, (_change(found[3]), _change(found[4])))
+        return TimeZone(standard)
+    summer = -_parse_offset(found[2]) if found[2] else standard + 3600
+    return TimeZone(
+        standard, summer, (_parse_dst_transition(found[3]), _parse_dst_transition(found[4]))
+    )
 
 
-def _change(text: str) -> Change:
-    found = _CHANGE.match(text)
+def _parse_dst_transition(text: str) -> DstTransition:
+    found = _DST_TRANSITION_RE.match(text)
     assert found is not None, f"{text} is not a valid date in a POSIX TZ rule"
-    return Change(int(found[1]), int(found[2]), int(found[3]), _duration(found[4] or "2"))
+    return DstTransition(
+        int(found[1]), int(found[2]), int(found[3]), _parse_offset(found[4] or "2")
+    )
 
 
-def _duration(text: str) -> int:
+def _parse_offset(text: str) -> int:
     """Convert an offset such as ``-5:30`` to seconds."""
     sign = -1 if text.startswith("-") else 1
     hours, _, minutes = text.lstrip("+-").partition(":")
@@ -110,16 +114,16 @@ def _duration(text: str) -> int:
 
 
 @cache
-def _when(year: str, change: Change) -> int:
+def _dst_transition_time(year: str, change: DstTransition) -> int:
     """Return the local time of a daylight saving transition in the given year."""
     first = parse_time(f"{year}-{change.month:02}-01T00:00:00Z")
     assert first is not None
     days = (change.weekday - weekday(first)) % 7 + 7 * (change.week - 1)
-    while format_time(first + days * DAY)[5:7] != f"{change.month:02}":
+    while format_time(first + days * SECONDS_PER_DAY)[5:7] != f"{change.month:02}":
         days -= 7
-    return first + days * DAY + change.at
+    return first + days * SECONDS_PER_DAY + change.at
 
 
 def weekday(local: int) -> int:
     """Return the day of the week, with 0 for Sunday. 1970-01-01 was a Thursday."""
-    return (local // DAY + 4) % 7
+    return (local // SECONDS_PER_DAY + 4) % 7

@@ -17,15 +17,15 @@ from wavetank.model.api.selectors import (
     NodeSelectorTerm,
     Requirement,
     Toleration,
+    find_untolerated_taint,
     node_affinity_matches,
-    untolerated,
 )
-from wavetank.model.controllers.revisions import HASH
+from wavetank.model.controllers.revisions import REVISION_HASH_LABEL
 from wavetank.model.evolve import evolve
 
-_NAME = "metadata.name"
+_NODE_NAME_FIELD = "metadata.name"
 
-STOOD = tuple(
+DAEMON_POD_TOLERATIONS = tuple(
     Toleration(f"node.kubernetes.io/{name}", "Exists", effect=effect)
     for name, effect in (
         ("not-ready", "NoExecute"),
@@ -38,11 +38,13 @@ STOOD = tuple(
 )
 """Tolerations added to every DaemonSet pod."""
 
-NO_NETWORK = Toleration("node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule")
+HOST_NETWORK_TOLERATION = Toleration(
+    "node.kubernetes.io/network-unavailable", "Exists", effect="NoSchedule"
+)
 """Additional toleration for DaemonSet pods that use the host network."""
 
 
-def should_run(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
+def node_should_run_daemon_pod(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
     """Return (whether the node should get a pod, whether an existing pod may keep running)."""
     spec, metadata = owner.spec.template.spec, node.metadata
     if spec.node_name not in ("", metadata.name):
@@ -50,20 +52,24 @@ def should_run(owner: DaemonSet, node: Node) -> tuple[bool, bool]:
     required = None if spec.affinity is None else spec.affinity.node
     if not node_affinity_matches(spec.node_selector, required, metadata.labels, metadata.name):
         return False, False
-    tolerations = stood_by(spec)
-    if untolerated(node.spec.taints, tolerations) is None:
+    tolerations = with_daemon_tolerations(spec)
+    if find_untolerated_taint(node.spec.taints, tolerations) is None:
         return True, True
-    return False, untolerated(node.spec.taints, tolerations, ("NoExecute",)) is None
+    return False, find_untolerated_taint(node.spec.taints, tolerations, ("NoExecute",)) is None
 
 
-def stood_by(spec: PodSpec) -> tuple[Toleration, ...]:
+def with_daemon_tolerations(spec: PodSpec) -> tuple[Toleration, ...]:
     """Return the template's tolerations plus those that the controller adds."""
-    more = (*STOOD, NO_NETWORK) if spec.rest.get("hostNetwork") is True else STOOD
+    more = (
+        (*DAEMON_POD_TOLERATIONS, HOST_NETWORK_TOLERATION)
+        if spec.rest.get("hostNetwork") is True
+        else DAEMON_POD_TOLERATIONS
+    )
     own = (each for each in spec.tolerations if evolve(each, toleration_seconds=None) not in more)
     return (*own, *more)
 
 
-def node_for(pod: Pod) -> str:
+def target_node_name(pod: Pod) -> str:
     """Return the node that the pod is bound to or targets, or "" if it has none."""
     if pod.spec.node_name or pod.spec.affinity is None:
         return pod.spec.node_name
@@ -80,19 +86,19 @@ def new_pod(owner: DaemonSet, hashed: str, node: str) -> Pod:
     metadata = ObjectMeta(
         namespace=owner.metadata.namespace,
         generate_name=f"{owner.metadata.name}-",
-        labels=template.labels.set(HASH, hashed),
+        labels=template.labels.set(REVISION_HASH_LABEL, hashed),
         annotations=template.annotations,
         finalizers=template.metadata.finalizers,
         owner_references=(owner_of(owner),),
     )
-    affinity = _tied_to(node, template.spec.affinity or Affinity())
-    tolerations = stood_by(template.spec)
+    affinity = _with_node_name_affinity(node, template.spec.affinity or Affinity())
+    tolerations = with_daemon_tolerations(template.spec)
     return Pod(metadata, evolve(template.spec, affinity=affinity, tolerations=tolerations))
 
 
-def _tied_to(node: str, affinity: Affinity) -> Affinity:
+def _with_node_name_affinity(node: str, affinity: Affinity) -> Affinity:
     """Return the affinity with its required node terms replaced by one that selects ``node``."""
-    fields = (Requirement(_NAME, "In", (node,)),)
+    fields = (Requirement(_NODE_NAME_FIELD, "In", (node,)),)
     selector = NodeSelector((NodeSelectorTerm(match_fields=fields),))
     nodes = evolve(affinity.node_affinity or NodeAffinity(), required=selector)
     return evolve(affinity, node_affinity=nodes)

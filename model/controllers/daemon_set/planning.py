@@ -9,21 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
-from wavetank.model.api.daemon_set import DaemonSet, NodeByNode
+from wavetank.model.api.daemon_set import DaemonSet, RollingUpdateDaemonSet
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, is_available, is_terminal
-from wavetank.model.controllers.daemon_set.nodes import node_for, should_run
+from wavetank.model.controllers.daemon_set.nodes import node_should_run_daemon_pod, target_node_name
 from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
-from wavetank.model.controllers.revisions import HASH
+from wavetank.model.controllers.revisions import REVISION_HASH_LABEL
 from wavetank.model.values import frozen
 
-ByNode = Mapping[str, Sequence[Pod]]
+PodsByNode = Mapping[str, Sequence[Pod]]
 """One DaemonSet's pods by target node, oldest first."""
 
 
 @frozen
-class Plan:
+class SyncPlan:
     """Pod creations and deletions for one sync.
 
     - ``nodes``: the nodes to create a pod on.
@@ -36,30 +36,32 @@ class Plan:
     failed: tuple[Pod, ...] = ()
 
 
-def by_node(pods: Iterable[Pod]) -> ByNode:
+def group_pods_by_node(pods: Iterable[Pod]) -> PodsByNode:
     """Group pods by node. Omit pods without a target node, and terminal pods being deleted."""
     grouped: dict[str, list[Pod]] = {}
-    for pod in sorted(pods, key=_age):
-        if node_for(pod) and not (is_terminal(pod) and is_deleting(pod)):
-            grouped.setdefault(node_for(pod), []).append(pod)
+    for pod in sorted(pods, key=_pod_age_sort_key):
+        if target_node_name(pod) and not (is_terminal(pod) and is_deleting(pod)):
+            grouped.setdefault(target_node_name(pod), []).append(pod)
     return grouped
 
 
-def _age(pod: Pod) -> tuple[bool, int, str]:
+def _pod_age_sort_key(pod: Pod) -> tuple[bool, int, str]:
     """Return a sort key that puts scheduled pods first, then older pods."""
     return not pod.spec.node_name, pod.metadata.creation_timestamp, pod.metadata.name
 
 
-def to_place(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str, now: int) -> Plan:
+def plan_pod_placement(
+    owner: DaemonSet, nodes: Iterable[Node], pods: PodsByNode, hashed: str, now: int
+) -> SyncPlan:
     """Plan to create pods on nodes without one, and to delete surplus and terminal pods."""
     missing: list[str] = []
     gone: list[Pod] = []
     failed: list[Pod] = []
-    known, surges = set(), surge(owner, 1)
+    known, surges = set(), resolve_max_surge(owner, 1)
     for node in nodes:
         name = str(node.metadata.name)
         known.add(name)
-        wanted, may_stay = should_run(owner, node)
+        wanted, may_stay = node_should_run_daemon_pod(owner, node)
         node_pods = [pod for pod in pods.get(name, ()) if not is_deleting(pod)]
         running = [pod for pod in node_pods if not is_terminal(pod)]
         if wanted and not (running if surges else name in pods):
@@ -70,19 +72,23 @@ def to_place(owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str,
             terminal = [pod for pod in node_pods if is_terminal(pod)]
             failed.extend(pod for pod in terminal if pod.status.phase == "Failed")
             gone.extend(terminal)
-            gone.extend(surplus(owner, running, hashed, now) if surges else running[1:])
+            gone.extend(
+                surplus_pods_on_node(owner, running, hashed, now) if surges else running[1:]
+            )
     on_missing_nodes = (
         pod for name, node_pods in pods.items() if name not in known for pod in node_pods
     )
     gone.extend(pod for pod in on_missing_nodes if not pod.spec.node_name and not is_deleting(pod))
-    return Plan(tuple(missing), tuple(gone), tuple(failed))
+    return SyncPlan(tuple(missing), tuple(gone), tuple(failed))
 
 
-def surplus(owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int) -> Sequence[Pod]:
+def surplus_pods_on_node(
+    owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int
+) -> Sequence[Pod]:
     """Return a node's surplus pods under maxSurge. A ready old pod waits until the new is
     available.
     """
-    new, old = split(running, hashed)
+    new, old = split_by_revision(running, hashed)
     gone = [*new[1:], *old[1:]]
     if new and old:
         seconds = owner.spec.min_ready_seconds
@@ -91,43 +97,45 @@ def surplus(owner: DaemonSet, running: Sequence[Pod], hashed: str, now: int) -> 
     return gone
 
 
-def split(pods: Iterable[Pod], hashed: str) -> tuple[list[Pod], list[Pod]]:
+def split_by_revision(pods: Iterable[Pod], hashed: str) -> tuple[list[Pod], list[Pod]]:
     """Split the non-terminating pods into (current revision, older revisions)."""
     new: list[Pod] = []
     old: list[Pod] = []
     for pod in pods:
         if not is_deleting(pod):
-            (new if pod.metadata.labels.get(HASH) == hashed else old).append(pod)
+            (new if pod.metadata.labels.get(REVISION_HASH_LABEL) == hashed else old).append(pod)
     return new, old
 
 
-def surge(owner: DaemonSet, count: int) -> int:
+def resolve_max_surge(owner: DaemonSet, count: int) -> int:
     """Resolve maxSurge for ``count`` nodes: how many of them may run two pods."""
     if owner.spec.update_strategy.type != "RollingUpdate":
         return 0
-    return resolve_int_or_percent(_bounds(owner).max_surge, count, round_up=True)
+    return resolve_int_or_percent(_rolling_update_params(owner).max_surge, count, round_up=True)
 
 
-def _bounds(owner: DaemonSet) -> NodeByNode:
-    return owner.spec.update_strategy.rolling_update or NodeByNode()
+def _rolling_update_params(owner: DaemonSet) -> RollingUpdateDaemonSet:
+    return owner.spec.update_strategy.rolling_update or RollingUpdateDaemonSet()
 
 
-def to_update(
+def plan_rolling_update(
     owner: DaemonSet,
     nodes: Sequence[Node],
-    pods: ByNode,
+    pods: PodsByNode,
     hashed: str,
     now: int,
     last: Sequence[str] = (),
-) -> Plan:
+) -> SyncPlan:
     """Plan the next step of a rolling update. Nodes go by name, with those of ``last`` last."""
-    wanted = [str(node.metadata.name) for node in nodes if should_run(owner, node)[0]]
-    max_surge = surge(owner, len(wanted))
+    wanted = [
+        str(node.metadata.name) for node in nodes if node_should_run_daemon_pod(owner, node)[0]
+    ]
+    max_surge = resolve_max_surge(owner, len(wanted))
     max_unavailable = resolve_int_or_percent(
-        _bounds(owner).max_unavailable, len(wanted), round_up=True
+        _rolling_update_params(owner).max_unavailable, len(wanted), round_up=True
     )
     names = sorted({*pods, *wanted}, key=lambda name: (name in last, name))
-    new_and_old = {name: split(pods.get(name, ()), hashed) for name in names}
+    new_and_old = {name: split_by_revision(pods.get(name, ()), hashed) for name in names}
     seconds = owner.spec.min_ready_seconds
 
     def is_up(pod: Pod) -> bool:
@@ -135,14 +143,16 @@ def to_update(
 
     if max_surge:
         unwanted = {str(node.metadata.name) for node in nodes}.difference(wanted)
-        return _surging(new_and_old, wanted, unwanted, is_up, max_surge)
-    return _one_by_one(new_and_old, is_up, max_unavailable)
+        return _plan_update_with_surge(new_and_old, wanted, unwanted, is_up, max_surge)
+    return _plan_update_without_surge(new_and_old, is_up, max_unavailable)
 
 
-_Here = Mapping[str, tuple[list[Pod], list[Pod]]]
+_NewAndOldPodsByNode = Mapping[str, tuple[list[Pod], list[Pod]]]
 
 
-def _one_by_one(new_and_old: _Here, is_up: Callable[[Pod], bool], max_unavailable: int) -> Plan:
+def _plan_update_without_surge(
+    new_and_old: _NewAndOldPodsByNode, is_up: Callable[[Pod], bool], max_unavailable: int
+) -> SyncPlan:
     """Plan to delete old pods, leaving at most ``max_unavailable`` nodes without an available
     pod.
     """
@@ -156,7 +166,7 @@ def _one_by_one(new_and_old: _Here, is_up: Callable[[Pod], bool], max_unavailabl
             unavailable += not is_up(new[0])
         else:
             (candidates if is_up(old[0]) else old_unavailable).append(old[0])
-    return Plan(
+    return SyncPlan(
         gone=(
             *old_unavailable,
             *candidates[: max(0, max_unavailable - unavailable - len(old_unavailable))],
@@ -164,14 +174,15 @@ def _one_by_one(new_and_old: _Here, is_up: Callable[[Pod], bool], max_unavailabl
     )
 
 
-def _surging(
-    new_and_old: _Here,
+def _plan_update_with_surge(
+    new_and_old: _NewAndOldPodsByNode,
     wanted: Sequence[str],
     unwanted: set[str],
     is_up: Callable[[Pod], bool],
     max_surge: int,
-) -> Plan:
-    """Plan new pods beside old ones on up to ``max_surge`` nodes; :func:`surplus` removes the old.
+) -> SyncPlan:
+    """Plan new pods beside old ones on up to ``max_surge`` nodes; :func:`surplus_pods_on_node`
+    removes the old.
 
     Old pods on ``unwanted`` nodes are deleted if they are unavailable, or if there are more
     available pods than ``wanted`` nodes.
@@ -190,4 +201,4 @@ def _surging(
             (candidates if is_up(old[0]) else old_unavailable).append(name)
     needed = [pod for pod in stranded if is_up(pod)][max(0, spare) :]
     gone = tuple(pod for pod in stranded if pod not in needed)
-    return Plan((*old_unavailable, *candidates[: max(0, max_surge - surging)]), gone)
+    return SyncPlan((*old_unavailable, *candidates[: max(0, max_surge - surging)]), gone)

@@ -11,17 +11,24 @@ from collections.abc import Iterable
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetStatus
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import is_available
-from wavetank.model.controllers.daemon_set.nodes import should_run
-from wavetank.model.controllers.daemon_set.planning import ByNode
-from wavetank.model.controllers.revisions import HASH
+from wavetank.model.controllers.daemon_set.nodes import node_should_run_daemon_pod
+from wavetank.model.controllers.daemon_set.planning import PodsByNode
+from wavetank.model.controllers.revisions import REVISION_HASH_LABEL
 from wavetank.model.evolve import evolve
 
 
-def status_of(
-    owner: DaemonSet, nodes: Iterable[Node], pods: ByNode, hashed: str, collisions: int, now: int
+def compute_daemon_set_status(
+    owner: DaemonSet,
+    nodes: Iterable[Node],
+    pods: PodsByNode,
+    hashed: str,
+    collisions: int,
+    now: int,
 ) -> DaemonSetStatus:
     """Compute the status from the pods; ``hashed`` is the hash of the desired revision."""
-    wanted = {str(node.metadata.name) for node in nodes if should_run(owner, node)[0]}
+    wanted = {
+        str(node.metadata.name) for node in nodes if node_should_run_daemon_pod(owner, node)[0]
+    }
     known = {str(node.metadata.name) for node in nodes}
     counted = [here[0] for name, here in pods.items() if name in wanted]
     seconds = owner.spec.min_ready_seconds
@@ -34,7 +41,9 @@ def status_of(
         number_ready=sum(pod.status.ready for pod in counted),
         number_available=available,
         number_unavailable=len(wanted) - available,
-        updated_number_scheduled=sum(pod.metadata.labels.get(HASH) == hashed for pod in counted),
+        updated_number_scheduled=sum(
+            pod.metadata.labels.get(REVISION_HASH_LABEL) == hashed for pod in counted
+        ),
         observed_generation=owner.metadata.generation,
         collision_count=collisions,
     )

@@ -11,79 +11,83 @@ from collections.abc import Sequence
 
 from wavetank.model.api.batch import Job, JobStatus
 from wavetank.model.api.meta import Condition, condition
-from wavetank.model.controllers.job.failures import has_failed, matched, past_restarts
-from wavetank.model.controllers.job.indexes import indexes_of, parse_indexes
-from wavetank.model.controllers.job.pod_counts import Tally
+from wavetank.model.controllers.job.failures import (
+    is_pod_failed,
+    match_pod_failure_policy,
+    past_backoff_limit_on_failure,
+)
+from wavetank.model.controllers.job.indexes import all_completion_indexes, parse_indexes
+from wavetank.model.controllers.job.pod_counts import JobPodCounts
 from wavetank.model.evolve import evolve
 
 FAILURE_TARGET, FAILED = "FailureTarget", "Failed"
 SUCCESS_CRITERIA_MET, COMPLETE = "SuccessCriteriaMet", "Complete"
-COMES_TO = {FAILURE_TARGET: FAILED, SUCCESS_CRITERIA_MET: COMPLETE}
+TERMINAL_CONDITION_FOR = {FAILURE_TARGET: FAILED, SUCCESS_CRITERIA_MET: COMPLETE}
 """The terminal condition type that follows each interim condition type."""
 
-TOO_OFTEN = "BackoffLimitExceeded", "Job has reached the specified backoff limit"
-TOO_LATE = "DeadlineExceeded", "Job was active longer than specified deadline"
+BACKOFF_LIMIT_EXCEEDED = "BackoffLimitExceeded", "Job has reached the specified backoff limit"
+DEADLINE_EXCEEDED = "DeadlineExceeded", "Job was active longer than specified deadline"
 
 
-def is_true(job: Job, type: str) -> bool:
+def is_condition_true(job: Job, type: str) -> bool:
     """Return whether the Job's condition of this type is True."""
     found = condition(job.status.conditions, type)
     return found is not None and found.status == "True"
 
 
-def is_finished(job: Job) -> bool:
+def is_job_finished(job: Job) -> bool:
     """Return whether the Job is Complete or Failed."""
-    return is_true(job, COMPLETE) or is_true(job, FAILED)
+    return is_condition_true(job, COMPLETE) or is_condition_true(job, FAILED)
 
 
-def verdict(job: Job, of: Tally, now: int) -> Condition | None:
+def job_outcome_condition(job: Job, of: JobPodCounts, now: int) -> Condition | None:
     """Return the interim condition that decides the Job's outcome, or None if undecided.
 
-    The completion count is checked later, by :func:`completed`, once the number of active pods is
-    known.
+    The completion count is checked later, by :func:`completions_met_condition`, once the number of
+    active pods is known.
     """
-    for interim in COMES_TO:
-        if is_true(job, interim):
+    for interim in TERMINAL_CONDITION_FOR:
+        if is_condition_true(job, interim):
             return condition(job.status.conditions, interim)
-    failure = _failure(job, of, now)
+    failure = _failure_reason(job, of, now)
     if failure is not None:
         return Condition(FAILURE_TARGET, "True", now, *failure)
-    met = _success_policy(job, of)
+    met = _match_success_policy(job, of)
     return None if met is None else Condition(SUCCESS_CRITERIA_MET, "True", now, *met)
 
 
-def _failure(job: Job, pod_tally: Tally, now: int) -> tuple[str, str] | None:
+def _failure_reason(job: Job, pod_tally: JobPodCounts, now: int) -> tuple[str, str] | None:
     """Return (reason, message) if the Job has failed, otherwise None."""
     spec = job.spec
     for pod in pod_tally.pods:
-        rule = matched(job, pod) if has_failed(job, pod) else None
+        rule = match_pod_failure_policy(job, pod) if is_pod_failed(job, pod) else None
         if rule is not None and rule.action == "FailJob":
             return "PodFailurePolicy", rule.message
     if past_backoff_limit(job, pod_tally):
-        return TOO_OFTEN
-    if is_too_late(job, now):
-        return TOO_LATE
+        return BACKOFF_LIMIT_EXCEEDED
+    if past_active_deadline(job, now):
+        return DEADLINE_EXCEEDED
     failed = pod_tally.failed_indexes
     if failed:
         if spec.max_failed_indexes is not None and len(failed) > spec.max_failed_indexes:
             message = "Job has exceeded the specified maximal number of failed indexes"
             return "MaxFailedIndexesExceeded", message
-        if len(failed) + len(pod_tally.succeeded_indexes) >= len(indexes_of(job)):
+        if len(failed) + len(pod_tally.succeeded_indexes) >= len(all_completion_indexes(job)):
             return "FailedIndexes", "Job has failed indexes"
     return None
 
 
-def past_backoff_limit(job: Job, of: Tally) -> bool:
+def past_backoff_limit(job: Job, of: JobPodCounts) -> bool:
     """Return whether pod failures or container restarts have exhausted backoffLimit."""
-    return of.failed > job.spec.backoff_limit or past_restarts(job, of.pods)
+    return of.failed > job.spec.backoff_limit or past_backoff_limit_on_failure(job, of.pods)
 
 
-def is_too_late(job: Job, now: int) -> bool:
+def past_active_deadline(job: Job, now: int) -> bool:
     """Return whether the Job has reached its activeDeadlineSeconds."""
-    return seconds_left(job, now) == 0
+    return seconds_to_active_deadline(job, now) == 0
 
 
-def seconds_left(job: Job, now: int) -> int | None:
+def seconds_to_active_deadline(job: Job, now: int) -> int | None:
     """Return the seconds until the Job's active deadline, or None if none applies."""
     deadline, since = job.spec.active_deadline_seconds, job.status.start_time
     if deadline is None or since is None or job.spec.suspend:
@@ -91,12 +95,12 @@ def seconds_left(job: Job, now: int) -> int | None:
     return max(0, since + deadline - now)
 
 
-def _success_policy(job: Job, pod_tally: Tally) -> tuple[str, str] | None:
+def _match_success_policy(job: Job, pod_tally: JobPodCounts) -> tuple[str, str] | None:
     policy = job.spec.success_policy
     if policy is None:
         return None
     for number, rule in enumerate(policy.rules):
-        indexes: Sequence[int] = indexes_of(job)
+        indexes: Sequence[int] = all_completion_indexes(job)
         if rule.succeeded_indexes is not None:
             indexes = parse_indexes(rule.succeeded_indexes, len(indexes))
         if not indexes:  # the Job was scaled down below them
@@ -107,7 +111,9 @@ def _success_policy(job: Job, pod_tally: Tally) -> tuple[str, str] | None:
     return None
 
 
-def completed(job: Job, of: Tally, active: int, now: int) -> Condition | None:
+def completions_met_condition(
+    job: Job, of: JobPodCounts, active: int, now: int
+) -> Condition | None:
     """Return SuccessCriteriaMet if the Job has all its completions and no active pods."""
     completions = job.spec.completions
     enough = of.succeeded > 0 if completions is None else of.succeeded >= completions
@@ -117,19 +123,19 @@ def completed(job: Job, of: Tally, active: int, now: int) -> Condition | None:
     return Condition(SUCCESS_CRITERIA_MET, "True", now, "CompletionsReached", message)
 
 
-def with_told(status: JobStatus, told: Condition) -> JobStatus:
+def with_job_condition(status: JobStatus, new: Condition) -> JobStatus:
     """Return the status with the condition ``told`` added, or replaced if its status differs."""
-    before = condition(status.conditions, told.type)
+    before = condition(status.conditions, new.type)
     if before is None:
-        return evolve(status, conditions=(*status.conditions, told))
-    if before.status == told.status:
+        return evolve(status, conditions=(*status.conditions, new))
+    if before.status == new.status:
         return status
-    conditions = tuple(told if each is before else each for each in status.conditions)
+    conditions = tuple(new if each is before else each for each in status.conditions)
     return evolve(status, conditions=conditions)
 
 
-def with_end(status: JobStatus, over: Condition, now: int) -> JobStatus:
+def with_terminal_condition(status: JobStatus, over: Condition, now: int) -> JobStatus:
     """Return the status with the terminal condition that follows the interim condition ``over``."""
-    final = evolve(over, type=COMES_TO[over.type], last_transition_time=now)
-    status = with_told(status, final)
+    final = evolve(over, type=TERMINAL_CONDITION_FOR[over.type], last_transition_time=now)
+    status = with_job_condition(status, final)
     return evolve(status, completion_time=now) if final.type == COMPLETE else status

@@ -19,65 +19,74 @@ from wavetank.model.api.meta import (
     controller_of,
     is_deleting,
     key_of,
-    names_in_key,
+    split_namespace_key,
 )
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Response, UpdateStatus
-from wavetank.model.client.controller import Controller, WatchEvent, key_of_owner, owner_key
+from wavetank.model.client.controller import (
+    Controller,
+    WatchEvent,
+    controller_owner_key,
+    owner_keys_for_event,
+)
 from wavetank.model.client.effects import (
-    Ask,
+    Effect,
     Recall,
     Reconciled,
     Reconciling,
     Remember,
-    again_after,
+    requeue_after_error,
 )
 from wavetank.model.client.view import View
-from wavetank.model.controllers.adoption import claim, keys_for_orphan
-from wavetank.model.controllers.expectations import may_sync_pods, owner_uid, with_expiry
+from wavetank.model.controllers.adoption import claim_objects, keys_for_orphan
+from wavetank.model.controllers.expectations import (
+    controller_uid_of,
+    satisfied_expectations,
+    with_expectations_expiry,
+)
 from wavetank.model.controllers.job.conditions import (
-    COMES_TO,
-    completed,
-    is_finished,
-    seconds_left,
-    verdict,
-    with_end,
-    with_told,
+    TERMINAL_CONDITION_FOR,
+    completions_met_condition,
+    is_job_finished,
+    job_outcome_condition,
+    seconds_to_active_deadline,
+    with_job_condition,
+    with_terminal_condition,
 )
 from wavetank.model.controllers.job.failures import (
-    back_off,
-    counts,
-    finished_at,
-    has_failed,
-    index_failures,
+    index_failure_counts,
+    is_failure_counted,
+    is_pod_failed,
+    pod_finish_time,
+    remaining_backoff_seconds,
 )
-from wavetank.model.controllers.job.indexes import format_indexes, index_of
+from wavetank.model.controllers.job.indexes import completion_index_of, format_indexes
 from wavetank.model.controllers.job.memory import (
-    Known,
-    forget,
-    known_of,
-    observe,
-    patience,
-    remember,
-    with_ends,
-    without_let_go,
+    JobMemory,
+    drop_job_memory,
+    expectations_expiry_seconds,
+    get_job_memory,
+    observe_finalizer_removal,
+    update_backoff_record,
+    update_job_expectations,
+    update_job_memory,
 )
 from wavetank.model.controllers.job.pod_counts import (
-    TRACKING,
-    Tally,
-    is_tracked,
-    tally,
-    uncounted_in,
+    JOB_TRACKING_FINALIZER,
+    JobPodCounts,
+    count_job_pods,
+    get_uncounted_pods,
+    has_tracking_finalizer,
 )
 from wavetank.model.controllers.job.pods import (
+    active_pods_for_removal,
     create_pods,
-    delete_active,
-    delete_surplus,
-    missing,
+    delete_active_pods,
+    delete_surplus_pods,
+    missing_pod_count,
     new_pod,
     pending_indexes,
-    stop_tracking,
-    surplus,
+    remove_tracking_finalizer,
 )
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -85,15 +94,15 @@ from wavetank.model.program import Program, program
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.values import frozen
 
-MANAGER = "kubernetes.io/job-controller"
+MANAGED_BY_VALUE = "kubernetes.io/job-controller"
 """This controller's ``managedBy`` value. Jobs with another value, and their pods, are skipped."""
 
-MOST_UNCOUNTED = 500
+MAX_UNCOUNTED_PODS = 500
 """Maximum number of pods added to ``uncountedTerminatedPods`` in one sync."""
 
 
 @frozen
-class Managed:
+class ManageJobResult:
     """Result of creating and deleting a Job's pods.
 
     - ``active``, ``ready``, ``terminating``: the best known pod counts.
@@ -115,7 +124,7 @@ class Managed:
 @program
 def reconcile(view: View, key: str) -> Reconciling:
     """Sync one Job."""
-    return (yield from sync(view, key, bring_further))
+    return (yield from sync_job(view, key, manage_and_track_pods))
 
 
 @program
@@ -124,70 +133,74 @@ def reconcile_1_34(view: View, key: str) -> Reconciling:
 
     This is kubernetes/kubernetes#139428, fixed in patch releases of 1.34 to 1.36.
     """
-    return (yield from sync(view, key, partial(bring_further, as_of_1_34=True)))
+    return (yield from sync_job(view, key, partial(manage_and_track_pods, as_of_1_34=True)))
 
 
-def sync(
-    view: View, key: str, work: Callable[[View, Job], Program[Ask, Any, Reconciled]]
-) -> Program[Ask, Any, Reconciled]:
+def sync_job(
+    view: View, key: str, work: Callable[[View, Job], Program[Effect, Any, Reconciled]]
+) -> Program[Effect, Any, Reconciled]:
     """Run the release-specific ``work`` on an unfinished Job, and compute the requeue delay."""
     job = view.get(Job, key)
     memory = yield Recall()
-    for pod in _uncounted_for_ever(view, key, job):
-        response = yield from stop_tracking(view, pod)
+    for pod in _orphaned_tracked_pods(view, key, job):
+        response = yield from remove_tracking_finalizer(view, pod)
         if not response.ok:
-            return again_after(response)
-    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
+            return requeue_after_error(response)
+    if job is not None and job.spec.rest.get("managedBy", MANAGED_BY_VALUE) != MANAGED_BY_VALUE:
         return Reconciled(note="managed by another controller (spec.managedBy)")
     if job is None:
         return Reconciled(note="the Job no longer exists")
     uid = job.metadata.uid
-    if is_finished(job):
-        yield from forget(uid)
+    if is_job_finished(job):
+        yield from drop_job_memory(uid)
         return Reconciled(note="the Job has finished")
-    if (yield from known_of(uid)).has_ended:
+    if (yield from get_job_memory(uid)).has_ended:
         return Reconciled(note="the Job has finished, but the cache does not show it yet")
     if (yield Recall()).get(uid) != memory.get(uid):  # the event has enqueued the Job again
         return Reconciled(note="the Job's pods have changed since the sync began")
     result = yield from work(view, job)
     if result.requeue_after == 0:
         return result
-    waits = [seconds_left(job, view.now), result.requeue_after]
+    waits = [seconds_to_active_deadline(job, view.now), result.requeue_after]
     result = evolve(result, requeue_after=min(filter(None, waits), default=None))
-    return with_expiry(result, (yield from patience(uid, view.now)))
+    return with_expectations_expiry(result, (yield from expectations_expiry_seconds(uid, view.now)))
 
 
-def bring_further(
+def manage_and_track_pods(
     view: View, job: Job, *, as_of_1_34: bool = False
-) -> Program[Ask, Any, Reconciled]:
+) -> Program[Effect, Any, Reconciled]:
     """Create or delete pods, and count the finished ones."""
-    known = yield from known_of(job.metadata.uid)  # before any request: it must match the view
-    pods = yield from claim(view, job, job.spec.selector, Pod, finalizers=(TRACKING,))
+    known = yield from get_job_memory(
+        job.metadata.uid
+    )  # before any request: it must match the view
+    pods = yield from claim_objects(
+        view, job, job.spec.selector, Pod, finalizers=(JOB_TRACKING_FINALIZER,)
+    )
     if isinstance(pods, Response):
-        return again_after(pods)
-    pod_tally = tally(job, tuple(pods), known.let_go)
-    known = with_ends(known, pod_tally)
-    managed = yield from _manage(view, job, pod_tally, known)
+        return requeue_after_error(pods)
+    pod_tally = count_job_pods(job, tuple(pods), known.let_go)
+    known = update_backoff_record(known, pod_tally)
+    managed = yield from _manage_job(view, job, pod_tally, known)
     if as_of_1_34 and managed.wait:
         managed = evolve(managed, active=0)
-    failed = yield from _track(view, job, pod_tally, managed, known)
+    failed = yield from _track_finished_pods(view, job, pod_tally, managed, known)
     failed = failed or managed.failed
     if failed is not None:
-        return again_after(failed)
+        return requeue_after_error(failed)
     note = f"{managed.active} active, {pod_tally.succeeded} succeeded, {pod_tally.failed} failed"
     return Reconciled(managed.wait, note)
 
 
-def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
+def _orphaned_tracked_pods(view: View, key: str, job: Job | None) -> Iterator[Pod]:
     """Yield the tracked pods whose Job of this name is finished or gone (``syncOrphanPod``).
 
     A pod without a controller, or whose Job has a successor, is processed under its own key.
     """
-    namespace, name = names_in_key(key)
-    counting = None if job is None or is_finished(job) else job.metadata.uid
-    if job is not None and job.spec.rest.get("managedBy", MANAGER) != MANAGER:
+    namespace, name = split_namespace_key(key)
+    counting = None if job is None or is_job_finished(job) else job.metadata.uid
+    if job is not None and job.spec.rest.get("managedBy", MANAGED_BY_VALUE) != MANAGED_BY_VALUE:
         counting = job.metadata.uid  # its manager removes the finalizers, even once it is finished
-    for pod in filter(is_tracked, view.list(Pod, namespace)):
+    for pod in filter(has_tracking_finalizer, view.list(Pod, namespace)):
         owner = controller_of(pod)
         if owner is None or _has_replaced_job(view, pod):
             if pod.metadata.name == name:
@@ -198,48 +211,59 @@ def _uncounted_for_ever(view: View, key: str, job: Job | None) -> Iterator[Pod]:
 
 def _has_replaced_job(view: View, pod: Pod) -> bool:
     """Return whether the cache shows another Job under the name of the pod's Job."""
-    key = key_of_owner(Job.kind, pod)
+    key = controller_owner_key(Job.kind, pod)
     job = view.get(Job, key) if key else None
-    return job is not None and job.metadata.uid != owner_uid(pod)
+    return job is not None and job.metadata.uid != controller_uid_of(pod)
 
 
-def _manage(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask, Any, Managed]:
+def _manage_job(
+    view: View, job: Job, pod_tally: JobPodCounts, known: JobMemory
+) -> Program[Effect, Any, ManageJobResult]:
     """Delete surplus pods or create missing ones, and determine the Job's outcome."""
     now = view.now
-    result = Managed(len(pod_tally.active), pod_tally.ready, pod_tally.terminating, decided=False)
-    expectations_met = may_sync_pods(known, now)
-    outcome = verdict(job, pod_tally, now)
+    result = ManageJobResult(
+        len(pod_tally.active), pod_tally.ready, pod_tally.terminating, decided=False
+    )
+    expectations_met = satisfied_expectations(known, now)
+    outcome = job_outcome_condition(job, pod_tally, now)
     if outcome is not None:
-        failed = yield from delete_active(job, pod_tally, now)
+        failed = yield from delete_active_pods(job, pod_tally, now)
         if failed is not None:
             return evolve(result, failed=failed)
         terminating = pod_tally.terminating + len(pod_tally.active)
-        return Managed(0, 0, terminating, outcome if expectations_met else None, decided=False)
+        return ManageJobResult(
+            0, 0, terminating, outcome if expectations_met else None, decided=False
+        )
     if expectations_met and not is_deleting(job):
-        result = yield from _resize(view, job, pod_tally, known)
-    return evolve(result, over=completed(job, pod_tally, result.active, now))
+        result = yield from _scale_job_pods(view, job, pod_tally, known)
+    return evolve(result, over=completions_met_condition(job, pod_tally, result.active, now))
 
 
-def _resize(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask, Any, Managed]:
+def _scale_job_pods(
+    view: View, job: Job, pod_tally: JobPodCounts, known: JobMemory
+) -> Program[Effect, Any, ManageJobResult]:
     active, ready, now = len(pod_tally.active), pod_tally.ready, view.now
-    unchanged = Managed(active, ready, pod_tally.terminating)
-    gone = surplus(job, pod_tally)
+    unchanged = ManageJobResult(active, ready, pod_tally.terminating)
+    gone = active_pods_for_removal(job, pod_tally)
     if gone:
-        failed = yield from delete_surplus(view, job, gone)
+        failed = yield from delete_surplus_pods(view, job, gone)
         if failed is not None:
             return evolve(unchanged, failed=failed)
         ready -= sum(pod.status.ready for pod in gone)
-        return Managed(active - len(gone), ready, pod_tally.terminating + len(gone))
-    count = missing(job, pod_tally)
+        return ManageJobResult(active - len(gone), ready, pod_tally.terminating + len(gone))
+    count = missing_pod_count(job, pod_tally)
     if not count:
         return unchanged
     per_index = job.spec.backoff_limit_per_index is not None
-    wait = 0 if per_index else back_off(known.failures, known.last_failure, now)
+    wait = 0 if per_index else remaining_backoff_seconds(known.failures, known.last_failure, now)
     if wait:
         return evolve(unchanged, wait=wait)
     indexes: list[int | None] = [None] * count
     if job.spec.is_indexed:
-        waits = {i: _index_waits(pod_tally, i, now) for i in pending_indexes(job, pod_tally, count)}
+        waits = {
+            i: _index_backoff_remaining(pod_tally, i, now)
+            for i in pending_indexes(job, pod_tally, count)
+        }
         indexes = [index for index, seconds in waits.items() if not seconds]
         if not indexes:
             return evolve(unchanged, wait=min(waits.values(), default=None))
@@ -248,76 +272,84 @@ def _resize(view: View, job: Job, pod_tally: Tally, known: Known) -> Program[Ask
     return evolve(unchanged, active=active + (len(pods) if failed is None else 0), failed=failed)
 
 
-def _index_waits(pod_tally: Tally, index: int, now: int) -> int:
+def _index_backoff_remaining(pod_tally: JobPodCounts, index: int, now: int) -> int:
     """Return the seconds of backoff left before a pod of this index can be recreated."""
     failed_pod = pod_tally.replaced.get(index)
     return (
         0
         if failed_pod is None
-        else back_off(sum(index_failures(failed_pod)) + 1, finished_at(failed_pod), now)
+        else remaining_backoff_seconds(
+            sum(index_failure_counts(failed_pod)) + 1, pod_finish_time(failed_pod), now
+        )
     )
 
 
-def _track(
-    view: View, job: Job, pod_tally: Tally, managed: Managed, known: Known
-) -> Program[Ask, Any, Response | None]:
+def _track_finished_pods(
+    view: View, job: Job, pod_tally: JobPodCounts, managed: ManageJobResult, known: JobMemory
+) -> Program[Effect, Any, Response | None]:
     """Count each finished pod exactly once. Return the failed response, if any."""
     uid, now, outcome = job.metadata.uid, view.now, managed.over
-    leaving = [pod for pod in pod_tally.pods if _may_leave(job, pod_tally, pod, outcome)][
-        :MOST_UNCOUNTED
-    ]
-    status = _with_counts(job, managed, now)
-    status = _named(job, _counted(status, pod_tally.tracked), pod_tally, leaving, outcome)
+    leaving = [
+        pod for pod in pod_tally.pods if _can_remove_finalizer(job, pod_tally, pod, outcome)
+    ][:MAX_UNCOUNTED_PODS]
+    status = _with_pod_counts(job, managed, now)
+    status = _add_uncounted_pods(
+        job, _flush_uncounted_pods(status, pod_tally.tracked), pod_tally, leaving, outcome
+    )
     if outcome is not None:
-        status = with_told(status, outcome)
+        status = with_job_condition(status, outcome)
     version = view.resource_version(job)
     if status != job.status:
         written: Response = yield UpdateStatus(evolve(job, status=status), version)
         if not written.ok:
             return written
         version = written.resource_version
-        yield from remember(uid, failures=known.failures, last_failure=known.last_failure)
+        yield from update_job_memory(uid, failures=known.failures, last_failure=known.last_failure)
     still_tracked = set(pod_tally.tracked)
     failed: Response | None = None
     if leaving:
-        let_go = (yield from known_of(uid)).let_go
+        let_go = (yield from get_job_memory(uid)).let_go
         uids = tuple(pod.metadata.uid for pod in leaving)
-        yield from remember(uid, let_go=still_shown(let_go, uids))
+        yield from update_job_memory(uid, let_go=pending_finalizer_removals(let_go, uids))
     for pod in leaving:
-        response = yield from stop_tracking(view, pod)
+        response = yield from remove_tracking_finalizer(view, pod)
         if response.ok:
             still_tracked.discard(pod.metadata.uid)
             continue
         failed = response
-        yield Remember(without_let_go((yield Recall()), pod))
-    final_status = _counted(status, still_tracked)
-    is_counted = failed is None and uncounted_in(final_status) == UncountedTerminatedPods()
+        yield Remember(observe_finalizer_removal((yield Recall()), pod))
+    final_status = _flush_uncounted_pods(status, still_tracked)
+    is_counted = failed is None and get_uncounted_pods(final_status) == UncountedTerminatedPods()
     if outcome is not None and is_counted and not managed.terminating:
-        final_status = with_end(final_status, outcome, now)
+        final_status = with_terminal_condition(final_status, outcome, now)
     if final_status != status:
         final_write: Response = yield UpdateStatus(evolve(job, status=final_status), version)
         if not final_write.ok:
             return final_write
-        if is_finished(final_write.obj):
-            yield from remember(uid, has_ended=True)
+        if is_job_finished(final_write.obj):
+            yield from update_job_memory(uid, has_ended=True)
     return failed
 
 
-def still_shown(let_go: tuple[str, ...], leaving: tuple[str, ...]) -> tuple[str, ...]:
+def pending_finalizer_removals(
+    let_go: tuple[str, ...], leaving: tuple[str, ...]
+) -> tuple[str, ...]:
     """Return the UIDs of pods whose finalizer is removed, although the cache still shows it."""
     return (*let_go, *leaving)
 
 
-def _may_leave(job: Job, pod_tally: Tally, pod: Pod, over: Condition | None) -> bool:
+def _can_remove_finalizer(
+    job: Job, pod_tally: JobPodCounts, pod: Pod, over: Condition | None
+) -> bool:
     """Return whether the pod's tracking finalizer can be removed (``canRemoveFinalizer``)."""
     if pod.metadata.uid not in pod_tally.tracked:
         return False
     if is_deleting(job) or over is not None or pod.status.phase == "Succeeded":
         return True
-    return has_failed(job, pod) and pod not in pod_tally.replaced.values()
+    return is_pod_failed(job, pod) and pod not in pod_tally.replaced.values()
 
 
-def _with_counts(job: Job, managed: Managed, now: int) -> JobStatus:
+def _with_pod_counts(job: Job, managed: ManageJobResult, now: int) -> JobStatus:
     """Return the status with updated pod counts, start time and Suspended condition."""
     status = evolve(
         job.status,
@@ -332,27 +364,30 @@ def _with_counts(job: Job, managed: Managed, now: int) -> JobStatus:
     before = condition(status.conditions, "Suspended")
     if job.spec.suspend:
         suspended = Condition("Suspended", "True", now, "JobSuspended", "Job suspended")
-        return with_told(status, suspended)
+        return with_job_condition(status, suspended)
     if before is not None and before.status == "True":
         suspended = Condition("Suspended", "False", now, "JobResumed", "Job resumed")
-        return evolve(with_told(status, suspended), start_time=now)
+        return evolve(with_job_condition(status, suspended), start_time=now)
     return status
 
 
-def _named(
-    job: Job, status: JobStatus, pod_tally: Tally, leaving: list[Pod], over: Condition | None
+def _add_uncounted_pods(
+    job: Job, status: JobStatus, pod_tally: JobPodCounts, leaving: list[Pod], over: Condition | None
 ) -> JobStatus:
     """Return the status with the ``leaving`` pods added to ``uncountedTerminatedPods``."""
-    uncounted = uncounted_in(status)
+    uncounted = get_uncounted_pods(status)
     succeeded, failed = list(uncounted.succeeded), list(uncounted.failed)
-    indexed, job_failed = job.spec.is_indexed, over is not None and COMES_TO[over.type] == "Failed"
+    indexed, job_failed = (
+        job.spec.is_indexed,
+        over is not None and TERMINAL_CONDITION_FOR[over.type] == "Failed",
+    )
     for pod in leaving:
         uid = pod.metadata.uid
-        if uid in (*succeeded, *failed) or (indexed and index_of(job, pod) is None):
+        if uid in (*succeeded, *failed) or (indexed and completion_index_of(job, pod) is None):
             continue
         if pod.status.phase == "Succeeded":
             succeeded += [] if indexed else [uid]
-        elif (has_failed(job, pod) or job_failed) and counts(job, pod):
+        elif (is_pod_failed(job, pod) or job_failed) and is_failure_counted(job, pod):
             failed.append(uid)
     uncounted = evolve(uncounted, succeeded=tuple(succeeded), failed=tuple(failed))
     status = evolve(status, uncounted_terminated_pods=uncounted)
@@ -367,9 +402,9 @@ def _named(
     )
 
 
-def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatus:
+def _flush_uncounted_pods(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatus:
     """Return the status with uncounted pods moved to the counters once their finalizer is gone."""
-    uncounted = uncounted_in(status)
+    uncounted = get_uncounted_pods(status)
     succeeded, failed = (
         tuple(uid for uid in uids if uid in tracked)
         for uids in (uncounted.succeeded, uncounted.failed)
@@ -382,43 +417,50 @@ def _counted(status: JobStatus, tracked: tuple[str, ...] | set[str]) -> JobStatu
     )
 
 
-def _is_late(view: View, event: WatchEvent) -> bool:
+def _is_pod_of_finished_job(view: View, event: WatchEvent) -> bool:
     """Return whether the event shows a tracked pod of a Job that has finished (anomaly T21).
 
     ``syncJob`` skips that Job, and only ``deletePod`` passes such a pod to the cleanup.
     """
     pod, old = event.obj, event.old or event.obj
-    if not is_tracked(pod) or is_deleting(pod) or owner_uid(old) != owner_uid(pod):
+    if (
+        not has_tracking_finalizer(pod)
+        or is_deleting(pod)
+        or controller_uid_of(old) != controller_uid_of(pod)
+    ):
         return False
-    job = view.get(Job, key) if (key := key_of_owner(Job.kind, pod)) else None
-    return job is not None and job.metadata.uid == owner_uid(pod) and is_finished(job)
+    job = view.get(Job, key) if (key := controller_owner_key(Job.kind, pod)) else None
+    return job is not None and job.metadata.uid == controller_uid_of(pod) and is_job_finished(job)
 
 
-def _keys(view: View, event: WatchEvent) -> tuple[str, ...]:
+def _keys_for_event(view: View, event: WatchEvent) -> tuple[str, ...]:
     if event.kind == Job.kind:
         # A successor that a relist reports as an update releases no pods (anomaly T20).
         pods = view.list(Pod, event.obj.metadata.namespace) if event.type == "ADDED" else ()
-        left = (pod for pod in pods if is_tracked(pod) and _has_replaced_job(view, pod))
-        return (event.key, *(key_of(p) for p in left if key_of_owner(Job.kind, p) == event.key))
-    if _is_late(view, event):
+        left = (pod for pod in pods if has_tracking_finalizer(pod) and _has_replaced_job(view, pod))
+        return (
+            event.key,
+            *(key_of(p) for p in left if controller_owner_key(Job.kind, p) == event.key),
+        )
+    if _is_pod_of_finished_job(view, event):
         return ()
-    is_orphan = is_tracked(event.obj) and (
+    is_orphan = has_tracking_finalizer(event.obj) and (
         controller_of(event.obj) is None or _has_replaced_job(view, event.obj)
     )
-    owners = (*owner_key(Job.kind, event), *keys_for_orphan(view, event, Job))
+    owners = (*owner_keys_for_event(Job.kind, event), *keys_for_orphan(view, event, Job))
     return (*owners, *((event.key,) if is_orphan else ()))
 
 
-JOB = Controller(
+JOB_CONTROLLER = Controller(
     name=ProcessName("job-controller"),
     watches=(Job.kind, Pod.kind),
     reconcile=reconcile,
-    keys=_keys,
+    keys=_keys_for_event,
     start=FrozenMap(),
-    observe=observe,
+    observe=update_job_expectations,
     reads_its_writes=True,
     for_kinds=(Job.kind, CronJob.kind),
 )
 
-JOB_1_34 = evolve(JOB, reconcile=reconcile_1_34)
+JOB_CONTROLLER_1_34 = evolve(JOB_CONTROLLER, reconcile=reconcile_1_34)
 """The Job controller of Kubernetes 1.34."""

@@ -13,20 +13,20 @@ from wavetank.model.api.meta import condition, is_deleting, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.values import frozen
 
-FIRST_BACK_OFF = 10
-LONGEST_BACK_OFF = 600
+INITIAL_BACKOFF_SECONDS = 10
+MAX_BACKOFF_SECONDS = 600
 
-INDEX_FAILURES = "batch.kubernetes.io/job-index-failure-count"
-INDEX_IGNORED = "batch.kubernetes.io/job-index-ignored-failure-count"
+INDEX_FAILURES_ANNOTATION = "batch.kubernetes.io/job-index-failure-count"
+IGNORED_FAILURES_ANNOTATION = "batch.kubernetes.io/job-index-ignored-failure-count"
 """Pod annotations with the counted and ignored failures of its index before its creation."""
 
 
-def replaces_only_failed(job: Job) -> bool:
+def only_replace_failed_pods(job: Job) -> bool:
     """Return whether a pod is replaced only after it has fully terminated."""
     return job.spec.pod_replacement_policy == "Failed" or job.spec.pod_failure_policy is not None
 
 
-def has_failed(job: Job, pod: Pod) -> bool:
+def is_pod_failed(job: Job, pod: Pod) -> bool:
     """Return whether the pod counts as failed.
 
     Unless the Job replaces only failed pods, a terminating pod counts too, because it may never
@@ -34,13 +34,13 @@ def has_failed(job: Job, pod: Pod) -> bool:
     """
     if pod.status.phase == "Failed":
         return True
-    if replaces_only_failed(job):
+    if only_replace_failed_pods(job):
         return False
     return is_deleting(pod) and pod.status.phase != "Succeeded"
 
 
 @frozen
-class Matched:
+class FailurePolicyMatch:
     """A matching pod failure policy rule: its ``action``, and a ``message`` explaining the
     match.
     """
@@ -49,21 +49,23 @@ class Matched:
     message: str
 
 
-def matched(job: Job, pod: Pod) -> Matched | None:
+def match_pod_failure_policy(job: Job, pod: Pod) -> FailurePolicyMatch | None:
     """Return the first pod failure policy rule that matches a failed pod, or None."""
     policy = job.spec.pod_failure_policy
     for number, rule in enumerate(() if policy is None else policy.rules):
-        message = _fits(rule, pod)
+        message = _match_failure_rule(rule, pod)
         if message is not None:
-            return Matched(rule.action, f"{message} matching {rule.action} rule at index {number}")
+            return FailurePolicyMatch(
+                rule.action, f"{message} matching {rule.action} rule at index {number}"
+            )
     return None
 
 
-def _fits(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
+def _match_failure_rule(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
     if rule.on_exit_codes is not None:
         status = pod.status
         for each in (*status.container_statuses, *status.init_container_statuses):
-            code = _exit_code(rule.on_exit_codes, each)
+            code = _matching_exit_code(rule.on_exit_codes, each)
             if code is not None:
                 return f"Container {each.name} for pod {key_of(pod)} failed with exit code {code}"
     for pattern in rule.on_pod_conditions:
@@ -73,7 +75,7 @@ def _fits(rule: PodFailurePolicyRule, pod: Pod) -> str | None:
     return None
 
 
-def _exit_code(requirement: OnExitCodes, status: ContainerStatus) -> int | None:
+def _matching_exit_code(requirement: OnExitCodes, status: ContainerStatus) -> int | None:
     """Return a failed container's exit code if it matches the requirement, otherwise None."""
     ended = status.state.terminated
     if ended is None or ended.exit_code == 0:
@@ -84,20 +86,23 @@ def _exit_code(requirement: OnExitCodes, status: ContainerStatus) -> int | None:
     return ended.exit_code if is_in == (requirement.operator == "In") else None
 
 
-def counts(job: Job, pod: Pod) -> bool:
+def is_failure_counted(job: Job, pod: Pod) -> bool:
     """Return whether the pod's failure counts, that is, no Ignore rule applies to it."""
-    rule = matched(job, pod)
+    rule = match_pod_failure_policy(job, pod)
     return rule is None or rule.action != "Ignore"
 
 
-def index_failures(pod: Pod) -> tuple[int, int]:
+def index_failure_counts(pod: Pod) -> tuple[int, int]:
     """Return the (counted, ignored) failures of the pod's index before the pod was created."""
-    annotations = (pod.metadata.annotations.get(key, "") for key in (INDEX_FAILURES, INDEX_IGNORED))
+    annotations = (
+        pod.metadata.annotations.get(key, "")
+        for key in (INDEX_FAILURES_ANNOTATION, IGNORED_FAILURES_ANNOTATION)
+    )
     counted, ignored = (int(each) if each.isdecimal() else 0 for each in annotations)
     return counted, ignored
 
 
-def finished_at(pod: Pod) -> int:
+def pod_finish_time(pod: Pod) -> int:
     """Return the best estimate of when the pod finished (``getFinishedTime``)."""
     status, metadata = pod.status, pod.metadata
     ends = [each.state.terminated for each in status.container_statuses]
@@ -111,17 +116,17 @@ def finished_at(pod: Pod) -> int:
     return metadata.creation_timestamp
 
 
-def back_off(failures: int, last: int | None, now: int) -> int:
+def remaining_backoff_seconds(failures: int, last: int | None, now: int) -> int:
     """Return the seconds of backoff left after ``failures`` failures, the latest at time
     ``last``.
     """
     if last is None:
         return 0
-    doublings = min(failures - 1, LONGEST_BACK_OFF.bit_length())
-    return max(0, last + min(LONGEST_BACK_OFF, FIRST_BACK_OFF << doublings) - now)
+    doublings = min(failures - 1, MAX_BACKOFF_SECONDS.bit_length())
+    return max(0, last + min(MAX_BACKOFF_SECONDS, INITIAL_BACKOFF_SECONDS << doublings) - now)
 
 
-def past_restarts(job: Job, pods: tuple[Pod, ...]) -> bool:
+def past_backoff_limit_on_failure(job: Job, pods: tuple[Pod, ...]) -> bool:
     """Return whether container restarts under restartPolicy OnFailure have reached backoffLimit."""
     if job.spec.template.spec.restart_policy != "OnFailure":
         return False

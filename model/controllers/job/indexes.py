@@ -12,18 +12,18 @@ from collections.abc import Iterable
 from wavetank.model.api.batch import Job
 from wavetank.model.api.pod import Pod
 
-INDEX = "batch.kubernetes.io/job-completion-index"
+COMPLETION_INDEX_KEY = "batch.kubernetes.io/job-completion-index"
 """Annotation and label that hold a pod's completion index."""
 
 Indexes = tuple[int, ...]
 
-_INTERVAL = re.compile(r"(\d+)(?:-(\d+))?")
+_INTERVAL_RE = re.compile(r"(\d+)(?:-(\d+))?")
 
 
 def parse_indexes(text: str, completions: int) -> Indexes:
     """Parse ``0,2-4`` into (0, 2, 3, 4), dropping indexes that are not below ``completions``."""
     indexes: set[int] = set()
-    for part in filter(None, map(_INTERVAL.fullmatch, text.split(","))):
+    for part in filter(None, map(_INTERVAL_RE.fullmatch, text.split(","))):
         indexes.update(range(completions)[int(part[1]) : int(part[2] or part[1]) + 1])
     return tuple(sorted(indexes))
 
@@ -41,14 +41,16 @@ def format_indexes(indexes: Iterable[int]) -> str:
     )
 
 
-def indexes_of(job: Job) -> range:
+def all_completion_indexes(job: Job) -> range:
     """Return all completion indexes of an indexed Job."""
     return range(job.spec.completions or 0)
 
 
-def index_of(job: Job, pod: Pod) -> int | None:
+def completion_index_of(job: Job, pod: Pod) -> int | None:
     """Return the pod's completion index, or None if it has no valid index for this Job."""
-    annotation = pod.metadata.annotations.get(INDEX, "")
+    annotation = pod.metadata.annotations.get(COMPLETION_INDEX_KEY, "")
     return (
-        int(annotation) if annotation.isdecimal() and int(annotation) in indexes_of(job) else None
+        int(annotation)
+        if annotation.isdecimal() and int(annotation) in all_completion_indexes(job)
+        else None
     )

@@ -10,17 +10,17 @@ from typing import Any
 
 from wavetank.model.api.pod import Pod
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.effects import Ask, Recall, Remember
+from wavetank.model.client.effects import Effect, Recall, Remember
 from wavetank.model.controllers import expectations
 from wavetank.model.controllers.expectations import (
     EXPECTATIONS_TTL,
     Expectations,
-    gone_by,
-    may_sync_pods,
-    owner_uid,
+    controller_uid_of,
+    object_removed_by,
+    satisfied_expectations,
 )
-from wavetank.model.controllers.job.failures import finished_at
-from wavetank.model.controllers.job.pod_counts import Tally, is_tracked
+from wavetank.model.controllers.job.failures import pod_finish_time
+from wavetank.model.controllers.job.pod_counts import JobPodCounts, has_tracking_finalizer
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
@@ -29,7 +29,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Known(Expectations):
+class JobMemory(Expectations):
     """In-memory state for one Job, in addition to its pod expectations.
 
     - ``let_go``: UIDs of pods whose tracking finalizer is removed, although the cache still shows
@@ -46,58 +46,60 @@ class Known(Expectations):
     has_ended: bool = False
 
 
-Memory = FrozenMap[str, Known]
+MemoryByJob = FrozenMap[str, JobMemory]
 """In-memory state by Job UID."""
 
-NOTHING_KNOWN = Known()
+EMPTY_JOB_MEMORY = JobMemory()
 
 
-def known_of(uid: str) -> Program[Ask, Any, Known]:
+def get_job_memory(uid: str) -> Program[Effect, Any, JobMemory]:
     """Return the current in-memory state for a Job."""
-    memory: Memory = yield Recall()
-    return memory.get(uid, NOTHING_KNOWN)
+    memory: MemoryByJob = yield Recall()
+    return memory.get(uid, EMPTY_JOB_MEMORY)
 
 
-def remember(uid: str, **changes: Any) -> Program[Ask, Any, None]:
+def update_job_memory(uid: str, **changes: Any) -> Program[Effect, Any, None]:
     """Update fields of a Job's in-memory state."""
-    memory: Memory = yield Recall()
-    yield Remember(memory.set(uid, evolve(memory.get(uid, NOTHING_KNOWN), **changes)))
+    memory: MemoryByJob = yield Recall()
+    yield Remember(memory.set(uid, evolve(memory.get(uid, EMPTY_JOB_MEMORY), **changes)))
 
 
-def forget(uid: str) -> Program[Ask, Any, None]:
+def drop_job_memory(uid: str) -> Program[Effect, Any, None]:
     """Drop the in-memory state of a finished Job."""
-    memory: Memory = yield Recall()
+    memory: MemoryByJob = yield Recall()
     yield Remember(memory.discard(uid))
 
 
-def patience(uid: str, now: int) -> Program[Ask, Any, int | None]:
+def expectations_expiry_seconds(uid: str, now: int) -> Program[Effect, Any, int | None]:
     """Return the seconds until the Job's expectations expire, or None if none are pending."""
-    known = yield from known_of(uid)
-    return None if may_sync_pods(known, now) else known.since + EXPECTATIONS_TTL + 1 - now
+    known = yield from get_job_memory(uid)
+    return None if satisfied_expectations(known, now) else known.since + EXPECTATIONS_TTL + 1 - now
 
 
-def with_ends(known: Known, of: Tally) -> Known:
+def update_backoff_record(known: JobMemory, of: JobPodCounts) -> JobMemory:
     """Return the state with consecutive failures updated from the newly finished pods."""
-    failures = list(map(finished_at, of.new_failures))
+    failures = list(map(pod_finish_time, of.new_failures))
     if of.new_successes:
-        since = max(map(finished_at, of.new_successes))
+        since = max(map(pod_finish_time, of.new_successes))
         failures = [at for at in failures if at > since]
         known = evolve(known, failures=0, last_failure=None)
     last = max(failures, default=known.last_failure)
     return evolve(known, failures=known.failures + len(failures), last_failure=last)
 
 
-def without_let_go(memory: Memory, pod: Pod) -> Memory:
+def observe_finalizer_removal(memory: MemoryByJob, pod: Pod) -> MemoryByJob:
     """Stop overriding the cache's view of this pod's tracking finalizer."""
-    known = memory.get(owner_uid(pod))
+    known = memory.get(controller_uid_of(pod))
     if known is None:
         return memory
     others = tuple(uid for uid in known.let_go if uid != pod.metadata.uid)
-    return memory.set(owner_uid(pod), evolve(known, let_go=others))
+    return memory.set(controller_uid_of(pod), evolve(known, let_go=others))
 
 
-def observe(memory: Any, event: WatchEvent) -> Any:
+def update_job_expectations(memory: Any, event: WatchEvent) -> Any:
     """Update the expectations when a pod is added, is deleted or loses its tracking finalizer."""
-    if pod := gone_by(event) or (None if is_tracked(event.obj) else event.obj):
-        memory = without_let_go(memory, pod)
-    return expectations.observe(memory, event)
+    if pod := object_removed_by(event) or (
+        None if has_tracking_finalizer(event.obj) else event.obj
+    ):
+        memory = observe_finalizer_removal(memory, pod)
+    return expectations.update_expectations(memory, event)

@@ -13,23 +13,28 @@ from wavetank.model.api.batch import Job, JobStatus, UncountedTerminatedPods
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_active
 from wavetank.model.controllers.job.failures import (
-    counts,
-    finished_at,
-    has_failed,
-    index_failures,
-    matched,
+    index_failure_counts,
+    is_failure_counted,
+    is_pod_failed,
+    match_pod_failure_policy,
+    pod_finish_time,
 )
-from wavetank.model.controllers.job.indexes import Indexes, index_of, indexes_of, parse_indexes
+from wavetank.model.controllers.job.indexes import (
+    Indexes,
+    all_completion_indexes,
+    completion_index_of,
+    parse_indexes,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.values import frozen
 
-TRACKING = "batch.kubernetes.io/job-tracking"
+JOB_TRACKING_FINALIZER = "batch.kubernetes.io/job-tracking"
 """Finalizer on pods that have not been counted yet."""
 
 
 @frozen
-class Tally:
+class JobPodCounts:
     """A Job's pods and their counts.
 
     - ``pods``: all existing pods.
@@ -68,81 +73,93 @@ class Tally:
         return sum(is_deleting(pod) and pod.status.phase not in ended for pod in self.pods)
 
 
-def is_tracked(pod: Pod) -> bool:
+def has_tracking_finalizer(pod: Pod) -> bool:
     """Return whether the pod has the tracking finalizer."""
-    return TRACKING in pod.metadata.finalizers
+    return JOB_TRACKING_FINALIZER in pod.metadata.finalizers
 
 
-def uncounted_in(status: JobStatus) -> UncountedTerminatedPods:
+def get_uncounted_pods(status: JobStatus) -> UncountedTerminatedPods:
     """Return the status's ``uncountedTerminatedPods``, or an empty value if unset."""
     return status.uncounted_terminated_pods or UncountedTerminatedPods()
 
 
-def tally(job: Job, pods: tuple[Pod, ...], let_go: tuple[str, ...]) -> Tally:
+def count_job_pods(job: Job, pods: tuple[Pod, ...], let_go: tuple[str, ...]) -> JobPodCounts:
     """Count a Job's pods. ``let_go``: UIDs of pods whose finalizer remains only in the cache."""
-    uncounted = uncounted_in(job.status)
-    tracked = tuple(p for p in pods if is_tracked(p) and p.metadata.uid not in let_go)
+    uncounted = get_uncounted_pods(job.status)
+    tracked = tuple(p for p in pods if has_tracking_finalizer(p) and p.metadata.uid not in let_go)
 
     def new(known: tuple[str, ...], wanted: Callable[[Pod], bool]) -> tuple[Pod, ...]:
         return tuple(
             pod
             for pod in tracked
             if pod.metadata.uid not in known
-            and (not job.spec.is_indexed or index_of(job, pod) is not None)
+            and (not job.spec.is_indexed or completion_index_of(job, pod) is not None)
             and wanted(pod)
         )
 
     successes = new(uncounted.succeeded, _has_succeeded)
-    failures = new(uncounted.failed, lambda pod: has_failed(job, pod))
-    counted = Tally(
+    failures = new(uncounted.failed, lambda pod: is_pod_failed(job, pod))
+    counted = JobPodCounts(
         pods,
         tuple(pod for pod in pods if is_active(pod)),
         tuple(pod.metadata.uid for pod in tracked),
         job.status.succeeded + len(successes) + len(uncounted.succeeded),
-        job.status.failed + sum(counts(job, p) for p in failures) + len(uncounted.failed),
+        job.status.failed
+        + sum(is_failure_counted(job, p) for p in failures)
+        + len(uncounted.failed),
         successes,
         failures,
     )
-    return _with_indexes(job, counted) if job.spec.is_indexed else counted
+    return _with_finished_indexes(job, counted) if job.spec.is_indexed else counted
 
 
 def _has_succeeded(pod: Pod) -> bool:
     return pod.status.phase == "Succeeded"
 
 
-def _with_indexes(job: Job, pod_tally: Tally) -> Tally:
-    completions = len(indexes_of(job))
+def _with_finished_indexes(job: Job, pod_tally: JobPodCounts) -> JobPodCounts:
+    completions = len(all_completion_indexes(job))
     recorded = parse_indexes(job.status.completed_indexes, completions)
-    new = {index_of(job, p) for p in pod_tally.pods if _has_succeeded(p) and is_tracked(p)}
+    new = {
+        completion_index_of(job, p)
+        for p in pod_tally.pods
+        if _has_succeeded(p) and has_tracking_finalizer(p)
+    }
     succeeded = tuple(sorted({*recorded, *(index for index in new if index is not None)}))
     pod_tally = evolve(pod_tally, succeeded=len(succeeded), succeeded_indexes=succeeded)
     limit = job.spec.backoff_limit_per_index
     if limit is None:
         return pod_tally
     failed = set(parse_indexes(job.status.failed_indexes or "", completions))
-    for pod in filter(is_tracked, pod_tally.pods):
-        index = index_of(job, pod)
-        if index is not None and has_failed(job, pod) and index_has_failed(job, pod, limit):
+    for pod in filter(has_tracking_finalizer, pod_tally.pods):
+        index = completion_index_of(job, pod)
+        if index is not None and is_pod_failed(job, pod) and is_index_failed(job, pod, limit):
             failed.add(index)
     pod_tally = evolve(pod_tally, failed_indexes=tuple(sorted(failed)))
-    return evolve(pod_tally, replaced=_replaced(job, pod_tally, {*succeeded, *failed}))
+    return evolve(
+        pod_tally, replaced=_last_failed_pod_by_index(job, pod_tally, {*succeeded, *failed})
+    )
 
 
-def index_has_failed(job: Job, pod: Pod, limit: int) -> bool:
+def is_index_failed(job: Job, pod: Pod, limit: int) -> bool:
     """Return whether this pod's failure fails its index, by a FailIndex rule or the limit."""
-    rule = matched(job, pod)
+    rule = match_pod_failure_policy(job, pod)
     if rule is not None and rule.action == "FailIndex":
         return True
-    return counts(job, pod) and index_failures(pod)[0] >= limit
+    return is_failure_counted(job, pod) and index_failure_counts(pod)[0] >= limit
 
 
-def _replaced(job: Job, pod_tally: Tally, done: set[int]) -> FrozenMap[int, Pod]:
+def _last_failed_pod_by_index(
+    job: Job, pod_tally: JobPodCounts, done: set[int]
+) -> FrozenMap[int, Pod]:
     """Return the last failed pod of each index to retry; its replacement inherits its counts."""
-    excluded = {index_of(job, pod) for pod in pod_tally.active} | done
-    failed = filter(is_tracked, pod_tally.pods)
-    last = {index_of(job, pod): pod for pod in sorted(failed, key=_later)}
+    excluded = {completion_index_of(job, pod) for pod in pod_tally.active} | done
+    failed = filter(has_tracking_finalizer, pod_tally.pods)
+    last = {
+        completion_index_of(job, pod): pod for pod in sorted(failed, key=_failure_order_sort_key)
+    }
     return FrozenMap({i: pod for i, pod in last.items() if i is not None and i not in excluded})
 
 
-def _later(pod: Pod) -> tuple[int, int]:
-    return sum(index_failures(pod)), finished_at(pod)
+def _failure_order_sort_key(pod: Pod) -> tuple[int, int]:
+    return sum(index_failure_counts(pod)), pod_finish_time(pod)

@@ -12,26 +12,26 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.codec import decode
-from wavetank.model.api.json_mapping import Json, Rest, freeze, thaw
+from wavetank.model.api.json_mapping import FrozenJson, UntypedFields, freeze, thaw
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import OwnerReference, is_deleting, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet
+from wavetank.model.api.stateful_set import ClaimRetentionPolicy, StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
 from wavetank.model.evolve import evolve
 from wavetank.model.program import Program
 
 
-def claims_of(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, ...]:
+def build_pod_claims(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, ...]:
     """Build the claims for the pod with this ordinal from ``volumeClaimTemplates``."""
     names, spec = _claim_names(owner, ordinal), owner.spec
     claims = []
     for template in spec.volume_claim_templates:
-        claim = _claim(template)
+        claim = _claim_from_template(template)
         metadata = evolve(
             claim.metadata,
             name=names[claim.metadata.name],
@@ -43,43 +43,51 @@ def claims_of(owner: StatefulSet, ordinal: int) -> tuple[PersistentVolumeClaim, 
 
 
 @lru_cache(maxsize=256)
-def _claim(template: Json) -> PersistentVolumeClaim:
+def _claim_from_template(template: FrozenJson) -> PersistentVolumeClaim:
     fields = {key: value for key, value in thaw(template).items() if key in ("metadata", "spec")}
     return decode(PersistentVolumeClaim, fields)
 
 
-def volumes_for(owner: StatefulSet, ordinal: int, template: Rest) -> tuple[Rest, ...]:
+def build_pod_volumes(
+    owner: StatefulSet, ordinal: int, template: UntypedFields
+) -> tuple[UntypedFields, ...]:
     """Return the volumes of the pod with this ordinal: one per claim, then the template's own."""
     names = _claim_names(owner, ordinal)
     claimed = (
         freeze({"name": name, "persistentVolumeClaim": {"claimName": claim}})
         for name, claim in names.items()
     )
-    others = (each for _, each in items_of(template, "volumes") if each.get("name") not in names)
+    others = (
+        each
+        for _, each in enumerate_list_field(template, "volumes")
+        if each.get("name") not in names
+    )
     return (*claimed, *others)
 
 
 def _claim_names(owner: StatefulSet, ordinal: int) -> dict[str, str]:
     """Return the claim names by template name, which is also the volume name."""
-    names = (_claim(each).metadata.name for each in owner.spec.volume_claim_templates)
+    names = (_claim_from_template(each).metadata.name for each in owner.spec.volume_claim_templates)
     return {name: f"{name}-{owner.metadata.name}-{ordinal}" for name in names}
 
 
-def has_its_volumes(owner: StatefulSet, pod: Pod, ordinal: int) -> bool:
+def storage_matches(owner: StatefulSet, pod: Pod, ordinal: int) -> bool:
     """Return whether the pod has a volume for each of its claims (``storageMatches``).
 
     An adopted pod may come from a StatefulSet with different claim templates.
     """
     mounted = {
-        (each.get("name"), within(each, "persistentVolumeClaim").get("claimName"))
-        for _, each in items_of(pod.spec.rest, "volumes")
+        (each.get("name"), nested_object(each, "persistentVolumeClaim").get("claimName"))
+        for _, each in enumerate_list_field(pod.spec.rest, "volumes")
     }
     return mounted.issuperset(_claim_names(owner, ordinal).items())
 
 
-def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, Any, Response | None]:
+def create_missing_claims(
+    view: View, owner: StatefulSet, ordinal: int
+) -> Program[Effect, Any, Response | None]:
     """Create the pod's missing claims. Return an error if one fails or is being deleted."""
-    for claim in claims_of(owner, ordinal):
+    for claim in build_pod_claims(owner, ordinal):
         existing = view.get(PersistentVolumeClaim, key_of(claim))
         if existing is None:
             response: Response = yield Create(claim)
@@ -90,7 +98,7 @@ def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, An
     return None
 
 
-def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
+def has_stale_claim(view: View, owner: StatefulSet, ordinal: int) -> bool:
     """Return whether a claim for this ordinal is still owned by the previous pod of that name.
 
     Such a claim will be deleted along with that pod.
@@ -98,7 +106,9 @@ def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
     name = f"{owner.metadata.name}-{ordinal}"
     if owner.spec.persistent_volume_claim_retention_policy.when_scaled != "Delete":
         return False
-    claims = (view.get(PersistentVolumeClaim, key_of(each)) for each in claims_of(owner, ordinal))
+    claims = (
+        view.get(PersistentVolumeClaim, key_of(each)) for each in build_pod_claims(owner, ordinal)
+    )
     return any(
         owner.kind == Pod.kind and owner.name == name
         for claim in claims
@@ -107,18 +117,18 @@ def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
     )
 
 
-def own_claims(
+def update_claim_owners(
     view: View, owner: StatefulSet, pod: Pod, ordinal: int, *, condemned: bool
-) -> Program[Ask, Any, Response | None]:
+) -> Program[Effect, Any, Response | None]:
     """Set the owner of the pod's claims per the retention policy. Return any failed response.
 
     ``condemned`` means that the pod is being removed by a scale-down. A claim with another
     controller gets no owner added.
     """
     policy = owner.spec.persistent_volume_claim_retention_policy
-    wanted = owner_by(policy, owner, pod, condemned=condemned)
+    wanted = retention_owner_references(policy, owner, pod, condemned=condemned)
     own_uids = {owner.metadata.uid, pod.metadata.uid}
-    for each in claims_of(owner, ordinal):
+    for each in build_pod_claims(owner, ordinal):
         claim = view.get(PersistentVolumeClaim, key_of(each))
         if claim is None:
             continue
@@ -137,8 +147,8 @@ def own_claims(
     return None
 
 
-def owner_by(
-    policy: ClaimRetention, owner: StatefulSet, pod: Pod, *, condemned: bool
+def retention_owner_references(
+    policy: ClaimRetentionPolicy, owner: StatefulSet, pod: Pod, *, condemned: bool
 ) -> tuple[OwnerReference, ...]:
     """Return the owner reference that the policy gives a claim: the pod, the StatefulSet or
     none.

@@ -12,13 +12,13 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
 from wavetank.model.api.pod import Pod, PodTemplate, is_available
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
-from wavetank.model.controllers.revisions import HASH
-from wavetank.model.controllers.stateful_set.claims import volumes_for
+from wavetank.model.controllers.revisions import REVISION_HASH_LABEL
+from wavetank.model.controllers.stateful_set.claims import build_pod_volumes
 from wavetank.model.evolve import evolve
 from wavetank.model.values import frozen
 
-POD_NAME = "statefulset.kubernetes.io/pod-name"
-POD_INDEX = "apps.kubernetes.io/pod-index"
+POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
+POD_INDEX_LABEL = "apps.kubernetes.io/pod-index"
 
 
 def ordinal_of(pod: Pod) -> int:
@@ -33,7 +33,7 @@ def is_member(owner: StatefulSet, pod: Pod) -> bool:
 
 
 @frozen
-class Members:
+class StatefulSetPods:
     """A StatefulSet's pods, split into desired and condemned ones.
 
     ``replicas``: the desired pods by ordinal; None where the pod does not exist yet. ``condemned``:
@@ -44,7 +44,7 @@ class Members:
     condemned: tuple[Pod, ...]
 
     @classmethod
-    def of(cls, spec: StatefulSetSpec, pods: Iterable[Pod]) -> Members:
+    def of(cls, spec: StatefulSetSpec, pods: Iterable[Pod]) -> StatefulSetPods:
         """Classify a StatefulSet's pods by ordinal."""
         by_ordinal = {ordinal_of(pod): pod for pod in pods}
         wanted = range(spec.start, spec.start + spec.replicas)
@@ -53,22 +53,26 @@ class Members:
         return cls(replicas, tuple(by_ordinal[ordinal] for ordinal in others))
 
 
-def revision_of(pod: Pod) -> str:
+def pod_revision_name(pod: Pod) -> str:
     """Return the name of the pod's revision, or ""."""
-    return pod.metadata.labels.get(HASH, "")
+    return pod.metadata.labels.get(REVISION_HASH_LABEL, "")
 
 
 def is_healthy(pod: Pod | None, min_ready_seconds: int, now: int) -> bool:
     """Return whether the pod exists, is running, is available and is not terminating."""
-    return pod is not None and not is_deleting(pod) and runs(pod, min_ready_seconds, now)
+    return (
+        pod is not None
+        and not is_deleting(pod)
+        and is_running_and_available(pod, min_ready_seconds, now)
+    )
 
 
-def runs(pod: Pod, min_ready_seconds: int, now: int) -> bool:
+def is_running_and_available(pod: Pod, min_ready_seconds: int, now: int) -> bool:
     """Return whether the pod is running and has been ready for ``min_ready_seconds``."""
     return pod.status.phase == "Running" and is_available(pod, min_ready_seconds, now)
 
 
-def keeps_version(owner: StatefulSet, ordinal: int) -> bool:
+def uses_current_revision(owner: StatefulSet, ordinal: int) -> bool:
     """Return whether a new pod with this ordinal uses the current revision (below the
     partition).
     """
@@ -82,7 +86,11 @@ def keeps_version(owner: StatefulSet, ordinal: int) -> bool:
 def new_pod(owner: StatefulSet, template: PodTemplate, revision: str, ordinal: int) -> Pod:
     """Build the pod with this ordinal from a revision's template."""
     name = f"{owner.metadata.name}-{ordinal}"
-    identity_labels = {POD_NAME: name, POD_INDEX: str(ordinal), HASH: revision}
+    identity_labels = {
+        POD_NAME_LABEL: name,
+        POD_INDEX_LABEL: str(ordinal),
+        REVISION_HASH_LABEL: revision,
+    }
     metadata = ObjectMeta(
         name=name,
         namespace=owner.metadata.namespace,
@@ -94,7 +102,7 @@ def new_pod(owner: StatefulSet, template: PodTemplate, revision: str, ordinal: i
     fields: dict[str, object] = {"hostname": name}
     if owner.spec.service_name:
         fields["subdomain"] = owner.spec.service_name
-    volumes = volumes_for(owner, ordinal, template.spec.rest)
+    volumes = build_pod_volumes(owner, ordinal, template.spec.rest)
     if volumes:
         fields["volumes"] = volumes
     return Pod(

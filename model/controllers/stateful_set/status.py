@@ -13,22 +13,22 @@ from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod, is_available
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetStatus
-from wavetank.model.controllers.revisions import Versions
-from wavetank.model.controllers.stateful_set.members import revision_of
+from wavetank.model.controllers.revisions import RevisionHistory
+from wavetank.model.controllers.stateful_set.members import pod_revision_name
 from wavetank.model.evolve import evolve
 
 
-def status_of(
+def compute_stateful_set_status(
     owner: StatefulSet,
     pods: Sequence[Pod],
-    versions: Versions,
+    versions: RevisionHistory,
     current: ControllerRevision,
     now: int,
 ) -> StatefulSetStatus:
     """Compute the status from the pods."""
     spec = owner.spec
     ready = [pod for pod in pods if pod.status.phase == "Running" and pod.status.ready]
-    revisions = [revision_of(pod) for pod in pods if not is_deleting(pod)]
+    revisions = [pod_revision_name(pod) for pod in pods if not is_deleting(pod)]
     current_name, update_name = str(current.metadata.name), str(versions.wanted.metadata.name)
     status = evolve(
         owner.status,
@@ -42,13 +42,13 @@ def status_of(
         observed_generation=owner.metadata.generation,
         collision_count=versions.collisions,
     )
-    if spec.update_strategy.type == "RollingUpdate" and is_complete(status, spec.replicas):
+    if spec.update_strategy.type == "RollingUpdate" and is_update_complete(status, spec.replicas):
         return evolve(
             status, current_revision=update_name, current_replicas=status.updated_replicas
         )
     return status
 
 
-def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
+def is_update_complete(status: StatefulSetStatus, replicas: int) -> bool:
     """Return whether all replicas exist, are at the update revision and are ready."""
     return status.updated_replicas == status.replicas == status.ready_replicas == replicas

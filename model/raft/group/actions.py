@@ -1,9 +1,9 @@
 """Base classes and shared guards for the actions of a Raft group.
 
 All ids are member ids. Each action's class, guard, step function and rule are defined together, in
-``clocks``, ``chores``, ``crashes``, ``links``, ``requests``, ``administration`` or ``transport``;
-``rules`` lists the rules. A guard returns the reason why an action is disabled. A step function is
-called only for enabled actions.
+``clocks``, ``chores``, ``crashes``, ``link_domains``, ``requests``, ``administration`` or
+``transport``; ``rules`` lists the rules. A guard returns the reason why an action is disabled. A
+step function is called only for enabled actions.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
 from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-Moved = Transition[RaftGroup]
+GroupTransition = Transition[RaftGroup]
 
 
 @frozen
@@ -40,28 +40,28 @@ class OnLink(Action):
     target: MemberId
 
 
-def members(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
+def member_domains(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
     """Return the parameter domain of a member action: every server id."""
     return (group.ids,)
 
 
-def links(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
+def link_domains(group: RaftGroup) -> tuple[Sequence[MemberId], ...]:
     """Return the parameter domains of a link action: every pair of server ids."""
     return (group.ids, group.ids)
 
 
-def is_down(group: RaftGroup, action: OfMember) -> str | None:
+def why_member_down(group: RaftGroup, action: OfMember) -> str | None:
     """Return a reason if the action's member is down, or None if it is up."""
     if group.members[action.member].memory is None:
         return f"member {action.member} is down"
     return None
 
 
-def never(group: RaftGroup, action: Action) -> None:
+def always_enabled(group: RaftGroup, action: Action) -> None:
     return None
 
 
-def why_spent(group: RaftGroup, what: str) -> str | None:
+def why_limit_reached(group: RaftGroup, what: str) -> str | None:
     most: int = getattr(group.config, what)
     return (
         f"the run has reached its limit ({what}={most})"
@@ -72,12 +72,12 @@ def why_spent(group: RaftGroup, what: str) -> str | None:
 
 def some_leader_is_known(group: RaftGroup) -> bool:
     return any(
-        member.memory is not None and member.memory.node.leader != NONE
+        member.memory is not None and member.memory.node.leader != NO_MEMBER
         for member in group.members.values()
     )
 
 
-def cannot_ask(group: RaftGroup, action: OfMember, what: str) -> str | None:
+def why_not_handle_request(group: RaftGroup, action: OfMember, what: str) -> str | None:
     """Return why a member can neither handle nor forward a request, or None if it can.
 
     ``what`` names the configuration field that limits such requests per run.
@@ -85,47 +85,47 @@ def cannot_ask(group: RaftGroup, action: OfMember, what: str) -> str | None:
     node = group.node(action.member)
     if node is None:
         return f"member {action.member} is down"
-    if node.leader == NONE:
+    if node.leader == NO_MEMBER:
         return f"member {action.member} has no leader"
-    return why_spent(group, what)
+    return why_limit_reached(group, what)
 
 
-def allowed(what: str) -> Callable[[RaftGroup], bool]:
+def nonzero_limit_predicate(what: str) -> Callable[[RaftGroup], bool]:
     return lambda group: getattr(group.config, what) > 0
 
 
-def _plainly_none(group: RaftGroup, what: str) -> bool:
-    return why_spent(group, what) is not None or not some_leader_is_known(group)
+def _has_no_candidates(group: RaftGroup, what: str) -> bool:
+    return why_limit_reached(group, what) is not None or not some_leader_is_known(group)
 
 
-def bounded(
+def bounded_rule(
     action: type[OfMember],
-    step: Callable[[RaftGroup, Any], Moved],
+    step: Callable[[RaftGroup, Any], GroupTransition],
     what: str,
-    domains: Callable[[RaftGroup], tuple[Sequence[Any], ...]] = members,
+    domains: Callable[[RaftGroup], tuple[Sequence[Any], ...]] = member_domains,
     why_not: Callable[[RaftGroup, Any], str | None] | None = None,
     weight: int = 2,
 ) -> Rule[RaftGroup]:
     """Build a rule for an action that the configuration field ``what`` limits per run."""
-    guard = why_not or (lambda group, action: cannot_ask(group, action, what))
+    guard = why_not or (lambda group, action: why_not_handle_request(group, action, what))
     return Rule(
         action,
         step,
         domains,
         guard,
         weight=weight,
-        candidates=lambda group: () if _plainly_none(group, what) else None,
-        allowed=allowed(what),
+        candidates=lambda group: () if _has_no_candidates(group, what) else None,
+        allowed=nonzero_limit_predicate(what),
     )
 
 
-def message_to(
+def new_message(
     kind: MessageType, source: MemberId, target: MemberId, *, reject: bool = False
 ) -> Message:
     return Message(kind, source, target, reject=reject)
 
 
-def proposed(group: RaftGroup, what: str, member: MemberId, entry: Entry) -> Moved:
+def submit_proposal(group: RaftGroup, what: str, member: MemberId, entry: Entry) -> GroupTransition:
     """Submit ``entry`` as a proposal from the member's own application."""
     message = Message(MessageType.PROP, member, member, entries=(entry,))
-    return give(group.use(what), member, message)
+    return deliver_member_input(group.use(what), member, message)

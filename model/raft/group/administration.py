@@ -4,37 +4,39 @@ from __future__ import annotations
 
 from wavetank.model.interface import Rule
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle
-from wavetank.model.raft.conf_change import Transition as JointTransition
+from wavetank.model.raft.conf_change import ConfChangeTransition as JointTransition
 from wavetank.model.raft.group.actions import (
-    Moved,
+    GroupTransition,
     OfMember,
-    allowed,
-    bounded,
-    cannot_ask,
-    links,
-    members,
-    message_to,
-    proposed,
+    bounded_rule,
+    link_domains,
+    member_domains,
+    new_message,
+    nonzero_limit_predicate,
     some_leader_is_known,
+    submit_proposal,
+    why_not_handle_request,
 )
-from wavetank.model.raft.group.group import RaftGroup, give
-from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.raft.message import MessageType
-from wavetank.model.raft.node import NONE, Role
+from wavetank.model.raft.node import NO_MEMBER, Role
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
-def _change(group: RaftGroup, what: str, member: MemberId, change: ConfChange) -> Moved:
-    return proposed(group, what, member, unplaced(change=change))
+def _propose_conf_change(
+    group: RaftGroup, what: str, member: MemberId, change: ConfChange
+) -> GroupTransition:
+    return submit_proposal(group, what, member, new_proposal_entry(change=change))
 
 
-CHANGES = {
+SIMPLE_CHANGE_TYPES = {
     "voter": ChangeType.ADD_NODE,
     "learner": ChangeType.ADD_LEARNER_NODE,
     "remove": ChangeType.REMOVE_NODE,
 }
-JOINTLY = {**CHANGES, "demote": ChangeType.ADD_LEARNER_NODE}
+ALL_CHANGE_TYPES = {**SIMPLE_CHANGE_TYPES, "demote": ChangeType.ADD_LEARNER_NODE}
 
 
 @frozen
@@ -59,8 +61,8 @@ class ChangeMember(OfMember):
         return f"member {self.member} receives a request to {what.format(self.target)}"
 
 
-def _cannot_change(group: RaftGroup, action: ChangeMember) -> str | None:
-    why = cannot_ask(group, action, "changes")
+def _why_not_change_member(group: RaftGroup, action: ChangeMember) -> str | None:
+    why = why_not_handle_request(group, action, "changes")
     if why is not None:
         return why
     now = group.running(action.member).configuration
@@ -76,28 +78,28 @@ def _cannot_change(group: RaftGroup, action: ChangeMember) -> str | None:
     return None
 
 
-def change_member(group: RaftGroup, action: ChangeMember) -> Moved:
-    single = ConfChangeSingle(JOINTLY[action.change], action.target)
+def change_member(group: RaftGroup, action: ChangeMember) -> GroupTransition:
+    single = ConfChangeSingle(ALL_CHANGE_TYPES[action.change], action.target)
     change = ConfChange((single,), v1=True)
     if action.change == "demote":
         change = ConfChange((single,), JointTransition.IMPLICIT)
-    return _change(group, "changes", action.member, change)
+    return _propose_conf_change(group, "changes", action.member, change)
 
 
-CHANGE_MEMBER: Rule[RaftGroup] = bounded(
+CHANGE_MEMBER_RULE: Rule[RaftGroup] = bounded_rule(
     ChangeMember,
     change_member,
     "changes",
     lambda group: (
         group.ids,
-        tuple(JOINTLY if group.config.joint_demotions else CHANGES),
+        tuple(ALL_CHANGE_TYPES if group.config.joint_demotions else SIMPLE_CHANGE_TYPES),
         group.ids,
     ),
-    _cannot_change,
+    _why_not_change_member,
 )
 
 
-TRANSITIONS = tuple(each.value for each in JointTransition)
+CONF_CHANGE_TRANSITIONS = tuple(each.value for each in JointTransition)
 
 
 @frozen
@@ -124,8 +126,8 @@ class ReplaceMember(OfMember):
         )
 
 
-def _cannot_replace(group: RaftGroup, action: ReplaceMember) -> str | None:
-    why = cannot_ask(group, action, "changes")
+def _why_not_replace_member(group: RaftGroup, action: ReplaceMember) -> str | None:
+    why = why_not_handle_request(group, action, "changes")
     if why is not None:
         return why
     voters = group.running(action.member).configuration.voters
@@ -134,21 +136,21 @@ def _cannot_replace(group: RaftGroup, action: ReplaceMember) -> str | None:
     return None if action.leaves in voters else f"member {action.leaves} is not a voter"
 
 
-def replace_member(group: RaftGroup, action: ReplaceMember) -> Moved:
+def replace_member(group: RaftGroup, action: ReplaceMember) -> GroupTransition:
     changes = (
         ConfChangeSingle(ChangeType.ADD_NODE, action.joins),
         ConfChangeSingle(ChangeType.REMOVE_NODE, action.leaves),
     )
     change = ConfChange(changes, JointTransition(action.transition))
-    return _change(group, "changes", action.member, change)
+    return _propose_conf_change(group, "changes", action.member, change)
 
 
-REPLACE_MEMBER: Rule[RaftGroup] = bounded(
+REPLACE_MEMBER_RULE: Rule[RaftGroup] = bounded_rule(
     ReplaceMember,
     replace_member,
     "changes",
-    lambda group: (group.ids, group.ids, group.ids, TRANSITIONS),
-    _cannot_replace,
+    lambda group: (group.ids, group.ids, group.ids, CONF_CHANGE_TRANSITIONS),
+    _why_not_replace_member,
 )
 
 
@@ -160,7 +162,7 @@ class LeaveJoint(OfMember):
         return f"member {self.member} receives a request to leave the joint configuration"
 
 
-def _cannot_leave(group: RaftGroup, action: LeaveJoint) -> str | None:
+def _why_not_leave_joint(group: RaftGroup, action: LeaveJoint) -> str | None:
     node = group.node(action.member)
     if node is None:
         return f"member {action.member} is down"
@@ -170,21 +172,21 @@ def _cannot_leave(group: RaftGroup, action: LeaveJoint) -> str | None:
         )
     if group.used.get("leaves", 0) >= group.config.changes:
         return f"the run has reached its limit (changes={group.config.changes})"
-    return None if node.leader != NONE else f"member {action.member} has no leader"
+    return None if node.leader != NO_MEMBER else f"member {action.member} has no leader"
 
 
-def leave_joint(group: RaftGroup, action: LeaveJoint) -> Moved:
-    return _change(group, "leaves", action.member, ConfChange())
+def leave_joint(group: RaftGroup, action: LeaveJoint) -> GroupTransition:
+    return _propose_conf_change(group, "leaves", action.member, ConfChange())
 
 
-LEAVE_JOINT: Rule[RaftGroup] = Rule(
+LEAVE_JOINT_RULE: Rule[RaftGroup] = Rule(
     LeaveJoint,
     leave_joint,
-    members,
-    _cannot_leave,
+    member_domains,
+    _why_not_leave_joint,
     weight=2,
     candidates=lambda group: None if some_leader_is_known(group) else (),
-    allowed=allowed("changes"),
+    allowed=nonzero_limit_predicate("changes"),
 )
 
 
@@ -201,21 +203,21 @@ class TransferLeadership(OfMember):
         )
 
 
-def _cannot_transfer(group: RaftGroup, action: TransferLeadership) -> str | None:
-    why = cannot_ask(group, action, "transfers")
+def _why_not_transfer_leadership(group: RaftGroup, action: TransferLeadership) -> str | None:
+    why = why_not_handle_request(group, action, "transfers")
     if why is not None:
         return why
     leads = group.running(action.member).leader == action.target
     return f"member {action.target} is already the leader" if leads else None
 
 
-def transfer_leadership(group: RaftGroup, action: TransferLeadership) -> Moved:
-    message = message_to(MessageType.TRANSFER_LEADER, action.target, action.member)
-    return give(group.use("transfers"), action.member, message)
+def transfer_leadership(group: RaftGroup, action: TransferLeadership) -> GroupTransition:
+    message = new_message(MessageType.TRANSFER_LEADER, action.target, action.member)
+    return deliver_member_input(group.use("transfers"), action.member, message)
 
 
-TRANSFER_LEADERSHIP: Rule[RaftGroup] = bounded(
-    TransferLeadership, transfer_leadership, "transfers", links, _cannot_transfer
+TRANSFER_LEADERSHIP_RULE: Rule[RaftGroup] = bounded_rule(
+    TransferLeadership, transfer_leadership, "transfers", link_domains, _why_not_transfer_leadership
 )
 
 
@@ -227,19 +229,19 @@ class ForgetLeader(OfMember):
         return f"member {self.member} forgets its leader"
 
 
-def _cannot_forget(group: RaftGroup, action: ForgetLeader) -> str | None:
-    why = cannot_ask(group, action, "forgets")
+def _why_not_forget_leader(group: RaftGroup, action: ForgetLeader) -> str | None:
+    why = why_not_handle_request(group, action, "forgets")
     if why is not None:
         return why
     follows = group.running(action.member).role is Role.FOLLOWER
     return None if follows else f"member {action.member} is not a follower"
 
 
-def forget_leader(group: RaftGroup, action: ForgetLeader) -> Moved:
-    message = message_to(MessageType.FORGET_LEADER, action.member, action.member)
-    return give(group.use("forgets"), action.member, message)
+def forget_leader(group: RaftGroup, action: ForgetLeader) -> GroupTransition:
+    message = new_message(MessageType.FORGET_LEADER, action.member, action.member)
+    return deliver_member_input(group.use("forgets"), action.member, message)
 
 
-FORGET_LEADER: Rule[RaftGroup] = bounded(
-    ForgetLeader, forget_leader, "forgets", why_not=_cannot_forget
+FORGET_LEADER_RULE: Rule[RaftGroup] = bounded_rule(
+    ForgetLeader, forget_leader, "forgets", why_not=_why_not_forget_leader
 )

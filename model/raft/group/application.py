@@ -17,7 +17,7 @@ from wavetank.model.raft.node import ReadState
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-Done = tuple[Any, tuple[Observation, ...]]
+ApplicationResult = tuple[Any, tuple[Observation, ...]]
 """The application's new state and the observations it emitted."""
 
 
@@ -28,11 +28,11 @@ class Application(Protocol):
         """Return the state of a newly started application, loaded from its saved data."""
         ...
 
-    def apply(self, state: Any, entries: tuple[Entry, ...]) -> Done:
+    def apply(self, state: Any, entries: tuple[Entry, ...]) -> ApplicationResult:
         """Apply committed entries in order. Some may already have been applied before a crash."""
         ...
 
-    def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> Done:
+    def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> ApplicationResult:
         """Accept confirmed linearizable reads, to be served once their index is applied."""
         ...
 
@@ -46,18 +46,18 @@ class Application(Protocol):
 
 
 @frozen
-class ValueList:
+class ValueListApplication:
     """An application that lists the applied values, skipping empty entries and config changes."""
 
     def boot(self, member: MemberId, saved: Hashable) -> tuple[Hashable, ...]:
         """Return the empty list."""
         return ()
 
-    def apply(self, state: tuple[Hashable, ...], entries: tuple[Entry, ...]) -> Done:
+    def apply(self, state: tuple[Hashable, ...], entries: tuple[Entry, ...]) -> ApplicationResult:
         """Append the entries' values to the list."""
         return state + tuple(entry.data for entry in entries if entry.data), ()
 
-    def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> Done:
+    def confirm(self, state: Any, reads: tuple[ReadState, ...]) -> ApplicationResult:
         """Do nothing: the requester is notified by the ``ReadConfirmed`` observation."""
         return state, ()
 
@@ -70,4 +70,4 @@ class ValueList:
         return snapshot.data if isinstance(snapshot.data, tuple) else ()
 
 
-VALUES = ValueList()
+VALUE_LIST_APPLICATION = ValueListApplication()

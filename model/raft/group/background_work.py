@@ -7,31 +7,31 @@ from functools import lru_cache
 
 from wavetank.model.interface import Action, Row
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.rules import RULES, Apply, Deliver, HearDisk, Sync
+from wavetank.model.raft.group.rules import RAFT_RULES, Apply, Deliver, HearDisk, Sync
 from wavetank.model.semantic_types import MemberId
 
-PASSES_MOST = 12
+MAX_QUIESCENCE_PASSES = 12
 """Maximum number of passes over all members to reach quiescence. A write takes about three."""
 
-_ROWS: dict[type[Action], Row[RaftGroup]] = {row.action: row for row in RULES}
+_RULES_BY_ACTION: dict[type[Action], Row[RaftGroup]] = {row.action: row for row in RAFT_RULES}
 
 
-def turns(group: RaftGroup) -> Iterator[Action]:
+def raft_background_actions(group: RaftGroup) -> Iterator[Action]:
     """Yield the background actions to try: a delivery per link, then each disk and state
     machine.
     """
     for source, target in group.network.queues:
         yield Deliver(source, target)
-    yield from _chores(tuple(group.members), group.config.async_storage_writes)
+    yield from _local_background_actions(tuple(group.members), group.config.async_storage_writes)
 
 
 @lru_cache(maxsize=64)
-def _chores(members: tuple[MemberId, ...], hear: bool) -> tuple[Action, ...]:
+def _local_background_actions(members: tuple[MemberId, ...], hear: bool) -> tuple[Action, ...]:
     """Return the members' local background actions, with ``HearDisk`` only if ``hear`` is set."""
     kinds = (Sync, HearDisk, Apply) if hear else (Sync, Apply)
     return tuple(kind(member) for kind in kinds for member in members)
 
 
-def is_possible(group: RaftGroup, action: Action) -> bool:
+def is_action_enabled(group: RaftGroup, action: Action) -> bool:
     """Return whether a primitive action of the group is enabled."""
-    return _ROWS[type(action)].why_not(group, action) is None
+    return _RULES_BY_ACTION[type(action)].why_not(group, action) is None

@@ -16,7 +16,14 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from wavetank.model.canonical import Form, Treatment, at_most, canonical, counted_from, left_out
+from wavetank.model.canonical import (
+    CanonicalForm,
+    Normalizer,
+    canonicalize,
+    capping_normalizer,
+    ignore_values,
+    offset_normalizer,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
@@ -25,26 +32,26 @@ from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import NONE, Node, Role, Stable
+from wavetank.model.raft.node import NO_MEMBER, Node, PersistentState, Role
 from wavetank.model.raft.progress import Progress
 from wavetank.model.semantic_types import Bytes, Index, Term, Ticks
 
 
-def form_of(group: RaftGroup) -> Form:
+def group_canonical_form(group: RaftGroup) -> CanonicalForm:
     """Return the canonical form: the part of the group's state that determines fair rounds.
 
     It omits the run's bounds and fault limits, which the calm phase does not use.
     """
-    relevant = lowest_living_term(group) % len(group.ids), without_the_past(group)
-    return canonical(relevant, treatments_of(group))
+    relevant = lowest_active_term(group) % len(group.ids), trim_dead_state(group)
+    return canonicalize(relevant, normalizers_for(group))
 
 
-def treatments_of(group: RaftGroup) -> dict[Any, Treatment]:
+def normalizers_for(group: RaftGroup) -> dict[Any, Normalizer]:
     """Return how the canonical form normalizes the group's terms, indexes and ticks."""
     treatments = {
-        Term: counted_from(lowest_living_term(group)),
-        Index: counted_from(settled_index(group)),
-        Ticks: at_most(2 * group.config.election_timeout + len(group.ids)),
+        Term: offset_normalizer(lowest_active_term(group)),
+        Index: offset_normalizer(fully_applied_index(group)),
+        Ticks: capping_normalizer(2 * group.config.election_timeout + len(group.ids)),
     }
     config = group.config
     limits = {
@@ -52,10 +59,10 @@ def treatments_of(group: RaftGroup) -> dict[Any, Treatment]:
         config.max_inflight_bytes,
         config.max_committed_size_per_ready,
     }
-    return {**treatments, Bytes: left_out} if limits == {None} else treatments
+    return {**treatments, Bytes: ignore_values} if limits == {None} else treatments
 
 
-def lowest_living_term(group: RaftGroup) -> Term:
+def lowest_active_term(group: RaftGroup) -> Term:
     """Return the lowest term that a member may still increment by starting an election.
 
     A server with no vote, no unapplied entry that could give it one, and no message in flight to it
@@ -63,34 +70,34 @@ def lowest_living_term(group: RaftGroup) -> Term:
     """
     awaited = {link[1] for link, _, _ in group.network.in_flight()}
     living = [
-        _term_of(member)
+        _member_term(member)
         for member_id, member in group.members.items()
-        if member_id in awaited or _may_stand(member)
+        if member_id in awaited or _may_campaign(member)
     ]
     return min(living, default=Term(0))
 
 
-def _term_of(member: Member) -> Term:
+def _member_term(member: Member) -> Term:
     memory = member.memory
     return member.disk.synced.term if memory is None else memory.node.term
 
 
-def _may_stand(member: Member) -> bool:
+def _may_campaign(member: Member) -> bool:
     memory = member.memory
-    if memory is None or memory.told or memory.writes:
+    if memory is None or memory.storage_responses or memory.writes:
         return True
     node = memory.node
     waiting = node.unstable.snapshot is not None or node.applied < node.log.last_index
     return waiting or is_promotable(node)
 
 
-def settled_index(group: RaftGroup) -> Index:
+def fully_applied_index(group: RaftGroup) -> Index:
     """Return the index up to which all members have applied the log and nothing refers to it."""
-    return min(_spoken_of(group), default=Index(0))
+    return min(_referenced_indexes(group), default=Index(0))
 
 
-def _spoken_of(group: RaftGroup) -> Iterator[Index]:
-    yield from _in_messages(message for _, _, message in group.network.in_flight())
+def _referenced_indexes(group: RaftGroup) -> Iterator[Index]:
+    yield from _indexes_in_messages(message for _, _, message in group.network.in_flight())
     for member in group.members.values():
         memory = member.memory
         if memory is None:
@@ -107,10 +114,12 @@ def _spoken_of(group: RaftGroup) -> Iterator[Index]:
         yield from (read.index for read in node.pending_reads)
         yield from (read.index for read in node.ready_reads)
         waiting = (message for write in memory.writes for message in write.messages)
-        yield from _in_messages((*memory.told, *node.outbox, *node.after_append, *waiting))
+        yield from _indexes_in_messages(
+            (*memory.storage_responses, *node.outbox, *node.after_append, *waiting)
+        )
 
 
-def _in_messages(messages: Iterable[Message]) -> Iterator[Index]:
+def _indexes_in_messages(messages: Iterable[Message]) -> Iterator[Index]:
     for message in messages:
         if message.snapshot is not None:
             yield Index(0)
@@ -120,15 +129,15 @@ def _in_messages(messages: Iterable[Message]) -> Iterator[Index]:
         yield from (entry.index - 1 for entry in message.entries[:1] if entry.index)
 
 
-def without_the_past(group: RaftGroup) -> RaftGroup:
+def trim_dead_state(group: RaftGroup) -> RaftGroup:
     """Return the group without the state that is never read again.
 
     This removes the settled log prefix, the progress tracked by non-leaders, the clocks' common
     offset, and the run's bound and fault counters.
     """
-    index = settled_index(group)
+    index = fully_applied_index(group)
     slowest = min(group.clocks.values(), default=0)
-    members = {i: _member_without(member, index) for i, member in group.members.items()}
+    members = {i: _trim_member(member, index) for i, member in group.members.items()}
     return evolve(
         group,
         members=FrozenMap(members),
@@ -138,30 +147,30 @@ def without_the_past(group: RaftGroup) -> RaftGroup:
     )
 
 
-def _member_without(member: Member, index: Index) -> Member:
+def _trim_member(member: Member, index: Index) -> Member:
     disk, memory = member.disk, member.memory
     disk = Disk(
-        _stable_without(disk.synced, index), _stable_without(disk.written, index), disk.torn
+        _trim_stable_log(disk.synced, index), _trim_stable_log(disk.written, index), disk.torn
     )
     if memory is not None:
         writes = (
-            evolve(write, stable=_stable_without(write.stable, index)) for write in memory.writes
+            evolve(write, stable=_trim_stable_log(write.stable, index)) for write in memory.writes
         )
-        node = _node_without(memory.node, index)
+        node = _trim_node(memory.node, index)
         memory = evolve(memory, node=node, writes=tuple(writes))
     return evolve(member, disk=disk, memory=memory)
 
 
-def _stable_without(stable: Stable, index: Index) -> Stable:
+def _trim_stable_log(stable: PersistentState, index: Index) -> PersistentState:
     return evolve(stable, log=stable.log.compact(index))
 
 
-def _node_without(node: Node, index: Index) -> Node:
+def _trim_node(node: Node, index: Index) -> Node:
     progress = node.progress
     if node.role is not Role.LEADER:
         strangers = {peer: Progress(learner=each.learner) for peer, each in progress.items()}
         progress = FrozenMap(strangers)
     elapsed = node.election_elapsed
-    if node.role is Role.LEADER and not node.config.check_quorum and node.transferee == NONE:
+    if node.role is Role.LEADER and not node.config.check_quorum and node.transferee == NO_MEMBER:
         elapsed = Ticks(0)  # only used to time the quorum check
     return evolve(node, log=node.log.compact(index), progress=progress, election_elapsed=elapsed)

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Rule, Schedule, Steps, Transition
-from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
-from wavetank.model.raft.group.group import RaftGroup, give
-from wavetank.model.raft.group.member import Local
-from wavetank.model.raft.group.observed import Ticked
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    member_domains,
+    why_member_down,
+)
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
+from wavetank.model.raft.group.member import LocalInput
+from wavetank.model.raft.group.observed import ClockTicked
 from wavetank.model.values import frozen
 
 
@@ -19,7 +24,7 @@ class TimeOut(OfMember):
         return f"the election timer of member {self.member} fires"
 
 
-def _cannot_time_out(group: RaftGroup, action: TimeOut) -> str | None:
+def _why_not_election_timeout(group: RaftGroup, action: TimeOut) -> str | None:
     node = group.node(action.member)
     if node is None:
         return f"member {action.member} is down"
@@ -32,11 +37,13 @@ def _cannot_time_out(group: RaftGroup, action: TimeOut) -> str | None:
     return None
 
 
-def time_out_member(group: RaftGroup, action: TimeOut) -> Moved:
-    return give(group, action.member, Local.TIME_OUT)
+def fire_election_timeout(group: RaftGroup, action: TimeOut) -> GroupTransition:
+    return deliver_member_input(group, action.member, LocalInput.TIME_OUT)
 
 
-TIME_OUT: Rule[RaftGroup] = Rule(TimeOut, time_out_member, members, _cannot_time_out, weight=4)
+ELECTION_TIMEOUT_RULE: Rule[RaftGroup] = Rule(
+    TimeOut, fire_election_timeout, member_domains, _why_not_election_timeout, weight=4
+)
 
 
 @frozen
@@ -51,28 +58,28 @@ class Tick(OfMember):
         return f"the clock of member {self.member} ticks"
 
 
-def _cannot_tick(group: RaftGroup, action: Tick) -> str | None:
+def _why_not_tick(group: RaftGroup, action: Tick) -> str | None:
     skew = group.config.clock_skew
     if skew is None:
-        return is_down(group, action)
+        return why_member_down(group, action)
     if group.clocks[action.member] - min(group.clocks.values()) >= skew:
         return f"the clock of member {action.member} is as far ahead as clock_skew={skew} allows"
     return None
 
 
-def tick_member(group: RaftGroup, action: Tick) -> Moved:
+def tick_member(group: RaftGroup, action: Tick) -> GroupTransition:
     if not group.clocks:
-        return give(group, action.member, Local.TICK)
+        return deliver_member_input(group, action.member, LocalInput.TICK)
     clock = group.clocks[action.member] + 1
     group = evolve(group, clocks=group.clocks.set(action.member, clock))
-    ticked = (Ticked(action.member, clock),)
+    ticked = (ClockTicked(action.member, clock),)
     if group.members[action.member].memory is None:
         return Transition(group, ticked)
-    moved = give(group, action.member, Local.TICK)
-    return Transition(moved.world, (*ticked, *moved.observed))
+    moved = deliver_member_input(group, action.member, LocalInput.TICK)
+    return Transition(moved.state, (*ticked, *moved.observed))
 
 
-TICK: Rule[RaftGroup] = Rule(Tick, tick_member, members, _cannot_tick, weight=1)
+TICK_RULE: Rule[RaftGroup] = Rule(Tick, tick_member, member_domains, _why_not_tick, weight=1)
 
 
 @frozen
@@ -83,21 +90,21 @@ class PassTime(Action):
         return "every member's clock advances by one tick"
 
 
-def _cannot_pass_time(group: RaftGroup, action: PassTime) -> str | None:
+def _why_not_pass_time(group: RaftGroup, action: PassTime) -> str | None:
     up = any(member.memory is not None for member in group.members.values())
     return None if up else "every member is down"
 
 
-def pass_time(group: RaftGroup, action: PassTime) -> Steps[RaftGroup]:
+def tick_all_members(group: RaftGroup, action: PassTime) -> Steps[RaftGroup]:
     """Tick every clock, slowest first, so that the skew bound is never exceeded."""
     for member in sorted(group.ids, key=group.clocks.__getitem__):
         yield Tick(member)
 
 
-PASS_TIME: Schedule[RaftGroup] = Schedule(
+PASS_TIME_SCHEDULE: Schedule[RaftGroup] = Schedule(
     PassTime,
-    pass_time,
-    why_not=_cannot_pass_time,
+    tick_all_members,
+    why_not=_why_not_pass_time,
     weight=6,
     allowed=lambda group: group.config.clock_skew is not None,
 )

@@ -10,36 +10,44 @@ from collections.abc import Generator
 
 from wavetank.model.interface import Action, Schedule, Steps
 from wavetank.model.raft.group import rules as raft
-from wavetank.model.raft.group.actions import OfMember, why_spent
-from wavetank.model.raft.group.administration import CHANGES, JOINTLY
-from wavetank.model.raft.group.background_work import PASSES_MOST, is_possible, turns
+from wavetank.model.raft.group.actions import OfMember, why_limit_reached
+from wavetank.model.raft.group.administration import ALL_CHANGE_TYPES, SIMPLE_CHANGE_TYPES
+from wavetank.model.raft.group.background_work import (
+    MAX_QUIESCENCE_PASSES,
+    is_action_enabled,
+    raft_background_actions,
+)
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-_Part = Generator[Action, RaftGroup, RaftGroup]
+_SubSchedule = Generator[Action, RaftGroup, RaftGroup]
 
 
-def leader_of(group: RaftGroup) -> MemberId:
+def current_leader_id(group: RaftGroup) -> MemberId:
     """Return the id of the leader with the highest term, or 0 if there is none."""
     nodes = filter(None, map(group.node, group.ids))
-    return max(((n.term, n.id) for n in nodes if n.leader == n.id), default=(0, NONE))[1]
+    return max(((n.term, n.id) for n in nodes if n.leader == n.id), default=(0, NO_MEMBER))[1]
 
 
-def _try(group: RaftGroup, *actions: Action) -> _Part:
+def _run_enabled_actions(group: RaftGroup, *actions: Action) -> _SubSchedule:
     for action in actions:
-        if is_possible(group, action):
+        if is_action_enabled(group, action):
             group = yield action
     return group
 
 
-def _work(group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()) -> _Part:
+def _run_then_quiesce(
+    group: RaftGroup, *actions: Action, but: tuple[Action, ...] = ()
+) -> _SubSchedule:
     """Run ``actions``, then all background actions except those in ``but``."""
-    group = yield from _try(group, *actions)
-    for _ in range(PASSES_MOST):
+    group = yield from _run_enabled_actions(group, *actions)
+    for _ in range(MAX_QUIESCENCE_PASSES):
         before = group
-        group = yield from _try(group, *(each for each in turns(group) if each not in but))
+        group = yield from _run_enabled_actions(
+            group, *(each for each in raft_background_actions(group) if each not in but)
+        )
         if group is before:
             break
     return group
@@ -71,54 +79,62 @@ class FallBehind(OfMember):
         )
 
 
-def _cannot_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
+def _why_not_fall_behind(group: RaftGroup, action: FallBehind) -> str | None:
     heir = group.node(action.heir)
     may_lead = heir is not None and heir.id in heir.configuration.voters
     if action.heir == action.member or not may_lead or group.network.cut:
         return "the other members could not make progress"
-    if not is_possible(group, raft.Isolate(action.member)):
+    if not is_action_enabled(group, raft.Isolate(action.member)):
         return "no partition can be injected"
-    return why_spent(group, "proposals")
+    return why_limit_reached(group, "proposals")
 
 
-def _fall_behind(group: RaftGroup, action: FallBehind) -> Steps[RaftGroup]:
+def _fall_behind_steps(group: RaftGroup, action: FallBehind) -> Steps[RaftGroup]:
     member, config = action.member, group.config
     slow = (raft.Sync(member),) if config.async_storage_writes else ()
-    if action.tail and leader_of(group) != action.heir:
-        group = yield from _work(group, raft.TimeOut(member))
-    if not leader_of(group):
-        group = yield from _work(group, raft.TimeOut(action.heir))
-    if leader := leader_of(group):
-        group = yield from _work(group, raft.Propose(leader), but=slow)
-        group = yield from _try(
+    if action.tail and current_leader_id(group) != action.heir:
+        group = yield from _run_then_quiesce(group, raft.TimeOut(member))
+    if not current_leader_id(group):
+        group = yield from _run_then_quiesce(group, raft.TimeOut(action.heir))
+    if leader := current_leader_id(group):
+        group = yield from _run_then_quiesce(group, raft.Propose(leader), but=slow)
+        group = yield from _run_enabled_actions(
             group, *(raft.Propose(leader), raft.Deliver(leader, member)) * action.tail
         )
     for _ in range(action.outages):
-        group = yield from _outage(group, action, slow)
+        group = yield from _run_partition_episode(group, action, slow)
 
 
-def _outage(group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]) -> _Part:
+def _run_partition_episode(
+    group: RaftGroup, action: FallBehind, slow: tuple[Action, ...]
+) -> _SubSchedule:
     member, heir, config = action.member, action.heir, group.config
     held = (*slow, raft.Apply(heir))
-    group = yield from _work(group, raft.Isolate(member), but=held)
-    group = yield from _work(group, raft.TimeOut(heir), raft.Propose(heir), but=held)
+    group = yield from _run_then_quiesce(group, raft.Isolate(member), but=held)
+    group = yield from _run_then_quiesce(group, raft.TimeOut(heir), raft.Propose(heir), but=held)
     for _ in range(config.election_timeout if config.check_quorum else 0):
-        group = yield from _work(group, raft.Tick(heir), but=held)
+        group = yield from _run_then_quiesce(group, raft.Tick(heir), but=held)
     if action.compacted:
         applied = (raft.ApplyEntry(heir),) * action.compacted
-        group = yield from _try(group, *applied, raft.Compact(heir))
-    group = yield from _try(group, raft.ReportUnreachable(heir, member), raft.Propose(heir))
+        group = yield from _run_enabled_actions(group, *applied, raft.Compact(heir))
+    group = yield from _run_enabled_actions(
+        group, raft.ReportUnreachable(heir, member), raft.Propose(heir)
+    )
     lost = [raft.Drop(*link) for link in group.network.cut for _ in group.network.waiting(*link)]
-    group = yield from _try(group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal())
-    group = yield from _try(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
-    for _ in range(PASSES_MOST):
+    group = yield from _run_enabled_actions(
+        group, *lost, raft.ReportSnapshot(heir, member, lost=True), raft.Heal()
+    )
+    group = yield from _run_enabled_actions(group, *(raft.Tick(heir),) * config.heartbeat_timeout)
+    for _ in range(MAX_QUIESCENCE_PASSES):
         before = group.node(member)
-        group = yield from _try(group, raft.Deliver(member, heir), raft.Deliver(heir, member))
+        group = yield from _run_enabled_actions(
+            group, raft.Deliver(member, heir), raft.Deliver(heir, member)
+        )
         after = group.node(member)
         if before is None or after is None or after.log != before.log:
             break
         if not slow:
-            group = yield from _try(group, raft.Sync(member), raft.Sync(heir))
+            group = yield from _run_enabled_actions(group, raft.Sync(member), raft.Sync(heir))
     return group
 
 
@@ -139,43 +155,43 @@ class AskAmidChange(OfMember):
         )
 
 
-def _cannot_ask_amid(group: RaftGroup, action: AskAmidChange) -> str | None:
-    if not (leader := leader_of(group)):
+def _why_not_request_during_change(group: RaftGroup, action: AskAmidChange) -> str | None:
+    if not (leader := current_leader_id(group)):
         return "there is no leader"
     change = raft.ChangeMember(leader, action.change, action.member)
-    return None if is_possible(group, change) else "that membership change is not possible"
+    return None if is_action_enabled(group, change) else "that membership change is not possible"
 
 
-def _ask_amid(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
-    leader = leader_of(group)
+def _request_during_conf_change(group: RaftGroup, action: AskAmidChange) -> Steps[RaftGroup]:
+    leader = current_leader_id(group)
     requests = (
         raft.ReadIndex(leader),
         raft.Propose(leader),
         raft.TransferLeadership(leader, action.member),
     )
-    group = yield from _work(group)
+    group = yield from _run_then_quiesce(group)
     change = raft.ChangeMember(leader, action.change, action.member)
-    group = yield from _work(group, change, but=(raft.Apply(leader),))
-    yield from _try(group, *requests, raft.Apply(leader), *requests)
+    group = yield from _run_then_quiesce(group, change, but=(raft.Apply(leader),))
+    yield from _run_enabled_actions(group, *requests, raft.Apply(leader), *requests)
 
 
-STORIES: tuple[Schedule[RaftGroup], ...] = (
+COMPOUND_ACTIONS: tuple[Schedule[RaftGroup], ...] = (
     Schedule(
         FallBehind,
-        _fall_behind,
+        _fall_behind_steps,
         lambda group: (group.ids, group.ids, (0, 2, 3), (0, 1, 2), (1, 2)),
-        _cannot_fall_behind,
+        _why_not_fall_behind,
         weight=8,
         allowed=lambda group: group.config.stories and group.config.snapshots > 0,
     ),
     Schedule(
         AskAmidChange,
-        _ask_amid,
+        _request_during_conf_change,
         lambda group: (
             group.ids,
-            tuple(JOINTLY if group.config.joint_demotions else CHANGES),
+            tuple(ALL_CHANGE_TYPES if group.config.joint_demotions else SIMPLE_CHANGE_TYPES),
         ),
-        _cannot_ask_amid,
+        _why_not_request_during_change,
         weight=24,
         allowed=lambda group: group.config.stories and group.config.changes > 0,
     ),

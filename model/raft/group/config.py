@@ -11,15 +11,15 @@ from typing import Any
 from attrs import Attribute, field
 from attrs.validators import deep_iterable, ge, le, optional
 
-from wavetank.model.faults import by_budget
+from wavetank.model.faults import limits_by_budget_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.raft.node import NodeConfig, ReadOnly
+from wavetank.model.raft.node import NodeConfig, ReadOnlyOption
 from wavetank.model.semantic_types import MemberId, Ticks
 from wavetank.model.values import frozen
 
 
-def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: int) -> None:
+def _validate_election_timeout(config: RaftConfig, attribute: Attribute[int], value: int) -> None:
     """Require an election timeout above the heartbeat timeout, as etcd's ``validate`` does.
 
     Otherwise members time out before a heartbeat can arrive and depose every leader.
@@ -31,7 +31,7 @@ def _above_the_heartbeat(config: RaftConfig, attribute: Attribute[int], value: i
         )
 
 
-def _one_after_another(config: object, attribute: Attribute[Any], value: int | None) -> None:
+def _validate_clock_skew(config: object, attribute: Attribute[Any], value: int | None) -> None:
     """Require a clock skew of at least 1, because clocks tick one at a time."""
     if value is not None and value < 1:
         raise ValueError(
@@ -39,7 +39,7 @@ def _one_after_another(config: object, attribute: Attribute[Any], value: int | N
         )
 
 
-def _room_for_two(config: object, attribute: Attribute[int], value: int) -> None:
+def _validate_link_capacity(config: object, attribute: Attribute[int], value: int) -> None:
     """Require a link capacity of at least 2; with 1, heartbeats always displace the entries."""
     if value < 2:
         raise ValueError(
@@ -95,18 +95,18 @@ class RaftConfig:
     forgets: int = 0
     pre_vote: bool = False
     check_quorum: bool = False
-    election_timeout: int = field(default=3, validator=_above_the_heartbeat)
+    election_timeout: int = field(default=3, validator=_validate_election_timeout)
     entries_max: int = field(default=1, validator=ge(1))
     max_inflight: int = field(default=256, validator=ge(1))
     max_uncommitted_size: int | None = None
-    read_only: ReadOnly = ReadOnly.SAFE
+    read_only: ReadOnlyOption = ReadOnlyOption.SAFE
     step_down_on_removal: bool = True
     async_storage_writes: bool = False
-    clock_skew: int | None = field(default=None, validator=_one_after_another)
-    link_capacity: int = field(default=8, validator=_room_for_two)
+    clock_skew: int | None = field(default=None, validator=_validate_clock_skew)
+    link_capacity: int = field(default=8, validator=_validate_link_capacity)
     faults: FrozenMap[str, int] = field(
         default=FrozenMap({"crash": 2, "cut": 2, "drop": 3, "duplicate": 1, "reorder": 3}),
-        converter=by_budget,
+        converter=limits_by_budget_name,
     )
     minority_stays_down: bool = False
     joint_demotions: bool = False
@@ -152,5 +152,5 @@ class RaftConfig:
         )
 
 
-REPLICATION_ONLY = RaftConfig(spares=0, reads=0, changes=0, transfers=0, snapshots=0)
+REPLICATION_ONLY_CONFIG = RaftConfig(spares=0, reads=0, changes=0, transfers=0, snapshots=0)
 """Only elections and replication, with fixed membership: for searching the longest histories."""

@@ -5,14 +5,24 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Rule
-from wavetank.model.raft.group.actions import Moved, OfMember, is_down, members
-from wavetank.model.raft.group.disk import left_after_crash
-from wavetank.model.raft.group.group import RaftGroup, became
-from wavetank.model.raft.group.member import Outcome, crash_member, restart_member, tear_member
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    member_domains,
+    why_member_down,
+)
+from wavetank.model.raft.group.disk import disk_after_crash
+from wavetank.model.raft.group.group import RaftGroup, apply_member_outcome
+from wavetank.model.raft.group.member import (
+    MemberStepResult,
+    crash_member,
+    crash_with_torn_write,
+    restart_member,
+)
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
-KEPT = ("nothing", "part", "everything")
+UNSYNCED_SURVIVAL_LEVELS = ("nothing", "part", "everything")
 
 
 @frozen
@@ -26,30 +36,43 @@ class Crash(OfMember):
         return f"member {self.member} crashes and {fate} its unsynced writes"
 
 
-def _go_down(group: RaftGroup, member: MemberId, outcome: Outcome) -> Moved:
-    return became(evolve(group, network=group.network.without(member)), member, outcome)
+def _take_member_down(
+    group: RaftGroup, member: MemberId, outcome: MemberStepResult
+) -> GroupTransition:
+    return apply_member_outcome(
+        evolve(group, network=group.network.without(member)), member, outcome
+    )
 
 
-def _cannot_crash(group: RaftGroup, action: Crash) -> str | None:
-    """Disallow a crash known to break etcd's Raft; only the opt-in ``tear`` fault may cause it."""
+def _why_not_crash(group: RaftGroup, action: Crash) -> str | None:
+    """Disallow a crash known to break etcd's Raft; only the opt-in ``torn_write_step`` fault may
+    cause it.
+    """
     if action.kept == "part" and group.config.changes:
-        left = left_after_crash(group.members[action.member].disk, action.kept).synced
+        left = disk_after_crash(group.members[action.member].disk, action.kept).synced
         committed = max(left.commit, left.snapshot.index)
         if sum(e.change is not None for e in left.log.entries if e.index > committed) > 1:
             return (
                 "only the tear fault may keep two configuration changes but lose their commit "
                 "index (anomaly W5)"
             )
-    return is_down(group, action)
+    return why_member_down(group, action)
 
 
-def crash(group: RaftGroup, action: Crash) -> Moved:
+def crash_member_step(group: RaftGroup, action: Crash) -> GroupTransition:
     member = action.member
-    return _go_down(group, member, crash_member(group.members[member], member, action.kept))
+    return _take_member_down(
+        group, member, crash_member(group.members[member], member, action.kept)
+    )
 
 
-CRASH: Rule[RaftGroup] = fault_rule(
-    "crash", Crash, crash, lambda group: (*members(group), KEPT), _cannot_crash, weight=2
+CRASH_RULE: Rule[RaftGroup] = fault_rule(
+    "crash",
+    Crash,
+    crash_member_step,
+    lambda group: (*member_domains(group), UNSYNCED_SURVIVAL_LEVELS),
+    _why_not_crash,
+    weight=2,
 )
 
 
@@ -61,13 +84,15 @@ class Tear(OfMember):
         return f"member {self.member} crashes while writing its last entry (torn write)"
 
 
-def tear(group: RaftGroup, action: Tear) -> Moved:
+def torn_write_step(group: RaftGroup, action: Tear) -> GroupTransition:
     member = action.member
-    return _go_down(group, member, tear_member(group.members[member], member))
+    return _take_member_down(group, member, crash_with_torn_write(group.members[member], member))
 
 
-TEAR: Rule[RaftGroup] = fault_rule("tear", Tear, tear, members, is_down, weight=2)
-"""The torn-write fault, enabled only if the configuration sets a limit for ``tear``."""
+TORN_WRITE_RULE: Rule[RaftGroup] = fault_rule(
+    "tear", Tear, torn_write_step, member_domains, why_member_down, weight=2
+)
+"""The torn-write fault, enabled only if the configuration sets a limit for ``torn_write_step``."""
 
 
 @frozen
@@ -78,15 +103,19 @@ class Restart(OfMember):
         return f"member {self.member} restarts"
 
 
-def _is_up(group: RaftGroup, action: Restart) -> str | None:
+def _why_not_restart(group: RaftGroup, action: Restart) -> str | None:
     up = group.members[action.member].memory is not None
     return f"member {action.member} is already running" if up else None
 
 
-def restart(group: RaftGroup, action: Restart) -> Moved:
+def restart_member_step(group: RaftGroup, action: Restart) -> GroupTransition:
     member = action.member
     config = group.config.node_config()
-    return became(group, member, restart_member(group.members[member], member, config))
+    return apply_member_outcome(
+        group, member, restart_member(group.members[member], member, config)
+    )
 
 
-RESTART: Rule[RaftGroup] = Rule(Restart, restart, members, _is_up, weight=6)
+RESTART_RULE: Rule[RaftGroup] = Rule(
+    Restart, restart_member_step, member_domains, _why_not_restart, weight=6
+)

@@ -11,14 +11,14 @@ from __future__ import annotations
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import Stable
+from wavetank.model.raft.node import PersistentState
 from wavetank.model.raft.ready import Ready
 from wavetank.model.semantic_types import Index
 from wavetank.model.values import frozen
 
 
 @frozen
-class Record:
+class DiskRecord:
     """A write-ahead log record: ``found`` is its content; its checksum is that of ``meant``."""
 
     found: Entry
@@ -34,13 +34,13 @@ class Disk:
     - ``torn``: the record that was being written when the member crashed.
     """
 
-    synced: Stable = Stable()
-    written: Stable = Stable()
-    torn: Record | None = None
+    synced: PersistentState = PersistentState()
+    written: PersistentState = PersistentState()
+    torn: DiskRecord | None = None
 
 
 @frozen
-class Write:
+class PendingWrite:
     """A pending disk write and the messages that wait for it.
 
     - ``stable``: the full disk contents once this write is synced.
@@ -48,18 +48,18 @@ class Write:
       its own storage.
     """
 
-    stable: Stable
+    stable: PersistentState
     messages: tuple[Message, ...] = ()
 
 
-def with_ready(stable: Stable, ready: Ready) -> Stable:
+def save_ready(stable: PersistentState, ready: Ready) -> PersistentState:
     """Return ``stable`` updated with exactly the hard state, snapshot and entries of a Ready."""
     hard, snapshot, log = ready.hard_state, ready.snapshot, stable.log
     if snapshot is not None:
         log = Log((), snapshot.index, snapshot.term)
     if ready.entries:
-        log = with_entries(log, ready.entries)
-    return Stable(
+        log = overwrite_entries(log, ready.entries)
+    return PersistentState(
         stable.term if hard is None else hard.term,
         stable.vote if hard is None else hard.vote,
         stable.commit if hard is None else hard.commit,
@@ -68,7 +68,7 @@ def with_ready(stable: Stable, ready: Ready) -> Stable:
     )
 
 
-def with_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
+def overwrite_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
     """Return the on-disk log with ``entries`` replacing everything from their first index on.
 
     Entries that would leave a gap are not written, because nothing after a gap can be read
@@ -80,12 +80,14 @@ def with_entries(log: Log, entries: tuple[Entry, ...]) -> Log:
     return log.overwritten(fresh)
 
 
-def compacted(stable: Stable, snapshot: Snapshot, upto: Index) -> Stable:
+def snapshot_and_compact(
+    stable: PersistentState, snapshot: Snapshot, upto: Index
+) -> PersistentState:
     """Return ``stable`` with the application's snapshot saved and the log compacted to ``upto``."""
     return evolve(stable, log=stable.log.compact(upto), snapshot=snapshot)
 
 
-def _common(first: Log, second: Log) -> Index:
+def _last_common_index(first: Log, second: Log) -> Index:
     """Return the last index up to which two logs have the same entries."""
     index = max(first.compacted, second.compacted)
     while index < min(first.last_index, second.last_index) and first.at(index + 1) == second.at(
@@ -95,7 +97,7 @@ def _common(first: Log, second: Log) -> Index:
     return index
 
 
-def left_after_crash(disk: Disk, kept: str) -> Disk:
+def disk_after_crash(disk: Disk, kept: str) -> Disk:
     """Return the disk after a crash in which ``kept`` of the unsynced writes survive.
 
     ``kept`` is ``nothing``, ``everything`` or ``part``. ``part`` keeps half of the new entries, but
@@ -106,37 +108,37 @@ def left_after_crash(disk: Disk, kept: str) -> Disk:
     if kept == "everything":
         left = disk.written
     elif kept == "part":
-        same = _common(disk.synced.log, disk.written.log)
+        same = _last_common_index(disk.synced.log, disk.written.log)
         fresh = disk.written.log.last_index - same
         if fresh > 1 and disk.written.snapshot is disk.synced.snapshot:
             left = evolve(disk.synced, log=disk.written.log.truncated(same + fresh // 2))
     return Disk(left, left)
 
 
-def torn_by_crash(disk: Disk) -> Disk:
+def disk_after_torn_write(disk: Disk) -> Disk:
     """Return the disk after a crash in the middle of writing the last new entry.
 
     All earlier entries are on disk. The write-ahead log is append-only, so an entry that was to be
     overwritten remains while its replacement is incomplete.
     """
     log = disk.written.log
-    fresh = log.last_index - _common(disk.synced.log, log)
+    fresh = log.last_index - _last_common_index(disk.synced.log, log)
     if fresh <= 0 or disk.written.snapshot is not disk.synced.snapshot:
         return Disk(disk.synced, disk.synced)
     left = disk.synced
     if fresh > 1:
         left = evolve(left, log=log.truncated(log.last_index - 1))
     last = log.entries[-1]
-    return Disk(left, left, Record(evolve(last, data="", change=None), last))
+    return Disk(left, left, DiskRecord(evolve(last, data="", change=None), last))
 
 
-def is_whole(record: Record) -> bool:
+def has_valid_checksum(record: DiskRecord) -> bool:
     """Return whether the record's content matches its checksum."""
     return record.found == record.meant
 
 
-def recovered(disk: Disk) -> Stable:
+def recover_stable_state(disk: Disk) -> PersistentState:
     """Return the state that a restarting member loads. An incomplete torn record is discarded."""
-    if disk.torn is None or not is_whole(disk.torn):
+    if disk.torn is None or not has_valid_checksum(disk.torn):
         return disk.synced
     return evolve(disk.synced, log=disk.synced.log.overwritten((disk.torn.found,)))

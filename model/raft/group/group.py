@@ -13,14 +13,20 @@ from wavetank.model.faults import Faults
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 from wavetank.model.network.messages import Network
-from wavetank.model.raft.group.application import VALUES, Application
-from wavetank.model.raft.group.config import REPLICATION_ONLY as REPLICATION_ONLY
+from wavetank.model.raft.group.application import VALUE_LIST_APPLICATION, Application
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG as REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.group.config import RaftConfig as RaftConfig
 from wavetank.model.raft.group.disk import Disk
-from wavetank.model.raft.group.member import Input, Member, Outcome, new_member, step_member
+from wavetank.model.raft.group.member import (
+    Member,
+    MemberInput,
+    MemberStepResult,
+    new_member,
+    step_member,
+)
 from wavetank.model.raft.log import Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import Node, Role, Stable
+from wavetank.model.raft.node import Node, PersistentState, Role
 from wavetank.model.semantic_types import Ascending, MemberId
 from wavetank.model.values import frozen
 
@@ -89,12 +95,12 @@ class RaftGroup:
 
 def founding_disk(config: RaftConfig) -> Disk:
     """Return a disk that holds only the group's initial configuration."""
-    founders = Stable(snapshot=Snapshot(configuration=config.founders()))
+    founders = PersistentState(snapshot=Snapshot(configuration=config.founders()))
     return Disk(founders, founders)
 
 
 def start_group(
-    config: RaftConfig, application: Application = VALUES, saved: Hashable = None
+    config: RaftConfig, application: Application = VALUE_LIST_APPLICATION, saved: Hashable = None
 ) -> RaftGroup:
     """Return a new group: every server is up, in term 0, with only the initial configuration.
 
@@ -112,12 +118,16 @@ def start_group(
     )
 
 
-def give(group: RaftGroup, member_id: MemberId, given: Input) -> Transition[RaftGroup]:
+def deliver_member_input(
+    group: RaftGroup, member_id: MemberId, given: MemberInput
+) -> Transition[RaftGroup]:
     """Pass an input to a running member."""
-    return became(group, member_id, step_member(group.members[member_id], given))
+    return apply_member_outcome(group, member_id, step_member(group.members[member_id], given))
 
 
-def became(group: RaftGroup, member_id: MemberId, outcome: Outcome) -> Transition[RaftGroup]:
+def apply_member_outcome(
+    group: RaftGroup, member_id: MemberId, outcome: MemberStepResult
+) -> Transition[RaftGroup]:
     """Update the group with the outcome of a member's step, and put its messages in flight."""
     network = group.network
     for message in outcome.sent:

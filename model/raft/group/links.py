@@ -10,18 +10,25 @@ from collections.abc import Callable
 from wavetank.model.evolve import evolve
 from wavetank.model.faults import fault_rule
 from wavetank.model.interface import Action, Rule, Transition
-from wavetank.model.raft.group.actions import Moved, OfMember, OnLink, links, members, never
-from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    OnLink,
+    always_enabled,
+    link_domains,
+    member_domains,
+)
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
 from wavetank.model.raft.message import MessageType
 from wavetank.model.values import frozen
 
 
-def _in_flight(action: type[OnLink]) -> Callable[[RaftGroup], tuple[Action, ...]]:
+def _nonempty_link_candidates(action: type[OnLink]) -> Callable[[RaftGroup], tuple[Action, ...]]:
     """Return a function that lists ``action`` for each non-empty link, in ascending order."""
     return lambda group: tuple(action(*link) for link in group.network.queues)
 
 
-def cannot_receive(group: RaftGroup, action: OnLink, position: int) -> str | None:
+def why_not_deliver_at(group: RaftGroup, action: OnLink, position: int) -> str | None:
     """Return why the link's message at ``position`` cannot be delivered, or None if it can."""
     waiting = group.network.waiting(action.source, action.target)
     if position < 0 or not waiting[position : position + 1]:  # the search exposes only the oldest
@@ -36,12 +43,12 @@ def cannot_receive(group: RaftGroup, action: OnLink, position: int) -> str | Non
     return None
 
 
-def _receive(group: RaftGroup, action: OnLink, position: int) -> Moved:
+def _deliver_at(group: RaftGroup, action: OnLink, position: int) -> GroupTransition:
     message, network = group.network.take(action.source, action.target, position)
-    return give(evolve(group, network=network), action.target, message)
+    return deliver_member_input(evolve(group, network=network), action.target, message)
 
 
-def _is_empty(group: RaftGroup, action: OnLink) -> str | None:
+def _why_link_empty(group: RaftGroup, action: OnLink) -> str | None:
     if group.network.waiting(action.source, action.target):
         return None
     return f"no message is in flight from member {action.source} to member {action.target}"
@@ -55,16 +62,21 @@ class Deliver(OnLink):
         return f"member {self.target} receives the next message from member {self.source}"
 
 
-def _cannot_deliver(group: RaftGroup, action: Deliver) -> str | None:
-    return cannot_receive(group, action, 0)
+def _why_not_deliver(group: RaftGroup, action: Deliver) -> str | None:
+    return why_not_deliver_at(group, action, 0)
 
 
-def deliver_message(group: RaftGroup, action: Deliver) -> Moved:
-    return _receive(group, action, 0)
+def deliver_message(group: RaftGroup, action: Deliver) -> GroupTransition:
+    return _deliver_at(group, action, 0)
 
 
-DELIVER: Rule[RaftGroup] = Rule(
-    Deliver, deliver_message, links, _cannot_deliver, weight=40, candidates=_in_flight(Deliver)
+DELIVER_RULE: Rule[RaftGroup] = Rule(
+    Deliver,
+    deliver_message,
+    link_domains,
+    _why_not_deliver,
+    weight=40,
+    candidates=_nonempty_link_candidates(Deliver),
 )
 
 
@@ -76,15 +88,15 @@ class Heal(Action):
         return "the network partition heals"
 
 
-def _cannot_heal(group: RaftGroup, action: Heal) -> str | None:
+def _why_not_heal(group: RaftGroup, action: Heal) -> str | None:
     return None if len(group.network.cut) > len(group.broken) else "no link is cut"
 
 
-def heal_links(group: RaftGroup, action: Heal) -> Moved:
+def heal_links(group: RaftGroup, action: Heal) -> GroupTransition:
     return Transition(evolve(group, network=group.network.healed().with_cut(*group.broken)))
 
 
-HEAL: Rule[RaftGroup] = Rule(Heal, heal_links, why_not=_cannot_heal, weight=1)
+HEAL_RULE: Rule[RaftGroup] = Rule(Heal, heal_links, why_not=_why_not_heal, weight=1)
 
 
 @frozen
@@ -95,13 +107,19 @@ class Drop(OnLink):
         return f"the next message from member {self.source} to member {self.target} is dropped"
 
 
-def drop_message(group: RaftGroup, action: Drop) -> Moved:
+def drop_message(group: RaftGroup, action: Drop) -> GroupTransition:
     _, network = group.network.take(action.source, action.target, 0)
     return Transition(evolve(group, network=network))
 
 
-DROP: Rule[RaftGroup] = fault_rule(
-    "drop", Drop, drop_message, links, _is_empty, weight=2, candidates=_in_flight(Drop)
+DROP_RULE: Rule[RaftGroup] = fault_rule(
+    "drop",
+    Drop,
+    drop_message,
+    link_domains,
+    _why_link_empty,
+    weight=2,
+    candidates=_nonempty_link_candidates(Drop),
 )
 
 
@@ -113,7 +131,7 @@ class Duplicate(OnLink):
         return f"the next message from member {self.source} to member {self.target} is duplicated"
 
 
-def _cannot_double(group: RaftGroup, action: Duplicate) -> str | None:
+def _why_not_duplicate(group: RaftGroup, action: Duplicate) -> str | None:
     """Disallow duplicating a proposal, which would be appended twice.
 
     Raft tolerates duplicates of all other messages. etcd's transport is a stream and never resends
@@ -122,22 +140,22 @@ def _cannot_double(group: RaftGroup, action: Duplicate) -> str | None:
     waiting = group.network.waiting(action.source, action.target)
     if waiting and waiting[0].type is MessageType.PROP:
         return "proposals are never duplicated"
-    return _is_empty(group, action)
+    return _why_link_empty(group, action)
 
 
-def duplicate_message(group: RaftGroup, action: Duplicate) -> Moved:
+def duplicate_message(group: RaftGroup, action: Duplicate) -> GroupTransition:
     network = group.network.duplicate(action.source, action.target, 0)
     return Transition(evolve(group, network=network))
 
 
-DUPLICATE: Rule[RaftGroup] = fault_rule(
+DUPLICATE_RULE: Rule[RaftGroup] = fault_rule(
     "duplicate",
     Duplicate,
     duplicate_message,
-    links,
-    _cannot_double,
+    link_domains,
+    _why_not_duplicate,
     weight=1,
-    candidates=_in_flight(Duplicate),
+    candidates=_nonempty_link_candidates(Duplicate),
 )
 
 
@@ -157,20 +175,20 @@ class Reorder(OnLink):
         )
 
 
-def _cannot_reorder(group: RaftGroup, action: Reorder) -> str | None:
-    return cannot_receive(group, action, action.position)
+def _why_not_reorder(group: RaftGroup, action: Reorder) -> str | None:
+    return why_not_deliver_at(group, action, action.position)
 
 
-def reorder_message(group: RaftGroup, action: Reorder) -> Moved:
-    return _receive(group, action, action.position)
+def reorder_message(group: RaftGroup, action: Reorder) -> GroupTransition:
+    return _deliver_at(group, action, action.position)
 
 
-REORDER: Rule[RaftGroup] = fault_rule(
+REORDER_RULE: Rule[RaftGroup] = fault_rule(
     "reorder",
     Reorder,
     reorder_message,
-    lambda group: (*links(group), (1, 2)),
-    _cannot_reorder,
+    lambda group: (*link_domains(group), (1, 2)),
+    _why_not_reorder,
     weight=2,
     candidates=lambda group: None if group.network.queues else (),
 )
@@ -184,7 +202,7 @@ class Cut(OnLink):
         return f"the link from member {self.source} to member {self.target} is cut"
 
 
-def _cannot_cut(group: RaftGroup, action: Cut) -> str | None:
+def _why_not_cut_link(group: RaftGroup, action: Cut) -> str | None:
     if action.source == action.target:
         return "a member has no link to itself"
     if group.network.is_cut(action.source, action.target):
@@ -192,11 +210,13 @@ def _cannot_cut(group: RaftGroup, action: Cut) -> str | None:
     return None
 
 
-def cut_link(group: RaftGroup, action: Cut) -> Moved:
+def cut_link(group: RaftGroup, action: Cut) -> GroupTransition:
     return Transition(evolve(group, network=group.network.with_cut((action.source, action.target))))
 
 
-CUT: Rule[RaftGroup] = fault_rule("cut", Cut, cut_link, links, _cannot_cut, weight=1)
+CUT_LINK_RULE: Rule[RaftGroup] = fault_rule(
+    "cut", Cut, cut_link, link_domains, _why_not_cut_link, weight=1
+)
 
 
 @frozen
@@ -207,7 +227,7 @@ class Isolate(OfMember):
         return f"member {self.member} is partitioned from the other members"
 
 
-def isolate_member(group: RaftGroup, action: Isolate) -> Moved:
+def isolate_member(group: RaftGroup, action: Isolate) -> GroupTransition:
     cut = [
         link
         for other in group.members
@@ -217,7 +237,9 @@ def isolate_member(group: RaftGroup, action: Isolate) -> Moved:
     return Transition(evolve(group, network=group.network.with_cut(*cut)))
 
 
-ISOLATE: Rule[RaftGroup] = fault_rule("cut", Isolate, isolate_member, members, never, weight=1)
+ISOLATE_RULE: Rule[RaftGroup] = fault_rule(
+    "cut", Isolate, isolate_member, member_domains, always_enabled, weight=1
+)
 
 
 @frozen
@@ -228,7 +250,7 @@ class BreakLink(OnLink):
         return f"the link from member {self.source} to member {self.target} fails permanently"
 
 
-def _cannot_break(group: RaftGroup, action: BreakLink) -> str | None:
+def _why_not_break_link(group: RaftGroup, action: BreakLink) -> str | None:
     if action.source == action.target:
         return "a member has no link to itself"
     if (action.source, action.target) in group.broken:
@@ -236,12 +258,12 @@ def _cannot_break(group: RaftGroup, action: BreakLink) -> str | None:
     return None
 
 
-def break_link(group: RaftGroup, action: BreakLink) -> Moved:
+def break_link(group: RaftGroup, action: BreakLink) -> GroupTransition:
     link = (action.source, action.target)
     broken = tuple(sorted((*group.broken, link)))
     return Transition(evolve(group, broken=broken, network=group.network.with_cut(link)))
 
 
-BREAK_LINK: Rule[RaftGroup] = fault_rule(
-    "break", BreakLink, break_link, links, _cannot_break, weight=1
+BREAK_LINK_RULE: Rule[RaftGroup] = fault_rule(
+    "break", BreakLink, break_link, link_domains, _why_not_break_link, weight=1
 )

@@ -1,8 +1,8 @@
 """A single Raft member: a node with its disk and its application (etcdserver ``raft.go``).
 
-On-disk state (``Disk``) and in-memory state (``Memory``) have different types. :func:`step_member`
-is independent of the group: it maps a member and an input to the new member, the messages sent and
-the observations.
+On-disk state (``Disk``) and in-memory state (``VolatileState``) have different types.
+:func:`step_member` is independent of the group: it maps a member and an input to the new member,
+the messages sent and the observations.
 
 After every input the node's Ready is taken immediately and handled in the required order
 (``model/raft/ready.py``). Exactly its contents are written. Messages that promise nothing are sent
@@ -23,14 +23,18 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.configure import apply_conf_change
-from wavetank.model.raft.group.application import VALUES, Application, ValueList
+from wavetank.model.raft.group.application import (
+    VALUE_LIST_APPLICATION,
+    Application,
+    ValueListApplication,
+)
 from wavetank.model.raft.group.disk import (
     Disk,
-    Write,
-    left_after_crash,
-    recovered,
-    torn_by_crash,
-    with_ready,
+    PendingWrite,
+    disk_after_crash,
+    disk_after_torn_write,
+    recover_stable_state,
+    save_ready,
 )
 from wavetank.model.raft.group.observed import (
     Applied,
@@ -40,33 +44,40 @@ from wavetank.model.raft.group.observed import (
     ReadConfirmed,
     Restarted,
     Restored,
-    progress_between,
+    node_change_observations,
 )
 from wavetank.model.raft.log import Entry, Snapshot
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Applying, Node, NodeConfig, ReadOnly, Stable
+from wavetank.model.raft.node import (
+    NO_MEMBER,
+    ApplyProgress,
+    Node,
+    NodeConfig,
+    PersistentState,
+    ReadOnlyOption,
+)
 from wavetank.model.raft.read import read_index
 from wavetank.model.raft.ready import (
     RawNode,
     Ready,
     apply_response,
+    can_send_before_sync,
     hard_state,
     has_ready,
-    is_promise,
-    leaves_at_once,
+    is_ack_or_granted_vote,
     soft_state,
     take_ready,
     waits_for_sync,
 )
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
-from wavetank.model.raft.timers import tick, time_out
+from wavetank.model.raft.timers import fire_election_timer, tick
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
 @frozen(slots=False)
-class Memory:
+class VolatileState:
     """The volatile state that a crash loses: the running node and its pending work.
 
     - ``node``: the Raft node. Its Ready has always been taken.
@@ -81,8 +92,8 @@ class Memory:
     """
 
     node: Node
-    writes: tuple[Write, ...] = ()
-    told: tuple[Message, ...] = ()
+    writes: tuple[PendingWrite, ...] = ()
+    storage_responses: tuple[Message, ...] = ()
     to_apply: tuple[Entry, ...] = ()
     state: Any = ()
     asked: FrozenMap[str, str] = FrozenMap()
@@ -99,12 +110,12 @@ class Member:
     """
 
     disk: Disk
-    memory: Memory | None
+    memory: VolatileState | None
     saved: Hashable = None
-    application: Application = VALUES
+    application: Application = VALUE_LIST_APPLICATION
 
 
-class Local(Enum):
+class LocalInput(Enum):
     """A member input that is not a message."""
 
     TICK = "its clock ticks"
@@ -116,14 +127,16 @@ class Local(Enum):
     __hash__ = object.__hash__
 
 
-_TICK, _TIME_OUT = (Message(kind, NONE, NONE) for kind in (MessageType.BEAT, MessageType.HUP))
+_TICK, _TIME_OUT = (
+    Message(kind, NO_MEMBER, NO_MEMBER) for kind in (MessageType.BEAT, MessageType.HUP)
+)
 
-Input = Message | Local
+MemberInput = Message | LocalInput
 """An input to a member: a message from a peer or its own application, or a local event."""
 
 
 @frozen
-class Outcome:
+class MemberStepResult:
     """The result of one step of a member.
 
     - ``member``: the member's new state.
@@ -141,38 +154,42 @@ def new_member(
 ) -> Member:
     """Return a member started for the first time; ``disk`` holds the initial configuration."""
     node = start_node(member_id, config, disk.synced)
-    memory = Memory(node, state=_booted(member_id, disk.synced, saved, application))
+    memory = VolatileState(
+        node, state=_boot_application(member_id, disk.synced, saved, application)
+    )
     return Member(disk, memory, saved, application)
 
 
-def _booted(member_id: MemberId, stable: Stable, saved: Hashable, application: Application) -> Any:
+def _boot_application(
+    member_id: MemberId, stable: PersistentState, saved: Hashable, application: Application
+) -> Any:
     return application.restore(application.boot(member_id, saved), stable.snapshot)
 
 
-def step_member(member: Member, given: Input) -> Outcome:
+def step_member(member: Member, given: MemberInput) -> MemberStepResult:
     """Process one input. The member must be up."""
     memory = member.memory
     assert memory is not None
-    doing = _Doing(member)
+    doing = _MemberDraft(member)
     match given:
-        case Local.TICK:
+        case LocalInput.TICK:
             doing.absorb(doing.handled(memory.node, _TICK, tick(memory.node)))
-        case Local.TIME_OUT:
-            doing.absorb(doing.handled(memory.node, _TIME_OUT, time_out(memory.node)))
-        case Local.SYNC:
+        case LocalInput.TIME_OUT:
+            doing.absorb(doing.handled(memory.node, _TIME_OUT, fire_election_timer(memory.node)))
+        case LocalInput.SYNC:
             doing.release()
-        case Local.HEAR_DISK:
+        case LocalInput.HEAR_DISK:
             doing.hear_disk()
-        case Local.APPLY:
+        case LocalInput.APPLY:
             doing.apply()
         case _:
             doing.absorb(doing.handled(memory.node, given, step(memory.node, given)))
     return doing.outcome()
 
 
-def read_asked(member: Member, read: str, context: str) -> Outcome:
+def request_read_index(member: Member, read: str, context: str) -> MemberStepResult:
     """Request a linearizable read, and record the context used for the request."""
-    doing = _Doing(member)
+    doing = _MemberDraft(member)
     memory = doing.memory
     doing.memory = evolve(memory, asked=memory.asked.set(read, context))
     message = Message(MessageType.READ_INDEX, doing.id, doing.id, context=context)
@@ -180,46 +197,46 @@ def read_asked(member: Member, read: str, context: str) -> Outcome:
     return doing.outcome()
 
 
-def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> Outcome:
+def restart_member(member: Member, member_id: MemberId, config: NodeConfig) -> MemberStepResult:
     """Restart the member from its disk."""
-    stable = recovered(member.disk)
+    stable = recover_stable_state(member.disk)
     node = start_node(member_id, config, stable)
-    state = _booted(member_id, stable, member.saved, member.application)
-    memory = Memory(node, state=state)
+    state = _boot_application(member_id, stable, member.saved, member.application)
+    memory = VolatileState(node, state=state)
     disk = Disk(stable, stable)
-    doing = _Doing(Member(disk, memory, member.saved, member.application))
+    doing = _MemberDraft(Member(disk, memory, member.saved, member.application))
     doing.seen.append(Restarted(member_id, stable.snapshot))
     doing.take(node, node)
     return doing.outcome()
 
 
-def crash_member(member: Member, member_id: MemberId, kept: str) -> Outcome:
-    """Crash the member, discarding its memory. For ``kept``, see :func:`left_after_crash`."""
-    disk = left_after_crash(member.disk, kept)
-    return Outcome(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
+def crash_member(member: Member, member_id: MemberId, kept: str) -> MemberStepResult:
+    """Crash the member, discarding its memory. For ``kept``, see :func:`disk_after_crash`."""
+    disk = disk_after_crash(member.disk, kept)
+    return MemberStepResult(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
 
 
-def tear_member(member: Member, member_id: MemberId) -> Outcome:
+def crash_with_torn_write(member: Member, member_id: MemberId) -> MemberStepResult:
     """Crash the member in the middle of writing its last new entry."""
-    disk = torn_by_crash(member.disk)
-    return Outcome(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
+    disk = disk_after_torn_write(member.disk)
+    return MemberStepResult(evolve(member, disk=disk, memory=None), (), (Crashed(member_id),))
 
 
-def snapshot_of(member: Member) -> Snapshot:
+def take_member_snapshot(member: Member) -> Snapshot:
     """Return a snapshot of the application state and configuration at the applied index."""
     memory = member.memory
     assert memory is not None
-    return _snapshot(memory, member.application)
+    return _build_snapshot(memory, member.application)
 
 
-def _snapshot(memory: Memory, application: Application) -> Snapshot:
+def _build_snapshot(memory: VolatileState, application: Application) -> Snapshot:
     node = memory.node
     term = node.log.term_at(node.applied)
     assert term is not None
     return Snapshot(node.applied, term, node.configuration, application.snapshot(memory.state))
 
 
-class _Doing:
+class _MemberDraft:
     """Mutable working copy of a member during one step, with the messages and observations so
     far.
     """
@@ -228,22 +245,22 @@ class _Doing:
         assert member.memory is not None
         self.member = member
         self.disk = member.disk
-        self.memory: Memory = member.memory
+        self.memory: VolatileState = member.memory
         self.id = member.memory.node.id
         self.sent: list[Message] = []
         self.seen: list[Observation] = []
 
-    def outcome(self) -> Outcome:
+    def outcome(self) -> MemberStepResult:
         """Return the result of the step."""
         before = self.member
         if self.memory is before.memory and self.disk is before.disk:
-            return Outcome(before, tuple(self.sent), tuple(self.seen))
+            return MemberStepResult(before, tuple(self.sent), tuple(self.seen))
         member = Member(self.disk, self.memory, before.saved, before.application)
-        return Outcome(member, tuple(self.sent), tuple(self.seen))
+        return MemberStepResult(member, tuple(self.sent), tuple(self.seen))
 
     def handled(self, before: Node, given: Message, after: Node) -> Node:
         """Return ``after``, recording a ``Handled`` observation in the standalone Raft model."""
-        if type(self.member.application) is ValueList:
+        if type(self.member.application) is ValueListApplication:
             self.seen.append(Handled(before, given, after))
         return after
 
@@ -255,18 +272,18 @@ class _Doing:
 
     def take(self, before: Node, node: Node) -> None:
         """Take and process the Ready for the change from ``before`` to ``node``."""
-        self.seen += progress_between(before, node)
+        self.seen += node_change_observations(before, node)
         raw = RawNode(node, soft_state(before), hard_state(before))
         if not has_ready(raw):
             self.memory = evolve(self.memory, node=node)
             return
         ready, raw = take_ready(raw)
-        at_once, waiting = _sorted(ready, raw)
+        at_once, waiting = _split_ready_messages(ready, raw)
         memory = evolve(self.memory, node=raw.node)
         at_once = [self._with_current_state(each, memory) for each in at_once]
         if ready.snapshot is not None:
             # The snapshot covers all entries waiting to be applied, so their size is released.
-            node = evolve(raw.node, applying=Applying(raw.node.applying.index))
+            node = evolve(raw.node, applying=ApplyProgress(raw.node.applying.index))
             memory = evolve(memory, node=node, to_apply=())
         elif ready.committed_entries:
             memory = evolve(memory, to_apply=memory.to_apply + ready.committed_entries)
@@ -277,11 +294,11 @@ class _Doing:
             self._ask(ready, waiting)
         else:
             if ready.hard_state is not None:  # only the commit index, which may be lost
-                self.disk = Disk(self.disk.synced, with_ready(self.disk.written, ready))
+                self.disk = Disk(self.disk.synced, save_ready(self.disk.written, ready))
             at_once += waiting
         self._send(at_once)
 
-    def _with_current_state(self, message: Message, memory: Memory) -> Message:
+    def _with_current_state(self, message: Message, memory: VolatileState) -> Message:
         """Give a MsgSnap a snapshot of the applied state, which is never older than the node's.
 
         The receiver may have become a member since the last snapshot was saved (etcdserver
@@ -289,12 +306,12 @@ class _Doing:
         """
         if message.type is not MessageType.SNAP:
             return message
-        return evolve(message, snapshot=_snapshot(memory, self.member.application))
+        return evolve(message, snapshot=_build_snapshot(memory, self.member.application))
 
     def _confirm(self, ready: Ready) -> None:
         """Pass the confirmed reads and their read indexes to the application."""
         memory, node = self.memory, self.memory.node
-        on_lease = node.config.read_only is ReadOnly.LEASE_BASED
+        on_lease = node.config.read_only is ReadOnlyOption.LEASE_BASED
         contexts = [each.context for each in ready.read_states]
         self.seen.extend(
             ReadConfirmed(self.id, each.context, each.index, node.term, on_lease)
@@ -309,12 +326,14 @@ class _Doing:
         """Queue a disk write for the Ready, holding back ``waiting`` until it is synced."""
         disk, memory = self.disk, self.memory
         writes = memory.writes
-        wanted = with_ready(writes[-1].stable if writes else disk.written, ready)
+        wanted = save_ready(writes[-1].stable if writes else disk.written, ready)
         if not memory.node.config.async_storage_writes:
-            held = _latest(writes[0].messages, waiting) if writes else tuple(waiting)
-            writes = (Write(wanted, held),)
+            held = (
+                _merge_waiting_messages(writes[0].messages, waiting) if writes else tuple(waiting)
+            )
+            writes = (PendingWrite(wanted, held),)
         else:
-            writes = (*writes, Write(wanted, tuple(waiting)))
+            writes = (*writes, PendingWrite(wanted, tuple(waiting)))
         self.disk = Disk(disk.synced, writes[0].stable)
         self.memory = evolve(memory, writes=writes)
 
@@ -331,7 +350,7 @@ class _Doing:
         self.memory = memory
         self._send(done.messages)
 
-    def _installed(self, memory: Memory, snapshot: Snapshot) -> Memory:
+    def _installed(self, memory: VolatileState, snapshot: Snapshot) -> VolatileState:
         """Restore the application's state from ``snapshot``."""
         node = evolve(memory.node, snapshot=snapshot)
         state = self.member.application.restore(memory.state, snapshot)
@@ -342,12 +361,14 @@ class _Doing:
         own: list[Message] = []
         for message in messages:
             (own if message.target == self.id else self.sent).append(message)
-            if is_promise(message):
+            if is_ack_or_granted_vote(message):
                 self.seen.append(Promised(self.id, message))
         if not own:
             return
         if self.memory.node.config.async_storage_writes:
-            self.memory = evolve(self.memory, told=(*self.memory.told, *own))
+            self.memory = evolve(
+                self.memory, storage_responses=(*self.memory.storage_responses, *own)
+            )
         else:
             self._hear(own)
 
@@ -359,8 +380,8 @@ class _Doing:
 
     def hear_disk(self) -> None:
         """Deliver all pending storage responses to the node."""
-        responses = self.memory.told
-        self.memory = evolve(self.memory, told=())
+        responses = self.memory.storage_responses
+        self.memory = evolve(self.memory, storage_responses=())
         self._hear(responses)
 
     def apply(self) -> None:
@@ -378,7 +399,7 @@ class _Doing:
         self.absorb(node)
 
 
-def _sorted(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
+def _split_ready_messages(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
     """Split a Ready's messages into those to send now and those that wait for its writes."""
     at_once: list[Message] = []
     waiting: list[Message] = []
@@ -387,7 +408,7 @@ def _sorted(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
             for response in message.responses:
                 (waiting if waits_for_sync(response) else at_once).append(response)
         elif message.type is not MessageType.STORAGE_APPLY:
-            held = not leaves_at_once(message, raw.node.config)
+            held = not can_send_before_sync(message, raw.node.config)
             (waiting if held else at_once).append(message)
     for message in raw.steps_on_advance:
         if message.type is not MessageType.STORAGE_APPLY_RESP:
@@ -395,7 +416,7 @@ def _sorted(ready: Ready, raw: RawNode) -> tuple[list[Message], list[Message]]:
     return at_once, waiting
 
 
-def _latest(held: tuple[Message, ...], more: list[Message]) -> tuple[Message, ...]:
+def _merge_waiting_messages(held: tuple[Message, ...], more: list[Message]) -> tuple[Message, ...]:
     """Merge waiting messages, dropping superseded MsgStorageAppendResp that carry no snapshot."""
     if any(message.type is MessageType.STORAGE_APPEND_RESP for message in more):
         held = tuple(

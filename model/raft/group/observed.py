@@ -71,7 +71,7 @@ class Committed(Observation):
     entries: tuple[Entry, ...]
 
     def sentence(self) -> str:
-        return f"member {self.member} commits {_entries(self.entries)}"
+        return f"member {self.member} commits {_describe_entries(self.entries)}"
 
 
 @frozen
@@ -82,7 +82,7 @@ class Applied(Observation):
     entries: tuple[Entry, ...]
 
     def sentence(self) -> str:
-        return f"member {self.member} applies {_entries(self.entries)}"
+        return f"member {self.member} applies {_describe_entries(self.entries)}"
 
 
 @frozen
@@ -138,7 +138,7 @@ class Restored(Observation):
 
 
 @frozen
-class Ticked(Observation):
+class ClockTicked(Observation):
     """``member``'s clock advanced to ``clock`` ticks. Emitted only if clock skew is bounded."""
 
     member: MemberId
@@ -159,12 +159,12 @@ class Restarted(Observation):
         return f"member {self.member} is running again"
 
 
-def _entries(entries: tuple[Entry, ...]) -> str:
+def _describe_entries(entries: tuple[Entry, ...]) -> str:
     noun = "entry" if len(entries) == 1 else "entries"
     return f"{noun} {', '.join(entry.sentence() for entry in entries)}"
 
 
-def progress_between(before: Node, after: Node) -> list[Observation]:
+def node_change_observations(before: Node, after: Node) -> list[Observation]:
     """Return the observations implied by a node's change: a new leader, committed entries."""
     seen: list[Observation] = []
     if after.role is Role.LEADER and before.role is not Role.LEADER:

@@ -3,11 +3,17 @@
 from __future__ import annotations
 
 from wavetank.model.interface import Rule, Transition
-from wavetank.model.raft.group.actions import Moved, OfMember, bounded, cannot_ask, proposed
-from wavetank.model.raft.group.group import RaftGroup, became
-from wavetank.model.raft.group.member import read_asked
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    bounded_rule,
+    submit_proposal,
+    why_not_handle_request,
+)
+from wavetank.model.raft.group.group import RaftGroup, apply_member_outcome
+from wavetank.model.raft.group.member import request_read_index
 from wavetank.model.raft.group.observed import ReadInvoked
-from wavetank.model.raft.log import unplaced
+from wavetank.model.raft.log import new_proposal_entry
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
@@ -20,13 +26,13 @@ class Propose(OfMember):
         return f"a client proposes a value to member {self.member}"
 
 
-def propose_value(group: RaftGroup, action: Propose) -> Moved:
+def propose_value(group: RaftGroup, action: Propose) -> GroupTransition:
     before, sizes = group.used.get("proposals", 0), group.config.value_sizes
     value = str(before + 1).ljust(sizes[before % len(sizes)], ".") if sizes else f"v{before + 1}"
-    return proposed(group, "proposals", action.member, unplaced(value))
+    return submit_proposal(group, "proposals", action.member, new_proposal_entry(value))
 
 
-PROPOSE: Rule[RaftGroup] = bounded(Propose, propose_value, "proposals", weight=6)
+PROPOSE_RULE: Rule[RaftGroup] = bounded_rule(Propose, propose_value, "proposals", weight=6)
 
 
 @frozen
@@ -37,18 +43,20 @@ class ReadIndex(OfMember):
         return f"a client sends a linearizable read to member {self.member}"
 
 
-def _ask(group: RaftGroup, member_id: MemberId, read: str, context: str) -> Moved:
-    outcome = read_asked(group.members[member_id], read, context)
-    moved = became(group.use("reads"), member_id, outcome)
-    return Transition(moved.world, (ReadInvoked(member_id, context), *moved.observed))
+def _submit_read(group: RaftGroup, member_id: MemberId, read: str, context: str) -> GroupTransition:
+    outcome = request_read_index(group.members[member_id], read, context)
+    moved = apply_member_outcome(group.use("reads"), member_id, outcome)
+    return Transition(moved.state, (ReadInvoked(member_id, context), *moved.observed))
 
 
-def read_at(group: RaftGroup, action: ReadIndex) -> Moved:
+def start_linearizable_read(group: RaftGroup, action: ReadIndex) -> GroupTransition:
     read = f"r{group.used.get('reads', 0) + 1}"
-    return _ask(group, action.member, read, read)
+    return _submit_read(group, action.member, read, read)
 
 
-READ_INDEX: Rule[RaftGroup] = bounded(ReadIndex, read_at, "reads", weight=4)
+READ_INDEX_RULE: Rule[RaftGroup] = bounded_rule(
+    ReadIndex, start_linearizable_read, "reads", weight=4
+)
 
 
 @frozen
@@ -59,13 +67,13 @@ class RetryRead(OfMember):
         return f"member {self.member} retries its oldest pending read"
 
 
-def _cannot_retry(group: RaftGroup, action: RetryRead) -> str | None:
+def _why_not_retry_read(group: RaftGroup, action: RetryRead) -> str | None:
     memory = group.members[action.member].memory
     if memory is None:
         return f"member {action.member} is down"
     if not memory.asked:
         return f"member {action.member} has no pending read"
-    return cannot_ask(group, action, "reads")
+    return why_not_handle_request(group, action, "reads")
 
 
 def retry_context(read: str, context: str, number: int) -> str:
@@ -77,14 +85,14 @@ def retry_context(read: str, context: str, number: int) -> str:
     return f"{read}.{number}"
 
 
-def retry_read(group: RaftGroup, action: RetryRead) -> Moved:
+def retry_read(group: RaftGroup, action: RetryRead) -> GroupTransition:
     memory = group.members[action.member].memory
     assert memory is not None
     read, context = next(iter(memory.asked.items()))
     again = retry_context(read, context, group.used.get("reads", 0) + 1)
-    return _ask(group, action.member, read, again)
+    return _submit_read(group, action.member, read, again)
 
 
-RETRY_READ: Rule[RaftGroup] = bounded(
-    RetryRead, retry_read, "reads", why_not=_cannot_retry, weight=4
+RETRY_READ_RULE: Rule[RaftGroup] = bounded_rule(
+    RetryRead, retry_read, "reads", why_not=_why_not_retry_read, weight=4
 )

@@ -4,10 +4,21 @@ from __future__ import annotations
 
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Rule, Schedule, Steps
-from wavetank.model.raft.group.actions import Moved, OfMember, allowed, members, why_spent
-from wavetank.model.raft.group.disk import Disk, compacted
-from wavetank.model.raft.group.group import RaftGroup, became, give
-from wavetank.model.raft.group.member import Local, Member, Outcome, snapshot_of
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    member_domains,
+    nonzero_limit_predicate,
+    why_limit_reached,
+)
+from wavetank.model.raft.group.disk import Disk, snapshot_and_compact
+from wavetank.model.raft.group.group import RaftGroup, apply_member_outcome, deliver_member_input
+from wavetank.model.raft.group.member import (
+    LocalInput,
+    Member,
+    MemberStepResult,
+    take_member_snapshot,
+)
 from wavetank.model.raft.snapshot import compact
 from wavetank.model.values import frozen
 
@@ -23,18 +34,20 @@ class Sync(OfMember):
         return f"member {self.member} syncs its disk"
 
 
-def _cannot_sync(group: RaftGroup, action: Sync) -> str | None:
+def _why_not_sync_disk(group: RaftGroup, action: Sync) -> str | None:
     member: Member = group.members[action.member]
     if member.memory is None:
         return f"member {action.member} is down"
     return None if member.memory.writes else f"member {action.member} has nothing to sync"
 
 
-def sync_member(group: RaftGroup, action: Sync) -> Moved:
-    return give(group, action.member, Local.SYNC)
+def sync_member_disk(group: RaftGroup, action: Sync) -> GroupTransition:
+    return deliver_member_input(group, action.member, LocalInput.SYNC)
 
 
-SYNC: Rule[RaftGroup] = Rule(Sync, sync_member, members, _cannot_sync, weight=16)
+SYNC_DISK_RULE: Rule[RaftGroup] = Rule(
+    Sync, sync_member_disk, member_domains, _why_not_sync_disk, weight=16
+)
 
 
 @frozen
@@ -45,22 +58,26 @@ class HearDisk(OfMember):
         return f"member {self.member} receives the responses from its asynchronous storage"
 
 
-def _cannot_hear(group: RaftGroup, action: HearDisk) -> str | None:
+def _why_no_storage_responses(group: RaftGroup, action: HearDisk) -> str | None:
     memory = group.members[action.member].memory
     if memory is None:
         return f"member {action.member} is down"
-    return None if memory.told else f"member {action.member} has no pending storage responses"
+    return (
+        None
+        if memory.storage_responses
+        else f"member {action.member} has no pending storage responses"
+    )
 
 
-def hear_member(group: RaftGroup, action: HearDisk) -> Moved:
-    return give(group, action.member, Local.HEAR_DISK)
+def receive_storage_responses(group: RaftGroup, action: HearDisk) -> GroupTransition:
+    return deliver_member_input(group, action.member, LocalInput.HEAR_DISK)
 
 
-HEAR_DISK: Rule[RaftGroup] = Rule(
+STORAGE_RESPONSES_RULE: Rule[RaftGroup] = Rule(
     HearDisk,
-    hear_member,
-    members,
-    _cannot_hear,
+    receive_storage_responses,
+    member_domains,
+    _why_no_storage_responses,
     weight=12,
     allowed=lambda group: group.config.async_storage_writes,
 )
@@ -74,7 +91,7 @@ class ApplyEntry(OfMember):
         return f"member {self.member} applies its next committed entry"
 
 
-def _cannot_apply(group: RaftGroup, action: OfMember) -> str | None:
+def _why_not_apply(group: RaftGroup, action: OfMember) -> str | None:
     member: Member = group.members[action.member]
     if member.memory is None:
         return f"member {action.member} is down"
@@ -85,11 +102,13 @@ def _cannot_apply(group: RaftGroup, action: OfMember) -> str | None:
     )
 
 
-def apply_entry(group: RaftGroup, action: ApplyEntry) -> Moved:
-    return give(group, action.member, Local.APPLY)
+def apply_entry(group: RaftGroup, action: ApplyEntry) -> GroupTransition:
+    return deliver_member_input(group, action.member, LocalInput.APPLY)
 
 
-APPLY_ENTRY: Rule[RaftGroup] = Rule(ApplyEntry, apply_entry, members, _cannot_apply, weight=0)
+APPLY_ENTRY_RULE: Rule[RaftGroup] = Rule(
+    ApplyEntry, apply_entry, member_domains, _why_not_apply, weight=0
+)
 
 
 @frozen
@@ -100,14 +119,16 @@ class Apply(OfMember):
         return f"member {self.member} applies its committed entries"
 
 
-def apply_member(group: RaftGroup, action: Apply) -> Steps[RaftGroup]:
+def apply_committed_entries(group: RaftGroup, action: Apply) -> Steps[RaftGroup]:
     """Apply the pending entries one by one, excluding any that are committed meanwhile."""
     memory = group.members[action.member].memory
     for _ in () if memory is None else memory.to_apply:
         group = yield ApplyEntry(action.member)
 
 
-APPLY: Schedule[RaftGroup] = Schedule(Apply, apply_member, members, _cannot_apply, weight=4)
+APPLY_COMMITTED_SCHEDULE: Schedule[RaftGroup] = Schedule(
+    Apply, apply_committed_entries, member_domains, _why_not_apply, weight=4
+)
 
 
 @frozen
@@ -118,41 +139,41 @@ class Compact(OfMember):
         return f"member {self.member} saves a snapshot and compacts its log"
 
 
-def _cannot_compact(group: RaftGroup, action: Compact) -> str | None:
+def _why_not_compact(group: RaftGroup, action: Compact) -> str | None:
     member: Member = group.members[action.member]
     memory = member.memory
     if memory is None:
         return f"member {action.member} is down"
     if group.used.get("snapshots", 0) >= group.config.snapshots:
         return f"the run has reached its limit (snapshots={group.config.snapshots})"
-    if memory.writes or memory.told:
+    if memory.writes or memory.storage_responses:
         return f"member {action.member} has a disk write in progress"
     if memory.node.applied <= memory.node.snapshot.index:
         return f"member {action.member} has applied nothing since its last snapshot"
     return None
 
 
-def compact_log(group: RaftGroup, action: Compact) -> Moved:
+def compact_log(group: RaftGroup, action: Compact) -> GroupTransition:
     """Save a snapshot and compact the log in one step, since the snapshot is synced first."""
     member = group.members[action.member]
     memory = member.memory
     assert memory is not None
-    snapshot = snapshot_of(member)
+    snapshot = take_member_snapshot(member)
     node = compact(memory.node, snapshot, snapshot.index - group.config.snapshot_catch_up_entries)
     disk = Disk(
-        compacted(member.disk.synced, snapshot, node.log.compacted),
-        compacted(member.disk.written, snapshot, node.log.compacted),
+        snapshot_and_compact(member.disk.synced, snapshot, node.log.compacted),
+        snapshot_and_compact(member.disk.written, snapshot, node.log.compacted),
     )
-    outcome = Outcome(evolve(member, disk=disk, memory=evolve(memory, node=node)))
-    return became(group.use("snapshots"), action.member, outcome)
+    outcome = MemberStepResult(evolve(member, disk=disk, memory=evolve(memory, node=node)))
+    return apply_member_outcome(group.use("snapshots"), action.member, outcome)
 
 
-COMPACT: Rule[RaftGroup] = Rule(
+COMPACT_LOG_RULE: Rule[RaftGroup] = Rule(
     Compact,
     compact_log,
-    members,
-    _cannot_compact,
+    member_domains,
+    _why_not_compact,
     weight=2,
-    candidates=lambda group: None if why_spent(group, "snapshots") is None else (),
-    allowed=allowed("snapshots"),
+    candidates=lambda group: None if why_limit_reached(group, "snapshots") is None else (),
+    allowed=nonzero_limit_predicate("snapshots"),
 )

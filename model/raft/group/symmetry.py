@@ -13,12 +13,12 @@ from typing import Any
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.member import Memory
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.renaming import Symmetry
 from wavetank.model.semantic_types import MemberId
 
 
-def anonymous(memory: Memory) -> Memory:
+def normalize_id_dependent_state(memory: VolatileState) -> VolatileState:
     """Return a member's memory with the id-dependent parts normalized."""
     writes = tuple(
         evolve(write, messages=tuple(sorted(write.messages, key=lambda sent: sent.target)))
@@ -28,13 +28,13 @@ def anonymous(memory: Memory) -> Memory:
     return evolve(memory, node=node, writes=writes)
 
 
-def of_members(group_of: Callable[[Any], RaftGroup]) -> Symmetry:
+def member_symmetry(group_of: Callable[[Any], RaftGroup]) -> Symmetry:
     """Return the member symmetry of the Raft group that ``group_of`` extracts from a state."""
     return Symmetry(
         "members",
         MemberId,
         lambda start: group_of(start).ids,
-        lambda start: {Memory: anonymous},
+        lambda start: {VolatileState: normalize_id_dependent_state},
         unless=("tick", "raft.tick"),
         blurs=("timeout", "messages"),
     )

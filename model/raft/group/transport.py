@@ -3,8 +3,14 @@
 from __future__ import annotations
 
 from wavetank.model.interface import Rule
-from wavetank.model.raft.group.actions import Moved, OfMember, allowed, links, message_to
-from wavetank.model.raft.group.group import RaftGroup, give
+from wavetank.model.raft.group.actions import (
+    GroupTransition,
+    OfMember,
+    link_domains,
+    new_message,
+    nonzero_limit_predicate,
+)
+from wavetank.model.raft.group.group import RaftGroup, deliver_member_input
 from wavetank.model.raft.message import MessageType
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.progress import Progress, ProgressState
@@ -12,14 +18,16 @@ from wavetank.model.semantic_types import MemberId
 from wavetank.model.values import frozen
 
 
-def _somebody_leads(group: RaftGroup) -> bool:
+def _has_leader(group: RaftGroup) -> bool:
     return any(
         member.memory is not None and member.memory.node.role is Role.LEADER
         for member in group.members.values()
     )
 
 
-def _progress(group: RaftGroup, action: ReportUnreachable | ReportSnapshot) -> Progress | None:
+def _target_progress(
+    group: RaftGroup, action: ReportUnreachable | ReportSnapshot
+) -> Progress | None:
     node = group.node(action.member)
     if node is None or node.role is not Role.LEADER:
         return None
@@ -40,8 +48,8 @@ class ReportUnreachable(OfMember):
         )
 
 
-def _cannot_report_unreachable(group: RaftGroup, action: ReportUnreachable) -> str | None:
-    progress = _progress(group, action)
+def _why_not_report_unreachable(group: RaftGroup, action: ReportUnreachable) -> str | None:
+    progress = _target_progress(group, action)
     if progress is None or progress.state is not ProgressState.REPLICATE:
         return f"member {action.member} is not replicating to member {action.target}"
     reachable = (
@@ -51,18 +59,18 @@ def _cannot_report_unreachable(group: RaftGroup, action: ReportUnreachable) -> s
     return f"member {action.target} is reachable" if reachable else None
 
 
-def report_unreachable(group: RaftGroup, action: ReportUnreachable) -> Moved:
-    message = message_to(MessageType.UNREACHABLE, action.target, action.member)
-    return give(group, action.member, message)
+def report_unreachable(group: RaftGroup, action: ReportUnreachable) -> GroupTransition:
+    message = new_message(MessageType.UNREACHABLE, action.target, action.member)
+    return deliver_member_input(group, action.member, message)
 
 
-REPORT_UNREACHABLE: Rule[RaftGroup] = Rule(
+REPORT_UNREACHABLE_RULE: Rule[RaftGroup] = Rule(
     ReportUnreachable,
     report_unreachable,
-    links,
-    _cannot_report_unreachable,
+    link_domains,
+    _why_not_report_unreachable,
     weight=1,
-    candidates=lambda group: None if _somebody_leads(group) else (),
+    candidates=lambda group: None if _has_leader(group) else (),
 )
 
 
@@ -84,12 +92,12 @@ class ReportSnapshot(OfMember):
         )
 
 
-def _cannot_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | None:
+def _why_not_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | None:
     node = group.node(action.member)
     may_have_sent = node is not None and node.role is Role.LEADER and node.log.compacted > 0
     if group.config.late_reports and may_have_sent and action.target != action.member:
         return None
-    progress = _progress(group, action)
+    progress = _target_progress(group, action)
     if progress is None or progress.state is not ProgressState.SNAPSHOT:
         return f"member {action.member} has not sent a snapshot to member {action.target}"
     flying = group.network.waiting(action.member, action.target)
@@ -98,17 +106,17 @@ def _cannot_report_snapshot(group: RaftGroup, action: ReportSnapshot) -> str | N
     return None
 
 
-def report_snapshot(group: RaftGroup, action: ReportSnapshot) -> Moved:
-    message = message_to(MessageType.SNAP_STATUS, action.target, action.member, reject=action.lost)
-    return give(group, action.member, message)
+def report_snapshot(group: RaftGroup, action: ReportSnapshot) -> GroupTransition:
+    message = new_message(MessageType.SNAP_STATUS, action.target, action.member, reject=action.lost)
+    return deliver_member_input(group, action.member, message)
 
 
-REPORT_SNAPSHOT: Rule[RaftGroup] = Rule(
+REPORT_SNAPSHOT_RULE: Rule[RaftGroup] = Rule(
     ReportSnapshot,
     report_snapshot,
-    lambda group: (*links(group), (False, True)),
-    _cannot_report_snapshot,
+    lambda group: (*link_domains(group), (False, True)),
+    _why_not_report_snapshot,
     weight=2,
-    candidates=lambda group: None if _somebody_leads(group) else (),
-    allowed=allowed("snapshots"),
+    candidates=lambda group: None if _has_leader(group) else (),
+    allowed=nonzero_limit_predicate("snapshots"),
 )

@@ -11,7 +11,7 @@ from wavetank.checks.runner import check
 from wavetank.cli import main
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.initial_objects import as_installed
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 
 ERROR, WARNING, NOTE = Severity.WRONG, Severity.WARNING, Severity.NOTE
 RBAC = "rbac.authorization.k8s.io/v1"
@@ -69,7 +69,7 @@ def webhook(name="web", resources="pods", verb="CREATE", space="shop", group="",
     return obj(version, kind, name, "", webhooks=[hook | fields])
 
 
-def excluding(*names):
+def excluding_namespaces(*names):
     term = {"key": "kubernetes.io/metadata.name", "operator": "NotIn", "values": list(names)}
     return {"namespaceSelector": {"matchExpressions": [term]}}
 
@@ -102,7 +102,7 @@ def write(tmp_path, objects):
 
 
 def findings(tmp_path, objects):
-    manifests = as_installed(read_manifests([write(tmp_path, objects)]))
+    manifests = without_finished_and_hooks(read_manifests([write(tmp_path, objects)]))
     config = build_kube_config(manifests)[0]
     modules = (pod_security, rbac, readiness_gates, webhooks)
     static = [found for m in modules for rule in m.STATIC_CHECKS for found in rule(manifests)]
@@ -110,7 +110,7 @@ def findings(tmp_path, objects):
     return [reproduce_finding(each, config) for each in (*static, *suspected)]
 
 
-def gated(gate="example.com/warm"):
+def gated_deployment(gate="example.com/warm"):
     return deployment(readinessGates=[{"conditionType": gate}])
 
 
@@ -208,12 +208,12 @@ FAULTS = {
         "only in namespace shop",
     ),
     "gate of another TargetGroupBinding": (
-        [gated("target-health.elbv2.k8s.aws/old"), service(), target_group()],
+        [gated_deployment("target-health.elbv2.k8s.aws/old"), service(), target_group()],
         WARNING,
         "that of its Service is web",
     ),
     "gate of a TargetGroupBinding for nodes": (
-        [gated("target-health.elbv2.k8s.aws/web"), service(), target_group("instance")],
+        [gated_deployment("target-health.elbv2.k8s.aws/web"), service(), target_group("instance")],
         WARNING,
         "targetType: instance",
     ),
@@ -259,19 +259,19 @@ FAULTS = {
     ),
     "cycle": (
         [
-            *(*SERVED, webhook(**excluding("shop"))),
-            *(*OTHER, webhook("other", space="policy", **excluding("policy"))),
+            *(*SERVED, webhook(**excluding_namespaces("shop"))),
+            *(*OTHER, webhook("other", space="policy", **excluding_namespaces("policy"))),
         ],
         ERROR,
         "each other",
     ),
     "leases": (
-        [*SERVED, webhook(resources="*", verb="*", group="*", **excluding("shop"))],
+        [*SERVED, webhook(resources="*", verb="*", group="*", **excluding_namespaces("shop"))],
         WARNING,
         "Leases in kube-system",
     ),
-    "unknown gate": ([gated()], WARNING, "example.com/warm"),
-    "gate on Ready": ([gated("Ready")], ERROR, "their own readiness"),
+    "unknown gate": ([gated_deployment()], WARNING, "example.com/warm"),
+    "gate on Ready": ([gated_deployment("Ready")], ERROR, "their own readiness"),
     "closed in a dump": ([dumped_pod("a"), dumped_pod("b")], ERROR, "2 of 2 pods"),
     "closed for one pod": ([dumped_pod("a"), dumped_pod("b", *OPEN)], WARNING, "1 of 2 pods"),
 }
@@ -302,20 +302,23 @@ CORRECT = {
         operator("--watch-namespace=team"),
     ],
     "fails open": [deployment(), webhook("gone", failurePolicy="Ignore")],
-    "own namespace excluded": [*SERVED, webhook(resources="pods/*", **excluding("shop"))],
+    "own namespace excluded": [
+        *SERVED,
+        webhook(resources="pods/*", **excluding_namespaces("shop")),
+    ],
     "labelled pods only": [*SERVED, webhook(objectSelector={"matchLabels": {"inject": "yes"}})],
     "chain": [
-        *(*SERVED, webhook(**excluding("shop", "policy"))),
-        *(*OTHER, webhook("other", space="policy", **excluding("policy"))),
+        *(*SERVED, webhook(**excluding_namespaces("shop", "policy"))),
+        *(*OTHER, webhook("other", space="policy", **excluding_namespaces("policy"))),
     ],
-    "well-known gate": [gated("target-health.elbv2.k8s.aws/web")],
-    "bound gate": [gated("target-health.elbv2.k8s.aws/web"), service(), target_group()],
+    "well-known gate": [gated_deployment("target-health.elbv2.k8s.aws/web")],
+    "bound gate": [gated_deployment("target-health.elbv2.k8s.aws/web"), service(), target_group()],
     "account that an operator creates": [
         *(account(), role(), binding(subject=("shop", "logs-collector"))),
         obj("example.com/v1", "Collector", "logs", spec={}),
     ],
     "included controller": [
-        gated(),
+        gated_deployment(),
         account(),
         role("pods/status", "patch"),
         binding(),

@@ -5,8 +5,8 @@ import pytest
 from tests.checks.upgrade_inputs import obj, service, template, workload, write
 from wavetank.checks.findings import Severity
 from wavetank.checks.reproduction import reproduce_finding
-from wavetank.checks.rules.port_clashes import suspect_port_clashes
-from wavetank.checks.rules.quorums import suspect_quorums
+from wavetank.checks.rules.port_clashes import check_container_port_conflicts
+from wavetank.checks.rules.quorums import check_quorum_deadlocks
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
 
@@ -14,7 +14,7 @@ ROUTES = "cluster { routes: [nats://web-0.web:6222, nats://web-1.web:6222] }"
 JETSTREAM = f"jetstream {{ store_dir: /data }}\n{ROUTES}"
 
 
-def confirmed(folder, rule, *objects):
+def confirmed_findings(folder, rule, *objects):
     manifests = read_manifests([write(folder, "input", objects)])
     found = (reproduce_finding(each, build_kube_config(manifests)[0]) for each in rule(manifests))
     return [each for each in found if each.shown is not None]
@@ -34,7 +34,7 @@ def test_a_sidecar_serves_a_port_that_it_does_not_declare(tmp_path, settings, pr
     pods = template()
     probes = {probe: {"httpGet": {"port": 8080}}} if probe else {}
     pods["spec"]["containers"].insert(0, {"name": "side", "image": "s:1", **settings, **probes})
-    found = confirmed(tmp_path, suspect_port_clashes, workload(pods=pods))
+    found = confirmed_findings(tmp_path, check_container_port_conflicts, workload(pods=pods))
     expected = Severity.WRONG, "move container side to another port"
     assert [(each.weight, each.suggestion) for each in found] == [expected] * clashes
 
@@ -57,9 +57,9 @@ def test_jetstream_needs_a_quorum(tmp_path, text, probe, path, policy, deadlocks
         volumeMounts=[{"name": "c", "mountPath": "/etc/nats"}],
         **{"readinessProbe": None, probe: {"httpGet": {"path": path, "port": 8222}}},
     )
-    found = confirmed(
+    found = confirmed_findings(
         tmp_path,
-        suspect_quorums,
+        check_quorum_deadlocks,
         obj("ConfigMap", "nats", data={"nats.conf": text}),
         service(clusterIP="None", publishNotReadyAddresses=True),
         workload(kind="StatefulSet", pods=pods, serviceName="web", podManagementPolicy=policy),

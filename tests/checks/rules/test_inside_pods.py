@@ -3,9 +3,9 @@
 import pytest
 
 from tests.checks.small_inputs import (
+    behaviour_annotations,
     budget,
     container,
-    declares,
     findings,
     is_reproduced,
     job,
@@ -17,7 +17,7 @@ from tests.checks.small_inputs import (
 )
 
 
-def shell(script, name="main", **fields):
+def shell_container(script, name="main", **fields):
     return container(name, command=["sh", "-c", script], **fields)
 
 
@@ -31,14 +31,19 @@ SERVER = container(
     ("manifest", "expected"),
     [
         (job(container(), PROXY), "wrong"),
-        (job(container(), shell("tail -F /log/out", "logs"), cron={}), "wrong"),
-        (job(container(), SERVER, annotations=declares(main="ends_after=5")), "wrong"),
+        (job(container(), shell_container("tail -F /log/out", "logs"), cron={}), "wrong"),
+        (job(container(), SERVER, annotations=behaviour_annotations(main="ends_after=5")), "wrong"),
         (job(container(), SERVER), "warning"),
         (job(container(), container("postgres")), "warning"),
         (job(container(), container("postgres", command=["pg_dump"])), None),
         (job(container(), pod={"initContainers": [PROXY | {"restartPolicy": "Always"}]}), None),
-        (job(shell("work; curl -XPOST localhost:9091/quitquitquit"), PROXY), None),
-        (job(container(), shell("while true; do [ -f /done ] && exit; done", "sidecar")), None),
+        (job(shell_container("work; curl -XPOST localhost:9091/quitquitquit"), PROXY), None),
+        (
+            job(
+                container(), shell_container("while true; do [ -f /done ] && exit; done", "sidecar")
+            ),
+            None,
+        ),
         (job(container(), container("upload")), None),
     ],
 )
@@ -46,7 +51,7 @@ def test_sidecars_of_jobs(manifest, expected):
     assert severity("job-sidecar-never-exits", manifest) == expected
 
 
-RUN = declares(main="ends_after=125")
+RUN = behaviour_annotations(main="ends_after=125")
 EVERY_TWO_MINUTES = {"schedule": "*/2 * * * *", "concurrencyPolicy": "Replace"}
 
 
@@ -58,8 +63,8 @@ EVERY_TWO_MINUTES = {"schedule": "*/2 * * * *", "concurrencyPolicy": "Replace"}
         (job(annotations=RUN, pod={"activeDeadlineSeconds": 60}), "wrong"),
         (job(annotations=RUN, activeDeadlineSeconds=300, completions=6, parallelism=2), "wrong"),
         (job(annotations=RUN, activeDeadlineSeconds=300, completions=6, parallelism=3), None),
-        (job(shell("prepare && sleep 2h"), activeDeadlineSeconds=3600), "wrong"),
-        (job(shell("work || sleep 2h"), activeDeadlineSeconds=3600), None),
+        (job(shell_container("prepare && sleep 2h"), activeDeadlineSeconds=3600), "wrong"),
+        (job(shell_container("work || sleep 2h"), activeDeadlineSeconds=3600), None),
         (job(annotations=RUN, cron=EVERY_TWO_MINUTES), "wrong"),
         (job(annotations=RUN, cron=EVERY_TWO_MINUTES | {"schedule": "*/3 * * * *"}), None),
     ],
@@ -71,50 +76,70 @@ def test_deadlines_of_jobs(manifest, expected):
 def test_a_job_above_its_memory_limit():
     limited = container(resources={"limits": {"memory": "100Mi"}})
     for memory, expected in (("200Mi", "wrong"), ("50Mi", None)):
-        manifest = job(limited, annotations=declares(main=f"ends_after=30 memory={memory}"))
+        manifest = job(
+            limited, annotations=behaviour_annotations(main=f"ends_after=30 memory={memory}")
+        )
         assert severity("job-out-of-memory", manifest) == expected
 
 
-def stopping(script):
+def container_with_pre_stop(script):
     return container(lifecycle={"preStop": {"exec": {"command": ["/bin/sh", "-c", script]}}})
 
 
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
-        (workload(stopping("sleep 1m")), "warning"),
-        (workload(stopping("sleep ${T}") | {"env": [{"name": "T", "value": "45"}]}), "warning"),
-        (workload(stopping("sleep 20; drain; sleep 15"), kind="StatefulSet"), "warning"),
-        (workload(container(lifecycle={"preStop": {"sleep": {"seconds": 30}}})), "warning"),
+        (workload(container_with_pre_stop("sleep 1m")), "warning"),
         (
-            workload(stopping("drain"), annotations=declares(main="hook_takes=20 stops_in=20")),
+            workload(
+                container_with_pre_stop("sleep ${T}") | {"env": [{"name": "T", "value": "45"}]}
+            ),
             "warning",
         ),
-        (workload(stopping("sleep 1m"), pod={"terminationGracePeriodSeconds": 70}), None),
-        (workload(stopping("if a; then sleep 20; else sleep 15; fi")), None),
+        (
+            workload(container_with_pre_stop("sleep 20; drain; sleep 15"), kind="StatefulSet"),
+            "warning",
+        ),
+        (workload(container(lifecycle={"preStop": {"sleep": {"seconds": 30}}})), "warning"),
+        (
+            workload(
+                container_with_pre_stop("drain"),
+                annotations=behaviour_annotations(main="hook_takes=20 stops_in=20"),
+            ),
+            "warning",
+        ),
+        (
+            workload(
+                container_with_pre_stop("sleep 1m"), pod={"terminationGracePeriodSeconds": 70}
+            ),
+            None,
+        ),
+        (workload(container_with_pre_stop("if a; then sleep 20; else sleep 15; fi")), None),
     ],
 )
 def test_grace_periods(manifest, expected):
     assert severity("grace-period-too-short", manifest) == expected
 
 
-def listing(name, port=80, protocol="TCP", **fields):
+def container_with_port(name, port=80, protocol="TCP", **fields):
     return container(name, ports=[{"containerPort": port, "protocol": protocol}], **fields)
 
 
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
-        (workload(SERVER, shell("nc -l -p 80", "side")), "wrong"),
-        (workload(SERVER, listing("side", args=["--web.listen-address=:80"])), "wrong"),
+        (workload(SERVER, shell_container("nc -l -p 80", "side")), "wrong"),
+        (workload(SERVER, container_with_port("side", args=["--web.listen-address=:80"])), "wrong"),
         (
-            workload(SERVER, pod={"initContainers": [listing("s", restartPolicy="Always")]}),
+            workload(
+                SERVER, pod={"initContainers": [container_with_port("s", restartPolicy="Always")]}
+            ),
             "warning",
         ),
-        (job(listing("a"), listing("b")), "warning"),
+        (job(container_with_port("a"), container_with_port("b")), "warning"),
         (workload(SERVER, container("side", env=[{"name": "PORT", "value": "80"}])), "warning"),
-        (workload(SERVER, listing("side", protocol="UDP")), None),
-        (workload(SERVER, pod={"initContainers": [listing("setup")]}), None),
+        (workload(SERVER, container_with_port("side", protocol="UDP")), None),
+        (workload(SERVER, pod={"initContainers": [container_with_port("setup")]}), None),
         (workload(SERVER, container("side", args=["--upstream=localhost:80"])), None),
     ],
 )
@@ -122,19 +147,19 @@ def test_ports_within_a_pod(manifest, expected):
     assert severity("container-port-conflict", manifest) == expected
 
 
-def on_host(name, kind="DaemonSet", **selector):
+def host_network_workload(name, kind="DaemonSet", **selector):
     pod = {"hostNetwork": True, "nodeSelector": selector}
-    return workload(listing(name, 9100), kind=kind, name=name, pod=pod)
+    return workload(container_with_port(name, 9100), kind=kind, name=name, pod=pod)
 
 
 @pytest.mark.slow
 def test_host_ports_clash_on_any_nodes():
-    clash = on_host("a"), on_host("b", "StatefulSet")
+    clash = host_network_workload("a"), host_network_workload("b", "StatefulSet")
     assert {k: f.weight.value for k, f in findings(*clash).items()} == {
         "host-port-conflict": "wrong"
     }
     assert is_reproduced("host-port-conflict", *clash)
-    assert not findings(on_host("a", pool="x"), on_host("b", pool="y"))
+    assert not findings(host_network_workload("a", pool="x"), host_network_workload("b", pool="y"))
 
 
 @pytest.mark.parametrize(
@@ -154,7 +179,7 @@ def test_budgets_over_job_pods(other, limit, expected):
     )
 
 
-def members(policy, path="/ready", annotations=None):
+def quorum_stateful_set(policy, path="/ready", annotations=None):
     probed = container(readinessProbe={"httpGet": {"path": path, "port": 80}})
     spec = {"replicas": 3, "serviceName": "web", "podManagementPolicy": policy}
     return workload(probed, kind="StatefulSet", annotations=annotations, **spec)
@@ -166,20 +191,24 @@ QUORUM = {"wavetank.dev/quorum": "2"}
 @pytest.mark.parametrize(
     ("manifest", "is_published", "expected"),
     [
-        (members("OrderedReady", annotations=QUORUM), True, "wrong"),
-        (members("OrderedReady", annotations={"wavetank.dev/pods-needed": "2"}), True, "wrong"),
-        (members("OrderedReady", "/health/quorum"), True, "warning"),
-        (members("Parallel", annotations=QUORUM), False, "wrong"),
-        (members("Parallel", annotations=QUORUM), True, None),
-        (members("OrderedReady"), False, None),
+        (quorum_stateful_set("OrderedReady", annotations=QUORUM), True, "wrong"),
+        (
+            quorum_stateful_set("OrderedReady", annotations={"wavetank.dev/pods-needed": "2"}),
+            True,
+            "wrong",
+        ),
+        (quorum_stateful_set("OrderedReady", "/health/quorum"), True, "warning"),
+        (quorum_stateful_set("Parallel", annotations=QUORUM), False, "wrong"),
+        (quorum_stateful_set("Parallel", annotations=QUORUM), True, None),
+        (quorum_stateful_set("OrderedReady"), False, None),
     ],
 )
-def test_quorums(manifest, is_published, expected):
+def test_quorum_that_never_forms_is_reported(manifest, is_published, expected):
     headless = service(clusterIP="None", publishNotReadyAddresses=is_published)
     assert severity("quorum-never-forms", manifest, headless) == expected
 
 
-def affine(kind, app, **term):
+def workload_with_affinity(kind, app, **term):
     term |= {
         "labelSelector": {"matchLabels": {"app": app}},
         "topologyKey": "kubernetes.io/hostname",
@@ -194,16 +223,22 @@ SPREAD = {"maxSkew": 1, "topologyKey": "zone", "whenUnsatisfiable": "ScheduleAny
 @pytest.mark.parametrize(
     ("manifest", "expected"),
     [
-        (affine("podAffinity", "cahce"), {"affinity-unsatisfiable": "wrong"}),
-        (affine("podAffinity", "cache", namespaces=["x"]), {"affinity-unsatisfiable": "wrong"}),
-        (affine("podAffinity", "ledger"), {"affinity-unsatisfiable": "warning"}),
-        (affine("podAntiAffinity", "wbe"), {"scheduling-rule-ineffective": "warning"}),
+        (workload_with_affinity("podAffinity", "cahce"), {"affinity-unsatisfiable": "wrong"}),
+        (
+            workload_with_affinity("podAffinity", "cache", namespaces=["x"]),
+            {"affinity-unsatisfiable": "wrong"},
+        ),
+        (workload_with_affinity("podAffinity", "ledger"), {"affinity-unsatisfiable": "warning"}),
+        (
+            workload_with_affinity("podAntiAffinity", "wbe"),
+            {"scheduling-rule-ineffective": "warning"},
+        ),
         (
             workload(replicas=2, pod={"topologySpreadConstraints": [SPREAD]}),
             {"scheduling-rule-ineffective": "warning"},
         ),
-        (affine("podAffinity", "cache"), {}),
-        (affine("podAffinity", "web"), {}),
+        (workload_with_affinity("podAffinity", "cache"), {}),
+        (workload_with_affinity("podAffinity", "web"), {}),
     ],
 )
 def test_affinity_terms(manifest, expected):
@@ -237,7 +272,7 @@ def test_a_variable_set_twice():
         (with_env(("GOMEMLIMIT", "1GiB"), ("NODE_OPTIONS", "--max_old_space_size=700")), None),
     ],
 )
-def test_heaps(manifest, expected):
+def test_heap_size_against_the_memory_limit(manifest, expected):
     settings = obj("ConfigMap", "jvm", data={"ES_JAVA_OPTS": "-Xms2G"})
     assert severity("heap-exceeds-memory-limit", manifest, settings) == expected
 
@@ -246,7 +281,7 @@ def test_heaps(manifest, expected):
     ("cpu", "policy", "expected"),
     [("1500m", "PreemptLowerPriority", "warning"), ("1500m", "Never", None), ("500m", None, None)],
 )
-def test_runs_that_preempt_servers(cpu, policy, expected):
+def test_job_pods_that_preempt_servers_are_reported(cpu, policy, expected):
     urgent = obj("PriorityClass", "urgent", value=100, preemptionPolicy=policy)
     run = job(container(cpu=cpu), pod={"priorityClassName": "urgent"}, cron={})
     servers = workload(container(cpu="1"), replicas=2)

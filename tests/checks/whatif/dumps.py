@@ -5,18 +5,20 @@ from __future__ import annotations
 from random import Random
 from typing import Any
 
-from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.load import load_cluster
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.questions import WhatIfQuestion, resolve_question
 from wavetank.checks.whatif.result import WhatIfResult
 from wavetank.manifests import Manifests
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
 
 
-def thing(kind: str, name: str, group: str = "", *, space: str = "default", **fields: Any) -> Any:
+def object_json(
+    kind: str, name: str, group: str = "", *, space: str = "default", **fields: Any
+) -> Any:
     metadata = {"name": name, "namespace": space, **fields.pop("metadata", {})}
     return {"apiVersion": f"{group}/v1".lstrip("/"), "kind": kind, "metadata": metadata, **fields}
 
@@ -24,7 +26,7 @@ def thing(kind: str, name: str, group: str = "", *, space: str = "default", **fi
 def node(name: str, cpu: int = 4, zone: str = "a", ready: str = "True") -> Any:
     room = {"cpu": str(cpu), "memory": "64Gi", "pods": "110"}
     status = {"allocatable": room, "conditions": [{"type": "Ready", "status": ready}]}
-    return thing(
+    return object_json(
         "Node", name, space="", metadata={"labels": {HOST: name, ZONE: zone}}, status=status
     )
 
@@ -38,7 +40,7 @@ def pods(
     runs = {"phase": "Running", "conditions": [{"type": "Ready", "status": str(ready)}]}
     said = {"labels": {"app": app}, "ownerReferences": [by] if owner else []}
     return [
-        thing(
+        object_json(
             "Pod",
             f"{app}-{number}",
             metadata={**said, "uid": f"{app}{number}"},
@@ -49,23 +51,29 @@ def pods(
     ]
 
 
-def of(app: str) -> Any:
+def app_selector(app: str) -> Any:
     return {"matchLabels": {"app": app}}
 
 
 def budget(app: str, name: str = "", **spec: Any) -> Any:
-    return thing("PodDisruptionBudget", name or app, "policy", spec={"selector": of(app), **spec})
+    return object_json(
+        "PodDisruptionBudget", name or app, "policy", spec={"selector": app_selector(app), **spec}
+    )
 
 
-def apart(app: str, **more: Any) -> Any:
-    terms = [{"labelSelector": of(app), "topologyKey": HOST, **more}]
+def anti_affinity(app: str, **more: Any) -> Any:
+    terms = [{"labelSelector": app_selector(app), "topologyKey": HOST, **more}]
     return {
         "affinity": {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}}
     }
 
 
-def spread(app: str, **more: Any) -> Any:
-    rule = {"labelSelector": of(app), "topologyKey": ZONE, "whenUnsatisfiable": "DoNotSchedule"}
+def zone_spread(app: str, **more: Any) -> Any:
+    rule = {
+        "labelSelector": app_selector(app),
+        "topologyKey": ZONE,
+        "whenUnsatisfiable": "DoNotSchedule",
+    }
     return {"topologySpreadConstraints": [{**rule, "maxSkew": 1, **more}]}
 
 
@@ -82,74 +90,82 @@ def with_disk(app: str, on: str, zone: str = "a", mode: str = "ReadWriteOnce") -
     claim = {"accessModes": modes, "resources": {"requests": size}, "volumeName": app}
     return [
         *pods(app, on, volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": app}}]),
-        thing("PersistentVolumeClaim", app, spec=claim, status={"phase": "Bound"}),
-        thing("PersistentVolume", app, space="", spec=volume),
+        object_json("PersistentVolumeClaim", app, spec=claim, status={"phase": "Bound"}),
+        object_json("PersistentVolume", app, space="", spec=volume),
     ]
 
 
-def attaches(name: str, count: int) -> Any:
+def csi_node(name: str, count: int) -> Any:
     driver = {"name": "disks", "nodeID": name, "allocatable": {"count": count}}
-    return thing("CSINode", name, "storage.k8s.io", space="", spec={"drivers": [driver]})
+    return object_json("CSINode", name, "storage.k8s.io", space="", spec={"drivers": [driver]})
 
 
-def decoded(*items: Any) -> tuple[Any, ...]:
-    return tuple(as_stored(decode_object(each)) for each in items)
+def decode_items(*items: Any) -> tuple[Any, ...]:
+    return tuple(prepare_for_storage(decode_object(each)) for each in items)
 
 
 def cluster(*items: Any) -> PlannedCluster:
-    return load_cluster(Manifests(decoded(*items)))
+    return load_cluster(Manifests(decode_items(*items)))
 
 
-def ask(
+def run_whatif(
     words: str, base: PlannedCluster, force: bool = False, runs: bool = True, **options: str
 ) -> WhatIfResult:
     verb, *rest = words.split()
     answer = WhatIfResult(words)
     resolve_question(WhatIfQuestion(verb, tuple(rest), **options), base)(
-        Evaluation(base, answer, force, runs=runs)
+        WhatIfEvaluation(base, answer, force, runs=runs)
     )
     return answer
 
 
-def disks() -> Any:
+def zonal_storage_class() -> Any:
     """The class of volumes that are made in the zone of their first pod."""
     waits = {"provisioner": "disks", "volumeBindingMode": "WaitForFirstConsumer"}
-    return thing("StorageClass", "disks", "storage.k8s.io", space="", **waits)
+    return object_json("StorageClass", "disks", "storage.k8s.io", space="", **waits)
 
 
-def stateful(app: str, on: str, cpu: float = 1, **more: Any) -> list[Any]:
-    """A StatefulSet, then its members, then their claims of the class :func:`disks`."""
+def stateful_set_objects(app: str, on: str, cpu: float = 1, **more: Any) -> list[Any]:
+    """A StatefulSet, then its members, then their claims of the class ``zonal_storage_class``."""
     size = {"requests": {"storage": "1Gi"}}
     claim = {"accessModes": ["ReadWriteOnce"], "storageClassName": "disks", "resources": size}
     members, claims = pods(app, on, cpu, "StatefulSet"), []
     for pod in members:
         name = f"data-{pod['metadata']['name']}"
         pod["spec"]["volumes"] = [{"name": "data", "persistentVolumeClaim": {"claimName": name}}]
-        claims.append(thing("PersistentVolumeClaim", name, spec=claim))
+        claims.append(object_json("PersistentVolumeClaim", name, spec=claim))
     spec = {
         "replicas": len(members),
-        "selector": of(app),
+        "selector": app_selector(app),
         "template": {"metadata": {"labels": {"app": app}}, "spec": pods(app, "-", cpu)[0]["spec"]},
         "volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}],
     }
-    return [thing("StatefulSet", app, "apps", spec=spec | more), *members, *claims]
+    return [object_json("StatefulSet", app, "apps", spec=spec | more), *members, *claims]
 
 
-def drawn(seed: int) -> PlannedCluster:
+def random_cluster(seed: int) -> PlannedCluster:
     """A small cluster with some of everything that a drain can meet."""
     draw = Random(seed)
     names = [f"n{n}" for n in range(draw.randint(2, 5))]
     states = ["True"] * 30 + ["False", "Unknown"]
     items = [node(n, draw.randint(3, 8), draw.choice("ab"), draw.choice(states)) for n in names]
-    items += [disks(), *(attaches(name, 2) for name in names)]
+    items += [zonal_storage_class(), *(csi_node(name, 2) for name in names)]
     items += draw.choice(([], pods("agent", " ".join(names), 0.5, "DaemonSet")))
     if draw.random() < 0.2:
-        items.append(thing("ResourceQuota", "q", spec={"hard": {"pods": str(draw.randint(8, 20))}}))
+        items.append(
+            object_json("ResourceQuota", "q", spec={"hard": {"pods": str(draw.randint(8, 20))}})
+        )
     for app in ("web", "db", "log")[: draw.randint(1, 3)]:
         on, cpu = f"{draw.choice(names)} " + "- " * draw.randint(0, 3), draw.randint(1, 2)
-        rule = draw.choice(({}, {"priority": 5}, apart(app), spread(app, nodeTaintsPolicy="Honor")))
+        rule = draw.choice(
+            ({}, {"priority": 5}, anti_affinity(app), zone_spread(app, nodeTaintsPolicy="Honor"))
+        )
         owner = draw.choice(("ReplicaSet", "ReplicaSet", "Job", "StatefulSet", "Rollout", ""))
-        own = stateful(app, on, cpu) if draw.random() < 0.3 else pods(app, on, cpu, owner, **rule)
+        own = (
+            stateful_set_objects(app, on, cpu)
+            if draw.random() < 0.3
+            else pods(app, on, cpu, owner, **rule)
+        )
         if draw.random() < 0.2:
             ill = pods(app, "n0", ready=False)[0]["status"]
             first = next(each for each in own if each["kind"] == "Pod")

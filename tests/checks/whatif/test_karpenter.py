@@ -12,7 +12,7 @@ ARM = template(pod={"nodeSelector": {"kubernetes.io/arch": "arm64"}})
 TAINTS = [{"key": "gpu", "effect": "NoSchedule"}]
 
 
-def pool(spec=None, **node_spec):
+def node_pool(spec=None, **node_spec):
     return obj(
         "NodePool",
         "pool",
@@ -21,33 +21,45 @@ def pool(spec=None, **node_spec):
     )
 
 
-def arch(*values):
-    return pool(requirements=[{"key": "kubernetes.io/arch", "operator": "In", "values": values}])
+def node_pool_with_arch(*values):
+    return node_pool(
+        requirements=[{"key": "kubernetes.io/arch", "operator": "In", "values": values}]
+    )
 
 
 @pytest.mark.parametrize(
     ("question", "objects", "code", "text"),
     [
-        ("scale web=3", [pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
-        ("drain a", [pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
+        ("scale web=3", [node_pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
+        ("drain a", [node_pool(), workload(pods=LARGE)], 0, "NodePool pool adds pool-1"),
         (
             "scale web=3",
-            [pool({"limits": {"cpu": 2}}), workload(pods=LARGE)],
+            [node_pool({"limits": {"cpu": 2}}), workload(pods=LARGE)],
             1,
             "limits of NodePool",
         ),
-        ("scale web=3", [pool(taints=TAINTS), workload(pods=LARGE)], 1, "no NodePool's"),
-        ("scale web=1", [arch("amd64", "arm64"), workload(pods=ARM, replicas=0)], 0, "adds"),
-        ("scale web=1", [arch("amd64"), workload(pods=ARM, replicas=0)], 1, "no NodePool's"),
+        ("scale web=3", [node_pool(taints=TAINTS), workload(pods=LARGE)], 1, "no NodePool's"),
+        (
+            "scale web=1",
+            [node_pool_with_arch("amd64", "arm64"), workload(pods=ARM, replicas=0)],
+            0,
+            "adds",
+        ),
+        (
+            "scale web=1",
+            [node_pool_with_arch("amd64"), workload(pods=ARM, replicas=0)],
+            1,
+            "no NodePool's",
+        ),
         (
             "upgrade",
-            [pool({"disruption": {"budgets": [{"nodes": "0"}]}}), workload()],
+            [node_pool({"disruption": {"budgets": [{"nodes": "0"}]}}), workload()],
             0,
             "no node",
         ),
     ],
 )
-def test_a_pool_decides(question, objects, code, text, tmp_path, capsys):
+def test_node_pool_settings_determine_the_verdict(question, objects, code, text, tmp_path, capsys):
     path = write(tmp_path, "cluster", [*NODES, *objects])
     assert main(["whatif", *question.split(), path, "--no-save"]) == code
     assert text in capsys.readouterr().out
@@ -59,7 +71,7 @@ def test_a_pool_decides(question, objects, code, text, tmp_path, capsys):
 def test_do_not_disrupt_is_a_warning(node_spec, warns, tmp_path, capsys):
     pods = template()
     pods["metadata"]["annotations"] = {"karpenter.sh/do-not-disrupt": "true"}
-    path = write(tmp_path, "cluster", [*NODES, pool(**node_spec), workload(pods=pods)])
+    path = write(tmp_path, "cluster", [*NODES, node_pool(**node_spec), workload(pods=pods)])
     assert main(["whatif", "upgrade", path, "--no-save"]) == 0
     assert ("do-not-disrupt" in capsys.readouterr().out) is warns
 
@@ -67,9 +79,11 @@ def test_do_not_disrupt_is_a_warning(node_spec, warns, tmp_path, capsys):
 def test_the_reader_of_large_dumps_keeps_pools_and_the_annotation(tmp_path):
     meta = {"annotations": {"karpenter.sh/do-not-disrupt": "true"}}
     pod = obj("Pod", "p", meta=meta, spec=template()["spec"])
-    second = pool() | {"metadata": {"name": "second"}}
+    second = node_pool() | {"metadata": {"name": "second"}}
     path = write(
-        tmp_path, "dump", [obj("List", "", items=[*NODES, pool(), second, pod]) | {"metadata": {}}]
+        tmp_path,
+        "dump",
+        [obj("List", "", items=[*NODES, node_pool(), second, pod]) | {"metadata": {}}],
     )
     found = read_dump([path], large=0)
     assert found.of_kind("Pod")[0].metadata.annotations == meta["annotations"]

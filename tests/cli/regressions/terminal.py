@@ -16,7 +16,7 @@ Printed = pytest.CaptureFixture[str]
 Wavetank = Callable[..., Any]
 
 
-def saved(folder: Path, capsys: Printed, defect: str = "R3") -> Path:
+def save_counterexample(folder: Path, capsys: Printed, defect: str = "R3") -> Path:
     """A counterexample, saved."""
     assert main(["hunt", "--defect", defect, "--budget", "5000"]) == 1
     capsys.readouterr()

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import wavetank.cli.hunt
-from tests.cli.regressions.terminal import ROOT, Printed, Wavetank, saved
+from tests.cli.regressions.terminal import ROOT, Printed, Wavetank, save_counterexample
 from wavetank.cli import main
 from wavetank.search.hunts.hunt import HuntProgress
 
@@ -32,10 +32,10 @@ def interrupted_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress]
 
 
 @pytest.mark.slow
-def test_an_interrupt_while_shrinking_tells_and_saves(
+def test_interrupt_while_shrinking_reports_and_saves(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(wavetank.cli.hunt, "progress", interrupted_while_shrinking)
+    monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", interrupted_while_shrinking)
     assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
     out = capsys.readouterr().out
     assert "held" not in out
@@ -58,12 +58,12 @@ def terminated_while_shrinking(hunted: str) -> Iterator[Callable[[HuntProgress],
     yield update
 
 
-def test_the_end_of_a_job_while_shrinking_tells_and_saves(
+def test_sigterm_while_shrinking_reports_and_saves(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     before = signal.signal(signal.SIGTERM, signal.SIG_DFL)
     try:
-        monkeypatch.setattr(wavetank.cli.hunt, "progress", terminated_while_shrinking)
+        monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", terminated_while_shrinking)
         assert main(["hunt", "--defect", "R6", "--budget", "20000"]) == 1
         assert signal.getsignal(signal.SIGTERM) is signal.SIG_DFL
     finally:
@@ -85,26 +85,24 @@ def interrupted_at_once(hunted: str) -> Iterator[Callable[[HuntProgress], None]]
 def test_an_interrupt_before_anything_is_found_is_no_verdict(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(wavetank.cli.hunt, "progress", interrupted_at_once)
+    monkeypatch.setattr(wavetank.cli.hunt, "hunt_progress_line", interrupted_at_once)
     assert main(["hunt", "--world", "raft", "--budget", "20000"]) == 130
     out = capsys.readouterr().out
     assert "held" not in out
     assert out.splitlines()[-1].startswith("INTERRUPTED: ")
 
 
-def test_a_counterexample_that_cannot_be_written_is_told_all_the_same(
-    folder: Path, capsys: Printed
-) -> None:
+def test_unwritable_counterexample_is_still_reported(folder: Path, capsys: Printed) -> None:
     (folder / "traces").write_text("not a folder")
     assert main(["hunt", "--defect", "R3", "--budget", "5000"]) == 1
-    told = capsys.readouterr()
-    assert "  1. " in told.out
-    assert told.out.splitlines()[-1].endswith("0 saved)")
-    assert "traces: cannot be a folder of traces: traces is a file" in told.err
-    assert "not saved: " in told.err
+    printed = capsys.readouterr()
+    assert "  1. " in printed.out
+    assert printed.out.splitlines()[-1].endswith("0 saved)")
+    assert "traces: cannot be a folder of traces: traces is a file" in printed.err
+    assert "not saved: " in printed.err
 
 
-def test_where_to_save_is_tried_before_the_hunt(folder: Path, capsys: Printed) -> None:
+def test_save_path_is_validated_before_the_hunt(folder: Path, capsys: Printed) -> None:
     (folder / "README.md").write_text("mine")
     assert main(["hunt", "--world", "raft", "--budget", "10m", "--save", "README.md"]) == 2
     assert "--save README.md: cannot be a folder of traces" in capsys.readouterr().err
@@ -140,7 +138,7 @@ def test_the_command_that_is_printed_replays_from_any_folder(
 @pytest.mark.parametrize(
     "given", ["./mine.py", "{here}/mine.py", "sub/../mine.py", "moved/mine.py"]
 )
-def test_a_users_file_is_known_again_however_it_is_written(
+def test_extension_file_is_recognized_by_any_path_spelling(
     wavetank: Wavetank, tmp_path: Path, given: str
 ) -> None:
     shutil.copy(ROOT / "examples/own_invariant.py", tmp_path / "mine.py")
@@ -156,8 +154,8 @@ def test_a_users_file_is_known_again_however_it_is_written(
 # A page replaces nothing.
 
 
-def test_a_page_is_never_written_over_its_trace(folder: Path, capsys: Printed) -> None:
-    path = saved(folder, capsys)
+def test_html_report_never_overwrites_its_trace(folder: Path, capsys: Printed) -> None:
+    path = save_counterexample(folder, capsys)
     before = path.read_bytes()
     assert main(["show", str(path), "-o", str(path)]) == 2
     assert "is the trace itself" in capsys.readouterr().err
@@ -171,8 +169,8 @@ def test_a_page_is_never_written_over_its_trace(folder: Path, capsys: Printed) -
     assert linked.is_symlink()
 
 
-def test_a_page_replaces_a_page_and_no_other_file(folder: Path, capsys: Printed) -> None:
-    path = saved(folder, capsys)
+def test_html_report_overwrites_only_html_reports(folder: Path, capsys: Printed) -> None:
+    path = save_counterexample(folder, capsys)
     notes = folder / "notes.txt"
     notes.write_text("mine")
     assert main(["show", str(path), "-o", str(notes)]) == 2
@@ -182,10 +180,8 @@ def test_a_page_replaces_a_page_and_no_other_file(folder: Path, capsys: Printed)
     assert main(["show", str(path), "-o", "page.html"]) == 0
 
 
-def test_a_page_goes_through_a_link_into_a_folder_and_through_a_device(
-    folder: Path, capsys: Printed
-) -> None:
-    path = saved(folder, capsys)
+def test_html_report_can_go_to_a_symlink_folder_or_device(folder: Path, capsys: Printed) -> None:
+    path = save_counterexample(folder, capsys)
     (folder / "pages").mkdir()
     link = folder / "link.html"
     link.symlink_to(folder / "pages" / "target.html")

@@ -78,11 +78,11 @@ TRACES = {
 def test_a_trace_is_replayed_or_refused_in_one_line(name: str, capsys: Printed) -> None:
     expected, said = TRACES[name]
     code = main(["replay", str(HERE / "broken_traces" / f"{name}.json")])
-    told = capsys.readouterr()
-    assert code == expected, told
-    assert re.search(said.replace("$", r"\$"), told.out + told.err), told
-    assert told.err.count("\n") == (code == 2), told.err
-    assert max(map(len, told.err.splitlines()), default=0) < 1000
+    printed = capsys.readouterr()
+    assert code == expected, printed
+    assert re.search(said.replace("$", r"\$"), printed.out + printed.err), printed
+    assert printed.err.count("\n") == (code == 2), printed.err
+    assert max(map(len, printed.err.splitlines()), default=0) < 1000
 
 
 SCRIPTS = {
@@ -112,12 +112,12 @@ SCRIPTS = {
 
 
 @pytest.mark.parametrize("name", SCRIPTS)
-def test_a_script_agrees_differs_or_is_none(name: str, capsys: Printed) -> None:
+def test_script_agrees_differs_or_is_rejected(name: str, capsys: Printed) -> None:
     expected, said = SCRIPTS[name]
     code = main(["conform", "raft", str(HERE / "scripts" / f"{name}.txt")])
-    told = capsys.readouterr()
-    assert code == expected, told
-    assert said in told.out + told.err, told
+    printed = capsys.readouterr()
+    assert code == expected, printed
+    assert said in printed.out + printed.err, printed
 
 
 STATE_TRACES = {
@@ -147,12 +147,12 @@ STATE_TRACES = {
 def test_a_state_trace_is_explained_or_refused_with_its_line(name: str, capsys: Printed) -> None:
     expected, said = STATE_TRACES[name]
     code = main(["conform", "trace", str(HERE / "state_traces" / f"{name}.ndjson")])
-    told = capsys.readouterr()
-    assert code == expected, told
-    assert said in told.out + told.err, told
+    printed = capsys.readouterr()
+    assert code == expected, printed
+    assert said in printed.out + printed.err, printed
 
 
-def test_every_input_is_asked_about() -> None:
+def test_every_input_file_has_a_test_case() -> None:
     own = {"45_kube_no_nodes", "74_full_pass_time_saved_by_hunt", "75_show_footer_hides_chart"}
     own.add("76_full_story_with_reprs")
     stems = {path.stem for path in (HERE / "broken_traces").iterdir()}

@@ -10,7 +10,14 @@ from pathlib import Path
 import pytest
 
 import wavetank.cli.hunt
-from tests.cli.regressions.terminal import HERE, MANIFESTS, ROOT, Printed, Wavetank, saved
+from tests.cli.regressions.terminal import (
+    HERE,
+    MANIFESTS,
+    ROOT,
+    Printed,
+    Wavetank,
+    save_counterexample,
+)
 from wavetank.cli import main
 
 # What was not looked at is not called good.
@@ -18,19 +25,19 @@ from wavetank.cli import main
 
 @pytest.mark.parametrize("command", ["check", "feasible"])
 @pytest.mark.parametrize("text", ["", "\n", "# a chart that failed\n---\n"])
-def test_nothing_at_all_is_bad_input(wavetank: Wavetank, command: str, text: str) -> None:
+def test_empty_stdin_is_bad_input(wavetank: Wavetank, command: str, text: str) -> None:
     done = wavetank(command, "-", text=text)
     assert done.returncode == 2
     assert "standard input: no manifests" in done.stderr
 
 
 @pytest.mark.parametrize("name", ["01_empty", "02_only_comments"])
-def test_so_is_a_file_of_nothing(name: str, capsys: Printed) -> None:
+def test_empty_file_is_bad_input(name: str, capsys: Printed) -> None:
     assert main(["check", str(MANIFESTS / f"{name}.yaml")]) == 2
 
 
 @pytest.mark.slow
-def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed) -> None:
+def test_unsimulated_workloads_do_not_pass(tmp_path: Path, capsys: Printed) -> None:
     old = {"apiVersion": "apps.openshift.io/v1", "kind": "DeploymentConfig"}
     old |= {"metadata": {"name": "old"}, "spec": {"template": {"spec": {"containers": []}}}}
     path = tmp_path / "old.json"
@@ -41,7 +48,7 @@ def test_workloads_that_are_not_run_are_no_green(tmp_path: Path, capsys: Printed
 
 
 @pytest.mark.slow
-def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> None:
+def test_undetected_defect_is_reported_as_missed(folder: Path, capsys: Printed) -> None:
     assert main(["hunt", "--defect", "E10", "--budget", "200"]) == 3
     out = capsys.readouterr().out
     assert "UNDECIDED: E10 was not found" in out
@@ -53,7 +60,7 @@ def test_a_defect_that_is_not_found_is_missed(folder: Path, capsys: Printed) -> 
 
 @pytest.mark.parametrize("name", ["br[/x]/t.json", "[red]t.json", ":ship:.json"])
 def test_names_are_not_read_as_markup(folder: Path, capsys: Printed, name: str) -> None:
-    path = saved(folder, capsys)
+    path = save_counterexample(folder, capsys)
     (folder / name).parent.mkdir(exist_ok=True, parents=True)
     shutil.copy(path, folder / name)
     assert main(["replay", name]) == 1
@@ -81,7 +88,7 @@ def test_names_of_objects_are_not_read_as_markup(capsys: Printed) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["check", "feasible"])
-def test_standard_input_that_is_no_text_is_bad_input(command: str) -> None:
+def test_non_utf8_stdin_is_bad_input(command: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT), "LC_ALL": "C", "PYTHONUTF8": "0"}
     done = subprocess.run(
         [sys.executable, "-m", "wavetank", command, "-"],
@@ -134,10 +141,10 @@ def test_a_very_long_or_impossible_name_is_bad_input(
     assert len(err) < 6000
 
 
-def test_the_end_of_input_ends_the_waiting(
+def test_eof_on_stdin_ends_the_replay_prompt(
     folder: Path, capsys: Printed, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    path = saved(folder, capsys)
+    path = save_counterexample(folder, capsys)
 
     class Keyboard:
         def isatty(self) -> bool:
@@ -154,7 +161,7 @@ def test_the_end_of_input_ends_the_waiting(
 @pytest.mark.slow
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="a device of Linux")
 @pytest.mark.parametrize("arguments", ["worlds", "worlds --json", "invariants"])
-def test_a_full_device_is_one_line_and_no_verdict(arguments: str) -> None:
+def test_full_disk_gives_a_one_line_error_and_no_verdict(arguments: str) -> None:
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
     with Path("/dev/full").open("w") as full:
         done = subprocess.run(
@@ -193,7 +200,7 @@ def nothing(group):
 """
 
 
-def test_a_users_invariant_that_throws_is_told_with_its_line(
+def test_exception_in_a_user_invariant_is_reported_with_its_line(
     wavetank: Wavetank, tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text(OWN_FAULTY)
@@ -219,7 +226,7 @@ def test_a_users_invariant_that_throws_is_told_with_its_line(
         ),
     ],
 )
-def test_a_mistake_is_told_with_what_would_be_right(
+def test_usage_error_suggests_the_correct_form(
     folder: Path, capsys: Printed, arguments: list[str], said: str
 ) -> None:
     import re
@@ -228,12 +235,12 @@ def test_a_mistake_is_told_with_what_would_be_right(
     assert re.search(said, capsys.readouterr().err)
 
 
-def test_an_invariant_alone_chooses_the_world_that_has_it(folder: Path, capsys: Printed) -> None:
+def test_invariant_option_alone_selects_its_model(folder: Path, capsys: Printed) -> None:
     main(["hunt", "--invariant", "deployment_rollout_completes", "--budget", "50"])
     assert "(model kube; " in capsys.readouterr().out.splitlines()[-1]
 
 
-def test_the_version_is_told(capsys: Printed) -> None:
+def test_version_is_printed(capsys: Printed) -> None:
     with pytest.raises(SystemExit) as done:
         main(["--version"])
     assert done.value.code == 0

@@ -3,10 +3,10 @@
 import pytest
 
 from tests.shipped_traces import shipped_traces
-from wavetank.core.conditions.recording import record_conditions
+from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.core.defects.bank import put_back
-from wavetank.core.extensions import invariant_named
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.traces.replay import defect_of, replay, run_enabled_steps
 from wavetank.core.traces.trace_file import read_trace
 
@@ -21,7 +21,7 @@ def trace():
 @pytest.mark.slow
 @pytest.mark.parametrize("thorough", [False, True])
 def test_a_trace_replays_with_the_same_digests(trace, thorough):
-    with record_conditions(thorough, PACKAGES) as probes:
+    with record_condition_coverage(thorough, PACKAGES) as probes:
         result = replay(trace)
     assert (result.outcome, result.drifted) == ("same", None)
     assert {probes.goals[goal].component for goal in probes.take()} == {"deployment", "replicaset"}
@@ -29,8 +29,8 @@ def test_a_trace_replays_with_the_same_digests(trace, thorough):
 
 @pytest.mark.slow
 def test_a_defect_that_is_injected_before_the_recording_takes_effect(trace):
-    invariants = [invariant_named(layer_named(trace.layer), trace.invariant)]
-    with put_back(defect_of(trace)), record_conditions(packages=PACKAGES) as probes:
+    invariants = [lookup_invariant(model_named(trace.model), trace.invariant)]
+    with put_back(defect_of(trace)), record_condition_coverage(packages=PACKAGES) as probes:
         run = run_enabled_steps(trace, trace.config, invariants)
     assert trace.invariant in {finding.invariant.name for finding in run.findings}
     assert probes.take()

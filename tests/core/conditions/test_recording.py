@@ -8,9 +8,9 @@ import traceback
 
 import pytest
 
-from wavetank.core.conditions import compile_cache as compiled
+from wavetank.core.conditions import compile_cache
 from wavetank.core.conditions.goals import component_of
-from wavetank.core.conditions.recording import record_conditions
+from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.core.conditions.report import condition_report, format_components, format_gaps
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.support.errors import BadInput
@@ -91,10 +91,10 @@ def sample(tmp_path, monkeypatch):
 
 
 def record(thorough=False):
-    return record_conditions(thorough, ["sample"])
+    return record_condition_coverage(thorough, ["sample"])
 
 
-def taken(probes):
+def recorded_outcomes(probes):
     goals = (probes.goals[number] for number in probes.take())
     return {f"{goal.text}: {goal.outcome}" for goal in goals if goal.outcome != "entered"}
 
@@ -104,7 +104,7 @@ def test_fast_mode_records_each_evaluated_condition_since_the_last_take(sample):
     with record() as probes:
         for _ in range(2):
             sample.nested(1, 1, 0)
-            assert taken(probes) == {"a: true", "b: true", "c: false"}
+            assert recorded_outcomes(probes) == {"a: true", "b: true", "c: false"}
             assert not probes.take()
 
 
@@ -114,7 +114,7 @@ def test_thorough_mode_records_a_condition_exactly_if_negating_it_changes_the_ou
         for a, b, c in itertools.product([False, True], repeat=3):
             inputs = {"a": a, "b": b, "c": c}
             outcome = sample.nested(**inputs)
-            recorded = taken(probes)
+            recorded = recorded_outcomes(probes)
             assert recorded == {
                 f"{name}: {str(value).lower()}"
                 for name, value in inputs.items()
@@ -124,14 +124,14 @@ def test_thorough_mode_records_a_condition_exactly_if_negating_it_changes_the_ou
 
 
 @pytest.mark.slow
-def test_a_guard_decides_if_speculation_raises_and_speculation_records_nothing(sample):
+def test_guard_is_decisive_if_speculative_evaluation_raises(sample):
     with record(thorough=True) as probes:
         assert sample.guarded(None) is False
-        assert taken(probes) == {"x is not None: false"}
+        assert recorded_outcomes(probes) == {"x is not None: false"}
         sample.outer(0, 1)
-        assert taken(probes) == {"a: false"}
+        assert recorded_outcomes(probes) == {"a: false"}
         sample.outer(0, 2)
-        assert taken(probes) == set()
+        assert recorded_outcomes(probes) == set()
 
 
 @pytest.mark.slow
@@ -157,26 +157,26 @@ def test_results_and_side_effects_are_unchanged(sample, thorough):
 
 
 @pytest.mark.slow
-def test_boundaries_winners_and_sizes(sample):
+def test_boundary_min_max_and_size_goals_are_recorded(sample):
     with record() as probes:
         assert sample.within(1, 1, 2)
-        assert taken(probes) == {
+        assert recorded_outcomes(probes) == {
             "low <= x: at",
             "low <= x: true",
             "x < high: below",
             "x < high: true",
         }
         assert not sample.within(2, 1, 2)
-        assert taken(probes) == {"low <= x: above", "low <= x: false"}
+        assert recorded_outcomes(probes) == {"low <= x: above", "low <= x: false"}
         assert sample.smaller(1, 1) == 1
-        assert taken(probes) == set()
+        assert recorded_outcomes(probes) == set()
         assert sample.smaller(2, 1) == 1
-        assert taken(probes) == {"min(a, b): second wins"}
+        assert recorded_outcomes(probes) == {"min(a, b): second wins"}
         assert sample.loop(iter("ab")) == ["a", "b"]
-        assert (taken(probes), len(probes.inapplicable())) == (set(), 3)
+        assert (recorded_outcomes(probes), len(probes.inapplicable())) == (set(), 3)
         for items, outcome in [("", "none"), ("a", "one"), ("abc", "several")]:
             assert sample.loop(items) == list(items)
-            assert taken(probes) == {f"items: {outcome}"}
+            assert recorded_outcomes(probes) == {f"items: {outcome}"}
         assert not probes.inapplicable()
 
 
@@ -188,7 +188,7 @@ def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
         with record() as probes:
             assert [sample.cached(1), sample.Box().full, sample.CLOSURE(0)] == [True, False, False]
             sample.LAMBDAS[1](3)
-            assert taken(probes) == {
+            assert recorded_outcomes(probes) == {
                 "x == 1: true",
                 "self is None: false",
                 "x == limit: false",
@@ -198,7 +198,7 @@ def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
             assert not probes.take()
             probes.clear_caches()
             sample.cached(1)
-            assert taken(probes) == {"x == 1: true"}
+            assert recorded_outcomes(probes) == {"x == 1: true"}
             late = sample.closing(1)
             probes.take()
     finally:
@@ -209,7 +209,7 @@ def test_existing_functions_of_every_kind_are_swapped_and_restored(sample):
 
 
 @pytest.mark.slow
-def test_lines_are_kept_and_a_generator_outlives_the_block(sample):
+def test_line_numbers_are_preserved_and_generators_outlive_recording(sample):
     with record(thorough=True):
         running = sample.asks(True)
         next(running)
@@ -222,13 +222,13 @@ def test_lines_are_kept_and_a_generator_outlives_the_block(sample):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("edit_first", [False, True])
-def test_a_source_edit_is_kept_in_either_order(sample, edit_first):
+def test_source_edit_and_recording_combine_in_either_order(sample, edit_first):
     original = sample.inner.__code__
     edit = apply_edits([SourceEdit("sample", "inner", "b == 1", "b == 2")])
     first, second = (edit, record()) if edit_first else (record(), edit)
     with first as one, second as other:
         assert sample.outer(1, 2)
-        assert taken(one or other) == {"a: true", "inner(b): true"}
+        assert recorded_outcomes(one or other) == {"a: true", "inner(b): true"}
     assert sample.inner.__code__ == original
 
 
@@ -237,7 +237,7 @@ def test_keys_survive_moved_lines_and_the_cache_follows_the_source(sample, tmp_p
     with record() as before:
         pass
     (tmp_path / "sample.py").write_text("\n\n" + SOURCE)
-    compiled.compiled_module.cache_clear()
+    compile_cache.load_instrumented_module.cache_clear()
     with record() as after:
         pass
     assert [(g.key, g.line + 2) for g in before.goals] == [(g.key, g.line) for g in after.goals]
@@ -250,13 +250,15 @@ def test_the_cache_survives_an_unwritable_directory_and_a_damaged_file(tmp_path,
     (tmp_path / "__pycache__").write_text("not a directory")
 
     def load():
-        return compiled.compiled_module.__wrapped__(str(tmp_path / "sample.py"), False).pairs
+        return compile_cache.load_instrumented_module.__wrapped__(
+            str(tmp_path / "sample.py"), False
+        ).pairs
 
     expected = load()
     (stored,) = (tmp_path / "cache").rglob("*.probes")
     stored.write_bytes(stored.read_bytes()[:100])
     assert load() == expected
-    monkeypatch.delattr(compiled, "_compile")
+    monkeypatch.delattr(compile_cache, "_instrument_and_compile")
     assert load() == expected
 
 

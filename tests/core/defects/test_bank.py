@@ -16,7 +16,7 @@ from wavetank.model.raft.log import Entry, Log
 LOG = Log((Entry(1, 1),))
 
 
-def test_a_defect_is_there_within_the_block_and_gone_after_it() -> None:
+def test_defect_is_active_only_inside_the_with_block() -> None:
     assert not commit.may_commit_by_counting(LOG, 1, 2)
     with put_back(defect_named("R1")):
         assert commit.may_commit_by_counting(LOG, 1, 2)
@@ -26,7 +26,7 @@ def test_a_defect_is_there_within_the_block_and_gone_after_it() -> None:
     assert not commit.may_commit_by_counting(LOG, 1, 2)
 
 
-def test_it_is_gone_also_when_the_block_ends_badly() -> None:
+def test_defect_is_removed_after_an_exception() -> None:
     with pytest.raises(ZeroDivisionError), put_back(defect_named("R1")):
         raise ZeroDivisionError
     assert not commit.may_commit_by_counting(LOG, 1, 2)
@@ -42,13 +42,13 @@ def test_functions_imported_by_name_are_replaced_too() -> None:
     assert member.waits_for_sync is ready.waits_for_sync is original
 
 
-def test_a_defect_that_has_fallen_behind_the_model_says_so() -> None:
+def test_defect_for_a_missing_function_raises_lookup_error() -> None:
     stale = Defect(
         id="R99",
         name="stale",
         title="",
         source="",
-        layer="raft",
+        model="raft",
         breaks=(),
         replaces=(Replacement("wavetank.model.raft.commit", "no_such_function", print),),
     )
@@ -64,24 +64,24 @@ def test_an_unknown_defect_names_the_nearest() -> None:
 @pytest.mark.parametrize("defect", all_defects(), ids=lambda d: d.id)
 def test_every_defect_fits_the_model(defect: Defect) -> None:
     """Each replaces functions that exist (an anomaly none), and names invariants that exist."""
-    from wavetank.core.extensions import invariant_named
-    from wavetank.core.models import layer_named
+    from wavetank.core.extensions import lookup_invariant
+    from wavetank.core.models import model_named
 
     assert isinstance(defect, Anomaly) or defect.replaces or defect.edits
     with put_back(defect):
         pass
     for name in defect.breaks:
-        invariant_named(layer_named(defect.layer), name)
+        lookup_invariant(model_named(defect.model), name)
     for name in defect.breaks_of_kubernetes:
-        assert invariant_named(layer_named("full"), name).component == "kube"
+        assert lookup_invariant(model_named("full"), name).component == "kube"
 
 
 @pytest.mark.parametrize("path", shipped_traces(), ids=lambda p: p.stem)
-def test_a_saved_trace_breaks_what_its_defect_is_known_to_break(path: Path) -> None:
+def test_saved_trace_violates_an_invariant_listed_by_its_defect(path: Path) -> None:
     trace = read_trace(path)
     if trace.defect is not None:
         defect = defect_named(trace.defect)
-        above = defect.breaks_of_kubernetes if trace.layer == "full" else ()
+        above = defect.breaks_of_kubernetes if trace.model == "full" else ()
         assert trace.invariant in (*defect.breaks, *above)
 
 

@@ -4,20 +4,20 @@ import pytest
 
 from wavetank.core.defects import Defect, SourceEdit
 from wavetank.core.defects.bank import put_back
-from wavetank.model.cluster.users import Cordon, called
+from wavetank.model.cluster.users import Cordon, workload_display_name
 from wavetank.model.interface import Model
 
 USERS = "wavetank.model.cluster.users"
 
 
 def defect_with(*edits):
-    return Defect(id="X1", name="x", title="", source="", layer="kube", breaks=(), edits=edits)
+    return Defect(id="X1", name="x", title="", source="", model="kube", breaks=(), edits=edits)
 
 
 def test_an_edit_reaches_references_that_were_taken_before():
-    with put_back(defect_with(SourceEdit(USERS, "called", '" ".join', '"-".join'))):
-        assert called("default/web") == "Deployment-default/web"
-    assert called("default/web") == "Deployment default/web"
+    with put_back(defect_with(SourceEdit(USERS, "workload_display_name", '" ".join', '"-".join'))):
+        assert workload_display_name("default/web") == "Deployment-default/web"
+    assert workload_display_name("default/web") == "Deployment default/web"
 
 
 def test_two_edits_of_one_method_both_apply():

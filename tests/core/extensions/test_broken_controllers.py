@@ -36,7 +36,7 @@ BROKEN = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("body", "said"), BROKEN.values(), ids=BROKEN)
-def test_it_is_told_once_and_check_ends(
+def test_crashing_controller_is_reported_once_and_check_finishes(
     wavetank: Callable[..., Any],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -44,7 +44,7 @@ def test_it_is_told_once_and_check_ends(
     body: str,
     said: str,
 ) -> None:
-    monkeypatch.setattr(program, "ASKS_MOST", 500)
+    monkeypatch.setattr(program, "MAX_PROGRAM_REQUESTS", 500)
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))
     done = wavetank("check", PORT, "--with", "mine.py", "--budget", "60")
     assert done.returncode == 1, done.stdout + done.stderr

@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
-from wavetank import BadInput, CrashNode, FrozenMap, KubeConfig, RaftConfig, layer_named
+from wavetank import BadInput, CrashNode, FrozenMap, KubeConfig, RaftConfig, model_named
 from wavetank.core.extensions import load_extensions
-from wavetank.core.models import all_worlds
+from wavetank.core.models import all_models
 from wavetank.core.variants.restrictions import Restrictions, fault_limits
 from wavetank.invariants.kube.oracle.state import was_fault_injected
 from wavetank.model.faults import BUILT_IN_FAULTS
@@ -46,48 +46,53 @@ def load(tmp_path):
     return load
 
 
-def start(model, **faults):
+def start_with_rack_outage(model, **faults):
     """Return the layer, a converged state with these fault limits, and the outage's class."""
-    layer = layer_named(model)
-    config = Restrictions(start_converged=True, faults=faults).apply(layer, layer.config())
-    action = next(row.action for row in layer.rules if row.name == "rack_outage")
-    return layer, layer.start(config), action
+    built_model = model_named(model)
+    config = Restrictions(start_converged=True, faults=faults).apply(
+        built_model, built_model.config()
+    )
+    action = next(row.action for row in built_model.rules if row.name == "rack_outage")
+    return built_model, built_model.start(config), action
 
 
 @pytest.mark.parametrize("model", MODELS)
-def test_a_fault_made_of_crashes_spends_only_its_own_limit(load, model):
+def test_composite_fault_spends_only_its_own_limit(load, model):
     load()
-    layer, state, outage = start(model, rack_outage=1, crash_node=1)
-    done = layer.step(state, outage("a"))
-    assert [pod.spec.node_name for pod in done.world.serving_pods("web")] == ["n3"]
+    built_model, state, outage = start_with_rack_outage(model, rack_outage=1, crash_node=1)
+    done = built_model.step(state, outage("a"))
+    assert [pod.spec.node_name for pod in done.state.serving_pods("web")] == ["n3"]
     assert {seen.node for seen in done.observed if hasattr(seen, "node")} == {"n1", "n2"}
-    assert layer.why_not(done.world, CrashNode("n3")) is None
-    assert layer.why_not(done.world, outage("b")) == "no 'rack_outage' faults are left in this run"
+    assert built_model.why_not(done.state, CrashNode("n3")) is None
+    assert (
+        built_model.why_not(done.state, outage("b"))
+        == "no 'rack_outage' faults are left in this run"
+    )
 
 
-def test_invariants_know_of_the_faults_that_it_was_made_of(load):
+def test_invariants_see_the_parts_of_a_composite_fault(load):
     load()
-    layer, state, outage = start("kube", rack_outage=1)
+    model, state, outage = start_with_rack_outage("kube", rack_outage=1)
     assert not was_fault_injected(state, "crash node")
-    after = layer.step(state, outage("a")).world
+    after = model.step(state, outage("a")).state
     assert was_fault_injected(after, "crash node")
     assert not was_fault_injected(after, "cut node")
-    assert layer.why_not(after, CrashNode("n3")) == "no 'crash_node' faults are left in this run"
+    assert model.why_not(after, CrashNode("n3")) == "no 'crash_node' faults are left in this run"
 
 
-def test_impossible_steps_are_skipped_and_a_fault_without_any_is_disabled(load):
+def test_impossible_steps_are_skipped_and_an_empty_fault_is_disabled(load):
     load()
-    layer, state, outage = start("kube", rack_outage=2, crash_node=1)
-    state = layer.step(layer.step(state, CrashNode("n1")).world, outage("a")).world
+    model, state, outage = start_with_rack_outage("kube", rack_outage=2, crash_node=1)
+    state = model.step(model.step(state, CrashNode("n1")).state, outage("a")).state
     assert len(state.serving_pods("web")) == 1
-    assert layer.why_not(state, outage("a")) == "none of its steps is possible"
+    assert model.why_not(state, outage("a")) == "none of its steps is possible"
 
 
 def test_a_node_that_this_cluster_lacks_is_skipped(load):
     load(RACKS.replace('"n1"', '"worker-1"').replace('"n3"', '"worker-3"'))
-    layer, state, outage = start("kube", rack_outage=1)
-    assert len(layer.step(state, outage("a")).world.serving_pods("web")) == 2
-    assert layer.why_not(state, outage("b")) == "none of its steps is possible"
+    model, state, outage = start_with_rack_outage("kube", rack_outage=1)
+    assert len(model.step(state, outage("a")).state.serving_pods("web")) == 2
+    assert model.why_not(state, outage("b")) == "none of its steps is possible"
 
 
 @pytest.mark.parametrize(
@@ -99,13 +104,13 @@ def test_a_node_that_this_cluster_lacks_is_skipped(load):
 )
 def test_a_fault_for_other_manifests_loads(load, nodes):
     load(RACKS.replace("RACKS[action.rack]", nodes))
-    assert "rack_outage" in {row.fault for row in layer_named("kube").rules}
+    assert "rack_outage" in {row.fault for row in model_named("kube").rules}
 
 
 def test_a_step_can_also_call_the_model(load):
     load(RACKS.replace("yield CrashNode(node)", STEPS_BY_HAND))
-    layer, state, outage = start("kube", rack_outage=1)
-    assert len(layer.step(state, outage("a")).world.serving_pods("web")) == 1
+    model, state, outage = start_with_rack_outage("kube", rack_outage=1)
+    assert len(model.step(state, outage("a")).state.serving_pods("web")) == 1
 
 
 STEPS_BY_HAND = (
@@ -119,31 +124,31 @@ STEPS_BY_HAND = (
 )
 def test_the_limit_is_one_unless_the_faults_are_listed(load, model, faults, limit):
     load()
-    layer = layer_named(model)
-    config = Restrictions(faults=faults).apply(layer, layer.config())
+    built_model = model_named(model)
+    config = Restrictions(faults=faults).apply(built_model, built_model.config())
     assert fault_limits(config).get("rack_outage", 0) == limit
-    assert Restrictions().apply(layer, config) == config
+    assert Restrictions().apply(built_model, config) == config
 
 
 def test_a_configuration_without_faults_gets_none(load):
     load()
     config = KubeConfig(faults=FrozenMap())
-    assert Restrictions().apply(layer_named("kube"), config) == config
+    assert Restrictions().apply(model_named("kube"), config) == config
 
 
 def test_a_fault_can_be_added_to_each_model(load):
     load(RACKS.replace('add_rule("kube",', f"for model in {MODELS}: add_rule(model,"))
-    layer, state, outage = start("full", rack_outage=1)
-    assert len(layer.step(state, outage("a")).world.serving_pods("web")) == 1
+    model, state, outage = start_with_rack_outage("full", rack_outage=1)
+    assert len(model.step(state, outage("a")).state.serving_pods("web")) == 1
 
 
 @pytest.mark.parametrize("name", ["crash_node", "crash node"])
 def test_a_fault_can_share_a_built_in_limit(load, name):
     load(RACKS.replace('"rack_outage"', repr(name)))
-    layer, state, outage = start("kube", crash_node=1)
-    state = layer.step(state, outage("a")).world
+    model, state, outage = start_with_rack_outage("kube", crash_node=1)
+    state = model.step(state, outage("a")).state
     assert len(state.serving_pods("web")) == 1
-    assert "faults are left" in layer.why_not(state, CrashNode("n3"))
+    assert "faults are left" in model.why_not(state, CrashNode("n3"))
 
 
 @pytest.mark.parametrize(
@@ -162,7 +167,7 @@ def test_a_mistake_is_reported_with_its_file_and_line(load, old, new, message):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("model", MODELS)
-def test_it_is_listed_hunted_and_replayed(wavetank, tmp_path, model):
+def test_custom_fault_is_listed_hunted_and_replayed(wavetank, tmp_path, model):
     (tmp_path / "racks.py").write_text(RACKS + TWO_SERVE)
     listed = wavetank("models", model, "--with", "racks.py", "--format", "json")
     assert json.loads(listed.stdout)[0]["fault_limits"]["rack_outage"] == 1
@@ -203,7 +208,7 @@ TestDrawn, TestInjected = Drawn.TestCase, Injected.TestCase
 
 
 @pytest.mark.slow
-def test_machines_draw_and_inject_it_and_their_traces_replay(tmp_path):
+def test_machines_inject_a_custom_fault_and_their_traces_replay(tmp_path):
     (tmp_path / "test_racks.py").write_text(RACKS + MACHINES)
     for arguments in (["test_racks.py", "--hypothesis-seed=1"], ["traces"]):
         command = [sys.executable, "-m", "pytest", "-q", *arguments]
@@ -214,11 +219,11 @@ def test_machines_draw_and_inject_it_and_their_traces_replay(tmp_path):
 
 
 def test_the_list_of_built_in_faults_is_complete():
-    rows = [row for world in all_worlds() for row in layer_named(world.name).rules]
+    rows = [row for entry in all_models() for row in model_named(entry.name).rules]
     assert {row.fault for row in rows if row.fault} == set(BUILT_IN_FAULTS)
 
 
-def test_a_configuration_takes_the_names_that_users_see():
+def test_config_accepts_user_facing_fault_names():
     labelled = KubeConfig(faults={"crash_node": 2, "lose_readiness": 1})
     assert labelled == KubeConfig(faults=FrozenMap({"crash node": 2, "unwell pod": 1}))
     assert RaftConfig(faults={"stop_leader": 1}).faults == {"stop leader": 1}

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.paths import ROOT
 from wavetank.core.extensions import load_extensions
 from wavetank.manifests.edits import ResourceEdits
@@ -22,22 +22,22 @@ TEXT = {"type": "string"}
 MAP = {"type": "object", "additionalProperties": TEXT}
 
 
-def struct(*required: str, **fields: Any) -> dict[str, Any]:
+def object_schema(*required: str, **fields: Any) -> dict[str, Any]:
     return {"type": "object", "required": list(required), "properties": fields}
 
 
-def ruled(node: dict[str, Any], rule: str) -> dict[str, Any]:
+def with_cel_rule(node: dict[str, Any], rule: str) -> dict[str, Any]:
     return {**node, "x-kubernetes-validations": [{"rule": rule}]}
 
 
-def definition(root: dict[str, Any]) -> Any:
+def crd_with_schema(root: dict[str, Any]) -> Any:
     data = yaml.safe_load(DEFINITION)
     data["spec"]["versions"][0]["schema"]["openAPIV3Schema"] = root
     return data
 
 
-def edits(root: dict[str, Any], **spec: Any) -> ResourceEdits:
-    return ResourceEdits(WEBSITE.new("home", spec), [decode_object(definition(root))])
+def resource_edits(root: dict[str, Any], **spec: Any) -> ResourceEdits:
+    return ResourceEdits(WEBSITE.new("home", spec), [decode_object(crd_with_schema(root))])
 
 
 @pytest.mark.parametrize(
@@ -50,21 +50,24 @@ def edits(root: dict[str, Any], **spec: Any) -> ResourceEdits:
         ({"type": "integer", "minimum": 0, "maximum": 2}, 2, [1, 0]),
         (MAP, {"a": "b"}, [{"a": "b", "other": "b"}, {"a": "bx"}, {}]),
         ({"type": "array", "items": TEXT}, ["a"], [["a", "ax"], ["ax"], []]),
-        (struct(a=TEXT, b=TEXT), {"a": "v1"}, [{"a": "v2"}, {"a": "v1", "b": "1"}, {}]),
-        (struct(a={"type": "boolean", "default": True}), {}, [{"a": False}]),
-        (ruled(TEXT, "self == oldSelf"), "a", []),
-        (ruled(TEXT, "isURL(self)"), "https://a.io", []),
+        (object_schema(a=TEXT, b=TEXT), {"a": "v1"}, [{"a": "v2"}, {"a": "v1", "b": "1"}, {}]),
+        (object_schema(a={"type": "boolean", "default": True}), {}, [{"a": False}]),
+        (with_cel_rule(TEXT, "self == oldSelf"), "a", []),
+        (with_cel_rule(TEXT, "isURL(self)"), "https://a.io", []),
     ],
 )
 def test_a_field_is_edited_as_its_schema_allows(node: Any, value: Any, others: Any) -> None:
-    versions = edits(struct(spec=struct("it", it=node)), it=value).versions()
+    versions = resource_edits(object_schema(spec=object_schema("it", it=node)), it=value).versions()
     assert [thaw(each.spec["it"]) for each in versions] == others
 
 
-def test_there_is_a_second_unless_the_definition_forbids_it() -> None:
-    root = struct(spec=struct(host=TEXT))
-    assert edits(root, host="h1").second() == WEBSITE.new("second-home", {"host": "h3"})
-    assert edits(ruled(root, "self.metadata.name == 'home'"), host="h1").second() is None
+def test_second_resource_is_generated_unless_the_crd_forbids_it() -> None:
+    root = object_schema(spec=object_schema(host=TEXT))
+    assert resource_edits(root, host="h1").second() == WEBSITE.new("second-home", {"host": "h3"})
+    assert (
+        resource_edits(with_cel_rule(root, "self.metadata.name == 'home'"), host="h1").second()
+        is None
+    )
 
 
 RIGHT = """
@@ -92,10 +95,12 @@ add_controller(controller("mine", WEBSITE, reconcile, depends_on=(ConfigMap,)), 
 ONE_NAME = RIGHT.replace("site.metadata.name", "'site'")
 
 
-def lay_out(folder: Path, source: str) -> None:
-    spec = struct("theme", "env", theme=TEXT, env=MAP, secretName=TEXT, paused={"type": "boolean"})
+def write_project(folder: Path, source: str) -> None:
+    spec = object_schema(
+        "theme", "env", theme=TEXT, env=MAP, secretName=TEXT, paused={"type": "boolean"}
+    )
     manifests = (
-        definition(struct(spec=spec, status=struct(phase=TEXT))),
+        crd_with_schema(object_schema(spec=spec, status=object_schema(phase=TEXT))),
         encode_object(WEBSITE.new("home", {"theme": "dark", "env": {"a": "b"}})),
         {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "dark"}},
     )
@@ -114,26 +119,26 @@ MISTAKES = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("said", MISTAKES)
-def test_a_mistake_is_told_with_its_field(said: str, tmp_path: Path) -> None:
-    lay_out(tmp_path, MISTAKES[said])
+def test_controller_bug_is_reported_with_its_field(said: str, tmp_path: Path) -> None:
+    write_project(tmp_path, MISTAKES[said])
 
     def look() -> int:
         load_extensions(["mine.py"])
         order = evolve(
-            HuntRequest.of(world="all.yaml", budget="1000"), shrinks=False, polishes=False
+            HuntRequest.of(model="all.yaml", budget="1000"), shrinks=False, polishes=False
         )
         print(*order.carry_out().traces[0].evidence)
         return 0
 
-    done = apart(look, tmp_path)
+    done = run_in_fork(look, tmp_path)
     assert said in done.stdout, done.stderr
 
 
 @pytest.mark.slow
-def test_a_singleton_holds_and_the_verdict_says_what_nobody_changed(
+def test_singleton_holds_and_the_verdict_lists_unchanged_fields(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
-    lay_out(tmp_path, ONE_NAME.replace("singleton=False", "singleton=True"))
+    write_project(tmp_path, ONE_NAME.replace("singleton=False", "singleton=True"))
     done = wavetank("hunt", "--world", "all.yaml", "--with", "mine.py", "--budget", "400")
     assert done.returncode == 0, done.stdout + done.stderr
     assert "no user operation changed in any run: Website spec.secretName\n" in done.stdout

@@ -14,11 +14,11 @@ import pytest
 
 from tests.paths import ROOT
 
-WORLD = '''
+MODEL_SOURCE = '''
 from collections.abc import Iterator
 
 from wavetank.own import (
-    Action, Card, Component, Fact, Lane, Layer, Rule, Scene, Transition, add_world, always, evolve,
+    Action, Card, Component, Fact, Lane, Model, Rule, Scene, Transition, add_model, always, evolve,
     frozen,
 )
 
@@ -59,8 +59,8 @@ def cards(shop: Shop) -> tuple[Card, ...]:
     )
 
 
-add_world(
-    Layer(
+add_model(
+    Model(
         name="shop",
         config=Config,
         start=lambda config: Shop((0,) * config.tills),
@@ -82,10 +82,10 @@ def a_till_holds_three(shop: Shop) -> Iterator[str]:
 
 
 @pytest.mark.slow
-def test_a_world_of_ones_own_is_hunted_listed_replayed_shrunk_and_shown(
+def test_custom_model_is_hunted_listed_replayed_shrunk_and_shown(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
-    (tmp_path / "shop.py").write_text(WORLD)
+    (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     own = ("--with", "shop.py")
     hunted = wavetank("hunt", "--world", "shop", *own, "--budget", "2000")
     assert hunted.returncode == 1, hunted.stderr
@@ -105,8 +105,8 @@ def test_a_world_of_ones_own_is_hunted_listed_replayed_shrunk_and_shown(
 
 
 @pytest.mark.slow
-def test_a_world_of_ones_own_is_asked_the_whole_contract(tmp_path: Path) -> None:
-    (tmp_path / "shop.py").write_text(WORLD)
+def test_custom_model_is_checked_against_the_whole_contract(tmp_path: Path) -> None:
+    (tmp_path / "shop.py").write_text(MODEL_SOURCE)
     command = [
         "tests/model/assembled/contract",
         "--tank-invariants",
@@ -228,7 +228,7 @@ BROKEN = {
         r"^wavetank: \S*mine.py:3: .*move it to the top level of its module",
     ),
     "a world of a name that is taken": (
-        WORLD.replace('name="shop"', 'name="kube"'),
+        MODEL_SOURCE.replace('name="shop"', 'name="kube"'),
         r"mine.py:\d+: model 'kube' is already defined by wavetank",
     ),
     "an action of a name that is taken": (
@@ -253,7 +253,7 @@ add_controller(controller("mine", "Deployment", reconcile))
 """
 
 
-def test_a_program_that_yields_what_is_no_request_is_told_with_its_line(
+def test_program_yielding_a_non_request_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
     (tmp_path / "mine.py").write_text(NO_REQUEST)
@@ -264,7 +264,7 @@ def test_a_program_that_yields_what_is_no_request_is_told_with_its_line(
 
 
 @pytest.mark.parametrize(("text", "said"), BROKEN.values(), ids=BROKEN)
-def test_what_breaks_the_contract_is_told_in_one_message_with_file_and_line(
+def test_contract_violation_is_one_message_with_file_and_line(
     wavetank: Callable[..., Any], tmp_path: Path, text: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(text)
@@ -303,7 +303,7 @@ add_controller(controller('welcomer', 'Deployment', reconcile))
         ),
     ],
 )
-def test_a_program_that_asks_for_nonsense_is_bad_input_and_one_that_throws_is_a_finding(
+def test_invalid_request_is_bad_input_and_an_exception_is_a_finding(
     wavetank: Callable[..., Any], tmp_path: Path, body: str, code: int, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(CONTROLLER.format(body=body))

@@ -7,7 +7,9 @@ import pytest
 from wavetank.core import extensions
 
 
-def test_a_package_announces_its_module(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_installed_package_extension_is_discovered(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("sys.path", [str(tmp_path)])
     assert extensions._installed_extensions.__wrapped__() == ()
     about = tmp_path / "harbour-1.0.dist-info"

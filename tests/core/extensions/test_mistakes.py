@@ -60,7 +60,7 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize(("what", "body", "said"), MISTAKES.values(), ids=MISTAKES)
-def test_an_invariant_that_is_none_is_told_with_its_line(
+def test_malformed_invariant_is_reported_with_its_line(
     wavetank: Callable[..., Any],
     tmp_path: Path,
     clock: Any,
@@ -128,7 +128,7 @@ RULES = {
 
 
 @pytest.mark.parametrize(("rule", "said"), RULES.values(), ids=RULES)
-def test_a_rule_that_breaks_the_contract_is_told_with_its_line(
+def test_rule_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, rule: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(RULE.format(rule=rule))
@@ -141,7 +141,7 @@ def test_a_rule_that_breaks_the_contract_is_told_with_its_line(
 
 
 @pytest.mark.slow
-def test_a_rule_that_is_never_possible_is_said_to_have_done_nothing(
+def test_rule_that_is_never_enabled_is_reported_as_unused(
     wavetank: Callable[..., Any], tmp_path: Path
 ) -> None:
     """Its domain may fill later, or in other configurations: that is no mistake by itself."""
@@ -154,7 +154,7 @@ def test_a_rule_that_is_never_possible_is_said_to_have_done_nothing(
     assert "never enabled" not in done.stdout, done.stdout
 
 
-SHOP = """from wavetank.own import Action, Component, Model, Rule, Transition, add_world, frozen
+SHOP = """from wavetank.own import Action, Component, Model, Rule, Transition, add_model, frozen
 @frozen
 class Config:
     tills: int = 2
@@ -168,7 +168,7 @@ what = dict(
     components=(Component('shop', lambda shop: shop),), calm=lambda shop: (),
 )
 {change}
-add_world(Model(**what), **more)
+add_model(Model(**what), **more)
 """
 
 SHOPS = {
@@ -197,7 +197,7 @@ SHOPS = {
 
 
 @pytest.mark.parametrize(("change", "said"), SHOPS.values(), ids=SHOPS)
-def test_a_world_that_breaks_the_contract_is_told_with_its_line(
+def test_model_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, change: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(SHOP.replace("{change}", change))
@@ -254,7 +254,7 @@ add_controller(controller({name!r}, 'Deployment', reconcile))
         ),
     ],
 )
-def test_a_controller_that_breaks_the_contract_is_told_with_its_line(
+def test_controller_breaking_the_contract_is_reported_with_its_line(
     wavetank: Callable[..., Any], tmp_path: Path, asked: str, name: str, more: str, said: str
 ) -> None:
     text = CONTROLLERS.replace("{asked}", asked).replace("{name!r}", repr(name))
@@ -289,7 +289,7 @@ def no_sinking(group, one, two):
         ("@ghost('raft', start=lambda group: 0)", r"ghost led: this name is already defined"),
     ],
 )
-def test_two_of_one_name_in_one_file_are_told(
+def test_duplicate_name_in_one_file_is_reported(
     wavetank: Callable[..., Any], tmp_path: Path, first: str, said: str
 ) -> None:
     (tmp_path / "mine.py").write_text(TWICE.format(first=first, body="return ()"))
@@ -299,7 +299,7 @@ def test_two_of_one_name_in_one_file_are_told(
 
 
 @pytest.mark.parametrize("end", ["import sys; sys.exit()", "raise SystemExit(0)", "exit(1)"])
-def test_a_file_that_ends_the_program_is_no_verdict(
+def test_system_exit_on_import_is_an_error_not_a_verdict(
     wavetank: Callable[..., Any], tmp_path: Path, end: str
 ) -> None:
     (tmp_path / "mine.py").write_text(f"\n{end}\n")
@@ -308,7 +308,7 @@ def test_a_file_that_ends_the_program_is_no_verdict(
     assert re.search(r"mine.py:2: cannot be imported: SystemExit", done.stderr), done.stderr
 
 
-def test_a_closed_standard_output_is_one_line_and_no_fault_of_ours() -> None:
+def test_closed_stdout_gives_one_line_and_no_internal_error() -> None:
     command = f"exec {sys.executable} -m wavetank worlds >&-"
     done = subprocess.run(command, shell=True, capture_output=True, text=True, check=False)
     assert done.returncode == 70

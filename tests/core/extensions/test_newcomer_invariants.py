@@ -22,20 +22,28 @@ def hunt(wavetank, tmp_path):
     return run
 
 
-def mine(body, decorator="always('kube')", parameters="cluster"):
+def invariant_source(body, decorator="always('kube')", parameters="cluster"):
     return f"@{decorator}\ndef mine({parameters}):\n    {body}\n"
 
 
 VIOLATED = {
-    "assert": (mine("assert len(cluster.objects(Pod)) < 2, 'two pods'"), "two pods"),
-    "no message": (mine("assert not cluster.objects(Pod)"), "assert not cluster.objects(Pod) fail"),
-    "generator": (mine("yield from (); assert not cluster.objects(Pod), 'a pod'"), "a pod"),
+    "assert": (invariant_source("assert len(cluster.objects(Pod)) < 2, 'two pods'"), "two pods"),
+    "no message": (
+        invariant_source("assert not cluster.objects(Pod)"),
+        "assert not cluster.objects(Pod) fail",
+    ),
+    "generator": (
+        invariant_source("yield from (); assert not cluster.objects(Pod), 'a pod'"),
+        "a pod",
+    ),
     "eventually": (
-        mine("assert len(cluster.objects(Node)) > 9, 'few nodes'", "eventually('kube', within=40)"),
+        invariant_source(
+            "assert len(cluster.objects(Node)) > 9, 'few nodes'", "eventually('kube', within=40)"
+        ),
         "few nodes",
     ),
     "monitor": (
-        mine(
+        invariant_source(
             "assert n < 2, 'third pod write'; return n + 1",
             "history('kube', start=0, sees=(ApiEvent,), of=('Pod',))",
             "n, event",
@@ -55,40 +63,69 @@ def test_a_failed_assert_is_a_violation(hunt, text, evidence):
 
 @pytest.mark.slow
 def test_an_assert_that_holds_passes(hunt):
-    done = hunt(mine("assert len(cluster.objects(Node)) <= 3"))
+    done = hunt(invariant_source("assert len(cluster.objects(Node)) <= 3"))
     assert done.returncode == 0, done.stdout + done.stderr
 
 
 MISTAKES = {
-    "kind": (mine("yield from cluster.objects('Pods')"), r"4: .*'Pods'; did you mean 'Pod'\?"),
+    "kind": (
+        invariant_source("yield from cluster.objects('Pods')"),
+        r"4: .*'Pods'; did you mean 'Pod'\?",
+    ),
     "field": (
-        mine("assert all(pod.spec.nodeName for pod in cluster.objects(Pod))"),
+        invariant_source("assert all(pod.spec.nodeName for pod in cluster.objects(Pod))"),
         r"4: .*'nodeName'; did you mean 'node_name'\?",
     ),
     "field in rest": (
-        mine("assert all(p.spec.serviceAccountName for p in cluster.objects(Pod))"),
+        invariant_source("assert all(p.spec.serviceAccountName for p in cluster.objects(Pod))"),
         r"4: .*use \.rest\.get\('serviceAccountName'\)",
     ),
     "field in reads": (
-        mine("yield from ()", "always('kube', reads=lambda cluster: cluster.Store)"),
+        invariant_source("yield from ()", "always('kube', reads=lambda cluster: cluster.Store)"),
         r"2: .*did you mean 'store'\?",
     ),
-    "name": (mine("assert cluster.ready_pods('wbe') is not None"), r"4: .*did you mean 'web'"),
-    "bool": (mine("return False"), r"2: invariant mine returns a bool; .* write yield"),
-    "bool in a generator": (mine("yield from (); return False"), r"2: .*False, which is ignored"),
-    "bool beside an assert": (mine("assert cluster; return True"), r"2: .*returns a bool"),
-    "no parentheses": (mine("assert cluster", "always"), r'2: .*write @always\("kube"\)'),
-    "no model": (mine("assert cluster", "always()"), r"2: .*needs the name of a model; write"),
-    "unknown model": (mine("assert cluster", "always('kubernetes')"), r"2: .*did you mean 'kube'"),
+    "name": (
+        invariant_source("assert cluster.ready_pods('wbe') is not None"),
+        r"4: .*did you mean 'web'",
+    ),
+    "bool": (invariant_source("return False"), r"2: invariant mine returns a bool; .* write yield"),
+    "bool in a generator": (
+        invariant_source("yield from (); return False"),
+        r"2: .*False, which is ignored",
+    ),
+    "bool beside an assert": (
+        invariant_source("assert cluster; return True"),
+        r"2: .*returns a bool",
+    ),
+    "no parentheses": (
+        invariant_source("assert cluster", "always"),
+        r'2: .*write @always\("kube"\)',
+    ),
+    "no model": (
+        invariant_source("assert cluster", "always()"),
+        r"2: .*needs the name of a model; write",
+    ),
+    "unknown model": (
+        invariant_source("assert cluster", "always('kubernetes')"),
+        r"2: .*did you mean 'kube'",
+    ),
     "unknown option": (
-        mine("assert cluster", "always('kube', within=3)"),
+        invariant_source("assert cluster", "always('kube', within=3)"),
         r"2: .*no option within",
     ),
-    "no bound": (mine("assert cluster", "eventually('kube')"), r"2: .*needs within=; write @event"),
-    "positional bound": (mine("assert cluster", "eventually('kube', 5)"), r"2: .*by keyword"),
-    "ghost": (mine("return 0", "ghost('kube')"), r"2: .*@ghost needs start=; write"),
+    "no bound": (
+        invariant_source("assert cluster", "eventually('kube')"),
+        r"2: .*needs within=; write @event",
+    ),
+    "positional bound": (
+        invariant_source("assert cluster", "eventually('kube', 5)"),
+        r"2: .*by keyword",
+    ),
+    "ghost": (invariant_source("return 0", "ghost('kube')"), r"2: .*@ghost needs start=; write"),
     "kind filter": (
-        mine("yield from ()", "history('kube', sees=(ApiEvent,), of=('pods',))", "state, event"),
+        invariant_source(
+            "yield from ()", "history('kube', sees=(ApiEvent,), of=('pods',))", "state, event"
+        ),
         r"2: .*of= takes kind names; write 'Pod'",
     ),
     "controller's kind": (
@@ -114,7 +151,7 @@ def test_a_registered_kind_is_known_where_its_controller_does_not_run(hunt):
         "GIZMO = CustomKind('example.com/v1', 'Gizmo')\n"
         "def go(view, key):\n    yield from ()\n"
         "add_controller(controller('c', 'Deployment', go, watches=(GIZMO,)))\n"
-        "OTHER = KUBE.start(KubeConfig())\n" + mine("assert not OTHER.objects(GIZMO)")
+        "OTHER = KUBE.start(KubeConfig())\n" + invariant_source("assert not OTHER.objects(GIZMO)")
     )
     assert done.returncode == 0, done.stdout + done.stderr
 
@@ -134,7 +171,7 @@ def test_an_internal_assertion_is_not_a_violation():
     def uses_a_crashed_member(group):
         assert group.running(1).term < 9
 
-    group = RAFT.step(RAFT.start(RaftConfig()), CrashMember(1)).world
+    group = RAFT.step(RAFT.start(RaftConfig()), CrashMember(1)).state
     with pytest.raises(AssertionError, match="member 1 is down"):
         list(wrap_with_validation(uses_a_crashed_member, has_result=False)(group))
 
@@ -146,9 +183,7 @@ def test_built_in_invariants_have_a_docstring_and_a_source():
 
 
 @pytest.mark.slow
-def test_an_invariant_of_a_converged_full_model_is_not_checked_during_the_warm_up(
-    wavetank, tmp_path
-):
+def test_converged_invariant_is_not_checked_during_full_model_warm_up(wavetank, tmp_path):
     text = (
         "from wavetank import always\n@always('kube')\ndef enough_pods(cluster):\n"
         "    assert len(cluster.ready_pods('web')) >= WANTED\n"

@@ -17,19 +17,19 @@ from wavetank import (
     ghost,
     history,
     invariants_for,
-    layer_named,
+    model_named,
     transition,
     trigger,
 )
-from wavetank.core.models import all_worlds
-from wavetank.core.registration import STOCK_CHECKS
+from wavetank.core.models import all_models
+from wavetank.core.registration import CUSTOM_CONTROLLER_INVARIANTS
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import declared_invariants
-from wavetank.model.apiserver.requests import target_of
+from wavetank.model.apiserver.requests import request_target
 
 
-def received(decorator, **filters):
+def received_observations(decorator, **filters):
     """Return what a reader with these filters receives while the example cluster starts."""
     found = []
 
@@ -58,34 +58,37 @@ def received(decorator, **filters):
     own = [inv for inv in declared_invariants() if inv.name in ("monitor", "step")]
     run = Run(KUBE, KubeConfig(), Checker.of(KUBE, own))
     for _ in range(4):
-        run.follow(KUBE.calm(run.world))
+        run.follow(KUBE.recovery(run.state))
     return found
 
 
 @pytest.mark.parametrize("decorator", [history, transition, ghost, trigger])
 def test_by_selects_the_writer_of_an_api_event(decorator):
-    events = received(decorator, sees=(ApiEvent,), by=("scheduler",))
+    events = received_observations(decorator, sees=(ApiEvent,), by=("scheduler",))
     assert {(event.by, event.kind) for event in events} == {("scheduler", "Pod")}
 
 
-def test_by_and_of_together_can_leave_nothing():
-    assert received(history, sees=(ApiEvent,), by=("scheduler",), of=("Deployment",)) == []
+def test_by_and_of_filters_together_can_match_nothing():
+    assert (
+        received_observations(history, sees=(ApiEvent,), by=("scheduler",), of=("Deployment",))
+        == []
+    )
 
 
 def test_of_selects_the_kind_of_a_request():
-    requests = received(history, sees=(Asked,), of=("ReplicaSet",))
-    assert {target_of(seen.request)[0] for seen in requests} == {"ReplicaSet"}
+    requests = received_observations(history, sees=(Asked,), of=("ReplicaSet",))
+    assert {request_target(seen.request)[0] for seen in requests} == {"ReplicaSet"}
 
 
-def test_without_sees_only_what_names_the_process_passes():
-    found = received(history, by=("scheduler",))
+def test_by_without_sees_matches_observations_naming_the_process():
+    found = received_observations(history, by=("scheduler",))
     assert {ApiEvent, Asked, Bound} <= {type(seen) for seen in found}
     assert {getattr(seen, "process", None) or seen.by for seen in found} == {"scheduler"}
 
 
-def test_only_still_applies():
+def test_only_filter_combines_with_by_and_of():
     only = Only(where=lambda event: event.verb == "created")
-    events = received(history, sees=(ApiEvent,), by=("replicaset-",), only=only)
+    events = received_observations(history, sees=(ApiEvent,), by=("replicaset-",), only=only)
     assert {(event.verb, event.kind) for event in events} == {("created", "Pod")}
 
 
@@ -102,14 +105,14 @@ def test_only_still_applies():
 )
 def test_a_filter_that_cannot_apply_is_rejected(decorator, filters, message):
     with pytest.raises(TypeError, match=message):
-        received(decorator, **filters)
+        received_observations(decorator, **filters)
 
 
 def test_every_observation_that_a_built_in_invariant_sees_is_public():
-    for module in STOCK_CHECKS:
+    for module in CUSTOM_CONTROLLER_INVARIANTS:
         __import__(module)
-    for world in all_worlds():
-        invariants_for(layer_named(world.name))
+    for entry in all_models():
+        invariants_for(model_named(entry.name))
     readers = [each for inv in declared_invariants() for each in (inv, *inv.all_ghosts)]
     seen = {cls for reader in readers for cls in reader.sees or ()}
     assert Asked in seen

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.paths import ROOT
 from wavetank import own  # noqa: F401
 from wavetank.checks import runner  # noqa: F401
 from wavetank.core.extensions import invariants_for, load_extensions
-from wavetank.core.models import layer_named, world_names
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.sources import CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE
 from wavetank.search.hunts.request import HuntRequest
@@ -185,8 +185,8 @@ MISTAKES = {
 """By what its author did: the check that it breaks, and the reconcile."""
 
 
-for world in world_names():  # imported once, and not in every process that is forked
-    invariants_for(layer_named(world))
+for world in huntable_model_names():  # imported once, and not in every process that is forked
+    invariants_for(model_named(world))
 
 SOURCES = (CONTROLLER_FAQ_SOURCE, PRECONDITIONS_SOURCE)
 """Of the stock checks; the other invariants are not asked here."""
@@ -207,16 +207,16 @@ def first_finding(source: str, folder: Path) -> str:
 
     def look() -> int:
         load_extensions(["mine.py"])
-        order = HuntRequest.of(world=str(folder))
-        asked = [inv for inv in invariants_for(order.layer) if inv.source in SOURCES]
-        checker = Checker.of(order.layer, asked)
-        for run in generate_single_fault_runs(order.layer, order.own[0], checker):
+        order = HuntRequest.of(model=str(folder))
+        asked = [inv for inv in invariants_for(order.model) if inv.source in SOURCES]
+        checker = Checker.of(order.model, asked)
+        for run in generate_single_fault_runs(order.model, order.own[0], checker):
             if run.findings:
                 print(run.findings[0].invariant.name, *run.findings[0].evidence, sep="\n")
                 break
         return 0
 
-    done = apart(look, folder)
+    done = run_in_fork(look, folder)
     assert done.returncode == 0, done.stderr
     return done.stdout
 
@@ -231,7 +231,7 @@ def test_a_typical_mistake_is_found(name: str, tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_controller_may_stamp_what_it_makes_and_beat_by_the_clock(tmp_path: Path) -> None:
+def test_controller_may_write_timestamps_and_heartbeats(tmp_path: Path) -> None:
     body = """
     if site is not None and there is None and not is_deleting(site):
         yield Create(ConfigMap(mine, FrozenMap({"issued": str(view.now)})))
@@ -244,7 +244,7 @@ def test_a_controller_may_stamp_what_it_makes_and_beat_by_the_clock(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_the_tutorial_mends_one_mistake_after_the_other(tmp_path: Path) -> None:
+def test_tutorial_fixes_one_bug_after_another(tmp_path: Path) -> None:
     example = (ROOT / "examples" / "own_controller.py").read_text(encoding="utf-8")
     (corrected,) = re.findall(r"^```python\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)
     without_owner = corrected.replace(", owner_references=(owner_of(website),)", "")
@@ -257,7 +257,7 @@ def test_the_tutorial_mends_one_mistake_after_the_other(tmp_path: Path) -> None:
     assert first_finding(corrected, tmp_path) == ""
 
 
-def test_what_a_controller_makes_is_looked_after(
+def test_controller_that_recreates_its_service_passes_the_hunt(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:
     body = """
@@ -266,12 +266,12 @@ def test_what_a_controller_makes_is_looked_after(
 """
     source = CONTROLLER.format(body=body).replace("owns=(", "depends_on=(Service, ")
     (tmp_path / "mine.py").write_text(as_singleton(source))
-    world = ("--world", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
-    assert wavetank("hunt", *world, "--budget", "50", "--no-save").returncode == 0
+    state = ("--world", str(ROOT / "examples/operator"), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *state, "--budget", "50", "--no-save").returncode == 0
 
 
 @pytest.mark.slow
-def test_an_owner_of_the_whole_cluster_holds_and_is_woken(
+def test_cluster_scoped_owner_holds_and_is_requeued(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:
     for name in ("definition.yaml", "website.yaml"):
@@ -283,11 +283,11 @@ def test_an_owner_of_the_whole_cluster_holds_and_is_woken(
 """
     source = as_singleton(CONTROLLER.format(body=body))
     (tmp_path / "mine.py").write_text(source)
-    world = ("--world", str(tmp_path), "--with", str(tmp_path / "mine.py"))
-    assert wavetank("hunt", *world, "--budget", "200", "--no-save").returncode == 0
+    state = ("--world", str(tmp_path), "--with", str(tmp_path / "mine.py"))
+    assert wavetank("hunt", *state, "--budget", "200", "--no-save").returncode == 0
 
 
-def test_a_controller_of_a_kind_that_is_not_there_is_told(
+def test_controller_of_a_missing_kind_is_reported(
     wavetank: Callable[..., object], tmp_path: Path
 ) -> None:
     """Else it would have nothing to do, and everything would hold."""

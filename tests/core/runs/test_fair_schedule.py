@@ -6,7 +6,7 @@ from wavetank import KUBE, KubeConfig, Restrictions
 from wavetank.core.runs.fair_schedule import FairSchedule
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.cluster.clock import PassTime, pending_timer_delays
 from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
 from wavetank.model.cluster.users import Drain, RemoveNode, RollOut
 
@@ -17,18 +17,18 @@ def changes_after(disturbances):
     """Return when pods and nodes change during eight minutes, and the number of steps of time."""
     config = Restrictions(True, FAULTS).apply(KUBE, KubeConfig())
     run = Run(KUBE, config, Checker.of(KUBE, ()))
-    schedule, changes = FairSchedule(KUBE, lambda: run.world), {}
+    schedule, changes = FairSchedule(KUBE, lambda: run.state), {}
 
     def take(action):
-        before = run.world
+        before = run.state
         run.step(action)
-        schedule.note(before, action, run.world)
+        schedule.note(before, action, run.state)
         pods = tuple(
             (p.metadata.name, p.spec.node_name, p.status.ready, bool(p.metadata.deletion_timestamp))
-            for p in run.world.objects("Pod")
+            for p in run.state.objects("Pod")
         )
-        nodes = tuple((n.status.ready, len(n.spec.taints)) for n in run.world.objects("Node"))
-        changes.setdefault((pods, nodes), run.world.clock)
+        nodes = tuple((n.status.ready, len(n.spec.taints)) for n in run.state.objects("Node"))
+        changes.setdefault((pods, nodes), run.state.clock)
 
     for action in disturbances:
         take(action)
@@ -51,7 +51,9 @@ def changes_after(disturbances):
 )
 def test_skipped_polls_would_have_found_nothing(disturbances, monkeypatch):
     skipping, few = changes_after(disturbances)
-    monkeypatch.setattr("wavetank.core.runs.fair_schedule.events_in", due_in)
+    monkeypatch.setattr(
+        "wavetank.core.runs.fair_schedule.seconds_until_timers", pending_timer_delays
+    )
     exact, many = changes_after(disturbances)
     assert list(skipping) == list(exact) and len(exact) > 1
     assert all(0 <= skipping[state] - exact[state] < 5 for state in exact)

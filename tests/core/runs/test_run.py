@@ -7,11 +7,11 @@ import pytest
 from attrs import evolve, frozen
 
 from tests.clock import compute_forever, sleep_forever
-from wavetank.core.runs.run import Run, forget_initial_states, state_digests
+from wavetank.core.runs.run import Run, clear_initial_state_cache, state_digests
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
-    EVERY_STEP_ENDS,
     NO_STEP_HANGS,
+    NO_STEP_RAISES,
     InvariantRaised,
     hang_watchdog,
     small_steps_checked,
@@ -20,7 +20,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Action, Component, Model, Observation, Rule, Schedule, Steps
 from wavetank.model.interface import Transition as Moved
-from wavetank.model.program import begin
+from wavetank.model.program import start_program
 
 pytestmark = pytest.mark.usefixtures("clock")
 
@@ -84,7 +84,7 @@ def fill_twice(counter: Counter, action: AddPastTheEnd) -> Steps[Counter]:
     yield Fill()
 
 
-def why_not_fill(counter: Counter, action: Fill) -> str | None:
+def fill_disabled_reason(counter: Counter, action: Fill) -> str | None:
     return "it is full" if counter.value > 1 else None
 
 
@@ -105,13 +105,13 @@ def search(counter: Counter, action: Search) -> Moved[Counter]:
     return compute_forever()
 
 
-LAYER: Model[Counter] = Model(
+MODEL: Model[Counter] = Model(
     name="counter",
     config=Settings,
     start=lambda config: Counter(),
     rules=(
         Rule(Add, add),
-        Rule(Fill, add, why_not=why_not_fill),
+        Rule(Fill, add, why_not=fill_disabled_reason),
         Schedule(AddTwice, add_twice),
         Schedule(AddPastTheEnd, fill_twice),
         Rule(Divide, divide),
@@ -119,7 +119,7 @@ LAYER: Model[Counter] = Model(
         Rule(Search, search),
     ),
     components=(Component("counter", lambda counter: counter),),
-    calm=lambda counter: (Add(),),
+    recovery=lambda counter: (Add(),),
 )
 
 
@@ -134,52 +134,52 @@ def writes_stay_small(was: Counter, action: Any, now: Counter, wrote: Any) -> It
             yield f"{each.value} was written"
 
 
-def asked(check: Any, kind: Kind = Kind.ALWAYS, **more: Any) -> Checker[Counter]:
+def checker_for(check: Any, kind: Kind = Kind.ALWAYS, **more: Any) -> Checker[Counter]:
     invariant = Invariant(check.__name__, "counter", kind, "here", check, "A law.", **more)
-    return Checker.of(LAYER, (invariant,))
+    return Checker.of(MODEL, (invariant,))
 
 
-def test_an_invariant_sees_the_world_in_the_middle_of_a_schedule() -> None:
-    run = Run(LAYER, Settings(), asked(never_one))
+def test_invariant_sees_the_state_in_the_middle_of_a_schedule() -> None:
+    run = Run(MODEL, Settings(), checker_for(never_one))
     run.step(AddTwice())
     assert [f.evidence for f in run.findings] == [("it is 1",)]
-    assert run.world == Counter(1)
+    assert run.state == Counter(1)
     assert run.actions == [AddTwice()], "the trace keeps the short word"
 
 
-def test_a_transition_invariant_is_told_the_writes_of_each_small_step() -> None:
-    run = Run(LAYER, Settings(), asked(writes_stay_small, Kind.TRANSITION, sees=(Wrote,)))
+def test_transition_invariant_gets_the_writes_of_each_small_step() -> None:
+    run = Run(MODEL, Settings(), checker_for(writes_stay_small, Kind.TRANSITION, sees=(Wrote,)))
     run.step(AddTwice())
     assert not run.findings
     run.step(AddTwice())
     assert [f.evidence for f in run.findings] == [("4 was written",)]
 
 
-def test_a_step_that_throws_is_a_counterexample_with_its_place() -> None:
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+def test_step_that_raises_is_a_counterexample_with_its_location() -> None:
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     run.follow([Add(), Divide()])
     assert not run.findings
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     run.follow([Divide()])
     (finding,) = run.findings
-    assert finding.invariant is EVERY_STEP_ENDS
+    assert finding.invariant is NO_STEP_RAISES
     assert finding.evidence[0].startswith("divide: ZeroDivisionError: ")
     assert finding.evidence[0].endswith(", divide)")
 
 
-def test_it_shrinks_and_has_digests_like_any_other() -> None:
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+def test_step_exception_trace_shrinks_and_has_digests() -> None:
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     run.follow([Add(), Add(), Divide()])
     assert not run.findings  # 1 // 2 is a number
     run.follow([Divide()])
     shrunk = shrink(run).run
     assert shrunk.actions == [Divide()]
-    assert len(state_digests(LAYER, Settings(), shrunk.actions)) == 2
+    assert len(state_digests(MODEL, Settings(), shrunk.actions)) == 2
 
 
 @pytest.mark.parametrize("action", [Wait(), Search()])
 def test_a_step_that_hangs_is_a_counterexample(action: Action) -> None:
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     with hang_watchdog():
         run.step(action)
     (finding,) = run.findings
@@ -187,27 +187,27 @@ def test_a_step_that_hangs_is_a_counterexample(action: Action) -> None:
     assert "does not terminate" in finding.evidence[0]
 
 
-def never_asks(count: int) -> Iterator[str]:
+def hanging_program(count: int) -> Iterator[str]:
     sleep_forever()
     yield "the time"
 
 
-def test_a_program_that_hangs_within_a_step_hangs_and_does_not_throw() -> None:
-    rule = Rule(Wait, lambda counter, _: begin(never_asks, 1))
-    layer = evolve(LAYER, rules=(rule,))
-    run = Run(layer, Settings(), Checker.of(layer, ()))
+def test_program_hanging_in_a_step_is_a_hang_not_an_exception() -> None:
+    rule = Rule(Wait, lambda counter, _: start_program(hanging_program, 1))
+    model = evolve(MODEL, rules=(rule,))
+    run = Run(model, Settings(), Checker.of(model, ()))
     with hang_watchdog():
         run.step(Wait())
     assert [finding.invariant for finding in run.findings] == [NO_STEP_HANGS]
 
 
-def test_a_schedule_that_yields_what_is_not_possible_is_a_counterexample() -> None:
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+def test_schedule_yielding_a_disabled_action_is_a_counterexample() -> None:
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     run.follow([Add(), AddPastTheEnd()])
     (finding,) = run.findings
-    assert finding.invariant is EVERY_STEP_ENDS
+    assert finding.invariant is NO_STEP_RAISES
     assert "it is full" in finding.evidence[0]
-    assert len(state_digests(LAYER, Settings(), run.actions)) == 3
+    assert len(state_digests(MODEL, Settings(), run.actions)) == 3
 
 
 def never_ends(counter: Counter) -> Iterator[str]:
@@ -229,8 +229,8 @@ def grows(counter: Counter) -> Iterator[str]:
 @pytest.mark.parametrize(
     ("check", "said"), [(never_ends, "does not terminate"), (divides, "ZeroDivision")]
 )
-def test_an_invariant_that_hangs_or_throws_says_nothing_of_the_step(check: Any, said: str) -> None:
-    run = Run(LAYER, Settings(), asked(check))
+def test_hanging_or_raising_invariant_is_not_blamed_on_the_step(check: Any, said: str) -> None:
+    run = Run(MODEL, Settings(), checker_for(check))
     run.step(Add())
     with hang_watchdog(), pytest.raises(InvariantRaised, match=said):
         run.step(Add())
@@ -242,15 +242,17 @@ def hangs_at_once(counter: Counter) -> Iterator[str]:
     yield from ()
 
 
-def test_nor_does_it_in_the_first_world() -> None:
+def test_invariant_hanging_in_the_initial_state_raises() -> None:
     with hang_watchdog(), pytest.raises(InvariantRaised, match="does not terminate"):
-        Run(LAYER, Settings(), asked(hangs_at_once))
+        Run(MODEL, Settings(), checker_for(hangs_at_once))
 
 
-def test_nor_does_it_in_the_calm() -> None:
-    liveness = asked(grows, Kind.EVENTUALLY, within=5)
+def test_invariant_raising_during_recovery_raises() -> None:
+    liveness = checker_for(grows, Kind.EVENTUALLY, within=5)
     run = Run(
-        LAYER, Settings(), Checker.of(LAYER, (*asked(divides).invariants, *liveness.invariants))
+        MODEL,
+        Settings(),
+        Checker.of(MODEL, (*checker_for(divides).invariants, *liveness.invariants)),
     )
     with pytest.raises(InvariantRaised, match="ZeroDivision"):
         run.settle()
@@ -258,8 +260,8 @@ def test_nor_does_it_in_the_calm() -> None:
 
 def findings_after(work, steps=1):
     """The findings of a watched run whose every step calls ``work``."""
-    layer = evolve(LAYER, rules=(Rule(Wait, lambda counter, _: work() or Moved(counter)),))
-    run = Run(layer, Settings(), Checker.of(layer, ()))
+    model = evolve(MODEL, rules=(Rule(Wait, lambda counter, _: work() or Moved(counter)),))
+    run = Run(model, Settings(), Checker.of(model, ()))
     with hang_watchdog():
         run.follow([Wait()] * steps)
     return [finding.invariant for finding in run.findings]
@@ -276,14 +278,14 @@ HOLD_UPS = {
 
 
 @pytest.mark.parametrize("hold_up", HOLD_UPS.values(), ids=HOLD_UPS)
-def test_a_step_that_gets_no_time_to_compute_does_not_hang(clock, hold_up) -> None:
+def test_step_starved_of_cpu_is_not_a_hang(clock, hold_up) -> None:
     assert findings_after(lambda: hold_up(clock)) == []
     assert clock.now() == 3600
 
 
 @pytest.mark.parametrize("hold_up", HOLD_UPS.values(), ids=HOLD_UPS)
 @pytest.mark.parametrize("hang", [compute_forever, sleep_forever])
-def test_a_hang_is_found_after_a_hold_up(clock, hold_up, hang) -> None:
+def test_hang_is_detected_after_a_machine_pause(clock, hold_up, hang) -> None:
     assert findings_after(lambda: hold_up(clock) or hang()) == [NO_STEP_HANGS]
     assert 3600 < clock.now() <= 3660
 
@@ -297,45 +299,45 @@ def test_a_step_that_waits_for_less_than_a_minute_does_not_hang(clock) -> None:
     assert findings_after(lambda: clock.sleep(59), steps=5) == []
 
 
-def test_what_is_slow_but_makes_steps_does_not_hang(clock) -> None:
+def test_slow_run_that_makes_progress_is_not_a_hang(clock) -> None:
     assert findings_after(lambda: clock.compute(4), steps=100) == []
     assert clock.now() == 400
 
 
 @pytest.mark.parametrize("action", [Add(), AddTwice()])
-def test_the_world_after_it_is_that_of_the_layer(action: Action) -> None:
-    run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+def test_run_state_matches_the_model_step(action: Action) -> None:
+    run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
     run.step(action)
-    assert run.world == LAYER.step(Counter(), action).world
+    assert run.state == MODEL.step(Counter(), action).state
 
 
 def test_a_run_that_hangs_has_digests_and_is_replayed_like_any_other() -> None:
     with hang_watchdog():
-        run = Run(LAYER, Settings(), Checker.of(LAYER, ()))
+        run = Run(MODEL, Settings(), Checker.of(MODEL, ()))
         run.follow([Add(), Wait()])
         assert [finding.invariant for finding in run.findings] == [NO_STEP_HANGS]
-        digests = state_digests(LAYER, Settings(), run.actions)
+        digests = state_digests(MODEL, Settings(), run.actions)
     assert len(digests) == 3
     assert digests[1] == digests[2], "a step that does not end leaves the world as it is"
 
 
 def test_runs_of_one_configuration_share_its_initial_state() -> None:
     started = []
-    layer = evolve(LAYER, start=lambda config: started.append(config) or Counter(1))
-    config, checker = Settings(), asked(never_one)
-    first = Run(layer, config, checker)
+    model = evolve(MODEL, start=lambda config: started.append(config) or Counter(1))
+    config, checker = Settings(), checker_for(never_one)
+    first = Run(model, config, checker)
     first.step(Add())
-    second = Run(layer, config, checker)
-    assert (second.world, second.actions) == (Counter(1), [])
+    second = Run(model, config, checker)
+    assert (second.state, second.actions) == (Counter(1), [])
     assert [f.evidence for f in second.findings] == [("it is 1",)]
-    assert not Run(layer, config, Checker.of(layer, ())).findings
+    assert not Run(model, config, Checker.of(model, ())).findings
     assert len(started) == 1
-    forget_initial_states()
-    Run(layer, config, checker)
+    clear_initial_state_cache()
+    Run(model, config, checker)
     assert len(started) == 2
 
 
 def test_small_steps_are_counted_in_schedules() -> None:
-    run, before = Run(LAYER, Settings(), Checker.of(LAYER, ())), small_steps_checked()
+    run, before = Run(MODEL, Settings(), Checker.of(MODEL, ())), small_steps_checked()
     run.follow([AddTwice(), Add()])
     assert small_steps_checked() - before == 3

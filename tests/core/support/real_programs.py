@@ -2,7 +2,7 @@
 
 ``make real-programs`` installs them under ``build/`` and includes the tests under ``@slow``.
 ``WAVETANK_PROGRAMS`` names another directory of binaries, and ``WAVETANK_NODE_MODULES`` another
-``node_modules``.
+``require_node_package``.
 """
 
 import os
@@ -28,29 +28,29 @@ def _skip(name):
     pytest.skip(f"needs {name}; `make real-programs` installs it")
 
 
-def program(name):
+def require_program(name):
     """Return the path of a binary, such as ``helm`` or ``kube-scheduler``, or skip the test."""
     folders = (BINARIES, Path(sys.executable).parent, os.environ.get("PATH", ""))
     return shutil.which(name, path=os.pathsep.join(map(str, folders))) or _skip(name)
 
 
-def control_plane():
+def require_control_plane():
     """Return the directory with the control plane's three binaries, or skip the test."""
-    folder = Path(program("kube-apiserver")).parent
+    folder = Path(require_program("kube-apiserver")).parent
     for name in ("kube-controller-manager", "kube-scheduler"):
         if not (folder / name).is_file():
             _skip(f"{name} in {folder}")
     return folder
 
 
-def node_modules(package="@kubernetes/client-node"):
-    """Return the ``node_modules`` directory with this npm package, or skip the test."""
+def require_node_package(package="@kubernetes/client-node"):
+    """Return the ``require_node_package`` directory with this npm package, or skip the test."""
     if shutil.which("node") is None:
         pytest.skip("needs Node.js")
     return NODE_MODULES if (NODE_MODULES / package).is_dir() else _skip(package)
 
 
-def python_module(name):
+def require_python_module(name):
     """Skip the test unless this top-level module, such as ``dask_kubernetes``, is installed.
 
     The module is not imported, because importing an operator registers its handlers.

@@ -48,7 +48,7 @@ def test_a_child_does_not_receive_the_signals_of_the_terminal(tmp_path):
         assert os.getsid(process.pid) != os.getsid(0)
 
 
-def test_a_hang_up_is_an_interrupt_unless_it_is_ignored():
+def test_sighup_is_an_interrupt_unless_it_is_ignored():
     before = signal.signal(signal.SIGHUP, signal.SIG_DFL)
     try:
         with pytest.raises(KeyboardInterrupt), sigterm_as_interrupt():
@@ -83,7 +83,7 @@ def test_an_interrupted_session_is_recorded_and_judged(tmp_path):
         command, env=ENVIRONMENT, cwd=tmp_path, capture_output=True, text=True, timeout=HANG_SECONDS
     )
     assert done.returncode == 130 and "interrupted; no violation found" in done.stderr
-    assert read_trace(tmp_path / "a.json").layer == "served"
+    assert read_trace(tmp_path / "a.json").model == "served"
 
 
 WITHOUT_POSIX = """

@@ -8,10 +8,10 @@ import threading
 
 import pytest
 
-from tests.apart import apart
+from tests.apart import run_in_fork
 from tests.clock import compute_forever
 from wavetank.core.runs.step_failures import StepHangs, hang_watchdog, running_step
-from wavetank.core.support.deadlines import Clock, time_limit, timer
+from wavetank.core.support.deadlines import SystemClock, time_limit, timer
 from wavetank.model.raft.group.clocks import Tick
 
 NEVER = 3600
@@ -46,7 +46,7 @@ def test_a_blocked_step_is_noticed_on_the_real_clock():
 def test_the_real_clock_counts_sleeps_and_continuations(tmp_path):
     def measure():
         signal.signal(signal.SIGCONT, signal.SIG_DFL)
-        clock = Clock()
+        clock = SystemClock()
         clock.count_continuations()
         before = clock.usage()
         while clock.usage().sleeps == before.sleeps:
@@ -54,7 +54,7 @@ def test_the_real_clock_counts_sleeps_and_continuations(tmp_path):
         signal.raise_signal(signal.SIGCONT)
         return int(clock.usage().stalls <= before.stalls)
 
-    assert apart(measure, tmp_path).returncode == 0
+    assert run_in_fork(measure, tmp_path).returncode == 0
 
 
 def test_a_hanging_step_is_noticed_within_a_deadline():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from wavetank.core.support.differences import differences, split_json
+from wavetank.core.support.differences import find_differences, pair_json_children
 
 
 @pytest.mark.parametrize(
@@ -16,12 +16,12 @@ from wavetank.core.support.differences import differences, split_json
     ],
 )
 def test_json_values_differ_in_their_smallest_parts(old, new, found):
-    assert list(differences("", old, new)) == found
+    assert list(find_differences("", old, new)) == found
 
 
 def test_the_caller_can_ignore_a_part_or_keep_it_whole():
     def split(path, old, new):
-        return {"x.ignored": [], "x.whole": None}.get(path, split_json(path, old, new))
+        return {"x.ignored": [], "x.whole": None}.get(path, pair_json_children(path, old, new))
 
     old, new = ({"ignored": n, "whole": {"a": n}} for n in (1, 2))
-    assert list(differences("x", old, new, split)) == [("x.whole", {"a": 1}, {"a": 2})]
+    assert list(find_differences("x", old, new, split)) == [("x.whole", {"a": 1}, {"a": 2})]

@@ -19,12 +19,12 @@ def test_results_are_in_order_and_workers_are_gone_afterwards():
             os.waitpid(worker, os.WNOHANG)
 
 
-def test_the_work_of_a_dead_worker_is_done_here():
+def test_work_of_a_dead_worker_is_done_by_the_parent():
     parent = os.getpid()
     with forked_map(lambda n: n if os.getpid() == parent else os._exit(1), range(4), 2) as results:
         assert list(results) == [0, 1, 2, 3]
 
 
-def test_an_exception_in_a_worker_is_raised_here():
+def test_worker_exception_is_raised_in_the_parent():
     with pytest.raises(ZeroDivisionError), forked_map(lambda n: 1 / n, [1, 0], 2) as results:
         list(results)

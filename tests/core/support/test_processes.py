@@ -15,7 +15,7 @@ from wavetank.programs.etcd.server import find_binary, run_etcd
 SLEEP = ["sleep", "600"]
 
 
-def _exists(pid: int) -> bool:
+def _process_exists(pid: int) -> bool:
     try:
         os.kill(pid, 0)
     except ProcessLookupError:
@@ -64,7 +64,7 @@ def test_a_program_that_is_not_ready_in_time_is_killed(tmp_path: Path) -> None:
     ):
         pid = process.pid
         process.wait_until(lambda: False, timeout=0, interval=0.01)
-    assert not _exists(pid)
+    assert not _process_exists(pid)
 
 
 def test_a_paused_program_can_be_killed_and_started_again(tmp_path: Path) -> None:
@@ -74,9 +74,9 @@ def test_a_paused_program_can_be_killed_and_started_again(tmp_path: Path) -> Non
         assert process.pid == first
         process.send_signal(signal.SIGSTOP)
         process.kill()
-        assert not _exists(first)
+        assert not _process_exists(first)
         process.start()
-        assert _exists(process.pid)
+        assert _process_exists(process.pid)
 
 
 def test_an_interrupt_during_the_start_leaves_nothing(tmp_path: Path, monkeypatch) -> None:
@@ -96,7 +96,7 @@ def test_an_interrupt_during_the_start_leaves_nothing(tmp_path: Path, monkeypatc
             Process("sleeper", SLEEP, tmp_path / "log").start()
     finally:
         signal.signal(signal.SIGINT, before)
-    assert not _exists(started[0].pid)
+    assert not _process_exists(started[0].pid)
 
 
 def test_programs_are_killed_when_the_interpreter_exits(tmp_path: Path) -> None:

@@ -13,7 +13,7 @@ from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.service import Service
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
@@ -35,12 +35,12 @@ KUBE = KubeConfig(
 
 @pytest.mark.parametrize("terse", [True, False])
 @pytest.mark.parametrize("config", [KUBE, KubeConfig(), RaftConfig(), RaftConfig(members=5)])
-def test_what_is_written_is_read_back_equal(config: object, terse: bool) -> None:
+def test_config_round_trips_through_json(config: object, terse: bool) -> None:
     data = json.loads(json.dumps(to_json_data(config, terse=terse)))
     assert from_json_data(type(config), data, "f", "$") == config
 
 
-def test_what_has_its_default_is_left_out_at_every_depth() -> None:
+def test_default_values_are_omitted_at_every_depth() -> None:
     assert to_json_data(RaftConfig(), terse=True) == {}
     (node,) = to_json_data(KUBE, terse=True)["nodes"]
     assert node["metadata"] == {
@@ -58,7 +58,7 @@ def test_api_objects_are_written_as_in_a_manifest() -> None:
 
 
 @given(st.dictionaries(st.sampled_from("abc"), st.none() | st.booleans() | st.integers()))
-def test_true_is_no_number_and_one_is_not_true(spec: dict[str, int | bool | None]) -> None:
+def test_booleans_and_integers_stay_distinct(spec: dict[str, int | bool | None]) -> None:
     value = CustomResource("Website", ObjectMeta("x"), FrozenMap(spec))
     read = from_json_data(CustomResource, json.loads(json.dumps(to_json_data(value))), "f", "$")
     assert {k: repr(v) for k, v in read.spec.items()} == {k: repr(v) for k, v in spec.items()}
@@ -87,13 +87,13 @@ def test_true_is_no_number_and_one_is_not_true(spec: dict[str, int | bool | None
         ),
     ],
 )
-def test_what_is_wrong_is_named_with_its_path(data: object, said: str) -> None:
+def test_invalid_value_is_reported_with_its_path(data: object, said: str) -> None:
     with pytest.raises(BadInput) as caught:
         from_json_data(KubeConfig, data, "f", "$")
     assert said in str(caught.value)
 
 
-def test_nothing_but_the_models_own_classes_is_ever_made() -> None:
+def test_decoder_instantiates_only_model_classes() -> None:
     with pytest.raises(BadInput, match="unknown kind 'Popen'"):
         from_json_data(
             KubeConfig,
@@ -109,6 +109,6 @@ SAMPLES = json.loads((TESTS / "model" / "api" / "samples.json").read_text())
 
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda each: each["kind"])
 def test_an_object_of_any_kind_is_read_back_from_a_configuration(sample: dict[str, Any]) -> None:
-    config = KubeConfig(objects=(as_stored(decode_object(sample)),))
+    config = KubeConfig(objects=(prepare_for_storage(decode_object(sample)),))
     data = json.loads(json.dumps(to_json_data(config, terse=True)))
     assert from_json_data(KubeConfig, data, "f", "$") == config

@@ -6,7 +6,7 @@ import shutil
 
 import pytest
 
-from tests.apart import pytest_apart
+from tests.apart import run_pytest_in_fork
 from tests.paths import ROOT
 from tests.shipped_traces import shipped_traces
 
@@ -84,22 +84,22 @@ CRASH = """
 """
 
 
-def fail(folder, body):
+def run_failing_project(folder, body):
     """Write a project whose machine fails, run it, and return pytest's output."""
     manifests = (MANIFEST.replace("NAME", name) for name in ("web", "mail"))
     (folder / "app.yaml").write_text("---".join(manifests))
     (folder / "test_app.py").write_text(f"{HEADER}{body}\nTestApp = App.TestCase\n")
-    result = pytest_apart(folder, "--hypothesis-seed", "1")
+    result = run_pytest_in_fork(folder, "--hypothesis-seed", "1")
     result.assert_outcomes(failed=1)
     return result.stdout.str()
 
 
-def saved(folder):
+def saved_trace_path(folder):
     (path,) = folder.glob("traces/*.json")
     return str(path)
 
 
-def edit(path, old, new):
+def replace_in_file(path, old, new):
     assert old in path.read_text()
     path.write_text(path.read_text().replace(old, new))
 
@@ -109,26 +109,28 @@ def page_data(path):
 
 
 def test_a_dataclass_argument_replays_and_passes_after_the_fix(tmp_path, wavetank):
-    fail(tmp_path, RESIZE)
-    assert wavetank("replay", saved(tmp_path), "--with", "test_app.py").returncode == 1
-    edit(tmp_path / "test_app.py", "<= 4", "<= 40")
-    pytest_apart(tmp_path, "traces").assert_outcomes(passed=1)
-    edit(tmp_path / "test_app.py", "    track: Track\n", "    track: Track\n    owner: str\n")
-    done = wavetank("replay", saved(tmp_path), "--with", "test_app.py")
+    run_failing_project(tmp_path, RESIZE)
+    assert wavetank("replay", saved_trace_path(tmp_path), "--with", "test_app.py").returncode == 1
+    replace_in_file(tmp_path / "test_app.py", "<= 4", "<= 40")
+    run_pytest_in_fork(tmp_path, "traces").assert_outcomes(passed=1)
+    replace_in_file(
+        tmp_path / "test_app.py", "    track: Track\n", "    track: Track\n    owner: str\n"
+    )
+    done = wavetank("replay", saved_trace_path(tmp_path), "--with", "test_app.py")
     assert done.returncode == 3 and "Plan has a new field, owner" in done.stdout
 
 
 def test_a_trace_that_could_never_replay_is_not_saved(tmp_path):
     body = re.sub(r"plan=.*", "plan=st.builds(Opaque))", RESIZE)
-    output = fail(tmp_path, body)
+    output = run_failing_project(tmp_path, body)
     assert "small is violated" in output
     assert "not saved: a trace cannot store the arguments of resize(plan=" in output
     assert not list(tmp_path.glob("traces/*"))
 
 
 def test_shrink_removes_the_needless_steps_of_a_machines_trace(tmp_path, wavetank):
-    fail(tmp_path, RESIZE)
-    path = tmp_path / saved(tmp_path)
+    run_failing_project(tmp_path, RESIZE)
+    path = tmp_path / saved_trace_path(tmp_path)
     fields = json.loads(path.read_text())
     machine = fields["machine"]
     fields["actions"][:0] = [{"do": "pass_time", "seconds": 10}]
@@ -144,47 +146,47 @@ def test_shrink_removes_the_needless_steps_of_a_machines_trace(tmp_path, wavetan
 
 
 def test_a_trace_passes_after_a_fix_but_not_if_it_tests_nothing(tmp_path, wavetank):
-    fail(tmp_path, RELEASE)
-    trace, manifest = saved(tmp_path), tmp_path / "app.yaml"
+    run_failing_project(tmp_path, RELEASE)
+    trace, manifest = saved_trace_path(tmp_path), tmp_path / "app.yaml"
 
-    edit(manifest, "web:v1", "web:v2")  # the release changes nothing now
-    result = pytest_apart(tmp_path, "traces")
+    replace_in_file(manifest, "web:v1", "web:v2")  # the release changes nothing now
+    result = run_pytest_in_fork(tmp_path, "traces")
     result.assert_outcomes(failed=1)
     result.stdout.fnmatch_lines(["*it tests nothing*a user rolls out*", "*run the machine's test*"])
     done = wavetank("replay", trace, "--with", "test_app.py")
     assert done.returncode == 3 and "holds now" not in done.stdout
     assert "cannot be replayed now" in wavetank("show", trace, "--with", "test_app.py").stdout
 
-    edit(manifest, "web:v2", "web:v1")
-    edit(manifest, "Recreate", "RollingUpdate")
-    pytest_apart(tmp_path, "traces").assert_outcomes(passed=1)
+    replace_in_file(manifest, "web:v2", "web:v1")
+    replace_in_file(manifest, "Recreate", "RollingUpdate")
+    run_pytest_in_fork(tmp_path, "traces").assert_outcomes(passed=1)
     for command in ("replay", "show"):
         done = wavetank(command, trace, "--with", "test_app.py")
         assert done.returncode == 0 and "holds now" in done.stdout.splitlines()[-1]
 
 
-def test_a_trace_says_if_only_some_disturbances_take_effect(tmp_path):
+def test_replay_reports_if_only_some_disturbances_take_effect(tmp_path):
     crash = '        self.inject("crash_process", "scheduler")\n        self.kubectl.set_image'
-    fail(tmp_path, RELEASE.replace("        self.kubectl.set_image", crash))
-    edit(tmp_path / "app.yaml", "web:v1", "web:v2")
-    result = pytest_apart(tmp_path, "traces", "-W", "default")
+    run_failing_project(tmp_path, RELEASE.replace("        self.kubectl.set_image", crash))
+    replace_in_file(tmp_path / "app.yaml", "web:v1", "web:v2")
+    result = run_pytest_in_fork(tmp_path, "traces", "-W", "default")
     result.assert_outcomes(passed=1)
     result.stdout.fnmatch_lines(["*only 1 of its 2 faults and user operations took effect*"])
 
 
-def test_a_long_wait_is_folded_and_shows_what_the_invariant_read(tmp_path, wavetank):
-    output = fail(tmp_path, CRASH)
+def test_long_wait_is_collapsed_and_shows_objects_the_invariant_read(tmp_path, wavetank):
+    output = run_failing_project(tmp_path, CRASH)
     assert "has no power, while the API shows it as ready" in output
     assert re.search(r"\d+ s pass, \d+ s in all \(\d+ steps folded\)", output)
     assert "ready → not ready" in output and "Pod mail-" not in output
     assert "the invariant read:" in output
 
-    arguments = ("replay", saved(tmp_path), "--with", "test_app.py")
+    arguments = ("replay", saved_trace_path(tmp_path), "--with", "test_app.py")
     assert "steps folded" in wavetank(*arguments).stdout
     assert "steps folded" not in wavetank(*arguments, "--verbose").stdout
 
     (tmp_path / "test_app.py").unlink()
-    assert wavetank("show", saved(tmp_path), "-o", "page.html").returncode == 0
+    assert wavetank("show", saved_trace_path(tmp_path), "-o", "page.html").returncode == 0
     data = page_data(tmp_path / "page.html")
     assert {name.split("-")[0] for name in data["named"]} == {
         "Deployment default/web",
@@ -210,9 +212,9 @@ def test_the_objects_that_an_always_invariant_read_are_saved(tmp_path, wavetank)
     )
     hunt = ("hunt", "app.yaml", "--with", "checks.py", "--invariant", "one_pod", "--seed", "1")
     assert wavetank(*hunt).returncode == 1
-    read = json.loads((tmp_path / saved(tmp_path)).read_text())["objects_read"]
+    read = json.loads((tmp_path / saved_trace_path(tmp_path)).read_text())["objects_read"]
     assert len(read) == 3 and all(" default/web" in name for name in read)
-    assert wavetank("show", saved(tmp_path), "-o", "page.html").returncode == 0
+    assert wavetank("show", saved_trace_path(tmp_path), "-o", "page.html").returncode == 0
     data = page_data(tmp_path / "page.html")
     assert data["named"] == sorted(read) and data["steps"][-1]["broken"]
 

@@ -4,9 +4,9 @@ import pytest
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_digests
-from wavetank.core.traces.replay import defect_of, rebase, replay, replay_clean
+from wavetank.core.traces.replay import defect_of, rebase_trace, replay, replay_without_defect
 from wavetank.core.traces.trace import Trace
 from wavetank.model.raft.group.rules import Apply, Deliver, Sync
 from wavetank.search.hunts.request import HuntRequest
@@ -18,30 +18,30 @@ def trace() -> Trace:
     return HuntRequest.of(defect="R3", budget="5000").carry_out().traces[0]
 
 
-def test_it_still_breaks_what_it_says(trace: Trace) -> None:
+def test_trace_still_violates_its_invariant(trace: Trace) -> None:
     now = replay(trace)
     assert (now.outcome, now.step, now.drifted) == ("same", len(trace.actions), None)
     assert now.why == "; ".join(trace.evidence)
 
 
-def test_without_the_defect_it_holds(trace: Trace) -> None:
-    clean = replay_clean(trace)
+def test_trace_holds_without_its_defect(trace: Trace) -> None:
+    clean = replay_without_defect(trace)
     assert clean is not None
     assert clean.outcome == "holds"
 
 
-def test_it_holds_now_when_the_last_step_is_missing(trace: Trace) -> None:
+def test_trace_holds_without_its_last_step(trace: Trace) -> None:
     now = replay(evolve(trace, actions=trace.actions[:-1], digests=()))
     assert now.outcome == "holds"
 
 
-def test_it_breaks_another_invariant_than_it_says(trace: Trace) -> None:
+def test_replay_reports_a_different_violated_invariant(trace: Trace) -> None:
     now = replay(evolve(trace, invariant="log_matching"))
     assert now.outcome == "other"
     assert now.why == f"{trace.invariant} is violated"
 
 
-def test_a_step_is_not_possible_any_more(trace: Trace) -> None:
+def test_replay_reports_a_step_that_is_no_longer_enabled(trace: Trace) -> None:
     now = replay(evolve(trace, actions=(trace.actions[0], Apply(1)), digests=()))
     assert (now.outcome, now.step) == ("not_enabled", 2)
     assert "member 1 has no committed entries to apply" in now.why
@@ -61,17 +61,17 @@ def test_the_first_step_whose_state_differs_is_named(trace: Trace) -> None:
 
 def test_the_saved_digests_are_those_of_the_model_with_the_defect(trace: Trace) -> None:
     with put_back(defect_of(trace)):
-        along = state_digests(layer_named("raft"), trace.config, trace.actions)
+        along = state_digests(model_named("raft"), trace.config, trace.actions)
     assert along == trace.digests
 
 
 def test_rebase_finds_an_equivalent_trace_around_a_step_that_is_gone(trace: Trace) -> None:
     stale = evolve(trace, actions=(*trace.actions[:2], Apply(1), *trace.actions[2:]), digests=())
-    found = rebase(stale)
+    found = rebase_trace(stale)
     assert found is not None
     assert found.invariant == trace.invariant
     assert replay(found).outcome == "same"
 
 
-def test_rebase_says_when_there_is_none(trace: Trace) -> None:
-    assert rebase(evolve(trace, actions=trace.actions[:1])) is None
+def test_rebase_returns_none_without_an_equivalent_trace(trace: Trace) -> None:
+    assert rebase_trace(evolve(trace, actions=trace.actions[:1])) is None

@@ -10,7 +10,7 @@ from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 
 HOST, ZONE = "kubernetes.io/hostname", "topology.kubernetes.io/zone"
@@ -18,21 +18,23 @@ REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 FILTERS = ("resources", "taints", "nodes", "ports", "near", "apart", "spread", "volumes")
 
 
-def made(kind: str, name: str, version: str = "v1", meta: Any = (), **parts: Any) -> Any:
+def make_object(kind: str, name: str, version: str = "v1", meta: Any = (), **parts: Any) -> Any:
     metadata = {"name": name, **dict(meta)}
     return decode_object({"apiVersion": version, "kind": kind, "metadata": metadata, **parts})
 
 
-def cluster(seed: int, filters: Collection[str] = (), waiting: int = 4, more: int = 0) -> list[Any]:
+def random_cluster(
+    seed: int, filters: Collection[str] = (), waiting: int = 4, more: int = 0
+) -> list[Any]:
     """Nodes, pods that run and up to so many that wait, with rules for these filters or for any."""
     dice = Random(seed)
     filters = filters or dice.sample(FILTERS, dice.randint(1, 3))
     names = [f"n{i}" for i in range(dice.choice([2, 3, 3, 4]) + more)]
-    objects = [node(name, dice, filters) for name in names]
+    objects = [random_node(name, dice, filters) for name in names]
     if "volumes" in filters:
-        objects += storage(names, dice)
+        objects += random_storage(names, dice)
     for app in "abc":
-        spec = spec_of(app, dice, filters)
+        spec = random_pod_spec(app, dice, filters)
         labels = {"app": app, "tier": dice.choice("xy")}
         meta = {"namespace": dice.choice(["default"] * 7 + ["other"]), "labels": labels}
         on = [""] * min(dice.randint(0, 2) + (app == "a"), waiting)
@@ -41,11 +43,11 @@ def cluster(seed: int, filters: Collection[str] = (), waiting: int = 4, more: in
             stops = name and dice.random() < 0.1
             ends = {"deletionTimestamp": "2026-01-01T00:00:00Z"} if stops else {}
             own = spec | {"nodeName": name}
-            objects.append(made("Pod", f"{app}{number}", meta=meta | ends, spec=own))
+            objects.append(make_object("Pod", f"{app}{number}", meta=meta | ends, spec=own))
     return objects
 
 
-def node(name: str, dice: Random, filters: Collection[str]) -> Any:
+def random_node(name: str, dice: Random, filters: Collection[str]) -> Any:
     labels = {HOST: name, "size": str(dice.randint(1, 3))}
     if dice.random() < 0.9:
         labels[ZONE] = dice.choice("ab")
@@ -57,13 +59,15 @@ def node(name: str, dice: Random, filters: Collection[str]) -> Any:
         effect = dice.choice(["NoSchedule", "NoExecute", "PreferNoSchedule"])
         taints = [{"key": "t", "value": dice.choice("uv"), "effect": effect}]
         spec = {"taints": taints, "unschedulable": dice.random() < 0.2}
-    return made("Node", name, meta={"labels": labels}, spec=spec, status={"allocatable": has})
+    return make_object(
+        "Node", name, meta={"labels": labels}, spec=spec, status={"allocatable": has}
+    )
 
 
-def storage(nodes: list[str], dice: Random) -> Iterator[Any]:
+def random_storage(nodes: list[str], dice: Random) -> Iterator[Any]:
     for name in nodes:
         driver = {"name": "disk", "nodeID": name, "allocatable": {"count": dice.randint(1, 2)}}
-        yield made("CSINode", name, "storage.k8s.io/v1", spec={"drivers": [driver]})
+        yield make_object("CSINode", name, "storage.k8s.io/v1", spec={"drivers": [driver]})
     for name in "pqrs":
         modes = {"accessModes": [dice.choice(["ReadWriteMany"] * 4 + ["ReadWriteOncePod"])]}
         spec: dict[str, Any] = {"csi": {"driver": "disk", "volumeHandle": name}, **modes}
@@ -73,12 +77,12 @@ def storage(nodes: list[str], dice: Random) -> Iterator[Any]:
                 "required": {"nodeSelectorTerms": [{"matchExpressions": [zone]}]}
             }
         labels = {ZONE: dice.choice(["a", "a__b"])} if dice.random() < 0.2 else {}
-        yield made("PersistentVolume", name, meta={"labels": labels}, spec=spec)
+        yield make_object("PersistentVolume", name, meta={"labels": labels}, spec=spec)
         bound = {"spec": {"volumeName": name, **modes}, "status": {"phase": "Bound"}}
-        yield made("PersistentVolumeClaim", name, meta={"namespace": "default"}, **bound)
+        yield make_object("PersistentVolumeClaim", name, meta={"namespace": "default"}, **bound)
 
 
-def spec_of(app: str, dice: Random, filters: Collection[str]) -> dict[str, Any]:
+def random_pod_spec(app: str, dice: Random, filters: Collection[str]) -> dict[str, Any]:
     def term() -> dict[str, Any]:
         others = {"key": "app", "operator": dice.choice(["In", "NotIn"]), "values": ["a", "b"]}
         labels = dice.choice([{"app": app}, {"app": dice.choice("abc")}, {"tier": "x"}])
@@ -140,34 +144,36 @@ def spec_of(app: str, dice: Random, filters: Collection[str]) -> dict[str, Any]:
     return spec
 
 
-def problem(objects: list[Any]) -> PlacementProblem:
+def placement_problem(objects: list[Any]) -> PlacementProblem:
     manifests = Manifests(tuple(objects))
     return PodDemand(manifests, manifests.of_kind("Node")).problem
 
 
-def on(pod: Pod, node: str) -> Pod:
+def with_node_name(pod: Pod, node: str) -> Pod:
     return evolve(pod, spec=evolve(pod.spec, node_name=node))
 
 
-def pods(objects: list[Any], *nodes: str) -> list[Pod]:
+def pods_on(objects: list[Any], *nodes: str) -> list[Pod]:
     """Those on these nodes; on "" those that wait."""
     return [obj for obj in objects if obj.kind == "Pod" and obj.spec.node_name in nodes]
 
 
-def but(objects: list[Any], *gone: Any) -> list[Any]:
+def without_objects(objects: list[Any], *gone: Any) -> list[Any]:
     return [obj for obj in objects if not any(obj is each for each in gone)]
 
 
-def bindings(objects: list[Any]) -> Iterator[list[Any]]:
+def clusters_after_binding(objects: list[Any]) -> Iterator[list[Any]]:
     """The cluster after each binding that the scheduler's filters allow now."""
     snapshot = snapshot_of_objects(objects)
-    for pod in {pod.metadata.labels: pod for pod in pods(objects, "")}.values():
+    for pod in {pod.metadata.labels: pod for pod in pods_on(objects, "")}.values():
         for info in snapshot.nodes:
-            if not CURRENT.refuses(pod, info, snapshot):
-                yield [*but(objects, pod), on(pod, info.name)]
+            if not DEFAULT_PROFILE.refuses(pod, info, snapshot):
+                yield [*without_objects(objects, pod), with_node_name(pod, info.name)]
 
 
-def reachable(objects: list[Any], after: Any = bindings) -> Iterator[list[Any]]:
+def reachable_clusters(
+    objects: list[Any], after: Any = clusters_after_binding
+) -> Iterator[list[Any]]:
     """Each cluster that it can become, once."""
     frontier, seen = [objects], set()
     while frontier:
@@ -180,4 +186,4 @@ def reachable(objects: list[Any], after: Any = bindings) -> Iterator[list[Any]]:
 
 
 def can_be_placed(objects: list[Any]) -> bool:
-    return any(not pods(each, "") for each in reachable(objects))
+    return any(not pods_on(each, "") for each in reachable_clusters(objects))

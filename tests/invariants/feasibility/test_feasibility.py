@@ -53,14 +53,14 @@ def group(
     return PodGroup(f"Deployment {name}", count, "default", labels, spec)
 
 
-def test_what_first_fit_misses_z3_finds() -> None:
+def test_z3_finds_a_placement_that_first_fit_misses() -> None:
     """Two large pods and three small ones fill two nodes exactly, in one way only."""
     machines = [node("n1", 6), node("n2", 6)]
     problem = build_problem(machines, (), [group("a", 2, 3), group("b", 3, 2)])
     assert isinstance(decide_feasibility(problem), Feasible)
 
 
-def test_the_reasons_are_those_that_matter_and_no_others() -> None:
+def test_infeasibility_reasons_are_minimal() -> None:
     machines = [node("n1", 4), node("n2", 4, taint="ship")]
     problem = build_problem(machines, (), [group("web", 2, 1, apart=HOST), group("tiny", 1, 0)])
     answer = decide_feasibility(problem)
@@ -73,7 +73,7 @@ def test_the_reasons_are_those_that_matter_and_no_others() -> None:
     )
 
 
-def test_a_request_that_no_node_can_hold() -> None:
+def test_request_larger_than_any_node_is_infeasible() -> None:
     answer = decide_feasibility(build_problem([node("n1", 2000)], (), [group("web", 3, 40000)]))
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
@@ -85,7 +85,9 @@ def test_a_request_that_no_node_can_hold() -> None:
 # -- the rules that are asked when a pod comes ------------------------------------------------
 
 
-def further(name: str, count: int, *, port: int = 0, near: str = "", spread: str = "") -> PodGroup:
+def constrained_group(
+    name: str, count: int, *, port: int = 0, near: str = "", spread: str = ""
+) -> PodGroup:
     """Pods with a host port, that follow those of ``near``, or are spread over a label."""
     labels = FrozenMap({"app": name})
     ports = (ContainerPort(port, host_port=port),) if port else ()
@@ -102,14 +104,14 @@ def further(name: str, count: int, *, port: int = 0, near: str = "", spread: str
     return PodGroup(f"Deployment {name}", count, "default", labels, spec)
 
 
-def whole(machines: list[Node], groups: list[PodGroup]) -> PlacementProblem:
+def full_problem(machines: list[Node], groups: list[PodGroup]) -> PlacementProblem:
     """The problem with every rule of a real scheduler."""
     return build_problem(machines, (), groups, whole=True)
 
 
 def test_a_host_port_is_taken_once_on_a_node() -> None:
     machines = [node(f"n{i}", 10) for i in range(3)]
-    answer = decide_feasibility(whole(machines, [further("edge", 4, port=443)]))
+    answer = decide_feasibility(full_problem(machines, [constrained_group("edge", 4, port=443)]))
     assert isinstance(answer, Infeasible)
     assert answer.reasons == (
         "4 pods of Deployment edge must be placed",
@@ -117,23 +119,25 @@ def test_a_host_port_is_taken_once_on_a_node() -> None:
     )
 
 
-def test_on_the_nodes_network_every_port_is_a_host_port() -> None:
-    edge = further("edge", 4)
+def test_host_network_makes_every_port_a_host_port() -> None:
+    edge = constrained_group("edge", 4)
     container = Container("c", ports=(ContainerPort(443),))
     spec = evolve(edge.spec, containers=(container,), rest=FrozenMap({"hostNetwork": True}))
     machines = [node(f"n{i}", 10) for i in range(3)]
-    answer = decide_feasibility(whole(machines, [evolve(edge, spec=spec)]))
+    answer = decide_feasibility(full_problem(machines, [evolve(edge, spec=spec)]))
     assert isinstance(answer, Infeasible)
     assert "host port 443/TCP of Deployment edge allows one pod per node" in answer.reasons
 
 
-def test_nobody_can_be_near_to_pods_that_there_are_none_of() -> None:
-    answer = decide_feasibility(whole([node("n1", 10)], [further("worker", 2, near="cache")]))
+def test_affinity_to_absent_pods_is_infeasible() -> None:
+    answer = decide_feasibility(
+        full_problem([node("n1", 10)], [constrained_group("worker", 2, near="cache")])
+    )
     assert isinstance(answer, Infeasible)
     assert any(reason.startswith("affinity of Deployment worker") for reason in answer.reasons)
 
 
-def test_all_reasons_are_told_and_not_only_the_first() -> None:
+def test_all_infeasibility_reasons_are_reported() -> None:
     machines = [node("n1", 4000), node("n2", 4000)]
     wanted = [
         group("a", 1, 40000),
@@ -143,15 +147,15 @@ def test_all_reasons_are_told_and_not_only_the_first() -> None:
     ]
     answer = decide_feasibility(build_problem(machines, (), wanted))
     assert isinstance(answer, Infeasible)
-    told = [answer.reasons, *answer.further]
-    assert [reasons[0].split(",")[0] for reasons in told] == [
+    reported = [answer.reasons, *answer.further]
+    assert [reasons[0].split(",")[0] for reasons in reported] == [
         "1 pod of Deployment a",
         "1 pod of Deployment b",
         "1 pod of Deployment c",
     ]
 
 
-def test_sums_refute_any_number_of_pods_at_once() -> None:
+def test_resource_totals_refute_any_number_of_pods() -> None:
     machines = [node(f"n{i}", 4000) for i in range(3)]
     answer = decide_feasibility(
         build_problem(machines, (), [group("web", 10**27, 1), group("db", 1, 1)])
@@ -160,21 +164,21 @@ def test_sums_refute_any_number_of_pods_at_once() -> None:
     assert len(answer.reasons) == 2, "the small one has no part in it"
 
 
-def test_a_rule_of_some_pods_does_not_make_all_others_wait_in_line() -> None:
+def test_constraint_on_some_pods_does_not_order_all_others() -> None:
     machines = [node(f"n{i}", 10**6) for i in range(30)]
     machines = [evolve(m, status=NodeStatus(FrozenMap({"pods": 10**5}))) for m in machines]
     many = [group("web", 90_000, 0), group("db", 3, 0, apart=HOST)]
     assert isinstance(decide_feasibility(build_problem(machines, (), many)), Feasible)
 
 
-def test_too_many_pods_to_place_is_said_and_not_tried() -> None:
+def test_too_many_pods_are_reported_without_solving() -> None:
     roomy = Node(ObjectMeta("big", ""), NodeSpec(), NodeStatus(FrozenMap({"pods": 10**9})))
     answer = decide_feasibility(build_problem([roomy], (), [group("web", 10**8, 0)]))
     assert isinstance(answer, Undecided)
     assert "100,000,000 pods" in answer.why
 
 
-def test_pods_of_nobody_that_are_alike_are_one_group() -> None:
+def test_identical_ownerless_pods_form_one_group() -> None:
     pods = [Pod(ObjectMeta(f"p{i}"), PodSpec((Container("c"),))) for i in range(40)]
     (one,) = build_problem([node("n1", 1)], pods).groups
     assert (one.name, one.count) == ("Pod p0 and 39 similar", 40)

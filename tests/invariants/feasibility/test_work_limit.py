@@ -9,7 +9,7 @@ from wavetank.invariants.feasibility.deadline import OutOfTime, WorkLimit, share
 from wavetank.invariants.feasibility.deciders.encoding import Z3Solver
 
 
-def test_a_share_ends_first_and_is_charged_to_the_whole(monkeypatch):
+def test_sub_limit_expires_first_and_is_charged_to_its_parent(monkeypatch):
     monkeypatch.delattr(deadline, "monotonic")
     whole = WorkLimit(1)
     share = share_of_deadline(whole, 0.25)

@@ -12,11 +12,11 @@ from attrs import evolve
 from tests.shipped_traces import shipped_traces
 from wavetank.cli import main
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.defects.kube.a4_bookmark_ahead_of_events import WITH_READER
+from wavetank.core.defects.kube.a4_bookmark_ahead_of_events import CONFIG_WITH_READER
 from wavetank.core.extensions import invariants_for
 from wavetank.core.histories.api_histories import history_of_run
 from wavetank.core.histories.jepsen import History
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.model.assembled.full_state import FullConfig
@@ -24,8 +24,8 @@ from wavetank.model.cluster.process_actions import CatchUp, Reconcile, Send
 from wavetank.model.semantic_types import ProcessName
 from wavetank.search.walks.random_walk import generate_episodes
 
-SEVERAL = evolve(WITH_READER, api_servers=3)
-WORLDS = {"kube": (SEVERAL, 60), "full": (FullConfig(SEVERAL), 12)}
+SEVERAL = evolve(CONFIG_WITH_READER, api_servers=3)
+CONFIGS = {"kube": (SEVERAL, 60), "full": (FullConfig(SEVERAL), 12)}
 """Configuration and number of runs, by layer."""
 
 PROMISES = (
@@ -43,30 +43,30 @@ def is_linearizable(history: History) -> bool | None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", WORLDS)
-def test_reads_of_now_are_linearizable_and_the_others_keep_their_promises(name: str) -> None:
-    layer, (config, runs) = layer_named(name), WORLDS[name]
-    checker = Checker.of(layer, [i for i in invariants_for(layer) if i.name in PROMISES])
+@pytest.mark.parametrize("name", CONFIGS)
+def test_latest_reads_are_linearizable_and_stale_reads_are_valid(name: str) -> None:
+    model, (config, runs) = model_named(name), CONFIGS[name]
+    checker = Checker.of(model, [i for i in invariants_for(model) if i.name in PROMISES])
     assert len(checker.invariants) == len(PROMISES)
     reads = 0
     for _, run in zip(
-        range(runs), generate_episodes(layer, config, checker, Random(7)), strict=False
+        range(runs), generate_episodes(model, config, checker, Random(7)), strict=False
     ):
         assert not run.findings
-        history = history_of_run(layer, config, run.actions)
+        history = history_of_run(model, config, run.actions)
         reads += sum(each.client != "etcd" for each in history.operations)
         assert is_linearizable(history)
     assert reads > runs
 
 
-def test_a_list_of_now_from_a_cache_that_lags_is_not_linearizable() -> None:
-    layer = layer_named("kube")
+def test_latest_list_from_a_stale_cache_is_not_linearizable() -> None:
+    model = model_named("kube")
     written = map(CatchUp, map(ProcessName, ("deployment-controller", "replicaset-controller")))
     reader = ProcessName("reader")
     actions = [*written, Reconcile(reader), Send(reader)]
-    assert is_linearizable(history_of_run(layer, WITH_READER, actions))
+    assert is_linearizable(history_of_run(model, CONFIG_WITH_READER, actions))
     with put_back(defect_named("A4")):
-        assert is_linearizable(history_of_run(layer, WITH_READER, actions)) is False
+        assert is_linearizable(history_of_run(model, CONFIG_WITH_READER, actions)) is False
 
 
 @pytest.mark.parametrize(
@@ -78,7 +78,7 @@ def test_a_list_of_now_from_a_cache_that_lags_is_not_linearizable() -> None:
         ("raft-R11-", [], 2, "has no API server"),
     ],
 )
-def test_a_trace_is_a_history(
+def test_trace_is_accepted_as_a_history(
     trace: str, options: list[str], code: int, words: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["linearizable", str(shipped_traces(trace)[0]), *options]) == code

@@ -43,14 +43,14 @@ def test_a_stale_read_is_shown_with_the_write_that_it_misses(
     ]
 
 
-def test_without_any_of_them_the_others_can_be_explained(stale: Path) -> None:
+def test_reported_contradiction_is_minimal(stale: Path) -> None:
     """Had nobody read 1 before, that write might have come late."""
     history = read_history(stale)
     found = find_minimal_conflict(history.operations, history.specification)
     assert [(each.called, each.returned) for each in found] == [(3, 4), (5, 6), (7, 8)]
 
 
-def test_a_history_that_holds_has_a_witness(
+def test_linearizable_history_has_a_witness(
     stale: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     stale.write_text("".join(STALE.splitlines(keepends=True)[:6]))
@@ -65,20 +65,20 @@ def test_a_history_that_holds_has_a_witness(
 
 
 @pytest.mark.parametrize(
-    ("line", "told"),
+    ("line", "expected"),
     [
         ("[1]", "line 1: expected a Jepsen log line"),
         ('{"process": 0', "line 1: invalid JSON"),
         ('{"process": 0, "type": "invoke"}', "line 1: f: expected a string or a number"),
     ],
 )
-def test_what_is_no_history_is_told(
-    line: str, told: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+def test_invalid_history_is_reported(
+    line: str, expected: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     path = tmp_path / "h.jsonl"
     path.write_text(line)
     assert main(["linearizable", str(path)]) == 2
-    assert told in capsys.readouterr().err
+    assert expected in capsys.readouterr().err
 
 
 def test_a_json_array_with_a_nemesis_is_the_same_history(stale: Path, tmp_path: Path) -> None:

@@ -14,7 +14,7 @@ from wavetank.invariants.histories.offline import Operation, Specification, chec
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, TEXT_SPEC
 
 
-def at_once(count: int, *then_read: int) -> list[Operation]:
+def concurrent_history(count: int, *then_read: int) -> list[Operation]:
     """So many values are written and read, all at once; afterwards these are read in turn."""
     return [
         *(Operation(f"w{n}", n + 1, 200 + n, ("write", n), True) for n in range(count)),
@@ -27,17 +27,19 @@ def at_once(count: int, *then_read: int) -> list[Operation]:
 
 
 def test_the_write_that_ends_first_of_forty_may_be_the_last() -> None:
-    assert check_linearizability(at_once(40, 0), REGISTER_SPEC, steps=50_000).linearizable
+    assert check_linearizability(
+        concurrent_history(40, 0), REGISTER_SPEC, steps=50_000
+    ).linearizable
 
 
 @pytest.mark.slow
-def test_a_contradiction_among_forty_operations_at_once_is_told_in_a_few() -> None:
-    found = find_minimal_conflict(at_once(20, 3, 7), REGISTER_SPEC, steps=100_000)
+def test_contradiction_among_forty_concurrent_operations_is_small() -> None:
+    found = find_minimal_conflict(concurrent_history(20, 3, 7), REGISTER_SPEC, steps=100_000)
     assert len(found) <= 4
     assert [each.result for each in found[-2:]] == [3, 7]
 
 
-def test_twenty_appends_at_once_are_ordered_by_what_is_read() -> None:
+def test_twenty_concurrent_appends_are_ordered_by_reads() -> None:
     appends = [Operation(str(n), n + 1, 50 + n, ("append", f"{n},"), True) for n in range(20)]
     text = "".join(f"{n}," for n in reversed(range(20)))
     for read, is_right in ((text, True), (text[3:], False)):
@@ -45,7 +47,7 @@ def test_twenty_appends_at_once_are_ordered_by_what_is_read() -> None:
         assert check_linearizability(history, TEXT_SPEC, steps=50_000).linearizable is is_right
 
 
-def _drawn(random: Random) -> Iterator[Operation]:
+def _random_operations(random: Random) -> Iterator[Operation]:
     times = random.sample(range(1, 99), 14)
     for n in range(7):
         called, returned = sorted(times[2 * n : 2 * n + 2])
@@ -68,7 +70,7 @@ def test_hints_change_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(offline, "HARD_STEPS_PER_OPERATION", 0)
     plain = Specification(None, REGISTER_SPEC.apply)
     for seed in range(200):
-        history = list(_drawn(Random(seed)))
+        history = list(_random_operations(Random(seed)))
         verdict = check_linearizability(history, plain).linearizable
         assert check_linearizability(history, REGISTER_SPEC).linearizable is verdict
         if verdict:
@@ -81,8 +83,8 @@ def test_hints_change_no_verdict(monkeypatch: pytest.MonkeyPatch) -> None:
 def is_linearizable(form: str, *operations: tuple[str, str, str]) -> bool | None:
     lines = (
         form % (kind, f, value)
-        for f, asked, told in operations
-        for kind, value in (("invoke", asked), ("ok", told))
+        for f, asked, reported in operations
+        for kind, value in (("invoke", asked), ("ok", reported))
     )
     history = parse_history("\n".join(lines), "history")
     return check_linearizability(history.operations, history.specification).linearizable
@@ -101,7 +103,7 @@ EDN = "{:process 0, :type :%s, :f :%s, :value %s, :node {:name #{1}}}"
         "0\t:%s\t:%s\t%s",
     ],
 )
-def test_tuples_of_key_and_value_are_of_a_register_each(form: str) -> None:
+def test_key_value_tuples_use_one_register_per_key(form: str) -> None:
     before = (
         ("write", "[1 3]", "[1 3]"),
         ("write", "[2 4]", "[2 4]"),
@@ -111,13 +113,13 @@ def test_tuples_of_key_and_value_are_of_a_register_each(form: str) -> None:
     assert not is_linearizable(form, *before, ("read", "[2 nil]", "[2 4]"))
 
 
-def test_a_transaction_is_seen_whole() -> None:
+def test_transaction_is_atomic() -> None:
     both, read = "[[:w :x 1] [:append :y 2]]", "[[:r :x nil] [:r :y nil]]"
     assert is_linearizable(EDN, ("txn", both, both), ("txn", read, "[[:r :x 1] [:r :y [2]]]"))
     assert not is_linearizable(EDN, ("txn", both, both), ("txn", read, "[[:r :x 1] [:r :y []]]"))
 
 
-def test_the_window_is_drawn_in_a_page(tmp_path: Path) -> None:
+def test_html_report_draws_the_contradiction_window(tmp_path: Path) -> None:
     log, page = tmp_path / "run.log", tmp_path / "run.html"
     log.write_text(
         '0 :invoke :write "<i>"\n0 :ok :write "<i>"\n1 :invoke :read nil\n1 :ok :read nil'

@@ -12,7 +12,7 @@ from wavetank.invariants.histories.online import (
 )
 
 
-def register(state, request):
+def register_step(state, request):
     """A register: ``("write", v)``, ``("read", None)`` or ``("cas", (old, new))``."""
     kind, value = request
     if kind == "read":
@@ -23,29 +23,29 @@ def register(state, request):
     return (new, True) if state == old else (state, False)
 
 
-def explains(*history) -> bool:
+def is_linearizable_history(*history) -> bool:
     """Whether a history of ("ask", id, request) and ("answer", id, result) is linearizable."""
     known = LinearizationSet.of(0)
     for what, request_id, value in history:
         if what == "ask":
             known = record_invocation(known, request_id, value)
         else:
-            known = record_response(known, request_id, value, register)
+            known = record_response(known, request_id, value, register_step)
     return bool(known.configurations)
 
 
 READ = ("read", None)
 
 
-def test_a_read_finds_the_write_that_was_answered_before_it() -> None:
+def test_read_sees_a_write_that_completed_before_it() -> None:
     write = [("ask", "w", ("write", 1)), ("answer", "w", "ok"), ("ask", "r", READ)]
-    assert explains(*write, ("answer", "r", 1))
-    assert not explains(*write, ("answer", "r", 0))
+    assert is_linearizable_history(*write, ("answer", "r", 1))
+    assert not is_linearizable_history(*write, ("answer", "r", 0))
 
 
 @pytest.mark.parametrize("found", [0, 1])
-def test_a_read_beside_a_write_finds_either(found: int) -> None:
-    assert explains(
+def test_read_concurrent_with_a_write_sees_either_value(found: int) -> None:
+    assert is_linearizable_history(
         ("ask", "w", ("write", 1)),
         ("ask", "r", READ),
         ("answer", "r", found),
@@ -55,48 +55,48 @@ def test_a_read_beside_a_write_finds_either(found: int) -> None:
 
 def test_once_seen_a_write_stays_seen() -> None:
     beside = [("ask", "w", ("write", 1)), ("ask", "r1", READ), ("answer", "r1", 1)]
-    assert not explains(*beside, ("ask", "r2", READ), ("answer", "r2", 0))
+    assert not is_linearizable_history(*beside, ("ask", "r2", READ), ("answer", "r2", 0))
 
 
-def test_a_write_without_an_answer_may_take_effect_much_later_but_once() -> None:
+def test_write_without_a_response_takes_effect_at_most_once() -> None:
     lost = [("ask", "w", ("write", 1)), ("ask", "r1", READ), ("answer", "r1", 0)]
     later = [("ask", "r2", READ), ("answer", "r2", 1)]
-    assert explains(*lost, *later)
-    assert not explains(*lost, *later, ("ask", "r3", READ), ("answer", "r3", 0))
+    assert is_linearizable_history(*lost, *later)
+    assert not is_linearizable_history(*lost, *later, ("ask", "r3", READ), ("answer", "r3", 0))
 
 
 def test_one_of_two_competing_compare_and_sets_wins() -> None:
     race = [("ask", "a", ("cas", (0, 1))), ("ask", "b", ("cas", (0, 2)))]
-    assert explains(*race, ("answer", "a", True), ("answer", "b", False))
-    assert not explains(*race, ("answer", "a", True), ("answer", "b", True))
+    assert is_linearizable_history(*race, ("answer", "a", True), ("answer", "b", False))
+    assert not is_linearizable_history(*race, ("answer", "a", True), ("answer", "b", True))
 
 
-def test_a_read_finds_a_write_that_others_have_overwritten_while_it_waited() -> None:
+def test_slow_read_may_return_an_overwritten_value() -> None:
     waiting = [("ask", "r", READ)]
     for value in (1, 2, 3):
         waiting += [("ask", f"w{value}", ("write", value)), ("answer", f"w{value}", "ok")]
-    assert all(explains(*waiting, ("answer", "r", found)) for found in (0, 1, 2, 3))
-    assert not explains(*waiting, ("answer", "r", 4))
-    assert not explains(*waiting, ("ask", "late", READ), ("answer", "late", 2))
+    assert all(is_linearizable_history(*waiting, ("answer", "r", found)) for found in (0, 1, 2, 3))
+    assert not is_linearizable_history(*waiting, ("answer", "r", 4))
+    assert not is_linearizable_history(*waiting, ("ask", "late", READ), ("answer", "late", 2))
 
 
-def test_what_waits_and_changes_nothing_does_not_multiply_the_explanations() -> None:
+def test_pending_noop_requests_do_not_multiply_configurations() -> None:
     known = LinearizationSet.of(0)
     for reader in range(6):
         known = record_invocation(known, f"r{reader}", READ)
         known = record_invocation(known, f"c{reader}", ("cas", (-1, reader)))
     for value in range(1, 30):
         known = record_response(
-            record_invocation(known, "w", ("write", value)), "w", "ok", register
+            record_invocation(known, "w", ("write", value)), "w", "ok", register_step
         )
     assert len(known.configurations) == 1
     for reader in range(6):
-        known = record_response(known, f"r{reader}", 5 * reader, register)
-        known = record_response(known, f"c{reader}", False, register)
+        known = record_response(known, f"r{reader}", 5 * reader, register_step)
+        known = record_response(known, f"c{reader}", False, register_step)
     assert known.configurations
 
 
-def test_orders_that_nobody_could_tell_apart_are_one_explanation() -> None:
+def test_indistinguishable_orders_share_one_configuration() -> None:
     """As of leases that are granted at once: which of them there are counts, not their order."""
     known = LinearizationSet.of(frozenset())
     for lease in "abcdefg":
@@ -105,7 +105,7 @@ def test_orders_that_nobody_could_tell_apart_are_one_explanation() -> None:
     assert len(known.configurations) == 2**6
 
 
-def explained_by_force(history) -> list[bool]:
+def brute_force_verdicts(history) -> list[bool]:
     """Whether each beginning of a history is linearizable, by trying every order of effects."""
     ways, open_requests, verdicts = {(0, frozenset())}, {}, []
     for what, request_id, value in history:
@@ -119,7 +119,7 @@ def explained_by_force(history) -> list[bool]:
             while todo:
                 state, done = todo.pop()
                 for other in open_requests.keys() - dict(done).keys():
-                    after, own = register(state, open_requests[other])
+                    after, own = register_step(state, open_requests[other])
                     way = (after, done | {(other, own)})
                     if way not in ways:
                         ways.add(way)
@@ -131,7 +131,7 @@ def explained_by_force(history) -> list[bool]:
     return verdicts
 
 
-def some_history(random: Random) -> list[tuple[str, str, object]]:
+def random_history(random: Random) -> list[tuple[str, str, object]]:
     """Up to four requests at a time, answered by chance."""
     history, there = [], {}
     for number in range(random.randint(4, 12)):
@@ -152,10 +152,10 @@ def some_history(random: Random) -> list[tuple[str, str, object]]:
     return history
 
 
-def test_the_verdict_is_that_of_trying_every_order() -> None:
+def test_verdict_matches_brute_force() -> None:
     random, broken = Random(7), 0
     for _ in range(2_000):
-        history = some_history(random)
+        history = random_history(random)
         known, verdicts = LinearizationSet.of(0), []
         for what, request_id, value in history:
             if what == "ask":
@@ -163,8 +163,8 @@ def test_the_verdict_is_that_of_trying_every_order() -> None:
             elif what == "forget":
                 known = record_no_effect(known, request_id)
             else:
-                known = record_response(known, request_id, value, register)
+                known = record_response(known, request_id, value, register_step)
             verdicts.append(bool(known.configurations))
-        assert verdicts == explained_by_force(history), history
+        assert verdicts == brute_force_verdicts(history), history
         broken += not verdicts[-1]
     assert 200 < broken < 1_800

@@ -11,7 +11,7 @@ from attrs import evolve
 from hypothesis import given
 from hypothesis import strategies as st
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.core.histories.jepsen import read_history
 from wavetank.core.support.errors import BadInput
@@ -23,7 +23,7 @@ from wavetank.invariants.histories.offline import (
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, TEXT_SPEC
 
 HISTORIES = SHARED / "conformance" / "histories"
-needs_histories = needs(HISTORIES)
+needs_histories = skip_unless_exists(HISTORIES)
 READ = ("read",)
 
 
@@ -31,7 +31,7 @@ def write(value):
     return ("write", value)
 
 
-def in_an_order(operations, order) -> bool:
+def is_valid_order(operations, order) -> bool:
     """Whether the operations can have taken effect in this order, one after the other."""
     state = None
     for place, operation in enumerate(order):
@@ -45,10 +45,10 @@ def in_an_order(operations, order) -> bool:
     return all(id(o) in done or o.returned is None for o in operations)
 
 
-def by_trying_every_order(operations) -> bool:
+def brute_force_verdict(operations) -> bool:
     """The definition: some order of all answered operations and some of the others explains it."""
     return any(
-        in_an_order(operations, order)
+        is_valid_order(operations, order)
         for count in range(len(operations) + 1)
         for order in permutations(operations, count)
     )
@@ -80,15 +80,15 @@ def register_histories(draw):
 
 @pytest.mark.slow
 @given(register_histories())
-def test_the_verdict_is_that_of_trying_every_order(operations) -> None:
+def test_verdict_matches_brute_force(operations) -> None:
     verdict = check_linearizability(operations, REGISTER_SPEC)
-    assert verdict.linearizable is by_trying_every_order(operations)
+    assert verdict.linearizable is brute_force_verdict(operations)
     if verdict.linearizable:
-        assert in_an_order(operations, list(verdict.witness))
+        assert is_valid_order(operations, list(verdict.witness))
 
 
 @given(register_histories())
-def test_the_first_unexplained_answer_is_where_the_history_goes_wrong(operations) -> None:
+def test_first_non_linearizable_response_is_identified(operations) -> None:
     culprit = find_first_violation(operations, REGISTER_SPEC)
     assert (culprit is None) is bool(check_linearizability(operations, REGISTER_SPEC).linearizable)
     if culprit is not None:
@@ -111,7 +111,7 @@ def test_many_lost_writes_do_not_slow_the_search() -> None:
     assert verdict.linearizable is False
 
 
-def test_a_value_that_nobody_writes_needs_no_search() -> None:
+def test_read_of_an_unwritten_value_fails_without_a_search() -> None:
     """All orders of forty writes at once would have to be tried."""
     writes = [Operation(f"w{i}", i, 50 + i, write(str(i)), True) for i in range(40)]
     read = Operation("reader", 100, 101, READ, "x")
@@ -176,14 +176,16 @@ def test_key_value_histories_have_the_verdict_in_their_name(path: Path) -> None:
         ),
     ],
 )
-def test_what_is_no_history_says_where(tmp_path: Path, text: str, message: str) -> None:
+def test_invalid_history_is_reported_with_its_location(
+    tmp_path: Path, text: str, message: str
+) -> None:
     path = tmp_path / "history.log"
     path.write_text(text)
     with pytest.raises(BadInput, match=message):
         read_history(path)
 
 
-def test_maps_as_jepsen_stores_them_are_read(tmp_path: Path) -> None:
+def test_jepsen_edn_maps_are_read(tmp_path: Path) -> None:
     """In any order, with a time, among what its nemesis does; saved on Windows."""
     path = tmp_path / "history.edn"
     lines = [

@@ -15,10 +15,10 @@ from wavetank.model.api.batch import (
     JobTemplate,
 )
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import PodStatus, ResourceRequirements, with_ready
+from wavetank.model.api.pod import PodStatus, ResourceRequirements, with_ready_condition
 from wavetank.model.api.stateful_set import (
     StatefulSet,
     StatefulSetSpec,
@@ -30,8 +30,8 @@ from wavetank.model.api.storage import (
 )
 from wavetank.model.api.times import parse_time
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.model.client.index import Cache
+from wavetank.model.apiserver.watch_cache import CachedObject
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import batch_job, web_deployment
@@ -57,12 +57,14 @@ KINDS = (
 NOW = parse_time("2026-03-29T01:05:00Z") or 0
 
 
-def said_of(monitor: Any, request: Any, *shown: Any) -> list[str]:
+def request_violations(monitor: Any, request: Any, *shown: Any) -> list[str]:
     """What the monitor says of a request for the first of these objects; its sender sees all."""
     invariant = next(each for each in declared_invariants() if each.name == monitor.__name__)
     process = invariant.by[0]
     caches = tuple(
-        Cache.of(FrozenMap({key_of(obj): Cached(obj, 1) for obj in shown if obj.kind == kind}))
+        InformerCache.of(
+            FrozenMap({key_of(obj): CachedObject(obj, 1) for obj in shown if obj.kind == kind})
+        )
         for kind in KINDS
     )
     for name in invariant.by:
@@ -73,18 +75,18 @@ def said_of(monitor: Any, request: Any, *shown: Any) -> list[str]:
     return list(monitor(invariant.start, seen))
 
 
-def named(obj: Any, **metadata: Any) -> Any:
+def with_metadata(obj: Any, **metadata: Any) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, **metadata))
 
 
-def running(pod: Any, owner: Any, name: str, node: str = "n1", **status: Any) -> Any:
+def as_running_pod(pod: Any, owner: Any, name: str, node: str = "n1", **status: Any) -> Any:
     """The pod as it runs, ready for long."""
     metadata = evolve(pod.metadata, name=name, uid=name, owner_references=(owner_of(owner),))
-    told = with_ready(PodStatus(**{"phase": "Running", **status}), True, 0)
-    return evolve(pod, metadata=metadata, status=told, spec=evolve(pod.spec, node_name=node))
+    reported = with_ready_condition(PodStatus(**{"phase": "Running", **status}), True, 0)
+    return evolve(pod, metadata=metadata, status=reported, spec=evolve(pod.spec, node_name=node))
 
 
-WEB = named(web_deployment(2), uid="web")
+WEB = with_metadata(web_deployment(2), uid="web")
 _SPEC = WEB.spec
 _CLAIMED = freeze({"metadata": {"name": "data"}, "spec": {"accessModes": ["ReadWriteOnce"]}})
 SET = StatefulSet(
@@ -92,16 +94,16 @@ SET = StatefulSet(
     StatefulSetSpec(2, _SPEC.selector, _SPEC.template, "db", volume_claim_templates=(_CLAIMED,)),
 )
 LOG = DaemonSet(ObjectMeta("log", uid="log"), DaemonSetSpec(_SPEC.selector, _SPEC.template))
-JOB = named(
+JOB = with_metadata(
     batch_job(JobSpec(2, 3, completion_mode="Indexed", backoff_limit_per_index=1)), uid="job"
 )
 JOB = evolve(JOB, spec=evolve(JOB.spec, selector=_SPEC.selector))
 MEMBER = new_member(SET, SET.spec.template, "db-v2", 0)
 DAEMON = new_daemon(LOG, "v2", "n1")
-WORKER = named(new_worker(JOB, 1, None), labels=_SPEC.template.labels)
+WORKER = with_metadata(new_worker(JOB, 1, None), labels=_SPEC.template.labels)
 
 
-def telling(owner: Any, status: Any) -> UpdateStatus:
+def status_update(owner: Any, status: Any) -> UpdateStatus:
     return UpdateStatus(evolve(owner, status=status))
 
 
@@ -111,11 +113,11 @@ def cron(schedule: str, zone: str | None = None, **more: Any) -> CronJob:
     return CronJob(ObjectMeta("tick", uid="tick"), spec)
 
 
-MODES = Rest({"accessModes": ("ReadWriteOnce",)})
+MODES = UntypedFields({"accessModes": ("ReadWriteOnce",)})
 FAST = StorageClass(ObjectMeta("fast", ""), "disks.example.com")
 CLAIM = PersistentVolumeClaim(
     ObjectMeta("data", uid="claim"),
     PersistentVolumeClaimSpec(
-        ResourceRequirements(FrozenMap({"storage": 5})), "", Rest({"volumeName": "b"})
+        ResourceRequirements(FrozenMap({"storage": 5})), "", UntypedFields({"volumeName": "b"})
     ),
 )

@@ -8,14 +8,14 @@ from attrs import evolve
 from tests.invariants.kube.controllers.planted_faults import with_spec
 from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.assembled.network import NETWORK
-from wavetank.search.generation.clusters import Cluster
-from wavetank.search.scenarios.player import Player
+from wavetank.search.generation.clusters import GeneratedCluster
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 TRACES = Path(__file__).parents[3] / "traces"
 
@@ -27,13 +27,15 @@ others occur whenever their invariant applies, so a trigger would leave nothing 
 
 def start(anomaly, config, hunt):
     (name,) = defect_named(anomaly).breaks
-    return Run(KUBE, config, Checker.of(KUBE, [invariant_named(KUBE, name, hunt)]))
+    return Run(KUBE, config, Checker.of(KUBE, [lookup_invariant(KUBE, name, hunt)]))
 
 
 def budget_config(replicas):
     config = defect_named("F2").config
     workload, budget = config.objects
-    return evolve(config, objects=(with_spec(workload, replicas=replicas), budget), wishes=4)
+    return evolve(
+        config, objects=(with_spec(workload, replicas=replicas), budget), max_user_operations=4
+    )
 
 
 DRAIN_BOTH = "settle; hold replicaset-controller; drain n1; drain n2; wait 2"
@@ -57,17 +59,17 @@ FAULTS = {
     "G10": (
         spread_config(),
         "settle",
-        ("scheduler.spread", "limits", " - matches_itself", ""),
+        ("scheduler.spread", "pre_filter_topology_spread", " - matches_itself", ""),
     ),
     "T8": (
         cron_config(),
         "hold finish_container; wait 11; release; finish_container; settle",
-        ("controllers.cron_job.controller", "_earliest", "deadline is None", "True"),
+        ("controllers.cron_job.controller", "_earliest_schedule_time", "deadline is None", "True"),
     ),
     "B13": (
         evolve(defect_named("B13").config, scales=(4,)),
         "settle; scale web 4; settle",
-        ("controllers.replica_set", "victims", "now)[:count]", "now)[-count:]"),
+        ("controllers.replica_set", "pods_to_delete", "now)[:count]", "now)[-count:]"),
     ),
     "H6": (
         evolve(defect_named("H6").config, nodes=defect_named("H6").config.nodes[:1]),
@@ -77,12 +79,12 @@ FAULTS = {
     "F2": (
         budget_config(4),
         DRAIN_BOTH,
-        ("apiserver.eviction", "spent", ".set(pod.metadata.name, now)", ""),
+        ("apiserver.eviction", "prepare_budget_decrement", ".set(pod.metadata.name, now)", ""),
     ),
     "F4": (
         budget_config(2),
         DRAIN_BOTH,
-        ("apiserver.eviction", "evict", "if not budgets:", "if budgets:"),
+        ("apiserver.eviction", "handle_eviction", "if not budgets:", "if budgets:"),
     ),
     "F5": (
         budget_config(2),
@@ -92,17 +94,27 @@ FAULTS = {
     "H8": (
         evolve(defect_named("H8").config, nodes=defect_named("H8").config.edits),
         "settle; cut_node n1; jump 60; wait 1; jump 310",
-        ("controllers.taint_eviction", "evictions_of", '== "NoExecute"', '== "NoSchedule"'),
+        ("controllers.taint_eviction", "schedule_evictions", '== "NoExecute"', '== "NoSchedule"'),
     ),
     "H11": (
         defect_named("H11").config,
         "settle; hold node-lifecycle-controller; jump 60; release; settle",
-        ("controllers.node_lifecycle", "listen", "renewed > before", "renewed < before"),
+        (
+            "controllers.node_lifecycle",
+            "observe_heartbeats",
+            "renewed > before",
+            "renewed < before",
+        ),
     ),
     "T4": (
         evolve(defect_named("T4").config, warm_up=0),
         "settle",
-        ("controllers.job.pods", "wanted_active", "return max(", "return bool(of.active) + max("),
+        (
+            "controllers.job.pods",
+            "desired_active_pods",
+            "return max(",
+            "return bool(of.active) + max(",
+        ),
     ),
 }
 
@@ -113,7 +125,7 @@ def test_a_fault_without_the_trigger_is_reported(anomaly):
 
     def findings():
         run = start(anomaly, evolve(config, faults=config.faults.set("cut node", 1)), "")
-        player = Player(run, Cluster(config, {}))
+        player = ScenarioPlayer(run, GeneratedCluster(config, {}))
         for command in script.split("; "):
             player.play(command)
         if not run.findings:
@@ -125,9 +137,9 @@ def test_a_fault_without_the_trigger_is_reported(anomaly):
         assert findings()
 
 
-@pytest.mark.parametrize("layer", [KUBE, NETWORK])
-def test_every_anomaly_has_a_trigger(layer):
-    declared = invariants_for(layer, None)
+@pytest.mark.parametrize("model", [KUBE, NETWORK])
+def test_every_anomaly_has_a_trigger(model):
+    declared = invariants_for(model, None)
     assert sorted(e.anomaly for e in declared if e.anomaly and e.unless is None) == OWN_HUNT_ONLY
 
 
@@ -138,18 +150,22 @@ def anomaly_traces():
         path
         for path in paths
         for _, defect, invariant, _ in [path.name.split("-")]
-        if invariant in names and invariant_named(NETWORK, invariant).anomaly == defect
+        if invariant in names and lookup_invariant(NETWORK, invariant).anomaly == defect
     )
 
 
 @pytest.mark.parametrize("path", anomaly_traces(), ids=lambda path: path.name.split("-")[1])
 def test_an_anomaly_is_reported_only_in_its_own_hunt(path):
     model, anomaly, name, _ = path.name.split("-")
-    layer, trace = {"kube": KUBE, "network": NETWORK}[model], read_trace(path)
+    built_model, trace = {"kube": KUBE, "network": NETWORK}[model], read_trace(path)
     if anomaly in OWN_HUNT_ONLY:
-        assert name not in [each.name for each in invariants_for(layer, "")]
+        assert name not in [each.name for each in invariants_for(built_model, "")]
     for hunt in (anomaly,) if anomaly in OWN_HUNT_ONLY else (anomaly, ""):
-        run = Run(layer, trace.config, Checker.of(layer, [invariant_named(layer, name, hunt)]))
+        run = Run(
+            built_model,
+            trace.config,
+            Checker.of(built_model, [lookup_invariant(built_model, name, hunt)]),
+        )
         run.follow(trace.actions)
         if not run.findings:
             run.settle()

@@ -34,17 +34,17 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Transition
 
 
-def settled(rounds: int = 4) -> ControlPlane:
+def converged_state(rounds: int = 4) -> ControlPlane:
     """The example world after a few fair rounds."""
     plane = KUBE.start(KUBE.config())
     for _ in range(rounds):
-        for action in KUBE.calm(plane):
+        for action in KUBE.recovery(plane):
             if KUBE.why_not(plane, action) is None:
-                plane = KUBE.step(plane, action).world
+                plane = KUBE.step(plane, action).state
     return plane
 
 
-PLANE = settled()
+PLANE = converged_state()
 AT_REST = [
     replicaset_converges_to_desired_replicas,
     deployment_rollout_completes,
@@ -61,18 +61,18 @@ def with_object(plane: ControlPlane, obj) -> ControlPlane:
     return evolve(plane, store=plane.store.put(key, obj))
 
 
-def without(plane: ControlPlane, kind: str, key: str) -> ControlPlane:
+def without_object(plane: ControlPlane, kind: str, key: str) -> ControlPlane:
     return evolve(plane, store=plane.store.delete(store_key(kind, key)))
 
 
 @pytest.mark.parametrize("check", AT_REST, ids=lambda check: check.__name__)
-def test_the_example_world_comes_to_rest(check) -> None:
+def test_example_cluster_converges(check) -> None:
     assert list(check(PLANE)) == []
 
 
-def test_a_missing_pod_is_missed() -> None:
+def test_missing_pod_is_reported() -> None:
     pod = PLANE.objects("Pod")[0]
-    short = without(PLANE, "Pod", f"default/{pod.metadata.name}")
+    short = without_object(PLANE, "Pod", f"default/{pod.metadata.name}")
     assert "has 2 active pods, but spec.replicas=3" in next(
         replicaset_converges_to_desired_replicas(short)
     )
@@ -82,7 +82,7 @@ def test_a_missing_pod_is_missed() -> None:
     assert "still has the deleted" in next(informer_caches_converge(lost))
 
 
-def test_a_pod_that_could_run_and_does_not() -> None:
+def test_schedulable_pod_left_pending_is_reported() -> None:
     pod = PLANE.objects("Pod")[0]
     name = pod.metadata.name
     pending = with_object(PLANE, evolve(pod, spec=evolve(pod.spec, node_name="")))
@@ -93,7 +93,7 @@ def test_a_pod_that_could_run_and_does_not() -> None:
 
 
 @pytest.mark.parametrize("near", ["web", "nobody"])
-def test_a_pending_pod_has_no_placement_far_from_those_it_must_be_near_to(near: str) -> None:
+def test_pending_pod_is_excused_by_unsatisfiable_pod_affinity(near: str) -> None:
     term = PodAffinityTerm(LabelSelector(FrozenMap({"app": near})), "kubernetes.io/hostname")
     spec = PodSpec(
         (Container("main", "web:1"),), affinity=Affinity(pod_affinity=PodAffinity((term,)))
@@ -106,7 +106,7 @@ def test_a_pending_pod_has_no_placement_far_from_those_it_must_be_near_to(near: 
         assert bool(list(check(plane))) == (near == "web"), check.__name__
 
 
-def test_more_is_bound_than_any_placement_allows() -> None:
+def test_binding_more_than_any_placement_allows_is_reported() -> None:
     plane = PLANE
     for node in PLANE.objects("Node"):
         small = evolve(node.status, allocatable=node.status.allocatable.set("cpu", 100))
@@ -115,7 +115,7 @@ def test_more_is_bound_than_any_placement_allows() -> None:
     assert "free cpu: 300m in total on 3 nodes" in said
 
 
-def test_an_old_replica_set_that_stays() -> None:
+def test_leftover_old_replica_set_is_reported() -> None:
     (rs,) = PLANE.objects("ReplicaSet")
     container = evolve(rs.spec.template.spec.containers[0], image="web:0")
     template = evolve(rs.spec.template, spec=evolve(rs.spec.template.spec, containers=(container,)))
@@ -127,7 +127,7 @@ def test_an_old_replica_set_that_stays() -> None:
     ]
 
 
-def test_a_pod_with_a_node_set_by_hand_never_met_the_scheduler() -> None:
+def test_pod_with_a_preset_node_name_bypasses_the_scheduler() -> None:
     """It may not fit: the kubelet turns it away. What the scheduler binds is held to the room."""
     asks = Container("main", "huge:1", ResourceRequirements(FrozenMap({"cpu": 9000})))
     huge = Pod(ObjectMeta("huge"), PodSpec((asks,), node_name="n1"))
@@ -138,15 +138,15 @@ def test_a_pod_with_a_node_set_by_hand_never_met_the_scheduler() -> None:
     )
     plane = KUBE.start(KubeConfig(nodes=(node,), objects=(huge,), edits=(huge,)))
     bound = Transition(plane, (Bound("default/huge", "uid", "n1", "scheduler"),))
-    assert placed(checker, plane, bound) == ()
+    assert findings_after_binding(checker, plane, bound) == ()
 
-    (broken,) = placed(checker, evolve(plane, config=KubeConfig(objects=())), bound)
+    (broken,) = findings_after_binding(checker, evolve(plane, config=KubeConfig(objects=())), bound)
     assert broken.evidence == (
         "node n1 is overcommitted: its bound pods request cpu=9, but allocatable is cpu=2",
     )
 
 
-def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:
+def test_pod_created_mid_run_with_a_node_name_is_tracked() -> None:
     (pod,) = (pod for pod in PLANE.objects("Pod") if pod.spec.node_name == "n1")
     created = ApiEvent(
         "created", "Pod", key_of(pod), pod.metadata.uid, 9, "kubectl", pod, None, Create(pod), 0
@@ -156,7 +156,9 @@ def test_a_pod_that_is_created_with_a_node_while_the_run_goes_on() -> None:
     assert not pods_created_with_node_name(frozenset(), PLANE, unbound, PLANE)
 
 
-def placed(checker: Checker, plane: ControlPlane, bound: Transition) -> tuple[Finding, ...]:
+def findings_after_binding(
+    checker: Checker, plane: ControlPlane, bound: Transition
+) -> tuple[Finding, ...]:
     """What is found when a pod is bound in this world."""
     readings, _ = checker.start(plane)
     return checker.read(readings, plane, CatchUp("scheduler"), bound)[1]

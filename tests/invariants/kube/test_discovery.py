@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 import wavetank.invariants.kube as kube_package
-from tests.apart import Done, apart
+from tests.apart import ProcessResult, run_in_fork
 from wavetank.cli import main
 from wavetank.core.support.discovery import invariant_modules
 
@@ -22,7 +22,7 @@ def the_cluster_has_no_nodes(plane):
 '''
 
 
-def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> Done:
+def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> ProcessResult:
     """Run a command in a fork in which ``file`` is part of invariants/kube/.
 
     The file is in a temporary folder that extends the package's path.
@@ -36,10 +36,10 @@ def run_with_new_file(tmp_path: Path, file: str, *arguments: str) -> Done:
         invariant_modules.cache_clear()
         return main(arguments)
 
-    return apart(run, tmp_path)
+    return run_in_fork(run, tmp_path)
 
 
-def listed(done: Done) -> dict[str, str]:
+def listed_subcomponents(done: ProcessResult) -> dict[str, str]:
     """Return the subcomponent of each invariant that ``invariants --json`` printed."""
     assert done.returncode == 0, done.stderr
     return {row["invariant_name"]: row["subcomponent"] for row in json.loads(done.stdout)}
@@ -59,19 +59,21 @@ def test_a_new_folder_is_a_component(tmp_path: Path) -> None:
     done = run_with_new_file(
         tmp_path, "capacity/no_nodes.py", "invariants", "--component", "capacity", "--json"
     )
-    assert listed(done) == {"the_cluster_has_no_nodes": "capacity"}
+    assert listed_subcomponents(done) == {"the_cluster_has_no_nodes": "capacity"}
 
 
 @pytest.mark.parametrize("component", ["apps", "kube/apps"])
 def test_component_selects_one_folder(wavetank, component: str) -> None:
-    everything = listed(wavetank("invariants", "--json"))
-    selected = listed(wavetank("invariants", "--component", component, "--json"))
+    everything = listed_subcomponents(wavetank("invariants", "--json"))
+    selected = listed_subcomponents(wavetank("invariants", "--component", component, "--json"))
     assert "replicaset_converges_to_desired_replicas" in selected
     assert selected == {name: folder for name, folder in everything.items() if folder == "apps"}
 
 
 def test_component_kube_selects_all_its_folders(wavetank) -> None:
-    selected = listed(wavetank("invariants", "--component", "kube", "--world", "kube", "--json"))
+    selected = listed_subcomponents(
+        wavetank("invariants", "--component", "kube", "--world", "kube", "--json")
+    )
     assert selected["pod_is_bound_at_most_once"] == "apiserver"
     assert "election_safety" not in selected
     assert selected["replicaset_converges_to_desired_replicas"] == "apps"

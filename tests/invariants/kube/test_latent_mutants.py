@@ -4,7 +4,7 @@ from random import Random
 
 import pytest
 
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.kube_swarm import random_config
 from wavetank.core.variants.kubelet import build_object
@@ -19,7 +19,7 @@ from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.rare_user_operations import DeleteWith, TaintNode
 from wavetank.model.cluster.users import Apply, DeletePod, Drain
 from wavetank.model.evolve import evolve
-from wavetank.model.kubelet.references import Found
+from wavetank.model.kubelet.references import ResolvedReferences
 from wavetank.search.walks.paced_walk import PacedWalk
 from wavetank.search.walks.pool import RunPool
 from wavetank.search.walks.request_failures import RequestFailureInjector
@@ -27,24 +27,24 @@ from wavetank.search.walks.request_failures import RequestFailureInjector
 COLLECTOR, BUDGETS = "garbage-collector", "disruption-controller"
 
 
-def warm(subject: str, **said):
+def warmed_up_config(subject: str, **said):
     return evolve(random_config(Random(0), subject), **{"warm_up": 2, **said})
 
 
-def start_of(layer, config, name: str) -> Run:
-    return Run(layer, config, Checker.of(layer, (invariant_named(layer, name),)))
+def start_run(model, config, name: str) -> Run:
+    return Run(model, config, Checker.of(model, (lookup_invariant(model, name),)))
 
 
 MISTAKES = {
     "kubelet_and_ttl_deletes_use_uid_precondition": (
-        warm("evictions"),
-        "kubelet.stopping.Delete",
+        warmed_up_config("evictions"),
+        "kubelet.termination.Delete",
         lambda kind, key, uid, **how: Delete(kind, key, **how),
         [DeletePod("default/a")],
     ),
     "gc_keeps_orphan_finalizer_until_dependents_updated": (
-        warm("replacements"),
-        "controllers.garbage_collector.has_failed",
+        warmed_up_config("replacements"),
+        "controllers.garbage_collector.is_error_except_not_found",
         lambda answer: False,
         [
             DeleteWith("Deployment default/web", "Orphan"),
@@ -55,26 +55,26 @@ MISTAKES = {
         ],
     ),
     "deployment_propagates_min_ready_seconds": (
-        warm("replacements"),
-        "controllers.deployment._resize",
+        warmed_up_config("replacements"),
+        "controllers.deployment._scale_replica_sets",
         lambda *_: [],
         [Apply("Deployment default/web#2")],
     ),
     "daemonset_keeps_up_to_date_pod": (
-        warm("daemons", taints=(Taint("maintenance", "", "NoSchedule"),)),
-        "controllers.daemon_set.placing.should_run",
+        warmed_up_config("daemons", taints=(Taint("maintenance", "", "NoSchedule"),)),
+        "controllers.daemon_set.planning.node_should_run_daemon_pod",
         lambda owner, node: (not node.spec.taints,) * 2,
         [TaintNode("n1"), DeletePod("default/web-2")],
     ),
     "pdb_resyncs_when_disrupted_pod_entry_expires": (
-        warm("evictions"),
+        warmed_up_config("evictions"),
         "controllers.disruption.Reconciled",
         lambda **_: Reconciled(),
         [BreakWatch(f"{BUDGETS}/Pod"), Drain("n1"), CatchUp("kubectl"), CatchUp(BUDGETS)],
     ),
     "kube_proxy_syncs_on_every_event": (
         NETWORK.config(warm_up=0),
-        "services.proxy.service_of",
+        "services.proxy.slice_service_key",
         lambda each: "",
         [CatchUp("kube-proxy-n1")],
     ),
@@ -83,13 +83,13 @@ MISTAKES = {
 
 
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_told(name: str, monkeypatch) -> None:
+def test_faulty_request_is_detected(name: str, monkeypatch) -> None:
     config, place, wrong, actions = MISTAKES[name]
-    start = start_of(NETWORK if isinstance(config, NETWORK.config) else KUBE, config, name)
+    start = start_run(NETWORK if isinstance(config, NETWORK.config) else KUBE, config, name)
 
     def broken() -> bool:
         run = Run.resume(start)
-        rounds = (run.follow(run.layer.calm(run.world)) for _ in range(3))
+        rounds = (run.follow(run.model.recovery(run.state)) for _ in range(3))
         if run.follow(actions) or any(rounds):
             assert [each.invariant.name for each in run.findings] == [name]
         return bool(run.findings)
@@ -99,7 +99,7 @@ def test_a_mistake_is_told(name: str, monkeypatch) -> None:
     assert broken()
 
 
-def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
+def test_failure_is_injected_into_a_one_time_read(monkeypatch) -> None:
     container = {
         "name": "c",
         "image": "c",
@@ -107,8 +107,8 @@ def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
     }
     pod = build_object("Pod", "a", spec={"nodeName": "n1", "containers": [container]})
     name = "container_waits_on_config_read_error"
-    start = start_of(KUBE, warm("references", objects=(pod,), warm_up=0), name)
-    monkeypatch.setattr("wavetank.search.walks.request_failures.BUDGET_SHARE", 100)
+    start = start_run(KUBE, warmed_up_config("references", objects=(pod,), warm_up=0), name)
+    monkeypatch.setattr("wavetank.search.walks.request_failures.INJECTION_BUDGET_SHARE", 100)
 
     def broken() -> set[str]:
         random = Random(0)
@@ -118,5 +118,8 @@ def test_a_read_that_is_made_once_fails_in_its_turn(monkeypatch) -> None:
         return {each.invariant.name for run in failures.due() for each in run.findings}
 
     assert broken() == set()
-    monkeypatch.setattr("wavetank.model.kubelet.references.Found", lambda read, *why: Found(read))
+    monkeypatch.setattr(
+        "wavetank.model.kubelet.references.ResolvedReferences",
+        lambda read, *why: ResolvedReferences(read),
+    )
     assert broken() == {name}

@@ -8,8 +8,8 @@ from attrs import evolve
 from benchmarks.scripted_bugs import judge_script
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.defects.source_edit import SourceEdit
-from wavetank.core.extensions import invariant_named
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Level
 from wavetank.model.assembled.kube import KUBE
@@ -36,31 +36,46 @@ SCRIPTED_BUGS = {
 MUTANTS = {
     "kubelet_kills_running_pod_only_after_grace_period": (
         "pod_lifecycle",
-        ("kubelet.stopping", "stop", 'now >= deadline or sandbox.state == "stopped"', "True"),
+        (
+            "kubelet.termination",
+            "advance_pod_shutdown",
+            'now >= deadline or sandbox.state == "stopped"',
+            "True",
+        ),
     ),
     "init_containers_complete_before_later_containers_start": (
         "pod_lifecycle",
-        ("kubelet.containers", "_holds_back", "run.exit_code != 0", "False"),
+        ("kubelet.containers", "_blocks_later_containers", "run.exit_code != 0", "False"),
     ),
     "terminating_namespace_contents_are_deleted": (
         "namespace_deletion",
-        ("controllers.namespace", "empty", "not is_deleting(obj)", 'kind != "Pod"'),
+        ("controllers.namespace", "delete_all_of_kind", "not is_deleting(obj)", 'kind != "Pod"'),
     ),
     "taint_eviction_respects_tolerations": (
         "taint_eviction",
-        ("controllers.taint_eviction", "overdue", ">= each.after", ">= each.after // 2"),
+        ("controllers.taint_eviction", "due_eviction_keys", ">= each.after", ">= each.after // 2"),
     ),
     "preemption_requires_higher_priority_pending_pod": (
         "preemption",
-        ("scheduler.preemption", "Preemption._candidate", "self.pod.spec.priority", "2**31"),
+        (
+            "scheduler.preemption",
+            "PreemptionEvaluator._candidate",
+            "self.pod.spec.priority",
+            "2**31",
+        ),
     ),
     "scheduler_eventually_preempts_for_pending_pod": (
         "preemption",
-        ("scheduler.preempting", "make_room", "not candidates", "True"),
+        ("scheduler.preemption_executor", "try_preemption", "not candidates", "True"),
     ),
     "pod_bindings_satisfy_scheduling_constraints": (
         "volume_scheduling",
-        ("scheduler.volumes", "volume_binding", "can_be_on(each, info.node)", "True"),
+        (
+            "scheduler.volumes",
+            "filter_volume_binding",
+            "volume_affinity_matches(each, info.node)",
+            "True",
+        ),
     ),
 }
 """For promises that no scripted bug breaks: the subject of the seeds to play, and a source edit."""
@@ -68,7 +83,7 @@ MUTANTS = {
 
 @pytest.mark.parametrize(("bug", "name"), SCRIPTED_BUGS.items())
 def test_scripted_bug_violates_the_guarantee_and_the_clean_model_does_not(bug, name):
-    guarantee = invariant_named(KUBE, name)
+    guarantee = lookup_invariant(KUBE, name)
     assert guarantee.level is Level.GUARANTEE
     with put_back(defect_named(bug)):
         verdict, findings = judge_script(bug, [guarantee])
@@ -77,7 +92,7 @@ def test_scripted_bug_violates_the_guarantee_and_the_clean_model_does_not(bug, n
 
 
 def test_an_early_scale_down_is_only_a_deviation():
-    check = invariant_named(KUBE, "hpa_waits_a_stabilization_window_after_start")
+    check = lookup_invariant(KUBE, "hpa_waits_a_stabilization_window_after_start")
     assert check.level is Level.REFERENCE
     with put_back(defect_named("U68831")):
         assert judge_script("U68831", [check])[0] == "violated"
@@ -85,8 +100,8 @@ def test_an_early_scale_down_is_only_a_deviation():
 
 
 def violations(name, seeds):
-    forget_initial_states()
-    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, name)]), Random(0))
+    clear_initial_state_cache()
+    search = ScenarioSearch(Checker.of(KUBE, [lookup_invariant(KUBE, name)]), Random(0))
     for seed in seeds:
         run = search.play(seed).run
         if [each.invariant.name for each in run.findings] == [name]:

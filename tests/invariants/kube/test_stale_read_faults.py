@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.search.scenarios.search import ScenarioSearch
@@ -16,7 +16,7 @@ ALL_VOLUMES = "for v in sandbox.volumes"
 
 FAULTS = {
     "mounted_volume_is_attached_and_in_use": (
-        ("kubelet.mounting", "mount", "if unattached else", "if False else"),
+        ("kubelet.volume_manager", "mount_pod_volumes", "if unattached else", "if False else"),
         ONE_VOLUME,
         "hold attachdetach-controller; settle",
     ),
@@ -36,7 +36,7 @@ FAULTS = {
         "settle; delete_pod p1 True",
     ),
     "workload_adopts_only_matching_orphans": (
-        ("controllers.adoption", "claim", "elif owner_is_live:", "else:"),
+        ("controllers.adoption", "claim_objects", "elif owner_is_live:", "else:"),
         {"subject": "stateful_set_adoption"},
         "settle; hold *garbage-collector; patch_object ControllerRevision removes labels.app; "
         "delete_with StatefulSet Orphan; settle",
@@ -44,9 +44,9 @@ FAULTS = {
     "controller_enqueues_event_that_needs_reconcile": (
         (
             "controllers.cron_job.controller",
-            "_keys",
-            "else owner_key",
-            'else () if event.type == "DELETED" else owner_key',
+            "_keys_for_event",
+            "else owner_keys_for_event",
+            'else () if event.type == "DELETED" else owner_keys_for_event',
         ),
         {"subject": "cron_job_history"},
         "settle; wait 2; delete_matching; settle",
@@ -58,7 +58,7 @@ FAULTS = {
 def test_the_invariant_detects_the_fault_and_holds_without_it(name):
     (module, *edit), recipe, script = FAULTS[name]
     scenario = Scenario(recipe, tuple(script.split("; ")))
-    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, name)]), Random(0))
+    search = ScenarioSearch(Checker.of(KUBE, [lookup_invariant(KUBE, name)]), Random(0))
     assert not search.play(scenario).run.findings
     with apply_edits([SourceEdit(f"wavetank.model.{module}", *edit)]):
         assert [each.invariant.name for each in search.play(scenario).run.findings][:1] == [name]

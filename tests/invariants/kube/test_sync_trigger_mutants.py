@@ -3,7 +3,7 @@
 import pytest
 
 from wavetank.core.defects.bank import defect_named
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.building_blocks import web_replica_set, with_owners
 from wavetank.core.variants.kube import VARIANTS
@@ -18,7 +18,7 @@ from wavetank.model.evolve import evolve
 COLLECTOR = "garbage-collector"
 WORKS = 3 * [CatchUp("database-operator")]
 STRAY = with_owners(web_replica_set(0, "b"), a=2)
-WORLDS = {
+CONFIGS = {
     **VARIANTS,
     "spread": evolve(defect_named("G8").config, warm_up=0),
     "late owner": evolve(
@@ -31,100 +31,100 @@ WORLDS = {
 }
 
 
-def gives(value):
+def constant_mutant(value):
     return lambda *_: value
 
 
 MISTAKES = {
     "pod_event_enqueues_matching_services_and_pdbs": (
         "named_ports",
-        "endpoints.selected",
-        gives(False),
+        "endpoint_slices.service_selects_pod",
+        constant_mutant(False),
         [Scale("default/web", 5)],
     ),
     "periodic_controller_keeps_sync_period": (
         "service_ip_allocation",
-        "address_repair.EVERY",
+        "address_repair.REPAIR_INTERVAL_SECONDS",
         60,
         [PassTime(310)],
     ),
     "service_repair_frees_leaks_after_three_passes": (
         "service_ip_allocation",
-        "address_repair.numbers_of",
-        gives((9,)),
+        "address_repair.service_allocations",
+        constant_mutant((9,)),
         [Apply("Service default/web"), CatchUp("kubectl"), PassTime(310)],
     ),
     "podgc_quarantines_missing_node_before_lookup": (
         "named_ports",
-        "pod_garbage.QUARANTINE_SECONDS",
+        "pod_gc.QUARANTINE_SECONDS",
         0,
         [SwitchOff("n1")],
     ),
     "descheduler_evicts_from_fullest_domain": (
         "spread",
         "descheduler.matches",
-        gives(False),
+        constant_mutant(False),
         [],
     ),
     "gc_requeues_dependent_of_uncached_owner": (
         "late owner",
-        "garbage_collector.UNSEEN_SECONDS",
+        "garbage_collector.UNCACHED_OWNER_RETRY_SECONDS",
         None,
         [Apply("ReplicaSet default/a"), Reconcile(COLLECTOR)],
     ),
     "gc_enqueues_dependents_of_deleted_owner": (
         "garbage_collection",
-        "garbage_collector._has_work",
-        gives(True),
+        "garbage_collector._needs_gc_processing",
+        constant_mutant(True),
         [Apply("ReplicaSet default/b")],
     ),
     "gc_rereads_object_after_delete_conflict": (
         "stray",
         "garbage_collector.is_owner_gone",
-        gives(True),
+        constant_mutant(True),
         [Reconcile(COLLECTOR), Apply("ReplicaSet default/b#3")],
     ),
     "namespace_requeued_after_half_grace_period": (
         "namespace_deletion",
-        "namespace.seconds_for",
-        gives(600),
+        "namespace.estimate_deletion_seconds",
+        constant_mutant(600),
         [DeleteObject("Namespace shop")],
     ),
     "database_operator_makes_only_needed_changes": (
         "database_slow_termination",
-        "databases.may_go",
-        gives(True),
+        "database_operator.can_delete_claim",
+        constant_mutant(True),
         [*WORKS, Apply("Database.example.com default/db#2")],
     ),
     "database_operator_pods_converge": (
         "database_operator",
-        "databases.steps",
-        gives(()),
+        "database_operator.planned_writes",
+        constant_mutant(()),
         [*WORKS, Apply("Database.example.com default/db#2")],
     ),
     "database_operator_removes_finalizer_last": (
         "database_operator",
-        "databases._is_of",
-        gives(False),
+        "database_operator._is_owned_by",
+        constant_mutant(False),
         [*WORKS, DeleteObject("Database.example.com default/db")],
     ),
 }
 """By invariant: the world, a name in a controller, what it stands for instead, and what is done."""
 
 
-def broken(start: Run, actions) -> list[str]:
+def violated_invariants(start: Run, actions) -> list[str]:
     run = Run.resume(start)
     run.follow(actions)
     for _ in range(4):
-        if run.follow(KUBE.calm(run.world)):
+        if run.follow(KUBE.recovery(run.state)):
             break
     return [each.invariant.name for each in run.findings or run.settle()]
 
 
 @pytest.mark.parametrize("name", MISTAKES)
-def test_a_mistake_is_told(name: str, monkeypatch) -> None:
-    world, place, wrong, actions = MISTAKES[name]
-    start = Run(KUBE, WORLDS[world], Checker.of(KUBE, (invariant_named(KUBE, name),)))
-    assert broken(start, actions) == []
+def test_sync_trigger_mutant_is_detected(name: str, monkeypatch) -> None:
+    variant, place, wrong, actions = MISTAKES[name]
+    start = Run(KUBE, CONFIGS[variant], Checker.of(KUBE, (lookup_invariant(KUBE, name),)))
+    assert violated_invariants(start, actions) == []
     monkeypatch.setattr(f"wavetank.model.controllers.{place}", wrong)
-    assert broken(start, actions) == [name]
+    assert violated_invariants(start, actions) == [name]

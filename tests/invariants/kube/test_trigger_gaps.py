@@ -5,19 +5,19 @@ import json
 import pytest
 from attrs import evolve
 
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.kube.kubelet.resizes import pod_resize_completes_or_reports_pending
 from wavetank.model.assembled.kube import KUBE
 from wavetank.search.generation.clusters import build_cluster
-from wavetank.search.scenarios.player import Player
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 
 def play(name, recipe, script):
     cluster = build_cluster(recipe)
-    run = Run(KUBE, cluster.config, Checker.of(KUBE, [invariant_named(KUBE, name, "")]))
-    player = Player(run, cluster)
+    run = Run(KUBE, cluster.config, Checker.of(KUBE, [lookup_invariant(KUBE, name, "")]))
+    player = ScenarioPlayer(run, cluster)
     for command in script.split("; "):
         player.play(command)
     if not run.findings:
@@ -36,7 +36,7 @@ def test_a_soft_constraint_does_not_narrow_the_nodes_of_a_hard_one():
         "p2.rule": "spread zone+prefers spread pool",
     }
     run = play("topology_spread_leaves_no_pod_pending", recipe, "settle")
-    assert not run.world.object("Pod", "default/p2").spec.node_name
+    assert not run.state.object("Pod", "default/p2").spec.node_name
 
 
 def test_an_edited_pod_on_a_shrunken_node_has_no_pending_resize():
@@ -50,10 +50,10 @@ def test_an_edited_pod_on_a_shrunken_node_has_no_pending_resize():
         "patches": [["Pod", "default/web", {"spec": {"activeDeadlineSeconds": 9000}}]],
     }
     cluster = build_cluster({"manifests": json.dumps(manifests)})
-    player = Player(Run(KUBE, cluster.config, Checker.of(KUBE, [])), cluster)
+    player = ScenarioPlayer(Run(KUBE, cluster.config, Checker.of(KUBE, [])), cluster)
     for command in ("edit 1", "settle", "patch_object", "settle"):
         player.play(command)
-    plane = player.run.world
+    plane = player.run.state
     assert plane.object("Pod", "default/web").metadata.generation == 2
     machine = plane.machines["n1"]
     small = evolve(machine.node.status, allocatable=machine.node.status.allocatable.set("cpu", 500))
@@ -80,4 +80,4 @@ def test_generated_users_scale_through_the_subresource(type):
     last = len(build_cluster(recipe).config.patches) - 1
     run = play("hpa_replicas_survive_manifest_reapply", recipe, f"settle; patch_object {last}")
     assert run.config.patches[last].subresource == "scale"
-    assert run.world.object("Deployment", "default/web").spec.replicas == 3
+    assert run.state.object("Deployment", "default/web").spec.replicas == 3

@@ -8,15 +8,15 @@ from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.kube.oracle.revisions import holds_template
+from wavetank.invariants.kube.oracle.revisions import revision_matches_template
 from wavetank.model.api.codec import encode
 from wavetank.model.api.controller_revision import ControllerRevision
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import web_deployment
-from wavetank.search.generation.clusters import Cluster
-from wavetank.search.scenarios.player import Player
+from wavetank.search.generation.clusters import GeneratedCluster
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 BREAK = "hold job-controller/Job; break_watch job-controller/Job"
 RECREATE = "delete_object Job; settle; apply Job; settle; release; settle"
@@ -57,11 +57,11 @@ CONTROLS = {
 }
 
 
-def played(anomaly, script, hunt, only="", **changes):
+def play_anomaly_script(anomaly, script, hunt, only="", **changes):
     config = evolve(defect_named(anomaly).config, **changes)
     invariants = [each for each in invariants_for(KUBE, hunt) if only in ("", each.name)]
     run = Run(KUBE, config, Checker.of(KUBE, invariants))
-    player = Player(run, Cluster(config, {}))
+    player = ScenarioPlayer(run, GeneratedCluster(config, {}))
     for command in script.split("; "):
         player.play(command)
     if not run.findings:
@@ -72,16 +72,18 @@ def played(anomaly, script, hunt, only="", **changes):
 @pytest.mark.slow
 @pytest.mark.parametrize("anomaly", SCRIPTS)
 def test_anomaly_needs_its_cause_and_is_excused_in_other_hunts(anomaly):
-    (finding,) = played(anomaly, SCRIPTS[anomaly], anomaly).findings
+    (finding,) = play_anomaly_script(anomaly, SCRIPTS[anomaly], anomaly).findings
     assert finding.invariant.name in defect_named(anomaly).breaks
-    assert not played(anomaly, SCRIPTS[anomaly], "", rare_user_operations=True).findings
-    assert not played(anomaly, CONTROLS[anomaly], anomaly).findings
+    assert not play_anomaly_script(
+        anomaly, SCRIPTS[anomaly], "", rare_user_operations=True
+    ).findings
+    assert not play_anomaly_script(anomaly, CONTROLS[anomaly], anomaly).findings
 
 
 @pytest.mark.parametrize("anomaly", ["H20"])
 def test_optional_anomaly_needs_its_flag(anomaly):
     (name,) = defect_named(anomaly).breaks
-    assert not played(anomaly, SCRIPTS[anomaly], anomaly, name, flags={}).findings
+    assert not play_anomaly_script(anomaly, SCRIPTS[anomaly], anomaly, name, flags={}).findings
 
 
 REJECT = "apply" + "; catch_up daemonset-controller; catch_up kubelet-n1" * 9
@@ -90,9 +92,9 @@ REJECT = "apply" + "; catch_up daemonset-controller; catch_up kubelet-n1" * 9
 @pytest.mark.slow
 def test_rejected_daemon_pods_pile_up_only_with_surge():
     (name,), without_surge = defect_named("D21").breaks, defect_named("D2").config.objects
-    (finding,) = played("D21", REJECT, "D21").findings
+    (finding,) = play_anomaly_script("D21", REJECT, "D21").findings
     assert finding.invariant.name == name
-    assert not played("D21", REJECT, "D21", name, edits=without_surge).findings
+    assert not play_anomaly_script("D21", REJECT, "D21", name, edits=without_surge).findings
 
 
 SURPLUS = "hold kubelet-n1; apply surplus; settle; release; hold daemonset-controller/Pod; settle"
@@ -102,16 +104,28 @@ STALE_ROLLOUT = "roll_out; settle; receive daemonset-controller/Pod; settle"
 @pytest.mark.slow
 def test_daemonset_exceeds_max_unavailable_only_with_the_flag_and_a_surplus_pod():
     (name,), script = defect_named("D22").breaks, f"{SURPLUS}; {STALE_ROLLOUT}"
-    assert name in [each.invariant.name for each in played("D22", script, "D22").findings]
-    assert not played("D22", script, "D22", name, flags={}).findings
-    assert not played("D22", script.replace("apply surplus; ", ""), "D22").findings
+    assert name in [
+        each.invariant.name for each in play_anomaly_script("D22", script, "D22").findings
+    ]
+    assert not play_anomaly_script("D22", script, "D22", name, flags={}).findings
+    assert not play_anomaly_script("D22", script.replace("apply surplus; ", ""), "D22").findings
 
 
 SIMILAR_FAULTS = {
-    "D20": ("daemon_set.controller", "_with_timers", "since <= started + 1", "False"),
-    "F21": ("disruption", "_keys", "if keys else", "if keys and not is_deleting(obj) else"),
-    "I20": ("garbage_collector", "_delete", "uid, version, propagation", "uid, propagation"),
-    "I21": ("garbage_collector", "_concerned", "owner) == WAITS", "owner) == GONE"),
+    "D20": (
+        "daemon_set.controller",
+        "_pods_with_availability_timer",
+        "since <= started + 1",
+        "False",
+    ),
+    "F21": (
+        "disruption",
+        "_keys_for_event",
+        "if keys else",
+        "if keys and not is_deleting(obj) else",
+    ),
+    "I20": ("garbage_collector", "_delete_object", "uid, version, propagation", "uid, propagation"),
+    "I21": ("garbage_collector", "_items_to_enqueue", "owner) == WAITS", "owner) == GONE"),
 }
 
 
@@ -120,15 +134,15 @@ SIMILAR_FAULTS = {
 def test_the_same_symptom_without_the_cause_violates_the_ordinary_guarantee(anomaly):
     (name,), (module, *edit) = defect_named(anomaly).holds, SIMILAR_FAULTS[anomaly]
     with apply_edits([SourceEdit(f"wavetank.model.controllers.{module}", *edit)]):
-        (finding,) = played(anomaly, CONTROLS[anomaly], "", name).findings
+        (finding,) = play_anomaly_script(anomaly, CONTROLS[anomaly], "", name).findings
     assert finding.invariant.name == name
 
 
 @pytest.mark.parametrize(("then", "slices"), [("wait 3", 1), ("crash endpointslice-controller", 2)])
 def test_only_a_restart_replaces_a_relabelled_slice(then, slices):
     (name,), faults = defect_named("J20").holds, {"crash process": 1}
-    run = played("J20", f"{SCRIPTS['J20']}; {then}; settle", "", name, faults=faults)
-    assert len(run.world.objects("EndpointSlice")) == slices
+    run = play_anomaly_script("J20", f"{SCRIPTS['J20']}; {then}; settle", "", name, faults=faults)
+    assert len(run.state.objects("EndpointSlice")) == slices
 
 
 def test_revision_holds_a_template_however_zero_values_are_encoded():
@@ -137,7 +151,9 @@ def test_revision_holds_a_template_however_zero_values_are_encoded():
 
     def holds(**metadata):
         data = {"spec": {"template": template | {"metadata": {**template["metadata"], **metadata}}}}
-        return holds_template(ControllerRevision(ObjectMeta("web-1"), data=freeze(data)), owner)
+        return revision_matches_template(
+            ControllerRevision(ObjectMeta("web-1"), data=freeze(data)), owner
+        )
 
     assert holds(creationTimestamp=None, annotations={})
     assert not holds(annotations={"restartedAt": "now"})

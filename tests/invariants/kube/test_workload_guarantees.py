@@ -82,42 +82,52 @@ MUTANTS = {
     "surge-ignored": (
         "deployment_respects_max_surge",
         deployment,
-        ("scaling", "new_replica_set_replicas", "strategy.most - total", "strategy.most"),
+        (
+            "deployment_scaling",
+            "new_replica_set_replicas",
+            "strategy.most - total",
+            "strategy.most",
+        ),
     ),
     "all-daemon-pods-replaced-at-once": (
         "daemonset_respects_max_unavailable",
         daemon_set,
-        ("daemon_set.placing", "_one_by_one", "max(0, max_unavailable", "max(9, max_unavailable"),
+        (
+            "daemon_set.planning",
+            "_plan_update_without_surge",
+            "max(0, max_unavailable",
+            "max(9, max_unavailable",
+        ),
     ),
     "second-daemon-pod": (
         "daemonset_creates_one_pod_per_eligible_node",
         daemon_set,
-        ("daemon_set.placing", "to_place", "name in pods)", "False)"),
+        ("daemon_set.planning", "plan_pod_placement", "name in pods)", "False)"),
     ),
     "claim-not-mounted": (
         "statefulset_creates_pods_with_their_claims",
         stateful_set,
-        ("stateful_set.claims", "volumes_for", "(*claimed, *others)", "(*others,)"),
+        ("stateful_set.claims", "build_pod_volumes", "(*claimed, *others)", "(*others,)"),
     ),
     "success-counted-twice": (
         "job_counts_do_not_exceed_finished_pods",
         job(completions=2),
-        ("job.controller", "_named", "else [uid]", "else [uid, uid + 'x']"),
+        ("job.controller", "_add_uncounted_pods", "else [uid]", "else [uid, uid + 'x']"),
     ),
     "completes-early": (
         "job_finishes_only_when_its_criteria_are_met",
         job(completions=2, parallelism=1),
-        ("job.verdict", "completed", "not enough or active", "not of.succeeded"),
+        ("job.conditions", "completions_met_condition", "not enough or active", "not of.succeeded"),
     ),
     "backoff-limit-off-by-one": (
         "job_finishes_only_when_its_criteria_are_met",
         job(exit_codes="1", backoffLimit=1),
-        ("job.verdict", "past_backoff_limit", "of.failed >", "of.failed >="),
+        ("job.conditions", "past_backoff_limit", "of.failed >", "of.failed >="),
     ),
     "deadline-early": (
         "job_finishes_only_when_its_criteria_are_met",
         job(activeDeadlineSeconds=600),
-        ("job.verdict", "seconds_left", "since + deadline", "since"),
+        ("job.conditions", "seconds_to_active_deadline", "since + deadline", "since"),
     ),
 }
 
@@ -131,7 +141,7 @@ def violations(name, scenario):
             run.step(action)
         for _ in range(3):
             if not run.findings:
-                run.follow(KUBE.calm(run.world))
+                run.follow(KUBE.recovery(run.state))
     return [each.invariant.name for each in run.findings]
 
 

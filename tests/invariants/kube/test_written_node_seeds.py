@@ -5,7 +5,7 @@ from random import Random
 import pytest
 
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.search.scenarios.search import ScenarioSearch
@@ -18,57 +18,74 @@ CASES = [
     (
         EVERY_NODE,
         "scheduler/blocked by the node",
-        ("filters", "node_resources_fit", 'amount > capacity and name != "pods"', "True"),
+        ("filters", "filter_node_resources_fit", 'amount > capacity and name != "pods"', "True"),
     ),
     (
         "scheduler_does_not_requeue_on_status_updates",
         "scheduler/blocked by a bound pod",
-        ("hints", "a_volume_is_free", "a_pod_leaves(pod, event)", 'event.type == "ADDED"'),
+        (
+            "queueing_hints",
+            "volume_availability_hint",
+            "does_pod_free_resources(pod, event)",
+            'event.type == "ADDED"',
+        ),
     ),
     (
         "kubelet_synced_pod_matches_stored_pod",
         "kubelet/grace periods",
-        ("stopping", "next_to_stop", " or running[-1:]", ""),
+        ("termination", "next_containers_to_stop", " or running[-1:]", ""),
     ),
-    (EVERY_NODE, "scheduler/filters and scores", ("scoring", "with_tag", ':latest"', '"')),
+    (
+        EVERY_NODE,
+        "scheduler/filters and scores",
+        ("score_plugins", "normalized_image_name", ':latest"', '"'),
+    ),
     (
         EVERY_NODE,
         "scheduler/devices",
-        ("devices", "_take", "max(len(suitable), 1)", "len(suitable)"),
+        ("devices", "_allocate_request", "max(len(suitable), 1)", "len(suitable)"),
     ),
-    (EVERY_NODE, "scheduler/devices", ("devices", "_take", 'request.get("adminAccess")', "False")),
+    (
+        EVERY_NODE,
+        "scheduler/devices",
+        ("devices", "_allocate_request", 'request.get("adminAccess")', "False"),
+    ),
     (
         "scheduler_binds_only_to_nodes_passing_filters",
         "scheduler/blocked by an assumed pod",
-        ("storage", "_disk", "if name in source", "if False"),
+        ("storage", "_csi_volume_ids", "if name in source", "if False"),
     ),
     (
         "scheduler_cycle_assumes_or_requeues_pod",
         "scheduler/course of a preemption",
-        ("preempting", "preempt", ".discard(last[0])", ""),
+        ("preemption_executor", "execute_preemption", ".discard(last[0])", ""),
     ),
     (
         STATUS,
         "kubelet/admission",
-        ("status", "failed", "reason=reason", "reason=reason, conditions=()"),
+        ("status", "with_failed_phase", "reason=reason", "reason=reason, conditions=()"),
     ),
-    (STATUS, "kubelet/back-off", ("status", "_status", "began, run.finished_at", "began, None")),
+    (
+        STATUS,
+        "kubelet/back-off",
+        ("status", "_container_status", "began, run.finished_at", "began, None"),
+    ),
     (
         STATUS,
         "kubelet/resizes",
-        ("resize", "with_resize_status", "sandbox.allocated", "sizes_of(pod.spec)"),
+        ("resize", "with_resize_status", "sandbox.allocated", "desired_resources(pod.spec)"),
     ),
     (
         "kubelet_sync_allocates_resize_if_it_fits",
         "kubelet/resizes",
-        ("resize", "after_resize", '("cpu", "memory")', '("cpu",)'),
+        ("resize", "attempt_resize", '("cpu", "memory")', '("cpu",)'),
     ),
     (
         "kubelet_leaves_healthy_containers_alone",
         "kubelet/unscripted containers",
         (
-            "reporting",
-            "with_gates",
+            "status_manager",
+            "with_readiness_gates",
             "return sandbox\n",
             "return evolve(sandbox, ready_since=now)\n",
         ),
@@ -76,14 +93,14 @@ CASES = [
     (
         "kubelet_sync_refreshes_mounted_config",
         "kubelet/configuration",
-        ("references", "read_again", ".update(found.versions)", ""),
+        ("references", "refresh_volumes", ".update(found.versions)", ""),
     ),
     (
         "kubelet_sync_starts_container_with_dependencies",
         "kubelet/claims",
         (
-            "mounting",
-            "mount",
+            "volume_manager",
+            "mount_pod_volumes",
             '!= "Bound"',
             '!= "Bound" or response.obj.metadata.deletion_timestamp',
         ),
@@ -98,7 +115,7 @@ CASES = [
 
 def is_violated(invariant, name):
     (seed,) = (each for each in shipped_seeds() if each.name == name)
-    search = ScenarioSearch(Checker.of(KUBE, [invariant_named(KUBE, invariant)]), Random(0))
+    search = ScenarioSearch(Checker.of(KUBE, [lookup_invariant(KUBE, invariant)]), Random(0))
     runs = (search.play(each).run for each in seed.expanded())
     return any(found.invariant.name == invariant for run in runs for found in run.findings)
 

@@ -23,29 +23,29 @@ from wavetank.model.cluster.traffic import Ask
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.forwarding import NO_RULES
 from wavetank.model.semantic_types import Uid
-from wavetank.model.services.outcome import ANSWERED, LOST, Outcome, Requested
+from wavetank.model.services.outcome import ANSWERED, LOST, Requested, RequestOutcome
 
 DOORS: ControlPlane = NETWORK.start(VARIANTS["traffic_policies"])
 ASK = Ask("n1", "web.default:80")
 
 
-def answer(nth: int = 0) -> Requested:
+def observed_request(nth: int = 0) -> Requested:
     seen = NETWORK.step(DOORS, evolve(ASK, nth=nth)).observed[-1]
     assert isinstance(seen, Requested)
     return seen
 
 
-def test_a_pod_that_was_never_selected_answers() -> None:
+def test_response_from_a_never_selected_pod_is_reported() -> None:
     members = pods_ever_selected.start(DOORS)
-    seen = answer()
-    stranger = evolve(seen, outcome=Outcome(ANSWERED, "", "default/db", Uid("uid-9"), "n1"))
+    seen = observed_request()
+    stranger = evolve(seen, outcome=RequestOutcome(ANSWERED, "", "default/db", Uid("uid-9"), "n1"))
     assert not list(service_routes_only_to_selected_pods(DOORS, ASK, DOORS, (seen,), members))
     (said,) = service_routes_only_to_selected_pods(DOORS, ASK, DOORS, (stranger,), members)
     assert said.endswith("Service default/web has never selected pod default/db")
 
 
-def test_a_client_is_sent_to_another_pod() -> None:
-    first, other = answer(0), answer(1)
+def test_broken_session_affinity_is_reported() -> None:
+    first, other = observed_request(0), observed_request(1)
     assert first.outcome.pod != other.outcome.pod
     clients = session_affinity_targets(session_affinity_targets.start(DOORS), DOORS, first, DOORS)
     assert not list(
@@ -66,7 +66,7 @@ def test_a_client_is_sent_to_another_pod() -> None:
     )
 
 
-def test_a_node_without_rules() -> None:
+def test_node_without_proxy_rules_is_reported() -> None:
     assert not list(kube_proxy_rules_converge(DOORS))
     bare = evolve(DOORS.machines["n2"], forwarding=NO_RULES)
     plane = evolve(DOORS, machines=DOORS.machines.set("n2", bare))
@@ -74,9 +74,11 @@ def test_a_node_without_rules() -> None:
     assert said and all(each.startswith("node n2 ") for each in said)
 
 
-def test_somebody_is_not_answered_though_a_pod_is_ready() -> None:
-    seen = evolve(answer(), outcome=Outcome(LOST, "nobody has the address 10.0.0.9 any more"))
+def test_no_response_despite_a_ready_pod_is_reported() -> None:
+    seen = evolve(
+        observed_request(), outcome=RequestOutcome(LOST, "nobody has the address 10.0.0.9 any more")
+    )
     latest = last_requests(FrozenMap(), DOORS, seen, DOORS)
     assert list(service_with_ready_pod_eventually_responds(DOORS, latest))
-    latest = last_requests(latest, DOORS, answer(), DOORS)
+    latest = last_requests(latest, DOORS, observed_request(), DOORS)
     assert not list(service_with_ready_pod_eventually_responds(DOORS, latest))

@@ -12,7 +12,7 @@ from wavetank.invariants.proofs import PROVED_INVARIANTS, PROVED_PARTS
 from wavetank.invariants.proofs.language.interpreter import NotAStep
 
 
-def counter(limit=3, steps=("add",)):
+def counter_proof(limit=3, steps=("add",)):
     proof = Proof("counter", "The count stays at most 3")
     proof.variable("count", INT)
 
@@ -40,8 +40,8 @@ def counter(limit=3, steps=("add",)):
 
 
 def test_a_counterexample_shows_the_state_and_the_step():
-    assert prove(counter()).verdict == "proved"
-    result = prove(counter(limit=4))
+    assert prove(counter_proof()).verdict == "proved"
+    result = prove(counter_proof(limit=4))
     assert (result.verdict, result.reason) == ("refuted", "it is false that add preserves is_small")
     assert result.counterexample == (
         *("state:", "  count = 3"),
@@ -50,20 +50,20 @@ def test_a_counterexample_shows_the_state_and_the_step():
 
 
 def test_an_invariant_must_hold_initially():
-    proof = counter()
+    proof = counter_proof()
     proof.initial.clear()
     assert prove(proof).reason == "it is false that is_small holds initially"
 
 
 def test_an_action_that_cannot_be_taken_is_not_proved():
-    result = prove(counter(limit=0))
+    result = prove(counter_proof(limit=0))
     assert result.verdict == "unknown"
     assert "add() requires that there is room" in result.reason
-    assert "never takes add" in prove(counter(steps=())).reason
+    assert "never takes add" in prove(counter_proof(steps=())).reason
 
 
 def test_contradictory_axioms_are_not_proved():
-    proof = counter(limit=4)
+    proof = counter_proof(limit=4)
 
     @proof.axiom(Sort("Thing"))
     def nothing_equals_itself(s, thing):
@@ -75,7 +75,7 @@ def test_contradictory_axioms_are_not_proved():
 
 
 def test_a_bug_that_changes_nothing_is_reported():
-    proof = counter()
+    proof = counter_proof()
     proof.bug("X1", "it does not count", "add", "count")
     assert prove(proof).reason == "the bug X1 does not refute it"
 
@@ -90,13 +90,13 @@ def test_a_bug_that_changes_nothing_is_reported():
     ],
 )
 def test_progress_needs_a_rank_and_an_enabled_action(goal, rank, reason):
-    proof = counter()
+    proof = counter_proof()
     proof.progress(lambda s: s.count == goal, rank, fair=["add"])
     assert prove(proof).reason.removeprefix("it is false that ") == reason
 
 
 def test_an_axiom_cannot_assume_the_invariant():
-    proof = counter(limit=4)
+    proof = counter_proof(limit=4)
 
     @proof.axiom()
     def stays_low(s):
@@ -107,7 +107,7 @@ def test_an_axiom_cannot_assume_the_invariant():
 
 
 def test_a_mistake_is_reported_at_its_line():
-    proof = counter()
+    proof = counter_proof()
 
     @proof.action()
     def reset(s):
@@ -163,7 +163,7 @@ def test_proved_invariants_are_marked(capsys):
     assert "not order, gaps" in marks["state_machine_safety"]
 
 
-def test_an_invariant_in_full_says_which_part_is_proved(capsys):
+def test_invariant_details_show_which_part_is_proved(capsys):
     name = next(name for name, proof in PROVED_INVARIANTS.items() if proof == "evictions")
     assert main(["invariants", name]) == 0
     assert "abstract system `evictions` (no timeout" in " ".join(capsys.readouterr().out.split())

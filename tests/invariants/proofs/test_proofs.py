@@ -11,15 +11,15 @@ from wavetank.core.defects.bank import defect_named
 from wavetank.core.extensions import has_invariant
 from wavetank.core.proofs.catalogue import proof_named
 from wavetank.invariants.proofs import BUILT_IN_PROOFS, PROVED_INVARIANTS, REFINED_COMPONENTS
-from wavetank.invariants.proofs.language.obligations import obligations
-from wavetank.invariants.proofs.language.system import Bug
+from wavetank.invariants.proofs.language.obligations import proof_obligations
+from wavetank.invariants.proofs.language.system import SeededBug
 
 SMALL = [name for name in BUILT_IN_PROOFS if name not in ("raft", "membership")]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", BUILT_IN_PROOFS)
-def test_it_is_proved_and_each_of_its_catalogued_bugs_refutes_it(name):
+def test_proof_holds_and_each_catalogued_bug_refutes_it(name):
     result = prove(name, timeout=600)
     assert (result.verdict, result.reason) == ("proved", "")
     assert result.proof.assumes
@@ -72,7 +72,7 @@ def test_a_weaker_invariant_is_refuted(name, invariant):
     ],
 )
 def test_an_altered_system_is_refuted(name, action, dropped):
-    altered = proof_named(name).with_bug(Bug("X", "", action, (dropped,)))
+    altered = proof_named(name).with_bug(SeededBug("X", "", action, (dropped,)))
     assert prove(altered, explain=False).verdict == "refuted"
 
 
@@ -115,7 +115,7 @@ def check_stratified(proof):
         for argument in symbol.arguments
         if symbol.result != BOOL
     )
-    every = list(obligations(proof))  # keeps the terms alive, and so their ids distinct
+    every = list(proof_obligations(proof))  # keeps the terms alive, and so their ids distinct
     for obligation in every:
         sort_dependencies(obligation.hypothesis, edges)
         sort_dependencies(obligation.goal, edges, positive=False)

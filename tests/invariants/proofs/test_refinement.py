@@ -15,27 +15,27 @@ from wavetank import (
     Replacement,
     defect_named,
     hunt,
-    layer_named,
+    model_named,
     refinement_invariants,
 )
 from wavetank.cli import main
 from wavetank.core.models import variants_of
-from wavetank.core.proofs.refinement import summarize
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.core.proofs.refinement import summarize_refinement_coverage
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 from wavetank.search.hunts.hunt import HuntOptions
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.stateful import RaftMachine
-from wavetank.stateful.statistics import take_totals
+from wavetank.stateful.statistics import pop_totals
 
 QUICK = HuntOptions(polishes=False, shrinks=False)
 
 
-def refine(model, config, steps, defect=None):
-    layer = layer_named(model)
+def hunt_refinement(model, config, steps, defect=None):
+    built_model = model_named(model)
     return hunt(
-        layer,
-        config or layer.config(),
-        refinement_invariants(layer),
+        built_model,
+        config or built_model.config(),
+        refinement_invariants(built_model),
         budget=Budget(steps=steps),
         seed=0,
         defect=defect,
@@ -53,9 +53,12 @@ def refine(model, config, steps, defect=None):
     ],
 )
 def test_the_model_refines_the_proofs(model, variant, steps):
-    result = refine(model, variants_of(model)[variant], steps)
+    result = hunt_refinement(model, variants_of(model)[variant], steps)
     assert not result.traces
-    assert all(units["steps"]["covered"] > 100 for units in summarize(result.refinement).values())
+    assert all(
+        units["steps"]["covered"] > 100
+        for units in summarize_refinement_coverage(result.refinement).values()
+    )
 
 
 @pytest.mark.parametrize(
@@ -70,7 +73,7 @@ def test_the_model_refines_the_proofs(model, variant, steps):
 )
 def test_a_catalogued_bug_breaks_the_refinement(defect, proof):
     bug = defect_named(defect)
-    result = refine(bug.layer, bug.config, 20_000, bug)
+    result = hunt_refinement(bug.model, bug.config, 20_000, bug)
     assert [trace.invariant for trace in result.traces] == [f"refines_{proof}"]
 
 
@@ -83,8 +86,8 @@ def test_a_catalogued_bug_breaks_the_refinement(defect, proof):
 )
 def test_a_raft_bug_is_named_by_the_guard_that_it_violates(module, function, wrong, evidence):
     replaces = (Replacement(f"wavetank.model.raft.{module}", function, wrong),)
-    bug = Defect(id="X", name="x", title="", source="", layer="raft", breaks=(), replaces=replaces)
-    (trace,) = refine("raft", REPLICATION_ONLY, 20_000, bug).traces
+    bug = Defect(id="X", name="x", title="", source="", model="raft", breaks=(), replaces=replaces)
+    (trace,) = hunt_refinement("raft", REPLICATION_ONLY_CONFIG, 20_000, bug).traces
     assert evidence in trace.evidence[0]
 
 
@@ -118,7 +121,7 @@ def test_explore_checks_every_transition(capsys):
 
 
 @pytest.mark.slow
-def test_a_machine_refines_when_asked():
+def test_state_machine_checks_refinement_on_request():
     class Clean(RaftMachine):
         refine = True
 
@@ -127,18 +130,18 @@ def test_a_machine_refines_when_asked():
         only_invariants = ()
 
     few = settings(max_examples=2, stateful_step_count=8, database=None, derandomize=True)
-    take_totals()
+    pop_totals()
     run_state_machine_as_test(Clean, settings=few)
-    assert "refinement of raft: covered" in "\n".join(take_totals()[0].describe())
+    assert "refinement of raft: covered" in "\n".join(pop_totals()[0].describe())
     with pytest.raises(AssertionError, match="refines_raft"):
         run_state_machine_as_test(Broken, settings=settings(few, max_examples=20))
-    take_totals()
+    pop_totals()
 
 
 @pytest.mark.slow
 def test_refinement_changes_no_action():
     plain, refined = (
-        HuntRequest.of(world="raft", budget="300", seed=3, refine=each).carry_out()
+        HuntRequest.of(model="raft", budget="300", seed=3, refine=each).carry_out()
         for each in (False, True)
     )
     assert (plain.kinds, plain.episodes) == (refined.kinds, refined.episodes)
@@ -156,6 +159,8 @@ def test_a_plain_hunt_imports_neither_z3_nor_a_proof():
 
 
 def test_a_restore_of_etcd_is_counted_as_not_covered():
-    summary = summarize(refine("kube", defect_named("A11").config, 20).refinement)
+    summary = summarize_refinement_coverage(
+        hunt_refinement("kube", defect_named("A11").config, 20).refinement
+    )
     assert summary["compare_and_swap"]["steps"]["covered"] == 0
     assert summary["evictions"]["steps"]["covered"] == 0

@@ -98,7 +98,7 @@ def test_each_misuse_is_rejected(formula):
 
 
 @pytest.mark.parametrize("where", ["axiom", "initially", "theorem", "guard", "assignment", "goal"])
-def test_it_is_rejected_in_every_declaration(where):
+def test_truth_value_misuse_is_rejected_in_every_declaration(where):
     with pytest.raises(BadInput, match="truth value"):
         prove(proof_with(MISUSES["or"], where))
 

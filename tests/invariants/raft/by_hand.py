@@ -1,8 +1,8 @@
 """Groups made by hand, and invariants asked by name.
 
 A group that a driver could never lead into a wrong state is put together piece by piece here:
-members with the logs, disks, roles and knowledge that a test wants. ``said`` gives the evidence of
-an invariant, ``holds`` whether it has none; ``reached`` asks a situation.
+members with the logs, disks, roles and knowledge that a test wants. ``evidence_of`` gives the
+evidence of an invariant, ``holds`` whether it has none; ``reached`` asks a situation.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import Any
 
 from attrs import evolve as attrs_evolve
 
-from wavetank.core.models import world_named
+from wavetank.core.models import model_entry_named
 from wavetank.core.support.discovery import invariant_modules
 from wavetank.invariants.invariant import Invariant, Kind, Level, declared_invariants
 from wavetank.model.evolve import evolve
@@ -21,17 +21,17 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.raft.group.disk import Disk, Write
+from wavetank.model.raft.group.disk import Disk, PendingWrite
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup, start_group
-from wavetank.model.raft.group.member import Member, Memory
+from wavetank.model.raft.group.member import Member, VolatileState
 from wavetank.model.raft.group.rules import Tick
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import Node, NodeConfig, Role, Stable, Unstable
+from wavetank.model.raft.node import Node, NodeConfig, PersistentState, Role, Unstable
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.start import start_node
 
-for package in world_named("raft").invariants:
+for package in model_entry_named("raft").invariants:
     for module in invariant_modules(package):
         import_module(module)
 
@@ -42,7 +42,7 @@ SOME_ACTION = Tick(1)
 """For invariants of steps, none of which looks at which step it was."""
 
 
-def shipped() -> dict[str, Invariant]:
+def shipped_invariants() -> dict[str, Invariant]:
     """Every invariant of our own rooms about a group of Raft members, by name."""
     return {
         inv.name: inv
@@ -54,28 +54,28 @@ def shipped() -> dict[str, Invariant]:
 # -- asking -----------------------------------------------------------------------------------
 
 
-def said(name: str, *seen: Any) -> list[str]:
+def evidence_of(name: str, *seen: Any) -> list[str]:
     """The evidence of an invariant.
 
     ``seen``: a group (always, eventually), two groups (transition; and what the step observed
     where it sees that), observations (history).
     """
-    return _ask(name, *seen)[0]
+    return _evaluate_invariant(name, *seen)[0]
 
 
 def holds(name: str, *seen: Any) -> bool:
     """Whether an invariant has nothing to say."""
-    return said(name, *seen) == []
+    return evidence_of(name, *seen) == []
 
 
-def value_of(name: str, group: RaftGroup) -> Hashable:
+def stable_value_of(name: str, group: RaftGroup) -> Hashable:
     """What an ``eventually`` invariant says must stay, once nothing is missing."""
-    return _ask(name, group)[1]
+    return _evaluate_invariant(name, group)[1]
 
 
 def reached(name: str, group: RaftGroup) -> bool:
     """Whether a situation is reached."""
-    inv = shipped()[name]
+    inv = shipped_invariants()[name]
     reads = inv.reads or inv.each
     part: Any = group if reads is None else reads(group)
     if inv.each is not None:
@@ -83,10 +83,10 @@ def reached(name: str, group: RaftGroup) -> bool:
     return bool(inv.check(part))
 
 
-def _ask(name: str, *seen: Any) -> tuple[list[str], Hashable]:
-    inv = shipped()[name]
+def _evaluate_invariant(name: str, *seen: Any) -> tuple[list[str], Hashable]:
+    inv = shipped_invariants()[name]
     if inv.kind is Kind.HISTORY:
-        return _told(inv, seen), None
+        return _history_evidence(inv, seen), None
     reads = inv.reads or inv.each
     if inv.kind is Kind.TRANSITION:
         before, after = seen[:2] if reads is None else map(reads, seen[:2])
@@ -102,7 +102,7 @@ def _ask(name: str, *seen: Any) -> tuple[list[str], Hashable]:
     return _exhaust(inv.check(part))
 
 
-def _told(inv: Invariant, seen: tuple[Observation, ...]) -> list[str]:
+def _history_evidence(inv: Invariant, seen: tuple[Observation, ...]) -> list[str]:
     words: list[str] = []
     state: Any = inv.start
     for observation in seen:
@@ -149,13 +149,13 @@ def member(
     progress: dict[int, Progress] | None = None,
     limits: NodeConfig = NO_LIMITS,
     to_apply: tuple[Entry, ...] = (),
-    told: tuple[Message, ...] = (),
+    storage_responses: tuple[Message, ...] = (),
     **changes: Any,
 ) -> Member:
     """A member that is up. ``synced``: what of its log is on its disk; None: all."""
     there = log if synced is None else synced
     snapshot = Snapshot(log.compacted, log.compacted_term, configuration)
-    stable = Stable(term, vote, commit, there, snapshot)
+    stable = PersistentState(term, vote, commit, there, snapshot)
     node = start_node(member_id, limits, stable)
     node = evolve(
         node,
@@ -168,8 +168,8 @@ def member(
     )
     node = evolve(node, **changes)
     wanted = attrs_evolve(stable, log=log)
-    writes = () if there == log else (Write(wanted),)
-    return Member(Disk(stable, wanted), Memory(node, writes, told, to_apply))
+    writes = () if there == log else (PendingWrite(wanted),)
+    return Member(Disk(stable, wanted), VolatileState(node, writes, storage_responses, to_apply))
 
 
 def leader(member_id: int, **more: Any) -> Member:
@@ -177,12 +177,12 @@ def leader(member_id: int, **more: Any) -> Member:
     return member(member_id, **{"role": Role.LEADER, **more})
 
 
-def down(made: Member) -> Member:
+def crashed_member(made: Member) -> Member:
     """The member after it has lost its memory."""
     return Member(Disk(made.disk.synced, made.disk.synced), None)
 
 
-def waits_for_snapshot(made: Member, snapshot: Snapshot) -> Member:
+def with_pending_snapshot(made: Member, snapshot: Snapshot) -> Member:
     """The member after it was sent a snapshot that is not on its disk yet."""
     following = snapshot.index + 1
     return with_node(
@@ -227,7 +227,7 @@ def group_of(*members: Member, ids: tuple[int, ...] | None = None, **config: Any
     )
 
 
-def sending(group: RaftGroup, *messages: Message) -> RaftGroup:
+def with_messages(group: RaftGroup, *messages: Message) -> RaftGroup:
     """The group with these messages in flight."""
     network: Network[int, Message] = group.network
     for message in messages:

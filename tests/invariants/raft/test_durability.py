@@ -5,16 +5,16 @@ from attrs import evolve
 
 from tests.invariants.raft.by_hand import (
     THREE,
-    down,
+    crashed_member,
+    evidence_of,
     group_of,
     holds,
     leader,
     log_of,
     member,
-    said,
-    waits_for_snapshot,
     with_disk,
     with_node,
+    with_pending_snapshot,
 )
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.disk import Disk
@@ -22,14 +22,14 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.observed import Promised
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NodeConfig, Role, Stable, Unstable
+from wavetank.model.raft.node import NodeConfig, PersistentState, Role, Unstable
 from wavetank.model.raft.progress import Progress, ProgressState
 
 # -- raft_match_index_is_durable_on_follower
 # -----------------------------------------------------------
 
 
-def believes(match: int, follower, following: int | None = None, **of_leader: object):
+def group_with_match_index(match: int, follower, following: int | None = None, **of_leader: object):
     """A leader of term 2 counts member 2 at ``match``."""
     progress = {
         1: Progress(2, 3),
@@ -40,33 +40,47 @@ def believes(match: int, follower, following: int | None = None, **of_leader: ob
     return group_of(made, follower, member(3))
 
 
-def test_a_leader_counts_what_a_followers_disk_lacks() -> None:
+def test_match_index_beyond_the_followers_disk_is_reported() -> None:
     evidence = ["leader 1 has matchIndex=2 for member 2, but that member has persisted 1 entry"]
     lacks = member(2, term=2, log=log_of(1))
-    assert said("raft_match_index_is_durable_on_follower", believes(2, lacks)) == evidence
+    assert (
+        evidence_of("raft_match_index_is_durable_on_follower", group_with_match_index(2, lacks))
+        == evidence
+    )
     cached = member(2, term=2, log=log_of(1, 2), synced=log_of(1))
-    assert said("raft_match_index_is_durable_on_follower", believes(2, cached)) == evidence
-    assert said("raft_match_index_is_durable_on_follower", believes(2, down(lacks))) == evidence
+    assert (
+        evidence_of("raft_match_index_is_durable_on_follower", group_with_match_index(2, cached))
+        == evidence
+    )
+    assert (
+        evidence_of(
+            "raft_match_index_is_durable_on_follower",
+            group_with_match_index(2, crashed_member(lacks)),
+        )
+        == evidence
+    )
 
 
-def test_a_leader_sends_next_what_the_follower_has() -> None:
+def test_next_index_not_above_match_index_is_reported() -> None:
     has_all = member(2, term=2, log=log_of(1, 2))
-    assert said("raft_match_index_is_durable_on_follower", believes(2, has_all, following=2)) == [
-        "leader 1 has matchIndex=2 and nextIndex=2 for member 2; nextIndex must be greater"
-    ]
+    assert evidence_of(
+        "raft_match_index_is_durable_on_follower", group_with_match_index(2, has_all, following=2)
+    ) == ["leader 1 has matchIndex=2 and nextIndex=2 for member 2; nextIndex must be greater"]
 
 
 @pytest.mark.parametrize(
     "group",
     [
-        believes(2, member(2, term=2, log=log_of(1, 2))),
-        believes(2, member(2, term=1, log=log_of(1, 2, 2))),
-        believes(2, member(2, term=2, log=log_of(after=(2, 2)))),
-        believes(1, member(2, term=2, log=log_of(1, 2))),
-        believes(2, member(2, term=3, log=log_of(1))),
-        believes(2, with_disk(down(member(2, log=log_of(1))), term=3)),
-        believes(2, member(2, term=2, log=log_of(1)), configuration=Configuration((2, 3))),
-        believes(2, member(2, term=2, log=log_of(1)), role=Role.FOLLOWER),
+        group_with_match_index(2, member(2, term=2, log=log_of(1, 2))),
+        group_with_match_index(2, member(2, term=1, log=log_of(1, 2, 2))),
+        group_with_match_index(2, member(2, term=2, log=log_of(after=(2, 2)))),
+        group_with_match_index(1, member(2, term=2, log=log_of(1, 2))),
+        group_with_match_index(2, member(2, term=3, log=log_of(1))),
+        group_with_match_index(2, with_disk(crashed_member(member(2, log=log_of(1))), term=3)),
+        group_with_match_index(
+            2, member(2, term=2, log=log_of(1)), configuration=Configuration((2, 3))
+        ),
+        group_with_match_index(2, member(2, term=2, log=log_of(1)), role=Role.FOLLOWER),
     ],
     ids=[
         "just that",
@@ -79,14 +93,14 @@ def test_a_leader_sends_next_what_the_follower_has() -> None:
         "it does not lead",
     ],
 )
-def test_a_leader_counts_no_more_than_is_on_the_disk(group) -> None:
+def test_match_index_within_the_followers_disk_is_accepted(group) -> None:
     assert holds("raft_match_index_is_durable_on_follower", group)
 
 
 # -- raft_leader_respects_flow_control_limits -----------------------------------------------------
 
 
-def sends(messages: int, **more: object):
+def group_with_inflights(messages: int, **more: object):
     """A leader that may have two messages in flight to a follower has so many."""
     flying = Progress(
         0, messages + 1, ProgressState.REPLICATE, inflights=tuple((i, 1) for i in range(messages))
@@ -95,20 +109,24 @@ def sends(messages: int, **more: object):
     return group_of(made, member(2))
 
 
-def test_more_in_flight_to_a_follower_than_allowed() -> None:
-    assert said("raft_leader_respects_flow_control_limits", sends(3)) == [
+def test_inflights_above_the_limit_are_reported() -> None:
+    assert evidence_of("raft_leader_respects_flow_control_limits", group_with_inflights(3)) == [
         "leader 1 has 3 messages in flight to member 2, exceeding MaxInflightMsgs=2"
     ]
 
 
-def test_as_much_in_flight_as_allowed() -> None:
-    assert holds("raft_leader_respects_flow_control_limits", sends(2))
-    assert holds("raft_leader_respects_flow_control_limits", sends(3, role=Role.FOLLOWER))
-    asleep = down(sends(3).members[1])
+def test_inflights_at_the_limit_are_accepted() -> None:
+    assert holds("raft_leader_respects_flow_control_limits", group_with_inflights(2))
+    assert holds(
+        "raft_leader_respects_flow_control_limits", group_with_inflights(3, role=Role.FOLLOWER)
+    )
+    asleep = crashed_member(group_with_inflights(3).members[1])
     assert holds("raft_leader_respects_flow_control_limits", group_of(asleep, member(2)))
 
 
-def accepts(*values: str, committed: int = 0, older: tuple[str, ...] = (), **more: object):
+def group_with_uncommitted(
+    *values: str, committed: int = 0, older: tuple[str, ...] = (), **more: object
+):
     """A leader of term 2 that may hold four uncommitted bytes has accepted these values."""
     entries = [Entry(1, i, value) for i, value in enumerate(older, 1)]
     entries += [Entry(2, i, value) for i, value in enumerate(values, len(older) + 1)]
@@ -119,19 +137,26 @@ def accepts(*values: str, committed: int = 0, older: tuple[str, ...] = (), **mor
     return group_of(made, member(2))
 
 
-def test_more_accepted_than_may_be_uncommitted() -> None:
-    assert said("raft_leader_respects_flow_control_limits", accepts("aa", "bb", "c")) == [
-        "leader 1 has accepted 5 bytes of uncommitted entries, exceeding "
-        "MaxUncommittedEntriesSize=4"
-    ]
-    assert said(
-        "raft_leader_respects_flow_control_limits", accepts("a", "bb", "cc", committed=0)
+def test_uncommitted_size_above_the_limit_is_reported() -> None:
+    assert evidence_of(
+        "raft_leader_respects_flow_control_limits", group_with_uncommitted("aa", "bb", "c")
     ) == [
         "leader 1 has accepted 5 bytes of uncommitted entries, exceeding "
         "MaxUncommittedEntriesSize=4"
     ]
-    assert said("raft_leader_respects_flow_control_limits", accepts("äää")) == []
-    assert said("raft_leader_respects_flow_control_limits", accepts("ää", "ö")) == [
+    assert evidence_of(
+        "raft_leader_respects_flow_control_limits",
+        group_with_uncommitted("a", "bb", "cc", committed=0),
+    ) == [
+        "leader 1 has accepted 5 bytes of uncommitted entries, exceeding "
+        "MaxUncommittedEntriesSize=4"
+    ]
+    assert (
+        evidence_of("raft_leader_respects_flow_control_limits", group_with_uncommitted("äää")) == []
+    )
+    assert evidence_of(
+        "raft_leader_respects_flow_control_limits", group_with_uncommitted("ää", "ö")
+    ) == [
         "leader 1 has accepted 6 bytes of uncommitted entries, exceeding "
         "MaxUncommittedEntriesSize=4"
     ]
@@ -140,12 +165,12 @@ def test_more_accepted_than_may_be_uncommitted() -> None:
 @pytest.mark.parametrize(
     "group",
     [
-        accepts("aa", "bb"),
-        accepts("aaaaaaaa"),
-        accepts("aa", "bb", "cc", committed=1),
-        accepts("aa", "bb", "c", older=("x",)),
-        accepts("aa", "bb", "cc", limits=NodeConfig()),
-        accepts("aa", "bb", "cc", role=Role.FOLLOWER),
+        group_with_uncommitted("aa", "bb"),
+        group_with_uncommitted("aaaaaaaa"),
+        group_with_uncommitted("aa", "bb", "cc", committed=1),
+        group_with_uncommitted("aa", "bb", "c", older=("x",)),
+        group_with_uncommitted("aa", "bb", "cc", limits=NodeConfig()),
+        group_with_uncommitted("aa", "bb", "cc", role=Role.FOLLOWER),
     ],
     ids=[
         "just as much",
@@ -156,26 +181,28 @@ def test_more_accepted_than_may_be_uncommitted() -> None:
         "a follower",
     ],
 )
-def test_as_much_accepted_as_may_be_uncommitted(group) -> None:
+def test_uncommitted_size_at_the_limit_is_accepted(group) -> None:
     assert holds("raft_leader_respects_flow_control_limits", group)
 
 
 # -- raft_stable_entries_are_on_disk ----------------------------------------------
 
 
-def takes_for_stable(upto: int, on_disk: Log, log: Log = Log((Entry(1, 1), Entry(2, 2)))):  # noqa: B008
+def group_with_stable_index(upto: int, on_disk: Log, log: Log = Log((Entry(1, 1), Entry(2, 2)))):  # noqa: B008
     made = member(1, term=2, log=log, synced=on_disk)
     return group_of(with_node(made, unstable=Unstable(upto + 1, log.last_index + 1)))
 
 
-def test_a_node_takes_for_stable_what_its_disk_lacks() -> None:
-    assert said("raft_stable_entries_are_on_disk", takes_for_stable(2, log_of(1))) == [
-        "member 1 treats index 2 (term 2) as stable, but its disk has no entry at that index"
-    ]
+def test_stable_entry_missing_from_disk_is_reported() -> None:
+    assert evidence_of(
+        "raft_stable_entries_are_on_disk", group_with_stable_index(2, log_of(1))
+    ) == ["member 1 treats index 2 (term 2) as stable, but its disk has no entry at that index"]
 
 
-def test_a_node_takes_for_stable_what_its_disk_has_of_another_term() -> None:
-    assert said("raft_stable_entries_are_on_disk", takes_for_stable(2, log_of(1, 1))) == [
+def test_stable_entry_with_another_term_on_disk_is_reported() -> None:
+    assert evidence_of(
+        "raft_stable_entries_are_on_disk", group_with_stable_index(2, log_of(1, 1))
+    ) == [
         "member 1 treats index 2 (term 2) as stable, but its disk has an entry of term 1 at that "
         "index"
     ]
@@ -184,13 +211,13 @@ def test_a_node_takes_for_stable_what_its_disk_has_of_another_term() -> None:
 @pytest.mark.parametrize(
     "group",
     [
-        takes_for_stable(2, log_of(1, 2)),
-        takes_for_stable(1, log_of(1, 1)),
-        takes_for_stable(0, Log()),
-        takes_for_stable(2, log_of(after=(2, 2))),
-        takes_for_stable(2, log_of(1, 2), log=log_of(after=(2, 2))),
-        group_of(waits_for_snapshot(member(1), Snapshot(3, 1, THREE))),
-        group_of(down(member(1, log=log_of(1), synced=Log()))),
+        group_with_stable_index(2, log_of(1, 2)),
+        group_with_stable_index(1, log_of(1, 1)),
+        group_with_stable_index(0, Log()),
+        group_with_stable_index(2, log_of(after=(2, 2))),
+        group_with_stable_index(2, log_of(1, 2), log=log_of(after=(2, 2))),
+        group_of(with_pending_snapshot(member(1), Snapshot(3, 1, THREE))),
+        group_of(crashed_member(member(1, log=log_of(1), synced=Log()))),
     ],
     ids=[
         "all of it is there",
@@ -202,7 +229,7 @@ def test_a_node_takes_for_stable_what_its_disk_has_of_another_term() -> None:
         "down",
     ],
 )
-def test_what_a_node_takes_for_stable_is_there(group) -> None:
+def test_stable_entries_on_disk_are_accepted(group) -> None:
     assert holds("raft_stable_entries_are_on_disk", group)
 
 
@@ -210,7 +237,9 @@ def test_what_a_node_takes_for_stable_is_there(group) -> None:
 # ---------------------------------------------------------------------
 
 
-def promise(message: Message, synced: Stable) -> tuple[RaftGroup, RaftGroup, Promised]:
+def ack_or_vote_step(
+    message: Message, synced: PersistentState
+) -> tuple[RaftGroup, RaftGroup, Promised]:
     """A step in which member 2, with this on its disk, sends the message."""
     second = evolve(member(2), disk=Disk(synced, synced))
     group = group_of(member(1), second, member(3))
@@ -224,12 +253,12 @@ ACK = Message(MessageType.APP_RESP, 2, 1, 3, index=2)
 @pytest.mark.parametrize(
     ("message", "synced"),
     [
-        (VOTE, Stable(term=2, vote=1)),
-        (VOTE, Stable(term=3, vote=3)),
-        (VOTE, Stable(term=3)),
-        (ACK, Stable(term=3, log=log_of(1))),
-        (ACK, Stable(term=2, log=log_of(1))),
-        (ACK, Stable(term=2, log=log_of(1, 3))),
+        (VOTE, PersistentState(term=2, vote=1)),
+        (VOTE, PersistentState(term=3, vote=3)),
+        (VOTE, PersistentState(term=3)),
+        (ACK, PersistentState(term=3, log=log_of(1))),
+        (ACK, PersistentState(term=2, log=log_of(1))),
+        (ACK, PersistentState(term=2, log=log_of(1, 3))),
     ],
     ids=[
         "an older term",
@@ -240,21 +269,21 @@ ACK = Message(MessageType.APP_RESP, 2, 1, 3, index=2)
         "the entry without the term",
     ],
 )
-def test_a_promise_that_is_not_on_disk(message: Message, synced: Stable) -> None:
+def test_ack_or_vote_before_sync_is_reported(message: Message, synced: PersistentState) -> None:
     what = "that vote" if message is VOTE else "those entries"
-    assert said("raft_syncs_before_acking_or_voting", *promise(message, synced)) == [
-        f"member 2 sent {message.sentence()} before syncing {what} to disk"
-    ]
+    assert evidence_of(
+        "raft_syncs_before_acking_or_voting", *ack_or_vote_step(message, synced)
+    ) == [f"member 2 sent {message.sentence()} before syncing {what} to disk"]
 
 
 @pytest.mark.parametrize(
     ("message", "synced"),
     [
-        (VOTE, Stable(term=3, vote=1)),
-        (VOTE, Stable(term=4, vote=3)),
-        (ACK, Stable(term=3, log=log_of(1, 3))),
-        (ACK, Stable(term=3, log=log_of(after=(2, 1)))),
-        (ACK, Stable(term=4, log=log_of(1))),
+        (VOTE, PersistentState(term=3, vote=1)),
+        (VOTE, PersistentState(term=4, vote=3)),
+        (ACK, PersistentState(term=3, log=log_of(1, 3))),
+        (ACK, PersistentState(term=3, log=log_of(after=(2, 1)))),
+        (ACK, PersistentState(term=4, log=log_of(1))),
     ],
     ids=[
         "that vote",
@@ -264,15 +293,15 @@ def test_a_promise_that_is_not_on_disk(message: Message, synced: Stable) -> None
         "overwritten in a later term",
     ],
 )
-def test_a_promise_that_is_on_disk(message: Message, synced: Stable) -> None:
-    assert holds("raft_syncs_before_acking_or_voting", *promise(message, synced))
+def test_ack_or_vote_after_sync_is_accepted(message: Message, synced: PersistentState) -> None:
+    assert holds("raft_syncs_before_acking_or_voting", *ack_or_vote_step(message, synced))
 
 
-def test_a_node_waits_for_a_snapshot_that_nobody_writes() -> None:
+def test_unstable_snapshot_without_a_pending_write_is_reported() -> None:
     waits = with_node(member(2), unstable=Unstable(snapshot=Snapshot(2, 1)))
-    assert said("raft_unstable_snapshot_has_pending_write", group_of(member(1), waits)) == [
+    assert evidence_of("raft_unstable_snapshot_has_pending_write", group_of(member(1), waits)) == [
         "member 2 is waiting for a snapshot to be persisted, but no disk write or "
         "acknowledgement is pending"
     ]
-    answered = evolve(waits, memory=evolve(waits.memory, told=(ACK,)))
+    answered = evolve(waits, memory=evolve(waits.memory, storage_responses=(ACK,)))
     assert holds("raft_unstable_snapshot_has_pending_write", group_of(member(1), answered))

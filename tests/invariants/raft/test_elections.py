@@ -3,17 +3,17 @@
 import pytest
 
 from tests.invariants.raft.by_hand import (
-    down,
+    crashed_member,
+    evidence_of,
     group_of,
     holds,
     leader,
     log_of,
     member,
-    said,
-    sending,
+    with_messages,
     with_node,
 )
-from tests.model.raft.group.driving import after, at_rest, led
+from tests.model.raft.group.driving import after_actions, group_with_leader, quiesce
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.observed import BecameLeader, Promised
 from wavetank.model.raft.group.rules import Propose, TransferLeadership
@@ -26,13 +26,13 @@ JOINT = Configuration((1, 4, 5), outgoing=(1, 2, 3))
 LEARNING = Configuration((1, 2, 3), learners=(4,))
 
 
-def gives(voter: int, candidate: int, term: int = 1) -> Promised:
+def granted_vote(voter: int, candidate: int, term: int = 1) -> Promised:
     """``voter`` votes for ``candidate``."""
     vote = Message(MessageType.VOTE_RESP, voter, candidate, term)
     return Promised(voter, vote)
 
 
-def leads(who: int, term: int = 1, configuration: Configuration = THREE) -> BecameLeader:
+def became_leader(who: int, term: int = 1, configuration: Configuration = THREE) -> BecameLeader:
     return BecameLeader(who, term, Log(), configuration)
 
 
@@ -40,9 +40,11 @@ def leads(who: int, term: int = 1, configuration: Configuration = THREE) -> Beca
 # -------------------------------------------------------
 
 
-def test_two_members_lead_one_term_at_once() -> None:
+def test_two_simultaneous_leaders_of_one_term_are_reported() -> None:
     group = group_of(leader(1, term=2), member(2), leader(3, term=2))
-    assert said("raft_one_leader_per_term", group) == ["members 1 and 3 are both leader in term 2"]
+    assert evidence_of("raft_one_leader_per_term", group) == [
+        "members 1 and 3 are both leader in term 2"
+    ]
 
 
 @pytest.mark.parametrize(
@@ -50,7 +52,7 @@ def test_two_members_lead_one_term_at_once() -> None:
     [
         (member(2, term=2), leader(3, term=3)),
         (member(2, Role.CANDIDATE, term=2), member(3, term=2)),
-        (member(2, term=2), down(leader(3, term=2))),
+        (member(2, term=2), crashed_member(leader(3, term=2))),
     ],
     ids=["in different terms", "one stands", "one is down"],
 )
@@ -58,50 +60,62 @@ def test_one_member_leads_a_term(others) -> None:
     assert holds("raft_one_leader_per_term", group_of(leader(1, term=2), *others))
 
 
-def test_two_members_were_elected_in_one_term_one_after_the_other() -> None:
-    assert said("election_safety", leads(1, 2), leads(2, 3), leads(3, 2)) == [
-        "members 1 and 3 were both elected leader in term 2"
-    ]
+def test_two_successive_leaders_of_one_term_are_reported() -> None:
+    assert evidence_of(
+        "election_safety", became_leader(1, 2), became_leader(2, 3), became_leader(3, 2)
+    ) == ["members 1 and 3 were both elected leader in term 2"]
 
 
 def test_a_member_may_be_elected_again_in_its_term_and_others_in_other_terms() -> None:
-    assert holds("election_safety", leads(1, 2), leads(1, 2), leads(2, 3), leads(1, 4))
+    assert holds(
+        "election_safety",
+        became_leader(1, 2),
+        became_leader(1, 2),
+        became_leader(2, 3),
+        became_leader(1, 4),
+    )
 
 
 # -- raft_one_vote_per_term
 # --------------------------------------------------------------------------
 
 
-def test_a_member_votes_for_two_in_one_term() -> None:
-    assert said("raft_one_vote_per_term", gives(3, 1), gives(2, 1), gives(3, 2)) == [
-        "member 3 voted twice in term 1: for member 1 and for member 2"
-    ]
+def test_two_votes_in_one_term_are_reported() -> None:
+    assert evidence_of(
+        "raft_one_vote_per_term", granted_vote(3, 1), granted_vote(2, 1), granted_vote(3, 2)
+    ) == ["member 3 voted twice in term 1: for member 1 and for member 2"]
 
 
-def test_a_vote_may_be_given_twice_to_one_and_anew_in_every_term() -> None:
+def test_vote_may_be_repeated_and_may_change_in_a_new_term() -> None:
     assert holds(
-        "raft_one_vote_per_term", gives(3, 1), gives(3, 1), gives(3, 2, term=2), gives(2, 2)
+        "raft_one_vote_per_term",
+        granted_vote(3, 1),
+        granted_vote(3, 1),
+        granted_vote(3, 2, term=2),
+        granted_vote(2, 2),
     )
 
 
 def test_an_acknowledgement_is_no_vote() -> None:
     acknowledged = Promised(3, Message(MessageType.APP_RESP, 3, 2, 1, index=1))
-    assert holds("raft_one_vote_per_term", gives(3, 1), acknowledged)
+    assert holds("raft_one_vote_per_term", granted_vote(3, 1), acknowledged)
 
 
 # -- raft_leader_elected_by_voter_quorum
 # ------------------------------------------------------------
 
 
-def test_a_leader_with_its_own_vote_only() -> None:
-    assert said("raft_leader_elected_by_voter_quorum", gives(1, 1), leads(1)) == [
+def test_leader_with_only_its_own_vote_is_reported() -> None:
+    assert evidence_of(
+        "raft_leader_elected_by_voter_quorum", granted_vote(1, 1), became_leader(1)
+    ) == [
         "member 1 became leader in term 1 without a quorum of votes (votes from members: [1]; "
         "configuration: voters=(1 2 3))"
     ]
 
 
-def test_a_leader_that_nobody_voted_for() -> None:
-    assert said("raft_leader_elected_by_voter_quorum", leads(1)) == [
+def test_leader_without_votes_is_reported() -> None:
+    assert evidence_of("raft_leader_elected_by_voter_quorum", became_leader(1)) == [
         "member 1 became leader in term 1 without a quorum of votes (votes from members: none; "
         "configuration: voters=(1 2 3))"
     ]
@@ -110,26 +124,30 @@ def test_a_leader_that_nobody_voted_for() -> None:
 @pytest.mark.parametrize(
     ("votes", "configuration", "words"),
     [
-        ((gives(1, 1), gives(2, 1, term=2)), THREE, "[1]; configuration: voters=(1 2 3)"),
-        ((gives(1, 1), gives(2, 3)), THREE, "[1]; configuration: voters=(1 2 3)"),
-        ((gives(1, 1), gives(1, 1)), THREE, "[1]; configuration: voters=(1 2 3)"),
         (
-            (gives(1, 1), gives(2, 1)),
+            (granted_vote(1, 1), granted_vote(2, 1, term=2)),
+            THREE,
+            "[1]; configuration: voters=(1 2 3)",
+        ),
+        ((granted_vote(1, 1), granted_vote(2, 3)), THREE, "[1]; configuration: voters=(1 2 3)"),
+        ((granted_vote(1, 1), granted_vote(1, 1)), THREE, "[1]; configuration: voters=(1 2 3)"),
+        (
+            (granted_vote(1, 1), granted_vote(2, 1)),
             Configuration((1, 2, 3, 4)),
             "[1, 2]; configuration: voters=(1 2 3 4)",
         ),
         (
-            (gives(1, 1), gives(4, 1)),
+            (granted_vote(1, 1), granted_vote(4, 1)),
             LEARNING,
             "[1, 4]; configuration: voters=(1 2 3) learners=(4)",
         ),
         (
-            (gives(1, 1), gives(4, 1)),
+            (granted_vote(1, 1), granted_vote(4, 1)),
             JOINT,
             "[1, 4]; configuration: voters=(1 4 5)&&(1 2 3)",
         ),
         (
-            (gives(1, 1), gives(2, 1)),
+            (granted_vote(1, 1), granted_vote(2, 1)),
             JOINT,
             "[1, 2]; configuration: voters=(1 4 5)&&(1 2 3)",
         ),
@@ -144,8 +162,10 @@ def test_a_leader_that_nobody_voted_for() -> None:
         "only the outgoing half",
     ],
 )
-def test_votes_that_do_not_make_a_quorum(votes, configuration, words: str) -> None:
-    assert said("raft_leader_elected_by_voter_quorum", *votes, leads(1, 1, configuration)) == [
+def test_election_without_a_quorum_is_reported(votes, configuration, words: str) -> None:
+    assert evidence_of(
+        "raft_leader_elected_by_voter_quorum", *votes, became_leader(1, 1, configuration)
+    ) == [
         f"member 1 became leader in term 1 without a quorum of votes (votes from members: {words})"
     ]
 
@@ -161,15 +181,17 @@ def test_votes_that_do_not_make_a_quorum(votes, configuration, words: str) -> No
     ],
     ids=["just a majority", "of four", "of both halves", "of one", "without its own"],
 )
-def test_votes_that_make_just_a_quorum(voters, configuration: Configuration) -> None:
-    votes = [gives(voter, 1) for voter in voters]
-    assert holds("raft_leader_elected_by_voter_quorum", *votes, leads(1, 1, configuration))
+def test_election_by_a_bare_quorum_is_accepted(voters, configuration: Configuration) -> None:
+    votes = [granted_vote(voter, 1) for voter in voters]
+    assert holds("raft_leader_elected_by_voter_quorum", *votes, became_leader(1, 1, configuration))
 
 
 # -- raft_only_voters_campaign -----------------------------------------------------------
 
 
-def steps_into(role: Role, configuration: Configuration, who: int = 4, was: Role = Role.FOLLOWER):
+def role_change_step(
+    role: Role, configuration: Configuration, who: int = 4, was: Role = Role.FOLLOWER
+):
     """Groups before and after a member has taken a role."""
     before = member(who, was, configuration=configuration)
     after_it = with_node(before, role=role)
@@ -177,52 +199,54 @@ def steps_into(role: Role, configuration: Configuration, who: int = 4, was: Role
 
 
 @pytest.mark.parametrize("role", [Role.CANDIDATE, Role.PRE_CANDIDATE])
-def test_a_learner_or_a_stranger_stands(role: Role) -> None:
+def test_campaign_by_a_learner_or_non_member_is_reported(role: Role) -> None:
     evidence = ["member 4 started an election, but is not one of the voters [1, 2, 3]"]
-    assert said("raft_only_voters_campaign", *steps_into(role, LEARNING)) == evidence
-    assert said("raft_only_voters_campaign", *steps_into(role, THREE)) == evidence
+    assert evidence_of("raft_only_voters_campaign", *role_change_step(role, LEARNING)) == evidence
+    assert evidence_of("raft_only_voters_campaign", *role_change_step(role, THREE)) == evidence
 
 
 @pytest.mark.parametrize("role", [Role.CANDIDATE, Role.PRE_CANDIDATE])
 @pytest.mark.parametrize("who", [2, 4])
-def test_a_voter_of_either_half_may_stand(role: Role, who: int) -> None:
-    assert holds("raft_only_voters_campaign", *steps_into(role, JOINT, who))
+def test_voter_of_either_joint_half_may_campaign(role: Role, who: int) -> None:
+    assert holds("raft_only_voters_campaign", *role_change_step(role, JOINT, who))
 
 
-def test_who_stood_already_when_it_was_removed_may_go_on() -> None:
-    went_on = steps_into(Role.CANDIDATE, THREE, was=Role.PRE_CANDIDATE)
+def test_candidate_removed_mid_campaign_may_continue() -> None:
+    went_on = role_change_step(Role.CANDIDATE, THREE, was=Role.PRE_CANDIDATE)
     assert holds("raft_only_voters_campaign", *went_on)
-    assert holds("raft_only_voters_campaign", *steps_into(Role.LEADER, THREE))
+    assert holds("raft_only_voters_campaign", *role_change_step(Role.LEADER, THREE))
 
 
 # -- raft_pre_vote_keeps_term_and_vote --------------------------------------------------------
 
 
-def asks(was: Role = Role.FOLLOWER, **changes: object):
+def pre_vote_step(was: Role = Role.FOLLOWER, **changes: object):
     """Groups before and after a member of term 1, which voted for 3, becomes a pre-candidate."""
     before = member(1, was, term=1, vote=3)
     asking = with_node(before, **{"role": Role.PRE_CANDIDATE, **changes})
     return group_of(before, member(2), member(3)), group_of(asking, member(2), member(3))
 
 
-def test_a_pre_candidate_that_enters_the_next_term() -> None:
-    assert said("raft_pre_vote_keeps_term_and_vote", *asks(term=2, vote=0)) == [
+def test_pre_candidate_incrementing_its_term_is_reported() -> None:
+    assert evidence_of("raft_pre_vote_keeps_term_and_vote", *pre_vote_step(term=2, vote=0)) == [
         "member 1 went from term=1, vote=3 to term=2, vote=0 on becoming a pre-candidate; "
         "PreVote must change neither"
     ]
 
 
-def test_a_pre_candidate_that_votes_for_itself() -> None:
-    assert said("raft_pre_vote_keeps_term_and_vote", *asks(vote=1)) == [
+def test_pre_candidate_changing_its_vote_is_reported() -> None:
+    assert evidence_of("raft_pre_vote_keeps_term_and_vote", *pre_vote_step(vote=1)) == [
         "member 1 went from term=1, vote=3 to term=1, vote=1 on becoming a pre-candidate; "
         "PreVote must change neither"
     ]
 
 
-def test_a_pre_candidate_that_only_asks_or_is_told_of_a_later_term_then() -> None:
-    assert holds("raft_pre_vote_keeps_term_and_vote", *asks())
-    assert holds("raft_pre_vote_keeps_term_and_vote", *asks(role=Role.CANDIDATE, term=2, vote=1))
-    later = asks(was=Role.PRE_CANDIDATE, term=5, vote=0)
+def test_pre_candidate_may_keep_its_term_or_learn_a_later_one() -> None:
+    assert holds("raft_pre_vote_keeps_term_and_vote", *pre_vote_step())
+    assert holds(
+        "raft_pre_vote_keeps_term_and_vote", *pre_vote_step(role=Role.CANDIDATE, term=2, vote=1)
+    )
+    later = pre_vote_step(was=Role.PRE_CANDIDATE, term=5, vote=0)
     assert holds("raft_pre_vote_keeps_term_and_vote", *later)
 
 
@@ -234,23 +258,23 @@ NOW = Message(MessageType.TIMEOUT_NOW, 1, 2, 2)
 BEFORE = group_of(leader(1, term=2, log=TWO_ENTRIES), member(2, term=2), member(3, term=2))
 
 
-def hands_over(transferee, log: Log = TWO_ENTRIES, told: Message = NOW, to: int = 2):
+def group_in_transfer(transferee, log: Log = TWO_ENTRIES, message: Message = NOW, to: int = 2):
     """A leader of term 2 with two entries has told ``transferee`` to stand."""
     made = leader(1, term=2, log=log, transferee=to)
-    return sending(group_of(made, transferee, member(3, term=2)), told)
+    return with_messages(group_of(made, transferee, member(3, term=2)), message)
 
 
-def test_a_member_that_lacks_an_entry_is_told_to_stand() -> None:
-    group = hands_over(member(2, term=2, log=log_of(2)))
-    assert said("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group) == [
+def test_timeout_now_to_a_lagging_transferee_is_reported() -> None:
+    group = group_in_transfer(member(2, term=2, log=log_of(2)))
+    assert evidence_of("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group) == [
         "leader 1 sent MsgTimeoutNow to member 2, whose log ends at index 1, behind the leader's "
         "index 2"
     ]
 
 
-def test_what_is_only_in_its_page_cache_does_not_count() -> None:
-    group = hands_over(member(2, term=2, log=log_of(2, 2), synced=log_of(2)))
-    assert said("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group) == [
+def test_unsynced_entries_of_the_transferee_do_not_count() -> None:
+    group = group_in_transfer(member(2, term=2, log=log_of(2, 2), synced=log_of(2)))
+    assert evidence_of("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group) == [
         "leader 1 sent MsgTimeoutNow to member 2, whose log ends at index 1, behind the leader's "
         "index 2"
     ]
@@ -259,15 +283,19 @@ def test_what_is_only_in_its_page_cache_does_not_count() -> None:
 @pytest.mark.parametrize(
     "group",
     [
-        hands_over(member(2, term=2, log=log_of(2, 2))),
-        hands_over(member(2, term=2, log=log_of(after=(2, 2)))),
-        hands_over(member(2, term=3, log=log_of(2))),
-        hands_over(member(2, term=2, log=log_of(2)), to=0),
-        hands_over(member(2, term=2, log=log_of(2)), to=3),
-        hands_over(
-            member(2, term=2, log=log_of(2)), told=Message(MessageType.TIMEOUT_NOW, 1, 2, 1)
+        group_in_transfer(member(2, term=2, log=log_of(2, 2))),
+        group_in_transfer(member(2, term=2, log=log_of(after=(2, 2)))),
+        group_in_transfer(member(2, term=3, log=log_of(2))),
+        group_in_transfer(member(2, term=2, log=log_of(2)), to=0),
+        group_in_transfer(member(2, term=2, log=log_of(2)), to=3),
+        group_in_transfer(
+            member(2, term=2, log=log_of(2)),
+            message=Message(MessageType.TIMEOUT_NOW, 1, 2, 1),
         ),
-        hands_over(member(2, term=2, log=log_of(2)), told=Message(MessageType.HEARTBEAT, 1, 2, 2)),
+        group_in_transfer(
+            member(2, term=2, log=log_of(2)),
+            message=Message(MessageType.HEARTBEAT, 1, 2, 2),
+        ),
     ],
     ids=[
         "has all on disk",
@@ -279,33 +307,37 @@ def test_what_is_only_in_its_page_cache_does_not_count() -> None:
         "no such message",
     ],
 )
-def test_a_transferee_that_has_caught_up_or_is_none_any_more(group) -> None:
+def test_caught_up_or_former_transferee_is_accepted(group) -> None:
     assert holds("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group)
 
 
-def test_nothing_is_asked_of_a_leader_that_is_down_since() -> None:
-    group = hands_over(member(2, term=2, log=log_of(2)))
+def test_transfer_is_not_checked_after_the_leader_crashed() -> None:
+    group = group_in_transfer(member(2, term=2, log=log_of(2)))
     (first, second, third) = group.members.values()
-    assert said("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group)
+    assert evidence_of("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, group)
     assert holds(
         "raft_transfer_waits_for_transferee_to_catch_up",
         BEFORE,
-        sending(group_of(down(first), second, third), NOW),
+        with_messages(group_of(crashed_member(first), second, third), NOW),
     )
 
 
-def test_what_is_behind_another_message_on_the_link_is_looked_at_too() -> None:
+def test_timeout_now_behind_another_message_is_checked() -> None:
     heartbeat = Message(MessageType.HEARTBEAT, 1, 2, 2)
-    group = hands_over(member(2, term=2, log=log_of(2)), told=heartbeat)
+    group = group_in_transfer(member(2, term=2, log=log_of(2)), message=heartbeat)
     assert (
-        len(said("raft_transfer_waits_for_transferee_to_catch_up", BEFORE, sending(group, NOW)))
+        len(
+            evidence_of(
+                "raft_transfer_waits_for_transferee_to_catch_up", BEFORE, with_messages(group, NOW)
+            )
+        )
         == 1
     )
 
 
-def test_a_crash_takes_a_transferee_back_no_further_than_what_it_acknowledged() -> None:
-    before = at_rest(led(transfers=1))
-    group = after(before, TransferLeadership(1, 2))
+def test_crashed_transferee_retains_its_acknowledged_entries() -> None:
+    before = quiesce(group_with_leader(transfers=1))
+    group = after_actions(before, TransferLeadership(1, 2))
     assert [m.type for m in group.network.waiting(1, 2)] == [MessageType.TIMEOUT_NOW]
     assert holds("raft_transfer_waits_for_transferee_to_catch_up", before, group)
 
@@ -313,12 +345,12 @@ def test_a_crash_takes_a_transferee_back_no_further_than_what_it_acknowledged() 
 # -- raft_leader_appends_nothing_during_transfer -------------------------------------------------
 
 
-def test_a_leader_that_hands_over_appends() -> None:
+def test_append_during_leadership_transfer_is_reported() -> None:
     before = leader(1, term=2, log=log_of(2), transferee=3)
     grown = with_node(before, log=log_of(2, 2))
     rest = (member(2, term=2), member(3, term=2))
     groups = group_of(before, *rest), group_of(grown, *rest)
-    assert said("raft_leader_appends_nothing_during_transfer", *groups) == [
+    assert evidence_of("raft_leader_appends_nothing_during_transfer", *groups) == [
         "leader 1 appended an entry at index 2 (term 2, data v2) while transferring leadership "
         "to member 3"
     ]
@@ -342,15 +374,15 @@ def test_a_leader_that_hands_over_appends() -> None:
         "compacts",
     ],
 )
-def test_a_leader_that_hands_over_and_does_not_append_meanwhile(changes) -> None:
+def test_leadership_transfer_without_an_append_is_accepted(changes) -> None:
     before = leader(1, term=2, log=log_of(2), transferee=3)
     rest = (member(2, term=2), member(3, term=2))
     groups = group_of(before, *rest), group_of(with_node(before, **changes), *rest)
     assert holds("raft_leader_appends_nothing_during_transfer", *groups)
 
 
-def test_a_proposal_to_a_leader_that_hands_over_is_dropped() -> None:
-    before = after(led(transfers=1), TransferLeadership(1, 2))
-    asked = after(before, Propose(1))
+def test_proposal_during_leadership_transfer_is_dropped() -> None:
+    before = after_actions(group_with_leader(transfers=1), TransferLeadership(1, 2))
+    asked = after_actions(before, Propose(1))
     assert holds("raft_leader_appends_nothing_during_transfer", before, asked)
     assert before.node(1).log == asked.node(1).log

@@ -4,18 +4,18 @@ import pytest
 
 from tests.invariants.raft.by_hand import (
     THREE,
-    down,
+    crashed_member,
+    evidence_of,
     group_of,
     holds,
     leader,
     log_of,
     member,
-    said,
-    waits_for_snapshot,
     with_disk,
     with_node,
+    with_pending_snapshot,
 )
-from tests.model.raft.group.driving import after, at_rest, led
+from tests.model.raft.group.driving import after_actions, group_with_leader, quiesce
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.rules import Compact, Propose
 from wavetank.model.raft.log import Entry, Log, Snapshot
@@ -35,16 +35,16 @@ def with_logs(*logs: Log):
     return group_of(*(member(i, term=9, log=log) for i, log in enumerate(logs, 1)))
 
 
-def test_equal_entries_on_top_of_different_ones() -> None:
-    assert said("log_matching", with_logs(log_of(1, 3), log_of(2, 3))) == [
+def test_equal_entries_after_different_prefixes_are_reported() -> None:
+    assert evidence_of("log_matching", with_logs(log_of(1, 3), log_of(2, 3))) == [
         "members 1 and 2 have entries of the same term at index 2 (term 3, data v2), but their "
         "logs differ at or before that index"
     ]
 
 
-def test_equal_index_and_term_with_different_values() -> None:
+def test_equal_index_and_term_with_different_values_is_reported() -> None:
     one, two = Log((Entry(1, 1, "a"),)), Log((Entry(1, 1, "b"),))
-    assert said("log_matching", with_logs(one, log_of(2), two)) == [
+    assert evidence_of("log_matching", with_logs(one, log_of(2), two)) == [
         "members 1 and 3 have entries of the same term at index 1 (term 1, data a), but their "
         "logs differ at or before that index"
     ]
@@ -52,14 +52,14 @@ def test_equal_index_and_term_with_different_values() -> None:
 
 def test_every_pair_of_members_is_compared_also_those_that_are_down() -> None:
     logs = (log_of(1, 3), log_of(2, 3), log_of(4, 3))
-    assert len(said("log_matching", with_logs(*logs))) == 3
-    asleep = group_of(down(member(1, log=log_of(1, 3))), member(2, log=log_of(2, 3)))
-    assert len(said("log_matching", asleep)) == 1
+    assert len(evidence_of("log_matching", with_logs(*logs))) == 3
+    asleep = group_of(crashed_member(member(1, log=log_of(1, 3))), member(2, log=log_of(2, 3)))
+    assert len(evidence_of("log_matching", asleep)) == 1
 
 
-def test_what_is_only_in_the_page_cache_counts_too() -> None:
+def test_unsynced_entries_are_compared_too() -> None:
     cached = member(1, log=log_of(1, 3), synced=log_of(1))
-    assert len(said("log_matching", group_of(cached, member(2, log=log_of(2, 3))))) == 1
+    assert len(evidence_of("log_matching", group_of(cached, member(2, log=log_of(2, 3))))) == 1
 
 
 @pytest.mark.parametrize(
@@ -83,13 +83,13 @@ def test_what_is_only_in_the_page_cache_counts_too() -> None:
         "one begins after the other ends",
     ],
 )
-def test_logs_that_match(one: Log, two: Log) -> None:
+def test_matching_logs_are_accepted(one: Log, two: Log) -> None:
     assert holds("log_matching", with_logs(one, two))
     assert holds("log_matching", with_logs(two, one))
 
 
-def test_what_both_still_have_is_compared_where_one_is_compacted() -> None:
-    assert said("log_matching", with_logs(log_of(2, 3, after=(1, 1)), log_of(1, 1, 3))) == [
+def test_compacted_logs_are_compared_where_they_overlap() -> None:
+    assert evidence_of("log_matching", with_logs(log_of(2, 3, after=(1, 1)), log_of(1, 1, 3))) == [
         "members 1 and 2 have entries of the same term at index 3 (term 3, data v3), but their "
         "logs differ at or before that index"
     ]
@@ -99,20 +99,20 @@ def test_what_both_still_have_is_compared_where_one_is_compacted() -> None:
 # --------------------------------------------------------------------
 
 
-def test_more_applied_than_committed_or_committed_than_there() -> None:
+def test_misordered_applied_commit_and_last_index_are_reported() -> None:
     group = group_of(
         member(1, log=log_of(1, 1), commit=1, applied=2), member(2, log=log_of(1), commit=2)
     )
-    assert said("raft_applied_commit_and_last_index_are_ordered", group) == [
+    assert evidence_of("raft_applied_commit_and_last_index_are_ordered", group) == [
         "member 1 has applied=2, commit=1 and lastIndex=2; expected applied <= commit <= lastIndex",
         "member 2 has applied=0, commit=2 and lastIndex=1; expected applied <= commit <= lastIndex",
     ]
 
 
-def test_a_log_that_begins_after_what_was_applied() -> None:
+def test_log_compacted_beyond_the_applied_index_is_reported() -> None:
     compacted = member(1, log=log_of(1, after=(2, 1)))
     behind = with_node(compacted, applied=1, snapshot=Snapshot(1, 1, THREE))
-    assert said("raft_applied_commit_and_last_index_are_ordered", group_of(behind)) == [
+    assert evidence_of("raft_applied_commit_and_last_index_are_ordered", group_of(behind)) == [
         "member 1 is missing unapplied entries: its log begins at index 3, but it has applied "
         "only up to index 1"
     ]
@@ -125,8 +125,8 @@ def test_a_log_that_begins_after_what_was_applied() -> None:
         member(1, log=log_of(1, 1), commit=1),
         member(1, log=log_of(after=(2, 1))),
         with_node(member(1, log=log_of(1, after=(2, 1))), applied=1),
-        waits_for_snapshot(member(1), Snapshot(4, 1, THREE)),
-        down(member(1, log=log_of(1), commit=5)),
+        with_pending_snapshot(member(1), Snapshot(4, 1, THREE)),
+        crashed_member(member(1, log=log_of(1), commit=5)),
     ],
     ids=[
         "all is applied",
@@ -137,7 +137,7 @@ def test_a_log_that_begins_after_what_was_applied() -> None:
         "down",
     ],
 )
-def test_indexes_that_are_just_in_order(made: Member) -> None:
+def test_ordered_indexes_are_accepted(made: Member) -> None:
     assert holds("raft_applied_commit_and_last_index_are_ordered", group_of(made))
 
 
@@ -156,8 +156,8 @@ RUNS = member(1, term=2, vote=3, log=log_of(1, 1), commit=1, applied=1)
         ({"vote": 0}, "member 1: the vote for term 2 changed from 3 to 0"),
     ],
 )
-def test_a_running_member_goes_back(changes: dict[str, int], evidence: str) -> None:
-    assert said(
+def test_decreasing_term_or_commit_is_reported(changes: dict[str, int], evidence: str) -> None:
+    assert evidence_of(
         "raft_term_and_commit_never_decrease", *step_of(RUNS, with_node(RUNS, **changes))
     ) == [evidence]
 
@@ -169,8 +169,8 @@ def test_a_running_member_goes_back(changes: dict[str, int], evidence: str) -> N
         (RUNS, with_node(RUNS, term=3, vote=2)),
         (RUNS, with_node(RUNS, commit=2, applied=2)),
         (with_node(RUNS, vote=0), RUNS),
-        (RUNS, down(RUNS)),
-        (down(RUNS), with_node(RUNS, commit=0, applied=0)),
+        (RUNS, crashed_member(RUNS)),
+        (crashed_member(RUNS), with_node(RUNS, commit=0, applied=0)),
         (RUNS, with_disk(RUNS, term=9)),
     ],
     ids=[
@@ -183,7 +183,7 @@ def test_a_running_member_goes_back(changes: dict[str, int], evidence: str) -> N
         "only its disk has changed",
     ],
 )
-def test_a_running_member_does_not_go_back(before: Member, after_it: Member) -> None:
+def test_non_decreasing_term_and_commit_are_accepted(before: Member, after_it: Member) -> None:
     assert holds("raft_term_and_commit_never_decrease", *step_of(before, after_it))
 
 
@@ -200,11 +200,13 @@ def test_a_running_member_does_not_go_back(before: Member, after_it: Member) -> 
         ({"vote": 0}, "member 1: the vote on disk for term 2 changed from 3 to 0"),
     ],
 )
-@pytest.mark.parametrize("made", [RUNS, down(RUNS)], ids=["up", "down"])
-def test_a_disk_goes_back(made: Member, changes: dict[str, int], evidence: str) -> None:
-    assert said("raft_hard_state_never_regresses", *step_of(made, with_disk(made, **changes))) == [
-        evidence
-    ]
+@pytest.mark.parametrize("made", [RUNS, crashed_member(RUNS)], ids=["up", "down"])
+def test_regressing_hard_state_is_reported(
+    made: Member, changes: dict[str, int], evidence: str
+) -> None:
+    assert evidence_of(
+        "raft_hard_state_never_regresses", *step_of(made, with_disk(made, **changes))
+    ) == [evidence]
 
 
 @pytest.mark.parametrize(
@@ -214,7 +216,7 @@ def test_a_disk_goes_back(made: Member, changes: dict[str, int], evidence: str) 
         (RUNS, with_disk(RUNS, commit=2)),
         (RUNS, with_disk(RUNS, log=log_of(1))),
         (with_disk(RUNS, vote=0), RUNS),
-        (RUNS, down(RUNS)),
+        (RUNS, crashed_member(RUNS)),
         (RUNS, with_node(RUNS, term=1)),
     ],
     ids=[
@@ -226,7 +228,7 @@ def test_a_disk_goes_back(made: Member, changes: dict[str, int], evidence: str) 
         "only its memory has changed",
     ],
 )
-def test_a_disk_does_not_go_back(before: Member, after_it: Member) -> None:
+def test_non_regressing_hard_state_is_accepted(before: Member, after_it: Member) -> None:
     assert holds("raft_hard_state_never_regresses", *step_of(before, after_it))
 
 
@@ -244,8 +246,8 @@ LEADS = leader(1, term=3, log=log_of(1, 3))
         (log_of(2, 3), "index 1 (term 1, data v1)"),
     ],
 )
-def test_a_leader_rewrites_its_log(log: Log, lost: str) -> None:
-    assert said("leader_append_only", *step_of(LEADS, with_node(LEADS, log=log))) == [
+def test_leader_rewriting_its_log_is_reported(log: Log, lost: str) -> None:
+    assert evidence_of("leader_append_only", *step_of(LEADS, with_node(LEADS, log=log))) == [
         f"leader 1 overwrote or deleted its own log entry at {lost}"
     ]
 
@@ -265,19 +267,21 @@ def test_a_leader_only_appends(changes) -> None:
     assert holds("leader_append_only", *step_of(LEADS, with_node(LEADS, **changes)))
 
 
-def test_who_only_now_begins_to_lead_may_have_changed_its_log_before() -> None:
+def test_new_leader_may_have_changed_its_log_before_its_election() -> None:
     stood = with_node(LEADS, role=Role.CANDIDATE, log=log_of(1, 2))
     assert holds("leader_append_only", *step_of(stood, LEADS))
 
 
-def test_a_leader_that_lost_its_memory_in_between_is_another_matter() -> None:
-    assert holds("leader_append_only", *step_of(LEADS, down(with_node(LEADS, log=log_of(1)))))
+def test_crashed_leader_may_lose_entries() -> None:
+    assert holds(
+        "leader_append_only", *step_of(LEADS, crashed_member(with_node(LEADS, log=log_of(1))))
+    )
 
 
 def test_a_driven_leader_appends_and_compacts() -> None:
-    before = led(spares=0)
-    proposed = at_rest(after(before, Propose(1)))
-    compacted = after(proposed, Compact(1))
+    before = group_with_leader(spares=0)
+    proposed = quiesce(after_actions(before, Propose(1)))
+    compacted = after_actions(proposed, Compact(1))
     assert compacted.node(1).log.first_index == 3
     assert holds("leader_append_only", before, proposed)
     assert holds("leader_append_only", proposed, compacted)
@@ -290,15 +294,15 @@ KEEPS = member(1, term=3, log=log_of(1, 2, 2), commit=2, applied=1)
 
 
 @pytest.mark.parametrize("log", [log_of(1), log_of(1, 3), log_of(3, 2, 2), log_of()])
-def test_a_member_changes_what_it_knows_committed(log: Log) -> None:
-    assert said(
+def test_changing_a_committed_entry_is_reported(log: Log) -> None:
+    assert evidence_of(
         "raft_running_member_keeps_committed_entries", *step_of(KEEPS, with_node(KEEPS, log=log))
     ) == ["member 1 changed a log entry at or below its commit index 2"]
 
 
-def test_a_member_drops_what_it_does_not_know_committed() -> None:
+def test_compacting_beyond_the_commit_index_is_reported() -> None:
     beyond = with_node(KEEPS, log=log_of(after=(3, 2)))
-    assert "member 1 compacted its log up to index 3, beyond its commit index 2" in said(
+    assert "member 1 compacted its log up to index 3, beyond its commit index 2" in evidence_of(
         "raft_running_member_keeps_committed_entries", *step_of(KEEPS, beyond)
     )
 
@@ -310,7 +314,7 @@ def test_a_member_drops_what_it_does_not_know_committed() -> None:
         with_node(KEEPS, log=log_of(1, 2)),
         with_node(KEEPS, log=log_of(2, after=(2, 2))),
         with_node(KEEPS, log=log_of(after=(5, 3)), commit=5),
-        down(KEEPS),
+        crashed_member(KEEPS),
     ],
     ids=[
         "another entry above the commit",
@@ -320,12 +324,12 @@ def test_a_member_drops_what_it_does_not_know_committed() -> None:
         "goes down",
     ],
 )
-def test_a_member_keeps_what_it_knows_committed(after_it: Member) -> None:
+def test_preserved_committed_entries_are_accepted(after_it: Member) -> None:
     assert holds("raft_running_member_keeps_committed_entries", *step_of(KEEPS, after_it))
 
 
-def test_a_driven_member_keeps_all_over_its_compaction() -> None:
-    before = at_rest(after(led(spares=0), Propose(1)))
-    compacted = after(before, Compact(2))
+def test_compaction_preserves_committed_entries() -> None:
+    before = quiesce(after_actions(group_with_leader(spares=0), Propose(1)))
+    compacted = after_actions(before, Compact(2))
     assert holds("raft_running_member_keeps_committed_entries", before, compacted)
     assert before.node(2).applied == compacted.node(2).applied == 2

@@ -4,16 +4,16 @@ import pytest
 
 from tests.invariants.raft.by_hand import (
     THREE,
-    down,
+    crashed_member,
+    evidence_of,
     group_of,
     holds,
     leader,
     log_of,
     member,
-    said,
-    waits_for_snapshot,
+    with_pending_snapshot,
 )
-from tests.model.raft.group.driving import after, at_rest, led
+from tests.model.raft.group.driving import after_actions, group_with_leader, quiesce
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.rules import ChangeMember, ReplaceMember
@@ -52,9 +52,9 @@ REMOVE_3 = ConfChange((ConfChangeSingle(ChangeType.REMOVE_NODE, 3),), v1=True)
     ],
     ids=["votes and learns", "votes in the outgoing half", "is to learn, a stranger", "no voter"],
 )
-def test_a_malformed_configuration(configuration: Configuration, evidence: str) -> None:
+def test_malformed_configuration_is_reported(configuration: Configuration, evidence: str) -> None:
     group = group_of(member(1, configuration=configuration))
-    assert said("raft_config_is_well_formed", group) == [evidence]
+    assert evidence_of("raft_config_is_well_formed", group) == [evidence]
 
 
 @pytest.mark.parametrize(
@@ -67,12 +67,12 @@ def test_a_malformed_configuration(configuration: Configuration, evidence: str) 
     ],
     ids=["learner", "a voter that is to learn", "joint with itself", "knows nobody yet"],
 )
-def test_a_well_formed_configuration(configuration: Configuration) -> None:
+def test_well_formed_configuration_is_accepted(configuration: Configuration) -> None:
     assert holds("raft_config_is_well_formed", group_of(member(1, configuration=configuration)))
 
 
-def test_who_is_down_has_no_configuration() -> None:
-    made = down(member(1, configuration=Configuration((), outgoing=(1,))))
+def test_configuration_of_a_crashed_member_is_not_checked() -> None:
+    made = crashed_member(member(1, configuration=Configuration((), outgoing=(1,))))
     assert holds("raft_config_is_well_formed", group_of(made))
 
 
@@ -80,40 +80,46 @@ def test_who_is_down_has_no_configuration() -> None:
 # ---------------------------------------------------------------------
 
 
-def with_changes(*entries: Entry, applied: int = 0, **more: object):
+def group_with_conf_changes(*entries: Entry, applied: int = 0, **more: object):
     log = Log(entries)
     made = leader(1, **{"term": 2, "log": log, "commit": applied, "applied": applied, **more})
     return group_of(made)
 
 
-def test_a_second_change_before_the_first_is_applied() -> None:
-    group = with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3))
-    assert said("raft_one_conf_change_at_a_time", group) == [
+def test_second_unapplied_conf_change_is_reported() -> None:
+    group = group_with_conf_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3))
+    assert evidence_of("raft_one_conf_change_at_a_time", group) == [
         "leader 1 has 2 unapplied configuration changes, at index 1 (term 2, conf change v4) and "
         "index 2 (term 2, conf change r3); expected at most one"
     ]
 
 
-def test_two_changes_of_which_none_is_known_to_be_committed() -> None:
+def test_two_uncommitted_conf_changes_are_reported() -> None:
     changes = Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3)
-    assert said("raft_at_most_one_uncommitted_conf_change", with_changes(*changes)) == [
+    assert evidence_of(
+        "raft_at_most_one_uncommitted_conf_change", group_with_conf_changes(*changes)
+    ) == [
         "member 1 has 2 configuration changes beyond its commit index 0, at index 1 (term 2, "
         "conf change v4) and index 2 (term 2, conf change r3); expected at most one"
     ]
-    assert holds("raft_at_most_one_uncommitted_conf_change", with_changes(*changes, commit=1))
+    assert holds(
+        "raft_at_most_one_uncommitted_conf_change", group_with_conf_changes(*changes, commit=1)
+    )
 
 
-def test_a_change_on_top_of_one_that_was_inherited() -> None:
-    group = with_changes(Entry(1, 1, change=ADD_4), Entry(2, 2), Entry(2, 3, change=REMOVE_3))
-    assert said("raft_one_conf_change_at_a_time", group) == [
+def test_conf_change_on_top_of_an_inherited_one_is_reported() -> None:
+    group = group_with_conf_changes(
+        Entry(1, 1, change=ADD_4), Entry(2, 2), Entry(2, 3, change=REMOVE_3)
+    )
+    assert evidence_of("raft_one_conf_change_at_a_time", group) == [
         "leader 1 has 2 unapplied configuration changes, at index 1 (term 1, conf change v4) and "
         "index 3 (term 2, conf change r3); expected at most one"
     ]
 
 
-def test_the_way_out_of_a_joint_configuration_is_a_change_too() -> None:
-    group = with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=ConfChange()))
-    assert said("raft_one_conf_change_at_a_time", group) == [
+def test_leaving_a_joint_configuration_counts_as_a_conf_change() -> None:
+    group = group_with_conf_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=ConfChange()))
+    assert evidence_of("raft_one_conf_change_at_a_time", group) == [
         "leader 1 has 2 unapplied configuration changes, at index 1 (term 2, conf change v4) and "
         "index 2 (term 2, conf change leave joint); expected at most one"
     ]
@@ -122,11 +128,15 @@ def test_the_way_out_of_a_joint_configuration_is_a_change_too() -> None:
 @pytest.mark.parametrize(
     "group",
     [
-        with_changes(Entry(2, 1, change=ADD_4)),
-        with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3), applied=1),
-        with_changes(Entry(1, 1, change=ADD_4), Entry(1, 2, change=REMOVE_3), Entry(2, 3)),
-        with_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3), role=Role.FOLLOWER),
-        with_changes(Entry(2, 1, "a"), Entry(2, 2, "b")),
+        group_with_conf_changes(Entry(2, 1, change=ADD_4)),
+        group_with_conf_changes(Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3), applied=1),
+        group_with_conf_changes(
+            Entry(1, 1, change=ADD_4), Entry(1, 2, change=REMOVE_3), Entry(2, 3)
+        ),
+        group_with_conf_changes(
+            Entry(2, 1, change=ADD_4), Entry(2, 2, change=REMOVE_3), role=Role.FOLLOWER
+        ),
+        group_with_conf_changes(Entry(2, 1, "a"), Entry(2, 2, "b")),
     ],
     ids=[
         "one",
@@ -141,10 +151,12 @@ def test_one_change_at_a_time(group) -> None:
 
 
 def test_a_driven_leader_takes_the_second_change_only_when_the_first_is_applied() -> None:
-    asked = after(led(changes=3), ChangeMember(1, "voter", 4), ChangeMember(1, "remove", 3))
+    asked = after_actions(
+        group_with_leader(changes=3), ChangeMember(1, "voter", 4), ChangeMember(1, "remove", 3)
+    )
     assert [e.change is not None for e in asked.node(1).log.entries] == [False, True, False]
     assert holds("raft_one_conf_change_at_a_time", asked)
-    again = after(at_rest(asked), ChangeMember(1, "remove", 3))
+    again = after_actions(quiesce(asked), ChangeMember(1, "remove", 3))
     assert again.node(1).log.entries[-1].change == REMOVE_3
     assert holds("raft_one_conf_change_at_a_time", again)
 
@@ -155,28 +167,32 @@ def test_a_driven_leader_takes_the_second_change_only_when_the_first_is_applied(
 FOUR = Configuration((1, 2, 3, 4))
 
 
-def at(applied: int, configuration: Configuration, who: int = 1) -> Member:
+def member_at_applied(applied: int, configuration: Configuration, who: int = 1) -> Member:
     return member(who, log=log_of(1, 1), commit=2, applied=applied, configuration=configuration)
 
 
-def test_two_members_that_have_applied_the_same_disagree_on_who_is_a_member() -> None:
-    assert said(
+def test_different_configs_at_one_applied_index_are_reported() -> None:
+    assert evidence_of(
         "raft_configs_match_at_same_applied_index",
-        group_of(at(1, THREE), at(2, FOUR, 2), at(2, THREE, 3)),
+        group_of(
+            member_at_applied(1, THREE),
+            member_at_applied(2, FOUR, 2),
+            member_at_applied(2, THREE, 3),
+        ),
     ) == [
         "members 2 and 3 have both applied index 2, but their configurations differ: voters=(1 2 "
         "3 4) versus voters=(1 2 3)"
     ]
 
 
-def test_whether_a_joint_configuration_leaves_by_itself_must_agree_too() -> None:
+def test_auto_leave_must_match_too() -> None:
     joint = Configuration((1, 2, 4), outgoing=(1, 2, 3))
     leaving = Configuration((1, 2, 4), outgoing=(1, 2, 3), auto_leave=True)
     assert (
         len(
-            said(
+            evidence_of(
                 "raft_configs_match_at_same_applied_index",
-                group_of(at(1, joint), at(1, leaving, 2)),
+                group_of(member_at_applied(1, joint), member_at_applied(1, leaving, 2)),
             )
         )
         == 1
@@ -186,27 +202,31 @@ def test_whether_a_joint_configuration_leaves_by_itself_must_agree_too() -> None
 @pytest.mark.parametrize(
     "others",
     [
-        (at(1, THREE, 2), at(2, FOUR, 3)),
-        (at(1, Configuration((1, 2, 3)), 2),),
-        (down(at(1, FOUR, 2)),),
-        (waits_for_snapshot(member(2), Snapshot(2, 1, FOUR)), at(2, FOUR, 3)),
+        (member_at_applied(1, THREE, 2), member_at_applied(2, FOUR, 3)),
+        (member_at_applied(1, Configuration((1, 2, 3)), 2),),
+        (crashed_member(member_at_applied(1, FOUR, 2)),),
+        (with_pending_snapshot(member(2), Snapshot(2, 1, FOUR)), member_at_applied(2, FOUR, 3)),
     ],
     ids=["one has applied more", "equal, not the same", "one is down", "one takes a snapshot"],
 )
-def test_members_that_agree_on_who_is_a_member(others) -> None:
-    assert holds("raft_configs_match_at_same_applied_index", group_of(at(1, THREE), *others))
+def test_matching_configs_are_accepted(others) -> None:
+    assert holds(
+        "raft_configs_match_at_same_applied_index", group_of(member_at_applied(1, THREE), *others)
+    )
 
 
-def test_a_snapshot_on_its_way_to_the_disk_says_how_far_its_configuration_is() -> None:
-    wrong = waits_for_snapshot(member(2), Snapshot(2, 1, THREE))
-    assert said("raft_configs_match_at_same_applied_index", group_of(at(2, FOUR), wrong)) == [
+def test_pending_snapshot_determines_the_index_of_its_config() -> None:
+    wrong = with_pending_snapshot(member(2), Snapshot(2, 1, THREE))
+    assert evidence_of(
+        "raft_configs_match_at_same_applied_index", group_of(member_at_applied(2, FOUR), wrong)
+    ) == [
         "members 1 and 2 have both applied index 2, but their configurations differ: voters=(1 2 "
         "3 4) versus voters=(1 2 3)"
     ]
 
 
-def test_a_driven_group_agrees_at_every_index_on_its_way_through_a_joint_configuration() -> None:
-    group = after(led(), ReplaceMember(1, 4, 3, "Auto"))
-    for rest in (at_rest(group, 3), at_rest(group, 2), at_rest(group)):
+def test_configs_match_at_every_index_during_a_joint_change() -> None:
+    group = after_actions(group_with_leader(), ReplaceMember(1, 4, 3, "Auto"))
+    for rest in (quiesce(group, 3), quiesce(group, 2), quiesce(group)):
         assert holds("raft_configs_match_at_same_applied_index", rest)
         assert rest.node(1).configuration.voters == (1, 2, 4)

@@ -7,13 +7,13 @@ from attrs import evolve
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.checks.whatif.dumps import ask, decoded, disks, node
+from tests.checks.whatif.dumps import decode_items, node, run_whatif, zonal_storage_class
 from tests.clock import HANG_SECONDS
 from tests.manifests.inventory.generated import policies, workloads
 from wavetank.checks.placement import decide_placement
 from wavetank.checks.placing.questions import Question
 from wavetank.checks.whatif.load import load_cluster
-from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.invariants.feasibility.deadline import start_deadline
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
@@ -32,17 +32,19 @@ class Simulation:
 
     def __init__(self, initial, later):
         config, _ = build_kube_config(Manifests(initial))
-        self.layer = layer_named(OPERATIONS_WORLD)
-        self.plane = self.layer.start(evolve(config, edits=later, wishes=100, warm_up=1))
+        self.model = model_named(OPERATIONS_MODEL)
+        self.plane = self.model.start(
+            evolve(config, edits=later, max_user_operations=100, warm_up=1)
+        )
 
     def do(self, action):
         """Take the action, then run all components until the pods have stopped changing."""
-        self.plane, quiet = self.layer.step(self.plane, action).world, 0
+        self.plane, quiet = self.model.step(self.plane, action).state, 0
         while quiet < 3:
             before = self.plane.objects("Pod")
-            for step in self.layer.calm(self.plane):
-                if self.layer.why_not(self.plane, step) is None:
-                    self.plane = self.layer.step(self.plane, step).world
+            for step in self.model.recovery(self.plane):
+                if self.model.why_not(self.plane, step) is None:
+                    self.plane = self.model.step(self.plane, step).state
             quiet = quiet + 1 if self.plane.objects("Pod") == before else 0
 
     def pods(self):
@@ -60,7 +62,10 @@ def applications(draw):
 @settings(max_examples=EXAMPLES)
 @given(policies(), applications(), st.integers(0, 6))
 def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, replicas):
-    initial, later = decoded(*NODES, disks(), *policy), decoded(*application)
+    initial, later = (
+        decode_items(*NODES, zonal_storage_class(), *policy),
+        decode_items(*application),
+    )
     manifests, model = Manifests((*initial, *later)), Simulation(initial, later)
     for obj in later:
         model.do(Apply(kind_and_key_of(obj)))
@@ -78,7 +83,7 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
     web = next(obj for obj in later if obj.metadata.name == "web")
     if replicas != web.spec.replicas:
         model.do(Scale(key_of(web) if web.kind == "Deployment" else kind_and_key_of(web), replicas))
-    answer, admitted = ask(f"scale web={replicas}", base), model.pods()["web"]
+    answer, admitted = run_whatif(f"scale web={replicas}", base), model.pods()["web"]
     assert answer.figures == f"{admitted} of {replicas} replicas ready"
     assert answer.verdict == ("works" if admitted == replicas else "fails")
 
@@ -89,8 +94,11 @@ def test_whatif_scale_admits_as_many_pods_as_the_model(policy, application, repl
 def test_replacements_are_admitted_as_in_the_model(policy, application):
     """The pods are older than the LimitRanges and quotas, so their replacements may be rejected."""
     classes = [each for each in policy if each["kind"].endswith("Class")]
-    initial, later = decoded(*NODES, disks(), *classes), decoded(*application)
-    rules = decoded(*(each for each in policy if each not in classes))
+    initial, later = (
+        decode_items(*NODES, zonal_storage_class(), *classes),
+        decode_items(*application),
+    )
+    rules = decode_items(*(each for each in policy if each not in classes))
     model = Simulation(initial, (*later, *rules))
     for obj in later:
         model.do(Apply(kind_and_key_of(obj)))
@@ -102,9 +110,9 @@ def test_replacements_are_admitted_as_in_the_model(policy, application):
     model.do(Drain("n1"))
     expected = "works" if model.pods() == before else "fails"
 
-    answer = ask("drain n1", load_cluster(dump))
+    answer = run_whatif("drain n1", load_cluster(dump))
     assert (answer.plan, answer.verdict) == (expected, expected)
-    assert ask("lose n1", load_cluster(dump)).verdict == expected
+    assert run_whatif("lose n1", load_cluster(dump)).verdict == expected
     placement = decide_placement(
         PodDemand(dump, dump.of_kind("Node")), Question(drain=("n1",)), start_deadline(HANG_SECONDS)
     )

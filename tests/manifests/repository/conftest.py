@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import program
+from tests.core.support.real_programs import require_program
 
 
 @pytest.fixture(autouse=True)
@@ -16,11 +16,11 @@ def project(tmp_path, monkeypatch):
 
 @pytest.fixture
 def helm(tmp_path, monkeypatch):
-    monkeypatch.setenv("PATH", str(Path(program("helm")).parent), prepend=os.pathsep)
+    monkeypatch.setenv("PATH", str(Path(require_program("helm")).parent), prepend=os.pathsep)
     for name in ("CACHE", "CONFIG", "DATA"):
         monkeypatch.setenv(f"HELM_{name}_HOME", str(tmp_path / "helm"))
 
 
 @pytest.fixture
 def kustomize(monkeypatch):
-    monkeypatch.setenv("PATH", str(Path(program("kubectl")).parent), prepend=os.pathsep)
+    monkeypatch.setenv("PATH", str(Path(require_program("kubectl")).parent), prepend=os.pathsep)

@@ -22,13 +22,13 @@ def write(files):
         Path(name).write_text(text)
 
 
-def custom(kind, spec, name="web"):
+def gitops_object(kind, spec, name="web"):
     """Return a Flux or Argo CD object in the namespace ops."""
     head = f"apiVersion: {_VERSIONS.get(kind, 'argoproj.io/v1alpha1')}\nkind: {kind}"
     return f"{head}\nmetadata: {{name: {name}, namespace: ops}}\nspec: {{{spec}}}\n---\n"
 
 
-def data(kind, fields, name="settings"):
+def config_object(kind, fields, name="settings"):
     return (
         f"apiVersion: v1\nkind: {kind}\nmetadata: {{name: {name}, namespace: ops}}\n{fields}\n---\n"
     )

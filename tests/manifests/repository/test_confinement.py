@@ -25,7 +25,7 @@ from wavetank.manifests.repository.helm import has_remote_schema
         ("secretGenerator: [{name: a, literals: [a=word, b]}]", "sources ***, expected"),
     ],
 )
-def test_what_a_kustomization_cannot_do(kustomize, text, reason):
+def test_forbidden_kustomization_is_left_unread_with_a_reason(kustomize, text, reason):
     files = {"kustomization.yaml": text, "plugins/kustomization.yaml": "patches: []"}
     assert reason in read(chart("charts/db") | files, "kustomization.yaml").unread[0].reason
 

@@ -11,7 +11,15 @@ from threading import Thread
 import pytest
 
 from tests.checks.pairs import shop
-from tests.manifests.repository.layouts import BASE, chart, custom, read, replicas, unread, write
+from tests.manifests.repository.layouts import (
+    BASE,
+    chart,
+    gitops_object,
+    read,
+    replicas,
+    unread,
+    write,
+)
 
 
 @pytest.fixture
@@ -77,7 +85,9 @@ def test_a_remote_dependency_counts_only_if_it_is_enabled(helm, server):
 
 def test_a_downloaded_chart_is_located_at_its_release(helm, server):
     spec = "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository, name: web}}}"
-    text = custom("HelmRepository", f"url: '{server[0]}'") + custom("HelmRelease", spec)
+    text = gitops_object("HelmRepository", f"url: '{server[0]}'") + gitops_object(
+        "HelmRelease", spec
+    )
     assert unread(read({"db.yaml": text})) == {"HelmRelease ops/web": "unavailable"}
     assert not server[1]
     (place,) = read({}, download=True).environments[0].manifests().places
@@ -87,7 +97,7 @@ def test_a_downloaded_chart_is_located_at_its_release(helm, server):
 def test_another_repository_is_cloned_or_mapped(tmp_path):
     url = (tmp_path / "other").as_uri()
     source = f"source: {{repoURL: '{url}', path: k8s}}"
-    write({"../other/k8s/shop.yaml": shop(), "app.yaml": custom("Application", source)})
+    write({"../other/k8s/shop.yaml": shop(), "app.yaml": gitops_object("Application", source)})
     for command in ("init", "add .", "-c user.name=a -c user.email=a@example.com commit -m a"):
         subprocess.run(["git", *command.split()], cwd="../other", check=True, capture_output=True)
     assert unread(read({})) == {"Application ops/web": "unavailable"}

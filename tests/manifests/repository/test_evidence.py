@@ -2,9 +2,14 @@
 
 import pytest
 
-from tests.checks.small_inputs import claim, container, job, mounting, obj, service, workload
-from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
-from tests.manifests.repository.layouts import OWN_SOURCE, URL, custom, read, write
+from tests.checks.small_inputs import claim, claim_volumes, container, job, obj, service, workload
+from tests.checks.test_partial_input import (
+    MAY_CREATE,
+    SECRET,
+    container_with_secret_env,
+    with_metadata,
+)
+from tests.manifests.repository.layouts import OWN_SOURCE, URL, gitops_object, read, write
 from tests.manifests.repository.test_surroundings import ON_NAS, as_files, verdicts
 from wavetank.checks.runner import check
 
@@ -14,26 +19,26 @@ CONFIGURED = workload(container(envFrom=[{"configMapRef": {"name": "settings"}}]
 SETTINGS = obj("ConfigMap", "settings")
 NETWORKING = {"apiVersion": "networking.k8s.io/v1"}
 SOURCE = f"source: {{repoURL: '{URL}', path: web}}"
-DEPLOYED = {"app.yaml": custom("Application", SOURCE)}
+DEPLOYED = {"app.yaml": gitops_object("Application", SOURCE)}
 
 
-def reported(objects, files=None):
+def reported_ids(objects, files=None):
     found = verdicts({"web/a.yaml": objects, **(files or {})})
     return [each.split()[1] for each in found if not each.startswith("note")]
 
 
-def suspended(value):
+def with_suspended_cron_job(value):
     return [SERVER, service(), job(app="web", cron={"suspend": value})]
 
 
-def relabelled(verb):
+def with_relabelling_role(verb):
     member = workload()
     member["spec"]["template"]["metadata"]["labels"]["role"] = "candidate"
     rules = [{"apiGroups": [""], "resources": ["pods"], "verbs": [verb]}]
     return [member, service(selector={"app": "web", "role": "leader"}), ROLE | {"rules": rules}]
 
 
-def sharing_heap(name):
+def with_shared_heap_setting(name):
     def limited(own, memory, variable):
         env = [{"name": variable, "value": "-Xmx1g"}]
         return container(own, env=env, resources={"limits": {"memory": memory}})
@@ -41,8 +46,8 @@ def sharing_heap(name):
     return [workload(limited("app", "2Gi", "JAVA_OPTS"), limited("proxy", "64Mi", name))]
 
 
-def on_nodes(label):
-    pod = mounting() | {"nodeSelector": {label: "true"}}
+def with_node_selector(label):
+    pod = claim_volumes() | {"nodeSelector": {label: "true"}}
     return [workload(pod=pod), claim(storageClassName="ceph-block")]
 
 
@@ -50,67 +55,71 @@ def with_volume(**spec):
     spec |= {"capacity": {"storage": "1Gi"}, "accessModes": ["ReadWriteOnce"]}
     spec["csi"] = {"driver": "disk.example.com", "volumeHandle": "a"}
     return [
-        workload(pod=mounting()),
+        workload(pod=claim_volumes()),
         claim(volumeName="a"),
         obj("PersistentVolume", "a", spec=spec),
     ]
 
 
-def routed_by(name):
+def with_ingress_class(name):
     backend = {"service": {"name": "web", "port": {"number": 80}}}
     ingress = obj("Ingress", "web", spec={"ingressClassName": name, "defaultBackend": backend})
     return [SERVER, service(ports=[{"port": 90, "targetPort": 80}]), ingress | NETWORKING]
 
 
-def isolated(image):
+def with_deny_policy(image):
     policy = obj("NetworkPolicy", "deny", spec={"podSelector": {}}) | NETWORKING
     objects = workload(container(image)), service(), policy
     return [with_metadata(each, namespace="shop") for each in objects]
 
 
-def targeting(name):
+def with_target_port(name):
     return [SERVER, service(ports=[{"port": 80, "targetPort": name}])]
 
 
-def served_by(kind):
+def with_backend_kind(kind):
     other = workload(name="db") | {"apiVersion": "apps.openshift.io/v1", "kind": kind}
     return [SERVER, service(), service("db", {"app": "webs"}), other]
 
 
-def prepared_by(program):
+def with_init_program(program):
     init = container("init", command=[program, "--host", "web.default.svc"])
     return [workload(pod={"initContainers": [init]}), service()]
 
 
-def beside(name):
-    other = workload(reading("loader"), name=name)
-    return [workload(reading("leader"), name="leader"), other, with_metadata(SECRET, name="loader")]
+def with_neighbour_workload(name):
+    other = workload(container_with_secret_env("loader"), name=name)
+    return [
+        workload(container_with_secret_env("leader"), name="leader"),
+        other,
+        with_metadata(SECRET, name="loader"),
+    ]
 
 
 @pytest.mark.parametrize(
     ("finding", "build", "faulty", "legitimate"),
     [
-        ("service-selects-wrong-pods", suspended, False, True),
-        ("service-selects-no-pods", relabelled, "get", "patch"),
-        ("service-selects-no-pods", served_by, "BuildConfig", "DeploymentConfig"),
-        ("init-containers-deadlock", prepared_by, "wget", "/bin/create-cert"),
-        ("init-containers-deadlock", prepared_by, "wait-for", "register"),
-        ("heap-exceeds-memory-limit", sharing_heap, "JVM_OPTS", "JAVA_OPTS"),
-        ("rollout-blocked-by-volume", on_nodes, "worker", "zigbee"),
-        ("ingress-backend-missing", routed_by, "traefik", "nginx"),
-        ("service-unreachable", isolated, "postgres", "dashboard"),
-        ("service-target-port-missing", targeting, "admin", "linkerd-admin"),
-        ("missing-dependency", beside, "web", "loader"),
+        ("service-selects-wrong-pods", with_suspended_cron_job, False, True),
+        ("service-selects-no-pods", with_relabelling_role, "get", "patch"),
+        ("service-selects-no-pods", with_backend_kind, "BuildConfig", "DeploymentConfig"),
+        ("init-containers-deadlock", with_init_program, "wget", "/bin/create-cert"),
+        ("init-containers-deadlock", with_init_program, "wait-for", "register"),
+        ("heap-exceeds-memory-limit", with_shared_heap_setting, "JVM_OPTS", "JAVA_OPTS"),
+        ("rollout-blocked-by-volume", with_node_selector, "worker", "zigbee"),
+        ("ingress-backend-missing", with_ingress_class, "traefik", "nginx"),
+        ("service-unreachable", with_deny_policy, "postgres", "dashboard"),
+        ("service-target-port-missing", with_target_port, "admin", "linkerd-admin"),
+        ("missing-dependency", with_neighbour_workload, "web", "loader"),
     ],
 )
-def test_one_detail_decides(finding, build, faulty, legitimate):
-    assert reported(build(faulty)) == [finding]
-    assert not reported(build(legitimate))
+def test_one_detail_separates_a_fault_from_valid_input(finding, build, faulty, legitimate):
+    assert reported_ids(build(faulty)) == [finding]
+    assert not reported_ids(build(legitimate))
 
 
 def test_a_volume_of_one_node_keeps_its_pods_together():
-    assert reported(with_volume()) == ["rollout-blocked-by-volume"]
-    assert not reported(with_volume(nodeAffinity={"required": ON_NAS}))
+    assert reported_ids(with_volume()) == ["rollout-blocked-by-volume"]
+    assert not reported_ids(with_volume(nodeAffinity={"required": ON_NAS}))
 
 
 @pytest.mark.parametrize(
@@ -124,14 +133,14 @@ def test_a_volume_of_one_node_keeps_its_pods_together():
 )
 def test_a_script_may_create_what_another_namespace_declares(name, text):
     objects = [CONFIGURED, with_metadata(SETTINGS, namespace="local")]
-    assert reported(objects, DEPLOYED) == ["missing-dependency"]
-    assert not reported(objects, {name: text})
+    assert reported_ids(objects, DEPLOYED) == ["missing-dependency"]
+    assert not reported_ids(objects, {name: text})
 
 
 def test_a_secret_that_is_deployed_to_another_namespace_belongs_in_git():
-    assert not reported([workload(reading())], DEPLOYED)
-    objects = [workload(reading()), with_metadata(SECRET, namespace="other")]
-    assert reported(objects) == ["missing-dependency"]
+    assert not reported_ids([workload(container_with_secret_env())], DEPLOYED)
+    objects = [workload(container_with_secret_env()), with_metadata(SECRET, namespace="other")]
+    assert reported_ids(objects) == ["missing-dependency"]
 
 
 @pytest.mark.parametrize("is_respected", ["true", "false"])
@@ -140,7 +149,7 @@ def test_argo_cd_may_leave_replicas_to_an_autoscaler(is_respected):
         f"{SOURCE}, syncPolicy: {{syncOptions: [RespectIgnoreDifferences={is_respected}]}}, "
         "ignoreDifferences: [{kind: Deployment, jsonPointers: [/spec/replicas]}]"
     )
-    files = {"app.yaml": custom("Application", spec), "web/a.yaml": [workload(replicas=2)]}
+    files = {"app.yaml": gitops_object("Application", spec), "web/a.yaml": [workload(replicas=2)]}
     sized = read(as_files(files)).environments[0].manifests().sized
     assert bool(sized) == (is_respected == "false")
 
@@ -148,16 +157,16 @@ def test_argo_cd_may_leave_replicas_to_an_autoscaler(is_respected):
 @pytest.mark.slow
 def test_an_unlisted_file_shows_that_its_object_was_forgotten(kustomize):
     files = {"web/kustomization.yaml": "resources: [a.yaml]", "b/a.yaml": [workload(name="b")]}
-    assert not reported([CONFIGURED], files)
-    assert reported([CONFIGURED], {"web/b.yaml": [SETTINGS]}) == ["missing-dependency"]
+    assert not reported_ids([CONFIGURED], files)
+    assert reported_ids([CONFIGURED], {"web/b.yaml": [SETTINGS]}) == ["missing-dependency"]
 
 
 @pytest.mark.slow
 def test_flux_ignores_sync_waves(kustomize):
     late = with_metadata(SETTINGS, annotations={"argocd.argoproj.io/sync-wave": "1"})
-    assert reported([CONFIGURED, late], DEPLOYED) == ["install-waits-for-hook"]
-    flux = {"app.yaml": custom("Kustomization", f"path: web, {OWN_SOURCE}")}
-    assert not reported([CONFIGURED, late], flux)
+    assert reported_ids([CONFIGURED, late], DEPLOYED) == ["install-waits-for-hook"]
+    flux = {"app.yaml": gitops_object("Kustomization", f"path: web, {OWN_SOURCE}")}
+    assert not reported_ids([CONFIGURED, late], flux)
 
 
 @pytest.mark.slow
@@ -175,17 +184,23 @@ def test_a_deployed_node_without_a_status_is_no_capacity():
 
 @pytest.mark.slow
 def test_a_plugin_may_add_a_secret_with_a_similar_name(kustomize):
-    objects = [workload(reading("shop-login")), with_metadata(SECRET, name="shop-login-tls")]
-    assert reported(objects, DEPLOYED) == ["missing-dependency"]
+    objects = [
+        workload(container_with_secret_env("shop-login")),
+        with_metadata(SECRET, name="shop-login-tls"),
+    ]
+    assert reported_ids(objects, DEPLOYED) == ["missing-dependency"]
     files = {
         "web/kustomization.yaml": "{resources: [a.yaml], generators: [b.yaml]}",
         "web/b.yaml": "{apiVersion: viaduct.ai/v1, kind: ksops}",
     }
-    assert not reported(objects, files)
+    assert not reported_ids(objects, files)
 
 
 def test_one_exported_object_does_not_make_a_repository_a_dump():
-    objects = [workload(reading()), with_metadata(SETTINGS, uid="1", resourceVersion="1")]
+    objects = [
+        workload(container_with_secret_env()),
+        with_metadata(SETTINGS, uid="1", resourceVersion="1"),
+    ]
     assert verdicts({"web/a.yaml": objects}) == ["note missing-dependency"]
 
 
@@ -198,7 +213,7 @@ def test_a_static_pod_is_left_out(tier, is_read):
 
 
 @pytest.mark.parametrize(("folder", "found"), [("web/config", ["missing-dependency"]), ("db", [])])
-def test_a_namesake_below_the_workload_was_meant(folder, found):
+def test_same_named_object_below_the_workload_is_the_intended_one(folder, found):
     files = {f"{folder}/a.yaml": [with_metadata(SETTINGS, namespace="other")]}
-    unmanaged = [workload(reading(each), name=each) for each in "abc"]
-    assert reported([CONFIGURED, *unmanaged], DEPLOYED | files) == found
+    unmanaged = [workload(container_with_secret_env(each), name=each) for each in "abc"]
+    assert reported_ids([CONFIGURED, *unmanaged], DEPLOYED | files) == found

@@ -8,24 +8,24 @@ from tests.manifests.repository.layouts import (
     OWN_SOURCE,
     URL,
     chart,
-    custom,
-    data,
+    config_object,
+    gitops_object,
     read,
     replicas,
     unread,
 )
-from wavetank.manifests.repository.substitution import substitute
+from wavetank.manifests.repository.substitution import substitute_variables
 
 SIZED = {"apps/deep/shop.yaml": shop("replicas: ${SIZE}")}
 SETTINGS = "postBuild: {substituteFrom: [{kind: Secret, name: settings}]}"
 GROW = """{target: {kind: Deployment}, patch: '[{"op":"add","path":"/spec/replicas","value":9}]'}"""
 
 
-def sync(path, more="", name="web"):
-    return custom("Kustomization", f"{OWN_SOURCE}, path: ./{path}, {more}", name)
+def flux_kustomization(path, more="", name="web"):
+    return gitops_object("Kustomization", f"{OWN_SOURCE}, path: ./{path}, {more}", name)
 
 
-def source(path, more="", namespace="web"):
+def argo_source(path, more="", namespace="web"):
     own = f"repoURL: '{URL}', path: '{path}', {more}"
     return f"destination: {{namespace: '{namespace}'}}, source: {{{own}}}"
 
@@ -33,10 +33,13 @@ def source(path, more="", namespace="web"):
 @pytest.mark.slow
 def test_each_flux_cluster_has_its_own_settings(kustomize):
     files = SIZED | {
-        "clusters/a/apps.yaml": sync("apps", SETTINGS) + sync("vars", name="vars"),
-        "clusters/a/flux-system/sync.yaml": sync("clusters/a", name="flux-system"),
-        "clusters/b/apps.yaml": sync("apps", f"targetNamespace: b, patches: [{GROW}]"),
-        "vars/settings.yaml": data("Secret", "data: {SIZE: NA==}"),
+        "clusters/a/apps.yaml": flux_kustomization("apps", SETTINGS)
+        + flux_kustomization("vars", name="vars"),
+        "clusters/a/flux-system/sync.yaml": flux_kustomization("clusters/a", name="flux-system"),
+        "clusters/b/apps.yaml": flux_kustomization(
+            "apps", f"targetNamespace: b, patches: [{GROW}]"
+        ),
+        "vars/settings.yaml": config_object("Secret", "data: {SIZE: NA==}"),
     }
     found = read(files)
     assert replicas(found) == [{"default/shop": 4}, {"b/shop": 9}] and not unread(found)
@@ -44,8 +47,10 @@ def test_each_flux_cluster_has_its_own_settings(kustomize):
 
 
 def test_an_encrypted_variable_is_unknown_until_it_is_given(kustomize):
-    secret = data("Secret", "stringData: {SIZE: 'ENC[AES256_GCM,data:x]'}\nsops: {version: 3}")
-    found = read(SIZED | {"sync.yaml": sync("apps", SETTINGS) + secret})
+    secret = config_object(
+        "Secret", "stringData: {SIZE: 'ENC[AES256_GCM,data:x]'}\nsops: {version: 3}"
+    )
+    found = read(SIZED | {"sync.yaml": flux_kustomization("apps", SETTINGS) + secret})
     assert unread(found) == dict.fromkeys(
         ("variable SIZE", "Deployment default/shop"), "unavailable"
     )
@@ -54,7 +59,7 @@ def test_an_encrypted_variable_is_unknown_until_it_is_given(kustomize):
 
 def test_substitution_has_the_string_functions_of_the_shell():
     text = "$A $${A} ${B}|${B:=${A}} ${A/./-} ${A//./-} ${A:2:1} ${A%.*} ${A##*.} ${A^^} ${#A}"
-    found = substitute(text, lambda name, _: {"A": "a.b.c"}.get(name, ""))
+    found = substitute_variables(text, lambda name, _: {"A": "a.b.c"}.get(name, ""))
     assert found == "$A ${A} |a.b.c a-b.c a-b-c b a.b c A.B.C 5"
 
 
@@ -69,15 +74,15 @@ def test_substitution_has_the_string_functions_of_the_shell():
         (f"postRenderers: [{{kustomize: {{patches: [{GROW}]}}}}]", 9),
     ],
 )
-def test_the_values_of_a_helm_release(helm, kustomize, spec, size):
+def test_helm_release_values_are_applied(helm, kustomize, spec, size):
     own = f"chart: {{spec: {{chart: chart, {OWN_SOURCE}, valuesFiles: [three.yaml]}}}}"
-    text = custom("HelmRelease", f"{own}, targetNamespace: a, {spec}")
-    text += data("ConfigMap", "data: {values.yaml: 'replicas: 4', a: '6'}")
+    text = gitops_object("HelmRelease", f"{own}, targetNamespace: a, {spec}")
+    text += config_object("ConfigMap", "data: {values.yaml: 'replicas: 4', a: '6'}")
     found = read(chart() | {"release.yaml": text, "three.yaml": "replicas: 3"})
     assert replicas(found) == [{"a/a-web-chart": size}] and not unread(found)
 
 
-def test_an_app_of_apps(helm, kustomize):
+def test_app_of_apps_is_followed(helm, kustomize):
     own = f"repoURL: '{URL}'"
     several = (
         f"sources: [{{{own}, ref: v}}, {{{own}, path: chart, helm: {{valueFiles: [$v/v.yaml]}}}}]"
@@ -85,11 +90,13 @@ def test_an_app_of_apps(helm, kustomize):
     parameters = "helm: {values: 'replicas: 1', parameters: [{name: replicas, value: '4'}]}"
     options = "kustomize: {namePrefix: c-, replicas: [{name: shop, count: 5}], images: ['shop:2']}"
     files = {
-        "z/root.yaml": custom("Application", source("apps", "directory: {recurse: true}")),
-        "apps/a.yaml": custom("Application", several, "a"),
-        "apps/b.yaml": custom("Application", source("chart", parameters), "b"),
-        "apps/more/c.yaml": custom("Application", source("base", options), "c"),
-        "apps/d.yaml": custom("Application", source("base", "plugin: {}"), "d"),
+        "z/root.yaml": gitops_object(
+            "Application", argo_source("apps", "directory: {recurse: true}")
+        ),
+        "apps/a.yaml": gitops_object("Application", several, "a"),
+        "apps/b.yaml": gitops_object("Application", argo_source("chart", parameters), "b"),
+        "apps/more/c.yaml": gitops_object("Application", argo_source("base", options), "c"),
+        "apps/d.yaml": gitops_object("Application", argo_source("base", "plugin: {}"), "d"),
         "v.yaml": "replicas: 3",
     }
     found = read(BASE | chart() | files)
@@ -99,8 +106,8 @@ def test_an_app_of_apps(helm, kustomize):
 
 
 def test_each_destination_is_an_environment():
-    specs = {n: source("k8s").replace("{namespace", f"{{name: {n}, namespace") for n in "ab"}
-    text = "".join(custom("Application", spec, name) for name, spec in specs.items())
+    specs = {n: argo_source("k8s").replace("{namespace", f"{{name: {n}, namespace") for n in "ab"}
+    text = "".join(gitops_object("Application", spec, name) for name, spec in specs.items())
     assert replicas(read({"apps.yaml": text, "k8s/shop.yaml": shop()})) == [{"web/shop": 2}] * 2
 
 
@@ -127,11 +134,15 @@ FILES = f"{{git: {{repoURL: '{URL}', files: [{{path: 'e/**/config.json'}}]}}}}"
         ),
     ],
 )
-def test_application_sets(helm, generator, name, expected):
-    template = f"template: {{metadata: {{name: '{name}'}}, spec: {{{source('k8s', '', name)}}}}}"
+def test_application_sets_are_expanded(helm, generator, name, expected):
+    template = (
+        f"template: {{metadata: {{name: '{name}'}}, spec: {{{argo_source('k8s', '', name)}}}}}"
+    )
     spec = f"goTemplate: {' .' in name}, generators: [{generator}], {template}"
     files = {f"e/{n}/config.json": f'{{"env": "{n}", "team": {{"name": "x"}}}}' for n in "abc"}
-    found = read(files | {"set.yaml": custom("ApplicationSet", spec), "k8s/shop.yaml": shop()})
+    found = read(
+        files | {"set.yaml": gitops_object("ApplicationSet", spec), "k8s/shop.yaml": shop()}
+    )
     assert replicas(found) == [{f"{each}/shop": 2 for each in expected.split()}]
     assert not unread(found)
 
@@ -143,34 +154,36 @@ def test_application_sets(helm, generator, name, expected):
         ("ApplicationSet", "generators: [{clusters: {selector: {matchLabels: {a: b}}}}]"),
         ("ApplicationSet", "generators: 1"),
         ("Application", "source: [1]"),
-        ("Application", source("gone")),
+        ("Application", argo_source("gone")),
         ("Kustomization", f"{OWN_SOURCE}, path: gone"),
         ("Kustomization", "sourceRef: 1, path: [a]"),
         ("HelmRelease", "chart: a, valuesFrom: [1, {}]"),
     ],
 )
-def test_what_cannot_be_followed_is_skipped(kind, spec):
-    found = unread(read({"app.yaml": custom(kind, spec)}))
+def test_unresolvable_source_is_skipped(kind, spec):
+    found = unread(read({"app.yaml": gitops_object(kind, spec)}))
     assert found[f"{kind} ops/web"] in ("failed", "unavailable")
 
 
 def test_values_files_replace_the_defaults_of_a_chart(helm):
     spec = f"chart: {{spec: {{chart: chart, {OWN_SOURCE}, valuesFiles: [v.yaml]}}}}"
-    files = {"release.yaml": custom("HelmRelease", spec), "v.yaml": "other: 1"}
+    files = {"release.yaml": gitops_object("HelmRelease", spec), "v.yaml": "other: 1"}
     found = read(chart(replicas=".Values.replicas | default 7") | files)
     assert replicas(found) == [{"ops/web-chart": 7}]
 
 
 def test_a_flux_image_keeps_the_name_that_the_kustomization_sets(kustomize):
-    files = BASE | {"sync.yaml": sync("base", "images: [{name: shop, newTag: '2'}]")}
+    files = BASE | {"sync.yaml": flux_kustomization("base", "images: [{name: shop, newTag: '2'}]")}
     files["base/kustomization.yaml"] += "\nimages: [{name: shop, newName: mirror/shop}]"
     assert '"mirror/shop:2"' in read(files).environments[0].documents[0].text
 
 
 @pytest.mark.parametrize(("text", "fails"), [("${a.b}", True), ("$${a.b} ${1} ${a:=b.c}", False)])
-def test_an_expression_that_flux_rejects(kustomize, text, fails):
-    files = {"apps/a.yaml": data("ConfigMap", f"data: {{a: '{text}'}}")}
-    found = read(files | {"sync.yaml": sync("apps", "postBuild: {substituteStrategy: Always}")})
+def test_expression_that_flux_rejects_fails_the_read(kustomize, text, fails):
+    files = {"apps/a.yaml": config_object("ConfigMap", f"data: {{a: '{text}'}}")}
+    found = read(
+        files | {"sync.yaml": flux_kustomization("apps", "postBuild: {substituteStrategy: Always}")}
+    )
     assert list(unread(found).values()) == ["failed"] * fails
 
 
@@ -183,7 +196,7 @@ def test_an_expression_that_flux_rejects(kustomize, text, fails):
         ("helm: {valueFiles: [/v/web.yaml, /v/*.yaml]}", 3),
     ],
 )
-def test_the_values_of_an_application(helm, options, size):
+def test_application_helm_values_are_applied(helm, options, size):
     files = chart() | {"v/all.yaml": "replicas: 3", "v/web.yaml": "replicas: 4"}
-    found = read(files | {"app.yaml": custom("Application", source("chart", options))})
+    found = read(files | {"app.yaml": gitops_object("Application", argo_source("chart", options))})
     assert replicas(found) == [{"web/web-chart": size}] and not unread(found)

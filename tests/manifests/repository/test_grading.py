@@ -3,34 +3,39 @@
 import pytest
 from attrs import evolve
 
-from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
-from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading, with_metadata
-from tests.manifests.repository.layouts import URL, custom, read, unread, write
+from tests.checks.small_inputs import claim, claim_volumes, container, obj, service, workload
+from tests.checks.test_partial_input import (
+    MAY_CREATE,
+    SECRET,
+    container_with_secret_env,
+    with_metadata,
+)
+from tests.manifests.repository.layouts import URL, gitops_object, read, unread, write
 from tests.manifests.repository.test_surroundings import as_files, verdicts
 from wavetank.checks.assumptions import Assumption
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
-from wavetank.checks.comparison.pairing import Pair
-from wavetank.checks.environments import prepare
+from wavetank.checks.comparison.pairing import EnvironmentPair
+from wavetank.checks.environments import prepare_manifests
 from wavetank.checks.runner import check, run_static_checks
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.read import Extent
+from wavetank.manifests.read import InputCompleteness
 
 ROLE, BINDING = MAY_CREATE
 PORT = {"ports": [{"containerPort": 90}]}
 
 
-def calling(url, **more):
+def client_calling_url(url, **more):
     variables = [{"name": k, "value": v} for k, v in ({"API_URL": url} | more).items()]
     return [workload(container(env=variables), name="client"), workload(), service()]
 
 
-def electing(resource, group, *verbs):
+def leader_election_objects(resource, group, *verbs):
     rule = {"apiGroups": [group], "resources": [resource], "verbs": list(verbs)}
     return [workload(container(args=["--leader-elect"])), ROLE | {"rules": [rule]}, BINDING]
 
 
 def only_finding(objects, extent=None):
-    manifests = prepare(read(as_files({"k8s/a.yaml": objects})).environments[0])
+    manifests = prepare_manifests(read(as_files({"k8s/a.yaml": objects})).environments[0])
     manifests = evolve(manifests, extent=extent or manifests.extent)
     found = run_static_checks(manifests, build_kube_config(manifests)[0])
     (finding,) = (each for each in found if each.type.id != "drain-outage")
@@ -40,19 +45,23 @@ def only_finding(objects, extent=None):
 @pytest.mark.parametrize(
     ("assumption", "assumed", "corroborated"),
     [
-        ("COMPLETE", [workload(reading())], [workload(reading("stores")), SECRET]),
+        (
+            "COMPLETE",
+            [workload(container_with_secret_env())],
+            [workload(container_with_secret_env("stores")), SECRET],
+        ),
         ("COMPLETE", [BINDING], [BINDING, with_metadata(ROLE, name="shop-maker")]),
         (
             "ATTACHED",
-            [workload(pod=mounting()), claim()],
-            [workload(pod=mounting()), claim(storageClassName="ceph-block")],
+            [workload(pod=claim_volumes()), claim()],
+            [workload(pod=claim_volumes()), claim(storageClassName="ceph-block")],
         ),
         (
             "PORTS",
             [workload(container(**PORT)), service()],
             [workload(container(**PORT, readinessProbe={"tcpSocket": {"port": 90}})), service()],
         ),
-        ("CALLS", calling("https://web"), calling("https://web:443")),
+        ("CALLS", client_calling_url("https://web"), client_calling_url("https://web:443")),
         (
             "NAMESPACE",
             [with_metadata(BINDING, namespace="a"), ROLE],
@@ -60,8 +69,8 @@ def only_finding(objects, extent=None):
         ),
         (
             "LEASE_LOCK",
-            electing("configmaps", "", "*"),
-            electing("leases", "coordination.k8s.io", "get", "create"),
+            leader_election_objects("configmaps", "", "*"),
+            leader_election_objects("leases", "coordination.k8s.io", "get", "create"),
         ),
     ],
 )
@@ -69,7 +78,7 @@ def test_an_assumption_needs_corroboration(assumption, assumed, corroborated):
     note = only_finding(assumed)
     assert (note.weight.label, note.doubts[0].name) == ("note", assumption)
     assert Assumption[assumption].value in note.story[0]
-    for found in only_finding(corroborated), only_finding(assumed, Extent.CHANGE):
+    for found in only_finding(corroborated), only_finding(assumed, InputCompleteness.CHANGE):
         assert found.type == note.type and found.weight.label in ("error", "warning")
 
 
@@ -84,11 +93,11 @@ def test_an_object_in_a_version_that_is_not_modelled_is_not_missing():
 def test_a_config_map_may_be_kept_out_of_git_with_the_secrets(secrets, warnings):
     files = {
         "apps.yaml": "".join(
-            custom("Application", f"source: {{repoURL: '{URL}', path: {each}}}", each)
+            gitops_object("Application", f"source: {{repoURL: '{URL}', path: {each}}}", each)
             for each in ("web", "rest")
         ),
         "web/a.yaml": [workload(container(envFrom=[{"configMapRef": {"name": "settings"}}]))],
-        "rest/a.yaml": [workload(reading(each), name=each) for each in secrets],
+        "rest/a.yaml": [workload(container_with_secret_env(each), name=each) for each in secrets],
     }
     assert verdicts(files).count("warning missing-dependency") == warnings
 
@@ -106,21 +115,23 @@ def test_a_config_map_may_be_kept_out_of_git_with_the_secrets(secrets, warnings)
 def test_old_unknown_fields_count_only_if_the_change_makes_them_fail(old, options, is_read):
     def version(own, option):
         spec = f"source: {{repoURL: '{URL}', path: web}}, syncPolicy: {{syncOptions: [{option}]}}"
-        write({"app.yaml": custom("Application", spec)})
+        write({"app.yaml": gitops_object("Application", spec)})
         return read(as_files({"web/a.yaml": [workload(own)]}))
 
     versions = map(version, (container(**old), container(Ports=[1], Env=1, args=["new"])), options)
-    pair, _ = without_dropped_fields(Pair(*(each.environments[0] for each in versions)))
+    pair, _ = without_dropped_fields(EnvironmentPair(*(each.environments[0] for each in versions)))
     assert len(pair.changed) == 1
     assert bool(pair.new.manifests().of_kind("Deployment")) == is_read
 
 
 def test_a_url_may_take_its_port_from_another_variable():
-    assert not verdicts({"a.yaml": calling("https://web", BACKEND_PORT="80")}, "a.yaml")
+    assert not verdicts({"a.yaml": client_calling_url("https://web", BACKEND_PORT="80")}, "a.yaml")
 
 
 def test_the_pods_of_an_invalid_workload_are_not_missing():
-    found = only_finding([workload(replicas=-1), workload(name="webs"), service()], Extent.WHOLE)
+    found = only_finding(
+        [workload(replicas=-1), workload(name="webs"), service()], InputCompleteness.WHOLE
+    )
     assert (found.weight.label, found.supplier) == ("note", "Deployment default/web")
 
 
@@ -158,10 +169,13 @@ def test_input_without_a_workload_never_passes():
     [
         (container(env=[{"name": "LEVEL", "value": "2"}], resources={"limits": {"cpu": 1}}), True),
         (container(env=[{"name": "DB_HOST", "value": "db"}]), False),
-        (reading(), False),
+        (container_with_secret_env(), False),
         (container(**PORT), False),
     ],
 )
 def test_only_some_edits_involve_other_releases(edited, is_self_contained):
     versions = (read(as_files({"a.yaml": [workload(each)]})) for each in (container(), edited))
-    assert Pair(*(e.environments[0] for e in versions)).is_self_contained == is_self_contained
+    assert (
+        EnvironmentPair(*(e.environments[0] for e in versions)).is_self_contained
+        == is_self_contained
+    )

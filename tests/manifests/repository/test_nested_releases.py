@@ -2,18 +2,18 @@
 
 import pytest
 
-from tests.checks.small_inputs import claim, container, mounting, obj, service, workload
+from tests.checks.small_inputs import claim, claim_volumes, container, obj, service, workload
 from tests.manifests.repository.layouts import read, replicas, write
-from tests.manifests.repository.test_evidence import reported
+from tests.manifests.repository.test_evidence import reported_ids
 from tests.manifests.repository.test_surroundings import as_files
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.environments import prepare
-from wavetank.checks.fixes.proposals import PROPOSERS, Subject
-from wavetank.checks.grading import grade
+from wavetank.checks.environments import prepare_manifests
+from wavetank.checks.fixes.proposals import FIX_PROPOSERS, FixContext
+from wavetank.checks.grading import grade_finding
 from wavetank.checks.rules.claims import check_claims
 from wavetank.checks.runner import check
-from wavetank.manifests.inventory.addresses import in_command
-from wavetank.manifests.inventory.workloads import workloads_of
+from wavetank.manifests.inventory.addresses import addresses_in_command
+from wavetank.manifests.inventory.workloads import top_level_workloads
 
 
 def kustomization(*objects):
@@ -21,10 +21,12 @@ def kustomization(*objects):
 
 
 @pytest.mark.parametrize(("path", "doubts"), [(".", (Assumption.ATTACHED,)), ("web", ())])
-def test_a_discovered_release_says_nothing_about_its_cluster(kustomize, path, doubts):
-    files = kustomization(workload(pod=mounting(), replicas=2), claim())
-    manifests = prepare(*read(files, path).environments)
-    found = {each.type.id: grade(each, manifests).doubts for each in check_claims(manifests)}
+def test_discovered_release_implies_nothing_about_its_cluster(kustomize, path, doubts):
+    files = kustomization(workload(pod=claim_volumes(), replicas=2), claim())
+    manifests = prepare_manifests(*read(files, path).environments)
+    found = {
+        each.type.id: grade_finding(each, manifests).doubts for each in check_claims(manifests)
+    }
     assert found == {"pvc-shared-across-nodes": doubts, "rollout-blocked-by-volume": doubts}
 
 
@@ -42,8 +44,8 @@ def test_a_discovered_release_says_nothing_about_its_cluster(kustomize, path, do
     ],
 )
 def test_a_local_cluster_has_one_node(readme, is_reported):
-    objects = [workload(pod=mounting(), replicas=2), claim(storageClassName="longhorn")]
-    assert bool(reported(objects, {"README.md": readme})) == is_reported
+    objects = [workload(pod=claim_volumes(), replicas=2), claim(storageClassName="longhorn")]
+    assert bool(reported_ids(objects, {"README.md": readme})) == is_reported
 
 
 @pytest.mark.parametrize(("count", "environments"), [(2, 1), (3, 2)])
@@ -57,7 +59,7 @@ def test_a_chart_and_a_kustomization_count_once_if_equal(helm, kustomize, count,
 def test_a_fully_encrypted_file_is_skipped_without_its_ciphertext():
     value = "ENC[AES256_GCM,data:YQ==,type:str]"
     locked = obj("Secret", value) | {"apiVersion": value, "kind": value, "sops": {"mac": value}}
-    (found,) = prepare(*read(as_files({"web/a.yaml": [locked]})).environments).unread
+    (found,) = prepare_manifests(*read(as_files({"web/a.yaml": [locked]})).environments).unread
     assert found.describe() == "web/a.yaml: it is encrypted with SOPS"
     assert found.fix == "decrypt it, or --exclude it"
 
@@ -78,12 +80,15 @@ def test_no_surge_is_advised_for_a_host_port_on_one_node():
 @pytest.mark.parametrize("outage", ["drain-outage", "node-loss-outage"])
 @pytest.mark.parametrize(
     ("pod", "advice"),
-    [({"nodeSelector": {"kubernetes.io/hostname": "a"}}, "pinned"), (mounting(), "ReadWriteMany")],
+    [
+        ({"nodeSelector": {"kubernetes.io/hostname": "a"}}, "pinned"),
+        (claim_volumes(), "ReadWriteMany"),
+    ],
 )
 def test_pods_that_cannot_separate_get_no_budget_or_spread(outage, pod, advice):
     files = as_files({"web/a.yaml": [workload(pod=pod, replicas=2), claim()]})
-    manifests = prepare(*read(files).environments)
-    (fix,) = PROPOSERS[outage](Subject(None, manifests, *workloads_of(manifests)))
+    manifests = prepare_manifests(*read(files).environments)
+    (fix,) = FIX_PROPOSERS[outage](FixContext(None, manifests, *top_level_workloads(manifests)))
     assert advice in fix.text
     assert not fix.edits
 
@@ -93,4 +98,4 @@ def test_pods_that_cannot_separate_get_no_budget_or_spread(outage, pod, advice):
     [("apt-get install curl jq", []), ("sudo apk add wget git", []), ("sudo curl web", ["web"])],
 )
 def test_installing_a_client_calls_nothing(command, hosts):
-    assert [each.host for each in in_command(command.split())] == hosts
+    assert [each.host for each in addresses_in_command(command.split())] == hosts

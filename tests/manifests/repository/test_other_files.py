@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from tests.checks.small_inputs import as_text, container, obj, workload
-from tests.checks.test_partial_input import SECRET, reading
-from tests.manifests.repository.layouts import BASE, URL, custom, read, unread, write
+from tests.checks.test_partial_input import SECRET, container_with_secret_env
+from tests.manifests.repository.layouts import BASE, URL, gitops_object, read, unread, write
 from tests.manifests.repository.test_grading import only_finding
 from tests.manifests.repository.test_surroundings import as_files
-from wavetank.checks.environments import prepare
+from wavetank.checks.environments import prepare_manifests
 from wavetank.checks.runner import check
 from wavetank.manifests.repository.capabilities import without_removed_apis
 
@@ -19,7 +19,7 @@ LOCKED = "\0GITCRYPT\0abc"
 CHART = {"c/Chart.yaml": "{apiVersion: v2, name: c, version: 1.0.0}"}
 
 
-def statuses(files):
+def unread_statuses(files):
     return " ".join(unread(read(as_files({"k8s/web.yaml": [workload()], **files}))).values())
 
 
@@ -55,7 +55,7 @@ def statuses(files):
     ],
 )
 def test_only_a_broken_manifest_is_invalid(text, status):
-    assert statuses({"k8s/a.yaml": text}) == status
+    assert unread_statuses({"k8s/a.yaml": text}) == status
 
 
 @pytest.mark.parametrize(
@@ -63,17 +63,17 @@ def test_only_a_broken_manifest_is_invalid(text, status):
     [("pkg/test_data", "a", "failed"), ("test", "go.mod", "failed"), ("test", "a", "invalid")],
 )
 def test_test_data_may_be_wrong_on_purpose(folder, marker, status):
-    assert statuses({f"{folder}/a.yaml": HEAD + "[", marker: ""}) == status
+    assert unread_statuses({f"{folder}/a.yaml": HEAD + "[", marker: ""}) == status
 
 
 def test_a_link_to_build_output_is_skipped():
     Path("result").symlink_to("out/result")
-    assert statuses({}) == "failed"
+    assert unread_statuses({}) == "failed"
 
 
 def test_an_encrypted_file_may_hold_a_secret_but_no_account():
     Path("secrets.yaml").write_text(LOCKED)
-    assert only_finding([workload(reading())]).supplier == "file secrets.yaml"
+    assert only_finding([workload(container_with_secret_env())]).supplier == "file secrets.yaml"
     assert not only_finding([workload(pod={"serviceAccountName": "web"})]).supplier
 
 
@@ -85,7 +85,7 @@ def test_variants_at_the_root_are_each_checked():
 def test_a_placeholder_in_an_adapted_kind_spares_the_rest():
     rollout = workload(container("${NAME}"), name="canary", strategy={"canary": {}})
     rollout |= {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout"}
-    found = prepare(read(as_files({"a.yaml": [workload(), rollout]})).environments[0])
+    found = prepare_manifests(read(as_files({"a.yaml": [workload(), rollout]})).environments[0])
     assert [each.obstacle.value for each in found.unread] == ["unavailable"]
     assert len(found.objects) == 1
 
@@ -100,7 +100,7 @@ def test_a_kustomization_is_built_without_its_encrypted_file(kustomize):
 @pytest.mark.slow
 def test_an_undeployed_base_may_be_incomplete(kustomize):
     files = {"b/kustomization.yaml": "resources: [a.yaml]"}
-    assert statuses(files | {"b/a.yaml": [workload({"name": "a"}, name="a")]}) == "failed"
+    assert unread_statuses(files | {"b/a.yaml": [workload({"name": "a"}, name="a")]}) == "failed"
 
 
 @pytest.mark.slow
@@ -126,7 +126,7 @@ def test_a_packaged_chart_sees_no_removed_api():
 
 @pytest.mark.parametrize("name", ["web.tmpl", "web.yaml.tftpl", "web.yaml.sed"])
 def test_a_template_of_a_manifest_is_skipped(name):
-    assert statuses({name: HEAD + "a"}) == "unavailable"
+    assert unread_statuses({name: HEAD + "a"}) == "unavailable"
 
 
 @pytest.mark.slow
@@ -142,17 +142,17 @@ def test_an_environment_that_cannot_be_simulated_spares_the_others():
 @pytest.mark.parametrize(("is_merged", "status"), [("true", "failed"), ("false", "invalid")])
 def test_an_application_may_merge_a_fragment(is_merged, status):
     options = f"syncPolicy: {{syncOptions: [ServerSideApply={is_merged}]}}"
-    app = custom("Application", f"source: {{repoURL: '{URL}', path: a}}, {options}")
+    app = gitops_object("Application", f"source: {{repoURL: '{URL}', path: a}}, {options}")
     fragment = obj("Deployment", "other", spec={"replicas": 2})
-    assert statuses({"app.yaml": app, "a/a.yaml": [fragment]}) == status
+    assert unread_statuses({"app.yaml": app, "a/a.yaml": [fragment]}) == status
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("name", "status"), [("test", "failed"), ("staging", "invalid")])
 def test_values_for_a_test_need_not_be_valid(helm, name, status):
     files = {"c/templates/a.yaml": HEAD + "a{{ .Values.b }}", f"c/{name}-values.yaml": "b: _b"}
-    assert statuses(CHART | files) == status
+    assert unread_statuses(CHART | files) == status
 
 
 def test_a_java_build_completes_its_fragments():
-    assert statuses({"src/main/kubernetes/a.yml": HEAD + "a\ndata: {b: true}"}) == "failed"
+    assert unread_statuses({"src/main/kubernetes/a.yml": HEAD + "a\ndata: {b: true}"}) == "failed"

@@ -11,8 +11,8 @@ from tests.checks.pairs import budget, shop
 from tests.manifests.repository.layouts import (
     URL,
     chart,
-    custom,
-    data,
+    config_object,
+    gitops_object,
     read,
     replicas,
     unread,
@@ -20,7 +20,9 @@ from tests.manifests.repository.layouts import (
 )
 from wavetank.cli import main
 
-REMOTE = custom("HelmRelease", "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository}}}")
+REMOTE = gitops_object(
+    "HelmRelease", "chart: {spec: {chart: db, sourceRef: {kind: HelmRepository}}}"
+)
 PARTLY_REMOTE = {"k8s/shop.yaml": shop(), "k8s/db/release.yaml": REMOTE}
 
 
@@ -71,7 +73,7 @@ def test_paths_in_the_configuration_are_relative_to_it(check, monkeypatch):
         ("version: 2\nvalues: {.: gone.yaml}", "line 2: gone.yaml: no such file"),
     ],
 )
-def test_a_bad_configuration(check, text, message):
+def test_invalid_configuration_is_rejected(check, text, message):
     code, _, err = check({".wavetank.yaml": text})
     assert code == 2 and message in err
 
@@ -79,7 +81,7 @@ def test_a_bad_configuration(check, text, message):
 def test_every_invalid_document_is_reported_and_the_rest_is_checked(check):
     text = budget("minAvailable: 1").replace("policy/", "policies/") + "\nkind: [\n---"
     code, out, err = check(
-        {"a.yaml": text + shop("paused: true"), "b.yaml": data("Secret", "a: 1")}
+        {"a.yaml": text + shop("paused: true"), "b.yaml": config_object("Secret", "a: 1")}
     )
     assert code == 2 and "use policy/v1" in err and "invalid YAML" in err and "b.yaml" in err
     assert "3 invalid documents" in out and "[deployment-paused]" in out
@@ -101,7 +103,7 @@ def test_equal_workloads_are_simulated_once(check):
     assert twice["workloads"] == 2 and twice["tried"] == once["tried"] != []
 
 
-def test_other_files_are_told_from_unread_manifests():
+def test_other_files_are_distinguished_from_unread_manifests():
     Path("gone.yaml").symlink_to("nowhere")
     files = {
         "shop.yaml": shop(),
@@ -120,8 +122,8 @@ def test_other_files_are_told_from_unread_manifests():
 
 
 def test_an_alternative_supplies_nothing():
-    files = {"a/all.yaml": shop() + "\n" + data("Secret", "", "own"), "b/all.yaml": shop()}
-    found = read(files | {"shared/all.yaml": data("Secret", "", "shared")})
+    files = {"a/all.yaml": shop() + "\n" + config_object("Secret", "", "own"), "b/all.yaml": shop()}
+    found = read(files | {"shared/all.yaml": config_object("Secret", "", "shared")})
     second = found.environments[1].manifests()
     assert second.unread_source("Secret", "ops", "shared")
     assert not second.unread_source("Secret", "ops", "own")
@@ -131,15 +133,18 @@ def test_an_alternative_supplies_nothing():
     "files",
     [
         {"a/kustomization.yaml": "resources: [../b]", "b/kustomization.yaml": "resources: [../a]"},
-        {"a.yaml": data("App", "spec: {}").replace("v1", "kappctrl.k14s.io/v1alpha1")},
+        {"a.yaml": config_object("App", "spec: {}").replace("v1", "kappctrl.k14s.io/v1alpha1")},
         {"a.yaml": REMOTE.replace("toolkit", "tolkit")},
         {"a.yaml": REMOTE.replace("name: web", "name: web, uid: a")},
         {"a.yaml": shop().replace("kind", "Kind").replace("apiVersion", "apiversion")},
-        {"a.yaml": custom("Application", f"source: {{repoURL: '{URL}', path: b}}"), "b/b.cue": "a"},
+        {
+            "a.yaml": gitops_object("Application", f"source: {{repoURL: '{URL}', path: b}}"),
+            "b/b.cue": "a",
+        },
     ],
     ids=["cycle", "kapp", "misspelt group", "copied uid", "wrong case", "discovered plugin"],
 )
-def test_nothing_is_dropped_in_silence(kustomize, files):
+def test_no_input_is_dropped_silently(kustomize, files):
     assert set(unread(read(files)).values()) - {"excluded"}
 
 
@@ -156,7 +161,7 @@ def test_a_chart_is_checked_if_only_a_config_map_takes_its_values(helm, kustomiz
     files = {
         "chart/values-prod.yaml": "replicas: 3",
         "a/Kustomization": "configMapGenerator: [{name: a, files: [../chart/values-prod.yaml]}]",
-        "app.yaml": custom("Application", f"source: {{repoURL: '{URL}', path: a}}"),
+        "app.yaml": gitops_object("Application", f"source: {{repoURL: '{URL}', path: a}}"),
     }
     assert replicas(read(chart() | files)) == [{"default/chart-chart": 2}]
 
@@ -173,7 +178,7 @@ def test_a_test_hook_alone_does_not_pass(check):
 
 def test_a_taken_node_port_does_not_end_the_check(check):
     spec = "spec: {type: NodePort, ports: [{port: 80, nodePort: 30000}]}"
-    services = "".join(data("Service", spec, name) for name in "abc")
+    services = "".join(config_object("Service", spec, name) for name in "abc")
     code, out, err = check({"a.yaml": services + shop("paused: true")})
     assert code == 2 and err.count("already allocated") == 2 and "[deployment-paused]" in out
 
@@ -187,7 +192,7 @@ def test_a_taken_node_port_does_not_end_the_check(check):
 )
 def test_only_a_feature_gate_excuses_a_deployed_object(field, status):
     text = shop().replace("terminationGracePeriodSeconds: 5", field)
-    application = custom("Application", f"source: {{repoURL: '{URL}', path: k8s}}")
+    application = gitops_object("Application", f"source: {{repoURL: '{URL}', path: k8s}}")
     assert unread(read({"k8s/a.yaml": text, "a.yaml": application})) == {
         "Deployment default/shop": status
     }
@@ -199,12 +204,14 @@ def test_only_a_feature_gate_excuses_a_deployed_object(field, status):
         ("db.yaml", "size: v-1"),
         (
             "a.yaml",
-            custom("Application", f"source: {{repoURL: '{URL}', path: k8s, targetRevision: v-1}}"),
+            gitops_object(
+                "Application", f"source: {{repoURL: '{URL}', path: k8s, targetRevision: v-1}}"
+            ),
         ),
     ],
     ids=["values of a Helmfile", "pinned revision"],
 )
-def test_a_change_to_what_unread_input_depends_on(check, file, text):
+def test_change_to_a_dependency_of_unread_input_is_undecided(check, file, text):
     write({"k8s/shop.yaml": shop(), "helmfile.yaml": "releases: [{values: [db.yaml]}]", file: text})
     for command in ("init -q", "add .", "-c user.name=a -c user.email=a@b commit -qm base"):
         subprocess.run(["git", *command.split()], check=True)

@@ -5,24 +5,32 @@ import pytest
 from tests.checks.small_inputs import (
     as_text,
     claim,
+    claim_volumes,
     container,
     job,
-    mounting,
     node,
     obj,
     service,
     severity,
     workload,
 )
-from tests.checks.test_partial_input import MAY_CREATE, SECRET, reading
-from tests.manifests.repository.layouts import BASE, URL, custom, read, replicas, unread, write
+from tests.checks.test_partial_input import MAY_CREATE, SECRET, container_with_secret_env
+from tests.manifests.repository.layouts import (
+    BASE,
+    URL,
+    gitops_object,
+    read,
+    replicas,
+    unread,
+    write,
+)
 from wavetank.checks.comparison.baseline import may_be_replaced
-from wavetank.checks.environments import prepare
+from wavetank.checks.environments import prepare_manifests
 from wavetank.checks.runner import check, run_static_checks
-from wavetank.manifests.inventory.addresses import in_command, split_commands
+from wavetank.manifests.inventory.addresses import addresses_in_command, split_commands
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.initial_objects import as_installed
-from wavetank.manifests.repository.setup_steps import created_objects
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
+from wavetank.manifests.repository.setup_steps import objects_created_by_script
 
 HOST = "kubernetes.io/hostname"
 ON_NAS = {
@@ -39,7 +47,7 @@ def as_files(files):
 def verdicts(files, path="."):
     return [
         f"{each.weight.label} {each.type.id}"
-        for manifests in map(prepare, read(as_files(files), path).environments)
+        for manifests in map(prepare_manifests, read(as_files(files), path).environments)
         for each in run_static_checks(manifests, build_kube_config(manifests)[0])
         if each.type.id != "drain-outage"
     ]
@@ -56,7 +64,7 @@ def verdicts(files, path="."):
     ],
 )
 def test_setup_commands_are_understood(text, created):
-    assert list(created_objects(text, ["own"])) == created
+    assert list(objects_created_by_script(text, ["own"])) == created
 
 
 @pytest.mark.parametrize(
@@ -68,7 +76,10 @@ def test_setup_commands_are_understood(text, created):
     ],
 )
 def test_an_object_from_a_setup_step_is_not_missing(step, weight):
-    files = {"k8s/README.md": step, "k8s/web.yaml": [workload(reading("db-auth"))]}
+    files = {
+        "k8s/README.md": step,
+        "k8s/web.yaml": [workload(container_with_secret_env("db-auth"))],
+    }
     assert verdicts(files, "k8s") == [f"{weight} missing-dependency"]
 
 
@@ -93,7 +104,7 @@ def test_a_plugin_that_only_runs_kustomize_is_not_needed(kustomize, more, is_rea
     source = f"source: {{repoURL: '{URL}', path: base, plugin: {{name: own}}}}"
     files = {
         "values.yaml": f"own: {{generate: {command}}}",
-        "a.yaml": custom("Application", source),
+        "a.yaml": gitops_object("Application", source),
     }
     found = read(BASE | files)
     assert (bool(replicas(found)), not unread(found)) == (is_read, is_read)
@@ -120,7 +131,7 @@ def test_a_mounted_script_may_stop_a_sidecar(script, hangs):
         {"nodeName": "gpu"},
         {"nodeSelector": {HOST: "gpu", "disk": "ssd"}},
         {"affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": ON_NAS}}},
-        mounting(),
+        claim_volumes(),
     ],
 )
 def test_a_named_node_is_generated(pod):
@@ -137,15 +148,20 @@ def test_a_named_node_is_generated(pod):
 def test_a_job_may_add_the_key_that_a_pod_needs(verb, is_written):
     rule = {"apiGroups": [""], "resources": ["secrets"], "resourceNames": ["store"]}
     rbac = obj("Role", "maker", rules=[rule | {"verbs": [verb]}]), MAY_CREATE[1]
-    files = {"a.yaml": [workload(reading(key="id")), SECRET, job(), *rbac]}
+    files = {"a.yaml": [workload(container_with_secret_env(key="id")), SECRET, job(), *rbac]}
     assert verdicts(files) == ["error missing-key"] * (not is_written)
-    (secret,) = as_installed(prepare(read({}).environments[0])).of_kind("Secret")
+    (secret,) = without_finished_and_hooks(prepare_manifests(read({}).environments[0])).of_kind(
+        "Secret"
+    )
     assert ("id" in secret.data) == is_written
 
 
 def test_a_setup_step_does_not_excuse_a_removed_object():
-    files = {"README.md": "kubectl create secret generic store", "a.yaml": [workload(reading())]}
-    manifests = prepare(read(as_files(files)).environments[0])
+    files = {
+        "README.md": "kubectl create secret generic store",
+        "a.yaml": [workload(container_with_secret_env())],
+    }
+    manifests = prepare_manifests(read(as_files(files)).environments[0])
     assert not may_be_replaced("Secret default/store", manifests, ())
 
 
@@ -154,7 +170,9 @@ def test_a_setup_step_does_not_excuse_a_removed_object():
     ['curl -H "Authorization: Bearer $(cat t)" api', "wget api -O out", "curl api -X POST"],
 )
 def test_the_value_of_an_option_is_no_host(command):
-    assert [a.host for words in split_commands(command) for a in in_command(words)] == ["api"]
+    assert [a.host for words in split_commands(command) for a in addresses_in_command(words)] == [
+        "api"
+    ]
 
 
 def test_files_may_repeat_an_object():

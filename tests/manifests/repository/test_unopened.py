@@ -5,12 +5,12 @@ from pathlib import Path
 
 from wavetank.cli import main
 from wavetank.manifests.repository import ReadOptions, Renderer, read_repository
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.unread import UnreadReason
 
 
 def skipped(**options):
     unread = read_repository(["."], Renderer(ReadOptions(**options))).unread
-    return [each.title for each in unread if each.obstacle is not Obstacle.EXCLUDED]
+    return [each.title for each in unread if each.obstacle is not UnreadReason.EXCLUDED]
 
 
 def test_an_empty_submodule_is_skipped():

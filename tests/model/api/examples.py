@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import Any
 
-from wavetank.model.api.kinds import causes_of_new
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.kinds import validate_object_create
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 
 POD_1 = "spec.containers.0"
 """The path of a pod's first container."""
@@ -45,14 +45,14 @@ JOB = {
 }
 
 
-def put(data: Any, path: str, value: Any) -> Any:
+def with_value_at(data: Any, path: str, value: Any) -> Any:
     """The data with the value at a path of names and numbers; None takes it out."""
     first, _, rest = path.partition(".")
     key: Any = int(first) if first.isdecimal() else first
     copy = list(data) if isinstance(data, list) else dict(data)
     if rest:
         inner = copy[key] if isinstance(copy, list) else copy.get(key, {})
-        copy[key] = put(inner, rest, value)
+        copy[key] = with_value_at(inner, rest, value)
     elif value is None:
         del copy[key]
     else:
@@ -60,11 +60,12 @@ def put(data: Any, path: str, value: Any) -> Any:
     return copy
 
 
-def stored(data: Any) -> Any:
-    return as_stored(decode_object(data))
+def stored_object(data: Any) -> Any:
+    return prepare_for_storage(decode_object(data))
 
 
-def causes(data: Any) -> list[tuple[str, str]]:
+def validation_causes(data: Any) -> list[tuple[str, str]]:
     return [
-        (each.field, each.reason.removeprefix("FieldValue")) for each in causes_of_new(stored(data))
+        (each.field, each.reason.removeprefix("FieldValue"))
+        for each in validate_object_create(stored_object(data))
     ]

@@ -4,8 +4,8 @@ import pytest
 
 from wavetank.model.api.devices import ResourceClaim
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, Unread
-from wavetank.model.api.status_validation import status_refused
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
+from wavetank.model.api.status_validation import validate_status_update
 
 POD = {"resource": "pods", "name": "a", "uid": "1"}
 ALLOCATED = {"allocation": {"devices": {"results": [{"device": "d0"}]}}}
@@ -26,5 +26,5 @@ RESERVED = ALLOCATED | {"reservedFor": [POD]}
 )
 def test_status_update_of_a_claim(old, new, deleted_at, fields):
     metadata = ObjectMeta("gpu", deletion_timestamp=deleted_at)
-    claims = (ResourceClaim(metadata, status=Unread(freeze(each))) for each in (old, new))
-    assert [each.field for each in status_refused(*claims, of_jobs=True)] == fields
+    claims = (ResourceClaim(metadata, status=UntypedStruct(freeze(each))) for each in (old, new))
+    assert [each.field for each in validate_status_update(*claims, of_jobs=True)] == fields

@@ -13,16 +13,22 @@ from attrs import evolve
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
-from wavetank.model.api.codec import Undecodable, decode, encode, filled, unread
+from wavetank.model.api.codec import (
+    Undecodable,
+    decode,
+    encode,
+    uninterpreted_field_paths,
+    with_explicit_defaults,
+)
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_mapping import ABSENT, freeze, thaw
-from wavetank.model.api.kind_table import KINDS, ROWS
+from wavetank.model.api.kind_table import KIND_TABLE, KINDS
 from wavetank.model.api.kinds import find_kind
 from wavetank.model.api.meta import ObjectMeta, with_condition
-from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
-from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, with_ready
+from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
+from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, with_ready_condition
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time, parse_time
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
@@ -37,7 +43,7 @@ def canonical(data: Any) -> str:
     return json.dumps(data, sort_keys=True)
 
 
-def comes_back(data: dict[str, Any]) -> Any:
+def assert_round_trips(data: dict[str, Any]) -> Any:
     """The object of the data, which is written as it was read, and is a good value."""
     obj = decode_object(data)
     assert canonical(encode_object(obj)) == canonical(data)
@@ -48,8 +54,8 @@ def comes_back(data: dict[str, Any]) -> Any:
 
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda each: each["kind"])
 def test_an_object_of_each_kind_is_written_as_it_was_read(sample: dict[str, Any]) -> None:
-    obj = comes_back(sample)
-    assert decode_object(encode_object(as_stored(obj))) == as_stored(obj)
+    obj = assert_round_trips(sample)
+    assert decode_object(encode_object(prepare_for_storage(obj))) == prepare_for_storage(obj)
 
 
 def test_there_is_a_sample_of_every_kind() -> None:
@@ -74,30 +80,30 @@ LEAVES: dict[str, st.SearchStrategy[Any]] = {
 }
 
 
-def of_type(type_: str, depth: int) -> st.SearchStrategy[Any]:
+def json_of_type(type_: str, depth: int) -> st.SearchStrategy[Any]:
     """JSON of a type of the tables."""
     if type_ in LEAVES:
         return LEAVES[type_]
     if type_.startswith("[]"):
-        return st.lists(of_type(type_[2:], depth), max_size=2)
+        return st.lists(json_of_type(type_[2:], depth), max_size=2)
     if type_.startswith("{}"):
-        return st.dictionaries(NAMES, of_type(type_[2:], depth), max_size=2)
-    return of_struct(type_, depth - 1)
+        return st.dictionaries(NAMES, json_of_type(type_[2:], depth), max_size=2)
+    return json_of_struct(type_, depth - 1)
 
 
-def of_struct(name: str, depth: int) -> st.SearchStrategy[dict[str, Any]]:
+def json_of_struct(name: str, depth: int) -> st.SearchStrategy[dict[str, Any]]:
     """JSON of a struct: what has to be there, and some of what may be; null now and then."""
 
     @st.composite
     def draw_struct(draw: st.DrawFn) -> dict[str, Any]:
         found = {}
-        for key, field in openapi.struct(name).items():
+        for key, field in openapi.struct_fields(name).items():
             if key in ("apiVersion", "kind"):
                 continue
             wanted = field.required or (depth > 0 and draw(st.integers(0, 3)) == 0)
             if wanted:
                 null = not field.required and draw(st.integers(0, 9)) == 0
-                found[key] = None if null else draw(of_type(field.type, depth))
+                found[key] = None if null else draw(json_of_type(field.type, depth))
         return found
 
     return draw_struct()
@@ -105,11 +111,11 @@ def of_struct(name: str, depth: int) -> st.SearchStrategy[dict[str, Any]]:
 
 @st.composite
 def objects(draw: st.DrawFn) -> dict[str, Any]:
-    row = draw(st.sampled_from(ROWS))
+    row = draw(st.sampled_from(KIND_TABLE))
     api_version = draw(st.sampled_from((row.api_version, *row.served)))
-    name = openapi.struct_of(api_version, row.kind)
+    name = openapi.struct_name_of(api_version, row.kind)
     assert name is not None
-    data = draw(of_struct(name, 5))
+    data = draw(json_of_struct(name, 5))
     if data.get("metadata") is None:
         data["metadata"] = {}
     return {"apiVersion": api_version, "kind": row.kind, **data}
@@ -120,7 +126,7 @@ def objects(draw: st.DrawFn) -> dict[str, Any]:
 @given(objects())
 def test_any_object_of_the_published_schema_is_written_as_it_was_read(data: dict[str, Any]) -> None:
     try:
-        comes_back(data)
+        assert_round_trips(data)
     except Undecodable as error:
         assert error.reason == "FieldValueRequired", error
 
@@ -128,7 +134,7 @@ def test_any_object_of_the_published_schema_is_written_as_it_was_read(data: dict
 # -- recorded answers of a real API server ---------------------------------------------------------
 
 
-def recorded() -> Iterator[tuple[dict[str, Any], Any]]:
+def recorded_objects() -> Iterator[tuple[dict[str, Any], Any]]:
     """All objects in the recording, with their row where only their list says the kind."""
     for line in gzip.decompress(RECORDED.read_bytes()).decode().splitlines():
         for step in json.loads(line)["steps"]:
@@ -150,10 +156,10 @@ def recorded() -> Iterator[tuple[dict[str, Any], Any]]:
 
 
 @pytest.mark.slow
-@needs(RECORDED)
+@skip_unless_exists(RECORDED)
 def test_every_recorded_object_is_written_as_it_was_read() -> None:
     count = 0
-    for data, row in recorded():
+    for data, row in recorded_objects():
         obj = decode_object(data, row=row)
         written = encode_object(obj)
         if row is not None:
@@ -166,7 +172,7 @@ def test_every_recorded_object_is_written_as_it_was_read() -> None:
 # -- one by one -----------------------------------------------------------------------------------
 
 
-def test_absent_null_and_empty_are_three_things() -> None:
+def test_absent_null_and_empty_are_distinct() -> None:
     for data in ({}, {"labels": None}, {"labels": {}}):
         meta = decode(ObjectMeta, data)
         assert dict(meta.labels) == {}
@@ -179,11 +185,15 @@ def test_a_default_that_is_left_out_stays_out_until_the_server_fills_it_in() -> 
     assert spec.replicas == 1
     assert spec.rest["replicas"] is ABSENT
     assert "replicas" not in encode(spec)
-    assert encode(filled(spec))["replicas"] == 1
-    assert filled(filled(spec)) is not spec and filled(filled(spec)) == filled(spec)
+    assert encode(with_explicit_defaults(spec))["replicas"] == 1
+    assert with_explicit_defaults(
+        with_explicit_defaults(spec)
+    ) is not spec and with_explicit_defaults(
+        with_explicit_defaults(spec)
+    ) == with_explicit_defaults(spec)
 
 
-def test_an_object_made_in_the_model_says_all_its_defaults() -> None:
+def test_object_created_in_the_model_encodes_all_its_defaults() -> None:
     pod = Pod(ObjectMeta("p"), PodSpec((Container("c", "web:1"),)))
     (container,) = encode_object(pod)["spec"]["containers"]
     assert container == {
@@ -198,7 +208,7 @@ def test_an_object_made_in_the_model_says_all_its_defaults() -> None:
     assert decode_object(encode_object(pod)) == pod
 
 
-def test_what_was_changed_is_written_and_not_what_was_once_said() -> None:
+def test_changed_field_is_encoded_with_its_new_value() -> None:
     data = {"name": "c", "image": "a:1", "resources": {"requests": {"cpu": "0.5"}}}
     container = decode(Container, data)
     assert encode(container)["resources"] == {"requests": {"cpu": "0.5"}}
@@ -209,25 +219,25 @@ def test_what_was_changed_is_written_and_not_what_was_once_said() -> None:
     assert encode(evolve(said, replicas=2))["replicas"] == 2
 
 
-def test_what_is_not_read_is_carried_and_can_be_listed() -> None:
+def test_unmodelled_fields_are_preserved_and_can_be_listed() -> None:
     data = {"name": "c", "env": [{"name": "A", "value": "1"}], "tty": True}
     container = decode(Container, data)
     assert thaw(container.rest["env"]) == data["env"]
-    assert sorted(unread(container)) == ["env", "tty"]
+    assert sorted(uninterpreted_field_paths(container)) == ["env", "tty"]
 
 
-def test_true_is_not_one_and_one_is_not_a_fraction() -> None:
+def test_bool_int_and_float_stay_distinct() -> None:
     for value in (1, True, 1.0, None, [], {}, ""):
         data = {"x": value}
         assert canonical(thaw(freeze(data))) == canonical(data)
 
 
 def test_conditions_are_a_list_with_helpers() -> None:
-    status = with_ready(PodStatus(), False, None)
+    status = with_ready_condition(PodStatus(), False, None)
     assert (status.ready, status.ready_since) == (False, None)
-    ready = with_ready(status, True, 7)
+    ready = with_ready_condition(status, True, 7)
     assert (ready.ready, ready.ready_since) == (True, 7)
-    assert with_ready(ready, True, 7) is ready
+    assert with_ready_condition(ready, True, 7) is ready
     assert encode(ready)["conditions"] == [
         {"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:00:07Z"}
     ]
@@ -246,7 +256,7 @@ def test_conditions_are_a_list_with_helpers() -> None:
         (Container, {"resources": {"limits": {"cpu": "x"}}}, "resources.limits.cpu", "Invalid"),
     ],
 )
-def test_what_is_no_object_says_where_and_why(
+def test_decode_error_gives_the_path_and_reason(
     cls: type[Any], data: Any, path: str, reason: str
 ) -> None:
     with pytest.raises(Undecodable) as caught:

@@ -4,7 +4,7 @@ import pytest
 
 from wavetank.model.api.batch import JobSpec, JobStatus
 from wavetank.model.api.meta import Condition
-from wavetank.model.api.status_validation import status_refused
+from wavetank.model.api.status_validation import validate_status_update
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.evolve import evolve
 
@@ -18,5 +18,5 @@ def test_start_time_of_an_unsuspended_job_changes_only_on_resume(was, now, is_re
         status = JobStatus(conditions=(Condition("Suspended", suspended),), start_time=start)
         return evolve(batch_job(JobSpec(1, 1)), status=status)
 
-    causes = status_refused(job(was, 10), job(now, 20), of_jobs=True)
+    causes = validate_status_update(job(was, 10), job(now, 20), of_jobs=True)
     assert len(list(causes)) == is_refused

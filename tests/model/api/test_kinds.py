@@ -7,50 +7,50 @@ import pytest
 
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.kind_table import KINDS, ROWS, Kind
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.kind_table import KIND_TABLE, KINDS, Kind
 from wavetank.model.api.kinds import (
-    defined_kinds,
     find_kind,
-    kind_named,
+    kind_by_name,
+    kinds_from_crd,
     owner_of,
-    owners_kind,
+    owner_reference_kind,
     store_key,
     store_key_of,
 )
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.api.schema import openapi
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.frozen_map import FrozenMap
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.kind)
+@pytest.mark.parametrize("row", KIND_TABLE, ids=lambda row: row.kind)
 def test_each_row_fits_its_class_and_the_published_schema(row: Kind) -> None:
     fields = attrs.fields_dict(row.cls)
     assert next(iter(fields)) == "metadata" and "rest" in fields
     assert ("status" in fields) == row.has_status
     assert all(owner in KINDS for owner in row.owners)
     for api_version in (row.api_version, *row.served):
-        assert openapi.struct_of(api_version, row.kind) is not None
+        assert openapi.struct_name_of(api_version, row.kind) is not None
         assert find_kind(api_version, row.kind) is row
     for api_version in row.gone:
         assert find_kind(api_version, row.kind) is row
-        assert openapi.struct_of(api_version, row.kind) is None
+        assert openapi.struct_name_of(api_version, row.kind) is None
 
 
-@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.kind)
-def test_the_attributes_that_never_change_exist(row: Kind) -> None:
+@pytest.mark.parametrize("row", KIND_TABLE, ids=lambda row: row.kind)
+def test_immutable_attributes_exist(row: Kind) -> None:
     obj = row.cls(ObjectMeta("x"))
     for path in row.immutable:
         at = obj
         for name in path.split("."):
             at = getattr(at, name)
-    assert as_stored(as_stored(obj)) == as_stored(obj)
-    assert as_stored(as_stored(obj)) is not None
+    assert prepare_for_storage(prepare_for_storage(obj)) == prepare_for_storage(obj)
+    assert prepare_for_storage(prepare_for_storage(obj)) is not None
 
 
-def test_plurals_are_those_of_the_addresses() -> None:
+def test_store_keys_use_the_resource_plural() -> None:
     assert store_key("Ingress", "default/web") == "/registry/ingresses/default/web"
     assert store_key("StorageClass", "fast") == "/registry/storageclasses/fast"
     assert store_key("Pod", "default/web-1") == "/registry/pods/default/web-1"
@@ -79,31 +79,31 @@ DEFINITION = {
 }
 
 
-def test_a_definition_is_a_row_of_its_own() -> None:
+def test_crd_defines_its_own_kind_row() -> None:
     definition: CustomResourceDefinition = decode_object(DEFINITION)
-    ((key, row),) = defined_kinds(definition)
+    ((key, row),) = kinds_from_crd(definition)
     assert key == ("example.com/v1", "Mouse")
     assert (row.plural, row.namespaced, row.has_status) == ("mice", False, True)
     data = {"apiVersion": "example.com/v1", "kind": "Mouse", "metadata": {"name": "m"}}
-    assert decode_object(data, dict(defined_kinds(definition))).kind == "Mouse.example.com"
+    assert decode_object(data, dict(kinds_from_crd(definition))).kind == "Mouse.example.com"
 
 
-def test_an_owner_says_its_group_and_version() -> None:
+def test_owner_reference_has_its_group_and_version() -> None:
     owner = owner_of(Deployment(ObjectMeta("web", uid="u")))
     assert (owner.api_version, owner.kind, owner.controller) == ("apps/v1", "Deployment", True)
-    assert owners_kind(owner) == "Deployment"
+    assert owner_reference_kind(owner) == "Deployment"
     mouse = CustomResource("Mouse", ObjectMeta("m"), api_version="example.com/v1")
-    assert owners_kind(owner_of(mouse)) == mouse.kind == "Mouse.example.com"
+    assert owner_reference_kind(owner_of(mouse)) == mouse.kind == "Mouse.example.com"
 
 
-def test_a_kind_that_nobody_has_defined_has_a_row_as_well() -> None:
-    row = kind_named("Website")
+def test_undefined_kind_gets_a_default_row() -> None:
+    row = kind_by_name("Website")
     assert (row.plural, row.namespaced, row.has_status) == ("websites", True, True)
 
 
-def test_what_a_server_says_itself_is_not_stored() -> None:
-    rest: Rest = FrozenMap({"resourceVersion": "7", "selfLink": "/x", "managedFields": ()})
+def test_server_populated_fields_are_not_stored() -> None:
+    rest: UntypedFields = FrozenMap({"resourceVersion": "7", "selfLink": "/x", "managedFields": ()})
     sent = ConfigMap(ObjectMeta("a", rest=rest), rest=FrozenMap({"apiVersion": "v1"}))
-    kept = as_stored(sent)
+    kept = prepare_for_storage(sent)
     assert list(kept.metadata.rest) == ["managedFields"]
     assert not kept.rest

@@ -6,8 +6,17 @@ from typing import Any
 
 import pytest
 
-from tests.model.api.examples import JOB, POD, POD_1, SERVICE, WEB, causes, put, stored
-from wavetank.model.api.kinds import defined_kinds
+from tests.model.api.examples import (
+    JOB,
+    POD,
+    POD_1,
+    SERVICE,
+    WEB,
+    stored_object,
+    validation_causes,
+    with_value_at,
+)
+from wavetank.model.api.kinds import kinds_from_crd
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.api.schema import openapi
 
@@ -74,11 +83,11 @@ GOOD = [CLAIM, VOLUME, CRON, AGENT, DATABASE, INGRESS, QUOTA, LIMITS, SECRET, UR
 
 
 @pytest.mark.parametrize("data", GOOD, ids=lambda data: data["kind"])
-def test_what_is_good_of_the_others_has_no_causes(data: Any) -> None:
-    assert causes(data) == []
+def test_valid_objects_of_other_kinds_have_no_causes(data: Any) -> None:
+    assert validation_causes(data) == []
 
 
-def at_once(name: str, value: Any) -> dict[str, Any]:
+def daemon_update_strategy(name: str, value: Any) -> dict[str, Any]:
     """A DaemonSet's way to replace its pods, with one of its two bounds."""
     return {"type": "RollingUpdate", "rollingUpdate": {name: value}}
 
@@ -139,7 +148,7 @@ CARRIED: list[tuple[Any, str, Any, str, str]] = [
     (
         AGENT,
         "spec.updateStrategy",
-        at_once("maxUnavailable", 0),
+        daemon_update_strategy("maxUnavailable", 0),
         "spec.updateStrategy.rollingUpdate.maxUnavailable",
         "Required",
     ),
@@ -174,18 +183,18 @@ CARRIED: list[tuple[Any, str, Any, str, str]] = [
 
 
 @pytest.mark.parametrize(("data", "path", "value", "field", "reason"), CARRIED)
-def test_what_is_wrong_in_it_is_told(
+def test_invalid_passthrough_field_is_reported(
     data: Any, path: str, value: Any, field: str, reason: str
 ) -> None:
-    assert (field, reason) in causes(put(data, path, value))
+    assert (field, reason) in validation_causes(with_value_at(data, path, value))
 
 
 # -- defaults -------------------------------------------------------------------------------------
 
 
-def test_what_nobody_reads_has_its_defaults_too() -> None:
+def test_passthrough_fields_get_their_defaults() -> None:
     def said(path: str, value: Any, data: Any = POD) -> Any:
-        found = encode_object(stored(put(data, path, value)))
+        found = encode_object(stored_object(with_value_at(data, path, value)))
         for key in path.split("."):
             found = found[int(key)] if key.isdecimal() else found[key]
         return found
@@ -206,31 +215,31 @@ def test_what_nobody_reads_has_its_defaults_too() -> None:
         "successThreshold": 1,
         "failureThreshold": 3,
     }
-    assert said("spec.updateStrategy", at_once("maxSurge", 1), AGENT) == {
+    assert said("spec.updateStrategy", daemon_update_strategy("maxSurge", 1), AGENT) == {
         "type": "RollingUpdate",
         "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 1},
     }
     assert said("spec.type", "NodePort", SERVICE) == "NodePort"
-    ports = encode_object(stored(put(SERVICE, "spec.type", "NodePort")))["spec"]
+    ports = encode_object(stored_object(with_value_at(SERVICE, "spec.type", "NodePort")))["spec"]
     assert (ports["internalTrafficPolicy"], ports["externalTrafficPolicy"]) == ("Cluster",) * 2
-    bounds = encode_object(stored(LIMITS))["spec"]["limits"][0]
+    bounds = encode_object(stored_object(LIMITS))["spec"]["limits"][0]
     assert bounds["default"] == bounds["defaultRequest"] == {"cpu": "2"}
 
 
-def test_on_the_nodes_network_what_is_listened_on_is_a_port_of_the_node() -> None:
-    listening = put(POD, f"{POD_1}.ports", [{"containerPort": 80}])
-    assert stored(listening).spec.containers[0].ports[0].host_port == 0
-    pod = stored(put(listening, "spec.hostNetwork", True))
+def test_host_network_defaults_host_port_to_container_port() -> None:
+    listening = with_value_at(POD, f"{POD_1}.ports", [{"containerPort": 80}])
+    assert stored_object(listening).spec.containers[0].ports[0].host_port == 0
+    pod = stored_object(with_value_at(listening, "spec.hostNetwork", True))
     assert pod.spec.containers[0].ports[0].host_port == 80
 
 
-def test_a_secret_given_as_text_is_kept_as_data() -> None:
-    secret = stored({**SECRET, "data": {"a": "YQ=="}, "stringData": {"b": "b"}})
+def test_secret_string_data_is_stored_as_data() -> None:
+    secret = stored_object({**SECRET, "data": {"a": "YQ=="}, "stringData": {"b": "b"}})
     assert dict(secret.data) == {"a": "YQ==", "b": "Yg=="}
     assert "stringData" not in encode_object(secret)
 
 
-def test_an_autoscaler_of_the_first_version_is_kept_in_the_second() -> None:
+def test_hpa_v1_is_stored_as_v2() -> None:
     scaler = {
         "apiVersion": "autoscaling/v1",
         "kind": "HorizontalPodAutoscaler",
@@ -239,22 +248,28 @@ def test_an_autoscaler_of_the_first_version_is_kept_in_the_second() -> None:
     }
     for given, percent in ((None, 80), (60, 60)):
         data = (
-            scaler if given is None else put(scaler, "spec.targetCPUUtilizationPercentage", given)
+            scaler
+            if given is None
+            else with_value_at(scaler, "spec.targetCPUUtilizationPercentage", given)
         )
-        kept = encode_object(stored(data))
+        kept = encode_object(stored_object(data))
         assert kept["apiVersion"] == "autoscaling/v2"
         assert kept["spec"]["metrics"][0]["resource"]["target"]["averageUtilization"] == percent
-        assert not list(openapi.check(kept, "autoscaling/v2/HorizontalPodAutoscaler"))
+        assert not list(
+            openapi.validate_against_openapi(kept, "autoscaling/v2/HorizontalPodAutoscaler")
+        )
 
 
-def test_a_namespace_is_named_by_a_label_and_a_lease_holds_as_long_as_it_says() -> None:
-    namespace = stored({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}})
+def test_namespace_gets_its_name_label_and_lease_no_default_duration() -> None:
+    namespace = stored_object(
+        {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "shop"}}
+    )
     assert dict(namespace.metadata.labels) == {"kubernetes.io/metadata.name": "shop"}
     lease = {"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "x"}}
-    assert stored(lease).spec.lease_duration_seconds is None
+    assert stored_object(lease).spec.lease_duration_seconds is None
 
 
-def test_a_custom_resource_may_say_anything_its_definition_lets_it() -> None:
+def test_custom_resource_round_trips_any_field_its_crd_allows() -> None:
     definition = {
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
@@ -266,7 +281,7 @@ def test_a_custom_resource_may_say_anything_its_definition_lets_it() -> None:
             "versions": [{"name": "v1", "served": True, "storage": True}],
         },
     }
-    defined = dict(defined_kinds(decode_object(definition)))
+    defined = dict(kinds_from_crd(decode_object(definition)))
     data = {
         "apiVersion": "fleet.example.org/v1",
         "kind": "Node",

@@ -8,11 +8,11 @@ from hypothesis import strategies as st
 
 from wavetank.invariants.feasibility import problem
 from wavetank.model.api.pod import Container, PodSpec, ResourceRequirements
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.frozen_map import FrozenMap
 
 
-def asking(cpu: int, restart_policy: str = "") -> Container:
+def container_requesting(cpu: int, restart_policy: str = "") -> Container:
     asked = ResourceRequirements(FrozenMap({"cpu": cpu}))
     return Container(image="x:1", resources=asked, restart_policy=restart_policy)
 
@@ -23,23 +23,46 @@ SIDECAR = "Always"
 @pytest.mark.parametrize(
     ("spec", "cpu"),
     [
-        (PodSpec((asking(100),)), 100),
-        (PodSpec((asking(100), asking(50))), 150),
-        (PodSpec((asking(100),), init_containers=(asking(70),)), 100),
-        (PodSpec((asking(100),), init_containers=(asking(300),)), 300),
-        (PodSpec((asking(100),), init_containers=(asking(30, SIDECAR),)), 130),
-        (PodSpec((asking(100),), init_containers=(asking(30, SIDECAR), asking(300))), 330),
-        (PodSpec((asking(100),), init_containers=(asking(300), asking(30, SIDECAR))), 300),
-        (PodSpec((asking(100),), resources=ResourceRequirements(FrozenMap({"cpu": 500}))), 500),
-        (PodSpec((asking(100),), overhead=FrozenMap({"cpu": 5})), 105),
+        (PodSpec((container_requesting(100),)), 100),
+        (PodSpec((container_requesting(100), container_requesting(50))), 150),
+        (PodSpec((container_requesting(100),), init_containers=(container_requesting(70),)), 100),
+        (PodSpec((container_requesting(100),), init_containers=(container_requesting(300),)), 300),
+        (
+            PodSpec(
+                (container_requesting(100),), init_containers=(container_requesting(30, SIDECAR),)
+            ),
+            130,
+        ),
+        (
+            PodSpec(
+                (container_requesting(100),),
+                init_containers=(container_requesting(30, SIDECAR), container_requesting(300)),
+            ),
+            330,
+        ),
+        (
+            PodSpec(
+                (container_requesting(100),),
+                init_containers=(container_requesting(300), container_requesting(30, SIDECAR)),
+            ),
+            300,
+        ),
+        (
+            PodSpec(
+                (container_requesting(100),),
+                resources=ResourceRequirements(FrozenMap({"cpu": 500})),
+            ),
+            500,
+        ),
+        (PodSpec((container_requesting(100),), overhead=FrozenMap({"cpu": 5})), 105),
     ],
 )
-def test_what_a_pod_requests(spec: PodSpec, cpu: int) -> None:
-    assert dict(requests_of(spec)) == {"cpu": cpu}
+def test_effective_pod_requests(spec: PodSpec, cpu: int) -> None:
+    assert dict(effective_requests(spec)) == {"cpu": cpu}
 
 
 CONTAINERS = st.lists(
-    st.builds(asking, st.integers(0, 9), st.sampled_from(["", SIDECAR])), max_size=3
+    st.builds(container_requesting, st.integers(0, 9), st.sampled_from(["", SIDECAR])), max_size=3
 ).map(tuple)
 
 
@@ -56,6 +79,8 @@ def test_the_independent_checker_counts_the_same(
         resources=None if whole is None else ResourceRequirements(FrozenMap({"cpu": whole})),
         overhead=FrozenMap({"cpu": overhead}),
     )
-    ours = {name: n for name, n in requests_of(spec).items() if n}
-    theirs = {name: n for name, n in problem.requests_of(spec).items() if n and name != "pods"}
+    ours = {name: n for name, n in effective_requests(spec).items() if n}
+    theirs = {
+        name: n for name, n in problem.effective_requests(spec).items() if n and name != "pods"
+    }
     assert ours == theirs

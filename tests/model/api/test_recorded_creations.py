@@ -11,14 +11,14 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
-from wavetank.model.api.kinds import causes_of_new, find_kind
-from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
+from wavetank.model.api.kinds import find_kind, validate_object_create
+from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
 
 RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
-pytestmark = needs(RECORDED)
+pytestmark = skip_unless_exists(RECORDED)
 
 OTHERS = {
     "Deployment.spec.template.metadata.creationTimestamp": "null is no longer written",
@@ -40,7 +40,7 @@ OTHERS = {
 """Fields that the answers have and that are neither defaults nor validation."""
 
 
-def creations() -> Iterator[tuple[Any, dict[str, Any]]]:
+def recorded_creations() -> Iterator[tuple[Any, dict[str, Any]]]:
     """(the object as we would store it, the answer) of every creation of a kind."""
     for line in gzip.decompress(RECORDED.read_bytes()).decode().splitlines():
         for step in json.loads(line)["steps"]:
@@ -53,7 +53,7 @@ def creations() -> Iterator[tuple[Any, dict[str, Any]]]:
             obj = row.new(decode_object(body))
             namespace = "ns" if row.namespaced else ""
             obj = evolve(obj, metadata=evolve(obj.metadata, namespace=namespace))
-            yield as_stored(obj), step["response"]
+            yield prepare_for_storage(obj), step["response"]
 
 
 def differences(ours: Any, real: Any, path: str) -> Iterator[str]:
@@ -72,10 +72,10 @@ def differences(ours: Any, real: Any, path: str) -> Iterator[str]:
 
 
 @pytest.mark.slow
-def test_what_is_created_has_the_defaults_that_the_real_one_has() -> None:
+def test_defaults_match_the_real_api_server() -> None:
     found: Counter[str] = Counter()
     count = 0
-    for obj, answer in creations():
+    for obj, answer in recorded_creations():
         if answer["code"] != 201:
             continue
         count += 1
@@ -87,10 +87,10 @@ def test_what_is_created_has_the_defaults_that_the_real_one_has() -> None:
 
 
 @pytest.mark.slow
-def test_what_is_refused_is_refused_for_the_same_causes_and_the_rest_is_taken() -> None:
+def test_validation_causes_match_the_real_api_server() -> None:
     agreed = 0
-    for obj, answer in creations():
-        ours = sorted((cause.field, cause.reason) for cause in causes_of_new(obj))
+    for obj, answer in recorded_creations():
+        ours = sorted((cause.field, cause.reason) for cause in validate_object_create(obj))
         if answer["code"] == 201:
             assert not ours
             agreed += 1

@@ -9,7 +9,17 @@ from typing import Any
 
 import pytest
 
-from tests.model.api.examples import BUDGET, JOB, POD, POD_1, SERVICE, WEB, causes, put, stored
+from tests.model.api.examples import (
+    BUDGET,
+    JOB,
+    POD,
+    POD_1,
+    SERVICE,
+    WEB,
+    stored_object,
+    validation_causes,
+    with_value_at,
+)
 from tests.model.api.test_passthrough_fields import (
     AGENT,
     CLAIM,
@@ -21,17 +31,17 @@ from tests.model.api.test_passthrough_fields import (
     URGENT,
     VOLUME,
 )
-from wavetank.model.api.kinds import causes_of_change
+from wavetank.model.api.kinds import validate_object_update
 
 C = "spec.containers[0]"
-SIDE = put(POD, "spec.initContainers", [{"name": "i", "image": "i"}])
+SIDE = with_value_at(POD, "spec.initContainers", [{"name": "i", "image": "i"}])
 SCALER = {
     "apiVersion": "autoscaling/v2",
     "kind": "HorizontalPodAutoscaler",
     "metadata": {"name": "web"},
     "spec": {"scaleTargetRef": {"kind": "Deployment", "name": "web"}, "maxReplicas": 3},
 }
-INDEXED = put(put(JOB, "spec.completionMode", "Indexed"), "spec.completions", 2)
+INDEXED = with_value_at(with_value_at(JOB, "spec.completionMode", "Indexed"), "spec.completions", 2)
 CLASS = {
     "apiVersion": "storage.k8s.io/v1",
     "kind": "StorageClass",
@@ -294,7 +304,7 @@ OF_OTHERS: list[Case] = [
     (SERVICE, "spec.ipFamilyPolicy", "Dual", "spec.ipFamilyPolicy", "NotSupported"),
     (SERVICE, "spec.clusterIPs", ["10.0.0.9"], "spec.clusterIPs", "Invalid"),
     (
-        put(SERVICE, "spec.clusterIP", "10.0.0.9"),
+        with_value_at(SERVICE, "spec.clusterIP", "10.0.0.9"),
         "spec.clusterIPs",
         ["10.0.0.9", "10.0.0.8"],
         "spec.clusterIPs",
@@ -331,11 +341,13 @@ OF_OTHERS: list[Case] = [
 @pytest.mark.parametrize(
     ("data", "path", "value", "field", "reason"), OF_PODS + OF_WORKLOADS + OF_OTHERS
 )
-def test_it_is_refused(data: Any, path: str, value: Any, field: str, reason: str) -> None:
-    assert (field, reason) in causes(put(data, path, value))
+def test_invalid_object_is_rejected_with_field_and_reason(
+    data: Any, path: str, value: Any, field: str, reason: str
+) -> None:
+    assert (field, reason) in validation_causes(with_value_at(data, path, value))
 
 
-BOUND = put(CLAIM, "status", {"phase": "Bound"})
+BOUND = with_value_at(CLAIM, "status", {"phase": "Bound"})
 
 CHANGES: list[Case] = [
     (DATABASE, "spec.serviceName", "other", "spec", "Forbidden"),
@@ -354,28 +366,36 @@ CHANGES: list[Case] = [
     (URGENT, "value", 5, "value", "Forbidden"),
     (POD, "spec.activeDeadlineSeconds", 5, "", ""),
     (
-        put(POD, "spec.activeDeadlineSeconds", 5),
+        with_value_at(POD, "spec.activeDeadlineSeconds", 5),
         "spec.activeDeadlineSeconds",
         9,
         "spec.activeDeadlineSeconds",
         "Invalid",
     ),
     (
-        put(POD, "spec.tolerations", [{"key": "a", "operator": "Exists"}]),
+        with_value_at(POD, "spec.tolerations", [{"key": "a", "operator": "Exists"}]),
         "spec.tolerations",
         None,
         "spec.tolerations",
         "Forbidden",
     ),
     (POD, "spec.schedulingGates", [{"name": "a"}], "spec.schedulingGates[0].name", "Forbidden"),
-    (put(POD, "spec.schedulingGates", [{"name": "a"}]), "spec.schedulingGates", None, "", ""),
+    (
+        with_value_at(POD, "spec.schedulingGates", [{"name": "a"}]),
+        "spec.schedulingGates",
+        None,
+        "",
+        "",
+    ),
 ]
 
 
 @pytest.mark.parametrize(("data", "path", "value", "field", "reason"), CHANGES)
-def test_it_may_become_another_or_not(
+def test_update_is_accepted_or_rejected_with_field_and_reason(
     data: Any, path: str, value: Any, field: str, reason: str
 ) -> None:
-    found = causes_of_change(stored(data), stored(put(data, path, value)))
-    told = [(cause.field, cause.reason.removeprefix("FieldValue")) for cause in found]
-    assert told == ([(field, reason)] if field else [])
+    found = validate_object_update(
+        stored_object(data), stored_object(with_value_at(data, path, value))
+    )
+    reported = [(cause.field, cause.reason.removeprefix("FieldValue")) for cause in found]
+    assert reported == ([(field, reason)] if field else [])

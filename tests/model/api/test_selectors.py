@@ -10,11 +10,11 @@ from wavetank.model.api.selectors import (
     Requirement,
     Taint,
     Toleration,
+    find_untolerated_taint,
     matches,
+    matches_requirement,
     node_affinity_matches,
-    satisfies,
     tolerates,
-    untolerated,
 )
 from wavetank.model.frozen_map import FrozenMap
 
@@ -36,8 +36,8 @@ LABELS = {"app": "web", "tier": "3"}
         (Requirement("app", "Gt", ("2",)), False),
     ],
 )
-def test_requirements(requirement: Requirement, expected: bool) -> None:
-    assert satisfies(requirement, LABELS) is expected
+def test_selector_requirements_match_labels(requirement: Requirement, expected: bool) -> None:
+    assert matches_requirement(requirement, LABELS) is expected
 
 
 def test_no_selector_selects_nothing_and_an_empty_one_everything() -> None:
@@ -66,10 +66,10 @@ def test_node_affinity_is_the_selector_and_one_of_the_terms() -> None:
         (Toleration(""), False),
     ],
 )
-def test_tolerations(toleration: Toleration, expected: bool) -> None:
+def test_toleration_matches_taint(toleration: Toleration, expected: bool) -> None:
     assert tolerates(toleration, Taint("gpu", "yes")) is expected
 
 
-def test_preferring_not_to_is_no_refusal() -> None:
-    assert untolerated((Taint("slow", effect="PreferNoSchedule"),), ()) is None
-    assert untolerated((Taint("gpu"),), ()) == Taint("gpu")
+def test_prefer_no_schedule_taint_needs_no_toleration() -> None:
+    assert find_untolerated_taint((Taint("slow", effect="PreferNoSchedule"),), ()) is None
+    assert find_untolerated_taint((Taint("gpu"),), ()) == Taint("gpu")

@@ -13,7 +13,11 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import Deployment, DeploymentSpec
-from wavetank.model.apiserver.atomic_runner import Handled, ask_itself, handle
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    handle_atomically,
+    run_local_effects,
+)
 from wavetank.model.apiserver.requests import (
     Bind,
     Create,
@@ -23,13 +27,13 @@ from wavetank.model.apiserver.requests import (
     Update,
     UpdateStatus,
 )
-from wavetank.model.apiserver.server import handler
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import fill
+from wavetank.model.apiserver.server import handle_basic_request
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import init_watch_cache
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Txn
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.program import Finished, begin, resume
+from wavetank.model.program import FinishedProgram, resume_program, start_program
 
 WEB = FrozenMap({"app": "web"})
 SPEC = PodSpec((Container("web", "web:1"),))
@@ -39,10 +43,12 @@ class Server:
     """A server over an atomic store, for tests: ``ask`` handles one request."""
 
     def __init__(self) -> None:
-        self.store, self.mint, self.now = Store(), Mint(), 0
+        self.store, self.mint, self.now = Store(), IdGenerator(), 0
 
     def ask(self, request: object) -> Response:
-        self.store, self.mint, response = handle(self.store, self.mint, request, self.now)
+        self.store, self.mint, response = handle_atomically(
+            self.store, self.mint, request, self.now
+        )
         return response
 
     def pod(self, name: str = "web-1", node_name: str = "", **metadata: object) -> Pod:
@@ -69,13 +75,13 @@ def test_a_created_object_has_a_uid_a_generation_and_the_stores_revision(server:
     assert response.obj.metadata.generation == 1
 
 
-def test_a_name_can_be_taken_once(server: Server) -> None:
+def test_duplicate_name_is_already_exists(server: Server) -> None:
     server.pod()
     response = server.ask(Create(Pod(ObjectMeta("web-1"), SPEC)))
     assert (response.code, response.reason) == (409, "AlreadyExists")
 
 
-def test_a_name_made_by_the_server_is_never_given_twice(server: Server) -> None:
+def test_generated_names_are_unique(server: Server) -> None:
     first = server.pod("", generate_name="web-")
     server.ask(Delete("Pod", key_of(first)))
     second = server.pod("", generate_name="web-")
@@ -115,7 +121,7 @@ def test_the_generation_grows_with_the_spec_and_with_nothing_else(server: Server
     assert generations == [1, 1, 2]
 
 
-def test_spec_and_status_are_written_apart(server: Server) -> None:
+def test_spec_and_status_are_updated_separately(server: Server) -> None:
     obj = server.ask(Create(deployment())).obj
     both = evolve(obj, spec=deployment(5).spec, status=evolve(obj.status, replicas=2))
     assert server.ask(UpdateStatus(both)).obj.spec.replicas == 3
@@ -147,7 +153,7 @@ def test_the_grace_period_can_only_be_shortened(server: Server) -> None:
 
 
 @pytest.mark.parametrize("phase", ["Succeeded", "Failed"])
-def test_a_pod_at_its_end_goes_at_once(server: Server, phase: str) -> None:
+def test_terminal_pod_is_deleted_immediately(server: Server, phase: str) -> None:
     pod = server.pod(node_name="n1")
     server.ask(UpdateStatus(evolve(pod, status=PodStatus(phase))))
     server.ask(Delete("Pod", key_of(pod)))
@@ -167,7 +173,7 @@ def test_a_container_that_has_ended_for_good_does_not_run_again(server: Server) 
     assert [cause.field for cause in refused.causes] == ["status.containerStatuses[0].state"]
 
 
-def test_a_finalizer_holds_the_object_and_can_then_only_go(server: Server) -> None:
+def test_finalizer_blocks_deletion_and_can_only_be_removed(server: Server) -> None:
     pod = server.pod(finalizers=("example.com/a",))
     marked = server.ask(Delete("Pod", key_of(pod))).obj
     more = evolve(
@@ -190,7 +196,7 @@ def test_deletion_cannot_be_taken_back(server: Server) -> None:
     "delete",
     [Delete("Pod", "default/web-1", uid="another"), Delete("Pod", "default/web-1", None, 1)],
 )
-def test_a_deletion_can_insist_on_the_object_that_it_means(server: Server, delete: Delete) -> None:
+def test_delete_honours_preconditions(server: Server, delete: Delete) -> None:
     server.pod()
     assert server.ask(delete).code == 409
 
@@ -213,7 +219,7 @@ def test_a_pod_is_bound_once(server: Server) -> None:
     assert server.ask(Get("Pod", key_of(pod))).obj.spec.node_name == "n1"
 
 
-def test_a_binding_does_not_ask_whether_the_pod_fits(server: Server) -> None:
+def test_binding_does_not_check_that_the_pod_fits(server: Server) -> None:
     server.ask(Create(Node(ObjectMeta("full", ""))))
     assert server.pod(node_name="full").spec.node_name == "full"
 
@@ -224,61 +230,65 @@ def test_a_pod_that_is_being_deleted_is_not_bound(server: Server) -> None:
     assert server.ask(Bind(key_of(pod), "n1")).code == 409
 
 
-def test_a_terminating_namespace_takes_nothing_new(server: Server) -> None:
+def test_terminating_namespace_rejects_creates(server: Server) -> None:
     going = server.ask(Create(Namespace(ObjectMeta("going", "")))).obj
     server.ask(UpdateStatus(evolve(going, status=NamespaceStatus("Terminating"))))
     assert server.ask(Create(ConfigMap(ObjectMeta("cm", "going")))).code == 403
 
 
-def between_read_and_write(server: Server, request: Update) -> Handled:
+def suspend_before_write(server: Server, request: Update) -> HandlerProgress:
     """A handler that has decided, from a cache that shows all, and has not written yet."""
-    cache = fill(server.store.revision, server.store.keys.values())
-    handled = ask_itself(Handled(begin(handler, request, 0), server.mint), cache)
+    cache = init_watch_cache(server.store.revision, server.store.keys.values())
+    handled = run_local_effects(
+        HandlerProgress(start_program(handle_basic_request, request, 0), server.mint), cache
+    )
     assert isinstance(handled.running.asked, Txn)
     return handled
 
 
-def go_on(server: Server, handled: Handled) -> Response:
+def resume_handler(server: Server, handled: HandlerProgress) -> Response:
     """The handler's transactions are run, one after the other, to its response."""
     running = handled.running
-    while not isinstance(running, Finished):
+    while not isinstance(running, FinishedProgram):
         server.store, result = server.store.txn(running.asked)
-        running = resume(running, result)
+        running = resume_program(running, result)
     return running.result
 
 
-def test_who_was_slower_and_insists_on_a_version_gets_a_conflict(server: Server) -> None:
+def test_race_loser_with_a_resource_version_gets_a_conflict(server: Server) -> None:
     made = server.ask(Create(deployment()))
-    slow = between_read_and_write(
+    slow = suspend_before_write(
         server, Update(evolve(made.obj, spec=deployment(5).spec), made.resource_version)
     )
     server.ask(Update(evolve(made.obj, spec=deployment(7).spec)))
-    assert go_on(server, slow).reason == "Conflict"
+    assert resume_handler(server, slow).reason == "Conflict"
     assert server.ask(Get("Deployment", "default/web")).obj.spec.replicas == 7
 
 
-def test_who_was_slower_and_does_not_insist_tries_again(server: Server) -> None:
+def test_race_loser_without_a_resource_version_retries(server: Server) -> None:
     made = server.ask(Create(deployment()))
-    slow = between_read_and_write(server, Update(evolve(made.obj, spec=deployment(5).spec)))
+    slow = suspend_before_write(server, Update(evolve(made.obj, spec=deployment(5).spec)))
     faster = server.ask(Update(evolve(made.obj, spec=deployment(7).spec)))
-    response = go_on(server, slow)
+    response = resume_handler(server, slow)
     assert response.ok and response.resource_version > faster.resource_version
     assert response.obj.metadata.generation == 3
 
 
-def test_who_was_slower_than_a_deletion_finds_nothing(server: Server) -> None:
+def test_update_losing_a_race_to_a_delete_is_not_found(server: Server) -> None:
     made = server.ask(Create(deployment()))
-    slow = between_read_and_write(server, Update(evolve(made.obj, spec=deployment(5).spec)))
+    slow = suspend_before_write(server, Update(evolve(made.obj, spec=deployment(5).spec)))
     server.ask(Delete("Deployment", "default/web"))
-    assert go_on(server, slow).reason == "NotFound"
+    assert resume_handler(server, slow).reason == "NotFound"
 
 
-def test_a_refusal_that_rests_on_an_old_cache_is_looked_at_again(server: Server) -> None:
+def test_rejection_based_on_a_stale_cache_is_retried(server: Server) -> None:
     server.pod()
-    old = fill(server.store.revision, server.store.keys.values())
+    old = init_watch_cache(server.store.revision, server.store.keys.values())
     marked = server.ask(Delete("Pod", "default/web-1"))
     assert marked.ok
     server.pod()
     request = Bind("default/web-1", "n1", server.ask(Get("Pod", "default/web-1")).obj.metadata.uid)
-    server.store, server.mint, response = handle(server.store, server.mint, request, 0, old)
+    server.store, server.mint, response = handle_atomically(
+        server.store, server.mint, request, 0, old
+    )
     assert response.ok

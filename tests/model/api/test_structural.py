@@ -10,13 +10,13 @@ from hypothesis import strategies as st
 
 from wavetank.model.api.causes import FORBIDDEN, INVALID, REQUIRED
 from wavetank.model.api.object_codec import decode_object
-from wavetank.model.api.structural.crd_validation import schemas
-from wavetank.model.api.structural.prune_and_default import read
-from wavetank.model.api.structural.schema import Schema
-from wavetank.model.api.structural.value_validation import check
+from wavetank.model.api.structural.crd_validation import validate_crd_schemas
+from wavetank.model.api.structural.prune_and_default import prune_and_default_object
+from wavetank.model.api.structural.schema import StructuralSchema
+from wavetank.model.api.structural.value_validation import validate_against_schema
 
 
-def defined(*roots: dict[str, Any] | None) -> Any:
+def crd_with_schemas(*roots: dict[str, Any] | None) -> Any:
     """A definition with a version for each of these schemas."""
     versions = [
         {"name": f"v{number}", "served": True, "storage": number == 0}
@@ -60,12 +60,12 @@ TOP = "spec.validation.openAPIV3Schema"
 def test_a_schema_that_is_not_structural_is_refused(
     node: dict[str, Any], field: str, reason: str
 ) -> None:
-    (cause,) = schemas(defined(struct(it=node)))
+    (cause,) = validate_crd_schemas(crd_with_schemas(struct(it=node)))
     assert (cause.field, cause.reason) == (f"{TOP}.properties[it].{field}", reason)
 
 
 def test_every_version_has_a_schema() -> None:
-    (cause,) = schemas(defined(struct(), None))
+    (cause,) = validate_crd_schemas(crd_with_schemas(struct(), None))
     assert (cause.field, cause.reason) == (
         "spec.versions[1].schema.openAPIV3Schema",
         REQUIRED,
@@ -82,7 +82,7 @@ VALUES = st.recursive(
 )
 
 
-def leaves() -> st.SearchStrategy[dict[str, Any]]:
+def leaf_schemas() -> st.SearchStrategy[dict[str, Any]]:
     """Schemas of single values, some with a default."""
     return st.one_of(
         st.fixed_dictionaries(
@@ -99,7 +99,7 @@ def leaves() -> st.SearchStrategy[dict[str, Any]]:
 
 
 SCHEMAS = st.recursive(
-    leaves(),
+    leaf_schemas(),
     lambda inside: st.one_of(
         st.fixed_dictionaries(
             {"type": st.just("object"), "properties": st.dictionaries(NAMES, inside, max_size=3)}
@@ -117,9 +117,9 @@ ROOTS = st.dictionaries(NAMES, SCHEMAS, min_size=1, max_size=3).map(lambda each:
 
 @pytest.mark.slow
 @given(ROOTS, st.dictionaries(NAMES, VALUES, max_size=3))
-def test_what_was_read_is_read_again_as_it_is(root: dict[str, Any], data: dict[str, Any]) -> None:
-    once, _ = read(data, Schema(root))
-    again, unknown = read(once, Schema(root))
+def test_pruning_and_defaulting_are_idempotent(root: dict[str, Any], data: dict[str, Any]) -> None:
+    once, _ = prune_and_default_object(data, StructuralSchema(root))
+    again, unknown = prune_and_default_object(once, StructuralSchema(root))
     assert (again, unknown) == (once, ())
 
 
@@ -127,16 +127,18 @@ def test_what_was_read_is_read_again_as_it_is(root: dict[str, Any], data: dict[s
 @given(
     ROOTS, st.dictionaries(NAMES, VALUES, max_size=3), st.dictionaries(NAMES, VALUES, max_size=3)
 )
-def test_an_update_is_blamed_for_nothing_that_a_new_object_would_not_be(
+def test_update_is_never_validated_more_strictly_than_create(
     root: dict[str, Any], old: dict[str, Any], new: dict[str, Any]
 ) -> None:
-    fresh = list(check(new, root))
-    assert all(cause in fresh for cause in check(new, root, "", old))
-    assert not list(check(new, root, "", new))
+    fresh = list(validate_against_schema(new, root))
+    assert all(cause in fresh for cause in validate_against_schema(new, root, "", old))
+    assert not list(validate_against_schema(new, root, "", new))
 
 
 @pytest.mark.slow
 @given(ROOTS)
-def test_what_is_there_by_default_keeps_to_the_schema(root: dict[str, Any]) -> None:
-    assert not list(schemas(defined(root)))
-    assert not list(check(read({}, Schema(root))[0], root))
+def test_defaulted_values_satisfy_the_schema(root: dict[str, Any]) -> None:
+    assert not list(validate_crd_schemas(crd_with_schemas(root)))
+    assert not list(
+        validate_against_schema(prune_and_default_object({}, StructuralSchema(root))[0], root)
+    )

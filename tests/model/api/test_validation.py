@@ -7,16 +7,26 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.model.api.examples import BUDGET, JOB, POD, POD_1, SERVICE, WEB, causes, put, stored
-from wavetank.model.api.kinds import causes_of_change
+from tests.model.api.examples import (
+    BUDGET,
+    JOB,
+    POD,
+    POD_1,
+    SERVICE,
+    WEB,
+    stored_object,
+    validation_causes,
+    with_value_at,
+)
+from wavetank.model.api.kinds import validate_object_update
 from wavetank.model.api.schema import openapi
 
 
 @pytest.mark.parametrize("data", [POD, WEB, SERVICE, BUDGET, JOB], ids=lambda data: data["kind"])
-def test_what_is_good_has_no_causes(data: Any) -> None:
-    assert causes(data) == []
-    name = openapi.struct_of(data["apiVersion"], data["kind"])
-    assert name is not None and not list(openapi.check(data, name))
+def test_valid_object_has_no_causes(data: Any) -> None:
+    assert validation_causes(data) == []
+    name = openapi.struct_name_of(data["apiVersion"], data["kind"])
+    assert name is not None and not list(openapi.validate_against_openapi(data, name))
 
 
 CASES: list[tuple[Any, str, Any, str, str]] = [
@@ -143,15 +153,17 @@ CASES: list[tuple[Any, str, Any, str, str]] = [
 
 
 @pytest.mark.parametrize(("data", "path", "value", "field", "reason"), CASES)
-def test_what_is_wrong_is_told_with_kubernetes_own_reason(
+def test_invalid_field_is_reported_with_the_kubernetes_reason(
     data: Any, path: str, value: Any, field: str, reason: str
 ) -> None:
-    assert (field, reason) in causes(put(data, path, value))
+    assert (field, reason) in validation_causes(with_value_at(data, path, value))
 
 
-MADE_JOB = put(
-    put(
-        put(JOB, "spec.manualSelector", True), "spec.template.metadata", {"labels": {"app": "job"}}
+MADE_JOB = with_value_at(
+    with_value_at(
+        with_value_at(JOB, "spec.manualSelector", True),
+        "spec.template.metadata",
+        {"labels": {"app": "job"}},
     ),
     "spec.selector",
     {"matchLabels": {"app": "job"}},
@@ -175,9 +187,11 @@ CHANGES = [
 
 
 @pytest.mark.parametrize(("data", "path", "value", "fields"), CHANGES)
-def test_what_never_changes_is_named(data: Any, path: str, value: Any, fields: list[str]) -> None:
-    old, new = stored(data), stored(put(data, path, value))
-    assert [cause.field for cause in causes_of_change(old, new)] == fields
+def test_changed_immutable_fields_are_reported(
+    data: Any, path: str, value: Any, fields: list[str]
+) -> None:
+    old, new = stored_object(data), stored_object(with_value_at(data, path, value))
+    assert [cause.field for cause in validate_object_update(old, new)] == fields
 
 
 def test_a_config_map_that_is_immutable_stays_so() -> None:
@@ -188,56 +202,61 @@ def test_a_config_map_that_is_immutable_stays_so() -> None:
         "data": {"x": "1"},
         "immutable": True,
     }
-    old = stored(config)
-    assert [c.field for c in causes_of_change(old, stored(put(config, "data.x", "2")))] == ["data"]
-    assert [c.field for c in causes_of_change(old, evolve(old, immutable=False))] == ["immutable"]
+    old = stored_object(config)
+    assert [
+        c.field
+        for c in validate_object_update(old, stored_object(with_value_at(config, "data.x", "2")))
+    ] == ["data"]
+    assert [c.field for c in validate_object_update(old, evolve(old, immutable=False))] == [
+        "immutable"
+    ]
 
 
 # -- defaults -------------------------------------------------------------------------------------
 
 
-def test_a_limit_is_also_the_request_and_the_class_follows() -> None:
-    limited = put(POD, f"{POD_1}.resources", {"limits": {"cpu": "1", "memory": "1Gi"}})
-    pod = stored(limited)
+def test_request_defaults_to_the_limit_and_sets_the_qos_class() -> None:
+    limited = with_value_at(POD, f"{POD_1}.resources", {"limits": {"cpu": "1", "memory": "1Gi"}})
+    pod = stored_object(limited)
     assert dict(pod.spec.containers[0].requests) == {"cpu": 1000, "memory": 2**30}
     assert pod.status.rest["qosClass"] == "Guaranteed"
-    assert stored(POD).status.rest["qosClass"] == "BestEffort"
-    some = put(POD, f"{POD_1}.resources", {"requests": {"cpu": "1"}})
-    assert stored(some).status.rest["qosClass"] == "Burstable"
+    assert stored_object(POD).status.rest["qosClass"] == "BestEffort"
+    some = with_value_at(POD, f"{POD_1}.resources", {"requests": {"cpu": "1"}})
+    assert stored_object(some).status.rest["qosClass"] == "Burstable"
 
 
 def test_a_rolling_update_has_bounds_and_recreate_has_none() -> None:
-    assert stored(WEB).spec.strategy.rolling_update.max_surge == "25%"
-    recreate = stored(put(WEB, "spec.strategy", {"type": "Recreate"}))
+    assert stored_object(WEB).spec.strategy.rolling_update.max_surge == "25%"
+    recreate = stored_object(with_value_at(WEB, "spec.strategy", {"type": "Recreate"}))
     assert recreate.spec.strategy.rolling_update is None
 
 
-def test_a_service_port_leads_to_the_same_number() -> None:
-    assert stored(SERVICE).spec.ports[0].target_port == 80
-    zero = put(SERVICE, "spec.ports.0.targetPort", 0)
-    assert stored(zero).spec.ports[0].target_port == 80
+def test_service_target_port_defaults_to_port() -> None:
+    assert stored_object(SERVICE).spec.ports[0].target_port == 80
+    zero = with_value_at(SERVICE, "spec.ports.0.targetPort", 0)
+    assert stored_object(zero).spec.ports[0].target_port == 80
 
 
-def test_a_job_is_one_pod_unless_it_says_otherwise() -> None:
-    spec = stored(JOB).spec
+def test_job_defaults_to_one_pod() -> None:
+    spec = stored_object(JOB).spec
     assert (spec.completions, spec.parallelism, spec.backoff_limit) == (1, 1, 6)
-    assert stored(put(JOB, "spec.completions", 3)).spec.parallelism == 1
-    assert stored(put(JOB, "spec.parallelism", 3)).spec.completions is None
+    assert stored_object(with_value_at(JOB, "spec.completions", 3)).spec.parallelism == 1
+    assert stored_object(with_value_at(JOB, "spec.parallelism", 3)).spec.completions is None
 
 
 # -- the published schema -------------------------------------------------------------------------
 
 
 def test_fields_know_their_keys_strategies_and_values() -> None:
-    containers = openapi.struct("core/v1/PodSpec")["containers"]
+    containers = openapi.struct_fields("core/v1/PodSpec")["containers"]
     assert (containers.required, containers.type) == (True, "[]core/v1/Container")
     assert (containers.list_keys, containers.merge_key) == (("name",), "name")
     assert containers.strategy == ("merge",)
-    ports = openapi.struct("core/v1/Container")["ports"]
+    ports = openapi.struct_fields("core/v1/Container")["ports"]
     assert (ports.list_keys, ports.merge_key) == (("containerPort", "protocol"), "containerPort")
-    volumes = openapi.struct("core/v1/PodSpec")["volumes"]
+    volumes = openapi.struct_fields("core/v1/PodSpec")["volumes"]
     assert volumes.strategy == ("merge", "retainKeys")
-    assert openapi.struct("core/v1/PodSpec")["restartPolicy"].values == (
+    assert openapi.struct_fields("core/v1/PodSpec")["restartPolicy"].values == (
         "Always",
         "OnFailure",
         "Never",
@@ -260,8 +279,10 @@ def test_fields_know_their_keys_strategies_and_values() -> None:
         ("status", {"conditions": [{}]}, ""),
     ],
 )
-def test_data_is_held_against_the_schema(path: str, value: Any, message: str) -> None:
-    found = list(openapi.check(put(WEB, path, value), "apps/v1/Deployment"))
+def test_data_is_validated_against_the_schema(path: str, value: Any, message: str) -> None:
+    found = list(
+        openapi.validate_against_openapi(with_value_at(WEB, path, value), "apps/v1/Deployment")
+    )
     if not message:
         assert not found, "nothing is missing in a status"
     else:

@@ -39,10 +39,10 @@ class Client:
         path, _, query = address.partition("?")
         seen = self.server.watch(HttpRequest("GET", path, query))
         assert isinstance(seen, tuple)
-        return [named(event) for event in seen]
+        return [event_type_and_name(event) for event in seen]
 
 
-def named(event: WatchEvent) -> tuple[str, str]:
+def event_type_and_name(event: WatchEvent) -> tuple[str, str]:
     """(type, name) of an event; of a Status its code."""
     data = thaw(event.object)
     return event.type, str(data["metadata"].get("name") or data.get("code", ""))

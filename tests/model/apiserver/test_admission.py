@@ -9,12 +9,15 @@ import pytest
 from tests.model.apiserver.conftest import Client
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.apiserver.admission.config import (
-    PLUGINS,
-    SERVICE_ACCOUNT,
+    ALL_ORDERED_PLUGINS,
+    SERVICE_ACCOUNT_PLUGIN,
     Admission,
     plugins,
 )
-from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Verdict
+from wavetank.model.apiserver.admission.simulated_webhooks import (
+    FixedVerdictWebhook,
+    WebhookVerdict,
+)
 from wavetank.model.frozen_map import FrozenMap
 
 CORE = "/api/v1/namespaces/default"
@@ -29,7 +32,7 @@ def pod(name: str = "web", containers: int = 1, **spec: Any) -> dict[str, Any]:
     return {"metadata": {"name": name}, "spec": {"containers": made} | spec}
 
 
-def asking(name: str = "web", **resources: Any) -> dict[str, Any]:
+def pod_with_resources(name: str = "web", **resources: Any) -> dict[str, Any]:
     made = pod(name)
     made["spec"]["containers"][0]["resources"] = resources
     return made
@@ -38,7 +41,7 @@ def asking(name: str = "web", **resources: Any) -> dict[str, Any]:
 # -- pods ---------------------------------------------------------------------------------------
 
 
-def test_a_pod_stays_on_a_lost_node_for_five_minutes_unless_it_says_otherwise(
+def test_pod_gets_default_toleration_seconds_unless_it_sets_them(
     client: Client,
 ) -> None:
     own = {"key": "node.kubernetes.io/not-ready", "operator": "Exists", "effect": "NoExecute"}
@@ -74,8 +77,8 @@ def test_one_priority_class_is_the_default(client: Client) -> None:
         assert client.ask("POST", CLASSES, made)[0] == code
 
 
-def test_a_pod_runs_as_an_account_that_is_there(client: Client) -> None:
-    client.server.admission = Admission(plugins(enable=[SERVICE_ACCOUNT]))
+def test_pod_needs_an_existing_service_account(client: Client) -> None:
+    client.server.admission = Admission(plugins(enable=[SERVICE_ACCOUNT_PLUGIN]))
     _, refused = client.ask("POST", f"{CORE}/pods", pod())
     assert refused["message"] == (
         'pods "web" is forbidden: error looking up service account default/default: '
@@ -87,7 +90,7 @@ def test_a_pod_runs_as_an_account_that_is_there(client: Client) -> None:
 
 
 def test_plugins_are_chosen_by_name() -> None:
-    assert plugins(enable=PLUGINS) == PLUGINS
+    assert plugins(enable=ALL_ORDERED_PLUGINS) == ALL_ORDERED_PLUGINS
     assert "Priority" not in plugins(disable=["Priority"])
     with pytest.raises(ValueError, match="unknown admission plugin 'Prority'; did you mean"):
         plugins(disable=["Prority"])
@@ -96,14 +99,16 @@ def test_plugins_are_chosen_by_name() -> None:
 # -- limits -------------------------------------------------------------------------------------
 
 
-def limit(client: Client, **bounds: Any) -> None:
+def create_limit_range(client: Client, **bounds: Any) -> None:
     made = {"metadata": {"name": "bounds"}, "spec": {"limits": [{"type": "Container"} | bounds]}}
     assert client.ask("POST", f"{CORE}/limitranges", made)[0] == 201
 
 
-def test_containers_get_what_their_namespace_gives(client: Client) -> None:
-    limit(client, default={"cpu": "500m"}, defaultRequest={"cpu": "100m", "memory": "64Mi"})
-    _, made = client.ask("POST", f"{CORE}/pods", asking(requests={"memory": "1Gi"}))
+def test_containers_get_limit_range_defaults(client: Client) -> None:
+    create_limit_range(
+        client, default={"cpu": "500m"}, defaultRequest={"cpu": "100m", "memory": "64Mi"}
+    )
+    _, made = client.ask("POST", f"{CORE}/pods", pod_with_resources(requests={"memory": "1Gi"}))
     assert made["spec"]["containers"][0]["resources"] == {
         "requests": {"cpu": "100m", "memory": "1Gi"},
         "limits": {"cpu": "500m"},
@@ -136,16 +141,16 @@ def test_containers_get_what_their_namespace_gives(client: Client) -> None:
         ),
     ],
 )
-def test_what_is_out_of_bounds_is_refused(
+def test_pod_outside_the_limit_range_is_rejected(
     client: Client, bounds: dict[str, Any], resources: dict[str, Any], why: str
 ) -> None:
-    limit(client, **bounds)
-    code, refused = client.ask("POST", f"{CORE}/pods", asking(**resources))
+    create_limit_range(client, **bounds)
+    code, refused = client.ask("POST", f"{CORE}/pods", pod_with_resources(**resources))
     assert (code, refused["message"]) == (403, f'pods "web" is forbidden: {why}')
 
 
-def test_claims_of_volumes_have_bounds_too(client: Client) -> None:
-    limit(client, type="PersistentVolumeClaim", max={"storage": "1Gi"})
+def test_limit_range_applies_to_claims(client: Client) -> None:
+    create_limit_range(client, type="PersistentVolumeClaim", max={"storage": "1Gi"})
     spec = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "2Gi"}}}
     claim = {"metadata": {"name": "data"}, "spec": spec}
     assert client.ask("POST", f"{CORE}/persistentvolumeclaims", claim)[0] == 403
@@ -154,7 +159,7 @@ def test_claims_of_volumes_have_bounds_too(client: Client) -> None:
 # -- quotas -------------------------------------------------------------------------------------
 
 
-def quota(client: Client, hard: dict[str, str], name: str = "team", **spec: Any) -> None:
+def create_quota(client: Client, hard: dict[str, str], name: str = "team", **spec: Any) -> None:
     """A quota that a controller has counted: nothing is used yet."""
     made = {"metadata": {"name": name}, "spec": {"hard": hard} | spec}
     assert client.ask("POST", f"{CORE}/resourcequotas", made)[0] == 201
@@ -163,47 +168,49 @@ def quota(client: Client, hard: dict[str, str], name: str = "team", **spec: Any)
     assert client.ask("PATCH", address, counted, MERGE)[0] == 200
 
 
-def used(client: Client, name: str = "team") -> dict[str, str]:
+def quota_used(client: Client, name: str = "team") -> dict[str, str]:
     found: dict[str, str] = client.ask("GET", f"{CORE}/resourcequotas/{name}")[1]["status"]["used"]
     return found
 
 
 def test_a_quota_is_charged_until_it_is_full(client: Client) -> None:
-    quota(client, {"requests.cpu": "1", "pods": "5"})
+    create_quota(client, {"requests.cpu": "1", "pods": "5"})
     for name, code in (("a", 201), ("b", 403)):
-        answer = client.ask("POST", f"{CORE}/pods", asking(name, requests={"cpu": "600m"}))
+        answer = client.ask(
+            "POST", f"{CORE}/pods", pod_with_resources(name, requests={"cpu": "600m"})
+        )
         assert answer[0] == code
     assert answer[1]["message"] == (
         'pods "b" is forbidden: exceeded quota: team, requested: requests.cpu=600m, '
         "used: requests.cpu=600m, limited: requests.cpu=1"
     )
-    assert used(client) == {"requests.cpu": "600m", "pods": "1"}
+    assert quota_used(client) == {"requests.cpu": "600m", "pods": "1"}
 
 
-def test_a_quota_for_the_cpu_wants_every_container_to_say_what_it_needs(client: Client) -> None:
-    quota(client, {"requests.cpu": "1"})
+def test_cpu_quota_requires_requests_on_every_container(client: Client) -> None:
+    create_quota(client, {"requests.cpu": "1"})
     _, refused = client.ask("POST", f"{CORE}/pods", pod(containers=2))
     assert refused["message"] == (
         'pods "web" is forbidden: failed quota: team: must specify requests.cpu for: c0,c1'
     )
 
 
-def test_what_was_charged_is_not_given_back_when_the_object_is_refused_after_all(
+def test_quota_charge_is_not_refunded_after_a_later_rejection(
     client: Client,
 ) -> None:
-    quota(client, {"count/configmaps": "3"})
+    create_quota(client, {"count/configmaps": "3"})
     client.ask("POST", f"{CORE}/configmaps", {"metadata": {"name": "a"}})
     assert client.ask("POST", f"{CORE}/configmaps", {"metadata": {"name": "a"}})[0] == 409
-    assert used(client) == {"count/configmaps": "2"}
+    assert quota_used(client) == {"count/configmaps": "2"}
 
 
-def test_a_dry_run_is_looked_at_and_charges_nothing(client: Client) -> None:
-    quota(client, {"pods": "1"})
+def test_dry_run_checks_quota_without_charging_it(client: Client) -> None:
+    create_quota(client, {"pods": "1"})
     assert client.ask("POST", f"{CORE}/pods?dryRun=All", pod())[0] == 201
-    assert used(client) == {"pods": "0"}
+    assert quota_used(client) == {"pods": "0"}
 
 
-def test_nobody_has_counted_the_quota_yet(client: Client) -> None:
+def test_quota_without_a_status_rejects_pods(client: Client) -> None:
     made = {"metadata": {"name": "team"}, "spec": {"hard": {"pods": "0"}}}
     client.ask("POST", f"{CORE}/resourcequotas", made)
     assert client.ask("POST", f"{CORE}/pods", pod("a"))[0] == 201
@@ -233,28 +240,28 @@ def test_nobody_has_counted_the_quota_yet(client: Client) -> None:
         ),
     ],
 )
-def test_a_quota_is_about_the_pods_in_its_scope(
+def test_quota_counts_only_pods_in_its_scope(
     client: Client, scopes: dict[str, Any], spec: dict[str, Any], counts: bool
 ) -> None:
     client.ask("POST", CLASSES, {"metadata": {"name": "high"}, "value": 1000})
-    quota(client, {"pods": "2"}, **scopes)
+    create_quota(client, {"pods": "2"}, **scopes)
     assert client.ask("POST", f"{CORE}/pods", pod(**spec))[0] == 201
-    assert used(client) == {"pods": "1" if counts else "0"}
+    assert quota_used(client) == {"pods": "1" if counts else "0"}
 
 
-def test_a_service_that_gets_a_port_on_every_node_is_charged_for_it(client: Client) -> None:
-    quota(client, {"services": "1", "services.nodeports": "1"})
+def test_node_port_service_is_charged_to_the_quota(client: Client) -> None:
+    create_quota(client, {"services": "1", "services.nodeports": "1"})
     spec: dict[str, Any] = {"ports": [{"port": 80}]}
     client.ask("POST", f"{CORE}/services", {"metadata": {"name": "web"}, "spec": spec})
     changed = {"spec": {"type": "NodePort"}}
     assert client.ask("PATCH", f"{CORE}/services/web", changed, MERGE)[0] == 200
-    assert used(client) == {"services": "1", "services.nodeports": "1"}
+    assert quota_used(client) == {"services": "1", "services.nodeports": "1"}
 
 
 # -- webhooks -----------------------------------------------------------------------------------
 
 
-def hook(client: Client, sort: str = "Validating", name: str = "a", **said: Any) -> None:
+def create_webhook(client: Client, sort: str = "Validating", name: str = "a", **said: Any) -> None:
     """A webhook for ConfigMaps."""
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "resources": ["configmaps"]}
     made = {
@@ -269,7 +276,7 @@ def hook(client: Client, sort: str = "Validating", name: str = "a", **said: Any)
     assert answer[0] == 201, answer
 
 
-def behaves(client: Client, text: str, name: str = "a") -> None:
+def set_webhook_behaviour(client: Client, text: str, name: str = "a") -> None:
     said = {"metadata": {"annotations": {f"webhook.wavetank/{name}.example.com": text}}}
     address = f"{HOOKS}/validatingwebhookconfigurations/{name}"
     assert client.ask("PATCH", address, said, MERGE)[0] == 200
@@ -279,8 +286,8 @@ CONFIG = {"metadata": {"name": "cats"}, "data": {"cats": "two"}}
 
 
 def test_a_webhook_denies(client: Client) -> None:
-    hook(client)
-    behaves(client, "deny: no cats here")
+    create_webhook(client)
+    set_webhook_behaviour(client, "deny: no cats here")
     code, refused = client.ask("POST", f"{CORE}/configmaps", CONFIG)
     assert (code, refused["reason"]) == (403, "Forbidden")
     assert refused["message"] == (
@@ -290,9 +297,11 @@ def test_a_webhook_denies(client: Client) -> None:
 
 
 @pytest.mark.parametrize("behaviour", ["down", "slow 15"])
-def test_without_an_answer_the_policy_decides(client: Client, behaviour: str) -> None:
-    hook(client, failurePolicy="Fail")
-    behaves(client, behaviour)
+def test_failure_policy_decides_if_the_webhook_does_not_respond(
+    client: Client, behaviour: str
+) -> None:
+    create_webhook(client, failurePolicy="Fail")
+    set_webhook_behaviour(client, behaviour)
     code, refused = client.ask("POST", f"{CORE}/configmaps", CONFIG)
     assert (code, refused["reason"]) == (500, "InternalError")
     why = "connection refused" if behaviour == "down" else "context deadline exceeded"
@@ -307,40 +316,47 @@ def test_without_an_answer_the_policy_decides(client: Client, behaviour: str) ->
     assert client.ask("POST", f"{CORE}/configmaps", CONFIG)[0] == 201
 
 
-def test_a_slow_webhook_is_waited_for_as_long_as_its_configuration_says(client: Client) -> None:
-    hook(client, timeoutSeconds=20)
-    behaves(client, "slow 15")
+def test_slow_webhook_is_awaited_until_its_timeout(client: Client) -> None:
+    create_webhook(client, timeoutSeconds=20)
+    set_webhook_behaviour(client, "slow 15")
     assert client.ask("POST", f"{CORE}/configmaps", CONFIG)[0] == 201
 
 
-def test_a_webhook_is_asked_before_a_deletion(client: Client) -> None:
+def test_webhook_is_called_before_a_deletion(client: Client) -> None:
     client.ask("POST", f"{CORE}/configmaps", CONFIG)
-    hook(client)
-    behaves(client, "deny")
+    create_webhook(client)
+    set_webhook_behaviour(client, "deny")
     assert client.ask("DELETE", f"{CORE}/configmaps/cats")[0] == 403
     assert client.ask("GET", f"{CORE}/configmaps/cats")[0] == 200
 
 
-def label(name: str, value: str) -> Answers:
+def labelling_webhook(name: str, value: str) -> FixedVerdictWebhook:
     """A webhook that sets a label, over what is there."""
     path = f"/metadata/labels/{name}"
-    return Answers(Verdict(patch=freeze([{"op": "add", "path": path, "value": value}])))
+    return FixedVerdictWebhook(
+        WebhookVerdict(patch=freeze([{"op": "add", "path": path, "value": value}]))
+    )
 
 
-def test_webhooks_change_what_is_written_and_see_again_what_others_changed(client: Client) -> None:
-    hook(client, "Mutating", "a", reinvocationPolicy="IfNeeded")
-    hook(client, "Mutating", "b")
+def test_mutating_webhooks_change_the_object_and_are_reinvoked(client: Client) -> None:
+    create_webhook(client, "Mutating", "a", reinvocationPolicy="IfNeeded")
+    create_webhook(client, "Mutating", "b")
     client.server.admission = Admission(
-        webhooks=FrozenMap({"a.example.com": label("by", "a"), "b.example.com": label("by", "b")})
+        webhooks=FrozenMap(
+            {
+                "a.example.com": labelling_webhook("by", "a"),
+                "b.example.com": labelling_webhook("by", "b"),
+            }
+        )
     )
     labelled = {"metadata": {"name": "cats", "labels": {"by": "nobody"}}}
     _, made = client.ask("POST", f"{CORE}/configmaps", labelled)
     assert made["metadata"]["labels"] == {"by": "a"}
 
 
-def test_a_webhook_chooses_its_objects(client: Client) -> None:
-    hook(client, objectSelector={"matchLabels": {"ask": "yes"}})
-    behaves(client, "deny")
+def test_webhook_applies_only_to_selected_objects(client: Client) -> None:
+    create_webhook(client, objectSelector={"matchLabels": {"ask": "yes"}})
+    set_webhook_behaviour(client, "deny")
     assert client.ask("POST", f"{CORE}/configmaps", CONFIG)[0] == 201
     asked = {"metadata": {"name": "dogs", "labels": {"ask": "yes"}}}
     assert client.ask("POST", f"{CORE}/configmaps", asked)[0] == 403

@@ -12,21 +12,23 @@ from tests.model.apiserver.applied import (
     EVENING,
     MORNING,
     NOON,
-    applied,
+    apply_without_conflict,
     config_map,
     conflicts,
     containers,
     deployment,
-    owners,
+    fields_by_manager,
 )
 from wavetank.model.apiserver.apply import apply
 from wavetank.model.apiserver.managed_fields import track_update
 from wavetank.model.apiserver.patch_errors import Unpatchable
 
 
-def test_who_applies_owns_what_it_said() -> None:
+def test_applier_owns_the_fields_it_sets() -> None:
     """The first example of the page "Server-Side Apply"."""
-    obj = applied(None, config_map({"key": "some value"}, labels={"test-label": "test"}))
+    obj = apply_without_conflict(
+        None, config_map({"key": "some value"}, labels={"test-label": "test"})
+    )
     assert obj["metadata"]["managedFields"] == [
         {
             "manager": "kubectl",
@@ -42,13 +44,13 @@ def test_who_applies_owns_what_it_said() -> None:
     ]
 
 
-def test_an_update_takes_what_it_changes_and_applying_then_is_a_conflict() -> None:
+def test_update_takes_ownership_and_a_later_apply_conflicts() -> None:
     """The same page: the controller manager has changed ``data.key``."""
     config = config_map({"key": "some value"}, labels={"test-label": "test"})
-    live = applied(None, config)
+    live = apply_without_conflict(None, config)
     new = {**live, "data": {"key": "new value"}}
     live = track_update(live, new, "kube-controller-manager", CONFIG_MAP, NOON)
-    assert owners(live) == {
+    assert fields_by_manager(live) == {
         "kubectl": {"f:metadata": {"f:labels": {"f:test-label": {}}}},
         "kube-controller-manager": {"f:data": {"f:key": {}}},
     }
@@ -58,88 +60,92 @@ def test_an_update_takes_what_it_changes_and_applying_then_is_a_conflict() -> No
     assert (cause.field, cause.reason, cause.message) == (".data.key", "FieldManagerConflict", who)
     assert refused.message == f"Apply failed with 1 conflict: {who}: .data.key"
     assert (refused.code, refused.reason) == (409, "Conflict")
-    forced = applied(live, config, force=True, now=EVENING)
+    forced = apply_without_conflict(live, config, force=True, now=EVENING)
     assert forced["data"] == {"key": "some value"}
-    assert list(owners(forced)) == ["kubectl"]
+    assert list(fields_by_manager(forced)) == ["kubectl"]
 
 
 def test_a_field_is_handed_over_to_an_autoscaler() -> None:
     """The same page: another manager owns the replicas for a while, until the scaler has them."""
     container = containers({"name": "nginx", "image": "nginx:1.14.2"})
-    live = applied(None, deployment(replicas=3, **container))
-    live = applied(live, deployment(replicas=3), "handover-to-hpa")
-    live = applied(live, deployment(**container))
+    live = apply_without_conflict(None, deployment(replicas=3, **container))
+    live = apply_without_conflict(live, deployment(replicas=3), "handover-to-hpa")
+    live = apply_without_conflict(live, deployment(**container))
     assert live["spec"]["replicas"] == 3
-    assert owners(live)["handover-to-hpa"] == {"f:spec": {"f:replicas": {}}}
+    assert fields_by_manager(live)["handover-to-hpa"] == {"f:spec": {"f:replicas": {}}}
     scaled = {**live, "spec": {**live["spec"], "replicas": 5}}
     live = track_update(live, scaled, "hpa", DEPLOYMENT, NOON, "scale")
-    assert owners(live).keys() == {"kubectl", "hpa"}
+    assert fields_by_manager(live).keys() == {"kubectl", "hpa"}
     refused = conflicts(live, deployment(replicas=3), "kubectl")
     assert '"hpa" with subresource "scale" using apps/v1: .spec.replicas' in refused.message
 
 
-def test_what_is_said_no_longer_goes_unless_somebody_else_owns_it() -> None:
-    live = applied(None, config_map({"a": "1", "b": "2", "c": "3"}))
-    live = applied(live, config_map({"b": "2"}), "other")
-    live = applied(live, config_map({"c": "3"}), now=NOON)
+def test_omitted_field_is_removed_unless_another_manager_owns_it() -> None:
+    live = apply_without_conflict(None, config_map({"a": "1", "b": "2", "c": "3"}))
+    live = apply_without_conflict(live, config_map({"b": "2"}), "other")
+    live = apply_without_conflict(live, config_map({"c": "3"}), now=NOON)
     assert live["data"] == {"b": "2", "c": "3"}
-    live = applied(live, config_map(None), now=EVENING)
+    live = apply_without_conflict(live, config_map(None), now=EVENING)
     assert live["data"] == {"b": "2"}
-    assert list(owners(live)) == ["other"]
-    assert "data" not in applied(live, config_map(None), "other")
+    assert list(fields_by_manager(live)) == ["other"]
+    assert "data" not in apply_without_conflict(live, config_map(None), "other")
 
 
-def test_items_of_lists_are_told_apart_by_their_keys() -> None:
+def test_list_items_are_identified_by_their_keys() -> None:
     web = {"name": "web", "image": "w:1", "ports": [{"containerPort": 80}]}
-    live = applied(None, deployment(**containers(web)))
+    live = apply_without_conflict(None, deployment(**containers(web)))
     log = {"name": "log", "image": "l:1"}
-    live = applied(live, deployment(**containers(log)), "sidecars")
+    live = apply_without_conflict(live, deployment(**containers(log)), "sidecars")
     assert live["spec"]["template"]["spec"]["containers"] == [web, log]
-    item = owners(live)["kubectl"]["f:spec"]["f:template"]["f:spec"]["f:containers"]
+    item = fields_by_manager(live)["kubectl"]["f:spec"]["f:template"]["f:spec"]["f:containers"]
     port = {".": {}, "f:containerPort": {}}
     ports = {'k:{"containerPort":80,"protocol":"TCP"}': port}
     parts = {".": {}, "f:image": {}, "f:name": {}, "f:ports": ports}
     assert item == {'k:{"name":"web"}': parts}
     refused = conflicts(live, deployment(**containers({"name": "log", "image": "l:2"})), "kubectl")
     assert refused.causes[0].field == '.spec.template.spec.containers[name="log"].image'
-    live = applied(live, deployment(replicas=1))
+    live = apply_without_conflict(live, deployment(replicas=1))
     assert live["spec"]["template"]["spec"]["containers"] == [log]
 
 
-def test_applied_items_are_in_the_order_of_the_configuration_others_where_they_were() -> None:
-    live = applied(None, deployment(**containers(*({"name": each} for each in "abc"))))
-    live = applied(live, deployment(**containers({"name": "x"})), "other")
-    live = applied(live, deployment(**containers(*({"name": each} for each in "cnab"))))
+def test_applied_items_follow_config_order_and_others_stay_in_place() -> None:
+    live = apply_without_conflict(
+        None, deployment(**containers(*({"name": each} for each in "abc")))
+    )
+    live = apply_without_conflict(live, deployment(**containers({"name": "x"})), "other")
+    live = apply_without_conflict(
+        live, deployment(**containers(*({"name": each} for each in "cnab")))
+    )
     names = [each["name"] for each in live["spec"]["template"]["spec"]["containers"]]
     assert "".join(names) == "cxnab"
 
 
-def test_sets_have_an_owner_a_value_and_selectors_one_for_all() -> None:
-    live = applied(None, config_map(None, finalizers=["a/x"]))
-    live = applied(live, config_map(None, finalizers=["a/y"]), "other")
+def test_sets_are_owned_per_value_and_selectors_atomically() -> None:
+    live = apply_without_conflict(None, config_map(None, finalizers=["a/x"]))
+    live = apply_without_conflict(live, config_map(None, finalizers=["a/y"]), "other")
     assert live["metadata"]["finalizers"] == ["a/x", "a/y"]
-    assert owners(live)["other"] == {"f:metadata": {"f:finalizers": {'v:"a/y"': {}}}}
-    live = applied(None, deployment(selector={"matchLabels": {"a": "b"}}))
-    assert owners(live) == {"kubectl": {"f:spec": {"f:selector": {}}}}
+    assert fields_by_manager(live)["other"] == {"f:metadata": {"f:finalizers": {'v:"a/y"': {}}}}
+    live = apply_without_conflict(None, deployment(selector={"matchLabels": {"a": "b"}}))
+    assert fields_by_manager(live) == {"kubectl": {"f:spec": {"f:selector": {}}}}
     refused = conflicts(live, deployment(selector={"matchLabels": {"c": "d"}}), "other")
     assert refused.message.endswith('conflict with "kubectl": .spec.selector')
 
 
-def test_what_had_no_managers_belongs_to_before_first_apply() -> None:
+def test_unmanaged_fields_belong_to_before_first_apply() -> None:
     live = config_map({"key": "old"})
     refused = conflicts(live, config_map({"key": "new", "more": "x"}), "kubectl")
     assert refused.message.endswith('"before-first-apply" using v1: .data.key')
-    obj = applied(live, config_map({"key": "old"}))
-    assert owners(obj)["kubectl"] == {"f:data": {"f:key": {}}}
-    assert owners(obj)["before-first-apply"] == {"f:data": {".": {}, "f:key": {}}}
+    obj = apply_without_conflict(live, config_map({"key": "old"}))
+    assert fields_by_manager(obj)["kubectl"] == {"f:data": {"f:key": {}}}
+    assert fields_by_manager(obj)["before-first-apply"] == {"f:data": {".": {}, "f:key": {}}}
 
 
 def test_the_status_is_owned_by_its_subresource_only() -> None:
     ready = {"type": "Available", "status": "True"}
     config = {**deployment(replicas=1), "status": {"conditions": [ready]}}
-    live = applied(None, config)
-    assert list(owners(live)["kubectl"]) == ["f:spec"]
-    live = applied(live, {**config, "spec": {"replicas": 7}}, subresource="status")
+    live = apply_without_conflict(None, config)
+    assert list(fields_by_manager(live)["kubectl"]) == ["f:spec"]
+    live = apply_without_conflict(live, {**config, "spec": {"replicas": 7}}, subresource="status")
     entries = live["metadata"]["managedFields"]
     assert [each.get("subresource") for each in entries] == [None, "status"]
     assert [list(each["fieldsV1"]) for each in entries] == [["f:spec"], ["f:status"]]
@@ -158,8 +164,8 @@ def test_the_status_is_owned_by_its_subresource_only() -> None:
         ([], 400, "expected an object"),
     ],
 )
-def test_what_is_no_configuration_is_refused(config: Any, code: int, why: str) -> None:
-    live = applied(None, config_map({"a": "b"}))
+def test_invalid_apply_configuration_is_rejected(config: Any, code: int, why: str) -> None:
+    live = apply_without_conflict(None, config_map({"a": "b"}))
     with pytest.raises(Unpatchable, match=why) as refused:
         apply(live, config, "kubectl", False, CONFIG_MAP, NOON)
     assert refused.value.code == code
@@ -170,8 +176,10 @@ def test_the_fields_of_a_claim_ref_are_owned_separately() -> None:
     reserved = {"namespace": "default", "name": "c1"}
     kind = {"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": "v1"}}
     config = kind | {"spec": {"claimRef": reserved}}
-    live = applied(None, config)
-    assert owners(live)["kubectl"] == {"f:spec": {"f:claimRef": {"f:name": {}, "f:namespace": {}}}}
+    live = apply_without_conflict(None, config)
+    assert fields_by_manager(live)["kubectl"] == {
+        "f:spec": {"f:claimRef": {"f:name": {}, "f:namespace": {}}}
+    }
     bound = live | {"spec": {"claimRef": reserved | {"uid": "u"}}}
     live = track_update(live, bound, "binder", "core/v1/PersistentVolume", NOON)
-    assert applied(live, config, force=True)["spec"] == bound["spec"]
+    assert apply_without_conflict(live, config, force=True)["spec"] == bound["spec"]

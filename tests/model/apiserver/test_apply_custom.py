@@ -10,10 +10,10 @@ from hypothesis import strategies as st
 
 from tests.model.apiserver.applied import (
     NOON,
-    owners,
+    fields_by_manager,
 )
-from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.last_applied import ANNOTATION
+from wavetank.model.apiserver.apply import ApplyConflicts, apply
+from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.patch_errors import Unpatchable
 
 WEBSITE: dict[str, Any] = {"apiVersion": "example.com/v1", "kind": "Website"}
@@ -42,17 +42,17 @@ def test_a_custom_resource_is_merged_by_its_schema_and_without_one_by_its_values
     live = apply(None, one, "me", False, SCHEMA, NOON)
     assert isinstance(live, dict)
     hosts = {'k:{"name":"a"}': {".": {}, "f:name": {}}}
-    assert owners(live) == {"me": {"f:spec": {"f:hosts": hosts, "f:theme": {}}}}
+    assert fields_by_manager(live) == {"me": {"f:spec": {"f:hosts": hosts, "f:theme": {}}}}
     both = apply(live, two, "you", False, SCHEMA, NOON)
     assert isinstance(both, dict) and both["spec"]["hosts"] == [{"name": "a"}, {"name": "b"}]
     live = apply(None, one, "me", False, None, NOON)
     assert isinstance(live, dict)
     refused = apply(live, two, "you", False, None, NOON)
-    assert isinstance(refused, Conflicts)
+    assert isinstance(refused, ApplyConflicts)
     assert [each.field for each in refused.causes] == [".spec.hosts"]
 
 
-NAMES = ["metadata", "annotations", ANNOTATION, "spec", "hosts", "name", "theme", ""]
+NAMES = ["metadata", "annotations", LAST_APPLIED_ANNOTATION, "spec", "hosts", "name", "theme", ""]
 ELEMENTS = ["f:metadata", "f:spec", "f:hosts", 'k:{"name":""}', "f:name", ".", "k", "v:1"]
 ANYTHING: st.SearchStrategy[Any] = st.recursive(
     st.none() | st.booleans() | st.integers(-1, 2) | st.text(max_size=2),
@@ -69,7 +69,7 @@ CONFIGS = st.fixed_dictionaries({}, optional={"metadata": METADATA | ANYTHING, "
 @pytest.mark.slow
 @settings(deadline=None, max_examples=300)
 @given(ANYTHING, st.lists(CONFIGS, min_size=1, max_size=3), st.booleans())
-def test_whatever_is_applied_gives_an_object_or_a_refusal(
+def test_any_apply_returns_an_object_or_an_error(
     owned: Any, configs: list[Any], known: bool
 ) -> None:
     entry = {"manager": "kubectl", "operation": "Apply", "fieldsType": "FieldsV1"}

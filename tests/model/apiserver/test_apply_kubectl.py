@@ -10,47 +10,47 @@ from tests.model.apiserver.applied import (
     EVENING,
     MORNING,
     NOON,
-    applied,
+    apply_without_conflict,
     config_map,
     conflicts,
-    owners,
+    fields_by_manager,
 )
-from wavetank.model.apiserver.json_patch import json_patch
-from wavetank.model.apiserver.last_applied import ANNOTATION
+from wavetank.model.apiserver.json_patch import apply_json_patch
+from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
 from wavetank.model.apiserver.managed_fields import track_update
 
 
-def client_side(data: dict[str, str]) -> dict[str, Any]:
+def client_side_applied(data: dict[str, str]) -> dict[str, Any]:
     """What ``kubectl apply`` creates: the object, with the configuration in an annotation."""
     text = json.dumps(config_map(data))
-    obj = config_map(data, annotations={ANNOTATION: text})
+    obj = config_map(data, annotations={LAST_APPLIED_ANNOTATION: text})
     return track_update(None, obj, "kubectl-client-side-apply", CONFIG_MAP, MORNING)
 
 
-def test_kubectl_may_go_on_from_the_server_side_where_it_applied_from_the_client_side() -> None:
-    live = client_side({"a": "1", "b": "2"})
+def test_kubectl_upgrades_from_client_side_to_server_side_apply() -> None:
+    live = client_side_applied({"a": "1", "b": "2"})
     config = config_map({"a": "new", "b": "2"})
     assert conflicts(live, config, "other").causes[0].field == ".data.a"
-    after = applied(live, config, now=NOON)
+    after = apply_without_conflict(live, config, now=NOON)
     assert after["data"] == {"a": "new", "b": "2"}
-    assert json.loads(after["metadata"]["annotations"][ANNOTATION]) == config
-    assert applied(after, config, now=EVENING) == after
+    assert json.loads(after["metadata"]["annotations"][LAST_APPLIED_ANNOTATION]) == config
+    assert apply_without_conflict(after, config, now=EVENING) == after
 
 
-def test_what_others_changed_since_is_a_conflict_for_kubectl_too() -> None:
-    live = client_side({"a": "1", "b": "2"})
+def test_fields_changed_by_others_conflict_for_kubectl_too() -> None:
+    live = client_side_applied({"a": "1", "b": "2"})
     new = {**live, "data": {"a": "1", "b": "theirs"}}
     live = track_update(live, new, "curl", CONFIG_MAP, NOON)
     refused = conflicts(live, config_map({"a": "new", "b": "new"}), "kubectl")
     assert [each.field for each in refused.causes] == [".data.b"]
 
 
-def test_kubectl_makes_its_old_managers_appliers() -> None:
+def test_kubectl_migrates_its_old_managers_to_apply() -> None:
     """After its first server-side apply it rewrites them with a JSON patch."""
-    live = client_side({"a": "1", "b": "2"})
+    live = client_side_applied({"a": "1", "b": "2"})
     (entry,) = live["metadata"]["managedFields"]
     value = [{**entry, "manager": "kubectl", "operation": "Apply"}]
     operation = {"op": "replace", "path": "/metadata/managedFields", "value": value}
-    live = track_update(live, json_patch(live, [operation]), "kubectl", CONFIG_MAP, NOON)
-    live = applied(live, config_map({"a": "new"}), now=EVENING)
-    assert live["data"] == {"a": "new"} and list(owners(live)) == ["kubectl"]
+    live = track_update(live, apply_json_patch(live, [operation]), "kubectl", CONFIG_MAP, NOON)
+    live = apply_without_conflict(live, config_map({"a": "new"}), now=EVENING)
+    assert live["data"] == {"a": "new"} and list(fields_by_manager(live)) == ["kubectl"]

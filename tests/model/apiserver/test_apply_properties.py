@@ -18,13 +18,13 @@ from tests.model.apiserver.applied import (
     config_map,
     containers,
     deployment,
-    owners,
+    fields_by_manager,
 )
-from wavetank.model.api.schema.merge_schema import shape_of
-from wavetank.model.apiserver.apply import Conflicts, apply
-from wavetank.model.apiserver.field_paths import fields_in, tree_of
-from wavetank.model.apiserver.managed_fields import UNOWNED
-from wavetank.model.apiserver.structured_merge import fields_of, with_named
+from wavetank.model.api.schema.merge_schema import merge_type_of
+from wavetank.model.apiserver.apply import ApplyConflicts, apply
+from wavetank.model.apiserver.field_paths import decode_fields_v1, encode_fields_v1
+from wavetank.model.apiserver.managed_fields import UNOWNED_FIELDS
+from wavetank.model.apiserver.structured_merge import to_field_set, with_enclosing_fields
 
 WORDS = st.sampled_from(["", "x", "y"])
 ITEMS = st.fixed_dictionaries({}, optional={"image": WORDS, "command": st.lists(WORDS, max_size=2)})
@@ -54,18 +54,24 @@ STEPS = st.lists(
 @pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
-def test_what_is_applied_is_there_and_nobody_loses_a_field(steps: list[Any]) -> None:
+def test_applied_fields_are_present_and_no_manager_loses_a_field(steps: list[Any]) -> None:
     live: dict[str, Any] | None = None
     for manager, config in steps:
         before = deepcopy((live, config))
         result = apply(live, config, manager, True, DEPLOYMENT, NOON)
         assert (live, config) == before
         assert isinstance(result, dict)
-        has = with_named(fields_of(result, shape_of(DEPLOYMENT)), shape_of(DEPLOYMENT))
-        wants = fields_of(config, shape_of(DEPLOYMENT))
-        assert wants <= has and wants - UNOWNED == fields_in(owners(result).get(manager, {}))
-        for name, fields in owners(live or config_map(None)).items():
-            assert name == manager or fields_in(fields) <= has, "somebody else's field is gone"
+        has = with_enclosing_fields(
+            to_field_set(result, merge_type_of(DEPLOYMENT)), merge_type_of(DEPLOYMENT)
+        )
+        wants = to_field_set(config, merge_type_of(DEPLOYMENT))
+        assert wants <= has and wants - UNOWNED_FIELDS == decode_fields_v1(
+            fields_by_manager(result).get(manager, {})
+        )
+        for name, fields in fields_by_manager(live or config_map(None)).items():
+            assert name == manager or decode_fields_v1(fields) <= has, (
+                "somebody else's field is gone"
+            )
         if re.search(r"\[]|{}", json.dumps(config)):  # what it has emptied goes, and comes back
             result = apply(result, config, manager, True, DEPLOYMENT, NOON)
             assert isinstance(result, dict)
@@ -81,10 +87,10 @@ def test_without_force_an_apply_changes_no_value_that_others_own(steps: list[Any
     live: dict[str, Any] | None = None
     for manager, config in steps:
         result = apply(live, config, manager, False, DEPLOYMENT, NOON)
-        if isinstance(result, Conflicts):
+        if isinstance(result, ApplyConflicts):
             assert all(owner.manager != manager for owner, _ in result.fields)
             continue
-        was, now = owners(live or config_map(None)), owners(result)
+        was, now = fields_by_manager(live or config_map(None)), fields_by_manager(result)
         assert all(now.get(name) == fields for name, fields in was.items() if name != manager)
         live = result
 
@@ -92,7 +98,7 @@ def test_without_force_an_apply_changes_no_value_that_others_own(steps: list[Any
 @pytest.mark.slow
 @settings(deadline=None)
 @given(STEPS)
-def test_field_sets_travel_as_json(steps: list[Any]) -> None:
+def test_field_sets_round_trip_through_json(steps: list[Any]) -> None:
     for _, config in steps:
-        fields = fields_of(config, shape_of(DEPLOYMENT))
-        assert fields_in(json.loads(json.dumps(tree_of(fields)))) == fields
+        fields = to_field_set(config, merge_type_of(DEPLOYMENT))
+        assert decode_fields_v1(json.loads(json.dumps(encode_fields_v1(fields)))) == fields

@@ -22,7 +22,7 @@ WEBHOOK = {
 }
 
 
-def define(client: Client, behaves: str, conversion: Any = WEBHOOK) -> None:
+def create_crd(client: Client, behaves: str, conversion: Any = WEBHOOK) -> None:
     """Ships, kept as v1 and served as v2, too."""
     schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     versions = [
@@ -53,10 +53,10 @@ def ship(version: str) -> dict[str, Any]:
         ("slow 30", "context deadline exceeded"),
     ],
 )
-def test_without_the_webhook_only_the_stored_version_is_to_be_had(
+def test_without_the_webhook_only_the_stored_version_is_served(
     client: Client, behaves: str, why: str
 ) -> None:
-    define(client, behaves)
+    create_crd(client, behaves)
     assert client.ask("GET", NEW)[0] == 200, "there is nothing to convert"
     assert client.ask("POST", NEW, ship("v2"))[0] == 500
     assert client.ask("POST", OLD, ship("v1"))[0] == 201
@@ -69,29 +69,29 @@ def test_without_the_webhook_only_the_stored_version_is_to_be_had(
     assert client.ask("DELETE", f"{OLD}/vasa")[0] == 200
 
 
-def test_a_webhook_that_refuses_says_why(client: Client) -> None:
-    define(client, "deny: no masts in v2")
+def test_conversion_webhook_failure_message_is_returned(client: Client) -> None:
+    create_crd(client, "deny: no masts in v2")
     client.ask("POST", OLD, ship("v1"))
     assert client.ask("GET", f"{NEW}/vasa")[1]["message"].endswith("failed: no masts in v2")
 
 
 @pytest.mark.parametrize("behaves", ["allow", "slow 29"])
-def test_a_webhook_that_answers_changes_the_version_alone(client: Client, behaves: str) -> None:
-    define(client, behaves)
+def test_conversion_webhook_changes_only_the_api_version(client: Client, behaves: str) -> None:
+    create_crd(client, behaves)
     client.ask("POST", OLD, ship("v1"))
     code, found = client.ask("GET", f"{NEW}/vasa")
     assert (code, found["apiVersion"], found["spec"]) == (200, "sea.example.com/v2", {"masts": 3})
 
 
-def test_without_a_strategy_nobody_is_asked(client: Client) -> None:
-    define(client, "down", {"strategy": "None"})
+def test_no_webhook_is_called_without_a_conversion_strategy(client: Client) -> None:
+    create_crd(client, "down", {"strategy": "None"})
     client.ask("POST", OLD, ship("v1"))
     assert client.ask("GET", f"{NEW}/vasa")[0] == 200
 
 
 def test_a_watch_needs_the_webhook_for_every_event(client: Client) -> None:
     """Behind each version is a cache that converts: it cannot be filled, or not kept."""
-    define(client, "allow")
+    create_crd(client, "allow")
     client.ask("POST", OLD, ship("v1"))
     seen = open_watch(HttpRequest(path=NEW, query="resourceVersion=0"), client.server.cache)
     assert isinstance(seen, Watch)

@@ -45,7 +45,7 @@ FILE = {"name": "v", "downwardAPI": {"items": [{"path": "x"}]}}
         ("/api/v1/namespaces", "finalizers", ["x"], "finalizers", "Invalid"),
     ],
 )
-def test_it_is_refused_for_one_field(
+def test_invalid_create_is_rejected_for_one_field(
     client: Client, path: str, key: str, value: Any, field: str, reason: str
 ) -> None:
     code, status = client.ask(
@@ -69,7 +69,7 @@ def test_a_registry_secret_holds_json(client: Client) -> None:
         assert client.ask("POST", f"/api/v1/{NS}/secrets", secret | data)[0] == code
 
 
-def test_what_is_in_no_namespace_loses_the_one_that_it_says(client: Client) -> None:
+def test_cluster_scoped_object_drops_its_namespace(client: Client) -> None:
     metadata = {"name": "a", "namespace": "elsewhere"}
     code, made = client.ask("POST", "/api/v1/namespaces", {"metadata": metadata})
     assert code == 201 and "namespace" not in made["metadata"]
@@ -83,7 +83,7 @@ def test_what_is_in_no_namespace_loses_the_one_that_it_says(client: Client) -> N
         (PODS, {}, "metadata.deletionTimestamp", "2026-12-17T08:00:00Z"),
     ],
 )
-def test_it_stays_as_it_was_created(
+def test_immutable_field_cannot_be_changed(
     client: Client, path: str, spec: dict[str, Any], key: str, value: Any
 ) -> None:
     _, made = client.ask("POST", path, {"metadata": {"name": "a"}, "spec": SPECS[path] | spec})
@@ -94,7 +94,7 @@ def test_it_stays_as_it_was_created(
 
 
 @pytest.mark.parametrize("metadata", [{"name": "b"}, {"namespace": "elsewhere"}, None])
-def test_a_patch_gives_no_other_name(client: Client, metadata: Any) -> None:
+def test_patch_cannot_rename_an_object(client: Client, metadata: Any) -> None:
     client.ask("POST", PODS, {"metadata": {"name": "a"}, "spec": SPECS[PODS]})
     kind = "application/merge-patch+json"
     code, status = client.ask("PATCH", f"{PODS}/a", {"metadata": metadata}, kind)

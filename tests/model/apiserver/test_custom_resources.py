@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.model.apiserver.conftest import Client
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.model.apiserver.admission.config import Admission
 
 DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
@@ -16,7 +16,7 @@ MERGE = "application/merge-patch+json"
 APPLY = "application/apply-patch+yaml"
 
 
-def define(client: Client, spec: dict[str, Any], **version: Any) -> None:
+def create_crd(client: Client, spec: dict[str, Any], **version: Any) -> None:
     """Ships, with this schema of their spec."""
     schema = {"type": "object", "properties": {"spec": spec, "status": KEEPS}}
     first = {"name": "v1", "served": True, "storage": True, "schema": {"openAPIV3Schema": schema}}
@@ -50,7 +50,7 @@ def ship(**spec: Any) -> dict[str, Any]:
 
 
 def test_a_definition_is_served_at_once(client: Client) -> None:
-    define(client, struct())
+    create_crd(client, struct())
     _, found = client.ask("GET", f"{DEFINITIONS}/ships.sea.example.com")
     conditions = {each["type"]: each["status"] for each in found["status"]["conditions"]}
     assert conditions == {"NamesAccepted": "True", "Established": "True"}
@@ -58,7 +58,7 @@ def test_a_definition_is_served_at_once(client: Client) -> None:
 
 
 def test_unknown_fields_are_pruned_and_defaults_filled_in(client: Client) -> None:
-    define(client, struct(masts={"type": "integer", "default": 3}, crew=struct(), cargo=KEEPS))
+    create_crd(client, struct(masts={"type": "integer", "default": 3}, crew=struct(), cargo=KEEPS))
     sent = ship(crew={"captain": "S"}, cargo={"guns": 64}, oars=2)
     code, made = client.ask("POST", SHIPS, sent)
     assert (code, made["spec"]) == (201, {"crew": {}, "cargo": {"guns": 64}, "masts": 3})
@@ -69,7 +69,7 @@ def test_unknown_fields_are_pruned_and_defaults_filled_in(client: Client) -> Non
 
 
 def test_a_default_that_came_later_shows_in_old_objects(client: Client) -> None:
-    define(client, struct())
+    create_crd(client, struct())
     client.ask("POST", SHIPS, ship())
     later = {"name": "v1", "served": True, "storage": True}
     schema = struct(spec=struct(flag={"type": "string", "default": "blue"}))
@@ -131,18 +131,18 @@ def test_a_default_that_came_later_shows_in_old_objects(client: Client) -> None:
         ),
     ],
 )
-def test_what_breaks_the_schema_is_refused_with_field_and_reason(
+def test_schema_violation_is_rejected_with_field_and_reason(
     client: Client, schema: dict[str, Any], value: Any, field: str, reason: str
 ) -> None:
-    define(client, struct(it=schema))
+    create_crd(client, struct(it=schema))
     code, refused = client.ask("POST", SHIPS, ship(it=value))
     assert (code, refused["reason"]) == (422, "Invalid")
     (cause,) = refused["details"]["causes"]
     assert (cause["field"], cause["reason"].endswith(reason)) == (field, True)
 
 
-def test_what_an_update_leaves_as_it_was_is_not_refused(client: Client) -> None:
-    define(client, struct(masts={"type": "integer"}, flag={"type": "string"}))
+def test_validation_ratcheting_accepts_unchanged_fields(client: Client) -> None:
+    create_crd(client, struct(masts={"type": "integer"}, flag={"type": "string"}))
     client.ask("POST", SHIPS, ship(masts=9))
     at = f"{DEFINITIONS}/ships.sea.example.com"
     bound = [{"op": "add", "path": f"{MASTS}/maximum", "value": 3}]
@@ -154,8 +154,8 @@ def test_what_an_update_leaves_as_it_was_is_not_refused(client: Client) -> None:
 MASTS = "/spec/versions/0/schema/openAPIV3Schema/properties/spec/properties/masts"
 
 
-def test_the_status_is_written_on_its_own(client: Client) -> None:
-    define(client, struct(masts={"type": "integer"}), subresources={"status": {}})
+def test_status_subresource_is_updated_separately(client: Client) -> None:
+    create_crd(client, struct(masts={"type": "integer"}), subresources={"status": {}})
     _, made = client.ask("POST", SHIPS, ship(masts=3) | {"status": {"afloat": True}})
     assert "status" not in made
     change = {"metadata": {"labels": {"a": "b"}}, "spec": {"masts": 1}, "status": {"afloat": False}}
@@ -170,7 +170,9 @@ def test_a_custom_kind_can_be_scaled(client: Client) -> None:
         "statusReplicasPath": ".status.boats",
         "labelSelectorPath": ".status.selector",
     }
-    define(client, struct(boats={"type": "integer"}), subresources={"status": {}, "scale": scale})
+    create_crd(
+        client, struct(boats={"type": "integer"}), subresources={"status": {}, "scale": scale}
+    )
     client.ask("POST", SHIPS, ship(boats=2))
     status = {"status": {"boats": 1, "selector": "of=vasa"}}
     client.ask("PATCH", f"{SHIPS}/vasa/status", status, MERGE)
@@ -181,8 +183,8 @@ def test_a_custom_kind_can_be_scaled(client: Client) -> None:
     assert (code, client.ask("GET", f"{SHIPS}/vasa")[1]["spec"]) == (200, {"boats": 5})
 
 
-def test_an_object_is_told_in_the_version_that_is_asked_for(client: Client) -> None:
-    define(client, struct(masts={"type": "integer"}))
+def test_object_is_served_in_the_requested_version(client: Client) -> None:
+    create_crd(client, struct(masts={"type": "integer"}))
     schema = struct(spec=struct(masts={"type": "integer"}, flag={"default": "x", "type": "string"}))
     second = {"name": "v2", "served": True, "storage": False, "schema": {"openAPIV3Schema": schema}}
     more = [{"op": "add", "path": "/spec/versions/-", "value": second}]
@@ -202,7 +204,7 @@ def test_two_managers_own_entries_of_one_list(client: Client) -> None:
         "x-kubernetes-list-type": "map",
         "x-kubernetes-list-map-keys": ["name"],
     }
-    define(client, struct(guns=guns))
+    create_crd(client, struct(guns=guns))
     for manager, name in (("a", "bow"), ("b", "stern")):
         sent = ship(guns=[{"name": name, "pounds": 24}])
         code, made = client.ask("PATCH", f"{SHIPS}/vasa?fieldManager={manager}", sent, APPLY)
@@ -212,15 +214,15 @@ def test_two_managers_own_entries_of_one_list(client: Client) -> None:
     assert client.ask("PATCH", f"{SHIPS}/vasa?fieldManager=b", taken, APPLY)[0] == 409
 
 
-def test_an_update_says_what_it_is_based_on(client: Client) -> None:
-    define(client, struct())
+def test_update_requires_a_resource_version(client: Client) -> None:
+    create_crd(client, struct())
     client.ask("POST", SHIPS, ship())
     assert client.ask("PUT", f"{SHIPS}/vasa", ship())[0] == 422
 
 
-def test_rules_that_nobody_can_evaluate_are_told(client: Client) -> None:
+def test_unevaluated_cel_rules_produce_a_warning(client: Client) -> None:
     rules = [{"rule": "self.masts > 1", "message": "too few"}]
-    define(client, struct(masts={"type": "integer"}) | {"x-kubernetes-validations": rules})
+    create_crd(client, struct(masts={"type": "integer"}) | {"x-kubernetes-validations": rules})
     answer = client.answer("POST", SHIPS, ship(masts=1))
     assert answer.code == 201
     assert (
@@ -228,8 +230,8 @@ def test_rules_that_nobody_can_evaluate_are_told(client: Client) -> None:
     )
 
 
-def test_a_definition_goes_with_its_last_object(client: Client) -> None:
-    define(client, struct())
+def test_deleted_crd_is_removed_with_its_last_object(client: Client) -> None:
+    create_crd(client, struct())
     client.ask("POST", SHIPS, ship())
     held = ship() | {"metadata": {"name": "held", "finalizers": ["example.com/harbour"]}}
     client.ask("POST", SHIPS, held)
@@ -239,12 +241,12 @@ def test_a_definition_goes_with_its_last_object(client: Client) -> None:
     assert [each["metadata"]["name"] for each in client.ask("GET", SHIPS)[1]["items"]] == ["held"]
     client.ask("PATCH", f"{SHIPS}/held", {"metadata": {"finalizers": None}}, MERGE)
     assert client.ask("GET", at)[0] == 404
-    define(client, struct())
+    create_crd(client, struct())
     assert client.ask("GET", SHIPS)[1]["items"] == []
 
 
-def test_a_definition_remembers_in_which_versions_objects_were_kept(client: Client) -> None:
-    define(client, struct())
+def test_crd_status_records_stored_versions(client: Client) -> None:
+    create_crd(client, struct())
     at = f"{DEFINITIONS}/ships.sea.example.com"
     second = {"name": "v2", "served": True, "storage": True}
     second["schema"] = {"openAPIV3Schema": struct()}
@@ -257,7 +259,7 @@ def test_a_definition_remembers_in_which_versions_objects_were_kept(client: Clie
 
 
 def test_a_field_that_is_not_declared_cannot_be_applied(client: Client) -> None:
-    define(client, struct(masts={"type": "integer"}))
+    create_crd(client, struct(masts={"type": "integer"}))
     code, refused = client.ask("PATCH", f"{SHIPS}/vasa?fieldManager=a", ship(oars=1), APPLY)
     assert (code, ".spec.oars: field not declared in schema" in refused["message"]) == (500, True)
 
@@ -270,17 +272,17 @@ def strict() -> Client:
     """A client of a server that can evaluate rules."""
     pytest.importorskip("cel", reason="needs the extra cel")
     client = Client()
-    client.server.admission = Admission(rules=cel_rules())
+    client.server.admission = Admission(rules=load_cel_evaluator())
     return client
 
 
-def ruled(client: Client, rule: str, **said: str) -> None:
+def create_crd_with_rule(client: Client, rule: str, **said: str) -> None:
     fields = struct(masts={"type": "integer"}, load={"type": "number"}, flag={"type": "string"})
-    define(client, fields | {"x-kubernetes-validations": [{"rule": rule} | said]})
+    create_crd(client, fields | {"x-kubernetes-validations": [{"rule": rule} | said]})
 
 
-def test_a_rule_says_why(strict: Client) -> None:
-    ruled(strict, "self.masts > 1", message="too few", reason="FieldValueForbidden")
+def test_failed_cel_rule_returns_its_message(strict: Client) -> None:
+    create_crd_with_rule(strict, "self.masts > 1", message="too few", reason="FieldValueForbidden")
     assert strict.ask("POST", SHIPS, ship(masts=2))[0] == 201
     code, refused = strict.ask("POST", SHIPS, ship(masts=1))
     assert (code, refused["details"]["causes"]) == (
@@ -300,25 +302,25 @@ def test_a_rule_says_why(strict: Client) -> None:
 def test_a_rule_is_evaluated_as_cel_does(
     strict: Client, rule: str, spec: dict[str, Any], why: str
 ) -> None:
-    ruled(strict, rule)
+    create_crd_with_rule(strict, rule)
     _, refused = strict.ask("POST", SHIPS, ship(**spec))
     assert refused["details"]["causes"][0]["message"].startswith(f"Invalid value: {why}")
 
 
-def test_a_rule_about_the_value_before_is_about_changes(strict: Client) -> None:
-    ruled(strict, "self.masts >= oldSelf.masts", message="masts only grow")
+def test_transition_rule_applies_only_to_updates(strict: Client) -> None:
+    create_crd_with_rule(strict, "self.masts >= oldSelf.masts", message="masts only grow")
     assert strict.ask("POST", SHIPS, ship(masts=3))[0] == 201
     assert strict.ask("PATCH", f"{SHIPS}/vasa", {"spec": {"masts": 4}}, MERGE)[0] == 200
     assert strict.ask("PATCH", f"{SHIPS}/vasa", {"spec": {"masts": 2}}, MERGE)[0] == 422
 
 
-def test_rules_are_not_looked_at_where_a_value_is_of_the_wrong_type(strict: Client) -> None:
-    ruled(strict, "self.masts > 1")
+def test_cel_rules_are_skipped_for_a_value_of_the_wrong_type(strict: Client) -> None:
+    create_crd_with_rule(strict, "self.masts > 1")
     _, refused = strict.ask("POST", SHIPS, ship(masts="many"))
     assert [each["field"] for each in refused["details"]["causes"]] == ["spec.masts", "<nil>"]
 
 
-def test_a_rule_that_uses_what_is_not_there_is_told(strict: Client) -> None:
-    ruled(strict, "quantity(self.flag).isInteger()")
+def test_cel_rule_with_an_unsupported_function_produces_a_warning(strict: Client) -> None:
+    create_crd_with_rule(strict, "quantity(self.flag).isInteger()")
     warning = strict.answer("POST", SHIPS, ship(flag="1")).headers["Warning"]
     assert "rule not evaluated: quantity(self.flag).isInteger()" in warning

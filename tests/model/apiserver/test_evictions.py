@@ -20,34 +20,34 @@ def run_pod(client: Client, ready: bool = True) -> None:
     assert client.ask("PUT", f"{PODS}/a/status", pod | {"status": status})[0] == 200
 
 
-def guard(client: Client, name: str, **spec: Any) -> None:
+def create_budget(client: Client, name: str, **spec: Any) -> None:
     spec = {"minAvailable": 1, "selector": {"matchLabels": WEB}} | spec
     assert client.ask("POST", BUDGETS, {"metadata": {"name": name}, "spec": spec})[0] == 201
 
 
-def test_a_budget_with_nothing_left_holds_an_eviction_up(client: Client) -> None:
+def test_exhausted_budget_blocks_an_eviction(client: Client) -> None:
     run_pod(client)
-    guard(client, "b")
+    create_budget(client, "b")
     code, refused = client.ask("POST", f"{PODS}/a/eviction", EVICTION)
     assert (code, refused["details"]["causes"][0]["reason"]) == (429, "DisruptionBudget")
 
 
 def test_a_pod_that_is_not_ready_may_go_where_the_budget_always_allows_it(client: Client) -> None:
     run_pod(client, ready=False)
-    guard(client, "b", unhealthyPodEvictionPolicy="AlwaysAllow")
+    create_budget(client, "b", unhealthyPodEvictionPolicy="AlwaysAllow")
     assert client.ask("POST", f"{PODS}/a/eviction", EVICTION)[0] == 201
 
 
 def test_two_budgets_over_one_pod_are_a_failure(client: Client) -> None:
     run_pod(client)
-    guard(client, "b")
-    guard(client, "c")
+    create_budget(client, "b")
+    create_budget(client, "c")
     code, status = client.ask("POST", f"{PODS}/a/eviction", EVICTION)
     assert (code, status["status"], status["code"]) == (500, "Failure", 500)
     assert "deletionTimestamp" not in client.ask("GET", f"{PODS}/a")[1]["metadata"]
 
 
-def test_an_evicted_pod_says_why_it_ends(client: Client) -> None:
+def test_evicted_pod_gets_the_disruption_target_condition(client: Client) -> None:
     run_pod(client)
     assert client.ask("POST", f"{PODS}/a/eviction", EVICTION)[0] == 201
     _, pod = client.ask("GET", f"{PODS}/a")
@@ -56,7 +56,7 @@ def test_an_evicted_pod_says_why_it_ends(client: Client) -> None:
     assert reasons["DisruptionTarget"] == "EvictionByEvictionAPI"
 
 
-def test_the_body_names_the_pod_that_the_address_does(client: Client) -> None:
+def test_eviction_body_must_name_the_pod_in_the_url(client: Client) -> None:
     for metadata in ({}, {"name": "b"}):
         code, status = client.ask("POST", f"{PODS}/a/eviction", {"metadata": metadata})
         assert (code, status["reason"]) == (400, "BadRequest")

@@ -5,9 +5,9 @@ import pytest
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.apiserver.release import CURRENT, V1_20
-from wavetank.model.apiserver.rendering import object_data
-from wavetank.model.assembled.kube import kube_layer
+from wavetank.model.apiserver.release import CURRENT_RELEASE, V1_20
+from wavetank.model.apiserver.rendering import render_object
+from wavetank.model.assembled.kube import kube_model
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
@@ -16,14 +16,17 @@ PODS = "/api/v1/namespaces/default/pods"
 
 @pytest.mark.parametrize("begins", ["", "2026-11-28T13:00:00Z"])
 def test_the_initial_lease_of_a_node_has_a_renew_time(begins):
-    lease, *_ = kube_layer().start(KubeConfig(begins=begins)).objects("Lease")
-    spec = object_data(lease, 1, "coordination.k8s.io/v1", CURRENT)["spec"]
+    lease, *_ = kube_model().start(KubeConfig(begins=begins)).objects("Lease")
+    spec = render_object(lease, 1, "coordination.k8s.io/v1", CURRENT_RELEASE)["spec"]
     assert spec["renewTime"] == (begins or "1970-01-01T00:00:00Z").replace("Z", ".000000Z")
 
 
 def test_other_leases_get_no_renew_time():
     lease = Lease(ObjectMeta("lock"), LeaseSpec("lock"))
-    assert "renewTime" not in object_data(lease, 1, "coordination.k8s.io/v1", CURRENT)["spec"]
+    assert (
+        "renewTime"
+        not in render_object(lease, 1, "coordination.k8s.io/v1", CURRENT_RELEASE)["spec"]
+    )
 
 
 @pytest.mark.parametrize(
@@ -37,10 +40,10 @@ def test_other_leases_get_no_renew_time():
 def test_a_service_is_read_with_its_ip_families(address, selector, policy, families):
     spec = ServiceSpec(FrozenMap(selector), (ServicePort(80),), cluster_ip=address)
     service = Service(ObjectMeta("db"), spec)
-    read = object_data(service, 1, "v1", CURRENT)["spec"]
+    read = render_object(service, 1, "v1", CURRENT_RELEASE)["spec"]
     assert (read["ipFamilyPolicy"], read["ipFamilies"]) == (policy, families)
     assert read["clusterIPs"] == [address]
-    assert "ipFamilies" not in object_data(service, 1, "v1", V1_20)["spec"]
+    assert "ipFamilies" not in render_object(service, 1, "v1", V1_20)["spec"]
 
 
 def test_label_keys_are_merged_into_selectors_once_at_creation(client):

@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.model.apiserver.test_fuzzed_requests import POD, somewhere_else
+from tests.model.apiserver.test_fuzzed_requests import POD, mutated_json
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
@@ -64,7 +64,9 @@ SHIP = {"a": 2, "b": ["x"], "c": {"y": "a"}, "d": "5%"}
 @pytest.mark.parametrize("path", GOVERNING, ids=lambda path: path.rpartition("/")[2])
 @given(data=st.data())
 @settings(max_examples=40, deadline=None)
-def test_every_request_has_an_answer(path: str, data: st.DataObject) -> None:
+def test_every_request_gets_a_response_under_any_admission_config(
+    path: str, data: st.DataObject
+) -> None:
     server = StandaloneApiServer()
 
     def ask(method: str, path: str, body: Any = None) -> int:
@@ -73,7 +75,7 @@ def test_every_request_has_an_answer(path: str, data: st.DataObject) -> None:
         assert (thaw(answer.body)["kind"] == "Status") >= (answer.code >= 400)
         return answer.code
 
-    body = data.draw(somewhere_else(GOVERNING[path]))
+    body = data.draw(mutated_json(GOVERNING[path]))
     name = "ships.sea.io" if path.endswith("definitions") else "a"
     good = {"metadata": {"name": name}}
     ask("POST", path, good | body if isinstance(body, dict) else body)
@@ -81,7 +83,7 @@ def test_every_request_has_an_answer(path: str, data: st.DataObject) -> None:
         ask("PUT", f"{path}/a/status", good | body)
     ask("POST", f"{CORE}/pods", {"metadata": {"name": "a"}, "spec": POD})
     ask("POST", f"{CORE}/configmaps", {"metadata": {"name": "a"}})
-    ship = data.draw(somewhere_else({"metadata": {"name": "a"}, "spec": SHIP}))
+    ship = data.draw(mutated_json({"metadata": {"name": "a"}, "spec": SHIP}))
     if ask("POST", SHIPS, ship) == 201:
         ask("GET", f"{SHIPS}/{ship['metadata']['name']}/scale")
     ask("GET", SHIPS)

@@ -43,27 +43,27 @@ ANYTHING = st.recursive(
 
 
 @st.composite
-def somewhere_else(draw: st.DrawFn, value: Any) -> Any:
+def mutated_json(draw: st.DrawFn, value: Any) -> Any:
     """The data with something else at one place."""
     if isinstance(value, dict) and value and draw(st.integers(0, 4)):
         key = draw(st.sampled_from(sorted(value)))
-        return value | {key: draw(somewhere_else(value[key]))}
+        return value | {key: draw(mutated_json(value[key]))}
     if isinstance(value, list) and value and draw(st.integers(0, 4)):
-        return [draw(somewhere_else(value[0])), *value[1:]]
+        return [draw(mutated_json(value[0])), *value[1:]]
     return draw(ANYTHING)
 
 
 @pytest.mark.slow
 @given(st.data())
 @settings(max_examples=60, deadline=None)
-def test_every_request_has_an_answer(data: st.DataObject) -> None:
+def test_every_request_gets_a_response(data: st.DataObject) -> None:
     server = StandaloneApiServer()
     path = data.draw(st.sampled_from(sorted(OBJECTS)))
     good = {"metadata": {"name": "a", "labels": LABELS}, "spec": OBJECTS[path]}
     assert server.answer(HttpRequest("POST", path, body=json.dumps(good))).code == 201
     kind = data.draw(st.sampled_from(["json", "merge-patch+json", "strategic-merge-patch+json"]))
     method, address = ("PUT", f"{path}/a") if kind == "json" else ("PATCH", f"{path}/a")
-    body = json.dumps(data.draw(somewhere_else(good)))
+    body = json.dumps(data.draw(mutated_json(good)))
     response = server.answer(HttpRequest(method, address, "", f"application/{kind}", body=body))
     answer = thaw(response.body)
     assert (answer["kind"] == "Status") is (response.code >= 400)

@@ -18,7 +18,7 @@ APPLY = "application/apply-patch+yaml"
 POD: dict[str, Any] = {"containers": [{"name": "web", "image": "web:1"}]}
 
 
-def config(name: str, **labels: str) -> dict[str, Any]:
+def config_map(name: str, **labels: str) -> dict[str, Any]:
     return {"metadata": {"name": name, "labels": labels}}
 
 
@@ -51,7 +51,7 @@ def deployment(replicas: int = 2) -> dict[str, Any]:
         ("POST", CONFIGS, {"kind": "Pod"}, "application/json", 400, "BadRequest"),
         ("POST", CONFIGS, "a: 1", "application/yaml", 415, "UnsupportedMediaType"),
         ("POST", CONFIGS, {}, "application/json", 422, "Invalid"),
-        ("POST", f"{CONFIGS}?dryRun=Some", config("a"), "application/json", 422, "Invalid"),
+        ("POST", f"{CONFIGS}?dryRun=Some", config_map("a"), "application/json", 422, "Invalid"),
         ("GET", f"{CONFIGS}?labelSelector=a+in+b", None, "", 400, "BadRequest"),
         ("GET", f"{CONFIGS}?fieldSelector=data.x%3D1", None, "", 400, "BadRequest"),
         ("GET", f"{CONFIGS}?limit=many", None, "", 400, "BadRequest"),
@@ -60,7 +60,7 @@ def deployment(replicas: int = 2) -> dict[str, Any]:
         ("POST", "/api/v1/namespaces/no/pods", {}, "application/json", 404, "NotFound"),
     ],
 )
-def test_whatever_is_asked_the_answer_is_a_status(
+def test_every_failure_response_is_a_status(
     client: Client, method: str, path: str, body: Any, kind: str, code: int, reason: str
 ) -> None:
     answered, status = client.ask(method, path, body, kind)
@@ -68,7 +68,7 @@ def test_whatever_is_asked_the_answer_is_a_status(
     assert (status["reason"], status["status"]) == (reason, "Failure")
 
 
-def test_a_dry_run_shows_what_would_be_and_writes_nothing(client: Client) -> None:
+def test_dry_run_returns_the_result_and_writes_nothing(client: Client) -> None:
     code, made = client.ask("POST", f"{DEPLOYMENTS}?dryRun=All", deployment())
     assert (code, made["spec"]["revisionHistoryLimit"]) == (201, 10)
     assert client.ask("GET", f"{DEPLOYMENTS}/web")[0] == 404
@@ -81,15 +81,15 @@ def test_a_dry_run_shows_what_would_be_and_writes_nothing(client: Client) -> Non
 
 
 def test_an_unknown_field_is_dropped_or_refused(client: Client) -> None:
-    typo = config("a") | {"dataa": {"x": "1"}}
+    typo = config_map("a") | {"dataa": {"x": "1"}}
     assert client.ask("POST", f"{CONFIGS}?fieldValidation=Strict", typo)[0] == 400
     code, made = client.ask("POST", CONFIGS, typo)
     assert (code, "dataa" in made) == (201, False)
 
 
-def test_a_list_in_pieces_stays_as_it_was(client: Client) -> None:
+def test_paginated_list_is_a_consistent_snapshot(client: Client) -> None:
     for name in "abc":
-        client.ask("POST", CONFIGS, config(name))
+        client.ask("POST", CONFIGS, config_map(name))
     _, first = client.ask("GET", f"{CONFIGS}?limit=2")
     assert first["metadata"]["remainingItemCount"] == 1
     client.ask("DELETE", f"{CONFIGS}/c")
@@ -99,46 +99,46 @@ def test_a_list_in_pieces_stays_as_it_was(client: Client) -> None:
     assert rest["metadata"]["resourceVersion"] == first["metadata"]["resourceVersion"]
 
 
-def test_a_list_of_one_name_reads_no_further(client: Client) -> None:
+def test_list_by_name_reads_a_single_key(client: Client) -> None:
     """``MatchesSingle``: the store gets that key, so there is never more, whatever the limit."""
     for name in "ab":
-        client.ask("POST", CONFIGS, config(name))
+        client.ask("POST", CONFIGS, config_map(name))
     _, found = client.ask("GET", f"{CONFIGS}?fieldSelector=metadata.name%3Da&limit=1")
     assert [each["metadata"]["name"] for each in found["items"]] == ["a"]
     assert "continue" not in found["metadata"]
 
 
 def test_a_list_can_be_of_an_older_version_until_that_is_compacted(client: Client) -> None:
-    client.ask("POST", CONFIGS, config("a"))
+    client.ask("POST", CONFIGS, config_map("a"))
     then = client.server.store.revision
-    client.ask("POST", CONFIGS, config("b"))
+    client.ask("POST", CONFIGS, config_map("b"))
     address = f"{CONFIGS}?resourceVersion={then}&resourceVersionMatch=Exact"
     assert [each["metadata"]["name"] for each in client.ask("GET", address)[1]["items"]] == ["a"]
     client.server.store = client.server.store.compact(client.server.store.revision)
     assert client.ask("GET", address)[1]["reason"] == "Expired"
 
 
-def test_the_deletion_of_a_collection_takes_what_is_selected(client: Client) -> None:
-    client.ask("POST", CONFIGS, config("a", app="web"))
-    client.ask("POST", CONFIGS, config("b", app="db"))
+def test_delete_collection_deletes_only_selected_objects(client: Client) -> None:
+    client.ask("POST", CONFIGS, config_map("a", app="web"))
+    client.ask("POST", CONFIGS, config_map("b", app="db"))
     _, gone = client.ask("DELETE", f"{CONFIGS}?labelSelector=app%3Dweb")
     assert [each["metadata"]["name"] for each in gone["items"]] == ["a"]
     left = client.ask("GET", CONFIGS)[1]["items"]
     assert [each["metadata"]["name"] for each in left] == ["b"]
 
 
-def test_an_update_that_knows_an_older_version_is_a_conflict(client: Client) -> None:
-    _, made = client.ask("POST", CONFIGS, config("a"))
+def test_update_with_a_stale_resource_version_is_a_conflict(client: Client) -> None:
+    _, made = client.ask("POST", CONFIGS, config_map("a"))
     assert client.ask("PUT", f"{CONFIGS}/a", made | {"data": {"x": "1"}})[0] == 200
     code, status = client.ask("PUT", f"{CONFIGS}/a", made | {"data": {"x": "2"}})
     assert (code, status["reason"]) == (409, "Conflict")
 
 
-def test_a_lease_is_made_by_an_update_and_a_config_map_is_not(client: Client) -> None:
+def test_update_creates_a_lease_but_not_a_config_map(client: Client) -> None:
     lease = "/apis/coordination.k8s.io/v1/namespaces/default/leases/a"
-    assert client.ask("PUT", lease, config("a"))[0] == 201
-    assert client.ask("PUT", lease, config("a"))[0] == 422  # it has to say on which version
-    assert client.ask("PUT", f"{CONFIGS}/a", config("a"))[0] == 404
+    assert client.ask("PUT", lease, config_map("a"))[0] == 201
+    assert client.ask("PUT", lease, config_map("a"))[0] == 422  # it has to say on which version
+    assert client.ask("PUT", f"{CONFIGS}/a", config_map("a"))[0] == 404
 
 
 # -- Services -------------------------------------------------------------------------------------
@@ -148,7 +148,7 @@ def service(name: str, **spec: Any) -> dict[str, Any]:
     return {"metadata": {"name": name}, "spec": {"ports": [{"port": 80}], **spec}}
 
 
-def test_services_get_addresses_of_their_own_and_give_them_back(client: Client) -> None:
+def test_cluster_ips_are_allocated_uniquely_and_released(client: Client) -> None:
     first = client.ask("POST", SERVICES, service("a"))[1]["spec"]["clusterIP"]
     second = client.ask("POST", SERVICES, service("b"))[1]["spec"]["clusterIP"]
     assert first != second
@@ -158,7 +158,7 @@ def test_services_get_addresses_of_their_own_and_give_them_back(client: Client) 
     assert client.ask("POST", SERVICES, service("c", clusterIP=first))[0] == 201
 
 
-def test_a_service_that_is_no_longer_of_nodes_gives_its_port_back(client: Client) -> None:
+def test_node_port_is_released_when_the_service_type_changes(client: Client) -> None:
     _, made = client.ask("POST", SERVICES, service("a", type="NodePort"))
     port = made["spec"]["ports"][0]["nodePort"]
     assert 30000 <= port <= 32767
@@ -186,7 +186,7 @@ def test_a_scale_changes_the_replicas_and_nothing_else(client: Client) -> None:
     assert client.ask("PATCH", f"{DEPLOYMENTS}/web/scale", many, patch)[0] == 422
 
 
-def test_a_pod_gets_what_admission_adds_and_is_bound_once(client: Client) -> None:
+def test_pod_gets_admission_defaults_and_is_bound_once(client: Client) -> None:
     _, pod = client.ask("POST", PODS, {"metadata": {"name": "a"}, "spec": POD})
     assert [each["tolerationSeconds"] for each in pod["spec"]["tolerations"]] == [300, 300]
     binding = {"metadata": {"name": "a"}, "target": {"kind": "Node", "name": "n1"}}
@@ -197,10 +197,10 @@ def test_a_pod_gets_what_admission_adds_and_is_bound_once(client: Client) -> Non
     assert bound["status"]["conditions"][0]["type"] == "PodScheduled"
 
 
-def test_a_namespace_takes_nothing_new_and_goes_when_it_is_let_go(client: Client) -> None:
+def test_terminating_namespace_rejects_creates_until_finalized(client: Client) -> None:
     client.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "old"}})
     assert client.ask("DELETE", "/api/v1/namespaces/old")[1]["status"]["phase"] == "Terminating"
-    code, status = client.ask("POST", "/api/v1/namespaces/old/configmaps", config("a"))
+    code, status = client.ask("POST", "/api/v1/namespaces/old/configmaps", config_map("a"))
     assert (code, status["details"]["causes"][0]["reason"]) == (403, "NamespaceTerminating")
     client.ask("PUT", "/api/v1/namespaces/old/finalize", {"metadata": {"name": "old"}, "spec": {}})
     assert client.ask("GET", "/api/v1/namespaces/old")[0] == 404
@@ -209,7 +209,7 @@ def test_a_namespace_takes_nothing_new_and_goes_when_it_is_let_go(client: Client
 # -- server-side apply ----------------------------------------------------------------------------
 
 
-def test_two_managers_do_not_take_fields_from_each_other_unless_they_insist(
+def test_managers_take_each_others_fields_only_with_force(
     client: Client,
 ) -> None:
     assert client.ask("PATCH", f"{DEPLOYMENTS}/web?fieldManager=a", deployment(2), APPLY)[0] == 201

@@ -10,18 +10,18 @@ from typing import Any
 
 import pytest
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.model.apiserver.applied import (
     CONFIG_MAP,
     MORNING,
     NOON,
-    applied,
+    apply_without_conflict,
     config_map,
-    owners,
+    fields_by_manager,
 )
 from tests.paths import SHARED
-from wavetank.model.api.schema.openapi import struct_of
-from wavetank.model.apiserver.field_paths import Fields, fields_in, text_of
+from wavetank.model.api.schema.openapi import struct_name_of
+from wavetank.model.apiserver.field_paths import FieldSet, decode_fields_v1, format_field_path
 from wavetank.model.apiserver.managed_fields import track_update
 
 RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
@@ -29,7 +29,7 @@ RECORDED = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
 def test_clients_can_drop_the_managers_but_not_by_sending_none() -> None:
     live = track_update(None, config_map({"a": "1"}), "curl", CONFIG_MAP, MORNING)
-    assert owners(live) == {"curl": {"f:data": {".": {}, "f:a": {}}}}
+    assert fields_by_manager(live) == {"curl": {"f:data": {".": {}, "f:a": {}}}}
     for managers in ([], None):
         same = config_map({"a": "1"}, managedFields=managers)
         assert track_update(live, same, "curl", CONFIG_MAP, NOON) == live
@@ -46,13 +46,13 @@ def test_clients_can_drop_the_managers_but_not_by_sending_none() -> None:
         "mine",
     ],
 )
-def test_managers_that_make_no_sense_do_no_harm(entry: Any) -> None:
+def test_invalid_managed_fields_are_harmless(entry: Any) -> None:
     new = config_map({"a": "1"}, managedFields=[entry])
     live = track_update(config_map({}), new, "curl", CONFIG_MAP, NOON)
-    assert applied(live, config_map({"a": "2"}), force=True)["data"] == {"a": "2"}
+    assert apply_without_conflict(live, config_map({"a": "2"}), force=True)["data"] == {"a": "2"}
 
 
-def test_who_changes_nothing_owns_nothing() -> None:
+def test_noop_update_takes_no_ownership() -> None:
     live = track_update(None, config_map({"a": "1"}), "curl", CONFIG_MAP, MORNING)
     assert track_update(live, config_map({"a": "1"}), "other", CONFIG_MAP, NOON) == live
 
@@ -65,7 +65,13 @@ def test_the_oldest_updates_are_merged() -> None:
         live = track_update(live, new, f"m{number:02}", CONFIG_MAP, time)
     names = [each["manager"] for each in live["metadata"]["managedFields"]]
     assert names == ["ancient-changes", *(f"m{number:02}" for number in range(4, 13))]
-    assert owners(live)["ancient-changes"]["f:data"].keys() == {".", "f:0", "f:1", "f:2", "f:3"}
+    assert fields_by_manager(live)["ancient-changes"]["f:data"].keys() == {
+        ".",
+        "f:0",
+        "f:1",
+        "f:2",
+        "f:3",
+    }
 
 
 AFTERWARDS = re.compile(
@@ -76,7 +82,7 @@ AFTERWARDS = re.compile(
 admission and strategies write after the update is tracked, and its status had no reset fields."""
 
 
-def recorded_owners() -> Iterator[tuple[dict[str, Any], Fields]]:
+def recorded_owners() -> Iterator[tuple[dict[str, Any], FieldSet]]:
     """Objects with what a real API server said that their managers own.
 
     The recordings leave ``managedFields`` out; messages about patches that lead to no object quote
@@ -88,18 +94,20 @@ def recorded_owners() -> Iterator[tuple[dict[str, Any], Fields]]:
             found = quoted.match(step["response"].get("body", {}).get("message", ""))
             if found:
                 obj = json.loads(json.loads(found[1]))
-                fields = (fields_in(each) for each in owners(obj).values())
+                fields = (decode_fields_v1(each) for each in fields_by_manager(obj).values())
                 yield obj, frozenset[Any]().union(*fields)
 
 
-@needs(RECORDED)
+@skip_unless_exists(RECORDED)
 def test_a_created_object_is_owned_as_by_a_real_api_server() -> None:
     count = 0
     for obj, fields in recorded_owners():
-        struct = struct_of(obj["apiVersion"].replace("v1beta1", "v1"), obj["kind"])
+        struct = struct_name_of(obj["apiVersion"].replace("v1beta1", "v1"), obj["kind"])
         del obj["metadata"]["managedFields"]
-        ours = fields_in(owners(track_update(None, obj, "python", struct, NOON))["python"])
-        differ = [text_of(path) for path in ours ^ fields]
+        ours = decode_fields_v1(
+            fields_by_manager(track_update(None, obj, "python", struct, NOON))["python"]
+        )
+        differ = [format_field_path(path) for path in ours ^ fields]
         assert [each for each in differ if not AFTERWARDS.fullmatch(each)] == []
         count += 1
     assert count > 20

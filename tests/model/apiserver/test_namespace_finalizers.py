@@ -5,9 +5,9 @@ import pytest
 from tests.core.defects.upstream.batch_support import Run, manifest
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
-from wavetank.model.apiserver.atomic_runner import handle
+from wavetank.model.apiserver.atomic_runner import handle_atomically
 from wavetank.model.apiserver.requests import Create, Finalize, Get, Update
-from wavetank.model.apiserver.transaction import Mint
+from wavetank.model.apiserver.transaction import IdGenerator
 from wavetank.model.cluster.process_actions import Receive, Reconcile
 from wavetank.model.cluster.users import DeleteObject
 from wavetank.model.etcd.mvcc import Store
@@ -18,13 +18,17 @@ FINALIZERS = ("example.com/cleanup", "kubernetes")
 
 
 def test_an_update_keeps_the_finalizers_and_finalize_sets_them():
-    store, mint, created = handle(Store(), Mint(), Create(Namespace(ObjectMeta("shop", ""))), 0)
+    store, mint, created = handle_atomically(
+        Store(), IdGenerator(), Create(Namespace(ObjectMeta("shop", ""))), 0
+    )
     old = created.obj
     metadata = evolve(old.metadata, labels=FrozenMap({"team": "a"}))
     edited = evolve(old, metadata=metadata, spec=evolve(old.spec, finalizers=FINALIZERS))
-    store, mint, updated = handle(store, mint, Update(edited, created.resource_version), 0)
+    store, mint, updated = handle_atomically(
+        store, mint, Update(edited, created.resource_version), 0
+    )
     assert (updated.obj.metadata.labels["team"], updated.obj.spec) == ("a", old.spec)
-    _, _, finalized = handle(store, mint, Finalize("shop", FINALIZERS), 0)
+    _, _, finalized = handle_atomically(store, mint, Finalize("shop", FINALIZERS), 0)
     assert finalized.obj.spec.finalizers == FINALIZERS
 
 
@@ -56,6 +60,8 @@ def test_the_controller_finalizes_only_the_namespace_that_it_read(writes, code, 
     (running,) = run.plane.processes[name].running.values()
     store, mint = run.plane.store, run.plane.mint
     for request in (*writes, running.request):
-        store, mint, response = handle(store, mint, request, 0)
+        store, mint, response = handle_atomically(store, mint, request, 0)
     assert response.code == code
-    assert handle(store, mint, Get("Namespace", "shop"), 0)[2].obj.spec.finalizers == left
+    assert (
+        handle_atomically(store, mint, Get("Namespace", "shop"), 0)[2].obj.spec.finalizers == left
+    )

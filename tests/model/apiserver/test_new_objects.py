@@ -17,7 +17,7 @@ def claim(name: str = "data", **spec: Any) -> dict[str, Any]:
     return {"metadata": {"name": name}, "spec": asked | spec}
 
 
-def of_class(name: str, default: str = "", **said: Any) -> dict[str, Any]:
+def class_object(name: str, default: str = "", **said: Any) -> dict[str, Any]:
     annotations = {f"{default}.kubernetes.io/is-default-class": "true"} if default else {}
     return {"metadata": {"name": name, "annotations": annotations}, **said}
 
@@ -27,7 +27,7 @@ def test_a_claim_that_names_no_class_has_the_newest_default_one(client: Client) 
     assert "storageClassName" not in made["spec"]
     for name in ("slow", "fast"):
         client.server.now += 1
-        client.ask("POST", STORAGE, of_class(name, "storageclass", provisioner="a.example/b"))
+        client.ask("POST", STORAGE, class_object(name, "storageclass", provisioner="a.example/b"))
     for name, said, has in (("a", {}, "fast"), ("b", {"storageClassName": ""}, "")):
         _, made = client.ask("POST", CLAIMS, claim(name, **said))
         assert made["spec"]["storageClassName"] == has
@@ -48,10 +48,10 @@ def test_claims_and_volumes_begin_with_a_finalizer(client: Client) -> None:
     assert made["metadata"]["finalizers"] == ["kubernetes.io/pv-protection"]
 
 
-def test_a_claim_grows_where_its_class_lets_it(client: Client) -> None:
+def test_claim_expands_only_if_its_class_allows_it(client: Client) -> None:
     more = {"spec": {"resources": {"requests": {"storage": "2Gi"}}}}
     for name, may in (("rigid", False), ("elastic", True)):
-        made = of_class(name, provisioner="a.example/b", allowVolumeExpansion=may)
+        made = class_object(name, provisioner="a.example/b", allowVolumeExpansion=may)
         client.ask("POST", STORAGE, made)
         client.ask("POST", CLAIMS, claim(name, storageClassName=name, volumeName="disk"))
         bound = {"status": {"phase": "Bound"}}
@@ -61,7 +61,7 @@ def test_a_claim_grows_where_its_class_lets_it(client: Client) -> None:
 
 
 def test_an_ingress_that_names_no_class_has_the_default_one(client: Client) -> None:
-    made = of_class("outer", "ingressclass", spec={"controller": "a.example/b"})
+    made = class_object("outer", "ingressclass", spec={"controller": "a.example/b"})
     assert client.ask("POST", f"{NETWORK}/ingressclasses", made)[0] == 201
     service = {"service": {"name": "web", "port": {"number": 80}}}
     for name, said, has in (
@@ -76,7 +76,7 @@ def test_an_ingress_that_names_no_class_has_the_default_one(client: Client) -> N
         assert (code, made["spec"].get("ingressClassName")) == (201, has)
 
 
-def test_a_new_node_takes_no_pods_yet(client: Client) -> None:
+def test_new_node_gets_the_not_ready_taint(client: Client) -> None:
     _, made = client.ask("POST", "/api/v1/nodes", {"metadata": {"name": "n9"}})
     taint = {"key": "node.kubernetes.io/not-ready", "effect": "NoSchedule"}
     assert made["spec"]["taints"] == [taint]
@@ -117,7 +117,7 @@ def test_a_pod_with_gates_waits_until_they_are_gone(client: Client) -> None:
     assert [each["status"] for each in bound["status"]["conditions"]] == ["True"]
 
 
-def test_a_service_of_one_family_has_not_two(client: Client) -> None:
+def test_single_stack_service_cannot_have_two_ip_families(client: Client) -> None:
     two = {"ports": [{"port": 80}], "ipFamilies": ["IPv4", "IPv6"]}
     services = "/api/v1/namespaces/default/services"
     _, refused = client.ask("POST", services, {"metadata": {"name": "web"}, "spec": two})
@@ -126,7 +126,7 @@ def test_a_service_of_one_family_has_not_two(client: Client) -> None:
     assert client.ask("POST", services, {"metadata": {"name": "web"}, "spec": two})[0] == 201
 
 
-def test_what_is_hardly_meant_is_warned_of(client: Client) -> None:
+def test_suspicious_fields_produce_warnings(client: Client) -> None:
     env = [{"name": "A", "value": "1"}, {"name": "A", "value": "2"}]
     made = pod("a.b", containers=[{"name": "c", "image": "web:1", "env": env}])
     warning = client.answer("POST", PODS, made).headers["Warning"]
@@ -134,7 +134,7 @@ def test_what_is_hardly_meant_is_warned_of(client: Client) -> None:
     assert 'spec.containers[0].env[1]: hides previous definition of \\"A\\"' in warning
 
 
-def test_a_field_that_is_given_twice_is_told(client: Client) -> None:
+def test_duplicate_field_produces_a_warning(client: Client) -> None:
     maps = "/api/v1/namespaces/default/configmaps"
     text = '{"metadata": {"name": "a"}, "data": {"k": "1", "k": "2"}}'
     code, refused = client.ask("POST", f"{maps}?fieldValidation=Strict", text)
@@ -142,11 +142,11 @@ def test_a_field_that_is_given_twice_is_told(client: Client) -> None:
     assert 'duplicate field \\"data.k\\"' in client.answer("POST", maps, text).headers["Warning"]
 
 
-def test_a_pod_that_a_kubelet_has_is_told_with_all_its_conditions(client: Client) -> None:
+def test_pod_on_a_kubelet_is_served_with_all_its_conditions(client: Client) -> None:
     client.ask("POST", PODS, pod())
     running = {"name": "c", "ready": False, "state": {"running": {}}, "image": "web:1"}
-    told = {"startTime": "2026-01-01T00:00:00Z", "phase": "Running", "podIP": "10.0.1.2"}
-    said = {"status": {**told, "containerStatuses": [running | {"restartCount": 0}]}}
+    reported = {"startTime": "2026-01-01T00:00:00Z", "phase": "Running", "podIP": "10.0.1.2"}
+    said = {"status": {**reported, "containerStatuses": [running | {"restartCount": 0}]}}
     _, now = client.ask("PATCH", f"{PODS}/web/status", said, MERGE)
     conditions = {each["type"]: each["status"] for each in now["status"]["conditions"]}
     assert conditions == {

@@ -15,7 +15,7 @@ POLICIES = f"{NETWORK}/namespaces/default/networkpolicies"
 READER = {"kind": "Role", "name": "reader"}
 
 
-def test_a_binding_says_its_group(client: Client) -> None:
+def test_role_binding_role_ref_is_defaulted_and_validated(client: Client) -> None:
     subjects = [{"kind": "ServiceAccount", "name": "a"}, {"kind": "User", "name": "eve"}]
     binding = {"metadata": {"name": "a:b"}, "roleRef": READER, "subjects": subjects}
     code, made = client.ask("POST", BINDINGS, binding)
@@ -26,7 +26,7 @@ def test_a_binding_says_its_group(client: Client) -> None:
     assert (code, refused["details"]["causes"][0]["field"]) == (422, "roleRef")
 
 
-def test_a_policy_is_about_what_comes_in_unless_it_says_more(client: Client) -> None:
+def test_network_policy_types_default_to_ingress(client: Client) -> None:
     spec = {"podSelector": {}, "ingress": [{"ports": [{"port": 80}]}]}
     _, made = client.ask("POST", POLICIES, {"metadata": {"name": "a"}, "spec": spec})
     assert made["spec"]["policyTypes"] == ["Ingress"]
@@ -56,7 +56,9 @@ BLOCK = {"cidr": "10.0.0.0/8", "except": ["10.0.0.0/8"]}
         (f"{NETWORK}/ingressclasses", {"spec": {"controller": "nginx"}}, "spec.controller"),
     ],
 )
-def test_what_is_wrong_is_told(client: Client, path: str, said: dict[str, Any], field: str) -> None:
+def test_invalid_object_is_rejected_with_its_field(
+    client: Client, path: str, said: dict[str, Any], field: str
+) -> None:
     code, refused = client.ask("POST", path, {"metadata": {"name": "a"}} | said)
     (cause,) = refused["details"]["causes"]
     assert (code, cause["field"][: len(field)]) == (422, field)

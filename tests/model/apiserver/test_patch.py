@@ -12,11 +12,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
-from wavetank.model.api.schema.openapi import struct_of
-from wavetank.model.apiserver.json_patch import json_patch
-from wavetank.model.apiserver.patch import merge_patch, patched
+from wavetank.model.api.schema.openapi import struct_name_of
+from wavetank.model.apiserver.json_patch import apply_json_patch
+from wavetank.model.apiserver.patch import apply_merge_patch, apply_patch_by_type
 from wavetank.model.apiserver.patch_errors import Unpatchable
 from wavetank.model.apiserver.strategic_merge_patch import strategic_merge_patch
 
@@ -39,15 +39,15 @@ WEB = {
 }
 
 
-def pod_of(deployment: dict[str, Any]) -> dict[str, Any]:
+def pod_spec_of(deployment: dict[str, Any]) -> dict[str, Any]:
     spec: dict[str, Any] = deployment["spec"]["template"]["spec"]
     return spec
 
 
-def change_pod(patch: dict[str, Any]) -> dict[str, Any]:
+def patched_pod_spec(patch: dict[str, Any]) -> dict[str, Any]:
     """The pod's spec after a strategic merge patch of it."""
     changed = {"spec": {"template": {"spec": patch}}}
-    return pod_of(strategic_merge_patch(WEB, changed, "apps/v1/Deployment"))
+    return pod_spec_of(strategic_merge_patch(WEB, changed, "apps/v1/Deployment"))
 
 
 # -- JSON patches ---------------------------------------------------------------------------------
@@ -67,8 +67,8 @@ def change_pod(patch: dict[str, Any]) -> dict[str, Any]:
         (None, {"a": [1, 2], "b": {"c/d": "e"}}),
     ],
 )  # fmt: skip
-def test_operations(operations: Any, result: dict[str, Any]) -> None:
-    assert json_patch({"a": [1, 2], "b": {"c/d": "e"}}, operations) == result
+def test_json_patch_operations(operations: Any, result: dict[str, Any]) -> None:
+    assert apply_json_patch({"a": [1, 2], "b": {"c/d": "e"}}, operations) == result
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ def test_operations(operations: Any, result: dict[str, Any]) -> None:
 )
 def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -> None:
     with pytest.raises(Unpatchable) as refused:
-        json_patch({"a": [1, 2]}, [operation])
+        apply_json_patch({"a": [1, 2]}, [operation])
     assert (refused.value.code, refused.value.reason) == (422, "Invalid")
     assert refused.value.message.startswith("the server rejected our request")
     assert str(refused.value).startswith(why)
@@ -94,22 +94,22 @@ def test_an_operation_that_does_not_apply_is_refused(operation: Any, why: str) -
 
 def test_a_patch_is_bounded() -> None:
     add = {"op": "add", "path": "/a", "value": 1}
-    assert json_patch({}, [add] * 10_000) == {"a": 1}
+    assert apply_json_patch({}, [add] * 10_000) == {"a": 1}
     with pytest.raises(Unpatchable, match="allowed maximum operations in a JSON patch is 10000"):
-        json_patch({}, [add] * 10_001)
+        apply_json_patch({}, [add] * 10_001)
     double = [{"op": "copy", "from": "/a", "path": "/a/-"}] * 40
     with pytest.raises(Unpatchable, match="copy operations add"):
-        json_patch({"a": ["x" * 100]}, double)
+        apply_json_patch({"a": ["x" * 100]}, double)
     nest = [
         {"op": "move", "from": "/a", "path": "/b"},
         {"op": "move", "from": "/b", "path": "/a/b"},
     ]
     with pytest.raises(Unpatchable):
-        json_patch({"a": {}}, nest)
+        apply_json_patch({"a": {}}, nest)
     wrap = [{"op": "add", "path": "/b", "value": {}}, {"op": "move", "from": "/a", "path": "/b/a"}]
     wrap.append({"op": "move", "from": "/b", "path": "/a"})
     with pytest.raises(Unpatchable, match="is nested more than 100 levels deep"):
-        json_patch({"a": {}}, wrap * 3000)
+        apply_json_patch({"a": {}}, wrap * 3000)
 
 
 # -- merge patches --------------------------------------------------------------------------------
@@ -124,13 +124,13 @@ VALUES: st.SearchStrategy[Any] = st.recursive(
 OBJECTS: st.SearchStrategy[Any] = st.dictionaries(st.sampled_from("abcd"), VALUES, max_size=4)
 
 
-def difference(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
+def create_merge_patch(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
     """The merge patch from one object to another, made as RFC 7386 says."""
     patch: dict[str, Any] = {key: None for key in old if key not in new}
     for key, value in new.items():
         has = old.get(key)
         if isinstance(has, dict) and isinstance(value, dict):
-            patch[key] = difference(has, value)
+            patch[key] = create_merge_patch(has, value)
         elif json.dumps(has) != json.dumps(value):
             patch[key] = value
     return patch
@@ -139,18 +139,18 @@ def difference(old: dict[str, Any], new: dict[str, Any]) -> dict[str, Any]:
 @pytest.mark.slow
 @settings(deadline=None)
 @given(OBJECTS, OBJECTS)
-def test_a_merge_patch_made_from_a_difference_leads_to_the_target(old: Any, new: Any) -> None:
+def test_merge_patch_created_from_a_diff_yields_the_target(old: Any, new: Any) -> None:
     before = deepcopy((old, new))
-    patch = difference(old, new)
-    merged = merge_patch(old, patch)
+    patch = create_merge_patch(old, new)
+    merged = apply_merge_patch(old, patch)
     assert json.dumps(merged, sort_keys=True) == json.dumps(new, sort_keys=True)
-    assert merge_patch(merged, patch) == merged
+    assert apply_merge_patch(merged, patch) == merged
     assert (old, new) == before
 
 
-def test_null_fields_in_what_a_merge_patch_adds_mean_nothing() -> None:
+def test_merge_patch_drops_null_fields_in_added_objects() -> None:
     patch = {"a": {"b": None, "c": 1}, "d": [1, None]}
-    assert merge_patch({}, patch) == {"a": {"c": 1}, "d": [1, None]}
+    assert apply_merge_patch({}, patch) == {"a": {"c": 1}, "d": [1, None]}
 
 
 # -- strategic merge patches ----------------------------------------------------------------------
@@ -158,9 +158,9 @@ def test_null_fields_in_what_a_merge_patch_adds_mean_nothing() -> None:
 
 def test_containers_are_merged_by_name_and_new_ones_come_first() -> None:
     """The example of the page "Update API Objects in Place Using kubectl patch"."""
-    pod = change_pod({"containers": [{"name": "patch-demo-ctr-2", "image": "redis"}]})
+    pod = patched_pod_spec({"containers": [{"name": "patch-demo-ctr-2", "image": "redis"}]})
     assert [each["name"] for each in pod["containers"]] == ["patch-demo-ctr-2", "web", "log"]
-    pod = change_pod({"containers": [{"name": "log", "image": "new"}]})
+    pod = patched_pod_spec({"containers": [{"name": "log", "image": "new"}]})
     assert pod["containers"] == [
         {"name": "web", "image": "nginx:1"},
         {"name": "log", "image": "new"},
@@ -170,7 +170,7 @@ def test_containers_are_merged_by_name_and_new_ones_come_first() -> None:
 def test_tolerations_have_no_merge_key_and_are_replaced() -> None:
     """The same page: the patch's list replaces the old one."""
     only = [{"key": "dedicated", "value": "test-team", "effect": "NoSchedule"}]
-    assert change_pod({"tolerations": only})["tolerations"] == only
+    assert patched_pod_spec({"tolerations": only})["tolerations"] == only
 
 
 def test_retain_keys_drops_the_rest_of_a_union() -> None:
@@ -185,9 +185,9 @@ def test_retain_keys_drops_the_rest_of_a_union() -> None:
 
 
 def test_directives_delete_and_replace() -> None:
-    pod = change_pod({"containers": [{"name": "log", "$patch": "delete"}]})
+    pod = patched_pod_spec({"containers": [{"name": "log", "$patch": "delete"}]})
     assert [each["name"] for each in pod["containers"]] == ["web"]
-    pod = change_pod({"containers": [{"$patch": "replace"}, {"name": "new"}]})
+    pod = patched_pod_spec({"containers": [{"$patch": "replace"}, {"name": "new"}]})
     assert pod["containers"] == [{"name": "new"}]
     patch = {"metadata": {"labels": {"$patch": "replace", "a": "b"}}}
     changed = strategic_merge_patch(WEB, patch, "apps/v1/Deployment")
@@ -203,12 +203,12 @@ def test_values_are_added_to_lists_and_deleted_from_them() -> None:
     assert changed["metadata"]["finalizers"] == ["a/y"]
 
 
-def test_the_order_of_a_list_can_be_said() -> None:
+def test_set_element_order_directive_orders_a_list() -> None:
     order = {"$setElementOrder/containers": [{"name": "log"}, {"name": "new"}, {"name": "web"}]}
-    pod = change_pod({**order, "containers": [{"name": "new", "image": "n"}]})
+    pod = patched_pod_spec({**order, "containers": [{"name": "new", "image": "n"}]})
     assert [each["name"] for each in pod["containers"]] == ["log", "new", "web"]
     with pytest.raises(Unpatchable, match="order in patch list"):
-        change_pod({**order, "containers": [{"name": "web"}, {"name": "log"}]})
+        patched_pod_spec({**order, "containers": [{"name": "web"}, {"name": "log"}]})
 
 
 @pytest.mark.parametrize(
@@ -220,7 +220,7 @@ def test_the_order_of_a_list_can_be_said() -> None:
         ({"metadata": {"ownerReferences": [{}], "finalizers": ["b", 1]}}, 500, "element types"),
     ],
 )  # fmt: skip
-def test_what_is_no_strategic_merge_patch_is_refused(patch: Any, code: int, why: str) -> None:
+def test_invalid_strategic_merge_patch_is_rejected(patch: Any, code: int, why: str) -> None:
     with pytest.raises(Unpatchable, match=why) as refused:
         strategic_merge_patch(WEB, patch, "apps/v1/Deployment")
     assert refused.value.code == code
@@ -228,16 +228,18 @@ def test_what_is_no_strategic_merge_patch_is_refused(patch: Any, code: int, why:
 
 def test_an_item_without_its_merge_key_is_refused() -> None:
     with pytest.raises(Unpatchable, match="does not contain declared merge key: name"):
-        change_pod({"containers": [{"image": "x"}]})
+        patched_pod_spec({"containers": [{"image": "x"}]})
 
 
 # -- all three ------------------------------------------------------------------------------------
 
 
 def test_custom_resources_take_no_strategic_merge_patches() -> None:
-    assert patched({}, {"a": 1}, "application/merge-patch+json; charset=utf-8", None) == {"a": 1}
+    assert apply_patch_by_type(
+        {}, {"a": 1}, "application/merge-patch+json; charset=utf-8", None
+    ) == {"a": 1}
     with pytest.raises(Unpatchable, match="accepted media types include: application/json-patch"):
-        patched({}, {}, "application/strategic-merge-patch+json", None)
+        apply_patch_by_type({}, {}, "application/strategic-merge-patch+json", None)
 
 
 # Names and values that mean something somewhere, and lead anywhere.
@@ -268,10 +270,10 @@ OPERATION = st.fixed_dictionaries(
     st.sampled_from(["json-patch", "merge-patch", "strategic-merge-patch"]),
     ANYTHING | st.lists(OPERATION | st.none(), max_size=4),
 )
-def test_whatever_is_sent_gives_an_object_or_a_refusal(kind: str, patch: Any) -> None:
+def test_any_patch_returns_an_object_or_an_error(kind: str, patch: Any) -> None:
     before = deepcopy((WEB, patch))
     try:
-        new = patched(WEB, patch, f"application/{kind}+json", "apps/v1/Deployment")
+        new = apply_patch_by_type(WEB, patch, f"application/{kind}+json", "apps/v1/Deployment")
     except Unpatchable as refused:
         assert refused.code in (400, 422, 500) and str(refused)
     else:
@@ -296,7 +298,7 @@ def recorded_patches() -> Iterator[tuple[dict[str, Any], dict[str, Any], Any]]:
                 known[path] = body
 
 
-def said(obj: dict[str, Any]) -> dict[str, Any]:
+def without_server_fields(obj: dict[str, Any]) -> dict[str, Any]:
     """What a client says in an object, without what the server counts and fills in."""
     counted = ("resourceVersion", "generation")
     metadata = {key: each for key, each in obj["metadata"].items() if each and key not in counted}
@@ -306,15 +308,15 @@ def said(obj: dict[str, Any]) -> dict[str, Any]:
     return {**obj, "metadata": metadata, "status": None}
 
 
-@needs(RECORDED)
+@skip_unless_exists(RECORDED)
 def test_recorded_patches_give_the_recorded_objects() -> None:
     """Kubernetes 1.20 wrote a label that was null as one without a value; those are left out."""
     applied = refused = 0
     for old, request, answer in recorded_patches():
-        name = struct_of(old["apiVersion"].replace("v1beta1", "v1"), old["kind"])
+        name = struct_name_of(old["apiVersion"].replace("v1beta1", "v1"), old["kind"])
         message = answer["body"].get("message", "")
         try:
-            new = patched(old, request["body"], request["contentType"], name)
+            new = apply_patch_by_type(old, request["body"], request["contentType"], name)
         except Unpatchable as error:
             assert (answer["code"], message) == (error.code, error.message)
             refused += 1
@@ -322,6 +324,6 @@ def test_recorded_patches_give_the_recorded_objects() -> None:
         assert not message.startswith("the server rejected our request")
         labels = answer["body"]["metadata"].get("labels", {})
         if answer["code"] == 200 and "" not in labels.values():
-            assert said(new) == said(answer["body"])
+            assert without_server_fields(new) == without_server_fields(answer["body"])
             applied += 1
     assert applied > 100 and refused > 20

@@ -12,27 +12,29 @@ PODS = "/api/v1/namespaces/default/pods"
 MERGE = "application/strategic-merge-patch+json"
 
 
-def run(client: Client, resources: dict[str, Any] | None = None, **spec: Any) -> None:
+def create_pod(client: Client, resources: dict[str, Any] | None = None, **spec: Any) -> None:
     container = {"name": "web", "image": "web:1", "resources": resources or {}}
     spec = {"containers": [container], **spec}
     assert client.ask("POST", PODS, {"metadata": {"name": "a"}, "spec": spec})[0] == 201
 
 
-def causes(answer: tuple[int, Any]) -> list[tuple[str, str]]:
+def invalid_causes(answer: tuple[int, Any]) -> list[tuple[str, str]]:
     code, status = answer
     assert (code, status["reason"]) == (422, "Invalid")
     return [(each.get("field", ""), each["reason"]) for each in status["details"]["causes"]]
 
 
-def debug(client: Client, *containers: dict[str, Any]) -> tuple[int, Any]:
+def add_ephemeral_containers(client: Client, *containers: dict[str, Any]) -> tuple[int, Any]:
     patch = {"spec": {"ephemeralContainers": list(containers)}}
     return client.ask("PATCH", f"{PODS}/a/ephemeralcontainers", patch, MERGE)
 
 
-def test_a_pod_is_debugged_by_a_container_more(client: Client) -> None:
+def test_ephemeral_container_can_be_added_to_a_pod(client: Client) -> None:
     """As ``kubectl debug`` does it."""
-    run(client)
-    code, pod = debug(client, {"name": "sh", "image": "busybox", "targetContainerName": "web"})
+    create_pod(client)
+    code, pod = add_ephemeral_containers(
+        client, {"name": "sh", "image": "busybox", "targetContainerName": "web"}
+    )
     assert code == 200
     (container,) = pod["spec"]["ephemeralContainers"]
     assert container["imagePullPolicy"] == "Always"
@@ -57,27 +59,29 @@ def test_a_pod_is_debugged_by_a_container_more(client: Client) -> None:
         ),
     ],
 )
-def test_a_debugging_container_may_say_less_than_others(
+def test_ephemeral_container_rejects_forbidden_fields(
     client: Client, container: dict[str, Any], expected: tuple[str, str]
 ) -> None:
-    run(client)
+    create_pod(client)
     field, reason = expected
-    assert causes(debug(client, container)) == [(f"spec.ephemeralContainers[0].{field}", reason)]
+    assert invalid_causes(add_ephemeral_containers(client, container)) == [
+        (f"spec.ephemeralContainers[0].{field}", reason)
+    ]
 
 
-def test_debugging_containers_come_in_no_other_way_and_stay(client: Client) -> None:
+def test_ephemeral_containers_need_the_subresource_and_are_permanent(client: Client) -> None:
     shell = {"name": "sh", "image": "busybox:1"}
     spec = {"containers": [{"name": "web", "image": "web:1"}], "ephemeralContainers": [shell]}
     refused = client.ask("POST", PODS, {"metadata": {"name": "a"}, "spec": spec})
-    assert causes(refused) == [("spec.ephemeralContainers", "FieldValueForbidden")]
-    run(client)
-    _, pod = debug(client, shell)
+    assert invalid_causes(refused) == [("spec.ephemeralContainers", "FieldValueForbidden")]
+    create_pod(client)
+    _, pod = add_ephemeral_containers(client, shell)
     pod["metadata"]["labels"] = {"debugged": "yes"}
     assert client.ask("PUT", f"{PODS}/a", pod)[0] == 200
     gone = pod | {"spec": pod["spec"] | {"ephemeralContainers": []}}
     gone["metadata"] = {"name": "a"}
     refused = client.ask("PUT", f"{PODS}/a/ephemeralcontainers", gone)
-    assert causes(refused) == [("spec.ephemeralContainers", "FieldValueForbidden")]
+    assert invalid_causes(refused) == [("spec.ephemeralContainers", "FieldValueForbidden")]
 
 
 def resize(client: Client, requests: dict[str, str], **container: Any) -> tuple[int, Any]:
@@ -85,8 +89,8 @@ def resize(client: Client, requests: dict[str, str], **container: Any) -> tuple[
     return client.ask("PATCH", f"{PODS}/a/resize", {"spec": {"containers": [said]}}, MERGE)
 
 
-def test_a_pod_is_given_more_while_it_runs(client: Client) -> None:
-    run(client, {"requests": {"cpu": "1", "memory": "1Gi"}})
+def test_running_pod_is_resized_through_the_subresource(client: Client) -> None:
+    create_pod(client, {"requests": {"cpu": "1", "memory": "1Gi"}})
     code, pod = resize(client, {"cpu": "2"}, image="other:1")
     assert code == 200
     (container,) = pod["spec"]["containers"]
@@ -101,7 +105,7 @@ def test_a_pod_is_given_more_while_it_runs(client: Client) -> None:
         },
         MERGE,
     )
-    assert causes(refused) == [("spec", "FieldValueForbidden")]
+    assert invalid_causes(refused) == [("spec", "FieldValueForbidden")]
 
 
 @pytest.mark.parametrize(
@@ -121,23 +125,23 @@ def test_a_pod_is_given_more_while_it_runs(client: Client) -> None:
     ],
     ids=["another class", "taken away", "storage"],
 )
-def test_not_every_size_can_be_had(
+def test_invalid_resize_is_rejected(
     client: Client, before: Any, after: Any, expected: list[tuple[str, str]]
 ) -> None:
-    run(client, {"requests": before})
-    assert causes(resize(client, after)) == expected
+    create_pod(client, {"requests": before})
+    assert invalid_causes(resize(client, after)) == expected
 
 
-def test_a_resize_leaves_the_containers_as_they_are(client: Client) -> None:
-    run(client, {"requests": {"cpu": "1"}})
+def test_resize_cannot_change_the_container_list(client: Client) -> None:
+    create_pod(client, {"requests": {"cpu": "1"}})
     more = {"spec": {"containers": [{"name": "b", "image": "b:1"}]}}
     refused = client.ask("PATCH", f"{PODS}/a/resize", more, MERGE)
-    assert ("spec.containers", "FieldValueForbidden") in causes(refused)
+    assert ("spec.containers", "FieldValueForbidden") in invalid_causes(refused)
 
 
-def test_a_resize_is_charged_and_bounded(client: Client) -> None:
+def test_resize_is_charged_to_and_limited_by_quota(client: Client) -> None:
     quotas = "/api/v1/namespaces/default/resourcequotas"
-    run(client, {"requests": {"cpu": "1"}})
+    create_pod(client, {"requests": {"cpu": "1"}})
     hard = {"requests.cpu": "2"}
     quota = {"metadata": {"name": "team"}, "spec": {"hard": hard}}
     _, quota = client.ask("POST", quotas, quota)

@@ -10,7 +10,7 @@ PODS = "/api/v1/namespaces/default/pods"
 CLASSES = "/apis/node.k8s.io/v1/runtimeclasses"
 
 
-def gvisor(client: Client, **said: Any) -> None:
+def create_gvisor_class(client: Client, **said: Any) -> None:
     named = {"metadata": {"name": "gvisor"}, "handler": "runsc"}
     assert client.ask("POST", CLASSES, named | said)[0] == 201
 
@@ -20,27 +20,29 @@ def pod(**spec: Any) -> dict[str, Any]:
     return {"metadata": {"name": "a"}, "spec": spec}
 
 
-def test_what_the_runtime_takes_is_written_into_the_pod(client: Client) -> None:
+def test_runtime_class_overhead_is_set_on_the_pod(client: Client) -> None:
     code, refused = client.ask("POST", PODS, pod())
     assert (code, refused["message"]) == (
         403,
         'pods "a" is forbidden: pod rejected: RuntimeClass "gvisor" not found',
     )
-    gvisor(client, overhead={"podFixed": {"cpu": "250m"}})
+    create_gvisor_class(client, overhead={"podFixed": {"cpu": "250m"}})
     assert client.ask("POST", PODS, pod(overhead={"cpu": "1"}))[0] == 403
     code, made = client.ask("POST", PODS, pod())
     assert (code, made["spec"]["overhead"]) == (201, {"cpu": "250m"})
 
 
-def test_nobody_gives_himself_an_overhead(client: Client) -> None:
-    gvisor(client)
+def test_pod_overhead_without_runtime_class_is_forbidden(client: Client) -> None:
+    create_gvisor_class(client)
     code, refused = client.ask("POST", PODS, pod(overhead={"cpu": "1"}))
     assert (code, "without corresponding RuntimeClass" in refused["message"]) == (403, True)
 
 
-def test_the_pod_goes_where_the_runtime_is(client: Client) -> None:
+def test_runtime_class_scheduling_is_merged_into_the_pod(client: Client) -> None:
     taint = {"key": "sandbox", "operator": "Exists"}
-    gvisor(client, scheduling={"nodeSelector": {"sandbox": "yes"}, "tolerations": [taint]})
+    create_gvisor_class(
+        client, scheduling={"nodeSelector": {"sandbox": "yes"}, "tolerations": [taint]}
+    )
     code, refused = client.ask("POST", PODS, pod(nodeSelector={"sandbox": "no"}))
     assert (code, "conflict: runtimeClass.scheduling" in refused["message"]) == (403, True)
     narrow = taint | {"effect": "NoSchedule"}
@@ -50,8 +52,8 @@ def test_the_pod_goes_where_the_runtime_is(client: Client) -> None:
     assert [each for each in spec["tolerations"] if each["key"] == "sandbox"] == [taint]
 
 
-def test_how_nodes_call_the_runtime_stays(client: Client) -> None:
-    gvisor(client)
+def test_runtime_class_handler_is_immutable(client: Client) -> None:
+    create_gvisor_class(client)
     patch = {"handler": "kata"}
     code, refused = client.ask("PATCH", f"{CLASSES}/gvisor", patch, "application/merge-patch+json")
     assert (code, refused["details"]["causes"][0]["field"]) == (422, "handler")

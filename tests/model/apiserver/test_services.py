@@ -19,7 +19,7 @@ def families(made: dict[str, Any]) -> tuple[str, list[str], int]:
     return spec["ipFamilyPolicy"], spec["ipFamilies"], len(spec["clusterIPs"])
 
 
-def test_a_service_has_one_family_unless_it_wants_both(client: Client) -> None:
+def test_service_is_single_stack_unless_dual_stack_is_requested(client: Client) -> None:
     _, one = client.ask("POST", SERVICES, service("one"))
     assert families(one) == ("SingleStack", ["IPv4"], 1)
     _, both = client.ask("POST", SERVICES, service("both", ipFamilyPolicy="PreferDualStack"))
@@ -31,7 +31,7 @@ def test_a_service_has_one_family_unless_it_wants_both(client: Client) -> None:
     assert families(alone) == ("RequireDualStack", ["IPv4", "IPv6"], 1)
 
 
-def test_the_second_address_comes_and_goes_and_the_first_stays(client: Client) -> None:
+def test_secondary_cluster_ip_can_change_but_primary_stays(client: Client) -> None:
     _, made = client.ask("POST", SERVICES, service())
     made["spec"]["ipFamilyPolicy"] = "RequireDualStack"
     code, both = client.ask("PUT", f"{SERVICES}/web", made)
@@ -43,7 +43,7 @@ def test_the_second_address_comes_and_goes_and_the_first_stays(client: Client) -
     assert len(client.ask("GET", ADDRESSES)[1]["items"]) == 1
 
 
-def test_there_is_an_ip_address_for_each_that_is_given(client: Client) -> None:
+def test_each_allocated_cluster_ip_has_an_ip_address_object(client: Client) -> None:
     _, made = client.ask("POST", SERVICES, service())
     _, held = client.ask("GET", f"{ADDRESSES}/{made['spec']['clusterIP']}")
     parent = {"resource": "services", "namespace": "default", "name": "web"}
@@ -52,7 +52,7 @@ def test_there_is_an_ip_address_for_each_that_is_given(client: Client) -> None:
     assert client.ask("GET", ADDRESSES)[1]["items"] == []
 
 
-def test_what_somebody_else_holds_is_not_given(client: Client) -> None:
+def test_cluster_ip_in_use_is_not_allocated(client: Client) -> None:
     held = {
         "metadata": {"name": "10.0.0.17"},
         "spec": {"parentRef": {"resource": "x", "name": "y"}},
@@ -62,7 +62,7 @@ def test_what_somebody_else_holds_is_not_given(client: Client) -> None:
     assert client.ask("POST", SERVICES, service())[1]["spec"]["clusterIP"] == "10.0.0.18"
 
 
-def test_addresses_are_of_the_families_that_are_asked_for(client: Client) -> None:
+def test_cluster_ips_match_the_requested_ip_families(client: Client) -> None:
     code, refused = client.ask("POST", SERVICES, service(clusterIP="10.0.0.9", ipFamilies=["IPv6"]))
     (cause,) = refused["details"]["causes"]
     assert (code, cause["field"]) == (422, "spec.clusterIPs[0]")

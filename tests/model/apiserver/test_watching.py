@@ -5,14 +5,14 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
-from tests.model.apiserver.conftest import Client, named
+from tests.model.apiserver.conftest import Client, event_type_and_name
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest
-from wavetank.model.apiserver.watch_cache import fill, receive
+from wavetank.model.apiserver.watch_cache import apply_etcd_event, init_watch_cache
 from wavetank.model.apiserver.watching import (
     INITIAL_EVENTS_END,
     Watch,
-    bookmark,
+    bookmark_event,
     next_events,
     open_watch,
 )
@@ -31,15 +31,17 @@ def version(client: Client) -> int:
     return version
 
 
-def test_a_watch_without_a_version_begins_with_what_is_there(client: Client, version: int) -> None:
+def test_watch_without_resource_version_starts_with_existing_objects(
+    client: Client, version: int
+) -> None:
     assert client.watch(CONFIGS) == [("ADDED", "a"), ("ADDED", "b")]
 
 
-def test_a_watch_from_a_version_has_what_came_after_it(client: Client, version: int) -> None:
+def test_watch_from_resource_version_sends_only_later_events(client: Client, version: int) -> None:
     assert client.watch(f"{CONFIGS}?resourceVersion={version}") == [("MODIFIED", "a")]
 
 
-def test_what_comes_under_a_selector_is_added_and_what_leaves_it_deleted(
+def test_selector_watch_sends_added_on_match_and_deleted_on_mismatch(
     client: Client, version: int
 ) -> None:
     web = f"{CONFIGS}?labelSelector=app%3Dweb&resourceVersion={version}"
@@ -55,37 +57,37 @@ def test_one_object_can_be_watched(client: Client, version: int) -> None:
     assert client.watch(of_b) == [("DELETED", "b")]
 
 
-def test_a_watch_goes_on_where_it_was(client: Client, version: int) -> None:
+def test_watch_resumes_from_its_position(client: Client, version: int) -> None:
     watch = open_watch(HttpRequest(path=CONFIGS), client.server.cache)
     assert isinstance(watch, Watch)
     watch, _ = next_events(watch, client.server.cache)
     assert next_events(watch, client.server.cache)[1] == ()
     client.ask("DELETE", f"{CONFIGS}/b")
     watch, events = next_events(watch, client.server.cache)
-    assert [named(event) for event in events] == [("DELETED", "b")]
+    assert [event_type_and_name(event) for event in events] == [("DELETED", "b")]
     assert watch.position == client.server.store.revision
 
 
-def test_the_end_of_the_beginning_is_told_where_it_was_asked_for(
-    client: Client, version: int
-) -> None:
+def test_initial_events_end_bookmark_is_sent_when_requested(client: Client, version: int) -> None:
     query = "sendInitialEvents=true&resourceVersionMatch=NotOlderThan&allowWatchBookmarks=true"
     watch = open_watch(HttpRequest(path=CONFIGS, query=query), client.server.cache)
     assert isinstance(watch, Watch)
     _, events = next_events(watch, client.server.cache)
     assert [event.type for event in events] == ["ADDED", "ADDED", "BOOKMARK"]
     assert thaw(events[-1].object)["metadata"]["annotations"] == {INITIAL_EVENTS_END: "true"}
-    later = thaw(bookmark(watch, 99).object)
+    later = thaw(bookmark_event(watch, 99).object)
     assert (later["kind"], later["metadata"]["resourceVersion"]) == ("ConfigMap", "99")
 
 
-def test_a_version_that_the_cache_has_dropped_ends_the_watch(client: Client, version: int) -> None:
+def test_watch_ends_when_its_resource_version_leaves_the_cache(
+    client: Client, version: int
+) -> None:
     store = client.server.store
-    cache = fill(1, ())
+    cache = init_watch_cache(1, ())
     for event in store.events_after(1):
-        cache = receive(cache, event, 1)
+        cache = apply_etcd_event(cache, event, 1)
     watch = open_watch(HttpRequest(path=CONFIGS, query="resourceVersion=1"), cache)
     assert isinstance(watch, Watch)
     over, events = next_events(evolve(watch, position=1), cache)
-    assert [named(event) for event in events] == [("ERROR", "410")]
+    assert [event_type_and_name(event) for event in events] == [("ERROR", "410")]
     assert next_events(over, cache) == (over, ())

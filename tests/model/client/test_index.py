@@ -13,7 +13,7 @@ from wavetank.model.api.meta import ObjectMeta, OwnerReference, controller_of, k
 from wavetank.model.api.pod import Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector, Requirement, matches
-from wavetank.model.client.index import Cache, Cached
+from wavetank.model.client.index import CachedObject, InformerCache
 from wavetank.model.client.view import View
 from wavetank.model.digest import digest
 from wavetank.model.frozen_map import FrozenMap
@@ -31,7 +31,7 @@ def pod(key: str, owner: str = "", node: str = "", also: str = "") -> Pod:
     return Pod(ObjectMeta(name, namespace, owner_references=owners), PodSpec((), node))
 
 
-def view_of(cache: Cache) -> View:
+def view_of(cache: InformerCache) -> View:
     return View(("Pod",), (cache,))
 
 
@@ -46,12 +46,12 @@ changes = st.tuples(
 
 @pytest.mark.slow
 @given(st.lists(changes, max_size=30))
-def test_an_index_is_what_a_look_at_all_objects_gives(
+def test_index_lookup_matches_a_full_scan(
     steps: list[tuple[str, bool, str, str, str]],
 ):
-    cache = Cache()
+    cache = InformerCache()
     for version, (key, there, owner, node, also) in enumerate(steps):
-        cached = Cached(pod(key, owner, node, also), version)
+        cached = CachedObject(pod(key, owner, node, also), version)
         cache = cache.set(key, cached) if there else cache.discard(key)
     view = view_of(cache)
     everything = view.list(Pod)
@@ -66,25 +66,27 @@ def test_an_index_is_what_a_look_at_all_objects_gives(
     for namespace in ("default", "other"):
         local = [p for p in everything if p.metadata.namespace == namespace]
         assert list(view.list(Pod, namespace)) == local
-    again = Cache.of(cache.objects)
+    again = InformerCache.of(cache.objects)
     assert (again.owners, again.nodes, again.others) == (cache.owners, cache.nodes, cache.others)
     assert again == cache
 
 
-def test_equal_caches_are_equal_whatever_the_way_they_were_filled():
+def test_cache_equality_ignores_insertion_order():
     order = list(KEYS)
     Random(1).shuffle(order)
-    filled = Cache()
+    filled = InformerCache()
     for key in order:
-        filled = filled.set(key, Cached(pod(key, "uid-a", "n1"), 7))
-    other = Cache.of(FrozenMap({key: Cached(pod(key, "uid-a", "n1"), 7) for key in KEYS}))
+        filled = filled.set(key, CachedObject(pod(key, "uid-a", "n1"), 7))
+    other = InformerCache.of(
+        FrozenMap({key: CachedObject(pod(key, "uid-a", "n1"), 7) for key in KEYS})
+    )
     assert filled == other and hash(filled) == hash(other) and digest(filled) == digest(other)
     assert view_of(filled) == view_of(other)
 
 
-def test_a_view_is_asked_by_class_or_by_the_name_of_a_custom_kind():
+def test_view_is_queried_by_class_or_custom_kind_name():
     there = pod("default/web-1", "uid-a")
-    view = view_of(Cache().set("default/web-1", Cached(there, 7)))
+    view = view_of(InformerCache().set("default/web-1", CachedObject(there, 7)))
     assert view.get(Pod, "default/web-1") is there
     assert view.get("Pod", "default/web-1") is there
     assert view.get(Pod, "default/web-2") is None
@@ -99,16 +101,16 @@ selectors = st.none() | st.builds(LabelSelector, labels, expressions)
 
 @pytest.mark.slow
 @given(st.lists(st.tuples(st.sampled_from(KEYS), st.booleans(), selectors)), labels)
-def test_budgets_are_found_by_the_labels_that_they_select(edits, of_pod):
-    cache = Cache()
+def test_pdbs_are_indexed_by_selector_labels(edits, of_pod):
+    cache = InformerCache()
     for key, is_deleted, selector in edits:
         namespace, _, name = key.partition("/")
         budget = PodDisruptionBudget(ObjectMeta(name, namespace), PodDisruptionBudgetSpec(selector))
-        cache = cache.discard(key) if is_deleted else cache.set(key, Cached(budget, 1))
+        cache = cache.discard(key) if is_deleted else cache.set(key, CachedObject(budget, 1))
     expected = [
         key_of(budget)
         for budget in cache.in_namespace("default")
         if matches(budget.spec.selector, of_pod)
     ]
     assert sorted(cache.selecting("default", of_pod)) == expected
-    assert sorted(Cache.of(cache.objects).selecting("default", of_pod)) == expected
+    assert sorted(InformerCache.of(cache.objects).selecting("default", of_pod)) == expected

@@ -12,18 +12,18 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Bind, Create
-from wavetank.model.assembled.kube import kube_layer
+from wavetank.model.assembled.kube import kube_model
 from wavetank.model.client.controller import controller
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action, Model, Observation
 
 
-def make_pods(view: View, key: str) -> Reconciling:
+def reconcile_pod_count(view: View, key: str) -> Reconciling:
     """As many pods as the Deployment wants, named web-1, web-2...; ends at the first refusal."""
     web = view.get(Deployment, key)
     if web is None:
@@ -42,7 +42,7 @@ def make_pods(view: View, key: str) -> Reconciling:
     return None
 
 
-def place_pods(view: View, key: str) -> Reconciling:
+def bind_pods_round_robin(view: View, key: str) -> Reconciling:
     """The pods go round the nodes by their numbers."""
     pod = view.get(Pod, key)
     nodes = [n for n in view.list(Node) if not n.spec.unschedulable]
@@ -54,62 +54,64 @@ def place_pods(view: View, key: str) -> Reconciling:
 
 
 CONTROLLERS = (
-    controller("pod-maker", "Deployment", make_pods, owns=("Pod",)),
-    controller("placer", "Pod", place_pods, watches=("Node",)),
+    controller("pod-maker", "Deployment", reconcile_pod_count, owns=("Pod",)),
+    controller("placer", "Pod", bind_pods_round_robin, watches=("Node",)),
 )
 
 
-class Port:
+class ClusterDriver:
     """A run told step by step: ``do`` takes actions, ``seen`` has what was observed."""
 
-    def __init__(self, layer: Model[ControlPlane], config: KubeConfig) -> None:
-        self.layer = layer
-        self.cast = Cast(CONTROLLERS)
-        self.world = layer.start(config)
+    def __init__(self, model: Model[ControlPlane], config: KubeConfig) -> None:
+        self.model = model
+        self.cast = ControllerRegistry(CONTROLLERS)
+        self.state = model.start(config)
         self.seen: list[Observation] = []
 
     def do(self, *actions: Action) -> None:
         for action in actions:
-            moved = self.layer.step(self.world, action)
-            self.world = moved.world
+            moved = self.model.step(self.state, action)
+            self.state = moved.state
             self.seen.extend(moved.observed)
 
     def api_servers_catch_up(self) -> None:
         """Every API server receives all that etcd has."""
-        for name in self.world.servers:
-            while self.world.is_behind(name):
+        for name in self.state.servers:
+            while self.state.is_behind(name):
                 self.do(ServerReceives(name))
 
     def why_not(self, action: Action) -> str | None:
-        return self.layer.why_not(self.world, action)
+        return self.model.why_not(self.state, action)
 
-    def calm(self, rounds: int = 3) -> None:
+    def recover(self, rounds: int = 3) -> None:
         for _ in range(rounds):
-            for action in self.layer.calm(self.world):
+            for action in self.model.recovery(self.state):
                 if self.why_not(action) is None:
                     self.do(action)
 
     def pods(self) -> list[Any]:
-        return list(self.world.objects("Pod"))
+        return list(self.state.objects("Pod"))
 
     def of(self, kind: type[Observation]) -> list[Any]:
         return [each for each in self.seen if isinstance(each, kind)]
 
 
 @pytest.fixture
-def layer() -> Model[ControlPlane]:
-    return kube_layer(CONTROLLERS, stock=())
+def model() -> Model[ControlPlane]:
+    return kube_model(CONTROLLERS, stock=())
 
 
 @pytest.fixture
-def port(layer: Model[ControlPlane]) -> Port:
+def port(model: Model[ControlPlane]) -> ClusterDriver:
     """The default world, with all faults allowed."""
-    return Port(layer, evolve(KubeConfig(), faults=KubeConfig().faults.set("skew clock", 1)))
+    return ClusterDriver(
+        model, evolve(KubeConfig(), faults=KubeConfig().faults.set("skew clock", 1))
+    )
 
 
 @pytest.fixture
-def running(port: Port) -> Port:
+def running(port: ClusterDriver) -> ClusterDriver:
     """The same, once its three pods run and are ready."""
-    port.calm()
+    port.recover()
     port.seen.clear()
     return port

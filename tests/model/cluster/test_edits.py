@@ -6,7 +6,7 @@ from operator import attrgetter
 import pytest
 from attrs import evolve
 
-from tests.model.assembled.contract.test_contract import all_of
+from tests.model.assembled.contract.test_contract import all_actions_of
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.model.api.meta import ObjectMeta
@@ -14,7 +14,7 @@ from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import DeploymentStrategy
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.full import FULL
 from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.assembled.kube import KUBE
@@ -46,15 +46,15 @@ def running():
     return KUBE.start(CONFIG)
 
 
-def configured(plane, **fields):
+def with_config(plane, **fields):
     return evolve(plane, config=evolve(plane.config, **fields))
 
 
-def patched(plane, kind, key, body, *options):
+def apply_patch(plane, kind, key, body, *options):
     """Return the state after one patch, and the API server's response."""
-    plane = configured(plane, patches=(ObjectPatch(kind, key[:-1] + "*", body, *options),))
+    plane = with_config(plane, patches=(ObjectPatch(kind, key[:-1] + "*", body, *options),))
     moved = KUBE.step(plane, PatchObject(0, key))
-    return moved.world, next(e.response for e in moved.observed if isinstance(e, Answered))
+    return moved.state, next(e.response for e in moved.observed if isinstance(e, Answered))
 
 
 IMAGE = {"spec": {"containers": [{"name": "web", "image": "web:2"}]}}
@@ -85,7 +85,7 @@ EDITS = {
 
 @pytest.mark.parametrize(("kind", "key", "body", "options", "path"), EDITS.values(), ids=EDITS)
 def test_a_patch_changes_its_field_and_no_other_part(running, kind, key, body, options, path):
-    plane, response = patched(running, kind, key, body, *options)
+    plane, response = apply_patch(running, kind, key, body, *options)
     assert response.ok, response.message
     before, after = running.object(kind, key), plane.object(kind, key)
     assert attrgetter(path)(after) != attrgetter(path)(before)
@@ -106,24 +106,26 @@ def test_a_patch_changes_its_field_and_no_other_part(running, kind, key, body, o
     ],
 )
 def test_the_api_server_rejects_an_invalid_patch(running, body, options, code):
-    plane, response = patched(running, "Pod", POD, body, *options)
+    plane, response = apply_patch(running, "Pod", POD, body, *options)
     assert (response.code, plane.store) == (code, running.store)
 
 
 def test_an_owner_reference_gets_the_uid_of_its_owner(running):
     owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web-1"}
-    plane, _ = patched(running, "Pod", "default/gated", {"metadata": {"ownerReferences": [owner]}})
+    plane, _ = apply_patch(
+        running, "Pod", "default/gated", {"metadata": {"ownerReferences": [owner]}}
+    )
     (reference,) = plane.object("Pod", "default/gated").metadata.owner_references
     assert reference.uid == plane.object("ReplicaSet", REPLICA_SET).metadata.uid
 
 
 def test_removing_the_last_finalizer_removes_a_deleted_object(running):
-    plane, _ = patched(running, "Pod", POD, {"metadata": {"finalizers": ["a.io/b"]}})
-    plane = configured(plane, deletions=(ObjectDeletion("Pod", "default/web-*", grace=0),))
-    plane = KUBE.step(plane, DeleteMatching(0, POD)).world
+    plane, _ = apply_patch(running, "Pod", POD, {"metadata": {"finalizers": ["a.io/b"]}})
+    plane = with_config(plane, deletions=(ObjectDeletion("Pod", "default/web-*", grace=0),))
+    plane = KUBE.step(plane, DeleteMatching(0, POD)).state
     assert plane.object("Pod", POD) is not None
     assert KUBE.why_not(plane, DeleteMatching(0, POD)) is not None
-    plane, _ = patched(plane, "Pod", POD, {"metadata": {"finalizers": None}})
+    plane, _ = apply_patch(plane, "Pod", POD, {"metadata": {"finalizers": None}})
     assert plane.object("Pod", POD) is None
 
 
@@ -136,8 +138,8 @@ EDITED = {
 }
 
 
-def test_edits_are_enabled_for_the_matching_objects_that_they_change(running):
-    plane = configured(running, **EDITED)
+def test_edits_are_enabled_only_for_matching_objects_they_change(running):
+    plane = with_config(running, **EDITED)
     rules = [rule for rule in KUBE.rules if rule.action in (PatchObject, DeleteMatching)]
     enabled = [action for rule in rules for action in rule.enabled(plane)]
     assert [action.sentence() for action in enabled] == [
@@ -145,16 +147,18 @@ def test_edits_are_enabled_for_the_matching_objects_that_they_change(running):
         f"a user deletes ReplicaSet {REPLICA_SET} with propagationPolicy=Orphan",
         f"a user evicts pod {POD}",
     ]
-    assert enabled == [a for r in rules for a in all_of(r, plane) if not r.why_not(plane, a)]
+    assert enabled == [
+        a for r in rules for a in all_actions_of(r, plane) if not r.why_not(plane, a)
+    ]
     assert not any(rule.allowed(running) for rule in rules)
     only = Restrictions(user_operations=["patch"]).apply(KUBE, plane.config)
     assert [rule.allowed(evolve(plane, config=only)) for rule in rules] == [True, False]
 
 
 def test_deletions_use_their_policy_and_evictions_their_budget(running):
-    plane = configured(running, **EDITED)
-    assert KUBE.step(plane, DeleteMatching(1, POD)).world.store == plane.store
-    plane = KUBE.step(plane, DeleteMatching(0, REPLICA_SET)).world
+    plane = with_config(running, **EDITED)
+    assert KUBE.step(plane, DeleteMatching(1, POD)).state.store == plane.store
+    plane = KUBE.step(plane, DeleteMatching(0, REPLICA_SET)).state
     assert plane.object("ReplicaSet", REPLICA_SET).metadata.finalizers == ("orphan",)
 
 
@@ -168,11 +172,11 @@ def test_edits_survive_the_trace_codec():
 
 def test_a_patch_goes_through_replicated_etcd():
     patch = ObjectPatch("Node", "*", TAINT)
-    world = FULL.start(
+    state = FULL.start(
         FullConfig(KubeConfig(CONFIG.nodes, objects=(), patches=(patch,), warm_up=1))
     )
-    world = fair_round(FULL, FULL.step(world, PatchObject(0, "n1")).world)
-    assert world.plane.object("Node", "n1").spec.unschedulable
+    state = run_fair_round(FULL, FULL.step(state, PatchObject(0, "n1")).state)
+    assert state.plane.object("Node", "n1").spec.unschedulable
 
 
 @pytest.mark.parametrize("how", ["merge", "strategic", "apply"])
@@ -191,10 +195,10 @@ def test_applying_the_first_manifest_undoes_an_edit(how):
     plane = start = KUBE.start(config)
     assert KUBE.why_not(plane, Apply("Deployment default/web")) is not None
     for action in (PatchObject(0, "default/web"), Apply("Deployment default/web#2")):
-        plane = KUBE.step(plane, action).world
+        plane = KUBE.step(plane, action).state
     edited = plane.object("Deployment", "default/web").spec.template.spec
     assert (edited.node_selector, len(edited.containers)) == (spec.node_selector, 2)
-    plane = KUBE.step(plane, Apply("Deployment default/web")).world
+    plane = KUBE.step(plane, Apply("Deployment default/web")).state
     restored = plane.object("Deployment", "default/web")
     assert restored.spec == start.object("Deployment", "default/web").spec
     assert restored.metadata.labels["team"] == "a"
@@ -203,7 +207,7 @@ def test_applying_the_first_manifest_undoes_an_edit(how):
 @pytest.mark.parametrize("how", ["merge", "strategic", "apply"])
 def test_an_apply_creates_a_missing_object(how):
     plane = KUBE.start(KubeConfig((), objects=(), edits=(GATED,), apply_with=how))
-    plane = KUBE.step(plane, Apply("Pod default/gated")).world
+    plane = KUBE.step(plane, Apply("Pod default/gated")).state
     assert plane.object("Pod", "default/gated").spec.containers[0].image == "app:1"
     assert KUBE.why_not(plane, Apply("Pod default/gated")) is not None
 
@@ -224,7 +228,7 @@ def test_a_malformed_edit_is_refused(make, message):
 
 
 @pytest.mark.parametrize("how", ["update", "merge", "apply"])
-def test_a_field_that_was_spelled_as_zero_can_change(how):
+def test_field_explicitly_set_to_zero_can_be_changed(how):
     recipe = {"subject": "stateful_set", "plane.applyWith": how}
     config = build_cluster(recipe).config
     old = next(each for each in config.objects if each.kind == "StatefulSet")
@@ -233,8 +237,8 @@ def test_a_field_that_was_spelled_as_zero_can_change(how):
     plane = KUBE.start(
         evolve(config, objects=(evolve(old, spec=zero),), edits=(evolve(old, spec=ten),))
     )
-    plane = KUBE.step(plane, Apply("StatefulSet default/web#2")).world
+    plane = KUBE.step(plane, Apply("StatefulSet default/web#2")).state
     while plane.processes[KUBECTL].running:
-        plane = KUBE.step(plane, Send(KUBECTL)).world
+        plane = KUBE.step(plane, Send(KUBECTL)).state
     spec = plane.object("StatefulSet", "default/web").spec
     assert (spec.min_ready_seconds, spec.rest) == (10, FrozenMap())

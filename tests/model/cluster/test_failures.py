@@ -34,45 +34,45 @@ from wavetank.model.machines.observed import PodStopped
 def test_a_process_can_die_between_two_writes(port):
     port.do(Reconcile("pod-maker"), Send("pod-maker"), Crash("pod-maker"))
     assert len(port.pods()) == 1
-    assert not port.world.processes["pod-maker"].running
+    assert not port.state.processes["pod-maker"].running
     port.do(Restart("pod-maker"), CatchUp("pod-maker"))
     assert len(port.pods()) == 3
 
 
-def test_a_process_that_is_down_receives_nothing_and_lists_again_when_it_starts(port):
+def test_crashed_process_receives_nothing_and_relists_on_restart(port):
     port.do(Crash("placer"), CatchUp("pod-maker"))
     port.api_servers_catch_up()
     assert port.why_not(Receive("placer/Pod")) is not None
     port.do(Restart("placer"))
-    assert port.world.processes["placer"].queue == tuple(f"default/web-{i}" for i in (1, 2, 3))
+    assert port.state.processes["placer"].queue == tuple(f"default/web-{i}" for i in (1, 2, 3))
 
 
-def test_a_broken_watch_loses_events_and_a_list_finds_what_they_led_to(running):
+def test_broken_watch_loses_events_and_relist_recovers_the_state(running):
     running.do(BreakWatch("pod-maker/Pod"), DeletePod("default/web-1", True))
     assert running.why_not(Receive("pod-maker/Pod")) is not None
     running.do(Relist("pod-maker/Pod"), CatchUp("pod-maker"))
     assert [pod.metadata.name for pod in running.pods()] == ["web-2", "web-3", "web-4"]
 
 
-def test_a_watcher_that_is_too_slow_is_closed_not_skipped(layer, port):
-    port.world = layer.start(evolve(port.world.config, watch_window=2))
+def test_a_watcher_that_is_too_slow_is_closed_not_skipped(model, port):
+    port.state = model.start(evolve(port.state.config, watch_window=2))
     port.do(CatchUp("pod-maker"))
     port.api_servers_catch_up()
-    assert not port.world.is_watching("placer", "Pod")
+    assert not port.state.is_watching("placer", "Pod")
     assert port.why_not(Receive("placer/Pod")) is not None
     port.do(Relist("placer/Pod"), CatchUp("placer"))
     assert all(pod.spec.node_name for pod in port.pods())
 
 
-def test_a_lost_answer_looks_like_a_failure_of_what_was_done(port):
+def test_lost_response_makes_a_successful_write_look_failed(port):
     port.do(Reconcile("pod-maker"), LoseAnswer("pod-maker"))
     assert len(port.pods()) == 1
     (answered,) = port.of(Answered)
     assert answered.response.reason == "Timeout"
-    assert port.world.processes["pod-maker"].queue == ("default/web",)
+    assert port.state.processes["pod-maker"].queue == ("default/web",)
 
 
-def test_a_slow_answer_holds_up_only_its_process(port):
+def test_slow_response_blocks_only_its_process(port):
     port.do(Reconcile("pod-maker"), SlowAnswer("pod-maker"))
     assert port.why_not(Send("pod-maker")) == "the request has already been sent"
     port.do(CatchUp("placer"), ReceiveAnswer("pod-maker"), Send("pod-maker"))
@@ -80,7 +80,7 @@ def test_a_slow_answer_holds_up_only_its_process(port):
     assert port.pods()[0].spec.node_name
 
 
-def test_a_fault_strikes_the_request_for_one_key(port):
+def test_request_fault_affects_only_one_key(port):
     port.do(CatchUp("pod-maker"))
     port.api_servers_catch_up()
     port.do(*[Receive("placer/Pod")] * 3)
@@ -91,23 +91,23 @@ def test_a_fault_strikes_the_request_for_one_key(port):
     )
     port.do(RefuseWrite("placer", "default/web-3"))
     assert [pod.spec.node_name for pod in port.pods()] == ["", "", ""]
-    assert port.world.processes["placer"].queue == (
+    assert port.state.processes["placer"].queue == (
         "default/web-1",
         "default/web-2",
         "default/web-3",
     )
 
 
-def test_a_node_that_is_cut_off_goes_on_running_what_it_runs(running):
+def test_partitioned_node_keeps_running_its_pods(running):
     running.do(CutNode("n1"), DeletePod("default/web-1"), PassTime(60))
     assert "partitioned" in running.why_not(CatchUp("kubelet-n1"))
-    assert len(running.world.machine("n1").pods) == 1
+    assert len(running.state.machine("n1").pods) == 1
     assert len(running.pods()) == 3
     running.do(HealNode("n1"), CatchUp("kubelet-n1"))
     assert len(running.pods()) == 2
 
 
-def test_a_node_without_power_runs_nothing_and_starts_its_pods_again(running):
+def test_crashed_node_stops_its_pods_and_restarts_them_on_boot(running):
     running.do(CrashNode("n1"))
     assert [each.pod for each in running.of(PodStopped)] == ["default/web-1"]
     running.do(Restart("kubelet-n1"), CatchUp("kubelet-n1"))
@@ -115,16 +115,16 @@ def test_a_node_without_power_runs_nothing_and_starts_its_pods_again(running):
 
 
 def test_containers_outlive_their_kubelet(running):
-    before = running.world.machine("n1")
+    before = running.state.machine("n1")
     running.do(Crash("kubelet-n1"), Restart("kubelet-n1"), CatchUp("kubelet-n1"))
-    assert running.world.machine("n1") == before
+    assert running.state.machine("n1") == before
     assert running.of(PodStopped) == []
 
 
 def test_clocks_can_disagree(port):
     port.do(SkewClock("pod-maker", 60))
-    assert port.world.now(port.world.processes["pod-maker"]) == 60
-    assert port.world.now(port.world.processes["placer"]) == 0
+    assert port.state.now(port.state.processes["pod-maker"]) == 60
+    assert port.state.now(port.state.processes["placer"]) == 0
 
 
 def test_faults_have_budgets(port):
@@ -132,10 +132,10 @@ def test_faults_have_budgets(port):
     assert "faults are left" in port.why_not(CrashNode("n2"))
 
 
-def test_a_deletion_by_uid_spares_the_pod_that_took_the_name(running):
+def test_delete_with_uid_precondition_spares_a_recreated_pod(running):
     running.do(Scale("default/web", 2))
     running.api_servers_catch_up()
     running.do(Receive("pod-maker/Deployment"), Reconcile("pod-maker"))
-    request = running.world.processes["pod-maker"].running[0].request
+    request = running.state.processes["pod-maker"].running[0].request
     assert isinstance(request, Delete)
-    assert request.uid == running.world.object("Pod", request.key).metadata.uid
+    assert request.uid == running.state.object("Pod", request.key).metadata.uid

@@ -5,7 +5,7 @@ from __future__ import annotations
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create
 from wavetank.model.client.observed import Asked, ReconcileBegan
-from wavetank.model.cluster.clock import PassTime, PassUntilDue, due_in
+from wavetank.model.cluster.clock import PassTime, PassUntilDue, pending_timer_delays
 from wavetank.model.cluster.failures import RefuseWrite
 from wavetank.model.cluster.observed import ApiEvent, Bound
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile, Send
@@ -13,8 +13,8 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import Scale
 
 
-def test_a_controller_has_listed_before_it_works(port):
-    assert port.world.processes["pod-maker"].queue == ("default/web",)
+def test_controller_lists_before_it_reconciles(port):
+    assert port.state.processes["pod-maker"].queue == ("default/web",)
 
 
 def test_writes_are_sent_one_at_a_time(port):
@@ -28,15 +28,15 @@ def test_writes_are_sent_one_at_a_time(port):
     assert "has no request to send" in port.why_not(Send("pod-maker"))
 
 
-def test_what_was_written_is_known_to_others_only_when_they_receive_it(port):
+def test_write_is_visible_to_others_only_after_the_watch_event(port):
     port.do(CatchUp("pod-maker"))
-    assert port.world.processes["placer"].queue == ()
+    assert port.state.processes["placer"].queue == ()
     assert port.why_not(Receive("placer/Pod")) == "the watch has no pending events"
     port.do(ServerReceives("api-1"), Receive("placer/Pod"))
-    assert port.world.processes["placer"].queue == ("default/web-1",)
+    assert port.state.processes["placer"].queue == ("default/web-1",)
 
 
-def test_without_memory_of_its_writes_a_lagging_controller_makes_too_many(port):
+def test_lagging_controller_without_expectations_creates_extra_pods(port):
     port.do(CatchUp("pod-maker"), Scale("default/web", 4))
     port.api_servers_catch_up()
     port.do(Receive("pod-maker/Deployment"))
@@ -44,11 +44,11 @@ def test_without_memory_of_its_writes_a_lagging_controller_makes_too_many(port):
     assert len(port.pods()) == 7
 
 
-def test_a_key_waits_in_the_queue_once(running):
+def test_work_queue_deduplicates_keys(running):
     running.do(Scale("default/web", 4), Scale("default/web", 5))
     running.api_servers_catch_up()
     running.do(Receive("pod-maker/Deployment"), Receive("pod-maker/Deployment"))
-    assert running.world.processes["pod-maker"].queue == ("default/web",)
+    assert running.state.processes["pod-maker"].queue == ("default/web",)
 
 
 def test_any_key_of_the_queue_can_overtake_the_others(port):
@@ -57,8 +57,8 @@ def test_any_key_of_the_queue_can_overtake_the_others(port):
     port.do(CatchUp("pod-maker"))
     port.api_servers_catch_up()
     port.do(*[Receive("placer/Pod")] * 5)
-    reconcile = port.layer.rule_of(Reconcile("placer"))
-    keys = [each.key for each in reconcile.enabled(port.world) if each.process == "placer"]
+    reconcile = port.model.rule_of(Reconcile("placer"))
+    keys = [each.key for each in reconcile.enabled(port.state) if each.process == "placer"]
     assert keys == ["", *(f"default/web-{n}" for n in (2, 3, 4, 5))]
     port.do(Reconcile("placer", "default/web-4"), Send("placer", "default/web-4"))
     assert [each.pod for each in port.of(Bound)] == ["default/web-4"]
@@ -73,7 +73,7 @@ def test_catching_up_is_receiving_reconciling_and_sending(port):
     assert port.pods()[0].status.phase == "Running"
 
 
-def test_observations_tell_who_did_what_and_what_it_knew(port):
+def test_observations_record_the_actor_and_its_cached_state(port):
     port.do(Reconcile("pod-maker"), Send("pod-maker"))
     (began,) = port.of(ReconcileBegan)
     (event,) = port.of(ApiEvent)
@@ -90,31 +90,31 @@ def test_observations_tell_who_did_what_and_what_it_knew(port):
     )
 
 
-def test_time_passes_on_every_clock_and_brings_keys_back(port):
+def test_passing_time_advances_all_clocks_and_requeues_keys(port):
     port.do(CatchUp("kubelet-n1"), PassTime(10))
-    assert "heartbeat" in port.world.processes["kubelet-n1"].queue
-    clocks = {port.world.now(process) for process in port.world.processes.values()}
+    assert "heartbeat" in port.state.processes["kubelet-n1"].queue
+    clocks = {port.state.now(process) for process in port.state.processes.values()}
     assert clocks == {10}
 
 
-def test_an_error_ends_the_reconcile_and_brings_the_key_back(port):
+def test_error_ends_the_reconcile_and_requeues_the_key(port):
     port.do(Reconcile("pod-maker"), RefuseWrite("pod-maker"))
-    process = port.world.processes["pod-maker"]
+    process = port.state.processes["pod-maker"]
     assert (len(process.running), process.queue) == (0, ("default/web",))
     assert port.pods() == []
 
 
-def test_time_passes_until_something_is_due_and_steps_over_nothing(port):
+def test_pass_until_due_stops_at_the_next_timer(port):
     port.do(CatchUp("kubelet-n1"), PassUntilDue())
-    assert port.world.clock == 10
+    assert port.state.clock == 10
     port.do(CatchUp("kubelet-n2"), PassUntilDue())
-    assert (port.world.clock, due_in(port.world)) == (20, ())
-    assert "heartbeat" in port.world.processes["kubelet-n2"].queue
+    assert (port.state.clock, pending_timer_delays(port.state)) == (20, ())
+    assert "heartbeat" in port.state.processes["kubelet-n2"].queue
 
 
-def test_what_is_due_is_counted_on_the_clock_of_its_process(port):
+def test_timers_use_the_clock_of_their_process(port):
     port.do(CatchUp("kubelet-n1"), PassTime(4), CatchUp("kubelet-n2"))
-    assert due_in(port.world) == (6, 10)
+    assert pending_timer_delays(port.state) == (6, 10)
     port.do(PassUntilDue(1))
-    assert port.world.clock == 14
+    assert port.state.clock == 14
     assert port.why_not(PassUntilDue()) == "no timer is pending"

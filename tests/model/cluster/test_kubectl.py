@@ -12,12 +12,19 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.apiserver.requests import Create, Evict, Get, Response, Update
 from wavetank.model.client.effects import Reconciled, Remember
-from wavetank.model.client.index import Cache, Cached
+from wavetank.model.client.index import CachedObject, InformerCache
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node, web_deployment
-from wavetank.model.cluster.kubectl import TRIES, Drained, apply, drain, scale, start_drain
+from wavetank.model.cluster.kubectl import (
+    MAX_CONFLICT_ATTEMPTS,
+    DrainKey,
+    apply,
+    drain,
+    scale,
+    start_drain,
+)
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.program import Finished, Waiting, begin, resume
+from wavetank.model.program import FinishedProgram, SuspendedProgram, resume_program, start_program
 
 WEB = web_deployment(3)
 KEY = "default/web"
@@ -25,89 +32,108 @@ FASTER = Response(409, "Conflict", "somebody was faster")
 GONE = Response(404, "NotFound", "it is not there")
 
 
-def waits(step: Waiting[Any, Any, Any] | Finished[Any]) -> Waiting[Any, Any, Any]:
-    assert isinstance(step, Waiting)
+def assert_waiting(
+    step: SuspendedProgram[Any, Any, Any] | FinishedProgram[Any],
+) -> SuspendedProgram[Any, Any, Any]:
+    assert isinstance(step, SuspendedProgram)
     return step
 
 
-def scaled(replicas: int) -> Deployment:
+def web_with_replicas(replicas: int) -> Deployment:
     return evolve(WEB, spec=evolve(WEB.spec, replicas=replicas))
 
 
-def test_a_change_is_based_on_the_version_that_was_read_and_computed_anew_on_a_conflict():
-    step = waits(begin(scale, KEY, 5))
+def test_update_uses_read_resource_version_and_retries_on_conflict():
+    step = assert_waiting(start_program(scale, KEY, 5))
     assert step.asked == Get("Deployment", KEY)
-    step = waits(resume(step, Response(obj=WEB, resource_version=7)))
-    assert step.asked == Update(scaled(5), 7)
-    step = waits(resume(step, FASTER))
+    step = assert_waiting(resume_program(step, Response(obj=WEB, resource_version=7)))
+    assert step.asked == Update(web_with_replicas(5), 7)
+    step = assert_waiting(resume_program(step, FASTER))
     paused = evolve(WEB, spec=evolve(WEB.spec, paused=True))
-    step = waits(resume(step, Response(obj=paused, resource_version=9)))
+    step = assert_waiting(resume_program(step, Response(obj=paused, resource_version=9)))
     assert step.asked == Update(evolve(paused, spec=evolve(paused.spec, replicas=5)), 9)
-    assert resume(step, Response()) == Finished(Reconciled())
+    assert resume_program(step, Response()) == FinishedProgram(Reconciled())
 
 
-def test_users_give_up_after_some_conflicts():
-    step = begin(scale, KEY, 5)
+def test_kubectl_gives_up_after_max_conflict_retries():
+    step = start_program(scale, KEY, 5)
     tries = 0
-    while isinstance(step, Waiting):
+    while isinstance(step, SuspendedProgram):
         tries += isinstance(step.asked, Update)
-        step = resume(
+        step = resume_program(
             step,
             FASTER if isinstance(step.asked, Update) else Response(obj=WEB, resource_version=7),
         )
-    assert tries == TRIES
+    assert tries == MAX_CONFLICT_ATTEMPTS
 
 
-def test_what_is_so_already_or_is_gone_is_not_written():
-    asked = waits(begin(scale, KEY, 3))
-    assert resume(asked, Response(obj=WEB, resource_version=7)) == Finished(Reconciled())
-    assert resume(asked, GONE) == Finished(Reconciled())
+def test_unchanged_or_deleted_object_is_not_written():
+    asked = assert_waiting(start_program(scale, KEY, 3))
+    assert resume_program(asked, Response(obj=WEB, resource_version=7)) == FinishedProgram(
+        Reconciled()
+    )
+    assert resume_program(asked, GONE) == FinishedProgram(Reconciled())
 
 
-def test_applying_creates_what_is_not_there():
-    step = waits(begin(apply, WEB))
-    assert waits(resume(step, GONE)).asked == Create(WEB)
+def test_apply_creates_a_missing_object():
+    step = assert_waiting(start_program(apply, WEB))
+    assert assert_waiting(resume_program(step, GONE)).asked == Create(WEB)
 
 
-def test_a_drain_cordons_first_and_comes_back_until_the_node_is_empty():
+def test_drain_cordons_first_and_requeues_until_the_node_is_empty():
     node = example_node("n1", "zone-a")
-    key = Drained("n1")
-    step = waits(resume(waits(begin(start_drain, key)), Response(obj=node, resource_version=3)))
+    key = DrainKey("n1")
+    step = assert_waiting(
+        resume_program(
+            assert_waiting(start_program(start_drain, key)), Response(obj=node, resource_version=3)
+        )
+    )
     assert isinstance(step.asked, Update) and step.asked.obj.spec.unschedulable
-    assert resume(step, Response()) == Finished(Reconciled(requeue_after=0))
+    assert resume_program(step, Response()) == FinishedProgram(Reconciled(requeue_after=0))
 
 
-def test_a_drain_evicts_what_it_sees_and_ends_when_the_node_is_uncordoned(port):
-    port.calm()
+def test_drain_evicts_listed_pods_and_ends_on_uncordon(port):
+    port.recover()
     pod = port.pods()[0]
-    pods = Cache().set(key_of(pod), Cached(pod, 1))
-    view = View((Node.kind, "Pod"), (Cache(), pods))
-    node: Node = port.world.object("Node", pod.spec.node_name)
+    pods = InformerCache().set(key_of(pod), CachedObject(pod, 1))
+    view = View((Node.kind, "Pod"), (InformerCache(), pods))
+    node: Node = port.state.object("Node", pod.spec.node_name)
     cordoned = evolve(node, spec=evolve(node.spec, unschedulable=True))
-    asked = waits(begin(drain, view, Drained(node.metadata.name)))
-    step = waits(resume(waits(resume(asked, Response(obj=cordoned))), None))
+    asked = assert_waiting(start_program(drain, view, DrainKey(node.metadata.name)))
+    step = assert_waiting(
+        resume_program(assert_waiting(resume_program(asked, Response(obj=cordoned))), None)
+    )
     assert step.asked == Remember(FrozenMap({"n1": (pod.metadata.uid,)}))
-    step = waits(resume(step, None))
+    step = assert_waiting(resume_program(step, None))
     assert step.asked == Evict(key_of(pod))
-    assert resume(step, Response(429, "TooManyRequests")) == Finished(
+    assert resume_program(step, Response(429, "TooManyRequests")) == FinishedProgram(
         Reconciled(5, "pods remaining: 1")
     )
-    forgets = waits(resume(waits(resume(asked, Response(obj=node))), None))
-    assert resume(forgets, None) == Finished(Reconciled(note="the node was uncordoned"))
+    forgets = assert_waiting(
+        resume_program(assert_waiting(resume_program(asked, Response(obj=node))), None)
+    )
+    assert resume_program(forgets, None) == FinishedProgram(
+        Reconciled(note="the node was uncordoned")
+    )
 
 
-def test_a_drain_leaves_alone_what_comes_later_and_pods_of_daemon_sets(port):
-    port.calm()
+def test_drain_skips_later_pods_and_daemon_set_pods(port):
+    port.recover()
     pod = port.pods()[0]
-    node: Node = port.world.object("Node", pod.spec.node_name)
+    node: Node = port.state.object("Node", pod.spec.node_name)
     cordoned = evolve(node, spec=evolve(node.spec, unschedulable=True))
     daemon = OwnerReference("DaemonSet", "log", "uid-7", controller=True)
     of_daemon = evolve(pod, metadata=evolve(pod.metadata, owner_references=(daemon,)))
 
     def asked(pod: Pod, listed: FrozenMap[str, tuple[str, ...]] | None) -> object:
-        view = View((Node.kind, "Pod"), (Cache(), Cache().set(key_of(pod), Cached(pod, 1))))
-        step = waits(begin(drain, view, Drained(node.metadata.name)))
-        step = waits(resume(waits(resume(step, Response(obj=cordoned))), listed))
+        view = View(
+            (Node.kind, "Pod"),
+            (InformerCache(), InformerCache().set(key_of(pod), CachedObject(pod, 1))),
+        )
+        step = assert_waiting(start_program(drain, view, DrainKey(node.metadata.name)))
+        step = assert_waiting(
+            resume_program(assert_waiting(resume_program(step, Response(obj=cordoned))), listed)
+        )
         return step.asked
 
     name = node.metadata.name

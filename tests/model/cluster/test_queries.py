@@ -39,13 +39,13 @@ from wavetank import (
     key_of,
     owner_of,
 )
-from wavetank.model.api.kind_table import ROWS
+from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.kinds import store_key_of
-from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.model.assembled.fair_round import fair_round
-from wavetank.model.assembled.kube import kube_layer
-from wavetank.model.client.index import Cache
-from wavetank.model.cluster.cluster import CLIENTS
+from wavetank.model.apiserver.watch_cache import CachedObject
+from wavetank.model.assembled.fair_round import run_fair_round
+from wavetank.model.assembled.kube import kube_model
+from wavetank.model.client.index import InformerCache
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.config import batch_job, example_node, web_deployment
 
 WEBSITE = CustomKind("example.com/v1", "Website")
@@ -71,34 +71,36 @@ DEFINITION = decode_object(
 )
 
 
-def rounds(layer, state, count):
+def run_fair_rounds(model, state, count):
     for _ in range(count):
-        state = fair_round(layer, state)
+        state = run_fair_round(model, state)
     return state
 
 
 @cache
-def converged():
+def converged_cluster():
     return KUBE.start(KubeConfig(warm_up=6, spare_nodes=(example_node("n4", "zone-a"),)))
 
 
-def put(plane, *objects):
+def with_objects(plane, *objects):
     for obj in objects:
         plane = evolve(plane, store=plane.store.put(store_key_of(obj), obj))
     return plane
 
 
-def without(plane, obj):
+def without_object(plane, obj):
     return evolve(plane, store=plane.store.delete(store_key_of(obj)))
 
 
-def changed(obj, **metadata):
+def with_metadata(obj, **metadata):
     return evolve(obj, metadata=evolve(obj.metadata, **metadata))
 
 
 def view_of(plane, *kinds):
     caches = [
-        Cache.of(FrozenMap({key_of(obj): Cached(obj, 1) for obj in plane.objects(kind)}))
+        InformerCache.of(
+            FrozenMap({key_of(obj): CachedObject(obj, 1) for obj in plane.objects(kind)})
+        )
         for kind in kinds
     ]
     return View(kinds, tuple(caches))
@@ -112,10 +114,10 @@ def names(objects):
 def cluster(request):
     if request.param == "view":
         kinds = ("Pod", "Node", "Deployment", "ReplicaSet", "Service", "EndpointSlice")
-        return view_of(converged(), *kinds)
+        return view_of(converged_cluster(), *kinds)
     if request.param == "full":
-        return evolve(FULL.start(FullConfig()), plane=converged())
-    return converged()
+        return evolve(FULL.start(FullConfig()), plane=converged_cluster())
+    return converged_cluster()
 
 
 def test_objects_by_kind_namespace_labels_and_owner(cluster):
@@ -129,7 +131,7 @@ def test_objects_by_kind_namespace_labels_and_owner(cluster):
     (replica_set,) = cluster.objects(ReplicaSet, owner=cluster.get(Deployment, "default/web"))
     assert cluster.objects(Pod, owner=replica_set) == pods
     assert cluster.objects(ReplicaSet, owner=web_deployment()) == (replica_set,)
-    assert cluster.objects(Pod, owner=changed(replica_set, uid="other")) == ()
+    assert cluster.objects(Pod, owner=with_metadata(replica_set, uid="other")) == ()
 
 
 def test_get_by_key_or_namespace(cluster):
@@ -197,71 +199,81 @@ def test_a_malformed_query_raises(cluster, query, message):
 )
 def test_a_name_that_never_existed_raises(query, message):
     with pytest.raises(QueryError, match=message):
-        query(converged())
+        query(converged_cluster())
 
 
 def test_a_deleted_or_future_object_gives_an_empty_result():
-    plane = converged()
-    assert without(plane, plane.get(Deployment, "web")).ready_pods("web") == ()
-    assert without(plane, plane.get(Service, "web")).endpoints("web") == ()
+    plane = converged_cluster()
+    assert without_object(plane, plane.get(Deployment, "web")).ready_pods("web") == ()
+    assert without_object(plane, plane.get(Service, "web")).endpoints("web") == ()
     assert plane.pods_on_node("n4") == ()
-    later = changed(web_deployment(), name="api", namespace="shop")
+    later = with_metadata(web_deployment(), name="api", namespace="shop")
     plane = evolve(plane, config=evolve(plane.config, edits=(later,)))
     assert plane.pods_of("api") == plane.objects(Pod, "shop") == ()
 
 
 def test_a_view_may_lack_an_object_but_not_an_informer():
-    view = view_of(converged(), "Deployment", "ReplicaSet", "Pod")
+    view = view_of(converged_cluster(), "Deployment", "ReplicaSet", "Pod")
     assert view.pods_of("api") == view.pods_on_node("n9") == view.objects(Pod, "shop") == ()
     assert view.get(Deployment, "web") is None
     with pytest.raises(QueryError, match="no informer for ReplicaSet"):
-        view_of(converged(), "Deployment", "Pod").pods_of("web")
+        view_of(converged_cluster(), "Deployment", "Pod").pods_of("web")
 
 
 def test_a_name_without_a_namespace():
-    plane = converged()
+    plane = converged_cluster()
     web = plane.get(Deployment, "web")
-    first, second = (changed(web, name="api", namespace=each, uid=each) for each in "ab")
-    assert put(plane, first).get(Deployment, "api") is first
+    first, second = (with_metadata(web, name="api", namespace=each, uid=each) for each in "ab")
+    assert with_objects(plane, first).get(Deployment, "api") is first
     with pytest.raises(QueryError, match="Deployment a/api and Deployment b/api; add namespace="):
-        put(plane, first, second).pods_of("api")
-    twin = changed(web, namespace="a", uid="a")
-    assert put(plane, twin).get(Deployment, "web") is web
-    assert without(put(plane, twin), web).get(Deployment, "web") is None
-    both = put(plane, changed(batch_job(JobSpec(), "web"), uid="job"))
+        with_objects(plane, first, second).pods_of("api")
+    twin = with_metadata(web, namespace="a", uid="a")
+    assert with_objects(plane, twin).get(Deployment, "web") is web
+    assert without_object(with_objects(plane, twin), web).get(Deployment, "web") is None
+    both = with_objects(plane, with_metadata(batch_job(JobSpec(), "web"), uid="job"))
     with pytest.raises(QueryError, match="add kind="):
         both.pods_of("web")
     assert len(both.pods_of("web", kind=Deployment)) == 3
 
 
 def test_a_stuck_rollout_has_pods_that_are_not_ready():
-    plane = rounds(KUBE, KUBE.step(converged(), RollOut("default/web", "web:bad")).world, 4)
+    plane = run_fair_rounds(
+        KUBE, KUBE.step(converged_cluster(), RollOut("default/web", "web:bad")).state, 4
+    )
     assert len(plane.objects(ReplicaSet)) == 2
     assert (len(plane.pods_of("web")), len(plane.ready_pods("web"))) == (4, 3)
     assert (len(plane.endpoints("web")), len(plane.ready_endpoints("web"))) == (4, 3)
 
 
 def test_a_terminating_pod_is_not_ready():
-    plane = put(converged(), changed(converged().objects(Pod)[0], deletion_timestamp=99))
+    plane = with_objects(
+        converged_cluster(),
+        with_metadata(converged_cluster().objects(Pod)[0], deletion_timestamp=99),
+    )
     assert (len(plane.pods_of("web")), len(plane.ready_pods("web"))) == (3, 2)
 
 
 def test_a_pod_in_two_slices_is_one_endpoint():
-    plane = put(converged(), changed(converged().objects(EndpointSlice)[0], name="web-v6"))
+    plane = with_objects(
+        converged_cluster(),
+        with_metadata(converged_cluster().objects(EndpointSlice)[0], name="web-v6"),
+    )
     assert len(plane.ready_endpoints("web")) == 3
 
 
 def test_the_pods_of_a_custom_resource():
-    site = changed(WEBSITE.new("docs"), uid="site")
-    web = changed(converged().get(Deployment, "web"), owner_references=(owner_of(site),))
-    plane = put(converged(), site, web)
+    site = with_metadata(WEBSITE.new("docs"), uid="site")
+    web = with_metadata(
+        converged_cluster().get(Deployment, "web"), owner_references=(owner_of(site),)
+    )
+    plane = with_objects(converged_cluster(), site, web)
     assert plane.pods_of(site) == plane.pods_of("docs", kind=WEBSITE) == plane.objects(Pod)
 
 
 def test_every_built_in_kind_by_class_and_name():
-    for row in ROWS:
-        assert converged().objects(row.cls) == converged().stored_objects(row.kind)
-        assert converged().objects(row.kind) == converged().stored_objects(row.kind)
+    for row in KIND_TABLE:
+        assert converged_cluster().objects(row.cls) == converged_cluster().stored_objects(row.kind)
+        assert converged_cluster().objects(row.kind) == converged_cluster().stored_objects(row.kind)
 
 
 def reconcile(view, key):
@@ -275,10 +287,13 @@ GADGET = CustomKind("example.com/v1", "Gadget")
     ("plane", "kind"),
     [
         (lambda: KUBE.start(KubeConfig(objects=(DEFINITION,))), WEBSITE),
-        (lambda: put(converged(), DEFINITION), WEBSITE),
+        (lambda: with_objects(converged_cluster(), DEFINITION), WEBSITE),
         (lambda: KUBE.start(KubeConfig(edits=(WEBSITE.new("docs"),))), WEBSITE),
-        (lambda: kube_layer([controller("c", GADGET, reconcile)]).start(KubeConfig()), GADGET),
-        (lambda: kube_layer([controller(CLIENTS, Pod, reconcile)]).start(KubeConfig()), WEBSITE),
+        (lambda: kube_model([controller("c", GADGET, reconcile)]).start(KubeConfig()), GADGET),
+        (
+            lambda: kube_model([controller(CLIENTS_PROCESS, Pod, reconcile)]).start(KubeConfig()),
+            WEBSITE,
+        ),
     ],
     ids=["configured definition", "stored definition", "edit", "watched", "external clients"],
 )
@@ -292,7 +307,9 @@ def test_a_known_custom_kind_without_objects(plane, kind):
     "name", ["Website", "websites", "Websites.example.com", "Website.exmple.com"]
 )
 def test_a_misspelled_custom_kind(name):
-    plane = put(converged(), DEFINITION, WEBSITE.new("docs"), ConfigMap(ObjectMeta("docs")))
+    plane = with_objects(
+        converged_cluster(), DEFINITION, WEBSITE.new("docs"), ConfigMap(ObjectMeta("docs"))
+    )
     with pytest.raises(QueryError, match=r"did you mean 'Website\.example\.com'"):
         plane.objects(name)
 
@@ -307,17 +324,17 @@ def test_the_raft_leader_is_the_one_with_the_highest_term():
             member_id, evolve(member, memory=evolve(member.memory, node=node))
         )
     assert (group.leader(), group.leaders()) == (2, (1, 2))
-    group = RAFT.step(group, CrashMember(2)).world
+    group = RAFT.step(group, CrashMember(2)).state
     assert (group.leader(), group.leaders()) == (1, (1,))
 
 
-@pytest.mark.parametrize(("layer", "config"), [(ETCD, EtcdConfig()), (FULL, FullConfig())])
-def test_the_etcd_leader(layer, config):
-    state = layer.start(config)
+@pytest.mark.parametrize(("model", "config"), [(ETCD, EtcdConfig()), (FULL, FullConfig())])
+def test_the_etcd_leader(model, config):
+    state = model.start(config)
     assert state.leader() is None
     for _ in range(40):
         if state.leader() is None:
-            state = fair_round(layer, state)
+            state = run_fair_round(model, state)
     group = getattr(state, "etcd", state).group
     assert group.running(state.leader()).role is Role.LEADER
     assert state.leaders() == (state.leader(),)
@@ -325,11 +342,11 @@ def test_the_etcd_leader(layer, config):
 
 def test_the_leader_of_a_controller():
     name = "replicaset-controller"
-    assert converged().controller_leader(name) == name
-    assert KUBE.step(converged(), CrashProcess(name)).world.controller_leader(name) is None
+    assert converged_cluster().controller_leader(name) == name
+    assert KUBE.step(converged_cluster(), CrashProcess(name)).state.controller_leader(name) is None
     plane = KUBE.start(KubeConfig(controllers=(name,), controller_replicas=2))
     assert (plane.controller_leader(name), plane.controller_leaders(name)) == (None, ())
-    plane = rounds(KUBE, plane, 1)
+    plane = run_fair_rounds(KUBE, plane, 1)
     assert (plane.controller_leader(name), plane.controller_leaders(name)) == (name, (name,))
     rival = plane.processes[f"{name}#2"]
     rival = evolve(rival, candidacy=evolve(rival.candidacy, until=999))

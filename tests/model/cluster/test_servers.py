@@ -28,7 +28,7 @@ from wavetank.model.cluster.process_actions import (
     Send,
 )
 from wavetank.model.cluster.servers import (
-    KEPT_HISTORY,
+    COMPACTION_THRESHOLD,
     Compact,
     CrashServer,
     Reconnect,
@@ -40,24 +40,24 @@ from wavetank.model.frozen_map import FrozenMap
 
 
 @pytest.fixture
-def two(layer, port):
+def two(model, port):
     """The port with two API servers, once its pods run; the controllers share them."""
-    faults = port.world.config.faults.set("reconnect", 9).set("crash api server", 1)
-    port.world = layer.start(evolve(port.world.config, api_servers=2, faults=faults))
-    port.calm()
+    faults = port.state.config.faults.set("reconnect", 9).set("crash api server", 1)
+    port.state = model.start(evolve(port.state.config, api_servers=2, faults=faults))
+    port.recover()
     port.api_servers_catch_up()
     port.seen.clear()
     return port
 
 
-def test_processes_go_round_the_api_servers(two):
-    assert two.world.connections["pod-maker"] == "api-1"
-    assert two.world.connections["placer"] == "api-2"
+def test_processes_connect_to_api_servers_round_robin(two):
+    assert two.state.connections["pod-maker"] == "api-1"
+    assert two.state.connections["placer"] == "api-2"
 
 
 def test_each_api_server_lags_on_its_own(two):
     two.do(Scale("default/web", 4), ServerReceives("api-1"))
-    assert (two.world.is_behind("api-1"), two.world.is_behind("api-2")) == (False, True)
+    assert (two.state.is_behind("api-1"), two.state.is_behind("api-2")) == (False, True)
     two.do(Receive("pod-maker/Deployment"), Reconcile("pod-maker"), Send("pod-maker"))
     assert len(two.pods()) == 4
     two.do(ServerReceives("api-2"))
@@ -66,12 +66,12 @@ def test_each_api_server_lags_on_its_own(two):
 
 def test_a_process_that_starts_at_a_stale_api_server_goes_back_in_time(two):
     two.do(DeletePod("default/web-1", True), CatchUp("pod-maker"))
-    assert "default/web-1" not in two.world.informers["Pod"]["pod-maker"].objects
+    assert "default/web-1" not in two.state.informers["Pod"]["pod-maker"].objects
     two.do(Crash("pod-maker"), Reconnect("pod-maker", "api-2"), Restart("pod-maker"))
-    assert "default/web-1" in two.world.informers["Pod"]["pod-maker"].objects
+    assert "default/web-1" in two.state.informers["Pod"]["pod-maker"].objects
 
 
-def test_a_process_that_lives_on_never_lists_what_is_older_than_it_knows(two):
+def test_running_process_never_relists_an_older_resource_version(two):
     two.do(DeletePod("default/web-1", True), CatchUp("pod-maker"), Reconnect("pod-maker", "api-2"))
     assert (
         two.why_not(Relist("pod-maker/Pod"))
@@ -79,14 +79,14 @@ def test_a_process_that_lives_on_never_lists_what_is_older_than_it_knows(two):
     )
     two.api_servers_catch_up()
     two.do(Relist("pod-maker/Pod"))
-    assert "default/web-1" not in two.world.informers["Pod"]["pod-maker"].objects
+    assert "default/web-1" not in two.state.informers["Pod"]["pod-maker"].objects
 
 
-def test_an_api_server_that_dies_takes_its_watches_and_starts_with_what_etcd_has(two):
+def test_api_server_crash_closes_watches_and_restart_reloads_etcd(two):
     two.do(Scale("default/web", 4), CrashServer("api-1"))
     assert two.why_not(Relist("pod-maker/Deployment")) == "the API server is down"
     two.do(RestartServer("api-1"), Relist("pod-maker/Deployment"))
-    shown = two.world.informers["Deployment"]["pod-maker"].objects["default/web"].obj
+    shown = two.state.informers["Deployment"]["pod-maker"].objects["default/web"].obj
     assert shown.spec.replicas == 4
 
 
@@ -98,56 +98,56 @@ def test_a_request_whose_api_server_is_down_waits(two):
     assert len(two.pods()) == 4
 
 
-def test_etcd_forgets_and_an_api_server_that_is_too_far_behind_lists_again(port):
+def test_api_server_relists_after_etcd_compaction(port):
     while port.why_not(Compact()) is not None:
         port.do(PassTime(10))
-        for node in port.world.nodes:
+        for node in port.state.nodes:
             for _ in range(3):
                 port.do(*(a for a in (Reconcile(f"kubelet-{node}"),) if not port.why_not(a)))
                 port.do(*(a for a in (Send(f"kubelet-{node}"),) if not port.why_not(a)))
-    assert len(port.world.store.history) > KEPT_HISTORY
+    assert len(port.state.store.history) > COMPACTION_THRESHOLD
     port.do(Compact(), ServerReceives("api-1"))
-    cache = port.world.servers["api-1"].cache
-    assert cache.revision == cache.since == port.world.store.revision
-    assert not port.world.is_watching("placer", "Pod")
+    cache = port.state.servers["api-1"].cache
+    assert cache.revision == cache.since == port.state.store.revision
+    assert not port.state.is_watching("placer", "Pod")
     port.do(Relist("placer/Pod"))
-    assert port.world.is_watching("placer", "Pod")
+    assert port.state.is_watching("placer", "Pod")
 
 
 @pytest.fixture
-def guarded(layer, port):
+def guarded(model, port):
     """The port with a budget that lets one pod go, and kubectl about to evict one."""
     guard = PodDisruptionBudget(
         ObjectMeta("guard"), PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "web"})), 1)
     )
-    config = port.world.config
+    config = port.state.config
     faults = config.faults.set("crash api server", 1)
     objects = (*config.objects, guard)
-    port.world = layer.start(evolve(config, objects=objects, faults=faults))
-    port.calm()
+    port.state = model.start(evolve(config, objects=objects, faults=faults))
+    port.recover()
     allowing = evolve(guard, status=PodDisruptionBudgetStatus(1, 3, 1, 3, 1))
-    store = port.world.store.put(store_key("PodDisruptionBudget", "default/guard"), allowing)
-    port.world = evolve(port.world, store=store)
+    store = port.state.store.put(store_key("PodDisruptionBudget", "default/guard"), allowing)
+    port.state = evolve(port.state, store=store)
     port.api_servers_catch_up()
     port.do(Drain("n1"))
     while port.why_not(Send("kubectl")) is None:
         port.do(Send("kubectl"))
     port.do(Reconcile("kubectl"), Send("kubectl"))
-    assert isinstance(port.world.processes["kubectl"].running[0].request, Evict)
+    assert isinstance(port.state.processes["kubectl"].running[0].request, Evict)
     return port
 
 
-def test_an_eviction_is_two_writes_and_anything_can_happen_between_them(guarded):
+def test_eviction_is_two_non_atomic_writes(guarded):
     guarded.do(Send("kubectl"))
-    guard = guarded.world.object("PodDisruptionBudget", "default/guard")
+    guard = guarded.state.object("PodDisruptionBudget", "default/guard")
     assert guard.status.disruptions_allowed == 0
     assert guarded.pods()[0].metadata.deletion_timestamp is None
     guarded.do(CatchUp("pod-maker"), Send("kubectl"))
     assert guarded.pods()[0].metadata.deletion_timestamp is not None
-    assert all(each.handling == FrozenMap() for each in guarded.world.servers.values())
+    assert all(each.handling == FrozenMap() for each in guarded.state.servers.values())
 
 
-def test_an_api_server_that_dies_between_the_two_has_spent_the_budget_for_nothing(guarded):
+def test_api_server_crash_mid_eviction_spends_pdb_without_deleting(guarded):
     guarded.do(Send("kubectl"), CrashServer("api-1"))
     assert guarded.why_not(Send("kubectl")) == "the request has already been sent"
     guarded.seen.clear()
@@ -163,6 +163,6 @@ def test_there_are_one_to_three_api_servers(count):
         KubeConfig(api_servers=count)
 
 
-def test_a_process_that_nobody_plays_is_told(port):
+def test_unknown_process_name_raises(port):
     with pytest.raises(KeyError, match="unknown process 'deploymnet-controller'"):
         port.cast["deploymnet-controller"]

@@ -10,9 +10,14 @@ import pytest
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client.controller import Controller, WatchEvent
-from wavetank.model.client.index import Cache, Cached
-from wavetank.model.client.lifecycle import notice
-from wavetank.model.client.process import Around, Process, hear, reconcile
+from wavetank.model.client.index import CachedObject, InformerCache
+from wavetank.model.client.lifecycle import run_event_handlers
+from wavetank.model.client.process import (
+    Process,
+    ProcessEnvironment,
+    reconcile_queued_key,
+    resume_with_response,
+)
 from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
@@ -20,12 +25,12 @@ from wavetank.model.interface import Observation
 Answers = Callable[[Request], Response]
 
 
-def granted(request: Request) -> Response:
+def success_response(request: Request) -> Response:
     """Everything is done as it was asked for."""
     return Response(obj=getattr(request, "obj", None))
 
 
-class Driven:
+class ControllerDriver:
     """A controller's process, and what it has asked for so far."""
 
     def __init__(self, controller: Controller) -> None:
@@ -38,13 +43,15 @@ class Driven:
         self.observed: list[Observation] = []
 
     @property
-    def around(self) -> Around:
+    def around(self) -> ProcessEnvironment:
         """What it sees now."""
         caches = tuple(
-            Cache.of(FrozenMap({key: Cached(obj, 1) for key, obj in self.objects[kind].items()}))
+            InformerCache.of(
+                FrozenMap({key: CachedObject(obj, 1) for key, obj in self.objects[kind].items()})
+            )
             for kind in self.kinds
         )
-        return Around(View(self.kinds, caches, self.now))
+        return ProcessEnvironment(View(self.kinds, caches, self.now))
 
     def sees(self, *objects: Any) -> None:
         """Its informers receive these objects, as they are now."""
@@ -62,9 +69,9 @@ class Driven:
 
     def _notice(self, event: WatchEvent) -> None:
         view = self.around.view
-        self.process = notice(self.controller, self.process, view, (event,))
+        self.process = run_event_handlers(self.controller, self.process, view, (event,))
 
-    def works(self, answers: Answers = granted) -> list[Request]:
+    def works(self, answers: Answers = success_response) -> list[Request]:
         """It works through its queue as it stands; gives what it has asked for meanwhile."""
         before = len(self.asked)
         for _ in range(len(self.process.queue)):
@@ -75,22 +82,22 @@ class Driven:
 
     def begins(self) -> None:
         """It takes the first key of its queue."""
-        stepped = reconcile(self.controller, self.process, self.around)
+        stepped = reconcile_queued_key(self.controller, self.process, self.around)
         self.process = stepped.process
         self.observed.extend(stepped.observed)
 
-    def hears(self, answers: Answers = granted) -> Request:
+    def hears(self, answers: Answers = success_response) -> Request:
         """The first of its programs that waits is answered; gives what it had asked."""
         number, running = next(iter(self.process.running.items()))
         request = running.request
         self.asked.append(request)
-        stepped = hear(self.process, self.around, number, answers(request))
+        stepped = resume_with_response(self.process, self.around, number, answers(request))
         self.process = stepped.process
         self.observed.extend(stepped.observed)
         return request
 
 
 @pytest.fixture
-def driven() -> type[Driven]:
+def driven() -> type[ControllerDriver]:
     """``driven(CONTROLLER)``: a controller to be run by hand."""
-    return Driven
+    return ControllerDriver

@@ -29,10 +29,10 @@ from wavetank.model.apiserver.requests import (
     Response,
     UpdateStatus,
 )
-from wavetank.model.controllers.deployment import DEPLOYMENT
-from wavetank.model.controllers.disruption import DISRUPTION
-from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR, Dependent
-from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.controllers.deployment import DEPLOYMENT_CONTROLLER
+from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER
+from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR, GcQueueItem
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.scheduler import SCHEDULER
 
@@ -42,7 +42,7 @@ REFUSED = Response(403, "Forbidden", "exceeded quota")
 TAKEN = Response(409, "AlreadyExists", "it is there")
 
 
-def count(kind: type[Any], requests: Iterable[Request]) -> int:
+def count_requests(kind: type[Any], requests: Iterable[Request]) -> int:
     """How many of the requests are of this kind."""
     return sum(isinstance(request, kind) for request in requests)
 
@@ -64,10 +64,10 @@ def pod_of(rs: ReplicaSet, number: int) -> Pod:
 
 @pytest.fixture
 def replica_sets(driven: Any) -> Any:
-    return driven(REPLICA_SET)
+    return driven(REPLICA_SET_CONTROLLER)
 
 
-def test_slow_start_doubles_what_it_dares_and_stops_at_the_first_failure(replica_sets):
+def test_slow_start_doubles_batches_and_stops_at_the_first_failure(replica_sets):
     made: list[Request] = []
 
     def fourth_is_refused(request: Request) -> Response:
@@ -76,35 +76,37 @@ def test_slow_start_doubles_what_it_dares_and_stops_at_the_first_failure(replica
 
     replica_sets.sees(replica_set(100))
     asked = replica_sets.works(fourth_is_refused)
-    assert count(Create, asked) == 7, "one, two, four: the batch of the failure is ended, no more"
+    assert count_requests(Create, asked) == 7, (
+        "one, two, four: the batch of the failure is ended, no more"
+    )
     expected = replica_sets.process.memory["uid-rs"]
     assert expected.creations == 6, "what failed and what was never asked for is expected no more"
     assert replica_sets.process.queue == ("default/web",)
 
 
-def test_where_everything_is_refused_one_pod_is_tried_and_not_a_hundred(replica_sets):
+def test_slow_start_tries_one_pod_when_all_creates_are_rejected(replica_sets):
     replica_sets.sees(replica_set(100))
-    assert count(Create, replica_sets.works(lambda _: REFUSED)) == 1
+    assert count_requests(Create, replica_sets.works(lambda _: REFUSED)) == 1
 
 
 def test_slow_start_of_500_pods(replica_sets):
     replica_sets.sees(replica_set(700))
-    assert count(Create, replica_sets.works()) == 500
+    assert count_requests(Create, replica_sets.works()) == 500
 
 
-def test_what_was_asked_for_and_is_not_shown_yet_is_not_asked_for_again(replica_sets):
+def test_expectations_prevent_duplicate_creates(replica_sets):
     rs = replica_set(2)
     replica_sets.sees(rs)
-    assert count(Create, replica_sets.works()) == 2
+    assert count_requests(Create, replica_sets.works()) == 2
     replica_sets.sees(pod_of(rs, 1))
-    assert count(Create, replica_sets.works()) == 0
+    assert count_requests(Create, replica_sets.works()) == 0
     replica_sets.sees(pod_of(rs, 2))
-    assert count(Create, replica_sets.works()) == 0
+    assert count_requests(Create, replica_sets.works()) == 0
     replica_sets.misses(pod_of(rs, 1))
-    assert count(Create, replica_sets.works()) == 1
+    assert count_requests(Create, replica_sets.works()) == 1
 
 
-def test_a_pod_that_appears_while_others_are_still_being_made_is_counted(replica_sets):
+def test_pod_observed_during_slow_start_lowers_expectations(replica_sets):
     rs = replica_set(2)
     replica_sets.sees(rs)
     replica_sets.begins()
@@ -116,13 +118,13 @@ def test_a_pod_that_appears_while_others_are_still_being_made_is_counted(replica
 def test_another_replica_set_of_the_same_name_inherits_no_expectations(replica_sets):
     """kubernetes/kubernetes#69376: the new one waited five minutes for the old one's pods."""
     replica_sets.sees(replica_set(2, "uid-old"))
-    assert count(Create, replica_sets.works()) == 2
+    assert count_requests(Create, replica_sets.works()) == 2
     replica_sets.sees(replica_set(3, "uid-new"))
-    assert count(Create, replica_sets.works()) == 3
+    assert count_requests(Create, replica_sets.works()) == 3
     assert list(replica_sets.process.memory) == ["uid-new"]
 
 
-def test_a_deletion_is_expected_of_this_pod_and_not_of_one_that_takes_its_name(replica_sets):
+def test_deletion_expectation_ignores_a_new_pod_with_the_same_name(replica_sets):
     rs = replica_set(1)
     replica_sets.sees(rs, pod_of(rs, 1), pod_of(rs, 2))
     (gone,) = [each for each in replica_sets.works() if isinstance(each, Delete)]
@@ -133,19 +135,19 @@ def test_a_deletion_is_expected_of_this_pod_and_not_of_one_that_takes_its_name(r
     assert replica_sets.process.memory["uid-rs"].fulfilled
 
 
-def test_a_deployment_that_is_paused_from_the_start_makes_nothing(driven):
+def test_initially_paused_deployment_creates_no_replica_set(driven):
     spec = DeploymentSpec(3, LabelSelector(LABELS), TEMPLATE, paused=True)
-    deployments = driven(DEPLOYMENT)
+    deployments = driven(DEPLOYMENT_CONTROLLER)
     deployments.sees(Deployment(ObjectMeta("web", uid="uid-web"), spec))
     assert [type(each) for each in deployments.works()] in ([], [UpdateStatus])
 
 
-def test_a_deployment_sees_that_the_name_of_its_replica_set_is_taken(driven):
+def test_deployment_detects_a_replica_set_hash_collision(driven):
     """kubernetes/kubernetes#29735: then the hash has to change."""
     web = Deployment(
         ObjectMeta("web", uid="uid-web"), DeploymentSpec(2, LabelSelector(LABELS), TEMPLATE)
     )
-    deployments = driven(DEPLOYMENT)
+    deployments = driven(DEPLOYMENT_CONTROLLER)
     deployments.sees(web)
 
     def other_is_there(request: Request) -> Response:
@@ -162,11 +164,11 @@ def test_a_deployment_sees_that_the_name_of_its_replica_set_is_taken(driven):
     assert again.obj.metadata.name != created.obj.metadata.name
 
 
-def test_a_deployment_whose_own_replica_set_is_there_does_not_take_it_for_a_collision(driven):
+def test_own_existing_replica_set_is_not_a_hash_collision(driven):
     web = Deployment(
         ObjectMeta("web", uid="uid-web"), DeploymentSpec(2, LabelSelector(LABELS), TEMPLATE)
     )
-    deployments = driven(DEPLOYMENT)
+    deployments = driven(DEPLOYMENT_CONTROLLER)
     deployments.sees(web)
     made: list[Any] = []
 
@@ -180,11 +182,11 @@ def test_a_deployment_whose_own_replica_set_is_there_does_not_take_it_for_a_coll
     assert isinstance(created, Create) and isinstance(looked, Get)
 
 
-def test_the_garbage_collector_asks_before_it_deletes(driven):
+def test_garbage_collector_checks_the_owner_before_deleting(driven):
     pod = pod_of(replica_set(1), 1)
     collector = driven(GARBAGE_COLLECTOR)
     collector.sees(pod)
-    assert collector.process.queue == (Dependent("Pod", "default/web-1"),)
+    assert collector.process.queue == (GcQueueItem("Pod", "default/web-1"),)
     looked, deleted = collector.works(
         lambda r: Response(404, "NotFound") if isinstance(r, Get) else Response()
     )
@@ -192,11 +194,11 @@ def test_the_garbage_collector_asks_before_it_deletes(driven):
     assert deleted == Delete("Pod", "default/web-1", uid="uid-0001", resource_version=1)
 
 
-def test_the_garbage_collector_leaves_what_has_its_owner(driven):
+def test_garbage_collector_spares_objects_with_a_live_owner(driven):
     pod = pod_of(replica_set(1), 1)
     collector = driven(GARBAGE_COLLECTOR)
     collector.sees(pod)
-    assert count(Delete, collector.works(lambda r: Response(obj=replica_set(1)))) == 0
+    assert count_requests(Delete, collector.works(lambda r: Response(obj=replica_set(1)))) == 0
     assert collector.process.later, "its cache is behind, so it looks again"
 
 
@@ -219,14 +221,14 @@ def test_the_scheduler_goes_on_while_a_binding_is_under_way(scheduler):
     assert len(scheduler.process.running) == 1
 
 
-def test_a_binding_that_is_refused_gives_its_room_back_and_its_pod_comes_again(scheduler):
+def test_rejected_binding_frees_capacity_and_requeues_the_pod(scheduler):
     scheduler.begins()
     scheduler.hears(lambda _: Response(409, "Conflict", "it is being deleted"))
     assert not scheduler.process.memory.assumed
     assert scheduler.process.later == ((1, "default/web-1"),), "after its backoff"
 
 
-def test_a_budget_counts_by_what_the_deployment_wants_and_not_by_its_surge(driven: Any) -> None:
+def test_pdb_expected_pods_use_desired_replicas_not_surge(driven: Any) -> None:
     web = Deployment(ObjectMeta("web", uid="uid-d"), DeploymentSpec(2))
     by_web = OwnerReference("Deployment", "web", "uid-d")
     sets = [replica_set(2, "uid-old"), replica_set(1, "uid-new")]
@@ -236,7 +238,7 @@ def test_a_budget_counts_by_what_the_deployment_wants_and_not_by_its_surge(drive
     ]
     pods = [pod_of(sets[0], 1), pod_of(sets[0], 2), pod_of(sets[1], 3)]
     spec = PodDisruptionBudgetSpec(LabelSelector(LABELS), max_unavailable="50%")
-    controller = driven(DISRUPTION)
+    controller = driven(DISRUPTION_CONTROLLER)
     controller.sees(*sets, *pods, PodDisruptionBudget(ObjectMeta("web"), spec))
     last = controller.works(lambda request: Response(obj=getattr(request, "obj", web)))[-1]
     assert (last.obj.status.expected_pods, last.obj.status.desired_healthy) == (2, 1)

@@ -10,30 +10,30 @@ import pytest
 from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.model.controllers.deletion_ranking import (
-    Candidate,
-    deletion_key,
+    DeletionCandidate,
+    deletion_sort_key,
     rank_for_deletion,
-    with_related,
+    with_related_pod_counts,
 )
 
 RECORDED = SHARED / "conformance/kubernetes/controllers"
 
 
-def pod(name: str, node_name: str, **said: Any) -> Candidate:
+def pod(name: str, node_name: str, **said: Any) -> DeletionCandidate:
     usual = {"phase": "Running", "ready_since": None, "cost": 0, "restarts": 0, "created": 0}
-    return Candidate(name, node_name, **{**usual, "uid": "", **said})
+    return DeletionCandidate(name, node_name, **{**usual, "uid": "", **said})
 
 
-def names(*candidates: Candidate, now: int | None = None) -> list[str]:
+def ranked_names(*candidates: DeletionCandidate, now: int | None = None) -> list[str]:
     return [candidate.name for candidate in rank_for_deletion(candidates, now)]
 
 
-def test_the_pod_that_serves_least_goes_first() -> None:
+def test_unassigned_pending_and_unready_pods_are_deleted_first() -> None:
     ready = pod("ready", "n1", ready_since=10)
     starting = pod("starting", "n1")
     pending = pod("pending", "n1", phase="Pending")
     unassigned = pod("unassigned", "", phase="Pending")
-    assert names(ready, starting, pending, unassigned) == [
+    assert ranked_names(ready, starting, pending, unassigned) == [
         "unassigned",
         "pending",
         "starting",
@@ -41,40 +41,40 @@ def test_the_pod_that_serves_least_goes_first() -> None:
     ]
 
 
-def test_crowded_nodes_are_thinned_and_ranks_are_counted_once() -> None:
+def test_pods_on_crowded_nodes_go_first_and_ranks_are_computed_once() -> None:
     pods = [pod(f"p{i}", "n1" if i < 3 else "n2", ready_since=5) for i in range(5)]
-    ranked = rank_for_deletion(with_related(pods, [each.node_name for each in pods]))
+    ranked = rank_for_deletion(with_related_pod_counts(pods, [each.node_name for each in pods]))
     assert [each.node_name for each in ranked[:3]] == ["n1", "n1", "n1"]
 
 
 def test_current_releases_compare_ages_by_powers_of_two_then_uid() -> None:
     older = pod("older", "n1", ready_since=1000, created=1000, uid="a")
     younger = pod("younger", "n1", ready_since=1010, created=1010, uid="b")
-    assert names(older, younger) == ["younger", "older"]
-    assert names(older, younger, now=3000) == ["older", "younger"]
+    assert ranked_names(older, younger) == ["younger", "older"]
+    assert ranked_names(older, younger, now=3000) == ["older", "younger"]
 
 
 def test_a_deletion_cost_outweighs_age() -> None:
     dear = pod("dear", "n1", ready_since=100, cost=5)
     cheap = pod("cheap", "n1", ready_since=1)
-    assert names(dear, cheap, now=200) == ["cheap", "dear"]
+    assert ranked_names(dear, cheap, now=200) == ["cheap", "dear"]
 
 
-def seconds(stamp: str | None) -> int:
+def epoch_seconds(stamp: str | None) -> int:
     return 0 if stamp is None else int(datetime.fromisoformat(stamp).timestamp())
 
 
-def candidate(pod: dict[str, Any]) -> Candidate:
+def candidate(pod: dict[str, Any]) -> DeletionCandidate:
     status = pod["status"]
     ready = next(
         (
-            seconds(condition["lastTransitionTime"])
+            epoch_seconds(condition["lastTransitionTime"])
             for condition in status.get("conditions", ())
             if condition["type"] == "Ready" and condition["status"] == "True"
         ),
         None,
     )
-    return Candidate(
+    return DeletionCandidate(
         pod["metadata"]["name"],
         pod["spec"].get("nodeName", ""),
         status.get("phase", ""),
@@ -82,7 +82,7 @@ def candidate(pod: dict[str, Any]) -> Candidate:
         cost=0,
         uid="",
         restarts=max((c["restartCount"] for c in status.get("containerStatuses", ())), default=0),
-        created=seconds(pod["metadata"].get("creationTimestamp")),
+        created=epoch_seconds(pod["metadata"].get("creationTimestamp")),
     )
 
 
@@ -101,10 +101,10 @@ def test_every_recorded_ranking_is_the_same() -> None:
             if pod["status"].get("phase") not in ("Succeeded", "Failed")
             and "deletionTimestamp" not in pod["metadata"]
         ]
-        pods = with_related(map(candidate, given["pods"] or ()), active_on)
+        pods = with_related_pod_counts(map(candidate, given["pods"] or ()), active_on)
         before = {
             pod.name: sorted(
-                other.name for other in pods if deletion_key(pod) < deletion_key(other)
+                other.name for other in pods if deletion_sort_key(pod) < deletion_sort_key(other)
             )
             for pod in pods
         }

@@ -7,35 +7,40 @@ import pytest
 
 from tests.external_data import skip_reason
 from tests.paths import SHARED
-from wavetank.model.controllers.pdb_status import Budget, BudgetStatus, Guarded, budget_status
+from wavetank.model.controllers.pdb_status import (
+    PdbSpec,
+    PdbStatus,
+    SelectedPod,
+    compute_pdb_status,
+)
 
 RECORDED = SHARED / "conformance/kubernetes/controllers"
 
 
-def pods(*ready: bool) -> list[Guarded]:
-    return [Guarded(f"p{i}", "web", ready=is_ready) for i, is_ready in enumerate(ready)]
+def pods(*ready: bool) -> list[SelectedPod]:
+    return [SelectedPod(f"p{i}", "web", ready=is_ready) for i, is_ready in enumerate(ready)]
 
 
-def test_healthy_pods_above_the_minimum_may_go() -> None:
-    status = budget_status(Budget(min_available=2), pods(True, True, True), {}, {})
-    assert status == BudgetStatus(3, 2, 3, 1)
+def test_healthy_pods_above_min_available_allow_disruptions() -> None:
+    status = compute_pdb_status(PdbSpec(min_available=2), pods(True, True, True), {}, {})
+    assert status == PdbStatus(3, 2, 3, 1)
 
 
 def test_a_percentage_is_of_the_controllers_scale_not_of_the_pods() -> None:
-    status = budget_status(Budget(max_unavailable="25%"), pods(True, True), {"web": 4}, {})
-    assert status == BudgetStatus(4, 3, 2, 0)
+    status = compute_pdb_status(PdbSpec(max_unavailable="25%"), pods(True, True), {"web": 4}, {})
+    assert status == PdbStatus(4, 3, 2, 0)
 
 
-def test_a_budget_without_a_bound_lets_nobody_go() -> None:
-    assert budget_status(Budget(), pods(True, True), {}, {}) == BudgetStatus(0, 0, 2, 0)
+def test_pdb_without_a_bound_allows_no_disruptions() -> None:
+    assert compute_pdb_status(PdbSpec(), pods(True, True), {}, {}) == PdbStatus(0, 0, 2, 0)
 
 
-def test_an_evicted_pod_counts_as_gone_until_its_deletion_is_overdue() -> None:
-    budget = Budget(min_available=1)
-    assert budget_status(budget, pods(True, True), {}, {"p0": 5}) == BudgetStatus(
+def test_evicted_pod_counts_as_disrupted_until_deletion_times_out() -> None:
+    budget = PdbSpec(min_available=1)
+    assert compute_pdb_status(budget, pods(True, True), {}, {"p0": 5}) == PdbStatus(
         2, 1, 1, 0, ("p0",)
     )
-    assert budget_status(budget, pods(True, True), {}, {"p0": 121}) == BudgetStatus(2, 1, 2, 1)
+    assert compute_pdb_status(budget, pods(True, True), {}, {"p0": 121}) == PdbStatus(2, 1, 2, 1)
 
 
 def test_every_recorded_sync_of_a_budget_gives_the_same_status() -> None:
@@ -47,9 +52,9 @@ def test_every_recorded_sync_of_a_budget_gives_the_same_status() -> None:
         cases = [json.loads(line) for line in lines]
     for case in cases:
         given, expected = case["input"], case["expected"]
-        budget = Budget(given.get("minAvailable"), given.get("maxUnavailable"))
+        budget = PdbSpec(given.get("minAvailable"), given.get("maxUnavailable"))
         guarded = [
-            Guarded(f"p{i}", pod.get("replicaSet", ""), pod["ready"], pod["terminating"])
+            SelectedPod(f"p{i}", pod.get("replicaSet", ""), pod["ready"], pod["terminating"])
             for i, pod in enumerate(given["pods"] or ())
         ]
         ago = {
@@ -57,8 +62,8 @@ def test_every_recorded_sync_of_a_budget_gives_the_same_status() -> None:
             for i, pod in enumerate(given["pods"] or ())
             if "disruptedSecondsAgo" in pod
         }
-        status = budget_status(budget, guarded, given["replicaSets"], ago)
-        before = BudgetStatus(0, 0, 0, 0, tuple(sorted(ago)))
+        status = compute_pdb_status(budget, guarded, given["replicaSets"], ago)
+        before = PdbStatus(0, 0, 0, 0, tuple(sorted(ago)))
         if status is None:
             status = before
         elif status == before:

@@ -9,28 +9,28 @@ from tests.external_data import skip_reason
 from tests.paths import SHARED
 from wavetank.model.controllers.deployment_scaling import (
     ReplicaSetSize,
-    Rollout,
-    Strategy,
+    ResolvedStrategy,
+    RolloutReplicaSets,
     resolve_fenceposts,
-    rolling_step,
-    scale,
+    rolling_update_step,
+    sizes_after_scaling,
 )
 
 RECORDED = SHARED / "conformance/kubernetes/controllers"
 
 
-def sizes(*replicas: int) -> Rollout:
+def rollout_with_sizes(*replicas: int) -> RolloutReplicaSets:
     """The new ReplicaSet first, then the old ones, younger first, all annotated alike."""
     new, *old = (ReplicaSetSize(f"rs{i}", n, n, -i) for i, n in enumerate(replicas))
-    return Rollout.of(new, old)
+    return RolloutReplicaSets.of(new, old)
 
 
-def annotated(rollout: Rollout, most: int) -> Rollout:
+def with_replica_annotations(rollout: RolloutReplicaSets, most: int) -> RolloutReplicaSets:
     def note(rs: ReplicaSetSize) -> ReplicaSetSize:
         return ReplicaSetSize(rs.name, rs.replicas, rs.available, rs.created, most, most)
 
     assert rollout.new is not None
-    return Rollout.of(note(rollout.new), map(note, rollout.old))
+    return RolloutReplicaSets.of(note(rollout.new), map(note, rollout.old))
 
 
 @pytest.mark.parametrize(
@@ -56,33 +56,37 @@ def test_surge_rounds_up_unavailable_down_and_never_both_zero(
         ((6, 0, 0), (6, 0), [0, 0, 0]),
     ],
 )
-def test_a_change_of_size_in_mid_rollout_is_shared_in_proportion(
+def test_scaling_during_a_rollout_is_proportional(
     before: tuple[int, ...], replicas: tuple[int, int], expected: list[int]
 ) -> None:
-    rollout = annotated(sizes(*before), replicas[0])
-    changed = scale(Strategy(replicas[1], 0, 1), rollout)
+    rollout = with_replica_annotations(rollout_with_sizes(*before), replicas[0])
+    changed = sizes_after_scaling(ResolvedStrategy(replicas[1], 0, 1), rollout)
     assert [changed.get(f"rs{i}", n) for i, n in enumerate(before)] == expected
 
 
 def test_a_rolling_update_grows_the_new_before_it_shrinks_the_old() -> None:
-    strategy = Strategy(3, max_surge=1, max_unavailable=0)
-    assert rolling_step(strategy, sizes(0, 3)) == {"rs0": 1}
-    assert rolling_step(strategy, sizes(1, 3)) == {"rs1": 2}
+    strategy = ResolvedStrategy(3, max_surge=1, max_unavailable=0)
+    assert rolling_update_step(strategy, rollout_with_sizes(0, 3)) == {"rs0": 1}
+    assert rolling_update_step(strategy, rollout_with_sizes(1, 3)) == {"rs1": 2}
 
 
 def test_old_pods_stay_while_the_new_ones_are_not_available() -> None:
     crashing = ReplicaSetSize("new", 1, available=0, created=1)
     old = ReplicaSetSize("old", 3, available=3)
-    assert rolling_step(Strategy(3, 1, 0), Rollout.of(crashing, [old])) == {}
+    assert (
+        rolling_update_step(ResolvedStrategy(3, 1, 0), RolloutReplicaSets.of(crashing, [old])) == {}
+    )
 
 
 def test_unhealthy_old_pods_go_first() -> None:
     sick, sound = ReplicaSetSize("sick", 2, 0, 1), ReplicaSetSize("sound", 2, 2, 0)
     new = ReplicaSetSize("new", 2, 2, 2)
-    assert rolling_step(Strategy(4, 2, 0), Rollout.of(new, [sick, sound])) == {"sick": 0}
+    assert rolling_update_step(
+        ResolvedStrategy(4, 2, 0), RolloutReplicaSets.of(new, [sick, sound])
+    ) == {"sick": 0}
 
 
-def recorded(name: str) -> list[dict[str, object]]:
+def load_recording(name: str) -> list[dict[str, object]]:
     path = RECORDED / f"{name}.jsonl.gz"
     if not path.exists():
         pytest.skip(skip_reason(path))
@@ -92,7 +96,7 @@ def recorded(name: str) -> list[dict[str, object]]:
 
 def test_every_recorded_sync_of_a_deployment_gives_the_same_sizes() -> None:
     different = []
-    for case in recorded("deployment"):
+    for case in load_recording("deployment"):
         given, expected = case["input"], case["expected"]
         assert isinstance(given, dict) and isinstance(expected, dict)
         sets = {
@@ -107,9 +111,13 @@ def test_every_recorded_sync_of_a_deployment_gives_the_same_sizes() -> None:
             for rs in given["replicaSets"]
         }
         new = next((sets[rs["name"]] for rs in given["replicaSets"] if rs["new"]), None)
-        rollout = Rollout.of(new, (rs for rs in sets.values() if rs is not new))
-        strategy = Strategy.of(given["replicas"], given["maxSurge"], given["maxUnavailable"])
-        sizes = (rolling_step if given["mode"] == "rolling" else scale)(strategy, rollout)
+        rollout = RolloutReplicaSets.of(new, (rs for rs in sets.values() if rs is not new))
+        strategy = ResolvedStrategy.of(
+            given["replicas"], given["maxSurge"], given["maxUnavailable"]
+        )
+        sizes = (rolling_update_step if given["mode"] == "rolling" else sizes_after_scaling)(
+            strategy, rollout
+        )
         changed = {name: size for name, size in sizes.items() if size != sets[name].replicas}
         if changed != expected["replicas"] or strategy.max_surge != expected["maxSurge"]:
             different.append((case["id"], changed, expected))

@@ -8,7 +8,7 @@ import pytest
 from attrs import evolve
 
 from wavetank.invariants.kube.oracle.pod_health import stays_healthy
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.storage import (
@@ -18,11 +18,11 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.api.volume_attachment import attached_to, in_use_on
-from wavetank.model.api.volume_binding import ZONE, can_be_on
-from wavetank.model.apiserver.atomic_runner import handle
+from wavetank.model.api.volume_attachment import volumes_attached_to, volumes_in_use_on
+from wavetank.model.api.volume_binding import ZONE_LABEL, volume_affinity_matches
+from wavetank.model.apiserver.atomic_runner import handle_atomically
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import GIB, KubeConfig
@@ -31,83 +31,95 @@ from wavetank.model.frozen_map import FrozenMap
 KUBE_NODES = {node.metadata.name: node for node in KubeConfig().nodes}
 
 
-def storage(mode: str = "Immediate", provisioner: str = "disks.example.com") -> StorageClass:
-    return StorageClass(ObjectMeta("fast", ""), provisioner, Rest({"volumeBindingMode": mode}))
+def storage_class(mode: str = "Immediate", provisioner: str = "disks.example.com") -> StorageClass:
+    return StorageClass(
+        ObjectMeta("fast", ""), provisioner, UntypedFields({"volumeBindingMode": mode})
+    )
 
 
 def claim(mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
-    spec = PersistentVolumeClaimSpec(size, "fast", Rest({"accessModes": (mode,)}))
+    spec = PersistentVolumeClaimSpec(size, "fast", UntypedFields({"accessModes": (mode,)}))
     return PersistentVolumeClaim(ObjectMeta("data"), spec)
 
 
 def volume(name: str, gigabytes: int) -> PersistentVolume:
     rest: Any = freeze({"accessModes": ["ReadWriteOnce"], "hostPath": {"path": "/data"}})
     size = FrozenMap({"storage": gigabytes * GIB})
-    return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(size, "fast", Rest(rest)))
+    return PersistentVolume(
+        ObjectMeta(name, ""), PersistentVolumeSpec(size, "fast", UntypedFields(rest))
+    )
 
 
 def pod(name: str, node: str) -> Pod:
     """A pod on this node that wants the claim."""
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
-    spec = PodSpec((Container("db", "db:1"),), node, rest=Rest({"volumes": freeze(volumes)}))
+    spec = PodSpec(
+        (Container("db", "db:1"),), node, rest=UntypedFields({"volumes": freeze(volumes)})
+    )
     return Pod(ObjectMeta(name), spec)
 
 
-def after(rounds: int, *objects: KubeObject) -> ControlPlane:
+def cluster_after_rounds(rounds: int, *objects: KubeObject) -> ControlPlane:
     plane = KUBE.start(KubeConfig(objects=objects))
     for _ in range(rounds):
-        plane = fair_round(KUBE, plane)
+        plane = run_fair_round(KUBE, plane)
     return plane
 
 
-def test_a_claim_gets_a_volume_of_its_class_and_the_pod_starts_once_it_is_attached() -> None:
-    plane = after(4, storage(), claim(), pod("one", "n1"))
+def test_claim_is_provisioned_and_pod_starts_after_attach() -> None:
+    plane = cluster_after_rounds(4, storage_class(), claim(), pod("one", "n1"))
     bound = plane.object("PersistentVolumeClaim", "default/data")
     name = bound.spec.rest["volumeName"]
     assert bound.status.phase == "Bound"
     assert plane.object("PersistentVolume", name).spec.capacity["storage"] == GIB
     node = plane.object("Node", "n1")
-    assert (attached_to(node), in_use_on(node)) == ((name,), (name,))
+    assert (volumes_attached_to(node), volumes_in_use_on(node)) == ((name,), (name,))
     assert plane.object("Pod", "default/one").status.phase == "Running"
 
 
 @pytest.mark.parametrize(
     ("objects", "phase"),
     [
-        ((storage("WaitForFirstConsumer"),), "Pending"),
-        ((storage("WaitForFirstConsumer"), pod("one", "")), "Bound"),
-        ((storage("WaitForFirstConsumer"), pod("one", "n1")), "Bound"),
-        ((storage(provisioner="kubernetes.io/no-provisioner"),), "Pending"),
+        ((storage_class("WaitForFirstConsumer"),), "Pending"),
+        ((storage_class("WaitForFirstConsumer"), pod("one", "")), "Bound"),
+        ((storage_class("WaitForFirstConsumer"), pod("one", "n1")), "Bound"),
+        ((storage_class(provisioner="kubernetes.io/no-provisioner"),), "Pending"),
     ],
 )
-def test_when_a_claim_is_bound(objects: tuple[KubeObject, ...], phase: str) -> None:
-    plane = after(3, claim(), *objects)
+def test_claim_binding_follows_the_volume_binding_mode(
+    objects: tuple[KubeObject, ...], phase: str
+) -> None:
+    plane = cluster_after_rounds(3, claim(), *objects)
     assert plane.object("PersistentVolumeClaim", "default/data").status.phase == phase
 
 
 def test_the_smallest_volume_that_suffices_is_taken() -> None:
-    plane = after(2, storage(), claim(), volume("large", 9), volume("small", 2))
+    plane = cluster_after_rounds(
+        2, storage_class(), claim(), volume("large", 9), volume("small", 2)
+    )
     bound = plane.object("PersistentVolumeClaim", "default/data")
     assert bound.spec.rest["volumeName"] == "small"
 
 
 @pytest.mark.parametrize(("mode", "running"), [("ReadWriteOnce", 1), ("ReadWriteMany", 2)])
-def test_a_volume_of_one_node_is_attached_to_one_node(mode: str, running: int) -> None:
-    plane = after(6, storage(), claim(mode), pod("one", "n1"), pod("two", "n2"))
+def test_read_write_once_volume_is_attached_to_one_node(mode: str, running: int) -> None:
+    plane = cluster_after_rounds(
+        6, storage_class(), claim(mode), pod("one", "n1"), pod("two", "n2")
+    )
     phases = [each.status.phase for each in plane.objects("Pod")]
     assert phases.count("Running") == running
 
 
-def test_the_next_node_gets_it_when_the_pod_of_the_first_is_gone() -> None:
-    plane = after(6, storage(), claim(), pod("one", "n1"), pod("two", "n2"))
+def test_volume_moves_to_the_next_node_after_the_first_pod_is_gone() -> None:
+    plane = cluster_after_rounds(6, storage_class(), claim(), pod("one", "n1"), pod("two", "n2"))
     server = plane.servers["api-1"].cache
     assert server is not None
     gone = Delete("Pod", "default/one")
-    store, mint, _ = handle(plane.store, plane.mint, gone, plane.clock, server)
+    store, mint, _ = handle_atomically(plane.store, plane.mint, gone, plane.clock, server)
     plane = evolve(plane, store=store, mint=mint)
     for _ in range(6):
-        plane = fair_round(KUBE, plane)
+        plane = run_fair_round(KUBE, plane)
     assert plane.object("Pod", "default/two").status.phase == "Running"
 
 
@@ -120,39 +132,41 @@ def test_the_class_of_a_claim_may_be_named_by_its_annotation() -> None:
         metadata=evolve(old.metadata, annotations=notes),
         spec=evolve(old.spec, storage_class_name=None),
     )
-    plane = after(3, old, storage())
+    plane = cluster_after_rounds(3, old, storage_class())
     assert plane.object("PersistentVolumeClaim", "default/data").status.phase == "Bound"
 
 
-def test_who_deletes_a_class_is_not_told_that_its_pods_are_missing() -> None:
+def test_missing_pods_are_not_reported_after_storage_class_deletion() -> None:
     wants = pod("one", "n1").spec
-    plane = after(0, storage("WaitForFirstConsumer"), claim())
+    plane = cluster_after_rounds(0, storage_class("WaitForFirstConsumer"), claim())
     assert stays_healthy(plane, wants, "default")
-    without = after(0, claim())
+    without = cluster_after_rounds(0, claim())
     without = evolve(without, config=plane.config)
     assert not stays_healthy(without, wants, "default")
 
 
 def test_a_volume_stays_in_the_zone_of_its_first_pod() -> None:
     """``one`` was sent to the emptiest node; when it is gone ``two`` has to go to that zone too."""
-    plane = after(5, storage("WaitForFirstConsumer"), claim(), pod("one", ""))
+    plane = cluster_after_rounds(5, storage_class("WaitForFirstConsumer"), claim(), pod("one", ""))
     first = plane.object("Pod", "default/one")
     assert first.status.phase == "Running"
     (made,) = plane.objects("PersistentVolume")
-    zone = plane.object("Node", first.spec.node_name).metadata.labels[ZONE]
+    zone = plane.object("Node", first.spec.node_name).metadata.labels[ZONE_LABEL]
     (term,) = made.spec.rest["nodeAffinity"]["required"]["nodeSelectorTerms"]
     assert term["matchExpressions"][0]["values"] == (zone,)
     nodes = {name: KUBE_NODES[name] for name in plane.nodes}
-    fitting = [name for name, node in nodes.items() if can_be_on(made, node)]
+    fitting = [name for name, node in nodes.items() if volume_affinity_matches(made, node)]
     assert fitting == [first.spec.node_name]
 
 
-def test_a_claim_of_one_pod_is_used_by_one_pod() -> None:
-    plane = after(5, storage(), claim("ReadWriteOncePod"), pod("one", ""), pod("two", ""))
+def test_read_write_once_pod_claim_is_used_by_one_pod() -> None:
+    plane = cluster_after_rounds(
+        5, storage_class(), claim("ReadWriteOncePod"), pod("one", ""), pod("two", "")
+    )
     nodes = [each.spec.node_name for each in plane.objects("Pod")]
     assert nodes.count("") == 1
 
 
 def test_a_pod_without_its_claim_waits() -> None:
-    plane = after(3, storage(), pod("one", ""))
+    plane = cluster_after_rounds(3, storage_class(), pod("one", ""))
     assert not plane.object("Pod", "default/one").spec.node_name

@@ -31,10 +31,10 @@ def test_a_client_gives_up_when_its_server_gets_the_write_in_a_snapshot() -> Non
         run.step(action)
         assert not run.findings
     assert not run.settle()
-    assert run.calm is not None and run.calm.verdict == "reached"
+    assert run.recovery is not None and run.recovery.verdict == "reached"
 
 
-def after_each_replicated(config: EtcdConfig, *actions) -> Run:
+def run_with_replication(config: EtcdConfig, *actions) -> Run:
     run = Run(ETCD, config, Checker.of(ETCD, invariants_for(ETCD)))
     for action in (TimeOut(1), *actions):
         assert not run.step(action)
@@ -42,9 +42,9 @@ def after_each_replicated(config: EtcdConfig, *actions) -> Run:
     return run
 
 
-def test_no_seconds_pass_for_a_lease_that_only_a_removed_server_has() -> None:
+def test_no_time_passes_for_a_lease_only_on_a_removed_server() -> None:
     """They would for ever, and the checkpoints of a long lease would let no log rest."""
-    run = after_each_replicated(
+    run = run_with_replication(
         evolve(
             VARIANTS["checkpoints"], raft=RECONFIGURED_GROUP, operator=VARIANTS["members"].operator
         ),
@@ -53,10 +53,10 @@ def test_no_seconds_pass_for_a_lease_that_only_a_removed_server_has() -> None:
         Operate(1, "remove {}", 2),
     )
     assert not run.settle()
-    assert PassSecond() not in ETCD.calm(run.calm.world)
+    assert PassSecond() not in ETCD.recovery(run.recovery.state)
 
 
-def test_a_narrow_stream_takes_a_round_for_each_revision() -> None:
+def test_watch_stream_of_capacity_one_takes_a_round_per_revision() -> None:
     config = evolve(VARIANTS["all request types"], stream_capacity=1)
-    run = after_each_replicated(config, OpenWatch("client 1", 1), *[Put("client 1", 1, "a")] * 42)
+    run = run_with_replication(config, OpenWatch("client 1", 1), *[Put("client 1", 1, "a")] * 42)
     assert not run.settle()

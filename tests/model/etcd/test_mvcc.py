@@ -12,7 +12,7 @@ OPERATIONS = st.lists(
 )
 
 
-def after(*steps: tuple[str, str, int]) -> Store:
+def store_after(*steps: tuple[str, str, int]) -> Store:
     store = Store()
     for kind, key, value in steps:
         store = store.put(key, value) if kind == PUT else store.delete(key)
@@ -29,12 +29,12 @@ def test_a_put_keeps_the_create_revision_and_counts_versions() -> None:
     assert (kv.create_revision, kv.mod_revision, kv.version, kv.value) == (2, 4, 2, 2)
 
 
-def test_a_key_that_was_deleted_starts_afresh() -> None:
+def test_recreated_key_resets_create_revision_and_version() -> None:
     kv = Store().put("a", 1).put("a", 2).delete("a").put("a", 3).get("a")
     assert (kv.create_revision, kv.mod_revision, kv.version) == (5, 5, 1)
 
 
-def test_deleting_what_is_not_there_changes_nothing() -> None:
+def test_deleting_a_missing_key_changes_nothing() -> None:
     store = Store().put("a", 1)
     assert store.delete("b") is store
 
@@ -56,7 +56,7 @@ def test_a_transaction_is_one_revision_and_all_or_nothing() -> None:
     assert found.kvs[0].value == 1
 
 
-def test_a_value_that_is_not_there_is_not_even_another_one() -> None:
+def test_value_compare_on_a_missing_key_is_always_false() -> None:
     assert not Store().holds(Compare("a", "value", 1))
     assert not Store().holds(Compare("a", "value", 1, "!="))
     assert Store().put("a", 1).holds(Compare("a", "value", 1))
@@ -64,8 +64,8 @@ def test_a_value_that_is_not_there_is_not_even_another_one() -> None:
 
 
 @given(OPERATIONS)
-def test_the_history_explains_the_keys(steps) -> None:
-    store = after(*steps)
+def test_history_is_consistent_with_current_keys(steps) -> None:
+    store = store_after(*steps)
     replayed: dict[str, object] = {}
     for event in store.events_after(1):
         if event.kind == PUT:
@@ -79,7 +79,7 @@ def test_the_history_explains_the_keys(steps) -> None:
 
 @given(OPERATIONS, st.integers(1, 20))
 def test_events_after_a_revision_are_those_above_it(steps, revision) -> None:
-    store = after(*steps)
+    store = store_after(*steps)
     expected = [event for event in store.history if event.revision > revision]
     assert list(store.events_after(revision)) == expected
     assert store.compact(revision).events_after(revision) == tuple(expected)

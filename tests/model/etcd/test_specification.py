@@ -10,23 +10,23 @@ from hypothesis import given, settings
 from wavetank.invariants.etcd.specification import SPECIFIED_REQUESTS, KeySpace, apply_with_changes
 from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.mvcc import Store
-from wavetank.model.etcd.validation import why_ill_formed
-from wavetank.selftest.conformance.etcd.sequences import sequences
+from wavetank.model.etcd.validation import request_validation_error
+from wavetank.selftest.conformance.etcd.sequences import request_sequences
 
 
-def is_asked_in_worlds(request: Any) -> bool:
+def is_simulated_request(request: Any) -> bool:
     """Servers refuse what is ill-formed and round short leases; no key is about users."""
     if isinstance(request, LeaseGrant):
         return bool(request.id) and 2 <= request.ttl <= 1000
-    return isinstance(request, SPECIFIED_REQUESTS) and not why_ill_formed(request)
+    return isinstance(request, SPECIFIED_REQUESTS) and not request_validation_error(request)
 
 
 @pytest.mark.slow
 @settings(max_examples=40)
-@given(sequences())
-def test_both_answer_and_change_alike(steps: list[Any]) -> None:
+@given(request_sequences())
+def test_store_and_specification_agree_on_replies_and_events(steps: list[Any]) -> None:
     store, state = Store(), KeySpace()
-    for request in filter(is_asked_in_worlds, steps):
+    for request in filter(is_simulated_request, steps):
         before = store.revision
         store, reply = store.do(request)
         state, expected, changes = apply_with_changes(state, request)

@@ -10,7 +10,7 @@ from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import KubeObject, ObjectMeta
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Container, Pod, PodSpec, Probe
-from wavetank.model.apiserver.atomic_runner import handle
+from wavetank.model.apiserver.atomic_runner import handle_atomically
 from wavetank.model.apiserver.requests import Request
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
@@ -19,7 +19,7 @@ from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.machine import Sandbox
 
@@ -28,7 +28,7 @@ KEY = "default/one"
 NODE = example_node("n1", "zone-a")
 
 
-def asking(port: int = 8080, **more: Any) -> Probe:
+def tcp_probe(port: int = 8080, **more: Any) -> Probe:
     """A probe that connects to this port."""
     return Probe(rest=FrozenMap({"tcpSocket": FrozenMap({"port": port})}), **more)
 
@@ -48,47 +48,49 @@ def pod(*containers: Container, **spec: Any) -> Pod:
 
 
 @frozen
-class Scene:
+class NodeScenario:
     """A world with one node; ``plane``: as it is now."""
 
     plane: ControlPlane = field(repr=False)
 
-    def does(self, *actions: Action) -> Scene:
+    def does(self, *actions: Action) -> NodeScenario:
         """The scene after these actions."""
         plane = self.plane
         for action in actions:
-            plane = KUBE.step(plane, action).world
-        return Scene(plane)
+            plane = KUBE.step(plane, action).state
+        return NodeScenario(plane)
 
-    def asks(self, request: Request) -> Scene:
+    def asks(self, request: Request) -> NodeScenario:
         """The scene after somebody has asked the API server for this."""
         plane = self.plane
-        cache = plane.server_of(kubelet_of("n1")).cache
+        cache = plane.server_of(kubelet_process_name("n1")).cache
         assert cache is not None
-        store, mint, response = handle(plane.store, plane.mint, request, plane.clock, cache)
+        store, mint, response = handle_atomically(
+            plane.store, plane.mint, request, plane.clock, cache
+        )
         assert response.ok, response
-        return Scene(evolve(plane, store=store, mint=mint))
+        return NodeScenario(evolve(plane, store=store, mint=mint))
 
-    def kubelet_looks(self) -> Scene:
+    def kubelet_looks(self) -> NodeScenario:
         """The scene after the kubelet has done all that there is to do."""
-        looks = CatchUp(kubelet_of("n1"))
+        looks = CatchUp(kubelet_process_name("n1"))
         scene = self
         while KUBE.why_not(scene.plane, looks) is None:
             scene = scene.does(looks)
         return scene
 
-    def until(self, second: int) -> Scene:
+    def until(self, second: int) -> NodeScenario:
         """The scene at this second, the kubelet having looked whenever something was due."""
         scene = self.kubelet_looks()
         while scene.plane.clock < second:
             later = scene.does(PassUntilDue())
             if later.plane.clock > second:
                 plane = scene.plane
-                return Scene(evolve(plane, clock=second))
+                return NodeScenario(evolve(plane, clock=second))
             scene = later.kubelet_looks()
         return scene
 
-    def passes(self, seconds: int) -> Scene:
+    def passes(self, seconds: int) -> NodeScenario:
         """The scene after so much time at once, and a look."""
         return self.does(PassTime(seconds)).kubelet_looks()
 
@@ -108,13 +110,13 @@ class Scene:
         return next((each.state.waiting.reason for each in said if each.state.waiting), "")
 
 
-def scene(
+def node_scenario(
     of: Pod | None = None,
     behaviours: dict[str, Behaviour] | None = None,
     *objects: KubeObject,
     node: Node = NODE,
     **more: Any,
-) -> Scene:
+) -> NodeScenario:
     """The pod on its node, the kubelet not having looked yet."""
     config = KubeConfig(
         (node,),
@@ -123,4 +125,4 @@ def scene(
         controllers=("scheduler",),
         **more,
     )
-    return Scene(KUBE.start(config))
+    return NodeScenario(KUBE.start(config))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.model.kubelet.scenes import KEY, Scene, container, pod, scene
+from tests.model.kubelet.scenes import KEY, NodeScenario, container, node_scenario, pod
 from wavetank.model.api.pod import Container
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.assembled.kube import KUBE
@@ -13,7 +13,7 @@ from wavetank.model.kubelet.hooks import hook_seconds
 from wavetank.model.machines.behaviour import Behaviour
 
 
-def sleeps(seconds: int) -> Container:
+def container_with_prestop_sleep(seconds: int) -> Container:
     return container(lifecycle={"preStop": {"sleep": {"seconds": seconds}}})
 
 
@@ -25,19 +25,19 @@ def sleeps(seconds: int) -> Container:
         ({"httpGet": {"port": 80}}, 3),
     ],
 )
-def test_a_hook_says_how_long_it_takes_or_the_container_does(
+def test_hook_duration_comes_from_the_hook_or_container_behaviour(
     hook: dict[str, object], seconds: int
 ) -> None:
     of = container(lifecycle={"preStop": hook})
     assert hook_seconds(of, "preStop", Behaviour(hook_takes=3)) == seconds
 
 
-def deleted(now: Scene) -> Scene:
+def after_pod_deletion(now: NodeScenario) -> NodeScenario:
     """The scene after somebody has asked for the pod's deletion."""
     return now.asks(Delete("Pod", KEY)).kubelet_looks()
 
 
-def gone_at(now: Scene, most: int = 100) -> int:
+def pod_removal_time(now: NodeScenario, most: int = 100) -> int:
     """The second at which the pod's object is gone."""
     return next(at for at in range(most) if now.until(at).plane.object("Pod", KEY) is None)
 
@@ -57,16 +57,16 @@ def gone_at(now: Scene, most: int = 100) -> int:
 def test_a_pod_is_gone_when_it_has_stopped_or_its_grace_period_is_over(
     hook: int, stops_in: int | None, grace: int, gone: int
 ) -> None:
-    spec = pod(sleeps(hook), termination_grace_period_seconds=grace)
-    now = scene(spec, {"app:1": Behaviour(stops_in=stops_in)}).kubelet_looks()
-    assert gone_at(deleted(now)) == gone
+    spec = pod(container_with_prestop_sleep(hook), termination_grace_period_seconds=grace)
+    now = node_scenario(spec, {"app:1": Behaviour(stops_in=stops_in)}).kubelet_looks()
+    assert pod_removal_time(after_pod_deletion(now)) == gone
 
 
-def test_sidecars_stop_after_the_others_the_last_one_first() -> None:
+def test_sidecars_stop_last_in_reverse_order() -> None:
     sidecars = tuple(container(name, "log:1", restart_policy="Always") for name in ("a", "b"))
     spec = pod(container(), init_containers=sidecars)
     behaviours = {"app:1": Behaviour(stops_in=5), "log:1": Behaviour(stops_in=3)}
-    now = deleted(scene(spec, behaviours).kubelet_looks())
+    now = after_pod_deletion(node_scenario(spec, behaviours).kubelet_looks())
     running = {
         at: [run.name for run in now.until(at).runs.containers if run.state == "running"]
         for at in (4, 5, 7, 8, 10)
@@ -75,13 +75,13 @@ def test_sidecars_stop_after_the_others_the_last_one_first() -> None:
     assert now.until(11).plane.object("Pod", KEY) is None
 
 
-def test_where_nobody_knows_what_containers_do_they_are_told_after_the_hook() -> None:
-    now = deleted(scene(pod(sleeps(10))).kubelet_looks())
+def test_unscripted_container_can_stop_after_its_prestop_hook() -> None:
+    now = after_pod_deletion(node_scenario(pod(container_with_prestop_sleep(10))).kubelet_looks())
     assert KUBE.why_not(now.plane, StopContainer(KEY)) is not None
     assert KUBE.why_not(now.until(10).plane, StopContainer(KEY)) is None
 
 
 def test_a_container_is_not_ready_before_its_post_start_hook_is_over() -> None:
     slow = container(lifecycle={"postStart": {"sleep": {"seconds": 7}}})
-    now = scene(pod(slow), {"app:1": Behaviour()})
+    now = node_scenario(pod(slow), {"app:1": Behaviour()})
     assert [now.until(at).status.ready for at in (6, 7)] == [False, True]

@@ -13,13 +13,18 @@ from wavetank.model.api.pod import (
     ResourceRequirements,
 )
 from wavetank.model.apiserver.requests import Delete, Request, Response, UpdateStatus
-from wavetank.model.client.index import Cache, Cached
-from wavetank.model.client.process import Around, Process, hear, reconcile
+from wavetank.model.client.index import CachedObject, InformerCache
+from wavetank.model.client.process import (
+    Process,
+    ProcessEnvironment,
+    reconcile_queued_key,
+    resume_with_response,
+)
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
-from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY, kubelet_controller
 from wavetank.model.machines.machine import Machine
 from wavetank.model.machines.observed import PodRejected, PodStarted, PodStopped
 
@@ -37,7 +42,7 @@ def pod(
 
 
 @frozen
-class Done:
+class SyncResult:
     """What one reconcile has led to, with every request granted."""
 
     machine: Machine
@@ -46,119 +51,121 @@ class Done:
     process: Process
 
 
-def sync(obj: Pod | None, machine: Machine, now: int, key: str = KEY) -> Done:
-    cache = Cache.of(FrozenMap({} if obj is None else {KEY: Cached(obj, 7)}))
-    around = Around(View(("Pod", "Node"), (cache, Cache()), now), machine)
-    controller = kubelet("n1")
-    stepped = reconcile(controller, Process("kubelet-n1", controller.start, queue=(key,)), around)
+def sync_pod(obj: Pod | None, machine: Machine, now: int, key: str = KEY) -> SyncResult:
+    cache = InformerCache.of(FrozenMap({} if obj is None else {KEY: CachedObject(obj, 7)}))
+    around = ProcessEnvironment(View(("Pod", "Node"), (cache, InformerCache()), now), machine)
+    controller = kubelet_controller("n1")
+    stepped = reconcile_queued_key(
+        controller, Process("kubelet-n1", controller.start, queue=(key,)), around
+    )
     seen, writes = list(stepped.observed), []
     while stepped.process.running:
         writes.append(stepped.process.running[0].request)
         around = evolve(around, machine=stepped.machine)
-        stepped = hear(stepped.process, around, 0, Response())
+        stepped = resume_with_response(stepped.process, around, 0, Response())
         seen.extend(stepped.observed)
     noted = tuple(each for each in seen if isinstance(each, PodStarted | PodStopped | PodRejected))
-    return Done(stepped.machine, noted, tuple(writes), stepped.process)
+    return SyncResult(stepped.machine, noted, tuple(writes), stepped.process)
 
 
-def running(obj: Pod) -> Machine:
-    return sync(obj, MACHINE, 0).machine
+def machine_running(obj: Pod) -> Machine:
+    return sync_pod(obj, MACHINE, 0).machine
 
 
 def test_a_pod_is_started_and_reported_running():
-    done = sync(pod(), MACHINE, 5)
+    done = sync_pod(pod(), MACHINE, 5)
     assert done.observed == (PodStarted("n1", KEY, "uid-0001"),)
     status = done.writes[0].obj.status
     assert (status.phase, status.ready, status.start_time) == ("Running", True, 5)
     assert status.pod_ip
 
 
-def test_with_a_readiness_probe_it_is_not_ready_at_first():
-    done = sync(pod(probe=Probe()), MACHINE, 5)
+def test_pod_with_a_readiness_probe_starts_not_ready():
+    done = sync_pod(pod(probe=Probe()), MACHINE, 5)
     assert not done.writes[0].obj.status.ready
 
 
 def test_a_container_of_a_bad_image_is_not_ready():
-    done = sync(pod(image="web:bad"), MACHINE, 5)
+    done = sync_pod(pod(image="web:bad"), MACHINE, 5)
     assert not done.writes[0].obj.status.ready
 
 
-def test_what_is_reported_already_is_not_reported_again():
-    done = sync(pod(), MACHINE, 5)
-    told = evolve(pod(), status=done.writes[0].obj.status)
-    assert sync(told, done.machine, 6).writes == ()
+def test_unchanged_status_is_not_reported_again():
+    done = sync_pod(pod(), MACHINE, 5)
+    reported = evolve(pod(), status=done.writes[0].obj.status)
+    assert sync_pod(reported, done.machine, 6).writes == ()
 
 
-def test_a_pod_that_does_not_fit_fails_for_good():
-    done = sync(pod(cpu=9000), MACHINE, 5)
+def test_pod_that_does_not_fit_is_rejected_permanently():
+    done = sync_pod(pod(cpu=9000), MACHINE, 5)
     assert done.observed == (PodRejected("n1", KEY, "uid-0001", "OutOfcpu"),)
     status = done.writes[0].obj.status
     assert (status.phase, status.reason) == ("Failed", "OutOfcpu")
     failed = evolve(pod(cpu=9000), status=status)
-    assert sync(failed, done.machine, 6).writes == ()
+    assert sync_pod(failed, done.machine, 6).writes == ()
 
 
 def test_pods_that_are_still_stopping_count_against_the_node():
-    machine = running(evolve(pod(cpu=1500), metadata=ObjectMeta("web-1", uid="uid-0001")))
+    machine = machine_running(evolve(pod(cpu=1500), metadata=ObjectMeta("web-1", uid="uid-0001")))
     sandbox = machine.pods["uid-0001"]
     machine = machine.with_pod(evolve(sandbox, state="stopping", key="default/other"))
     late = evolve(pod(cpu=1500), metadata=ObjectMeta("web-1", uid="uid-0002"))
-    assert isinstance(sync(late, machine, 5).observed[0], PodRejected)
+    assert isinstance(sync_pod(late, machine, 5).observed[0], PodRejected)
 
 
 def test_termination_waits_for_the_containers_then_confirms_by_uid():
-    machine = running(pod())
+    machine = machine_running(pod())
     going = pod(deletion_timestamp=30)
-    told = sync(going, machine, 5)
-    assert told.machine.pods["uid-0001"].state == "stopping"
-    assert not any(isinstance(write, Delete) for write in told.writes)
-    sandbox = evolve(told.machine.pods["uid-0001"], state="stopped")
-    done = sync(going, told.machine.with_pod(sandbox), 9)
+    reported = sync_pod(going, machine, 5)
+    assert reported.machine.pods["uid-0001"].state == "stopping"
+    assert not any(isinstance(write, Delete) for write in reported.writes)
+    sandbox = evolve(reported.machine.pods["uid-0001"], state="stopped")
+    done = sync_pod(going, reported.machine.with_pod(sandbox), 9)
     assert done.writes == (Delete("Pod", KEY, uid="uid-0001", grace_period_seconds=0),)
     assert done.machine.pods == FrozenMap()
 
 
 def test_at_the_end_of_the_grace_period_containers_are_killed():
-    done = sync(pod(deletion_timestamp=30), running(pod()), 30)
+    done = sync_pod(pod(deletion_timestamp=30), machine_running(pod()), 30)
     assert isinstance(done.observed[0], PodStopped)
     assert isinstance(done.writes[0], Delete)
 
 
 def test_a_pod_whose_object_is_gone_is_stopped():
-    done = sync(None, running(pod()), 5)
+    done = sync_pod(None, machine_running(pod()), 5)
     assert done.machine.pods == FrozenMap()
     assert isinstance(done.observed[0], PodStopped)
 
 
-def test_another_pod_of_the_same_name_is_another_pod():
+def test_pod_with_the_same_name_and_a_new_uid_is_a_new_pod():
     second = evolve(pod(), metadata=ObjectMeta("web-1", uid="uid-0002"))
-    done = sync(second, running(pod()), 5)
+    done = sync_pod(second, machine_running(pod()), 5)
     assert list(done.machine.pods) == ["uid-0002"]
 
 
 def test_a_pod_that_ran_before_the_node_lost_power_is_started_again():
-    known = sync(pod(), MACHINE, 1).writes[0].obj
-    done = sync(known, MACHINE, 50)
+    known = sync_pod(pod(), MACHINE, 1).writes[0].obj
+    done = sync_pod(known, MACHINE, 50)
     assert isinstance(done.writes[0], UpdateStatus)
     assert done.writes[0].obj.status.restart_count == 1
 
 
-def test_a_heartbeat_renews_the_lease_and_registers_a_node_that_is_not_there():
-    done = sync(None, MACHINE, 20, HEARTBEAT)
+def test_heartbeat_renews_the_lease_and_registers_a_missing_node():
+    done = sync_pod(None, MACHINE, 20, HEARTBEAT_QUEUE_KEY)
     lease, node = done.writes
     assert lease.obj.spec.renew_time == 20
     assert node.obj == MACHINE.node
-    assert done.process.later == ((30, HEARTBEAT),)
+    assert done.process.later == ((30, HEARTBEAT_QUEUE_KEY),)
 
 
-def test_who_holds_a_pod_is_told_how_often_its_containers_ran() -> None:
+def test_restart_count_comes_from_the_node_not_the_stale_cache() -> None:
     """The cache may be behind: the machine knows best."""
     held = pod(finalizers=("example.com/count",), deletion_timestamp=30)
-    box = running(pod()).pods["uid-0001"]
+    box = machine_running(pod()).pods["uid-0001"]
     runs = tuple(evolve(run, restarts=2) for run in box.containers)
     machine = MACHINE.with_pod(evolve(box, containers=runs, state="stopped"))
-    told, gone = sync(held, machine, 10).writes
-    (container,) = told.obj.status.container_statuses
-    assert (told.obj.status.phase, container.restart_count) == ("Failed", 2)
+    reported, gone = sync_pod(held, machine, 10).writes
+    (container,) = reported.obj.status.container_statuses
+    assert (reported.obj.status.phase, container.restart_count) == ("Failed", 2)
     assert container.state.terminated.exit_code == 143
     assert gone.uid == "uid-0001"

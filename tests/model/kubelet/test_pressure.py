@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from attrs import evolve
 
-from tests.model.kubelet.scenes import KEY, NODE, container, pod, scene
+from tests.model.kubelet.scenes import KEY, NODE, container, node_scenario, pod
 from wavetank.model.api.meta import condition
 from wavetank.model.api.pod import Pod, ResourceRequirements
 from wavetank.model.cluster.clock import PassUntilDue
@@ -13,21 +13,21 @@ from wavetank.model.cluster.config import GIB
 from wavetank.model.cluster.failures import RefuseWrite
 from wavetank.model.cluster.process_actions import Reconcile
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.kubelet.pressure import Usage, next_to_evict
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.kubelet.pressure import PodUsage, next_pod_to_evict
 from wavetank.model.machines.behaviour import Behaviour
 
 MIB = 1024**2
 
 
-def limited(limit: int) -> Pod:
+def pod_with_memory_limit(limit: int) -> Pod:
     resources = ResourceRequirements(limits=FrozenMap({"memory": limit}))
     return pod(container(resources=resources))
 
 
 def test_a_container_is_killed_at_its_memory_limit_and_started_again() -> None:
     leaks = {"app:1": Behaviour(memory=50 * MIB, leaks=MIB)}
-    now = scene(limited(100 * MIB), leaks).until(50)
+    now = node_scenario(pod_with_memory_limit(100 * MIB), leaks).until(50)
     assert now.status.restart_count == 0
     status = now.until(51).status.container_statuses[0]
     assert status.restart_count == 1
@@ -44,10 +44,10 @@ def test_a_container_is_killed_at_its_memory_limit_and_started_again() -> None:
         (Behaviour(writes=GIB), "DiskPressure"),
     ],
 )
-def test_a_node_that_runs_short_says_so_and_evicts(does: Behaviour, short: str) -> None:
+def test_node_under_pressure_sets_the_condition_and_evicts(does: Behaviour, short: str) -> None:
     capacity = NODE.status.allocatable.set("ephemeral-storage", 50 * GIB)
     node = evolve(NODE, status=evolve(NODE.status, capacity=capacity))
-    now = scene(pod(container()), {"app:1": does}, node=node).until(60)
+    now = node_scenario(pod(container()), {"app:1": does}, node=node).until(60)
     assert (now.status.phase, now.status.reason) == ("Failed", "Evicted")
     said = condition(now.plane.object("Node", "n1").status.conditions, short)
     assert said is not None
@@ -57,8 +57,8 @@ def test_a_node_that_runs_short_says_so_and_evicts(does: Behaviour, short: str) 
     assert said.status == "False"
 
 
-def test_an_evicted_pod_is_told_as_its_containers_have_ended() -> None:
-    now = scene(pod(container()), {"app:1": Behaviour(leaks=100 * MIB)}).until(60)
+def test_evicted_pod_status_shows_terminated_containers() -> None:
+    now = node_scenario(pod(container()), {"app:1": Behaviour(leaks=100 * MIB)}).until(60)
     assert now.status.reason == "Evicted"
     ended = now.status.container_statuses[0]
     assert not ended.ready
@@ -67,10 +67,12 @@ def test_an_evicted_pod_is_told_as_its_containers_have_ended() -> None:
     assert ended.state.terminated.exit_code == 137
 
 
-def test_an_evicted_pod_does_not_run_again_though_nobody_could_be_told() -> None:
+def test_evicted_pod_does_not_restart_if_its_status_update_fails() -> None:
     asks = ResourceRequirements(requests=FrozenMap({"memory": MIB}))
-    now = scene(pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB)}).until(40)
-    kubelet = kubelet_of("n1")
+    now = node_scenario(
+        pod(container(resources=asks)), {"app:1": Behaviour(leaks=100 * MIB)}
+    ).until(40)
+    kubelet = kubelet_process_name("n1")
     now = now.does(PassUntilDue(), Reconcile(kubelet, KEY), RefuseWrite(kubelet, KEY)).until(60)
     assert now.status.reason == "Evicted"
     assert now.status.container_statuses[0].state.terminated is not None
@@ -79,12 +81,12 @@ def test_an_evicted_pod_does_not_run_again_though_nobody_could_be_told() -> None
 @pytest.mark.parametrize(
     ("usages", "goes"),
     [
-        ({"a": Usage(5, 9, 0), "b": Usage(4, 3, 7)}, "b"),
-        ({"a": Usage(5, 3, 0), "b": Usage(9, 3, 7)}, "a"),
-        ({"a": Usage(5, 3, 0), "b": Usage(9, 3, 0)}, "b"),
-        ({"a": Usage(5, 3, 2_000_000_000), "b": Usage(1, 3, 0)}, "b"),
-        ({"a": Usage(5, 3, 2_000_000_000)}, None),
+        ({"a": PodUsage(5, 9, 0), "b": PodUsage(4, 3, 7)}, "b"),
+        ({"a": PodUsage(5, 3, 0), "b": PodUsage(9, 3, 7)}, "a"),
+        ({"a": PodUsage(5, 3, 0), "b": PodUsage(9, 3, 0)}, "b"),
+        ({"a": PodUsage(5, 3, 2_000_000_000), "b": PodUsage(1, 3, 0)}, "b"),
+        ({"a": PodUsage(5, 3, 2_000_000_000)}, None),
     ],
 )
-def test_who_goes_first(usages: dict[str, Usage], goes: str | None) -> None:
-    assert next_to_evict(usages) == goes
+def test_eviction_order(usages: dict[str, PodUsage], goes: str | None) -> None:
+    assert next_pod_to_evict(usages) == goes

@@ -7,22 +7,31 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.model.kubelet.scenes import asking, container, pod, scene
+from tests.model.kubelet.scenes import container, node_scenario, pod, tcp_probe
 from wavetank.model.api.pod import ContainerPort, Probe
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.probes import Verdict, is_answered, turns_of, verdict
+from wavetank.model.kubelet.probes import (
+    ProbeResult,
+    evaluate_probes,
+    probe_succeeds,
+    probe_transitions,
+)
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.model.machines.container import UNPROBED, ContainerRun
-from wavetank.model.machines.container_timeline import living
+from wavetank.model.machines.container_timeline import with_scripted_timeline
 
 STARTUP = {"tcpSocket": {"port": 8080}, "periodSeconds": 5, "failureThreshold": 4}
 
 
-def run(behaviour: Behaviour, at: int = 100) -> ContainerRun:
-    return living(ContainerRun("main", state="running", started_at=at), behaviour, None, at)
+def container_run(behaviour: Behaviour, at: int = 100) -> ContainerRun:
+    return with_scripted_timeline(
+        ContainerRun("main", state="running", started_at=at), behaviour, None, at
+    )
 
 
-def asked_one_by_one(probe: Probe, of: ContainerRun, until: int) -> list[tuple[int, bool]]:
+def simulate_each_probe_period(
+    probe: Probe, of: ContainerRun, until: int
+) -> list[tuple[int, bool]]:
     """The same turns, by asking at every period, as a kubelet does."""
     turns: list[tuple[int, bool]] = []
     in_a_row, last, known = 0, None, None
@@ -44,32 +53,34 @@ def asked_one_by_one(probe: Probe, of: ContainerRun, until: int) -> list[tuple[i
 @pytest.mark.parametrize(
     "answers", [(), (100,), (113, 160), (110, 120), (101, 124, 126, 180, 200)], ids=str
 )
-def test_what_is_computed_is_what_asking_every_time_finds(
+def test_computed_probe_results_match_probing_every_period(
     answers: tuple[int, ...], well: int, unwell: int, delay: int
 ) -> None:
-    probe = asking(
+    probe = tcp_probe(
         period_seconds=5,
         initial_delay_seconds=delay,
         success_threshold=well,
         failure_threshold=unwell,
     )
-    of = evolve(run(Behaviour()), answers=answers)
-    found = list(turns_of(probe, container(), of, 100, 100))
-    assert found == asked_one_by_one(probe, of, 400)
+    of = evolve(container_run(Behaviour()), answers=answers)
+    found = list(probe_transitions(probe, container(), of, 100, 100))
+    assert found == simulate_each_probe_period(probe, of, 400)
 
 
-def test_nobody_else_is_asked_before_the_startup_probe_has_succeeded() -> None:
+def test_other_probes_wait_for_the_startup_probe() -> None:
     slow = container(
-        startupProbe=STARTUP, readiness_probe=asking(), liveness_probe=asking(failure_threshold=1)
+        startupProbe=STARTUP,
+        readiness_probe=tcp_probe(),
+        liveness_probe=tcp_probe(failure_threshold=1),
     )
-    of = run(Behaviour(opens_after=12))
-    assert verdict(slow, of, 114) == Verdict(False, "", 115, UNPROBED)
-    assert verdict(slow, of, 115) == Verdict(True, "", None)
+    of = container_run(Behaviour(opens_after=12))
+    assert evaluate_probes(slow, of, 114) == ProbeResult(False, "", 115, UNPROBED)
+    assert evaluate_probes(slow, of, 115) == ProbeResult(True, "", None)
 
 
-def test_one_that_is_too_slow_has_failed_its_startup_probe() -> None:
-    of = run(Behaviour(opens_after=60))
-    assert verdict(container(startupProbe=STARTUP), of, 115) == Verdict(
+def test_slow_container_fails_its_startup_probe() -> None:
+    of = container_run(Behaviour(opens_after=60))
+    assert evaluate_probes(container(startupProbe=STARTUP), of, 115) == ProbeResult(
         False, "startup", None, UNPROBED
     )
 
@@ -88,19 +99,19 @@ def test_one_that_is_too_slow_has_failed_its_startup_probe() -> None:
         ({"exec": {"command": ("ready",)}}, Behaviour(ports=(80,)), True),
     ],
 )
-def test_a_probe_is_answered_on_an_open_port_and_in_time(
+def test_probe_succeeds_on_an_open_port_within_its_timeout(
     asks: dict[str, Any], behaviour: Behaviour, answered: bool
 ) -> None:
     rest = FrozenMap({k: FrozenMap(v) if isinstance(v, dict) else v for k, v in asks.items()})
     of = container(ports=(ContainerPort(80, name="web"),))
-    assert is_answered(Probe(rest=rest), of, run(behaviour)) == answered
+    assert probe_succeeds(Probe(rest=rest), of, container_run(behaviour)) == answered
 
 
-def test_a_container_that_hangs_loses_its_requests_and_is_started_again() -> None:
+def test_hung_container_becomes_unready_and_is_restarted() -> None:
     hangs = Behaviour(opens_after=3, hangs_after=60, stops_in=None)
-    own = evolve(asking(), rest=asking().rest.set("terminationGracePeriodSeconds", 5))
-    now = scene(
-        pod(container(readiness_probe=asking(), liveness_probe=own)), {"app:1": hangs}
+    own = evolve(tcp_probe(), rest=tcp_probe().rest.set("terminationGracePeriodSeconds", 5))
+    now = node_scenario(
+        pod(container(readiness_probe=tcp_probe(), liveness_probe=own)), {"app:1": hangs}
     ).until(79)
     assert now.status.ready
     now = now.until(80)
@@ -113,6 +124,8 @@ def test_a_container_that_hangs_loses_its_requests_and_is_started_again() -> Non
 
 
 def test_a_probe_on_a_closed_port_never_lets_the_pod_be_ready() -> None:
-    asked = scene(pod(container(readiness_probe=asking(81))), {"app:1": Behaviour(ports=(80,))})
+    asked = node_scenario(
+        pod(container(readiness_probe=tcp_probe(81))), {"app:1": Behaviour(ports=(80,))}
+    )
     now = asked.until(600)
     assert (now.status.phase, now.status.ready) == ("Running", False)

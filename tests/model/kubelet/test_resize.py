@@ -8,7 +8,7 @@ from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.model.api.meta import condition
 from wavetank.model.cluster.clients import Call
 from wavetank.model.scheduler.snapshot import pod_requests
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.session import Session
 
 SPACE = "/api/v1/namespaces/default"
@@ -18,7 +18,7 @@ class Cluster:
     """Pods on node n1, which has 2 CPUs."""
 
     def __init__(self):
-        self.session = Session(empty_cluster())
+        self.session = Session(empty_cluster_config())
 
     def call(self, verb, path, body, **more):
         self.session.call(Call("test", verb, SPACE + path, body=json.dumps(body), **more))
@@ -40,7 +40,7 @@ class Cluster:
         )
 
     def pod(self, name):
-        return self.session.run.world.object("Pod", f"default/{name}")
+        return self.session.run.state.object("Pod", f"default/{name}")
 
     def state(self, name):
         """The pending reason, the allocated CPU, and the millicores that the scheduler counts."""
@@ -80,18 +80,18 @@ def test_a_deferred_resize_completes_when_capacity_is_freed(cluster):
     assert cluster.state("a") == (None, "1500m", 1500)
 
 
-def test_a_quota_follows_the_size_that_is_counted(cluster):
+def test_quota_usage_follows_the_effective_size_of_a_resized_pod(cluster):
     quota = {"metadata": {"name": "q"}, "spec": {"hard": {"requests.cpu": "10"}}}
     cluster.call("POST", "/resourcequotas", quota)
     cluster.create("a", "1")
     for desired, charged in (("300m", "300m"), ("5", "300m")):
         cluster.resize("a", desired)
-        status = cluster.session.run.world.object("ResourceQuota", "default/q").status
+        status = cluster.session.run.state.object("ResourceQuota", "default/q").status
         assert status.rest["used"]["requests.cpu"] == charged
 
 
 def test_the_invariant_detects_a_wrong_reason():
-    edit = SourceEdit("wavetank.model.kubelet.resize", "after_resize", "=INFEASIBLE", "=DEFERRED")
+    edit = SourceEdit("wavetank.model.kubelet.resize", "attempt_resize", "=INFEASIBLE", "=DEFERRED")
     with apply_edits([edit]):
         cluster = Cluster()
         cluster.create("a", "500m")

@@ -10,6 +10,6 @@ RECORDING = TESTS / "selftest/conformance/recorded/scheduler_1.34.jsonl.gz"
 
 
 @pytest.mark.slow
-def test_nodes_scores_and_messages_are_the_real_ones() -> None:
+def test_nodes_scores_and_messages_match_kube_scheduler() -> None:
     ((_, recorded),) = read_json_lines(RECORDING, "a recording")
     assert list(differences(recorded)) == []

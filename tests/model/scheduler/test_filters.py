@@ -14,7 +14,7 @@ from wavetank.model.api.pod import (
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE
 from wavetank.model.scheduler.snapshot import take_snapshot
 
 LABELS = FrozenMap({"app": "web"})
@@ -44,8 +44,10 @@ def pod(name: str, node: str = "", port: int = 0, ip: str = "", spread: bool = F
     ],
     ids=["port", "other-port", "all-addresses", "other-address", "spread", "free"],
 )
-def test_where_a_pod_fits_beside_another(late: Pod, there: Pod, fits: list[str]) -> None:
+def test_feasible_nodes_given_an_existing_pod(late: Pod, there: Pod, fits: list[str]) -> None:
     snapshot = take_snapshot(NODES.values(), [there])
-    assert [n.name for n in snapshot.nodes if CURRENT.refuses(late, n, snapshot) is None] == fits
+    assert [
+        n.name for n in snapshot.nodes if DEFAULT_PROFILE.refuses(late, n, snapshot) is None
+    ] == fits
     placed = [(there, there.spec.node_name)]
     assert [n for n in NODES if find_unfit_reason(late, NODES[n], NODES, placed) is None] == fits

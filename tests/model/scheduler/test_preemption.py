@@ -14,7 +14,7 @@ from wavetank.model.api.policy import (
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.preemption import Preemption, best
+from wavetank.model.scheduler.preemption import PreemptionEvaluator, best_preemption_nodes
 from wavetank.model.scheduler.snapshot import take_snapshot
 from wavetank.model.semantic_types import Uid
 
@@ -33,42 +33,46 @@ def pod(name: str, node: str, priority: int, cpu: int, since: int = 0, app: str 
     return Pod(metadata, spec, PodStatus("Running", start_time=since))
 
 
-def asked(*there: Pod, **more: object) -> Preemption:
+def preemption_for(*there: Pod, **more: object) -> PreemptionEvaluator:
     late = pod("late", "", priority=10, cpu=600)
-    return evolve(Preemption(late, take_snapshot(NODES, there)), **more)
+    return evolve(PreemptionEvaluator(late, take_snapshot(NODES, there)), **more)
 
 
-def victims(preemption: Preemption) -> dict[str, list[str]]:
+def victims(preemption: PreemptionEvaluator) -> dict[str, list[str]]:
     found = preemption.candidates()
     return {each.node_name: [pod.metadata.name for pod in each.victims] for each in found}
 
 
-def test_only_as_many_go_as_have_to_and_the_youngest_first() -> None:
-    full = asked(
+def test_preemption_picks_the_fewest_victims_youngest_first() -> None:
+    full = preemption_for(
         pod("a", "n1", 0, 500, since=1), pod("b", "n1", 0, 500, since=2), pod("c", "n2", 20, 900)
     )
     assert victims(full) == {"n1": ["a", "b"]}
     small = (pod("a", "n1", 0, 300, since=1), pod("b", "n1", 0, 300, since=2))
-    assert victims(asked(*small, pod("c", "n2", 20, 900))) == {"n1": ["b"]}
+    assert victims(preemption_for(*small, pod("c", "n2", 20, 900))) == {"n1": ["b"]}
 
 
-def test_a_node_where_no_budget_breaks_is_better() -> None:
+def test_node_without_a_pdb_violation_is_preferred() -> None:
     there = (pod("a", "n1", 0, 900, app="db"), pod("b", "n2", 5, 900))
     budget = PodDisruptionBudget(
         ObjectMeta("db"),
         PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "db"})), min_available=1),
         PodDisruptionBudgetStatus(disruptions_allowed=0),
     )
-    assert best(asked(*there).candidates()) == ("n1",), "the less important victim"
-    assert best(asked(*there, budgets=(budget,)).candidates()) == ("n2",)
+    assert best_preemption_nodes(preemption_for(*there).candidates()) == ("n1",), (
+        "the less important victim"
+    )
+    assert best_preemption_nodes(preemption_for(*there, budgets=(budget,)).candidates()) == ("n2",)
     counted = evolve(budget, status=evolve(budget.status, disrupted_pods=FrozenMap({"a": 0})))
-    assert best(asked(*there, budgets=(counted,)).candidates()) == ("n1",), "evicted already"
+    assert best_preemption_nodes(preemption_for(*there, budgets=(counted,)).candidates()) == (
+        "n1",
+    ), "evicted already"
 
 
-def test_room_that_is_being_made_for_another_is_not_taken() -> None:
+def test_capacity_nominated_for_another_pod_is_not_used() -> None:
     other = pod("other", "", priority=10, cpu=600)
     waits = evolve(other, status=PodStatus(nominated_node_name="n1"))
-    free = asked(pod("c", "n2", 20, 900))
+    free = preemption_for(pod("c", "n2", 20, 900))
     assert free.refuses(free.snapshot.nodes[0]) is None
     taken = evolve(free, nominated=(waits,))
     refusal = taken.refuses(taken.snapshot.nodes[0])
@@ -76,8 +80,8 @@ def test_room_that_is_being_made_for_another_is_not_taken() -> None:
     assert refusal.reasons == ("Insufficient cpu",)
 
 
-def test_victims_are_named_by_importance_whichever_has_a_budget() -> None:
+def test_victims_are_ordered_by_importance_regardless_of_pdbs() -> None:
     there = pod("a", "n1", 0, 500, app="db"), pod("b", "n1", 5, 500), pod("c", "n2", 20, 900)
     spec = PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "db"})), min_available=1)
     budget = PodDisruptionBudget(ObjectMeta("db"), spec)
-    assert victims(asked(*there, budgets=(budget,))) == {"n1": ["b", "a"]}
+    assert victims(preemption_for(*there, budgets=(budget,))) == {"n1": ["b", "a"]}

@@ -16,7 +16,7 @@ from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.node_selection import decide
+from wavetank.model.scheduler.node_selection import select_node
 from wavetank.model.scheduler.snapshot import take_snapshot
 
 N1, N2 = (example_node(name, "a") for name in ("n1", "n2"))
@@ -28,32 +28,34 @@ def pod(name: str, node: str = "", app: str = "web", **spec: object) -> Pod:
     return Pod(ObjectMeta(name, labels=FrozenMap({"app": app})), evolve(wanted, **spec))
 
 
-def avoided(node: Node) -> Node:
+def with_prefer_no_schedule(node: Node) -> Node:
     return evolve(node, spec=evolve(node.spec, taints=(Taint("busy", "", "PreferNoSchedule"),)))
 
 
-def test_a_node_to_be_avoided_is_taken_last() -> None:
-    assert decide(pod("web"), take_snapshot([N1, N2], [])).node == "n1"
-    assert decide(pod("web"), take_snapshot([avoided(N1), N2], [])).node == "n2"
+def test_prefer_no_schedule_node_is_chosen_last() -> None:
+    assert select_node(pod("web"), take_snapshot([N1, N2], [])).node == "n1"
+    assert (
+        select_node(pod("web"), take_snapshot([with_prefer_no_schedule(N1), N2], [])).node == "n2"
+    )
 
 
-def test_a_pod_goes_to_those_that_it_would_rather_be_near() -> None:
+def test_preferred_pod_affinity_decides_the_node() -> None:
     there = [pod("db", "n2", app="db")]
     liked = PodAffinity(preferred=(WeightedPodAffinityTerm(100, NEAR),))
-    assert decide(pod("web"), take_snapshot([N1, N2], there)).node == "n1"
+    assert select_node(pod("web"), take_snapshot([N1, N2], there)).node == "n1"
     near = pod("web", affinity=Affinity(pod_affinity=liked))
-    assert decide(near, take_snapshot([N1, N2], there)).node == "n2"
+    assert select_node(near, take_snapshot([N1, N2], there)).node == "n2"
 
 
-def test_pods_that_ask_for_the_same_room_are_not_taken_for_each_other() -> None:
+def test_pods_with_equal_requests_do_not_share_filter_results() -> None:
     """A port of the node is taken although a pod without one has just been let in there."""
     ports = (Container("main", "web:1", ports=(ContainerPort(80, host_port=80),)),)
     snapshot = take_snapshot([N1, N2], [pod("a", "n1", containers=ports)])
-    assert decide(pod("b"), snapshot).node == "n2"
-    assert decide(pod("c", containers=ports), snapshot).node == "n2"
+    assert select_node(pod("b"), snapshot).node == "n2"
+    assert select_node(pod("c", containers=ports), snapshot).node == "n2"
     full = take_snapshot([N1], [pod("a", "n1", containers=ports)])
-    assert decide(pod("b"), full).node == "n1"
-    decision = decide(pod("c", containers=ports), full)
+    assert select_node(pod("b"), full).node == "n1"
+    decision = select_node(pod("c", containers=ports), full)
     node, refusals = decision.node, decision.refusals
     assert not node
     assert "free ports" in refusals["n1"].reasons[0]

@@ -6,27 +6,30 @@ import pytest
 
 from tests.checks.whatif.dumps import (
     ZONE,
-    apart,
-    attaches,
-    decoded,
+    anti_affinity,
+    csi_node,
+    decode_items,
     node,
+    object_json,
     pods,
-    spread,
-    thing,
     with_disk,
+    zone_spread,
 )
-from tests.model.scheduler.test_profiles import chosen
+from tests.model.scheduler.test_profiles import chosen_node
 from wavetank.model.api.meta import key_of
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.scheduler.node_selection import decide
-from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.node_selection import select_node
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
 
 N1 = node("n1")
 
 
-def test_a_volume_that_is_attached_needs_no_room_on_a_node_beyond_its_limit() -> None:
-    assert chosen(N1, attaches("n1", 1), *with_disk("log", "n1"), *with_disk("db", "n1 -")) == "n1"
+def test_already_attached_volume_is_exempt_from_the_attach_limit() -> None:
+    assert (
+        chosen_node(N1, csi_node("n1", 1), *with_disk("log", "n1"), *with_disk("db", "n1 -"))
+        == "n1"
+    )
 
 
 @pytest.mark.parametrize("reads", [True, False])
@@ -35,13 +38,13 @@ def test_a_reader_and_a_writer_share_no_disk(reads: bool) -> None:
         return [{"name": "d", "gcePersistentDisk": {"pdName": "d", "readOnly": only_reads}}]
 
     there = pods("db", "n1", volumes=disk(not reads))
-    assert not chosen(N1, *there, *pods("web", "-", volumes=disk(reads)))
+    assert not chosen_node(N1, *there, *pods("web", "-", volumes=disk(reads)))
 
 
-def test_a_claim_that_is_being_deleted_takes_no_pod() -> None:
+def test_pod_with_a_terminating_claim_is_unschedulable() -> None:
     pod, claim, volume = with_disk("db", "-")
     claim["metadata"]["deletionTimestamp"] = "2026-01-01T00:00:00Z"
-    assert not chosen(N1, pod, claim, volume)
+    assert not chosen_node(N1, pod, claim, volume)
 
 
 @pytest.mark.parametrize(
@@ -53,10 +56,10 @@ def test_a_claim_that_is_being_deleted_takes_no_pod() -> None:
         ({ZONE: "a", "topology.kubernetes.io/region": "r"}, ""),
     ],
 )
-def test_each_label_of_a_volume_says_where_it_is(labels: Any, where: str) -> None:
+def test_volume_topology_labels_restrict_the_node(labels: Any, where: str) -> None:
     pod, claim, volume = with_disk("db", "-")
     volume["metadata"]["labels"] = labels
-    assert chosen(N1, pod, claim, volume) == where
+    assert chosen_node(N1, pod, claim, volume) == where
 
 
 def test_two_claims_need_two_free_volumes() -> None:
@@ -64,17 +67,17 @@ def test_two_claims_need_two_free_volumes() -> None:
         "provisioner": "kubernetes.io/no-provisioner",
         "volumeBindingMode": "WaitForFirstConsumer",
     }
-    items, free = [N1, thing("StorageClass", "local", "storage.k8s.io", space="", **how)], []
+    items, free = [N1, object_json("StorageClass", "local", "storage.k8s.io", space="", **how)], []
     for pod, claim, volume in (with_disk("db", "n1"), with_disk("log", "-")):
         del claim["status"], claim["spec"]["volumeName"]
         claim["spec"]["storageClassName"] = volume["spec"]["storageClassName"] = "local"
         items += [pod, claim]
         free.append(volume | {"status": {"phase": "Available"}})
-    assert (chosen(*items, free[0]), chosen(*items, *free)) == ("", "n1")
+    assert (chosen_node(*items, free[0]), chosen_node(*items, *free)) == ("", "n1")
 
 
 TAINTED = N1 | {"spec": {"taints": [{"key": "k", "effect": "NoSchedule"}]}}
-NEAR = {"affinity": {"podAffinity": apart("db")["affinity"]["podAntiAffinity"]}}
+NEAR = {"affinity": {"podAffinity": anti_affinity("db")["affinity"]["podAntiAffinity"]}}
 (DB,), (LARGE,) = pods("db", "n1"), pods("db", "n1", 4)
 USER, CLAIM, VOLUME = with_disk("web", "-")
 
@@ -90,15 +93,17 @@ USER, CLAIM, VOLUME = with_disk("web", "-")
         ([*pods("web", "-"), N1], LARGE, None),
         ([*pods("web", "-"), N1], LARGE, LARGE | {"status": {"phase": "Succeeded"}}),
         ([*pods("web", "-", **NEAR), N1], pods("db", "-")[0], DB),
-        ([*pods("web", "-", **apart("db")), N1], DB, None),
-        ([*pods("web", "- n1", **spread("web")), N1], node("n2", 0, "b"), None),
+        ([*pods("web", "-", **anti_affinity("db")), N1], DB, None),
+        ([*pods("web", "- n1", **zone_spread("web")), N1], node("n2", 0, "b"), None),
         ([USER, VOLUME, N1], CLAIM | {"status": {}}, CLAIM),
     ],
 )
-def test_a_change_that_lets_a_pod_in_wakes_it(others: list[Any], before: Any, after: Any) -> None:
-    pod, *rest, was = decoded(*others, before)
-    now = decoded(after) if after else ()
-    refused = decide(pod, snapshot_of_objects((*rest, was)))
-    assert not refused.node and decide(pod, snapshot_of_objects((*rest, *now))).node
+def test_queueing_hint_fires_when_a_pod_becomes_schedulable(
+    others: list[Any], before: Any, after: Any
+) -> None:
+    pod, *rest, was = decode_items(*others, before)
+    now = decode_items(after) if after else ()
+    refused = select_node(pod, snapshot_of_objects((*rest, was)))
+    assert not refused.node and select_node(pod, snapshot_of_objects((*rest, *now))).node
     event = WatchEvent("MODIFIED" if now else "DELETED", was.kind, key_of(was), (*now, was)[0], was)
-    assert any(CURRENT.plugins[name].hint(pod, event) for name in refused.plugins)
+    assert any(DEFAULT_PROFILE.plugins[name].hint(pod, event) for name in refused.plugins)

@@ -14,11 +14,11 @@ from hypothesis import strategies as st
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.services.gateway import (
-    Attachment,
-    Grant,
     Listener,
+    ReferenceGrantEntry,
+    RouteParentRef,
     hostnames_intersect,
-    is_permitted,
+    is_reference_permitted,
     why_not_accepted,
 )
 
@@ -48,7 +48,7 @@ listeners = st.builds(
     kinds=st.lists(KINDS, max_size=1).map(tuple),
 )
 routes = st.builds(
-    Attachment,
+    RouteParentRef,
     kind=KINDS,
     namespace=st.sampled_from(sorted(LABELS)),
     hostnames=st.lists(st.sampled_from(PATTERNS[1:]), max_size=2).map(tuple),
@@ -57,7 +57,7 @@ routes = st.builds(
 )
 
 
-def hosts_of(*patterns):
+def matching_hosts(*patterns):
     return {host for host in HOSTS for each in patterns or ("",) if fnmatchcase(host, each or "*")}
 
 
@@ -79,7 +79,7 @@ def admits(listener, route):
 
 def test_hostnames_intersect_if_some_host_matches_both():
     for one, other in product(PATTERNS, repeat=2):
-        assert hostnames_intersect(one, other) == bool(hosts_of(one) & hosts_of(other))
+        assert hostnames_intersect(one, other) == bool(matching_hosts(one) & matching_hosts(other))
 
 
 @pytest.mark.slow
@@ -88,7 +88,11 @@ def test_hostnames_intersect_if_some_host_matches_both():
 def test_a_route_attaches_to_the_listeners_that_would_send_it_requests(route, gateway):
     referenced = [each for each in gateway if is_referenced(each, route)]
     admitting = [each for each in referenced if admits(each, route)]
-    sending = [each for each in admitting if hosts_of(each.hostname) & hosts_of(*route.hostnames)]
+    sending = [
+        each
+        for each in admitting
+        if matching_hosts(each.hostname) & matching_hosts(*route.hostnames)
+    ]
     reason, concerned = why_not_accepted(route, gateway, LABELS[route.namespace])
     assert (reason == "NoMatchingParent") == (not referenced)
     assert (reason == "NotAllowedByListeners") == bool(referenced and not admitting)
@@ -98,7 +102,7 @@ def test_a_route_attaches_to_the_listeners_that_would_send_it_requests(route, ga
         assert why_not_accepted(route, gateway, None)[0] == ""
 
 
-def test_a_reference_across_namespaces_needs_one_grant_that_matches_every_field():
+def test_cross_namespace_reference_needs_a_fully_matching_grant():
     sources = list(product(("HTTPRoute", "Gateway"), LABELS))
     targets = list(product(("Service", "Secret"), LABELS, ("web", "api")))
     local = {(source, to) for source, to in product(sources, targets) if source[1] == to[1]}
@@ -108,8 +112,10 @@ def test_a_reference_across_namespaces_needs_one_grant_that_matches_every_field(
     ):
         names = [name] if name else ["web", "api"]
         references = {(source, (kind, space, each)) for each in names}
-        grant = Grant(groups[0], *source, groups[1], kind, space, name)
+        grant = ReferenceGrantEntry(groups[0], *source, groups[1], kind, space, name)
         permits[grant] = references if groups == (GROUP, "") else set()
     for grants in ((), *zip(permits), *zip(permits, reversed(permits), strict=True)):
-        permitted = {each for each in product(sources, targets) if is_permitted(grants, *each)}
+        permitted = {
+            each for each in product(sources, targets) if is_reference_permitted(grants, *each)
+        }
         assert permitted == local.union(*map(permits.get, grants))

@@ -4,18 +4,23 @@ import json
 
 import pytest
 
-from tests.core.support.real_programs import control_plane
+from tests.core.support.real_programs import require_control_plane
 from wavetank.core.models import model_named
-from wavetank.search.scenarios.seed_corpus import Scenario, real_seeds
+from wavetank.search.scenarios.seed_corpus import Scenario, seeds_for_real_components
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from wavetank.programs.kubernetes.invariants import real_checker
+from wavetank.programs.kubernetes.invariants import real_component_checker
 from wavetank.programs.kubernetes.releases import find_release
-from wavetank.programs.kubernetes.trials import Trial, play, seeds_by_subject, trial_of
+from wavetank.programs.kubernetes.trials import (
+    Trial,
+    run_trial,
+    seeds_round_robin_by_subject,
+    trial_from_scenario,
+)
 
 
-def snapshot(controller, *lines):
+def snapshot_recipe(controller, *lines):
     data = {"settings": {"controllers": [controller]}, "snapshot": ["node name=n1", *lines]}
     return {"manifests": json.dumps(data)}
 
@@ -79,12 +84,12 @@ CORRECT = {
         ("cronjob-controller",),
     ),
     "a quota does not charge a pod whose deletion is overdue": (
-        snapshot("resourcequota-controller", "quota hard=count/pods", "ready terminating"),
+        snapshot_recipe("resourcequota-controller", "quota hard=count/pods", "ready terminating"),
         "jump 310; jump 310",
         ("resourcequota-controller",),
     ),
     "a pod without a Node has no endpoint": (
-        snapshot("endpointslice-controller", {"service port": ["ready", "ready at=gone"]}),
+        snapshot_recipe("endpointslice-controller", {"service port": ["ready", "ready at=gone"]}),
         "settle",
         ("endpointslice-controller",),
     ),
@@ -109,41 +114,47 @@ DEFECTIVE = {
 }
 
 
-def played(recipe, script, components):
+def play_real_scenario(recipe, script, components):
     trial = Trial(Scenario(recipe, tuple(script.split("; "))), components)
-    return play(trial, real_checker(model_named("kube")), find_release(control_plane()))
+    return run_trial(
+        trial, real_component_checker(model_named("kube")), find_release(require_control_plane())
+    )
 
 
-def test_a_seed_starts_on_the_second_only_if_it_says_so():
-    seed = next(each for each in real_seeds() if each.on_the_second)
+def test_seed_starts_on_a_whole_second_only_if_configured():
+    seed = next(each for each in seeds_for_real_components() if each.on_the_second)
     kube = model_named("kube")
-    assert trial_of(kube, Scenario.from_json(seed.to_json())).phase == 0
-    assert trial_of(kube, Scenario(seed.recipe, seed.script)).phase > 0
+    assert trial_from_scenario(kube, Scenario.from_json(seed.to_json())).phase == 0
+    assert trial_from_scenario(kube, Scenario(seed.recipe, seed.script)).phase > 0
 
 
-def test_a_written_seed_replaces_the_component_that_its_file_is_about():
-    (seed,) = (each for each in real_seeds() if each.name == "scheduler/choice of victims")
-    assert trial_of(model_named("kube"), seed).components == ("scheduler",)
-    assert seed in seeds_by_subject("scheduler")
+def test_written_seed_replaces_the_component_named_by_its_file():
+    (seed,) = (
+        each for each in seeds_for_real_components() if each.name == "scheduler/choice of victims"
+    )
+    assert trial_from_scenario(model_named("kube"), seed).components == ("scheduler",)
+    assert seed in seeds_round_robin_by_subject("scheduler")
 
 
 def test_a_hunt_plays_each_seed_with_and_without_its_variations():
-    forms = {form.id for seed in real_seeds() for form in (seed, seed.varied())}
-    assert {each.id for each in seeds_by_subject()} == forms
-    assert len(forms) > len(real_seeds())
+    forms = {form.id for seed in seeds_for_real_components() for form in (seed, seed.varied())}
+    assert {each.id for each in seeds_round_robin_by_subject()} == forms
+    assert len(forms) > len(seeds_for_real_components())
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("invariant", DEFECTIVE)
 def test_a_defect_is_reported(invariant):
-    if find_release(control_plane()).version != "1.34.3":
+    if find_release(require_control_plane()).version != "1.34.3":
         pytest.skip("these are defects of 1.34.3")
-    assert invariant in [each.invariant.name for each in played(*DEFECTIVE[invariant]).findings]
+    assert invariant in [
+        each.invariant.name for each in play_real_scenario(*DEFECTIVE[invariant]).findings
+    ]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("recipe", "script", "components"), CORRECT.values(), ids=CORRECT)
-def test_no_alarm(recipe, script, components):
-    run = played(recipe, script, components)
+def test_benign_difference_from_the_model_raises_no_alarm(recipe, script, components):
+    run = play_real_scenario(recipe, script, components)
     assert not run.findings
     assert set(run.requests_by_component()) == set(components)

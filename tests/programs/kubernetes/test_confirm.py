@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import control_plane
+from tests.core.support.real_programs import require_control_plane
 from tests.paths import ROOT
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
@@ -14,40 +14,52 @@ from wavetank.core.traces.trace_file import read_trace
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.kubernetes import confirm as module
-from wavetank.programs.kubernetes.confirm import Verdict, confirm
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.confirm import ConfirmationVerdict, confirm
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 
-ABSENT = Release(Path("absent"), "1.34.3", Path("absent"), Path("absent"))
+ABSENT = KubernetesRelease(Path("absent"), "1.34.3", Path("absent"), Path("absent"))
 
 
-def path_of(name):
+def trace_path(name):
     return min((ROOT / "traces").glob(f"{name}-*.json"))
 
 
 def script_real_runs(monkeypatch, *, violates, control_violates=False, requests=1):
-    original = module._Judge._run
+    original = module._ConfirmationRunner._run
 
     def run(judge, schedule, control=None, *, is_real=True):
         if not is_real:
             return original(judge, schedule, control, is_real=False)
         is_violated = control_violates if control else violates
-        return module._Result(("seen",) * is_violated, [], requests)
+        return module._ReplayOutcome(("seen",) * is_violated, [], requests)
 
-    monkeypatch.setattr(module._Judge, "_run", run)
+    monkeypatch.setattr(module._ConfirmationRunner, "_run", run)
 
 
 @pytest.mark.parametrize(
     ("runs", "verdict", "reason"),
     [
-        ({"violates": True}, Verdict.CONFIRMED, "not in a control run without faults and lags"),
-        ({"violates": False}, Verdict.NOT_REPRODUCED, "does not refute the trace"),
-        ({"violates": True, "control_violates": True}, Verdict.CANNOT_BE_JUDGED, "shows the same"),
-        ({"violates": True, "requests": 0}, Verdict.CANNOT_BE_JUDGED, "sent no request"),
+        (
+            {"violates": True},
+            ConfirmationVerdict.CONFIRMED,
+            "not in a control run without faults and lags",
+        ),
+        ({"violates": False}, ConfirmationVerdict.NOT_REPRODUCED, "does not refute the trace"),
+        (
+            {"violates": True, "control_violates": True},
+            ConfirmationVerdict.CANNOT_BE_JUDGED,
+            "shows the same",
+        ),
+        (
+            {"violates": True, "requests": 0},
+            ConfirmationVerdict.CANNOT_BE_JUDGED,
+            "sent no request",
+        ),
     ],
 )
 def test_a_confirmation_needs_a_clean_control_and_a_request(monkeypatch, runs, verdict, reason):
     script_real_runs(monkeypatch, **runs)
-    result = confirm(read_trace(path_of("kube-D1")), ABSENT)
+    result = confirm(read_trace(trace_path("kube-D1")), ABSENT)
     assert (result.verdict, result.components) == (verdict, ("daemonset-controller",))
     assert reason in result.reason
 
@@ -63,15 +75,15 @@ def test_a_confirmation_needs_a_clean_control_and_a_request(monkeypatch, runs, v
         ("kube-D2", "still busy"),
     ],
 )
-def test_what_no_real_program_can_decide_cannot_be_judged(name, reason):
-    result = confirm(read_trace(path_of(name)), ABSENT)
-    assert result.verdict is Verdict.CANNOT_BE_JUDGED
+def test_trace_that_no_real_component_can_decide_is_not_judged(name, reason):
+    result = confirm(read_trace(trace_path(name)), ABSENT)
+    assert result.verdict is ConfirmationVerdict.CANNOT_BE_JUDGED
     assert reason in result.reason
 
 
 def test_an_unknown_component_is_bad_input():
     with pytest.raises(BadInput, match=r"choose from: .*daemonset-controller"):
-        confirm(read_trace(path_of("kube-D1")), ABSENT, components=["daemonset"])
+        confirm(read_trace(trace_path("kube-D1")), ABSENT, components=["daemonset"])
 
 
 @pytest.mark.slow
@@ -79,8 +91,8 @@ def test_an_unknown_component_is_bad_input():
     ("name", "verdict", "code"), [("kube-B9", "confirmed", 1), ("kube-I1", "not reproduced", 3)]
 )
 def test_real_binaries_show_an_anomaly_but_no_fixed_bug(capsys, name, verdict, code):
-    real = ["--real", str(control_plane()), "--repeats", "1", "--format", "json"]
-    assert main(["confirm", str(path_of(name)), *real]) == code
+    real = ["--real", str(require_control_plane()), "--repeats", "1", "--format", "json"]
+    assert main(["confirm", str(trace_path(name)), *real]) == code
     assert json.loads(capsys.readouterr().out)["verdict"] == verdict
 
 
@@ -93,15 +105,17 @@ def test_real_binaries_show_an_anomaly_but_no_fixed_bug(capsys, name, verdict, c
     ],
 )
 def test_a_gate_or_a_further_pass_gets_its_own_control_run(monkeypatch, name, shows, reason):
-    original, runs, controls = module._Judge._run, [], []
+    original, runs, controls = module._ConfirmationRunner._run, [], []
 
     def run(judge, schedule, control=None, *, is_real=True):
         if not is_real:
             return original(judge, schedule, control, is_real=False)
         (controls if control else runs).append(schedule)
-        return module._Result(("seen",) * (not control and shows(schedule, len(runs))), [], 1)
+        return module._ReplayOutcome(
+            ("seen",) * (not control and shows(schedule, len(runs))), [], 1
+        )
 
-    monkeypatch.setattr(module._Judge, "_run", run)
-    result = confirm(read_trace(path_of(f"kube-{name}")), ABSENT, repeats=1)
-    assert result.verdict is Verdict.CONFIRMED and reason in result.reason
+    monkeypatch.setattr(module._ConfirmationRunner, "_run", run)
+    result = confirm(read_trace(trace_path(f"kube-{name}")), ABSENT, repeats=1)
+    assert result.verdict is ConfirmationVerdict.CONFIRMED and reason in result.reason
     assert len(controls) > 1 and controls[-1] == runs[-1].for_control

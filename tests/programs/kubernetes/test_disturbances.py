@@ -2,15 +2,15 @@
 
 from random import Random
 
-from wavetank.programs.kubernetes.script_faults import with_disturbance
+from wavetank.programs.kubernetes.script_faults import with_component_fault
 
 SCRIPT = ("wait 1", "scale web 2", "at scheduler:Bind:Pod", "suspend_handler", "wait 2", "jump 60")
 
 
-def test_every_kind_of_fault_is_added_around_the_scripts_own_commands():
+def test_every_fault_kind_is_added_around_the_scripts_commands():
     added = set()
     for seed in range(100):
-        script = with_disturbance(SCRIPT, "job-controller", ["Pod"], Random(seed))
+        script = with_component_fault(SCRIPT, "job-controller", ["Pod"], Random(seed))
         assert tuple(each for each in script if each in SCRIPT) == SCRIPT
         assert script[script.index("suspend_handler") - 1] == "at scheduler:Bind:Pod"
         assert any("job-controller" in each for each in script)
@@ -21,4 +21,4 @@ def test_every_kind_of_fault_is_added_around_the_scripts_own_commands():
 
 
 def test_an_empty_script_and_a_process_without_informers_get_a_fault():
-    assert "scheduler" in with_disturbance((), "scheduler", (), Random(0))[0]
+    assert "scheduler" in with_component_fault((), "scheduler", (), Random(0))[0]

@@ -6,50 +6,50 @@ import pytest
 
 from wavetank.core.models import model_named
 from wavetank.model.api.feature_gates import FEATURE_GATES
-from wavetank.model.controllers.job.pod_counts import TRACKING
-from wavetank.programs.kubernetes.cluster import completed_config, config_for_release
+from wavetank.model.controllers.job.pod_counts import JOB_TRACKING_FINALIZER
+from wavetank.programs.kubernetes.cluster import config_for_release, config_with_real_components
 from wavetank.programs.kubernetes.component import LacksFeature
 from wavetank.programs.kubernetes.features import FEATURES, gates_to_enable, missing_features
-from wavetank.programs.kubernetes.invariants import real_checker
+from wavetank.programs.kubernetes.invariants import real_component_checker
 from wavetank.programs.kubernetes.programs import command_for
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.run import RealRun
 from wavetank.search.generation.clusters import build_cluster
 
 JOBS = "job-controller"
 
 
-def cluster(subject, *components):
-    return completed_config(build_cluster({"subject": subject}).config, components)
+def cluster_config(subject, *components):
+    return config_with_real_components(build_cluster({"subject": subject}).config, components)
 
 
-def release(version):
-    return Release(Path("/absent"), version, Path("manager"), Path("scheduler"))
+def fake_release(version):
+    return KubernetesRelease(Path("/absent"), version, Path("manager"), Path("scheduler"))
 
 
 def test_gate_is_enabled_only_where_it_is_used_and_off_by_default():
-    config = cluster("job_failure_policy", JOBS)
-    command = command_for(JOBS, release("1.25.3"), config, Path())
+    config = cluster_config("job_failure_policy", JOBS)
+    command = command_for(JOBS, fake_release("1.25.3"), config, Path())
     assert [each for each in command if "gates" in each] == [
         "--feature-gates=JobPodFailurePolicy=true"
     ]
     assert gates_to_enable(JOBS, 26, config) == []
     assert gates_to_enable("scheduler", 25, config) == []
-    assert gates_to_enable(JOBS, 25, cluster("job", JOBS)) == []
+    assert gates_to_enable(JOBS, 25, cluster_config("job", JOBS)) == []
 
 
 def test_run_is_skipped_if_the_release_lacks_a_feature():
-    checker = real_checker(model_named("kube"))
+    checker = real_component_checker(model_named("kube"))
     with pytest.raises(LacksFeature, match=r"Kubernetes 1\.24\.3 lacks JobPodFailurePolicy"):
-        RealRun(checker, cluster("job_failure_policy", JOBS), release("1.24.3"))
+        RealRun(checker, cluster_config("job_failure_policy", JOBS), fake_release("1.24.3"))
 
 
 def test_feature_that_only_the_model_needs_skips_nothing():
-    assert missing_features(24, cluster("job_failure_policy", "scheduler")) == []
+    assert missing_features(24, cluster_config("job_failure_policy", "scheduler")) == []
 
 
 def test_feature_in_a_patch_counts_as_used():
-    assert missing_features(26, cluster("indexed_job", JOBS)) == ["ElasticIndexedJob"]
+    assert missing_features(26, cluster_config("indexed_job", JOBS)) == ["ElasticIndexedJob"]
 
 
 def test_defaults_agree_with_the_gates_of_the_model():
@@ -60,29 +60,31 @@ def test_defaults_agree_with_the_gates_of_the_model():
 
 @pytest.mark.parametrize(("minor", "waits"), [(35, False), (36, True)])
 def test_controllers_wait_for_their_writes_only_since_1_36(minor, waits):
-    assert config_for_release(cluster("job", JOBS), minor).stale_controller_consistency is waits
+    assert (
+        config_for_release(cluster_config("job", JOBS), minor).stale_controller_consistency is waits
+    )
 
 
 @pytest.mark.parametrize(("minor", "is_marked"), [(26, True), (27, False)])
 def test_jobs_of_old_releases_are_marked_for_tracking(minor, is_marked):
-    objects = config_for_release(cluster("job", JOBS), minor).objects
+    objects = config_for_release(cluster_config("job", JOBS), minor).objects
     (job,) = (each for each in objects if each.kind == "Job")
-    assert (TRACKING in job.metadata.annotations) is is_marked
+    assert (JOB_TRACKING_FINALIZER in job.metadata.annotations) is is_marked
 
 
 @pytest.mark.parametrize("component", ["scheduler", "resourceclaim-controller"])
 def test_devices_need_both_components_and_release_1_34(component):
-    config = cluster("device_allocation", component)
+    config = cluster_config("device_allocation", component)
     assert sorted(config.real_components) == ["resourceclaim-controller", "scheduler"]
     assert missing_features(33, config) == ["DynamicResourceAllocation"]
     assert missing_features(34, config) == []
 
 
-def test_pod_collector_of_1_25_marks_disruptions_where_a_pod_outlives_its_deletion():
+def test_pod_gc_of_1_25_marks_disruptions_if_a_pod_outlives_deletion():
     name, recipe = "pod-garbage-collector", {"subject": "pod_garbage_collection"}
-    held = completed_config(
+    held = config_with_real_components(
         build_cluster(recipe | {"pods": 3, "b.finalizer": True}).config, (name,)
     )
     assert gates_to_enable(name, 25, held) == ["PodDisruptionConditions"]
     assert gates_to_enable(name, 26, held) == []
-    assert missing_features(24, cluster(recipe["subject"], name)) == []
+    assert missing_features(24, cluster_config(recipe["subject"], name)) == []

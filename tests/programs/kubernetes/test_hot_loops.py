@@ -11,7 +11,7 @@ from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.evolve import evolve
 from wavetank.search.generation.clusters import build_cluster
-from wavetank.search.scenarios.player import Player
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 REAL = "deployment-controller"
 
@@ -19,11 +19,11 @@ REAL = "deployment-controller"
 @pytest.mark.parametrize(
     ("sizes", "is_loop"), [((4, 5, 6, 7, 8, 9), False), ((4, 5) * 3, True), ((4,) * 6, True)]
 )
-def test_a_status_that_alternates(sizes, is_loop):
+def test_alternating_status_is_a_hot_loop_only_without_progress(sizes, is_loop):
     cluster = build_cluster({"variant": "default"})
-    player = Player(Run(KUBE, cluster.config, Checker.of(KUBE, ())), cluster)
+    player = ScenarioPlayer(Run(KUBE, cluster.config, Checker.of(KUBE, ())), cluster)
     player.play("settle")
-    plane = evolve(player.run.world, config=evolve(player.run.config, real_components=(REAL,)))
+    plane = evolve(player.run.state, config=evolve(player.run.config, real_components=(REAL,)))
     (owner,), (dependent,) = plane.objects("Deployment"), plane.objects("ReplicaSet")
     writes, loops = NO_WRITES, []
     for step, size in enumerate(sizes):

@@ -5,14 +5,14 @@ from collections import Counter
 
 import pytest
 
-from tests.core.support.real_programs import control_plane, slow
+from tests.core.support.real_programs import require_control_plane, slow
 from wavetank.cli import main
 
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.kubernetes import component
-from wavetank.programs.kubernetes.findings import Cause
-from wavetank.programs.kubernetes.hunt import Tally
+from wavetank.programs.kubernetes.findings import FindingSignature
+from wavetank.programs.kubernetes.hunt import TrialStats
 
 pytestmark = pytest.mark.slow
 
@@ -66,10 +66,10 @@ def test_a_crash_is_a_finding_whose_trace_replays(fake_release, tmp_path, capsys
     assert "wavetank confirm" in capsys.readouterr().err
 
 
-def test_a_program_that_computes_forever_hangs(fake_release, monkeypatch, capsys):
+def test_busy_looping_program_is_reported_as_a_hang(fake_release, monkeypatch, capsys):
     monkeypatch.setattr(component, "HANG_CPU_SECONDS", 0.05)
     monkeypatch.setattr(component, "WATCHED_AFTER_SECONDS", 0)
-    monkeypatch.setattr("wavetank.programs.kubernetes.findings.MAX_SHRINK_PLAYS", 0)
+    monkeypatch.setattr("wavetank.programs.kubernetes.findings.MAX_SHRINK_RUNS", 0)
     assert main(["hunt", "--real", fake_release("while :; do :; done"), *ONE_RUN]) == 1
     assert "the real deployment-controller hangs" in capsys.readouterr().out
 
@@ -81,7 +81,7 @@ def test_a_program_that_computes_forever_hangs(fake_release, monkeypatch, capsys
 def test_a_program_that_never_works_is_undecided(
     fake_release, monkeypatch, capsys, command, reason
 ):
-    monkeypatch.setattr("wavetank.programs.kubernetes.hunt.MAX_FUTILE_TRIALS", 1)
+    monkeypatch.setattr("wavetank.programs.kubernetes.hunt.MAX_INCONCLUSIVE_TRIALS", 1)
     assert main(["hunt", "--real", fake_release(command), *ONE_RUN]) == 3
     output = capsys.readouterr().out
     assert "Nothing was checked" in output
@@ -103,14 +103,14 @@ def test_bad_options_are_rejected(fake_release, capsys, words, message):
     assert message in capsys.readouterr().err
 
 
-def test_an_alarm_without_a_finding_did_not_repeat():
-    cause, total = Cause("1.34.3", "claim"), Tally()
-    total.add(Tally(seeds=2, alarms=Counter({cause: 1})))
+def test_alarm_without_a_finding_is_counted_as_not_reproduced():
+    cause, total = FindingSignature("1.34.3", "claim"), TrialStats()
+    total.add(TrialStats(seeds=2, alarms=Counter({cause: 1})))
     assert (total.judged, total.unrepeated) == (2, {cause: 1})
 
 
-def test_a_pass_says_what_it_covered(wavetank):
-    folder = str(control_plane())
+def test_pass_reports_its_coverage(wavetank):
+    folder = str(require_control_plane())
     name = "statefulset-controller"  # it has no known defect that the first seed could show
     done = wavetank("hunt", "--real", folder, folder, *ONE_RUN[:-1], name, "--format", "json")
     result = json.loads(done.stdout)
@@ -118,7 +118,7 @@ def test_a_pass_says_what_it_covered(wavetank):
     assert result["components"][name]["requests"] > 0
 
 
-def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
+def test_workers_find_shrink_and_save_a_user_invariant_violation(wavetank, tmp_path):
     (tmp_path / "shop.yaml").write_text(MANIFEST)
     (tmp_path / "claim.py").write_text(CLAIM)
     words = (
@@ -132,7 +132,7 @@ def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
         "json",
     )
     done = wavetank(
-        "hunt", "--real", str(control_plane()), "shop.yaml", "--with", "claim.py", *words
+        "hunt", "--real", str(require_control_plane()), "shop.yaml", "--with", "claim.py", *words
     )
     (found,) = json.loads(done.stdout)["counterexamples"]
     assert (done.returncode, found["invariant"], found["scenario"]) == (1, "at_most_one_pod", [])
@@ -141,7 +141,7 @@ def test_workers_find_shrink_and_save_a_users_false_claim(wavetank, tmp_path):
 
 
 @slow
-def test_a_dask_worker_finds_a_users_false_claim(tmp_path, monkeypatch, capsys):
+def test_dask_worker_finds_a_user_invariant_violation(tmp_path, monkeypatch, capsys):
     distributed = pytest.importorskip("distributed")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "shop.yaml").write_text(MANIFEST)
@@ -162,7 +162,7 @@ def test_a_dask_worker_finds_a_users_false_claim(tmp_path, monkeypatch, capsys):
             "--components",
             "replicaset-controller",
         ]
-        real = "--real", str(control_plane()), "--dask", cluster.scheduler_address
+        real = "--real", str(require_control_plane()), "--dask", cluster.scheduler_address
         assert main(["hunt", *words, *real]) == 1
     assert "at_most_one_pod" in capsys.readouterr().out
     assert len(list((tmp_path / "traces").iterdir())) == 1

@@ -7,15 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import control_plane
+from tests.core.support.real_programs import require_control_plane
 from tests.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.kubernetes import machine_test
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.stateful import KubeMachine
-from wavetank.stateful.statistics import NothingTested, take_totals
+from wavetank.stateful.statistics import NothingTested, pop_totals
 
 pytestmark = pytest.mark.slow
 
@@ -59,26 +59,29 @@ def project(tmp_path, monkeypatch):
     return tmp_path
 
 
-def run(*words):
+def run_python_module(*words):
     command = [sys.executable, "-m", *map(str, words)]
     done = subprocess.run(command, capture_output=True, text=True, check=False)
     return done.returncode, done.stdout + done.stderr
 
 
 def test_a_real_counterexample_replays_until_the_manifests_change(project):
-    code, output = run("pytest", "--tank-real", control_plane())
+    code, output = run_python_module("pytest", "--tank-real", require_control_plane())
     assert code == 1, output
     assert "web_is_available is violated" in output
     (trace,) = project.glob("traces/*.json")
-    assert "still violated" in run("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+    assert (
+        "still violated"
+        in run_python_module("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+    )
     manifest = project / "k8s/web.yaml"
     manifest.write_text(manifest.read_text().replace("Recreate", "RollingUpdate"))
-    assert "the manifests have changed" in run("pytest", "traces")[1]
+    assert "the manifests have changed" in run_python_module("pytest", "traces")[1]
 
 
-def test_a_pass_says_what_was_real_and_what_was_tried(project):
+def test_pass_reports_real_components_and_coverage(project):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "self.wanted"))
-    code, output = run("pytest", "--tank-real", control_plane())
+    code, output = run_python_module("pytest", "--tank-real", require_control_plane())
     assert code == 0, output
     assert re.search(r"real components of Kubernetes 1\.\d+.* deployment-controller [1-9]", output)
     for name in ("grow", "lose_answer", "uncordon"):
@@ -88,18 +91,21 @@ def test_a_pass_says_what_was_real_and_what_was_tried(project):
 
 def test_a_failure_in_teardown_after_waits_replays_without_binaries(project):
     (project / "test_shop.py").write_text(HELPERS.replace("LAST", "2"))
-    output = run("pytest", "-k", "Scaling", "--tank-real", control_plane())[1]
+    output = run_python_module("pytest", "-k", "Scaling", "--tank-real", require_control_plane())[1]
     assert "teardown is violated" in output
     (trace,) = project.glob("traces/*.json")
-    assert "still violated" in run("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+    assert (
+        "still violated"
+        in run_python_module("wavetank", "replay", trace, "--with", "test_shop.py")[1]
+    )
 
 
 def test_a_counterexample_of_a_machines_own_invariant_is_confirmed(project):
-    output = run("pytest", "--tank-confirm", control_plane())[1]
+    output = run_python_module("pytest", "--tank-confirm", require_control_plane())[1]
     assert re.search(r"^confirmed on Kubernetes .*\n.*\n.*not in a control run", output, re.M)
     (trace,) = project.glob("traces/*.json")
-    options = "--with", "test_shop.py", "--real", control_plane(), "--repeats", "1"
-    code, output = run("wavetank", "confirm", trace, *options)
+    options = "--with", "test_shop.py", "--real", require_control_plane(), "--repeats", "1"
+    code, output = run_python_module("wavetank", "confirm", trace, *options)
     assert (code, "confirmed on Kubernetes" in output) == (1, True), output
 
 
@@ -109,12 +115,12 @@ def test_a_machine_without_a_real_request_does_not_pass(monkeypatch):
 
     monkeypatch.setattr(machine_test, "replaceable_components", lambda model, config: ())
     with pytest.raises(NothingTested, match="sent no request"):
-        machine_test.run_machine(Idle, Release(Path(), "1.34.3", Path(), Path()), 0, 0)
-    take_totals()
+        machine_test.run_machine(Idle, KubernetesRelease(Path(), "1.34.3", Path(), Path()), 0, 0)
+    pop_totals()
 
 
 @pytest.mark.parametrize("option", ["--tank-real", "--tank-confirm"])
 def test_a_folder_without_binaries_is_a_usage_error(project, option):
-    code, output = run("pytest", option, "k8s")
+    code, output = run_python_module("pytest", option, "k8s")
     assert code == pytest.ExitCode.USAGE_ERROR
     assert f"{option}: k8s has no kube-controller-manager" in output

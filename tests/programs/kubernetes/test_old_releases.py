@@ -5,17 +5,17 @@ from collections import Counter
 import pytest
 
 from benchmarks.old_releases import CASES, KUBE, PASSED, UNDECIDED, is_shown
-from wavetank.programs.kubernetes.invariants import real_checker
-from wavetank.programs.kubernetes.trials import trial_of
+from wavetank.programs.kubernetes.invariants import real_component_checker
+from wavetank.programs.kubernetes.trials import trial_from_scenario
 from wavetank.search.scenarios.seed_corpus import seed_with_id
 
 
 @pytest.mark.slow
 def test_each_case_names_a_seed_and_an_invariant_for_real_components():
-    names = {each.name for each in real_checker(KUBE).invariants}
+    names = {each.name for each in real_component_checker(KUBE).invariants}
     for case in CASES:
         assert case.invariant in names
-        assert trial_of(KUBE, seed_with_id(case.seed)) is not None
+        assert trial_from_scenario(KUBE, seed_with_id(case.seed)) is not None
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import control_plane
+from tests.core.support.real_programs import require_control_plane
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.kubernetes import releases
@@ -82,7 +82,7 @@ def test_an_unusable_release_gets_one_error(tmp_path, damage, message):
 
 
 def test_a_program_that_hangs_is_an_error(tmp_path, monkeypatch):
-    monkeypatch.setattr(releases, "VERSION_TIMEOUT", 0.05)
+    monkeypatch.setattr(releases, "VERSION_TIMEOUT_SECONDS", 0.05)
     for name in NAMES:
         write_script(tmp_path / name, "exec sleep 600")
     with pytest.raises(BadInput, match="did not finish"):
@@ -91,7 +91,7 @@ def test_a_program_that_hangs_is_an_error(tmp_path, monkeypatch):
 
 @pytest.mark.slow
 def test_the_real_binaries_are_a_release():
-    assert find_release(control_plane()).minor >= 24
+    assert find_release(require_control_plane()).minor >= 24
 
 
 @pytest.fixture
@@ -137,7 +137,7 @@ def test_a_chosen_release_is_installed_once(installer, capsys, wanted, version):
 
 
 @pytest.mark.parametrize("wanted", ["1.3", "1.23.6", "1.32.1", "newest", ""])
-def test_an_unknown_version_lists_those_that_exist(installer, capsys, wanted):
+def test_unknown_version_lists_the_available_versions(installer, capsys, wanted):
     installer()
     assert main(["install-kubernetes", wanted]) == 2
     assert capsys.readouterr().err.endswith("choose from: 1.24.3, 1.32.2, 1.32.10, 1.34.3\n")
@@ -163,7 +163,7 @@ def test_other_content_is_never_overwritten(installer, capsys, into):
 
 
 @pytest.mark.parametrize("existed", [False, True])
-def test_a_failed_installation_leaves_the_folder_as_it_was(installer, capsys, existed):
+def test_failed_installation_leaves_the_folder_unchanged(installer, capsys, existed):
     installer(after_first_file="echo no space left >&2; exit 1")
     folder = Path("k8s")
     if existed:

@@ -16,7 +16,7 @@ from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.controller_selection import with_controllers
-from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault
+from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, InjectedFault
 
 EXAMPLES = ROOT / "examples" / "operator"
 CASES = Path(__file__).with_name("cases")
@@ -53,7 +53,7 @@ def main():
 """
 
 
-def operator_file(folder: Path, source: str) -> Path:
+def write_operator_file(folder: Path, source: str) -> Path:
     """Write an operator that defines ``reconcile(site)``."""
     path = folder / "my_operator.py"
     path.write_text(PRELUDE + dedent(source))
@@ -62,20 +62,22 @@ def operator_file(folder: Path, source: str) -> Path:
 
 def hunt_for(folder: Path, source: str, *manifests, **options) -> OperatorHunt:
     config = load_cluster_config([str(each) for each in manifests or [EXAMPLES]])
-    return OperatorHunt(OperatorProgram(str(operator_file(folder, source))), config, **options)
+    return OperatorHunt(
+        OperatorProgram(str(write_operator_file(folder, source))), config, **options
+    )
 
 
-def after_creation(hunt: OperatorHunt, *faults: InjectedFault):
+def run_creation_scenario(hunt: OperatorHunt, *faults: InjectedFault):
     """The judged run in which the user creates the resources, with these faults."""
     return hunt.judged(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults)
 
 
-def on_write(where: str, what: str, seconds: float = 1) -> InjectedFault:
-    return InjectedFault(WRITES, where, 1, what, seconds)
+def write_fault(where: str, what: str, seconds: float = 1) -> InjectedFault:
+    return InjectedFault(WRITE_CATEGORY, where, 1, what, seconds)
 
 
-def story_of(outcome) -> list[str]:
-    return [words for _, words in outcome.tank.story]
+def story_lines(outcome) -> list[str]:
+    return [words for _, words in outcome.cluster.story]
 
 
 def case_config(*manifests: str, controllers: str = "none"):
@@ -84,7 +86,7 @@ def case_config(*manifests: str, controllers: str = "none"):
     return with_controllers(load_operator_cluster(paths), controllers)
 
 
-def database(folder: Path, option: str = "correct") -> OperatorProgram:
+def database_operator(folder: Path, option: str = "correct") -> OperatorProgram:
     """``cases/database.py`` with one bug or variation."""
     path = folder / f"{option}.py"
     imports = f"import sys\nsys.path.insert(0, {str(CASES)!r})\n"
@@ -92,7 +94,7 @@ def database(folder: Path, option: str = "correct") -> OperatorProgram:
     return OperatorProgram(str(path))
 
 
-def scenario(hunt: OperatorHunt, *words: str) -> OperatorPlan:
+def find_scenario(hunt: OperatorHunt, *words: str) -> OperatorPlan:
     """The hunt's first scenario whose last operations are described with these words."""
     start = OperatorPlan(0, hunt.user.scenarios()[0].operations)
     hunt.note_attempt(start, ())

@@ -6,15 +6,15 @@ from unittest.mock import Mock
 
 import pytest
 
-from tests.programs.operators.support import CASES, EXAMPLES, after_creation, hunt_for
+from tests.programs.operators.support import CASES, EXAMPLES, hunt_for, run_creation_scenario
 from wavetank.invariants.served.final_state import describe_final_differences
 from wavetank.programs.operators.installation import load_operator_cluster
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
-from wavetank.programs.operators.process.volume_files import replace_files
+from wavetank.programs.operators.process.volume_files import replace_files_atomically
 from wavetank.programs.operators.python_pod import pod_settings
-from wavetank.programs.operators.status import complaints_of
+from wavetank.programs.operators.status import unhealthy_status_signals
 from wavetank.programs.operators.user_operations import custom_resources_of
 from wavetank.programs.serve.controller_selection import with_controllers
 from wavetank.search.hunts.budget import Budget
@@ -92,7 +92,7 @@ def test_only_generated_nodes_are_fitted_to_the_samples(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_pod_that_lacks_an_object_rules_out_a_pass(tmp_path):
+def test_pod_with_a_missing_reference_prevents_a_pass(tmp_path):
     source = """
     def reconcile(site):
         mount = {"name": "v", "mountPath": "/v"}
@@ -123,8 +123,8 @@ def test_a_client_that_refuses_plain_http_gets_https():
     pytest.importorskip("trustme", reason="pip install trustme")
     config = with_controllers(load_operator_cluster([str(EXAMPLES)]), "none")
     hunt = ProcessHunt([sys.executable, "-S", "-c", HTTPS_CLIENT], config, patience=0.2)
-    tank = hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), ()).tank
-    assert [each.metadata.name for each in tank.created] == ["secure"]
+    cluster = hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), ()).cluster
+    assert [each.metadata.name for each in cluster.created] == ["secure"]
 
 
 @pytest.mark.slow
@@ -136,36 +136,36 @@ def test_a_python_operator_gets_the_settings_of_its_pod(tmp_path):
         ask("POST", MAPS, child(site, "{OWN}-{KUBERNETES_SERVICE_PORT}".format_map(environ)))
     """
     hunt = hunt_for(tmp_path, source, EXAMPLES, path)
-    tank = after_creation(hunt).tank
-    assert [each.metadata.name for each in tank.created] == ["default-6443"]
-    assert pod_settings(hunt.program, tank.config, tank.session.plane).watched == ["default"]
+    cluster = run_creation_scenario(hunt).cluster
+    assert [each.metadata.name for each in cluster.created] == ["default-6443"]
+    assert pod_settings(hunt.program, cluster.config, cluster.session.plane).watched == ["default"]
 
 
 def test_a_phase_may_be_named_after_the_kind():
     (site,) = custom_resources_of(load_operator_cluster([str(CASES / "site.yaml")]))
     status = {"siteStatus": "Pending", "backupStatus": "Pending"}
-    assert complaints_of(site.with_status(status)) == ["siteStatus=Pending"]
+    assert unhealthy_status_signals(site.with_status(status)) == ["siteStatus=Pending"]
 
 
-def test_an_interrupted_confirmation_keeps_its_suspicion():
+def test_interrupted_confirmation_reports_the_suspected_violation():
     hunt = ProcessHunt([sys.executable], load_operator_cluster([str(CASES / "site.yaml")]))
     hunt.repeat, outcome = Mock(side_effect=KeyboardInterrupt), Mock()
-    outcome.tank.evidence.return_value = ("Service a/b is missing",)
+    outcome.cluster.evidence.return_value = ("Service a/b is missing",)
     with pytest.raises(KeyboardInterrupt):
         hunt._confirm(OperatorPlan(0, ()), outcome, "converges")
     assert "suspected, but not yet confirmed: converges: Service a/b is missing" in hunt.notes
 
 
 def test_a_reader_of_a_volume_never_sees_a_file_change(tmp_path):
-    replace_files(tmp_path, {"tls.crt": b"old", "gone": b""})
+    replace_files_atomically(tmp_path, {"tls.crt": b"old", "gone": b""})
     with (tmp_path / "tls.crt").open("rb") as reader:
-        replace_files(tmp_path, {"tls.crt": b"new", "a/b": b"nested", "../out": b""})
+        replace_files_atomically(tmp_path, {"tls.crt": b"new", "a/b": b"nested", "../out": b""})
         assert reader.read() == b"old"
     assert [(tmp_path / each).read_bytes() for each in ("tls.crt", "a/b")] == [b"new", b"nested"]
     assert {each.name for each in tmp_path.glob("[!.]*")} == {"tls.crt", "a"}
 
 
-def test_a_long_text_is_shown_where_it_differs():
+def test_long_value_is_shown_around_its_difference():
     old, new = ([["Job a/b", {"script": f"{'x' * 500} {v} {'y' * 500}"}]] for v in ("v1", "v2"))
     (line,) = describe_final_differences(old, new)
     assert "x v1 y" in line and "x v2 y" in line and len(line) < 250

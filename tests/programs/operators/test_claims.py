@@ -6,7 +6,7 @@ import pytest
 
 from tests.programs.operators.support import case_config
 from wavetank.invariants.served.final_state import final_state
-from wavetank.invariants.served.reconciliation import _user_of_claim
+from wavetank.invariants.served.reconciliation import _live_claim_consumer
 from wavetank.model.cluster.clients import Call
 from wavetank.programs.serve.session import Session
 
@@ -37,14 +37,14 @@ def session():
     return session
 
 
-def test_an_ordinal_is_not_taken_for_a_generated_suffix(session):
+def test_ordinal_is_not_mistaken_for_a_generated_suffix(session):
     create(session, f"{CORE}/configmaps", metadata={"generateName": "db-"})
     claim = "PersistentVolumeClaim default/data-db-0"
     assert claim in dict(final_state(session.plane, (), [claim]))
 
 
 def test_a_workload_needs_its_claims_until_its_owner_is_deleted(session):
-    assert _user_of_claim(session.plane, "default/data-db-0") == "StatefulSet default/db"
+    assert _live_claim_consumer(session.plane, "default/data-db-0") == "StatefulSet default/db"
     session.call(Call("user", "DELETE", f"{CORE}/configmaps/owner"))
     assert session.plane.stored_objects("StatefulSet")
-    assert _user_of_claim(session.plane, "default/data-db-0") == ""
+    assert _live_claim_consumer(session.plane, "default/data-db-0") == ""

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.core.support.real_programs import slow
-from tests.programs.operators.support import story_of
+from tests.programs.operators.support import story_lines
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.serve.cluster import load_cluster_config
@@ -33,20 +33,20 @@ def hunt():
 
 
 @slow
-def test_the_first_two_findings_are_its_known_bugs(hunt):
+def test_first_two_findings_are_known_dask_operator_bugs(hunt):
     """Issues 976 and 968 of https://github.com/dask/dask-kubernetes."""
     result = hunt.go(Budget(steps=20_000), 0, findings=2)
     assert (result.differs, result.undecided) == ("", 0)
     no_workers, pending = result.counterexamples
     faults = [
-        [(each.what, each.where.rpartition("/")[2]) for each in found.plan.oddities]
+        [(each.what, each.where.rpartition("/")[2]) for each in found.plan.faults]
         for found in result.counterexamples
     ]
     assert faults == [[("unavailable", "daskworkergroups")], [("killed", "services")]]
     assert no_workers.trace.evidence[0] == (
         "DaskWorkerGroup default/simple-default is missing, but exists in a fault-free run"
     )
-    assert any('status.phase = "Running"' in line for line in story_of(no_workers.outcome))
+    assert any('status.phase = "Running"' in line for line in story_lines(no_workers.outcome))
     assert pending.trace.evidence == (
         "DaskCluster default/simple: status.phase is 'Pending' instead of 'Running'",
     )

@@ -9,12 +9,12 @@ import pytest
 from tests.programs.operators.support import (
     CASES,
     EXAMPLES,
-    after_creation,
     case_config,
-    database,
+    database_operator,
+    find_scenario,
     hunt_for,
-    on_write,
-    scenario,
+    run_creation_scenario,
+    write_fault,
 )
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.object_codec import encode_object
@@ -22,22 +22,22 @@ from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.operators.spec_edits import spec_edits
-from wavetank.programs.operators.status import complaints_of
+from wavetank.programs.operators.status import unhealthy_status_signals
 from wavetank.programs.operators.user_operations import custom_resources_of
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.fault_schedule import HISTORY
+from wavetank.programs.serve.fault_schedule import HISTORY_CATEGORY
 
 REJECTED = "operator_requests_eventually_succeed"
 LOST_CLAIM = "operator_never_deletes_claim_in_use"
 config_of = cache(case_config)
 
 
-def case(name, *manifests, **options):
+def hunt_for_case(name, *manifests, **options):
     return OperatorHunt(OperatorProgram(str(CASES / name)), config_of(*manifests, **options))
 
 
-def broken_after(hunt, *words):
-    return hunt.judged(scenario(hunt, *words), ()).tank.broken
+def violations_after(hunt, *words):
+    return hunt.judged(find_scenario(hunt, *words), ()).cluster.broken
 
 
 @pytest.mark.slow
@@ -61,47 +61,51 @@ def broken_after(hunt, *words):
         ),
     ],
 )
-def test_a_bug_that_needs_no_fault(name, operation, invariant, evidence):
-    hunt = case(name, "two_versions.yaml")
-    tank = hunt.judged(scenario(hunt, operation), ()).tank
-    assert tank.broken[0] == invariant and evidence in tank.evidence(invariant)[0]
+def test_bug_that_needs_no_fault_is_found(name, operation, invariant, evidence):
+    hunt = hunt_for_case(name, "two_versions.yaml")
+    cluster = hunt.judged(find_scenario(hunt, operation), ()).cluster
+    assert cluster.broken[0] == invariant and evidence in cluster.evidence(invariant)[0]
 
 
 @pytest.mark.slow
-def test_a_missing_rule_fails_the_edit_that_needs_it():
-    hunt = case("watches_no_children.py", "site.yaml", "rbac.yaml")
-    assert broken_after(hunt, "sets")[0] == REJECTED
+def test_missing_rbac_rule_fails_the_edit_that_needs_it():
+    hunt = hunt_for_case("watches_no_children.py", "site.yaml", "rbac.yaml")
+    assert violations_after(hunt, "sets")[0] == REJECTED
     assert [(each.resource, each.verb) for each in hunt.missing_rules] == [("configmaps", "patch")]
 
 
 @pytest.mark.slow
 def test_a_late_retry_is_correct():
-    outcome = after_creation(case("late_retry.py"), on_write("POST */configmaps", "unavailable"))
-    assert outcome.oddities and outcome.tank.broken == ()
+    outcome = run_creation_scenario(
+        hunt_for_case("late_retry.py"), write_fault("POST */configmaps", "unavailable")
+    )
+    assert outcome.faults and outcome.cluster.broken == ()
 
 
 @pytest.mark.slow
 def test_a_rejected_user_operation_is_named():
     with pytest.raises(BadInput, match=r'creates Site .* webhook "sites\.example\.com"'):
-        broken_after(case("ignores_edits.py", "site.yaml", "webhook.yaml"), "creates")
+        violations_after(hunt_for_case("ignores_edits.py", "site.yaml", "webhook.yaml"), "creates")
     config = config_of(str(EXAMPLES))
     user = read_script(CASES / "script-wrong-name.yaml", config)
     with pytest.raises(BadInput, match=r"Website default/hom .* HTTP 404"):
-        after_creation(OperatorHunt(case("ignores_edits.py").program, config, user=user))
+        run_creation_scenario(
+            OperatorHunt(hunt_for_case("ignores_edits.py").program, config, user=user)
+        )
 
 
 @pytest.mark.slow
 def test_jobs_passwords_retained_claims_and_tolerated_errors_are_correct(tmp_path):
     config = config_of("database.yaml", controllers="garbagecollector")
-    hunt = OperatorHunt(database(tmp_path, "sets_up"), config)
+    hunt = OperatorHunt(database_operator(tmp_path, "sets_up"), config)
     for words in ("spec.size", "spec.description", "deletes Site", "deletes Secret"):
-        assert broken_after(hunt, words) == ()
-        hunt.note_attempt(scenario(hunt, words), ())
+        assert violations_after(hunt, words) == ()
+        hunt.note_attempt(find_scenario(hunt, words), ())
     assert not (hunt.screening.doubts or hunt.undecided)
 
 
 @pytest.mark.slow
-def test_an_error_that_is_copied_into_the_status_does_not_excuse_endless_retries(tmp_path):
+def test_error_copied_into_status_does_not_excuse_endless_retries(tmp_path):
     source = """
     def reconcile(site):
         wanted = child(site, "home", immutable=True, data={"n": str(site["spec"]["replicas"])})
@@ -109,36 +113,36 @@ def test_an_error_that_is_copied_into_the_status_does_not_excuse_endless_retries
         set_status(site, phase=ask("PATCH", f"{MAPS}/home", wanted).get("reason", "Ready"))
     """
     hunt = hunt_for(tmp_path, source)
-    assert hunt.screening.is_usable(scenario(hunt, "replicas"), is_scenario=True)
-    assert broken_after(hunt, "replicas") == (REJECTED,)
+    assert hunt.screening.is_usable(find_scenario(hunt, "replicas"), is_scenario=True)
+    assert violations_after(hunt, "replicas") == (REJECTED,)
 
 
 @pytest.mark.slow
 def test_a_claim_in_use_is_deleted_after_a_crash():
-    hunt = case("deletes_live_claim.py", controllers="statefulset")
-    assert after_creation(hunt, on_write("POST */statefulsets", "killed")).tank.broken == (
-        LOST_CLAIM,
-    )
+    hunt = hunt_for_case("deletes_live_claim.py", controllers="statefulset")
+    assert run_creation_scenario(
+        hunt, write_fault("POST */statefulsets", "killed")
+    ).cluster.broken == (LOST_CLAIM,)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("option", "broken"), [("trusts_its_cache", (LOST_CLAIM,)), ("correct", ())]
 )
-def test_the_first_stale_read_is_aimed_at_an_undone_deletion(tmp_path, option, broken):
-    hunt = OperatorHunt(database(tmp_path, option), config_of(controllers="*"))
-    plan = scenario(hunt, "to 2", "to 1", "to 2")
+def test_first_stale_read_targets_an_undone_deletion(tmp_path, option, broken):
+    hunt = OperatorHunt(database_operator(tmp_path, option), config_of(controllers="*"))
+    plan = find_scenario(hunt, "to 2", "to 1", "to 2")
     hunt.note_attempt(plan, ())
-    fault = hunt._order.single_faults[plan.errands][0]
-    assert fault.sort == HISTORY and hunt.judged(plan, (fault,)).tank.broken == broken
+    fault = hunt._order.single_faults[plan.operations][0]
+    assert fault.sort == HISTORY_CATEGORY and hunt.judged(plan, (fault,)).cluster.broken == broken
 
 
 @pytest.mark.slow
 def test_volumes_of_the_default_class_expand(tmp_path):
-    hunt = OperatorHunt(database(tmp_path), config_of("database.yaml", controllers="*"))
-    tank = hunt.judged(scenario(hunt, "spec.storage"), ()).tank
-    (claim,) = tank.session.plane.stored_objects("PersistentVolumeClaim")
-    assert encode_object(claim)["status"]["capacity"] == {"storage": "2Gi"} and not tank.broken
+    hunt = OperatorHunt(database_operator(tmp_path), config_of("database.yaml", controllers="*"))
+    cluster = hunt.judged(find_scenario(hunt, "spec.storage"), ()).cluster
+    (claim,) = cluster.session.plane.stored_objects("PersistentVolumeClaim")
+    assert encode_object(claim)["status"]["capacity"] == {"storage": "2Gi"} and not cluster.broken
 
 
 def site_with(tmp_path, fields, spec):
@@ -149,7 +153,7 @@ def site_with(tmp_path, fields, spec):
     return custom_resources_of(config)[0], config.objects
 
 
-def test_edits_remove_entries_and_set_switches_but_leave_bootstrap_fields(tmp_path):
+def test_edits_remove_entries_and_toggle_flags_but_skip_bootstrap_fields(tmp_path):
     fields = (
         "tls: {type: boolean}",
         "initialSize: {type: integer}",
@@ -171,10 +175,10 @@ def test_edits_remove_entries_and_set_switches_but_leave_bootstrap_fields(tmp_pa
         ({"ReleaseFailed": True, "NoError": True}, ["ReleaseFailed=True"]),
     ],
 )
-def test_conditions_that_rule_out_a_pass(conditions, complaints):
+def test_unhealthy_conditions_prevent_a_pass(conditions, complaints):
     listed = [{"type": name, "status": str(value)} for name, value in conditions.items()]
     site = custom_resources_of(config_of())[0].with_status({"conditions": listed})
-    assert complaints_of(site) == complaints
+    assert unhealthy_status_signals(site) == complaints
 
 
 @pytest.mark.slow
@@ -188,8 +192,8 @@ def test_conditions_that_rule_out_a_pass(conditions, complaints):
 def test_the_main_block_runs_its_own_registry(name, library, write):
     if not all(map(find_spec, ("kopf", library))):
         pytest.skip(f"pip install kopf {library}")
-    outcome = after_creation(case(name))
-    assert outcome.entry_point == "the __main__ block" and write in str(outcome.tank.story)
+    outcome = run_creation_scenario(hunt_for_case(name))
+    assert outcome.entry_point == "the __main__ block" and write in str(outcome.cluster.story)
 
 
 @pytest.mark.slow
@@ -199,5 +203,5 @@ def test_a_hot_loop_ends_the_run_early(tmp_path):
         while True:
             set_status(site, phase=str(time.time()))
     """
-    tank = after_creation(hunt_for(tmp_path, source)).tank
-    assert tank.broken == ("operator_eventually_stops_writing",) and len(tank.writes) == 100
+    cluster = run_creation_scenario(hunt_for(tmp_path, source)).cluster
+    assert cluster.broken == ("operator_eventually_stops_writing",) and len(cluster.writes) == 100

@@ -4,10 +4,10 @@ import pytest
 
 from tests.programs.operators.support import (
     EXAMPLES,
-    after_creation,
     hunt_for,
-    operator_file,
-    story_of,
+    run_creation_scenario,
+    story_lines,
+    write_operator_file,
 )
 from wavetank.cli import main
 from wavetank.cli.operator import print_timeline
@@ -25,7 +25,7 @@ def retry_later(site):
 """
 
 
-def retrying(request):
+def retrying_operator_source(request):
     return f"""{KOPF_LIKE}
 def reconcile(site):
     if ask{request}["code"] == 404:
@@ -51,13 +51,15 @@ def run_hunt(operator, *options):
 )
 def test_retries_for_an_object_that_the_manifests_lack_are_no_violation(tmp_path, sent, name):
     with pytest.raises(BadInput, match=f"does not find {name}; add what it needs"):
-        after_creation(hunt_for(tmp_path, retrying(sent)))
+        run_creation_scenario(hunt_for(tmp_path, retrying_operator_source(sent)))
 
 
 @pytest.mark.slow
-def test_such_retries_are_a_violation_on_request(tmp_path):
-    hunt = hunt_for(tmp_path, retrying(("GET", "/api/v1/nodes/none")), invariants=[RESTS])
-    assert after_creation(hunt).tank.broken == (RESTS,)
+def test_retries_for_a_missing_object_are_a_violation_on_request(tmp_path):
+    hunt = hunt_for(
+        tmp_path, retrying_operator_source(("GET", "/api/v1/nodes/none")), invariants=[RESTS]
+    )
+    assert run_creation_scenario(hunt).cluster.broken == (RESTS,)
 
 
 @pytest.mark.slow
@@ -67,11 +69,11 @@ def reconcile(site):
     ask("GET", f"{{MAPS}}/optional")
     note(site, labels={{"seen": str(int(time.time()))}})
 """
-    assert after_creation(hunt_for(tmp_path, source)).tank.broken == (RESTS,)
+    assert run_creation_scenario(hunt_for(tmp_path, source)).cluster.broken == (RESTS,)
 
 
 @pytest.mark.slow
-def test_a_pass_names_what_never_existed(tmp_path, capsys, monkeypatch):
+def test_pass_lists_objects_that_were_never_found(tmp_path, capsys, monkeypatch):
     source = """
     def reconcile(site):
         ask("GET", f"{SECRETS}/optional")
@@ -79,22 +81,22 @@ def test_a_pass_names_what_never_existed(tmp_path, capsys, monkeypatch):
             ask("POST", MAPS, child(site, "own"))
     """
     monkeypatch.chdir(tmp_path)
-    assert run_hunt(operator_file(tmp_path, source).stem, "--steps", "1") == 0
+    assert run_hunt(write_operator_file(tmp_path, source).stem, "--steps", "1") == 0
     assert "did not find Secret default/optional; code" in capsys.readouterr().out
 
 
 @pytest.mark.slow
-def test_an_operator_that_only_keeps_books_does_not_pass(tmp_path, capsys):
+def test_operator_that_only_does_bookkeeping_does_not_pass(tmp_path, capsys):
     source = f"""{KOPF_LIKE}
 def reconcile(site):
     is_gone = "deletionTimestamp" in site["metadata"]
     note(site, finalizers=[] if is_gone else ["kopf.zalando.org/KopfFinalizerMarker"])
 """
-    assert run_hunt(operator_file(tmp_path, source), "--steps", "1") == 3
+    assert run_hunt(write_operator_file(tmp_path, source), "--steps", "1") == 3
     assert "there was nothing to compare" in capsys.readouterr().out
     hunt = hunt_for(tmp_path, source)
     outcome = hunt.run(OperatorPlan(0, hunt.user.lifecycle()), ())
-    assert any(line.endswith("the last finalizer is removed") for line in story_of(outcome))
+    assert any(line.endswith("the last finalizer is removed") for line in story_lines(outcome))
 
 
 @pytest.mark.slow
@@ -108,7 +110,7 @@ def test_output_is_shown_only_for_the_counterexample(tmp_path, capfd):
     given = tmp_path / "given.yaml"
     given.write_text("{apiVersion: v1, kind: Secret, metadata: {name: given}}")
     for options, count in (((), 0), (("--verbose",), 1)):
-        assert run_hunt(operator_file(tmp_path, source), str(given), *options) == 1
+        assert run_hunt(write_operator_file(tmp_path, source), str(given), *options) == 1
         assert "".join(capfd.readouterr()).count("starting up") == count
 
 

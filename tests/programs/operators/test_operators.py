@@ -15,13 +15,13 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.programs.operators.hunt import OperatorHunt, replay_with_operator
-from wavetank.programs.operators.plan import OperatorPlan, plan_of
+from wavetank.programs.operators.plan import OperatorPlan, plan_from_trace
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.runner import OperatorRun, run_operator
 from wavetank.programs.operators.sandbox.loading import load_operator
 from wavetank.programs.operators.user_operations import lifecycle_operations
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.fault_schedule import WRITES, FaultSchedule, InjectedFault
+from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, FaultSchedule, InjectedFault
 from wavetank.search.hunts.budget import Budget
 
 EXAMPLES = ROOT / "examples" / "operator"
@@ -52,19 +52,19 @@ async def main():
 """An operator without any library; a test adds ``look_after``."""
 
 
-def hunt(operator: Path | str, *without: str) -> OperatorHunt:
+def hunt_for_operator(operator: Path | str, *without: str) -> OperatorHunt:
     config = load_cluster_config([str(EXAMPLES)])
     return OperatorHunt(OperatorProgram(str(operator)), config, without)
 
 
-def plain(folder: Path, look_after: str) -> OperatorHunt:
+def hunt_for_plain_operator(folder: Path, look_after: str) -> OperatorHunt:
     """The hunt for an operator that does this with the metadata of each Website."""
     path = folder / "operator.py"
     path.write_text(PLAIN + "def look_after(site):\n    " + look_after)
-    return hunt(path)
+    return hunt_for_operator(path)
 
 
-def undisturbed(hunted: OperatorHunt, steps: int = 1) -> OperatorRun:
+def fault_free_run(hunted: OperatorHunt, steps: int = 1) -> OperatorRun:
     """A run in which a user takes the first steps, and nothing goes wrong."""
     return hunted.judged(OperatorPlan(0, lifecycle_operations(hunted.full)[:steps]), ())
 
@@ -73,86 +73,90 @@ MAKES_A_MAP = 'ask("POST", MAPS, {"metadata": {"name": site["name"]}})'
 
 
 @pytest.mark.slow
-def test_a_crash_between_two_writes_is_found_and_told_in_one_step() -> None:
+def test_crash_between_two_writes_is_found_and_reported_in_one_step() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    found = hunt(EXAMPLES / "forgetful.py", "unavailable").go(Budget(steps=8_000), 3).found
+    found = (
+        hunt_for_operator(EXAMPLES / "forgetful.py", "unavailable").go(Budget(steps=8_000), 3).found
+    )
     assert found is not None
     assert found.trace.evidence == (
         "Service default/home is missing, but exists in a fault-free run",
     )
-    assert [errand.words for errand in found.plan.errands] == ["creates Website default/home"]
-    assert [odd.what for odd in found.plan.oddities] == ["killed"]
+    assert [operation.words for operation in found.plan.operations] == [
+        "creates Website default/home"
+    ]
+    assert [odd.what for odd in found.plan.faults] == ["killed"]
 
     saved = load_trace(dump_trace(found.trace), "it")
     assert replay(saved).outcome == "same"
     again = replay_with_operator(
-        OperatorProgram(str(EXAMPLES / "forgetful.py")), saved, plan_of(saved, "it")
+        OperatorProgram(str(EXAMPLES / "forgetful.py")), saved, plan_from_trace(saved, "it")
     )
     assert (again.differs, again.evidence) == ("", found.trace.evidence)
     better = replay_with_operator(
-        OperatorProgram(str(EXAMPLES / "websites.py")), saved, plan_of(saved, "it")
+        OperatorProgram(str(EXAMPLES / "websites.py")), saved, plan_from_trace(saved, "it")
     )
     assert better.differs.startswith("request ")
 
 
 @pytest.mark.slow
-def test_all_runs_of_a_seed_are_one() -> None:
+def test_runs_with_the_same_seed_are_identical() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    hunted = hunt(EXAMPLES / "websites.py")
-    errands = lifecycle_operations(hunted.full)[:1]
+    hunted = hunt_for_operator(EXAMPLES / "websites.py")
+    operations = lifecycle_operations(hunted.full)[:1]
     runs = [
-        run_operator(hunted.program, hunted.config, errands, FaultSchedule(7)) for _ in range(5)
+        run_operator(hunted.program, hunted.config, operations, FaultSchedule(7)) for _ in range(5)
     ]
-    assert runs[0].oddities
+    assert runs[0].faults
     assert len({run.digest for run in runs}) == 1
-    assert len({tuple(run.tank.session.run.actions) for run in runs}) == 1
+    assert len({tuple(run.cluster.session.run.actions) for run in runs}) == 1
 
 
 @pytest.mark.slow
-def test_the_right_operator_survives_what_the_other_does_not() -> None:
+def test_fixed_operator_survives_the_fault_that_breaks_the_buggy_one() -> None:
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    hunted = hunt(EXAMPLES / "websites.py")
+    hunted = hunt_for_operator(EXAMPLES / "websites.py")
     where = "POST /apis/apps/v1/namespaces/default/deployments"
-    killed = InjectedFault(WRITES, where, 1, "killed", 60)
+    killed = InjectedFault(WRITE_CATEGORY, where, 1, "killed", 60)
     outcome = hunted.judged(OperatorPlan(0, lifecycle_operations(hunted.full)[:1]), (killed,))
-    assert outcome.oddities == (killed,)
-    assert outcome.tank.broken == ()
+    assert outcome.faults == (killed,)
+    assert outcome.cluster.broken == ()
 
 
 @pytest.mark.slow
-def test_what_is_left_behind_is_told(tmp_path: Path) -> None:
-    hunted = plain(tmp_path, MAKES_A_MAP)
-    assert undisturbed(hunted).tank.broken == ()
-    left = undisturbed(hunted, steps=3)  # created, changed, deleted
-    assert left.tank.broken == ("operator_leaves_no_orphaned_objects",)
+def test_orphaned_objects_are_reported(tmp_path: Path) -> None:
+    hunted = hunt_for_plain_operator(tmp_path, MAKES_A_MAP)
+    assert fault_free_run(hunted).cluster.broken == ()
+    left = fault_free_run(hunted, steps=3)  # created, changed, deleted
+    assert left.cluster.broken == ("operator_leaves_no_orphaned_objects",)
 
 
 @pytest.mark.slow
-def test_an_operator_that_never_rests_is_told(tmp_path: Path) -> None:
+def test_operator_that_never_stops_writing_is_reported(tmp_path: Path) -> None:
     one_more = 'site["name"] + str(int(time.time()))'
-    hunted = plain(tmp_path, MAKES_A_MAP.replace('site["name"]', one_more))
-    assert "operator_eventually_stops_writing" in undisturbed(hunted).tank.broken
+    hunted = hunt_for_plain_operator(tmp_path, MAKES_A_MAP.replace('site["name"]', one_more))
+    assert "operator_eventually_stops_writing" in fault_free_run(hunted).cluster.broken
 
 
 @pytest.mark.slow
-def test_an_operator_that_deletes_what_others_made_is_told(tmp_path: Path) -> None:
-    hunted = plain(tmp_path, f'{MAKES_A_MAP}; ask("DELETE", "/api/v1/nodes/n1")')
-    assert "operator_deletes_only_owned_objects" in undisturbed(hunted).tank.broken
+def test_operator_that_deletes_unowned_objects_is_reported(tmp_path: Path) -> None:
+    hunted = hunt_for_plain_operator(tmp_path, f'{MAKES_A_MAP}; ask("DELETE", "/api/v1/nodes/n1")')
+    assert "operator_deletes_only_owned_objects" in fault_free_run(hunted).cluster.broken
 
 
 @pytest.mark.slow
-def test_an_operator_that_is_not_the_same_each_time_is_told(tmp_path: Path) -> None:
+def test_nondeterministic_operator_is_reported(tmp_path: Path) -> None:
     real = MAKES_A_MAP.replace('"name"]}', '"name"], "labels": {"t": str(time.perf_counter_ns())}}')
-    hunted = plain(tmp_path, real).go(Budget(steps=1), 0)
+    hunted = hunt_for_plain_operator(tmp_path, real).go(Budget(steps=1), 0)
     assert "not deterministic at request " in hunted.differs
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(
-    ("text", "told"),
+    ("text", "expected"),
     [
         ("x = 1", "not an operator"),
         ("import nothing_of_that_name", "cannot be imported"),
@@ -160,13 +164,15 @@ def test_an_operator_that_is_not_the_same_each_time_is_told(tmp_path: Path) -> N
         ("import asyncio\nasync def main():\n    await asyncio.sleep(1e9)", "made no API writes"),
     ],
 )
-def test_what_is_no_operator_is_bad_input(tmp_path: Path, text: str, told: str) -> None:
+def test_file_that_is_not_an_operator_is_bad_input(
+    tmp_path: Path, text: str, expected: str
+) -> None:
     (tmp_path / "operator.py").write_text(text)
-    with pytest.raises(BadInput, match=told):
-        hunt(tmp_path / "operator.py").go(Budget(steps=1), 0)
+    with pytest.raises(BadInput, match=expected):
+        hunt_for_operator(tmp_path / "operator.py").go(Budget(steps=1), 0)
 
 
-def test_a_kopf_with_another_registry_gets_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_kopf_with_an_unknown_registry_gets_a_warning(monkeypatch: pytest.MonkeyPatch) -> None:
     kopf = pytest.importorskip("kopf", reason="pip install kopf")
     classes = type(kopf.OperatorRegistry()._watching).__mro__
     monkeypatch.delattr(
@@ -177,7 +183,7 @@ def test_a_kopf_with_another_registry_gets_a_warning(monkeypatch: pytest.MonkeyP
         load_operator("kopf", None)
 
 
-def test_an_operator_needs_something_to_look_after() -> None:
+def test_operator_hunt_needs_a_custom_resource() -> None:
     with pytest.raises(BadInput, match="at least one resource of that kind"):
         OperatorHunt(OperatorProgram(str(EXAMPLES / "websites.py")), load_cluster_config([]))
 
@@ -201,7 +207,7 @@ for oddities in ((), (lagging,)):
 
 
 @pytest.mark.slow
-def test_who_counts_from_a_cache_that_lags_restarts_two_members_at_once() -> None:
+def test_stale_cache_makes_an_operator_restart_two_members_at_once() -> None:
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
-    told = subprocess.check_output([sys.executable, "-c", QUORUM], cwd=EXAMPLES, text=True)
-    assert told.splitlines() == ["()", "('one_member_restarts_at_a_time',)"]
+    reported = subprocess.check_output([sys.executable, "-c", QUORUM], cwd=EXAMPLES, text=True)
+    assert reported.splitlines() == ["()", "('one_member_restarts_at_a_time',)"]

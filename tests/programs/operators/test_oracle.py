@@ -9,14 +9,14 @@ from tests.programs.operators.support import (
     MAPS,
     SECRETS,
     SITES,
-    after_creation,
     hunt_for,
-    on_write,
-    story_of,
+    run_creation_scenario,
+    story_lines,
+    write_fault,
 )
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.invariants.served.final_state import describe_final_differences, generalize
+from wavetank.invariants.served.final_state import describe_final_differences, widen_expectation
 from wavetank.programs.operators.plan import OperatorPlan
 
 SAME_END = "operator_converges_to_fault_free_state"
@@ -36,8 +36,10 @@ def test_a_wrong_phase_is_reported_but_times_and_counters_are_not(tmp_path):
                 retries=int(not is_new),
             )
     """
-    tank = after_creation(hunt_for(tmp_path, source), on_write(f"POST {MAPS}", "killed")).tank
-    assert tank.evidence(SAME_END) == (
+    cluster = run_creation_scenario(
+        hunt_for(tmp_path, source), write_fault(f"POST {MAPS}", "killed")
+    ).cluster
+    assert cluster.evidence(SAME_END) == (
         "Website default/home: status.phase is 'Pending' instead of 'Running'",
     )
 
@@ -53,10 +55,10 @@ def test_random_names_and_passwords_are_accepted_but_a_duplicate_is_not(tmp_path
             set_status(site, secret=name)
     """
     hunt = hunt_for(tmp_path, source)
-    assert after_creation(hunt, on_write(f"POST {MAPS}", "killed")).tank.broken == ()
-    (evidence,) = after_creation(hunt, on_write(f"POST {SECRETS}", "killed")).tank.evidence(
-        SAME_END
-    )
+    assert run_creation_scenario(hunt, write_fault(f"POST {MAPS}", "killed")).cluster.broken == ()
+    (evidence,) = run_creation_scenario(
+        hunt, write_fault(f"POST {SECRETS}", "killed")
+    ).cluster.evidence(SAME_END)
     assert evidence.startswith("Secret default/login-") and "exists, but does not" in evidence
 
 
@@ -68,8 +70,10 @@ def test_a_wrong_secret_is_reported_without_its_value(tmp_path):
         value = "first-password" if is_new else "other-password"
         ask("POST", SECRETS, child(site, "login", stringData={"password": value}))
     """
-    tank = after_creation(hunt_for(tmp_path, source), on_write(f"POST {MAPS}", "killed")).tank
-    trace = tank.trace(SAME_END)
+    cluster = run_creation_scenario(
+        hunt_for(tmp_path, source), write_fault(f"POST {MAPS}", "killed")
+    ).cluster
+    trace = cluster.trace(SAME_END)
     assert trace.evidence == ("Secret default/login: data.password differs from a fault-free run",)
     text = dump_trace(trace)
     assert "first-password" not in text and b64encode(b"first-password").decode() not in text
@@ -90,7 +94,7 @@ def test_objects_with_random_names_are_paired_by_content():
             [f"Pod a/w-{s}", {"size": n, "id": s}] for n, s in zip(sizes, suffixes, strict=True)
         ]
 
-    expected = generalize(
+    expected = widen_expectation(
         workers(1, 2, suffixes=("x1", "y2")), workers(2, 1, suffixes=("x3", "z4"))
     )
     assert not list(describe_final_differences(expected, workers(2, 1, suffixes=("a", "b"))))
@@ -105,12 +109,12 @@ def test_a_timer_that_updates_the_status_has_converged(tmp_path):
     def reconcile(site):
         set_status(site, checks=site.get("status", {}).get("checks", 0) + 1)
     """
-    killed = on_write(f"PATCH {SITES}/home/status", "killed", 60)
-    assert after_creation(hunt_for(tmp_path, source), killed).tank.broken == ()
+    killed = write_fault(f"PATCH {SITES}/home/status", "killed", 60)
+    assert run_creation_scenario(hunt_for(tmp_path, source), killed).cluster.broken == ()
 
 
 @pytest.mark.slow
-def test_the_user_outwaits_a_deletion_that_a_fault_delays(tmp_path):
+def test_user_waits_for_a_deletion_delayed_by_a_fault(tmp_path):
     source = """
     def main():
         while True:
@@ -122,10 +126,12 @@ def test_the_user_outwaits_a_deletion_that_a_fault_delays(tmp_path):
     """
     hunt = hunt_for(tmp_path, source)
     create, _, delete, _ = hunt.user.lifecycle()
-    lagging = on_write(f"PATCH {SITES}/home", "elsewhere", 600)
+    lagging = write_fault(f"PATCH {SITES}/home", "elsewhere", 600)
     outcome = hunt.judged(OperatorPlan(0, (create, delete, create)), (lagging,))
-    assert "a user creates Website default/home and gets HTTP 409, and retries" in story_of(outcome)
-    assert outcome.tank.broken == ()
+    assert "a user creates Website default/home and gets HTTP 409, and retries" in story_lines(
+        outcome
+    )
+    assert outcome.cluster.broken == ()
 
 
 @pytest.mark.slow
@@ -136,8 +142,8 @@ def test_a_conflict_is_a_real_write_that_only_a_precondition_notices(tmp_path):
             ask("PUT", SITES + "/home", {**site, "spec": {"replicas": 2, "seen": True}})
             ask("PATCH", SITES + "/home", {"metadata": {"labels": {"seen": "yes"}}})
     """
-    conflicts = [on_write(f"{verb} {SITES}/home", "conflict") for verb in ("PUT", "PATCH")]
-    story = story_of(after_creation(hunt_for(tmp_path, source), *conflicts))
+    conflicts = [write_fault(f"{verb} {SITES}/home", "conflict") for verb in ("PUT", "PATCH")]
+    story = story_lines(run_creation_scenario(hunt_for(tmp_path, source), *conflicts))
     assert [line for line in story if line.startswith("the operator")] == [
         "the operator updates Website default/home and gets HTTP 409",
         'the operator patches Website default/home: metadata.labels.seen = "yes"',
@@ -168,13 +174,13 @@ def test_a_status_without_its_subresource_raises_the_generation(tmp_path):
         ask("PATCH", SITES + "/home", {"status": {"phase": "Done"}})
         ask("PATCH", SITES + "/home", {"data": "outside the spec"})
     """
-    tank = after_creation(hunt_for(tmp_path, source, manifests)).tank
-    assert tank.session.plane.objects("Website.example.com")[0].metadata.generation == 3
-    assert tank.broken == ()
+    cluster = run_creation_scenario(hunt_for(tmp_path, source, manifests)).cluster
+    assert cluster.session.plane.objects("Website.example.com")[0].metadata.generation == 3
+    assert cluster.broken == ()
 
 
 @pytest.mark.slow
-def test_its_own_configuration_is_no_leak_and_its_pods_are_its_own(tmp_path):
+def test_operators_own_config_and_pods_are_not_violations(tmp_path):
     source = """
     PODS, labels = "/api/v1/namespaces/default/pods", {"app": "web"}
     ask("POST", MAPS, {"metadata": {"name": "operator-settings"}})
@@ -190,5 +196,5 @@ def test_its_own_configuration_is_no_leak_and_its_pods_are_its_own(tmp_path):
     hunt = hunt_for(tmp_path, source)
     create, _, delete, _ = hunt.user.lifecycle()
     outcome = hunt.judged(OperatorPlan(0, (create, delete)), ())
-    assert any(line.startswith("the operator deletes Pod") for line in story_of(outcome))
-    assert outcome.tank.broken == ()
+    assert any(line.startswith("the operator deletes Pod") for line in story_lines(outcome))
+    assert outcome.cluster.broken == ()

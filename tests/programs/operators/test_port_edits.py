@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.programs.operators.support import CASES, case_config, scenario
-from wavetank.programs.operators.cluster import UP_TO_DATE
+from tests.programs.operators.support import CASES, case_config, find_scenario
+from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.hunt import OperatorHunt
 from wavetank.programs.operators.program import OperatorProgram
 
@@ -26,9 +26,11 @@ def main():
 @pytest.mark.slow
 @pytest.mark.parametrize(
     ("followed", "selected", "is_violation"),
-    [("size", None, False), ("size", [UP_TO_DATE], True), ("port", None, True)],
+    [("size", None, False), ("size", [UP_TO_DATE_INVARIANT], True), ("port", None, True)],
 )
-def test_an_ignored_edit_of_a_port(tmp_path, followed, selected, is_violation):
+def test_ignored_port_edit_is_a_violation_if_partly_applied_or_selected(
+    tmp_path, followed, selected, is_violation
+):
     site = (CASES / "site.yaml").read_text().replace("{size: 1}", "{size: 1, port: 80}")
     site = site.replace("size: {type", f"port: {{type: integer}}\n{' ' * 16}size: {{type")
     (tmp_path / "site.yaml").write_text(site)
@@ -38,7 +40,7 @@ def test_an_ignored_edit_of_a_port(tmp_path, followed, selected, is_violation):
         case_config(tmp_path / "site.yaml"),
     )
     hunt = OperatorHunt(program, config, invariants=selected)
-    plan = scenario(hunt, "sets spec.port")
-    assert hunt.oracle.fault_free(plan).tank.broken == (UP_TO_DATE,)
+    plan = find_scenario(hunt, "sets spec.port")
+    assert hunt.oracle.fault_free(plan).cluster.broken == (UP_TO_DATE_INVARIANT,)
     assert hunt.screening.is_usable(plan, is_scenario=True) == is_violation
     assert any("ignores" in each for each in hunt.screening.untested.values()) != is_violation

@@ -7,7 +7,13 @@ from textwrap import dedent
 
 import pytest
 
-from tests.programs.operators.support import MAPS, after_creation, hunt_for, on_write, story_of
+from tests.programs.operators.support import (
+    MAPS,
+    hunt_for,
+    run_creation_scenario,
+    story_lines,
+    write_fault,
+)
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.search.hunts.budget import Budget
@@ -19,8 +25,8 @@ def reconcile(site):
 """
 
 
-def result_of(outcome):
-    return outcome.tank.session.plane.objects("Website.example.com")[0].status["result"]
+def status_result(outcome):
+    return outcome.cluster.session.plane.objects("Website.example.com")[0].status["result"]
 
 
 @pytest.fixture
@@ -69,16 +75,16 @@ def probe():
 
 
 @pytest.mark.slow
-def test_no_real_socket_is_reached_and_the_report_says_so(tmp_path, listener):
+def test_real_socket_is_blocked_and_reported(tmp_path, listener):
     address = listener.getsockname()
     has_seccomp = sys.platform == "linux" and os.uname().machine in ("x86_64", "aarch64")
     source = f"ADDRESS, HAS_SECCOMP = {address}, {has_seccomp}\n{ATTEMPTS}{PUBLISH}"
-    outcome = after_creation(hunt_for(tmp_path, source))
-    assert [name for name, each in result_of(outcome).items() if each != "blocked"] == []
+    outcome = run_creation_scenario(hunt_for(tmp_path, source))
+    assert [name for name, each in status_result(outcome).items() if each != "blocked"] == []
     with pytest.raises(BlockingIOError):
         listener.accept()
-    told = f"the operator tries to connect to 127.0.0.1:{address[1]}, which is blocked"
-    assert told in story_of(outcome)
+    reported = f"the operator tries to connect to 127.0.0.1:{address[1]}, which is blocked"
+    assert reported in story_lines(outcome)
 
 
 @pytest.mark.slow
@@ -94,7 +100,7 @@ def test_an_operator_that_waits_for_a_blocked_connection_is_undecided(tmp_path, 
     assert (result.found, result.undecided, len(result.refused)) == (None, 1, 1)
 
 
-def test_time_stands_still_while_a_thread_works_and_passes_while_it_sleeps(tmp_path):
+def test_simulated_time_advances_only_while_threads_sleep(tmp_path):
     source = """
 import hashlib, queue
 
@@ -110,7 +116,7 @@ def probe():
     threading.Thread(target=work).start()
     return [round(1000 * done.get(timeout=60)) for _ in range(2)]
 """
-    assert result_of(after_creation(hunt_for(tmp_path, source + PUBLISH))) == (0, 36_000)
+    assert status_result(run_creation_scenario(hunt_for(tmp_path, source + PUBLISH))) == (0, 36_000)
 
 
 @pytest.mark.slow
@@ -125,9 +131,13 @@ def test_a_restart_is_a_new_process_that_shows_nothing_of_wavetank(tmp_path):
     def reconcile(site):
         ask("POST", MAPS, child(site, "settings"))
     """
-    outcome = after_creation(hunt_for(tmp_path, source), on_write(f"POST {MAPS}", "killed"))
-    assert (len(outcome.oddities), outcome.ended, outcome.tank.broken) == (1, (), ())
-    assert "the operator creates ConfigMap default/settings and gets HTTP 409" in story_of(outcome)
+    outcome = run_creation_scenario(
+        hunt_for(tmp_path, source), write_fault(f"POST {MAPS}", "killed")
+    )
+    assert (len(outcome.faults), outcome.ended, outcome.cluster.broken) == (1, (), ())
+    assert "the operator creates ConfigMap default/settings and gets HTTP 409" in story_lines(
+        outcome
+    )
 
 
 @pytest.mark.slow
@@ -144,8 +154,8 @@ def test_a_script_that_serves_metrics_and_expects_to_be_in_a_pod_runs(tmp_path):
         threading.Thread(target=server.serve_forever, daemon=True).start()
         main()
     """
-    outcome = after_creation(hunt_for(tmp_path, source))
-    assert (result_of(outcome), outcome.tank.refused) == ("default", {})
+    outcome = run_creation_scenario(hunt_for(tmp_path, source))
+    assert (status_result(outcome), outcome.cluster.refused) == ("default", {})
 
 
 @pytest.mark.slow
@@ -167,11 +177,14 @@ def probe():
     return [tuned.MODE, tuned.PID == os.getppid()]
 """
     hunt = hunt_for(tmp_path, source + PUBLISH)
-    assert result_of(after_creation(hunt)) == ("fast", False)
-    assert result_of(after_creation(hunt, on_write("no request", "lost"))) == ("fast", True)
+    assert status_result(run_creation_scenario(hunt)) == ("fast", False)
+    assert status_result(run_creation_scenario(hunt, write_fault("no request", "lost"))) == (
+        "fast",
+        True,
+    )
 
 
-def _load(tmp_path, source):
+def _run_program(tmp_path, source):
     """Return the outcome of a run of this whole program."""
     hunt = hunt_for(tmp_path, "")
     (tmp_path / "my_operator.py").write_text(dedent(source))
@@ -195,7 +208,7 @@ def test_a_stray_kopf_handler_does_not_replace_a_program(tmp_path, registry, ent
     if __name__ == "__main__":
         time.sleep(9999)
     """
-    assert entry_point in _load(tmp_path, source).entry_point
+    assert entry_point in _run_program(tmp_path, source).entry_point
 
 
 @pytest.mark.slow
@@ -211,11 +224,11 @@ def test_uvloop_and_select_run_on_simulated_time(tmp_path, monkeypatch):
         time.sleep(9999)
     began = time.monotonic()
     """
-    assert _load(tmp_path, source).output == ("100",)
+    assert _run_program(tmp_path, source).output == ("100",)
 
 
 @pytest.mark.slow
 def test_an_operator_that_blocks_outside_the_scheduler_is_reported(tmp_path, monkeypatch):
     monkeypatch.setattr("wavetank.programs.operators.fork_server.MAX_BLOCKED_S", 0.2)
     with pytest.raises(BadInput, match=r"is blocked at \S*my_operator\.py:3 in a call that is not"):
-        _load(tmp_path, "import os\ndef main():\n    os.read(os.pipe()[0], 1)")
+        _run_program(tmp_path, "import os\ndef main():\n    os.read(os.pipe()[0], 1)")

@@ -10,10 +10,10 @@ import pytest
 from tests.programs.operators.support import (
     EXAMPLES,
     MAPS,
-    after_creation,
     hunt_for,
-    on_write,
-    operator_file,
+    run_creation_scenario,
+    write_fault,
+    write_operator_file,
 )
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
@@ -23,20 +23,24 @@ from wavetank.programs.operators.script import read_script
 from wavetank.programs.operators.spec_edits import spec_edits
 from wavetank.programs.operators.user_operations import GeneratedUser
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.fault_schedule import WRITES, enumerate_single_faults
+from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, enumerate_single_faults
 from wavetank.programs.serve.session import Session
 from wavetank.search.hunts.budget import Budget
 
 
-def test_every_creation_is_rejected_killed_and_lost_before_a_frequent_patch():
-    counts = {(WRITES, "PATCH /a"): 14, (WRITES, "POST /b"): 1, (WRITES, "POST /c"): 1}
+def test_creations_get_every_fault_before_a_frequent_patch_does():
+    counts = {
+        (WRITE_CATEGORY, "PATCH /a"): 14,
+        (WRITE_CATEGORY, "POST /b"): 1,
+        (WRITE_CATEGORY, "POST /c"): 1,
+    }
     faults = [(each.where, each.what) for each in islice(enumerate_single_faults(counts), 7)]
     kinds = ("unavailable", "killed", "lost")
     assert faults[:6] == [(where, what) for what in kinds for where in ("POST /b", "POST /c")]
     assert faults[6][0] == "PATCH /a"
 
 
-def test_no_leader_is_lost_where_etcd_has_none(tmp_path):
+def test_leader_loss_fault_is_off_without_an_etcd_leader(tmp_path):
     assert "leader" in hunt_for(tmp_path, "").without
 
 
@@ -74,7 +78,7 @@ def reconcile(site):
 def test_a_script_with_two_findings_and_one_selected_invariant(tmp_path, capsys):
     script = tmp_path / "script.yaml"
     script.write_text("- create: Website/home\n- delete: Website/default/home\n")
-    operator = str(operator_file(tmp_path, TWO_BUGS))
+    operator = str(write_operator_file(tmp_path, TWO_BUGS))
 
     def findings(*options):
         arguments = ["--script", str(script), "--no-save", "--steps", "3000", "--format", "json"]
@@ -99,7 +103,7 @@ def test_a_script_creates_whole_objects_and_patches_those_of_the_operator(tmp_pa
     user = read_script(script, load_cluster_config([str(EXAMPLES)]))
     source = "def reconcile(site):\n    ask('POST', MAPS, child(site, 'settings'))"
     outcome = hunt_for(tmp_path, source, user=user).judged(OperatorPlan(0, user.operations), ())
-    plane = outcome.tank.session.plane
+    plane = outcome.cluster.session.plane
     assert plane.object("Namespace", "shop") is not None
     assert dict(plane.object("ConfigMap", "default/settings").data) == {"a": "b"}
 
@@ -133,11 +137,11 @@ def test_damage_that_a_slow_resync_repairs_is_no_finding(tmp_path):
             ask("POST", MAPS, child(site, "settings"))
     """
     hunt = hunt_for(tmp_path, source)
-    assert after_creation(hunt, on_write(f"POST {MAPS}", "unavailable", 0)).tank.broken
+    assert run_creation_scenario(hunt, write_fault(f"POST {MAPS}", "unavailable", 0)).cluster.broken
     assert hunt.go(Budget(steps=hunt.steps + 1), 0).found is None  # ends after that same fault
 
 
-def test_a_resource_that_another_names_comes_first_and_is_not_deleted_at_random(tmp_path):
+def test_referenced_resource_is_created_first_and_not_randomly_deleted(tmp_path):
     head = "---\napiVersion: example.com/v1\nkind: Website\n"
     (tmp_path / "sites.yaml").write_text(
         f"{head}metadata: {{name: a}}\nspec: {{mirrors: z}}\n{head}metadata: {{name: z}}\n"

@@ -4,7 +4,13 @@ from base64 import b64encode
 
 import pytest
 
-from tests.programs.operators.support import EXAMPLES, MAPS, after_creation, hunt_for, on_write
+from tests.programs.operators.support import (
+    EXAMPLES,
+    MAPS,
+    hunt_for,
+    run_creation_scenario,
+    write_fault,
+)
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 
@@ -45,13 +51,13 @@ ACTS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("act", ACTS)
-def test_an_operator_that(tmp_path, act):
+def test_operator_trace_hides_secrets_and_replays_with_same_evidence(tmp_path, act):
     given = tmp_path / "given.yaml"
     given.write_text("{apiVersion: v1, kind: Secret, metadata: {name: given}}")
     hunt = hunt_for(tmp_path, OPERATOR + ACTS[act], EXAMPLES, given)
-    outcome = after_creation(hunt, on_write(f"POST {MAPS}", "killed"))
+    outcome = run_creation_scenario(hunt, write_fault(f"POST {MAPS}", "killed"))
     assert not outcome.ended
-    trace = outcome.tank.trace(SAME_END)
+    trace = outcome.cluster.trace(SAME_END)
     assert len(trace.evidence) == 1 + ("wrong" in act)
     text = dump_trace(trace)
     assert [each for each in (VALUE, b64encode(VALUE.encode()).decode()) if each in text] == []
@@ -66,6 +72,6 @@ def test_an_operator_is_issued_no_token(tmp_path):
             path = "/api/v1/namespaces/default/serviceaccounts/default/token"
             set_status(site, code=ask("POST", path, {"spec": {}})["code"])
     """
-    tank = after_creation(hunt_for(tmp_path, source)).tank
-    assert tank.session.plane.objects("Website.example.com")[0].status["code"] == 501
-    assert list(tank.refused) == ["use the subresource token"]
+    cluster = run_creation_scenario(hunt_for(tmp_path, source)).cluster
+    assert cluster.session.plane.objects("Website.example.com")[0].status["code"] == 501
+    assert list(cluster.refused) == ["use the subresource token"]

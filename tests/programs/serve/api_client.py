@@ -4,7 +4,7 @@ import json
 
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.clients import Call
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.session import Session
 
 _GROUPS = {
@@ -41,7 +41,7 @@ def workload_spec(**pod_fields):
 
 class Client:
     def __init__(self, config=None, session_class=Session):
-        self.session = session_class(config or empty_cluster())
+        self.session = session_class(config or empty_cluster_config())
         self.session.settle()
 
     def send(self, method, resource, body=None, namespace="default", type="merge-patch+json"):

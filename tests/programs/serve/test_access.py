@@ -7,7 +7,7 @@ from wavetank.core.traces.trace_file import dump_trace, read_trace
 from wavetank.model.api.rbac import User, service_account_user
 from wavetank.model.apiserver import rbac
 from wavetank.model.apiserver.admission import pod_security
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, WatchStream, handle_request
 from wavetank.programs.serve.session import Session
 
@@ -22,8 +22,8 @@ def send(session, method, path, body=None, user=None, **headers):
     return handle_request(session, IncomingRequest(method, path, headers, content, user))
 
 
-def with_viewer():
-    session = Session(empty_cluster())
+def session_with_viewer():
+    session = Session(empty_cluster_config())
     binding = {
         "metadata": {"name": "view"},
         "roleRef": {"kind": "ClusterRole", "name": "view"},
@@ -34,15 +34,15 @@ def with_viewer():
     return session
 
 
-def restricted():
-    session, labels = Session(empty_cluster()), {pod_security.ENFORCE_LABEL: "restricted"}
+def restricted_session():
+    session, labels = Session(empty_cluster_config()), {pod_security.ENFORCE_LABEL: "restricted"}
     patch, merge = {"metadata": {"labels": labels}}, "application/merge-patch+json"
     send(session, "PATCH", "/api/v1/namespaces/default", patch, content_type=merge)
     return session
 
 
 def test_an_authenticated_user_is_authorized_and_replayed(tmp_path):
-    session = with_viewer()
+    session = session_with_viewer()
     assert isinstance(send(session, "GET", f"{PODS}?watch=true", user=ROBOT), WatchStream)
     assert send(session, "GET", "/api/v1/secrets?watch=true", user=ROBOT).code == 403
     assert send(session, "POST", PODS, POD, ROBOT).code == 403
@@ -54,7 +54,7 @@ def test_an_authenticated_user_is_authorized_and_replayed(tmp_path):
 
 
 def test_impersonation_needs_a_permission():
-    session = with_viewer()
+    session = session_with_viewer()
     as_root = {"impersonate_user": "root", "impersonate_group": "system:masters"}
     assert b"cannot impersonate" in send(session, "GET", PODS, user=ROBOT, **as_root).content
     assert send(session, "GET", PODS, user=User("a", ("system:masters",)), **as_root).code == 200
@@ -62,9 +62,11 @@ def test_impersonation_needs_a_permission():
 
 
 def test_the_invariant_notices_an_authorizer_that_ignores_verbs(monkeypatch):
-    allows = rbac.allows
-    monkeypatch.setattr(rbac, "allows", lambda rule, what: allows(rule, what._replace(verb="get")))
-    session = with_viewer()
+    allows = rbac.rule_allows
+    monkeypatch.setattr(
+        rbac, "rule_allows", lambda rule, what: allows(rule, what._replace(verb="get"))
+    )
+    session = session_with_viewer()
     assert send(session, "POST", PODS, POD, ROBOT).code == 201
     assert [each.trace.invariant for each in session.broken] == [
         "rbac_allows_only_requests_granted_by_role"
@@ -72,15 +74,15 @@ def test_the_invariant_notices_an_authorizer_that_ignores_verbs(monkeypatch):
 
 
 def test_the_invariant_notices_a_level_that_is_not_enforced(monkeypatch):
-    monkeypatch.setattr(pod_security.Standard, "violations", lambda *arguments: ())
-    session = restricted()
+    monkeypatch.setattr(pod_security.LevelVersion, "violations", lambda *arguments: ())
+    session = restricted_session()
     assert send(session, "POST", PODS, POD).code == 201
     (broken,) = session.broken
     assert broken.trace.invariant == "pod_security_level_is_enforced"
 
 
 def test_a_controller_gets_no_pod_past_pod_security():
-    session = restricted()
+    session = restricted_session()
     context = {"securityContext": {"seLinuxOptions": {"type": "\u20ac\r\nX: y"}}}
     template = {"metadata": {"labels": {"app": "a"}}, "spec": POD["spec"] | context}
     spec = {"selector": {"matchLabels": {"app": "a"}}, "template": template}
@@ -96,7 +98,7 @@ def test_a_controller_gets_no_pod_past_pod_security():
 
 
 def test_webhooks_are_called_for_bindings_and_evictions():
-    session = Session(empty_cluster())
+    session = Session(empty_cluster_config())
     rule = {"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"]}
     hook = {
         "name": "a.example.com",
@@ -120,7 +122,7 @@ def test_webhooks_are_called_for_bindings_and_evictions():
 
 
 def test_a_write_that_creates_an_object_needs_create():
-    session = Session(empty_cluster())
+    session = Session(empty_cluster_config())
     rbac_path = "/apis/rbac.authorization.k8s.io/v1/namespaces/default"
     rules = [
         {"apiGroups": ["*"], "resources": ["*"], "verbs": ["update", "patch"]},

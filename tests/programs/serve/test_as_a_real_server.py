@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from wavetank.model.api.quantity import canonical
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.model.api.quantity import canonical_quantity
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import (
     IncomingRequest,
     ServerResponse,
@@ -33,7 +33,7 @@ spec:
 """
 
 
-def applied(session: Session, text: str, target: str = WEB) -> tuple[int, Any]:
+def apply_yaml(session: Session, text: str, target: str = WEB) -> tuple[int, Any]:
     headers = {"content-type": "application/apply-patch+yaml"}
     answer = handle_request(session, IncomingRequest("PATCH", target, headers, text.encode()))
     assert isinstance(answer, ServerResponse)
@@ -42,17 +42,17 @@ def applied(session: Session, text: str, target: str = WEB) -> tuple[int, Any]:
 
 @pytest.fixture
 def session() -> Session:
-    return Session(empty_cluster())
+    return Session(empty_cluster_config())
 
 
 def test_the_same_yaml_applied_later_writes_nothing(session: Session) -> None:
-    _, made = applied(session, MANIFEST)
+    _, made = apply_yaml(session, MANIFEST)
     assert first_match(made, ".spec.template.spec.containers[0].resources") == {
         "limits": {"cpu": "500m"}
     }
     session.pass_time(5)
     before = session.plane.store.revision
-    assert applied(session, MANIFEST)[0] == 200
+    assert apply_yaml(session, MANIFEST)[0] == 200
     assert session.plane.store.revision == before
     assert not session.broken
 
@@ -60,17 +60,17 @@ def test_the_same_yaml_applied_later_writes_nothing(session: Session) -> None:
 @pytest.mark.parametrize(
     "text", ["a: [", "a: .nan", "[" * 100_000, "a: &a [*a]", "# nothing"], ids=len
 )
-def test_what_is_no_yaml_of_an_object_is_refused(session: Session, text: str) -> None:
-    assert applied(session, text)[1]["reason"] == "BadRequest"
+def test_yaml_that_is_not_an_object_is_refused(session: Session, text: str) -> None:
+    assert apply_yaml(session, text)[1]["reason"] == "BadRequest"
 
 
-def test_a_billion_replicas_are_refused_and_not_made(session: Session) -> None:
-    code, status = applied(session, MANIFEST.replace("replicas: 1", "replicas: 1000000000"))
+def test_billion_replicas_are_refused(session: Session) -> None:
+    code, status = apply_yaml(session, MANIFEST.replace("replicas: 1", "replicas: 1000000000"))
     assert code == 403
     assert "at most 2000" in status["message"]
 
 
-def test_a_watch_is_opened_at_its_old_address(session: Session) -> None:
+def test_watch_works_at_the_legacy_watch_path(session: Session) -> None:
     assert isinstance(
         handle_request(session, IncomingRequest("GET", "/api/v1/watch/pods")), WatchStream
     )
@@ -79,7 +79,7 @@ def test_a_watch_is_opened_at_its_old_address(session: Session) -> None:
     )
 
 
-def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Session) -> None:
+def test_custom_resources_are_selected_by_their_selectable_fields(session: Session) -> None:
     definition = """
     apiVersion: apiextensions.k8s.io/v1
     kind: CustomResourceDefinition
@@ -90,10 +90,10 @@ def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Ses
          schema: {openAPIV3Schema: {type: object, properties: {flag: {type: string}}}}}]}
     """
     definitions = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
-    applied(session, definition, f"{definitions}/ships.sea.example?fieldManager=me")
+    apply_yaml(session, definition, f"{definitions}/ships.sea.example?fieldManager=me")
     for flag in ("de", "nl"):
         ship = f"apiVersion: sea.example/v1\nkind: Ship\nmetadata: {{name: {flag}}}\nflag: {flag}"
-        applied(session, ship, f"/apis/sea.example/v1/ships/{flag}?fieldManager=me")
+        apply_yaml(session, ship, f"/apis/sea.example/v1/ships/{flag}?fieldManager=me")
     found = handle_request(
         session, IncomingRequest("GET", "/apis/sea.example/v1/ships?fieldSelector=flag=nl")
     )
@@ -102,15 +102,15 @@ def test_custom_resources_are_selected_by_the_fields_that_are_named(session: Ses
 
 
 def test_a_printer_column_finds_a_condition_by_its_type() -> None:
-    told = {"a.b": [{"type": "Old", "status": "False"}, {"type": "Ready", "status": "True"}]}
-    assert first_match(told, r'.a\.b[?(@.type=="Ready")].status') == "True"
-    assert first_match(told, "['a.b'][-1].type") == "Ready"
-    assert first_match(told, r".a\.b[7].type") is None
+    reported = {"a.b": [{"type": "Old", "status": "False"}, {"type": "Ready", "status": "True"}]}
+    assert first_match(reported, r'.a\.b[?(@.type=="Ready")].status') == "True"
+    assert first_match(reported, "['a.b'][-1].type") == "Ready"
+    assert first_match(reported, r".a\.b[7].type") is None
 
 
 def test_quantities_are_written_with_a_whole_number() -> None:
     said = [0.5, "1000m", "1.5Gi", "1024Mi", 1000, "0.5Ki", "12e6", "0Gi", "many"]
-    assert [*map(canonical, said)] == [
+    assert [*map(canonical_quantity, said)] == [
         "500m",
         "1",
         "1536Mi",

@@ -12,7 +12,7 @@ from wavetank.programs.serve import Cluster
 PODS = "/api/v1/namespaces/default/pods"
 
 
-def sent(cluster: Cluster, data: bytes) -> bytes:
+def send_raw_bytes(cluster: Cluster, data: bytes) -> bytes:
     """What the server says to these bytes, until it closes the connection or has nothing more."""
     host, _, port = cluster.url.removeprefix("http://").partition(":")
     with socket.create_connection((host, int(port)), timeout=HANG_SECONDS) as connection:
@@ -24,12 +24,12 @@ def sent(cluster: Cluster, data: bytes) -> bytes:
     return b"".join(parts)
 
 
-def asked(
+def send_request(
     cluster: Cluster, method: str, path: str, body: bytes = b"", kind: str = "application/json"
 ) -> tuple[int, Any]:
     """Code and data of the answer to one request."""
     head = f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Type: {kind}\r\n"
-    said = sent(cluster, f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
+    said = send_raw_bytes(cluster, f"{head}Content-Length: {len(body)}\r\n\r\n".encode() + body)
     top, _, content = said.partition(b"\r\n\r\n")
     return int(top.split()[1]), json.loads(content)
 
@@ -49,10 +49,10 @@ def asked(
         ("DELETE", f"{PODS}/nobody", 404, "NotFound"),
     ],
 )
-def test_what_makes_no_sense_is_refused_with_a_reason(
+def test_invalid_request_is_refused_with_a_reason(
     cluster: Cluster, method: str, path: str, code: int, reason: str
 ) -> None:
-    found, status = asked(cluster, method, path)
+    found, status = send_request(cluster, method, path)
     assert (found, status["kind"], status["reason"]) == (code, "Status", reason)
 
 
@@ -77,27 +77,29 @@ def test_what_makes_no_sense_is_refused_with_a_reason(
     ids=lambda body: repr(body[:30]),
 )
 def test_a_body_that_is_no_object_is_refused(cluster: Cluster, body: bytes) -> None:
-    code, status = asked(cluster, "POST", PODS, body)
+    code, status = send_request(cluster, "POST", PODS, body)
     assert 400 <= code < 500, status
     assert status["kind"] == "Status" and status["reason"]
 
 
-def test_half_a_letter_is_read_as_an_unknown_one(cluster: Cluster) -> None:
+def test_lone_surrogate_becomes_the_replacement_character(cluster: Cluster) -> None:
     head = b'{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "odd"}, "data": '
     body = head + rb'{"a": "\ud800 \ud83d\ude00"}}'
-    code, made = asked(cluster, "POST", "/api/v1/namespaces/default/configmaps", body)
+    code, made = send_request(cluster, "POST", "/api/v1/namespaces/default/configmaps", body)
     assert code == 201, made
     assert made["data"] == {"a": "\ufffd \U0001f600"}
 
 
-def test_a_body_that_is_too_long_is_refused_before_it_is_there(cluster: Cluster) -> None:
-    code, status = asked(cluster, "POST", PODS, b" " * (3 * 1024**2 + 1))
+def test_oversized_body_is_refused_before_it_is_read(cluster: Cluster) -> None:
+    code, status = send_request(cluster, "POST", PODS, b" " * (3 * 1024**2 + 1))
     assert (code, status["reason"]) == (413, "RequestEntityTooLarge")
 
 
-def test_protobuf_that_is_damaged_or_unknown_says_what_to_send_instead(cluster: Cluster) -> None:
+def test_malformed_or_unknown_protobuf_gets_415_suggesting_json(cluster: Cluster) -> None:
     for body in (b"", b"k8s\0", b"k8s\0\x0a\xff", b"k8s\0" + b"\xff" * 30):
-        code, status = asked(cluster, "POST", PODS, body, "application/vnd.kubernetes.protobuf")
+        code, status = send_request(
+            cluster, "POST", PODS, body, "application/vnd.kubernetes.protobuf"
+        )
         assert code == 415 and "application/json" in status["message"], status
 
 
@@ -112,20 +114,20 @@ def test_protobuf_that_is_damaged_or_unknown_says_what_to_send_instead(cluster: 
     ],
     ids=["tls", "version", "nonsense", "long", "length"],
 )
-def test_what_is_no_http_gets_a_status_and_the_connection_ends(
+def test_non_http_input_gets_a_status_and_the_connection_closes(
     cluster: Cluster, data: bytes
 ) -> None:
-    said = sent(cluster, data)
+    said = send_raw_bytes(cluster, data)
     assert said.startswith(b"HTTP/1.1 4") and b'"kind":"Status"' in said, said[:200]
 
 
-def test_a_request_that_breaks_off_ends_the_connection(cluster: Cluster) -> None:
-    sent(cluster, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nab")
-    sent(cluster, b"GET / HT")
-    assert asked(cluster, "GET", "/version")[0] == 200
+def test_truncated_request_closes_the_connection(cluster: Cluster) -> None:
+    send_raw_bytes(cluster, b"POST / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 10\r\n\r\nab")
+    send_raw_bytes(cluster, b"GET / HT")
+    assert send_request(cluster, "GET", "/version")[0] == 200
 
 
-def test_a_watch_whose_client_has_left_is_over(cluster: Cluster) -> None:
-    sent(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
+def test_watch_ends_when_its_client_disconnects(cluster: Cluster) -> None:
+    send_raw_bytes(cluster, f"GET {PODS}?watch=1 HTTP/1.1\r\nHost: localhost\r\n\r\n".encode())
     cluster.settle()
     assert cluster.watches == ()

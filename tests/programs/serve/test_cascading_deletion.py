@@ -7,15 +7,15 @@ from typing import Any
 
 import pytest
 
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.traces.replay import replay
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.apiserver.atomic_runner import handle
+from wavetank.model.apiserver.atomic_runner import handle_atomically
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.requests import Delete
 from wavetank.model.cluster.clients import Call
-from wavetank.model.controllers.deployment import DEPLOYMENT
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.model.controllers.deployment import DEPLOYMENT_CONTROLLER
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.session import Session
 
 CONFIGS = "/api/v1/namespaces/default/configmaps"
@@ -25,7 +25,7 @@ class Client:
     """Somebody who makes and deletes ConfigMaps; after each request everybody works."""
 
     def __init__(self) -> None:
-        self.session = Session(empty_cluster())
+        self.session = Session(empty_cluster_config())
         self.session.settle()
 
     def ask(self, method: str, path: str, body: Any = None) -> Any:
@@ -65,14 +65,14 @@ def client() -> Client:
     return Client()
 
 
-def test_what_is_owned_goes_after_its_owner_and_so_does_what_that_owns(client: Client) -> None:
+def test_owner_deletion_cascades_transitively(client: Client) -> None:
     owner = client.make("a")
     client.make("c", client.make("b", owner))
     client.delete("a")
     assert client.there == []
 
 
-def test_an_object_stays_as_long_as_one_of_its_owners(client: Client) -> None:
+def test_dependent_stays_while_any_owner_exists(client: Client) -> None:
     first, second = client.make("a"), client.make("b")
     client.make("c", first, second)
     client.delete("a")
@@ -83,12 +83,12 @@ def test_an_object_stays_as_long_as_one_of_its_owners(client: Client) -> None:
     assert client.there == []
 
 
-def test_an_owner_that_never_was_is_gone(client: Client) -> None:
+def test_dependent_of_a_nonexistent_owner_is_collected(client: Client) -> None:
     client.make("a", {"metadata": {"name": "b", "uid": "no such uid"}})
     assert client.there == []
 
 
-def test_an_owner_whose_kind_nobody_knows_holds(client: Client) -> None:
+def test_dependent_of_an_unknown_owner_kind_is_not_collected(client: Client) -> None:
     unknown = {"apiVersion": "example.com/v1", "kind": "Website", "name": "w", "uid": "u"}
     client.ask("POST", CONFIGS, {"metadata": {"name": "a", "ownerReferences": [unknown]}})
     assert client.there == ["a"]
@@ -101,7 +101,7 @@ def test_orphans_stay_and_have_no_owner(client: Client) -> None:
     assert client.session.plane.object("ConfigMap", "default/b").metadata.owner_references == ()
 
 
-def test_in_the_foreground_an_owner_waits_for_what_blocks_it(client: Client) -> None:
+def test_foreground_deletion_waits_for_blocking_dependents(client: Client) -> None:
     owner = client.make("a")
     client.make("b", owner, finalizers=["example.com/held"])
     client.make("c", owner, blocks=False, finalizers=["example.com/held"])
@@ -111,7 +111,7 @@ def test_in_the_foreground_an_owner_waits_for_what_blocks_it(client: Client) -> 
     assert client.there == ["c"]
 
 
-def test_two_that_own_each_other_do_not_wait_for_ever(client: Client) -> None:
+def test_ownership_cycle_does_not_block_deletion(client: Client) -> None:
     first = client.make("a")
     second = client.make("b", first)
     reference = {"apiVersion": "v1", "kind": "ConfigMap", "name": "b", "blockOwnerDeletion": True}
@@ -121,14 +121,14 @@ def test_two_that_own_each_other_do_not_wait_for_ever(client: Client) -> None:
     assert client.there == []
 
 
-def test_a_namespace_goes_when_it_is_empty(client: Client) -> None:
+def test_terminating_namespace_is_removed_once_empty(client: Client) -> None:
     client.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "x"}})
     held = {"metadata": {"name": "a", "finalizers": ["example.com/held"]}}
     client.ask("POST", "/api/v1/namespaces/x/configmaps", held)
     client.ask("DELETE", "/api/v1/namespaces/x")
     namespace = client.session.plane.object("Namespace", "x")
-    told = [(each.type, each.message) for each in namespace.status.conditions]
-    assert ("NamespaceFinalizersRemaining", "left: example.com/held in 1") in told
+    reported = [(each.type, each.message) for each in namespace.status.conditions]
+    assert ("NamespaceFinalizersRemaining", "left: example.com/held in 1") in reported
     free = {"metadata": {"finalizers": None}}
     client.ask("PATCH", "/api/v1/namespaces/x/configmaps/a", free)
     client.session.pass_time(10)
@@ -140,19 +140,19 @@ def test_a_namespace_goes_when_it_is_empty(client: Client) -> None:
 def test_a_controller_deletes_a_namespace_as_a_client_does(client: Client) -> None:
     client.ask("POST", "/api/v1/namespaces", {"metadata": {"name": "x"}})
     plane = client.session.plane
-    store, _, answer = handle(plane.store, plane.mint, Delete("Namespace", "x"), 9)
+    store, _, answer = handle_atomically(plane.store, plane.mint, Delete("Namespace", "x"), 9)
     assert answer.obj.phase == "Terminating"
     assert store.get("/registry/namespaces/x") is not None
 
 
-def test_what_does_not_come_true_in_the_end_is_told_as_that(monkeypatch) -> None:
+def test_unmet_liveness_invariant_is_reported_and_replays(monkeypatch) -> None:
     ignore_events = (lambda view, event: ()).__code__
-    monkeypatch.setattr(DEPLOYMENT.keys, "__code__", ignore_events)
+    monkeypatch.setattr(DEPLOYMENT_CONTROLLER.keys, "__code__", ignore_events)
     monkeypatch.setattr(
         "wavetank.programs.serve.session.invariants_for",
-        lambda layer: [invariant_named(layer, "deployment_rollout_completes")],
+        lambda model: [lookup_invariant(model, "deployment_rollout_completes")],
     )
-    session = Session(empty_cluster())
+    session = Session(empty_cluster_config())
     labels = {"app": "web"}
     spec = {
         "selector": {"matchLabels": labels},

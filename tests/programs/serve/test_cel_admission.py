@@ -86,7 +86,7 @@ def client():
     client.assert_no_violation()
 
 
-def enforce(client, resource, validation, binding=None, **policy):
+def create_bound_policy(client, resource, validation, binding=None, **policy):
     rule = {"apiGroups": ["*"], "apiVersions": ["*"], "operations": ["CREATE", "UPDATE"]}
     policy["matchConstraints"] = {"resourceRules": [rule | {"resources": [resource]}]}
     client.create("validatingadmissionpolicies", "p", spec=policy | {"validations": [validation]})
@@ -99,7 +99,7 @@ def deploy(client, name, replicas):
 
 
 def test_a_policy_denies_with_its_parameters_and_variables(client):
-    enforce(
+    create_bound_policy(
         client,
         "deployments",
         {
@@ -121,7 +121,7 @@ def test_a_policy_denies_with_its_parameters_and_variables(client):
 
 
 def test_a_policy_applies_to_the_pods_of_controllers(client):
-    enforce(client, "pods", {"expression": "'team' in object.metadata.labels"})
+    create_bound_policy(client, "pods", {"expression": "'team' in object.metadata.labels"})
     assert deploy(client, "web", 1).ok and client.names("pods") == []
     conditions = client.get("deployments/web")["status"]["conditions"]
     assert any("failed expression" in each["message"] for each in conditions)
@@ -137,12 +137,14 @@ def test_a_policy_applies_to_the_pods_of_controllers(client):
     ],
 )
 def test_actions_selectors_and_failure_policies(client, expression, binding, policy, code, warns):
-    enforce(client, "secrets", {"expression": expression}, binding, **policy)
+    create_bound_policy(client, "secrets", {"expression": expression}, binding, **policy)
     response = client.post("secrets", "s")
     assert (response.code, "Warning" in response.headers) == (code, warns)
 
 
 def test_an_expression_that_is_not_evaluated_is_reported(client):
-    enforce(client, "secrets", {"expression": "authorizer.path('/x').check('get').allowed()"})
+    create_bound_policy(
+        client, "secrets", {"expression": "authorizer.path('/x').check('get').allowed()"}
+    )
     assert client.post("secrets", "s").ok
     assert "authorizer" in client.session.notices[0]

@@ -9,8 +9,8 @@ from tests.programs.serve.clients import (
     kopf,
     kubectl,
     lightkube,
+    operations_table,
     python,
-    table,
 )
 from wavetank.programs.serve import Cluster
 
@@ -20,9 +20,13 @@ PAGE = ROOT / "docs" / "serve.md"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("does", OPERATIONS.values(), ids=map(": ".join, OPERATIONS))
-def test_a_client_does_what_it_does_elsewhere(does: Operation, cluster: Cluster) -> None:
+def test_client_operation_works_against_the_served_cluster(
+    does: Operation, cluster: Cluster
+) -> None:
     does(cluster)
 
 
-def test_the_table_in_the_documentation_is_what_is_tested() -> None:
-    assert table() in PAGE.read_text(encoding="utf-8"), "python -m tests.programs.serve.clients"
+def test_documented_client_table_matches_the_tests() -> None:
+    assert operations_table() in PAGE.read_text(encoding="utf-8"), (
+        "python -m tests.programs.serve.clients"
+    )

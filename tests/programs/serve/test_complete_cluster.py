@@ -9,15 +9,15 @@ import pytest
 from attrs import evolve
 
 from tests.clock import HANG_SECONDS
-from tests.core.support.real_programs import program
+from tests.core.support.real_programs import require_program
 from tests.programs.serve.api_client import Client, path_of, pod_spec, workload_spec
 from wavetank.core.runs.run import state_digests
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
-from wavetank.programs.serve.cluster import empty_cluster, load_cluster_config, serving
-from wavetank.programs.serve.recorded_session import requests_of
+from wavetank.programs.serve.cluster import empty_cluster_config, load_cluster_config, serving
+from wavetank.programs.serve.recorded_session import client_requests_in
 from wavetank.programs.serve.replicated import ReplicatedSession
 
 CLAIM = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
@@ -30,7 +30,7 @@ def client():
     client.assert_no_violation()
 
 
-def using(claim):
+def pod_spec_with_claim(claim):
     return pod_spec(volumes=[{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
 
 
@@ -59,13 +59,13 @@ def test_default_roles_are_stored_when_first_requested(client):
     assert rule in client.get("clusterroles/view")["rules"]
     assert client.names("priorityclasses") == ["system-cluster-critical", "system-node-critical"]
     assert len(client.names("rolebindings", "kube-system")) > 3
-    assert {each.client for each in requests_of(client.session.run.actions)} == {"test"}
+    assert {each.client for each in client_requests_in(client.session.run.actions)} == {"test"}
 
 
 def test_a_pod_waits_for_its_claim_and_events_say_why(client):
     client.create("persistentvolumeclaims", "typo", spec=CLAIM | {"storageClassName": "typo"})
-    client.create("pods", "unbound", spec=using("typo"))
-    client.create("pods", "missing", spec=using("later"))
+    client.create("pods", "unbound", spec=pod_spec_with_claim("typo"))
+    client.create("pods", "missing", spec=pod_spec_with_claim("later"))
     assert client.phase("pods/unbound") == client.phase("pods/missing") == "Pending"
     assert "unbound immediate" in client.events("unbound")["FailedScheduling"]
     assert '"later" not found' in client.events("missing")["FailedScheduling"]
@@ -76,7 +76,7 @@ def test_a_pod_waits_for_its_claim_and_events_say_why(client):
 
 
 @pytest.mark.slow
-def test_an_ephemeral_volume_gets_a_claim_that_goes_with_its_pod(client):
+def test_ephemeral_volume_claim_is_deleted_with_its_pod(client):
     for name, spec in (("good", CLAIM), ("bad", CLAIM | {"storageClassName": "typo"})):
         volume = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": {"spec": spec}}}
         client.create("pods", name, spec=pod_spec(volumes=[volume]))
@@ -89,8 +89,8 @@ def test_an_ephemeral_volume_gets_a_claim_that_goes_with_its_pod(client):
 @pytest.mark.slow
 def test_pods_that_wait_for_a_volume_on_their_node_are_no_violation(client):
     client.create("persistentvolumeclaims", "data", spec=CLAIM)
-    client.create("pods", "holder", spec=using("data") | {"nodeName": "n1"})
-    spec = using("data") | {"nodeName": "n2", "restartPolicy": "Never"}
+    client.create("pods", "holder", spec=pod_spec_with_claim("data") | {"nodeName": "n1"})
+    spec = pod_spec_with_claim("data") | {"nodeName": "n2", "restartPolicy": "Never"}
     client.create("jobs", "second", spec={"template": {"spec": spec}})
     template = {"spec": CLAIM | {"storageClassName": "typo"}}
     volume = {"name": "tmp", "ephemeral": {"volumeClaimTemplate": template}}
@@ -124,7 +124,7 @@ def test_zones_the_cordon_taint_and_the_budget_condition(client):
         assert condition["reason"] == reason
 
 
-def test_a_budget_whose_workload_is_gone_allows_nothing(client):
+def test_pdb_whose_workload_is_gone_allows_no_disruptions(client):
     client.create("statefulsets", "web", spec=workload_spec())
     budget = {"maxUnavailable": 1, "selector": {"matchLabels": {"app": "web"}}}
     client.create("poddisruptionbudgets", "web", spec=budget)
@@ -135,7 +135,7 @@ def test_a_budget_whose_workload_is_gone_allows_nothing(client):
 
 
 def test_a_controller_that_was_idle_sees_the_pods_that_it_missed():
-    client = Client(evolve(empty_cluster(), watch_window=4))
+    client = Client(evolve(empty_cluster_config(), watch_window=4))
     for name in "abc":
         client.create("pods", name, metadata={"labels": {"app": "web"}}, spec=pod_spec())
     budget = {"minAvailable": 1, "selector": {"matchLabels": {"app": "web"}}}
@@ -173,7 +173,7 @@ def test_a_pod_needs_its_service_account_and_gets_its_token(client):
 
 
 @pytest.mark.parametrize(("gates", "kept"), [("", None), ("MaxUnavailableStatefulSet=true", 2)])
-def test_feature_gates_decide_which_fields_are_kept(tmp_path, gates, kept):
+def test_feature_gates_decide_which_fields_are_stored(tmp_path, gates, kept):
     spec = workload_spec() | {"updateStrategy": {"rollingUpdate": {"maxUnavailable": 2}}}
     head = {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": "loaded"}}
     (tmp_path / "set.json").write_text(json.dumps(head | {"spec": spec | {"replicas": 0}}))
@@ -215,7 +215,7 @@ def test_the_indexes_of_a_success_policy_are_validated(indexes, code):
     assert shrunk.code == (422 if code == 201 else 404)
 
 
-def test_what_is_not_enforced_is_reported_once(client):
+def test_unenforced_feature_is_reported_once(client):
     first, second = (client.create("networkpolicies", name, spec={}) for name in "ab")
     assert "NetworkPolicy is stored but not enforced" in first.headers["Warning"]
     assert "Warning" not in second.headers and len(client.session.notices) == 1
@@ -227,13 +227,13 @@ def test_events_reach_an_open_watch_and_replay(client):
     reasons = {each.object["reason"] for each in client.session.deliver(watch)}
     assert reasons >= {"ScalingReplicaSet", "SuccessfulCreate", "Scheduled", "Started"}
     trace = load_trace(dump_trace(client.session.trace()), "session.json")
-    digests = state_digests(client.session.run.layer, trace.config, trace.actions)
+    digests = state_digests(client.session.run.model, trace.config, trace.actions)
     assert digests[-1] == digest(client.session.plane)
 
 
 def test_events_and_default_roles_are_written_through_a_replicated_etcd():
     client = Client(session_class=ReplicatedSession)
-    client.create("pods", "lost", spec=using("missing"))
+    client.create("pods", "lost", spec=pod_spec_with_claim("missing"))
     assert "FailedScheduling" in client.events("lost")
     assert client.get("clusterroles/view")["rules"] and not client.session.broken
 
@@ -263,7 +263,7 @@ def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch)
     for name in ("JOB_VISIBLE_S", "MAX_JOB_HOLD_S"):
         monkeypatch.setattr(f"wavetank.programs.serve.server.{name}", HANG_SECONDS)
     chart = Path(__file__).with_name("charts") / "hooked"
-    command = [program("helm"), "install", "it", chart, "--wait", "--timeout=5m"]
+    command = [require_program("helm"), "install", "it", chart, "--wait", "--timeout=5m"]
     homes = {f"HELM_{each}_HOME": str(tmp_path) for each in ("CACHE", "CONFIG", "DATA")}
     with serving() as cluster:
         environment = os.environ | homes | cluster.environment
@@ -272,7 +272,7 @@ def test_helm_installs_a_chart_whose_hook_expires_at_once(tmp_path, monkeypatch)
         assert len(cluster.notices) == 2 and not cluster.broken
 
 
-def test_a_finished_job_is_kept_while_jobs_are_held(client):
+def test_finished_job_is_retained_while_jobs_are_held(client):
     client.session.hold_jobs()
     template = {"spec": pod_spec(restartPolicy="Never")}
     client.create("jobs", "brief", spec={"ttlSecondsAfterFinished": 0, "template": template})

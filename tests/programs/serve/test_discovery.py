@@ -22,7 +22,9 @@ METHODS = {
 }
 
 
-def asked(version: str, resource: str, verb: str, *, namespaced: bool) -> HttpRequest:
+def request_for_missing_object(
+    version: str, resource: str, verb: str, *, namespaced: bool
+) -> HttpRequest:
     """A request for something that is not there."""
     name, _, subresource = resource.partition("/")
     path = f"/api{'s' if '/' in version else ''}/{version}"
@@ -45,7 +47,9 @@ def test_each_verb_of_each_resource_is_served(version: str) -> None:
         if each.get("group", "").startswith("auth"):  # tokens are not the model's; see test_tls
             continue
         for verb in each["verbs"]:
-            request = asked(version, each["name"], verb, namespaced=each["namespaced"])
+            request = request_for_missing_object(
+                version, each["name"], verb, namespaced=each["namespaced"]
+            )
             if verb == "watch":
                 assert not isinstance(server.watch(request), HttpResponse)
                 continue

@@ -13,9 +13,9 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
-from wavetank.programs.serve.cluster import empty_cluster, with_faults
+from wavetank.programs.serve.cluster import empty_cluster_config, with_unlimited_faults
 from wavetank.programs.serve.faults import FaultInjector, FaultOptions, parse_fault
-from wavetank.programs.serve.recorded_session import divergences_by_client, requests_of
+from wavetank.programs.serve.recorded_session import client_requests_in, divergences_by_client
 from wavetank.programs.serve.replicated import ReplicatedSession
 from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
 
@@ -28,7 +28,9 @@ class Client:
     def __init__(self, *faults: str, seed: int | None = None, is_replicated: bool = False) -> None:
         kind = ReplicatedSession if is_replicated else Session
         self.session = kind(
-            with_faults(empty_cluster(), 0 if is_replicated else len(SPARE_SERVER_LAGS))
+            with_unlimited_faults(
+                empty_cluster_config(), 0 if is_replicated else len(SPARE_SERVER_LAGS)
+            )
         )
         fate = FaultOptions(seed, tuple(map(parse_fault, faults))).fate(is_replicated=is_replicated)
         assert fate is not None
@@ -57,7 +59,7 @@ class Client:
 
 
 @pytest.mark.slow
-def test_the_same_seed_has_the_same_requests_fail() -> None:
+def test_same_seed_fails_the_same_requests() -> None:
     def codes(seed: int) -> list[int]:
         client = Client(seed=seed)
         return [client.write(f"note-{number}") for number in range(30)]
@@ -66,13 +68,13 @@ def test_the_same_seed_has_the_same_requests_fail() -> None:
     assert {201, 503} <= {*codes(1), *codes(2), *codes(3)}
 
 
-def test_the_second_such_request_fails_and_no_other() -> None:
+def test_fault_hits_only_the_second_matching_request() -> None:
     client = Client("lost@2:POST */configmaps")
     assert [client.write(name) for name in ("a", "b", "c")] == [201, 504, 201]
     assert client.read() == ["a", "b", "c"]
 
 
-def test_a_stale_list_is_that_of_an_api_server_that_is_behind() -> None:
+def test_stale_list_comes_from_a_lagging_api_server() -> None:
     client = Client("stale@2")
     client.write("a")
     client.session.pass_time(SPARE_SERVER_LAGS[0])
@@ -82,7 +84,7 @@ def test_a_stale_list_is_that_of_an_api_server_that_is_behind() -> None:
     assert client.read("?resourceVersion=0") == ["a", "b"]
 
 
-def test_events_are_late_then_doubled_and_then_the_watch_breaks() -> None:
+def test_watch_events_are_delayed_duplicated_then_dropped() -> None:
     client = Client("late:*/configmaps", "doubled@2", "dropped@3")
     watch = client.watch()
     client.write("a")
@@ -98,7 +100,7 @@ def test_events_are_late_then_doubled_and_then_the_watch_breaks() -> None:
 
 
 @pytest.mark.parametrize("what", ["node", "collector", "server"])
-def test_what_is_lost_behind_the_api_comes_back(what: str) -> None:
+def test_object_lost_behind_the_api_is_restored(what: str) -> None:
     client = Client(what)
     client.watch()
     before = client.session.plane
@@ -113,7 +115,7 @@ def test_what_is_lost_behind_the_api_comes_back(what: str) -> None:
     assert not client.session.broken
 
 
-def test_what_went_wrong_is_in_the_trace_and_a_client_that_does_otherwise_is_told() -> None:
+def test_faults_are_traced_and_a_nondeterministic_client_is_reported() -> None:
     client = Client("lost:POST", "stale:GET")
     client.write("a")
     client.read("?resourceVersion=0")
@@ -123,29 +125,31 @@ def test_what_went_wrong_is_in_the_trace_and_a_client_that_does_otherwise_is_tol
     other = Client("lost:POST")
     other.write("a")
     other.write("b")
-    told = tuple(
-        divergences_by_client(requests_of(trace.actions), requests_of(other.session.run.actions))
+    reported = tuple(
+        divergences_by_client(
+            client_requests_in(trace.actions), client_requests_in(other.session.run.actions)
+        )
     )
-    assert told == (
+    assert reported == (
         f"somebody is not deterministic: request 2 is POST {NOTES}, "
         f"but the recording has GET {NOTES}?resourceVersion=0",
     )
 
 
 @pytest.mark.parametrize(
-    ("text", "told"),
+    ("text", "expected"),
     [
         ("conflct", "did you mean 'conflict'"),
         ("lost@0", "a positive integer"),
         ("", "choose from: "),
     ],
 )
-def test_a_fault_that_there_is_not_is_told(text: str, told: str) -> None:
-    with pytest.raises(BadInput, match=told):
+def test_unknown_fault_is_bad_input(text: str, expected: str) -> None:
+    with pytest.raises(BadInput, match=expected):
         parse_fault(text)
 
 
-def test_who_asks_while_etcd_loses_its_leader_cannot_tell_whether_a_write_took_effect() -> None:
+def test_write_outcome_is_unknown_during_etcd_leader_loss() -> None:
     client = Client("leader@1:POST", "leader@2:POST", "leader:GET", is_replicated=True)
     refusal = client.ask("POST", NOTES, {"metadata": {"name": "gone"}})
     assert refusal.code == 500
@@ -157,7 +161,7 @@ def test_who_asks_while_etcd_loses_its_leader_cannot_tell_whether_a_write_took_e
     assert not client.session.broken
 
 
-def test_no_leader_can_be_lost_where_etcd_is_one_store() -> None:
+def test_leader_fault_needs_replicated_etcd() -> None:
     with pytest.raises(BadInput, match="add --model full"):
         Client("leader")
 

@@ -4,7 +4,7 @@ import textwrap
 
 import pytest
 
-from tests.apart import pytest_apart
+from tests.apart import run_pytest_in_fork
 
 pytest_plugins = ["pytester"]
 
@@ -56,12 +56,12 @@ WRITES = """
 def test_each_test_has_a_cluster_of_its_own(pytester: pytest.Pytester) -> None:
     node = pytester.makefile(".yaml", node=textwrap.dedent(NODE))
     pytester.makepyfile(TEST.replace("NODE", str(node)))
-    pytest_apart(pytester.path).assert_outcomes(passed=2)
+    run_pytest_in_fork(pytester.path).assert_outcomes(passed=2)
 
 
 def test_a_broken_invariant_fails_the_test_and_leaves_a_trace(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(rules=OWN)
     pytester.makepyfile(test_it=WRITES)
-    ran = pytest_apart(pytester.path, "--tank-invariants", "rules.py", "test_it.py")
+    ran = run_pytest_in_fork(pytester.path, "--tank-invariants", "rules.py", "test_it.py")
     ran.stdout.fnmatch_lines(["*nobody_writes_notes is violated: there is note*", "*saved: *.json"])
     assert ran.ret == 1

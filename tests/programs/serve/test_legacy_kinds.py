@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from typing import Any
 
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 from wavetank.programs.serve.session import Session
 
@@ -14,8 +14,8 @@ TEMPLATE = {"metadata": {"labels": WEB}, "spec": {"containers": [{"name": "c", "
 TABLE = "application/json;as=Table;v=v1;g=meta.k8s.io"
 
 
-def test_the_endpoints_of_a_service_follow_the_pods_of_a_replication_controller() -> None:
-    session = Session(empty_cluster())
+def test_endpoints_follow_the_pods_of_a_replication_controller() -> None:
+    session = Session(empty_cluster_config())
 
     def ask(method: str, path: str, spec: Any = None, accept: str = "*/*") -> Any:
         body = json.dumps({"metadata": {"name": "web"}, "spec": spec}).encode() if spec else b""

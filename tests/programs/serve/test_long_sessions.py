@@ -3,8 +3,8 @@
 import pytest
 
 from tests.programs.serve.api_client import Client
-from tests.programs.serve.test_webhooks import MAPS, note, replayed
-from tests.programs.serve.webhook_server import ask
+from tests.programs.serve.test_webhooks import MAPS, config_map_body, replayed_state
+from tests.programs.serve.webhook_server import send_request
 from wavetank import always
 from wavetank.core.traces.replay import replay
 from wavetank.programs.serve import action_log, on_demand, serving, session
@@ -16,16 +16,16 @@ def test_early_actions_leave_memory_but_stay_in_traces(monkeypatch, tmp_path):
     def no_config_map_is_called_last(cluster):
         assert cluster.object("ConfigMap", "default/last") is None
 
-    monkeypatch.setattr(session, "BATCH", 4)
+    monkeypatch.setattr(session, "BATCH_SIZE", 4)
     monkeypatch.setattr(session, "MAX_HISTORY_EVENTS", 5)
-    monkeypatch.setattr("wavetank.model.cluster.servers.KEPT_HISTORY", 5)
+    monkeypatch.setattr("wavetank.model.cluster.servers.COMPACTION_THRESHOLD", 5)
     with serving(controllers="none", time="manual") as cluster:
         for name in (*"abcdefghij", "last"):
-            assert ask(cluster, "POST", MAPS, note(name))[0] == 201
+            assert send_request(cluster, "POST", MAPS, config_map_body(name))[0] == 201
         assert len(cluster.requests) == 11 and cluster.steps >= 11
         live = cluster._door.session
         assert len(live.run.actions) < 4 and len(live.plane.store.history) <= 5
-        replayed(cluster, tmp_path / "session.json")
+        replayed_state(cluster, tmp_path / "session.json")
         (violation,) = cluster.broken
     assert sum(getattr(each, "method", "") == "POST" for each in violation.trace.actions) == 11
     assert replay(violation.trace).outcome == "same"

@@ -7,12 +7,12 @@ from http.client import HTTPConnection
 import pytest
 
 from tests.programs.serve.test_access import POD, PODS
-from tests.programs.serve.test_webhooks import MAPS, note
+from tests.programs.serve.test_webhooks import MAPS, config_map_body
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve import serving
 from wavetank.programs.serve.cluster import load_cluster_config
-from wavetank.programs.serve.cross_origin import parse_host, why_foreign
+from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason, parse_allowed_host
 from wavetank.programs.serve.faults import FaultOptions, parse_fault
 from wavetank.programs.serve.recorded_session import read_session
 
@@ -20,7 +20,7 @@ SUITE = "manager.test/v0.0.0 (linux/amd64) kubernetes/$Format"
 MANAGER = f"{SUITE}/manager"
 
 
-def code_of(cluster, method, path, body=None, **headers):
+def status_code_of(cluster, method, path, body=None, **headers):
     connection = HTTPConnection(cluster.url.removeprefix("http://"))
     headers = {name.replace("_", "-"): value for name, value in headers.items()}
     connection.request(method, path, body and json.dumps(body), headers)
@@ -35,16 +35,16 @@ def test_faults_spare_other_clients_and_start_up(tmp_path):
     crds = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
     with serving(controllers="none", time="manual", faults=faults) as cluster:
         for agent, method, path, body, code in [
-            (SUITE, "POST", MAPS, note("before"), 201),
+            (SUITE, "POST", MAPS, config_map_body("before"), 201),
             (MANAGER, "GET", MAPS, None, 200),
-            (SUITE, "POST", MAPS, note("a"), 201),
+            (SUITE, "POST", MAPS, config_map_body("a"), 201),
             (SUITE, "GET", MAPS, None, 200),
             (MANAGER, "GET", crds, None, 200),
             (MANAGER, "GET", MAPS, None, 429),
-            (MANAGER, "POST", MAPS, note("b"), 503),
-            (MANAGER, "POST", MAPS, note("b"), 201),
+            (MANAGER, "POST", MAPS, config_map_body("b"), 503),
+            (MANAGER, "POST", MAPS, config_map_body("b"), 201),
         ]:
-            assert code_of(cluster, method, path, body, user_agent=agent) == code
+            assert status_code_of(cluster, method, path, body, user_agent=agent) == code
         assert str(cluster.fault_coverage).startswith("faults hit 2 of 3 eligible requests (8 in")
         cluster.record(tmp_path / "session.json")
     assert read_session(tmp_path / "session.json").fault_client == "manager"
@@ -53,7 +53,9 @@ def test_faults_spare_other_clients_and_start_up(tmp_path):
 def test_components_that_are_switched_off_do_not_crash():
     faults = FaultOptions(given=(parse_fault("collector"), parse_fault("node@2")))
     with serving(controllers="none", faults=faults) as cluster:
-        assert [code_of(cluster, "POST", MAPS, note(name)) for name in "abc"] == [201] * 3
+        assert [status_code_of(cluster, "POST", MAPS, config_map_body(name)) for name in "abc"] == [
+            201
+        ] * 3
         assert cluster.fault_coverage.crashes == 0
 
 
@@ -71,17 +73,19 @@ def test_a_suite_whose_manager_is_not_named_is_undecided(capfd):
 
 def test_an_allowed_host_is_served_and_no_other():
     with serving(controllers="none", time="manual", allow_hosts=["Tank.test"]) as cluster:
-        assert code_of(cluster, "GET", MAPS, host="tank.TEST:8443") == 200
-        assert code_of(cluster, "GET", MAPS, host="a.tank.test") == 403
-    assert why_foreign({"host": "tank.test", "origin": "http://b.test"}, "http", ["tank.test"])
+        assert status_code_of(cluster, "GET", MAPS, host="tank.TEST:8443") == 200
+        assert status_code_of(cluster, "GET", MAPS, host="a.tank.test") == 403
+    assert cross_origin_refusal_reason(
+        {"host": "tank.test", "origin": "http://b.test"}, "http", ["tank.test"]
+    )
     for name in ("", "*", "tank.test:80", "http://tank.test"):
         with pytest.raises(BadInput, match="expected a host name"):
-            parse_host(name)
+            parse_allowed_host(name)
 
 
 def test_as_is_adds_no_objects_and_no_admission():
     assert {each.kind for each in load_cluster_config((), as_is=True).objects} == {"Namespace"}
     pod = {**POD, "spec": {**POD["spec"], "serviceAccountName": "absent"}}
     with serving(time="manual", as_is=True) as cluster:
-        assert code_of(cluster, "POST", PODS, pod) == 201
-        assert code_of(cluster, "GET", MAPS, impersonate_user="bob") == 403
+        assert status_code_of(cluster, "POST", PODS, pod) == 201
+        assert status_code_of(cluster, "GET", MAPS, impersonate_user="bob") == 403

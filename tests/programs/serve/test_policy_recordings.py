@@ -12,8 +12,8 @@ import pytest
 from attrs import evolve
 
 from wavetank.invariants.kube.oracle.pod_security import failed_controls
-from wavetank.model.api.object_codec import as_stored, decode_object
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
@@ -21,7 +21,7 @@ NOT_VALIDATED = "apparmor type in annotation and field must match"
 """A validation rule for pod templates that the model lacks."""
 
 
-def recorded(name):
+def load_recording(name):
     data = (Path(__file__).parent / "recordings" / f"{name}.jsonl.gz").read_bytes()
     return [json.loads(line) for line in gzip.decompress(data).splitlines()]
 
@@ -47,7 +47,7 @@ def send(session, exchange):
     }
 
 
-def compared(answer):
+def policy_response_fields(answer):
     """Return the parts of an answer that are due to the two policies."""
     message, status = answer.get("message") or "", dict(answer.get("status") or {})
     is_ours = answer["code"] == 403 or "pod-security" in message
@@ -68,10 +68,10 @@ def compared(answer):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["pod-security-1", "pod-security-2", "rbac-1", "rbac-2"])
-def test_the_model_answers_as_the_real_server(name):
-    session = Session(evolve(empty_cluster(), release="1.34"))
-    answers = [(each, compared(send(session, each))) for each in recorded(name)]
-    differences = [(each, ours) for each, ours in answers if ours != compared(each)]
+def test_model_responses_match_the_real_server(name):
+    session = Session(evolve(empty_cluster_config(), release="1.34"))
+    answers = [(each, policy_response_fields(send(session, each))) for each in load_recording(name)]
+    differences = [(each, ours) for each, ours in answers if ours != policy_response_fields(each)]
     assert len(answers) > 250
     assert [each for each in differences if NOT_VALIDATED not in each[0].get("message", "")] == []
     assert not session.broken
@@ -80,11 +80,13 @@ def test_the_model_answers_as_the_real_server(name):
 @pytest.mark.parametrize("name", ["pod-security-1", "pod-security-2"])
 def test_the_invariant_rejects_the_same_pods_as_the_real_server(name):
     labels, verdicts = {}, []
-    for each in recorded(name):
+    for each in load_recording(name):
         if each["path"] == "/api/v1/namespaces":
             labels[each["body"]["metadata"]["name"]] = each["body"]["metadata"]["labels"]
         elif each["path"].endswith("/pods?dryRun=All") and each["code"] != 422:
-            pod = as_stored(decode_object({"apiVersion": "v1", "kind": "Pod", **each["body"]}))
+            pod = prepare_for_storage(
+                decode_object({"apiVersion": "v1", "kind": "Pod", **each["body"]})
+            )
             namespace = labels[each["path"].split("/")[4]]
             failed = failed_controls(namespace, pod.spec, pod.metadata.annotations, "1.34")
             assert bool(failed) == (each["code"] == 403), each

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import program
-from wavetank.model.api.kind_table import ROWS
+from tests.core.support.real_programs import require_program
+from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.schema import openapi
 from wavetank.programs.serve import protobuf
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.handler import IncomingRequest, handle_request
 from wavetank.programs.serve.session import Session
 
@@ -36,15 +36,17 @@ def json_fields(struct):
 
 
 def test_every_served_kind_can_be_decoded():
-    served = {(version, row.kind) for row in ROWS for version in (row.api_version, *row.served)}
-    assert {each for each in served if openapi.struct_of(*each) not in TABLE} == set()
+    served = {
+        (version, row.kind) for row in KIND_TABLE for version in (row.api_version, *row.served)
+    }
+    assert {each for each in served if openapi.struct_name_of(*each) not in TABLE} == set()
 
 
 def test_every_published_field_has_a_number_under_its_json_name():
     compared, wrong = 0, []
-    for struct in TABLE.keys() & openapi._lines().keys():
+    for struct in TABLE.keys() & openapi._table_lines_by_struct().keys():
         ours = json_fields(struct)
-        for name, field in openapi.struct(struct).items():
+        for name, field in openapi.struct_fields(struct).items():
             is_in_envelope = name in ("apiVersion", "kind") and "metadata" in ours
             is_custom_json = field.type.endswith("any") and name in ours
             compared += 1
@@ -71,7 +73,7 @@ def descriptors(path):
 
 def test_numbers_agree_with_the_descriptors_of_a_real_api_server():
     compared, wrong = 0, []
-    for file in descriptors(program("kube-apiserver")):
+    for file in descriptors(require_program("kube-apiserver")):
         for message in file.message_type:
             struct = "/".join((*file.package.split(".")[-2:], message.name))
             ours = protobuf._fields_by_number(struct) if struct in TABLE else None
@@ -104,7 +106,9 @@ def varint(value):
 
 
 def envelope(api_version, kind, *fields):
-    return protobuf.MAGIC + field(1, field(1, api_version), field(2, kind)) + field(2, *fields)
+    return (
+        protobuf.MAGIC_PREFIX + field(1, field(1, api_version), field(2, kind)) + field(2, *fields)
+    )
 
 
 def test_a_webhook_configuration_keeps_its_webhooks():
@@ -117,7 +121,7 @@ def test_a_webhook_configuration_keeps_its_webhooks():
         {"content-type": "application/vnd.kubernetes.protobuf"},
         envelope(group, "ValidatingWebhookConfiguration", *fields),
     )
-    stored = json.loads(handle_request(Session(empty_cluster()), request).content)
+    stored = json.loads(handle_request(Session(empty_cluster_config()), request).content)
     assert [each["name"] for each in stored["webhooks"]] == ["a.example.com"]
 
 

@@ -13,7 +13,7 @@ from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.digest import digest
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.replicated import ReplicatedSession
 from wavetank.programs.serve.session import Session
 
@@ -26,9 +26,9 @@ POD = {
 }
 
 
-def used() -> Session:
+def session_with_watched_pod() -> Session:
     """A cluster in which somebody has watched how a pod came to run."""
-    session = Session(empty_cluster())
+    session = Session(empty_cluster_config())
     watch = session.call(Call("somebody", "GET", f"{PODS}?watch=1"))
     assert watch == "somebody #1"
     assert session.deliver(watch) == ()
@@ -42,16 +42,16 @@ def used() -> Session:
 
 
 @pytest.mark.slow
-def test_a_session_is_read_back_from_its_trace_and_ends_in_the_same_state() -> None:
-    session = used()
+def test_session_replays_from_its_trace_to_the_same_state() -> None:
+    session = session_with_watched_pod()
     again = load_trace(dump_trace(session.trace()), "session.json")
-    after = state_digests(session.run.layer, again.config, again.actions)[-1]
+    after = state_digests(session.run.model, again.config, again.actions)[-1]
     assert after == digest(session.plane)
     assert replay(again).outcome == "holds"
 
 
-def test_a_pod_is_told_why_it_has_no_node_until_it_has_one() -> None:
-    session = Session(empty_cluster())
+def test_pod_has_an_unschedulable_reason_until_it_is_bound() -> None:
+    session = Session(empty_cluster_config())
 
     def scheduled(method: str, path: str, body: object) -> dict[str, str]:
         session.call(Call("somebody", method, path, body=json.dumps(body)))
@@ -61,9 +61,11 @@ def test_a_pod_is_told_why_it_has_no_node_until_it_has_one() -> None:
         said = thaw(there.body)["status"]["conditions"]
         return next(each for each in said if each["type"] == "PodScheduled")
 
-    told = scheduled("POST", PODS, POD | {"spec": POD["spec"] | {"nodeSelector": {"disk": "ssd"}}})
-    assert (told["status"], told["reason"]) == ("False", "Unschedulable")
-    assert "didn't match Pod's node affinity/selector" in told["message"]
+    reported = scheduled(
+        "POST", PODS, POD | {"spec": POD["spec"] | {"nodeSelector": {"disk": "ssd"}}}
+    )
+    assert (reported["status"], reported["reason"]) == ("False", "Unschedulable")
+    assert "didn't match Pod's node affinity/selector" in reported["message"]
     name = session.plane.nodes[0]
     node = {
         "apiVersion": "v1",
@@ -74,29 +76,29 @@ def test_a_pod_is_told_why_it_has_no_node_until_it_has_one() -> None:
 
 
 @pytest.mark.slow
-def test_over_a_replicated_etcd_an_answer_comes_when_the_write_is_committed() -> None:
-    session = ReplicatedSession(empty_cluster())
+def test_replicated_etcd_responds_after_the_write_is_committed() -> None:
+    session = ReplicatedSession(empty_cluster_config())
     made = session.call(Call("somebody", "POST", PODS, body=json.dumps(POD)))
     assert isinstance(made, HttpResponse) and made.code == 201
     session.settle()
     there = session.call(Call("somebody", "GET", f"{PODS}/web"))
     assert isinstance(there, HttpResponse) and thaw(there.body)["status"]["phase"] == "Running"
     again = load_trace(dump_trace(session.trace()), "session.json")
-    after = state_digests(session.run.layer, again.config, again.actions)[-1]
-    assert after == digest(session.run.world)
+    after = state_digests(session.run.model, again.config, again.actions)[-1]
+    assert after == digest(session.run.state)
     session.rest()
     assert not session.broken
 
 
-def test_what_can_only_have_been_sent_by_a_client_is_drawn_by_no_driver() -> None:
-    session = used()
-    drawn = {type(action).__name__ for action in session.run.layer.enabled(session.plane)}
+def test_client_only_actions_are_never_drawn_by_a_driver() -> None:
+    session = session_with_watched_pod()
+    drawn = {type(action).__name__ for action in session.run.model.enabled(session.plane)}
     assert "CatchUp" in drawn or "PassTime" in drawn
     assert not drawn & {"Call", "Deliver", "HangUp"}
 
 
-def test_time_passes_from_one_thing_that_is_due_to_the_next() -> None:
-    session = used()
+def test_time_advances_from_one_timer_to_the_next() -> None:
+    session = session_with_watched_pod()
     session.hang_up("somebody #1")
     before = session.now
     session.until_due()
@@ -105,18 +107,18 @@ def test_time_passes_from_one_thing_that_is_due_to_the_next() -> None:
     assert not session.broken
 
 
-def test_time_begins_when_the_configuration_says() -> None:
+def test_clock_starts_at_the_configured_time() -> None:
     noon = "2026-11-28T12:00:00Z"
-    session = Session(evolve(empty_cluster(), begins=noon))
+    session = Session(evolve(empty_cluster_config(), begins=noon))
     assert format_time(session.now) == noon
     again = load_trace(dump_trace(session.trace()), "session.json")
     assert again.config.begins == noon
     with pytest.raises(ValueError, match="begins: expected a time"):
-        evolve(empty_cluster(), begins="noon")
+        evolve(empty_cluster_config(), begins="noon")
 
 
-def test_bookmarks_come_where_they_are_taken() -> None:
-    session = Session(empty_cluster())
+def test_bookmarks_are_sent_only_with_allow_watch_bookmarks() -> None:
+    session = Session(empty_cluster_config())
     takes = session.call(Call("one", "GET", f"{PODS}?watch=1&allowWatchBookmarks=true"))
     other = session.call(Call("other", "GET", f"{PODS}?watch=1"))
     assert isinstance(takes, str) and isinstance(other, str)
@@ -128,15 +130,15 @@ def test_bookmarks_come_where_they_are_taken() -> None:
     assert session.bookmark(other) == ()
 
 
-def test_a_write_whose_answer_is_lost_has_taken_effect() -> None:
-    session = Session(empty_cluster())
+def test_write_with_a_lost_response_has_taken_effect() -> None:
+    session = Session(empty_cluster_config())
     answer = session.call(Call("somebody", "POST", PODS, body=json.dumps(POD), fault="lost"))
     assert isinstance(answer, HttpResponse) and answer.code == 504
     assert session.plane.object("Pod", "default/web") is not None
 
 
 def test_a_claim_outlives_its_deletion_while_a_pod_uses_it() -> None:
-    session = Session(empty_cluster())
+    session = Session(empty_cluster_config())
     claims = "/api/v1/namespaces/default/persistentvolumeclaims"
     asked = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
     volume = {"name": "data", "persistentVolumeClaim": {"claimName": "data"}}
@@ -169,8 +171,8 @@ def test_a_claim_outlives_its_deletion_while_a_pod_uses_it() -> None:
     assert thaw(ask("GET", "/api/v1/persistentvolumes").body)["items"] == []
 
 
-def test_a_namespace_has_its_account_and_a_pod_waits_for_its_first_probe() -> None:
-    session = Session(empty_cluster())
+def test_namespace_has_a_service_account_and_pod_awaits_first_probe() -> None:
+    session = Session(empty_cluster_config())
     probe = {"tcpSocket": {"port": 80}, "initialDelaySeconds": 20}
     slow = {**POD, "spec": {"containers": [{"name": "a", "image": "a", "readinessProbe": probe}]}}
     session.call(Call("somebody", "POST", PODS, body=json.dumps(slow)))

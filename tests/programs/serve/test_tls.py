@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import node_modules, program
-from tests.programs.serve.webhook_server import ask
+from tests.core.support.real_programs import require_node_package, require_program
+from tests.programs.serve.webhook_server import send_request
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.serve import serving, tokens
@@ -57,31 +57,31 @@ def bearer(token):
 )
 def test_a_foreign_host_or_origin_is_refused(cluster, headers, code):
     note = {"metadata": {"name": "from-a-page"}}
-    assert ask(cluster, "POST", f"{MAPS}?dryRun=All", note, **headers)[0] == code
+    assert send_request(cluster, "POST", f"{MAPS}?dryRun=All", note, **headers)[0] == code
 
 
 @pytest.mark.slow
-def test_a_token_decides_who_may_do_what(secure):
+def test_bearer_token_determines_permissions(secure):
     admin, robot = bearer(secure.token), bearer(secure.token_for("default/robot"))
-    assert ask(secure, "GET", "/version")[0] == 200
-    assert "system:anonymous" in ask(secure, "GET", MAPS)[1]["message"]
-    assert ask(secure, "GET", MAPS, **bearer("made-up"))[0] == 401
-    assert ask(secure, "GET", MAPS, **admin, Host="page.example")[0] == 403
-    assert ask(secure, "GET", MAPS, **robot)[0] == 200
-    assert ask(secure, "POST", MAPS, {"metadata": {"name": "a"}}, **robot)[0] == 403
-    assert ask(secure, "POST", f"{ACCOUNTS}/robot/token", {}, **robot)[0] == 403
-    assert ask(secure, "DELETE", f"{ACCOUNTS}/robot", **admin)[0] == 200
-    assert ask(secure, "GET", MAPS, **robot)[0] == 401
+    assert send_request(secure, "GET", "/version")[0] == 200
+    assert "system:anonymous" in send_request(secure, "GET", MAPS)[1]["message"]
+    assert send_request(secure, "GET", MAPS, **bearer("made-up"))[0] == 401
+    assert send_request(secure, "GET", MAPS, **admin, Host="page.example")[0] == 403
+    assert send_request(secure, "GET", MAPS, **robot)[0] == 200
+    assert send_request(secure, "POST", MAPS, {"metadata": {"name": "a"}}, **robot)[0] == 403
+    assert send_request(secure, "POST", f"{ACCOUNTS}/robot/token", {}, **robot)[0] == 403
+    assert send_request(secure, "DELETE", f"{ACCOUNTS}/robot", **admin)[0] == 200
+    assert send_request(secure, "GET", MAPS, **robot)[0] == 401
 
 
 def test_tokens_are_requested_and_reviewed(secure, monkeypatch):
     def post(path, **spec):
-        return ask(secure, "POST", path, {"spec": spec}, **bearer(secure.token))
+        return send_request(secure, "POST", path, {"spec": spec}, **bearer(secure.token))
 
     assert post(f"{ACCOUNTS}/nobody/token")[0] == 404
     assert post(f"{ACCOUNTS}/robot/token", expirationSeconds=1)[0] == 422
     token = post(f"{ACCOUNTS}/robot/token", audiences=["vault"])[1]["status"]["token"]
-    assert ask(secure, "GET", MAPS, **bearer(token))[0] == 401
+    assert send_request(secure, "GET", MAPS, **bearer(token))[0] == 401
     assert "authenticated" not in post(REVIEWS, token=token)[1]["status"]
     user = post(REVIEWS, token=token, audiences=["vault"])[1]["status"]["user"]
     assert user["username"] == "system:serviceaccount:default:robot"
@@ -93,8 +93,8 @@ def test_tokens_are_requested_and_reviewed(secure, monkeypatch):
 def test_no_token_reaches_a_recording(secure, tmp_path):
     robot = secure.token_for("robot")
     note = {"metadata": {"name": "careless"}, "data": {"token": robot}}
-    assert ask(secure, "POST", MAPS, note, **bearer(secure.token))[0] == 201
-    assert ask(secure, "GET", MAPS, **bearer(robot))[0] == 200
+    assert send_request(secure, "POST", MAPS, note, **bearer(secure.token))[0] == 201
+    assert send_request(secure, "GET", MAPS, **bearer(robot))[0] == 200
     secure.record(tmp_path / "session.json")
     text = (tmp_path / "session.json").read_text()
     assert "careless" in text and "system:serviceaccount:default:robot" in text
@@ -126,8 +126,8 @@ def test_existing_credentials_are_not_overwritten(secure, tmp_path):
 @pytest.mark.slow
 def test_a_command_runs_as_a_service_account(manifests, capfd):
     script = f"""
-        {program("kubectl")} auth whoami
-        {program("kubectl")} --kubeconfig "$WAVETANK_ADMIN_KUBECONFIG" create token robot
+        {require_program("kubectl")} auth whoami
+        {require_program("kubectl")} --kubeconfig "$WAVETANK_ADMIN_KUBECONFIG" create token robot
         echo; echo "existing: $USE_EXISTING_CLUSTER"
     """
     options = ["--no-save", "--envtest", "--service-account", "default/robot"]
@@ -149,7 +149,7 @@ console.log(JSON.stringify(nodes.items.map((node) => node.metadata.name)));
 @pytest.mark.slow
 @pytest.mark.parametrize("tls", [False, True])
 def test_the_node_client_accepts_the_kubeconfig(tls):
-    folder = node_modules().parent
+    folder = require_node_package().parent
     with serving(tls=tls, time="manual") as cluster:
         command = ["node", "--input-type=module", "--eval", NODE_SCRIPT]
         output = subprocess.check_output(command, cwd=folder, env=os.environ | cluster.environment)
@@ -157,5 +157,5 @@ def test_the_node_client_accepts_the_kubeconfig(tls):
 
 
 def test_namespaces_publish_the_certificate_authority(secure):
-    published = ask(secure, "GET", f"{MAPS}/kube-root-ca.crt", **bearer(secure.token))[1]
+    published = send_request(secure, "GET", f"{MAPS}/kube-root-ca.crt", **bearer(secure.token))[1]
     assert published["data"] == {"ca.crt": secure.authority}

@@ -7,11 +7,11 @@ import pytest
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.programs.serve.cluster import empty_cluster
+from wavetank.programs.serve.cluster import empty_cluster_config
 from wavetank.programs.serve.session import Session
 
 
-def forbid(name, is_forbidden):
+def forbidden_pods_invariant(name, is_forbidden):
     def check(plane):
         return [pod.metadata.name for pod in plane.objects("Pod") if is_forbidden(pod)]
 
@@ -21,12 +21,12 @@ def forbid(name, is_forbidden):
 @pytest.fixture
 def session(monkeypatch):
     invariants = (
-        forbid("no_pods", lambda pod: True),
-        forbid("no_db_pod", lambda pod: pod.metadata.name == "db"),
-        forbid("no_bound_pods", lambda pod: pod.spec.node_name),
+        forbidden_pods_invariant("no_pods", lambda pod: True),
+        forbidden_pods_invariant("no_db_pod", lambda pod: pod.metadata.name == "db"),
+        forbidden_pods_invariant("no_bound_pods", lambda pod: pod.spec.node_name),
     )
-    monkeypatch.setattr("wavetank.programs.serve.session.invariants_for", lambda layer: invariants)
-    return Session(empty_cluster())
+    monkeypatch.setattr("wavetank.programs.serve.session.invariants_for", lambda model: invariants)
+    return Session(empty_cluster_config())
 
 
 def create_pod(session, name):
@@ -34,23 +34,23 @@ def create_pod(session, name):
     session.call(Call("test", "POST", "/api/v1/namespaces/default/pods", body=json.dumps(pod)))
 
 
-def reported(session):
+def reported_violations(session):
     return [(each.trace.invariant, each.trace.evidence) for each in session.broken]
 
 
 def test_two_new_violations_in_one_step(session):
     create_pod(session, "db")
-    assert reported(session) == [("no_pods", ("db",)), ("no_db_pod", ("db",))]
+    assert reported_violations(session) == [("no_pods", ("db",)), ("no_db_pod", ("db",))]
 
 
 def test_new_violation_behind_a_reported_one(session):
     create_pod(session, "web")
     create_pod(session, "db")
-    assert reported(session) == [("no_pods", ("web",)), ("no_db_pod", ("db",))]
+    assert reported_violations(session) == [("no_pods", ("web",)), ("no_db_pod", ("db",))]
 
 
 def test_new_violation_in_a_later_small_step_of_the_same_action(session):
     create_pod(session, "web")
     session.act(CatchUp("scheduler"))
-    assert reported(session) == [("no_pods", ("web",)), ("no_bound_pods", ("web",))]
+    assert reported_violations(session) == [("no_pods", ("web",)), ("no_bound_pods", ("web",))]
     assert session.broken[1].trace.actions[-1] == CatchUp("scheduler")

@@ -18,7 +18,7 @@ from wavetank.programs.serve import Cluster, serving
 NOTES = "/api/v1/namespaces/default/configmaps"
 
 
-def write(cluster: Cluster, name: str, size: int = 10) -> None:
+def create_config_map(cluster: Cluster, name: str, size: int = 10) -> None:
     body = json.dumps({"metadata": {"name": name}, "data": {"text": "x" * size}}).encode()
     urlopen(Request(cluster.url + NOTES, body, {"Content-Type": "application/json"})).close()
 
@@ -46,16 +46,16 @@ class Watcher:
                     yield json.loads(line)["object"]["metadata"]["name"]
 
 
-def test_watchers_that_die_while_others_write_leave_nothing_and_take_nothing() -> None:
+def test_disconnected_watchers_are_cleaned_up_and_do_not_affect_others() -> None:
     random = Random(7)
     written = [f"note-{number}" for number in range(10)]
     with serving(time="manual") as cluster:
         stays, others = Watcher(cluster), [Watcher(cluster) for _ in range(8)]
         for name in written:
-            write(cluster, name)
+            create_config_map(cluster, name)
             if others:
                 others.pop(random.randrange(len(others))).die()
-        write(cluster, "last")
+        create_config_map(cluster, "last")
         assert len(cluster.watches) == 1
         cluster.end_watches()
         assert list(stays.names()) == [*written, "last"]
@@ -64,11 +64,13 @@ def test_watchers_that_die_while_others_write_leave_nothing_and_take_nothing() -
 
 
 @pytest.mark.slow
-def test_who_does_not_read_is_told_nothing_more_until_then_and_misses_nothing() -> None:
+def test_slow_watcher_gets_backpressure_and_misses_no_event() -> None:
     written = [f"note-{number}" for number in range(10, 22)]
     with serving(time="manual") as cluster:
         slow = Watcher(cluster)
         for name in written:
-            write(cluster, name, 900_000)  # more than lies on the way between two sockets
+            create_config_map(
+                cluster, name, 900_000
+            )  # more than lies on the way between two sockets
         assert list(islice(slow.names(), len(written))) == written
         slow.connection.close()

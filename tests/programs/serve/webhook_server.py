@@ -23,7 +23,7 @@ def connect(cluster):
     return HTTPSConnection(address, timeout=HANG_SECONDS, context=context)
 
 
-def ask(cluster, method, path, body=None, **headers):
+def send_request(cluster, method, path, body=None, **headers):
     """Return the status code, the JSON body and the headers of a response."""
     media = "application/merge-patch+json" if method == "PATCH" else "application/json"
     with closing(connect(cluster)) as connection:
@@ -33,7 +33,7 @@ def ask(cluster, method, path, body=None, **headers):
         return response.status, json.load(response), response.headers
 
 
-def patching(*operations, **more):
+def patch_response(*operations, **more):
     patch = b64encode(json.dumps(operations).encode()).decode()
     return {"allowed": True, "patchType": "JSONPatch", "patch": patch, **more}
 

@@ -2,24 +2,24 @@
 
 from attrs import frozen
 
-from wavetank.core.models import layer_named, world_names
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.scene import Card, Fact, FactChange, Fate, Lane, Standing, diff_cards
 from wavetank.model.interface import Action
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, TimeOut
-from wavetank.report.model_views import DEFAULT_SCENE, scene_of
+from wavetank.report.model_views import DEFAULT_SCENE, scene_for_model
 from wavetank.report.model_views.raft import member_lane, raft_arrow, raft_cards
 
-RAFT = layer_named("raft")
-ASKED = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).world
+RAFT = model_named("raft")
+ASKED = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).state
 SENT = next(
-    RAFT.step(ASKED, rule.action(1)).world for rule in RAFT.rules if rule.action.kind() == "sync"
+    RAFT.step(ASKED, rule.action(1)).state for rule in RAFT.rules if rule.action.kind() == "sync"
 )
 
 
-def test_every_shipped_world_has_cards_with_lanes_of_their_own() -> None:
-    for name in world_names():
-        layer = layer_named(name)
-        cards = scene_of(name).cards(layer.start(layer.config()))
+def test_every_built_in_model_has_cards_with_distinct_lanes() -> None:
+    for name in huntable_model_names():
+        model = model_named(name)
+        cards = scene_for_model(name).cards(model.start(model.config()))
         lanes = [card.lane for card in cards]
         assert len({lane.identity for lane in lanes}) == len(lanes) > 1
         for card in cards:
@@ -27,7 +27,7 @@ def test_every_shipped_world_has_cards_with_lanes_of_their_own() -> None:
             assert len(set(labels)) == len(labels), "a line is known by its label"
 
 
-def test_the_fate_of_a_message_is_a_value_and_not_the_beginning_of_its_text() -> None:
+def test_message_fate_is_a_field_and_not_a_text_prefix() -> None:
     for action, fate in (
         (Deliver(1, 2), Fate.DELIVERED),
         (Drop(1, 2), Fate.LOST),
@@ -39,21 +39,21 @@ def test_the_fate_of_a_message_is_a_value_and_not_the_beginning_of_its_text() ->
         assert (arrow.word, arrow.message) == ("MsgVote", "MsgVote term=1")
 
 
-def test_a_step_that_moves_a_message_tells_what_the_message_says() -> None:
-    scene = scene_of("raft")
-    told = scene.told(SENT, Deliver(1, 2))
-    assert told == "member 2 receives the next message from member 1: MsgVote term=1"
-    assert scene.told(SENT, TimeOut(2)) == TimeOut(2).sentence()
+def test_step_that_moves_a_message_describes_its_content() -> None:
+    scene = scene_for_model("raft")
+    reported = scene.describe_action(SENT, Deliver(1, 2))
+    assert reported == "member 2 receives the next message from member 1: MsgVote term=1"
+    assert scene.describe_action(SENT, TimeOut(2)) == TimeOut(2).sentence()
 
 
-def test_a_leader_stands_out_and_one_that_is_down_too() -> None:
+def test_leader_and_crashed_member_are_highlighted() -> None:
     standings = {card.lane: card.standing for card in raft_cards(ASKED)}
     assert standings[member_lane(1)] is Standing.PLAIN
-    crashed = RAFT.step(ASKED, next(a for a in RAFT.enabled(ASKED) if a.kind() == "crash")).world
+    crashed = RAFT.step(ASKED, next(a for a in RAFT.enabled(ASKED) if a.kind() == "crash")).state
     assert Standing.DOWN in {card.standing for card in raft_cards(crashed)}
 
 
-def test_changes_are_lines_that_differ_appear_or_go() -> None:
+def test_changes_list_modified_added_and_removed_lines() -> None:
     lane = Lane("x", "x")
     before = (Card(lane, (Fact("a", "1"), Fact("b", "1"), Fact("gone", "1"))),)
     after = (Card(lane, (Fact("a", "1"), Fact("b", "2"), Fact("new", entries=("1:x",)))),)
@@ -83,7 +83,7 @@ class Up(Action):
     """One floor up."""
 
 
-def test_a_world_without_a_scene_shows_its_fields() -> None:
+def test_model_without_a_scene_shows_its_state_fields() -> None:
     (card,) = DEFAULT_SCENE.cards(Lift(3))
     assert [(fact.label, fact.words) for fact in card.facts] == [
         ("floor", "3"),

@@ -4,22 +4,22 @@ from collections.abc import Callable
 from typing import Any
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.search.explore.bounds import build_search_problem
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 
 
-def asking(line: str, *invariants: Invariant) -> SearchProblem:
+def search_problem(line: str, *invariants: Invariant) -> SearchProblem:
     """The world and bounds of a command line, with these invariants."""
-    world, *words = line.split()
-    return build_search_problem(layer_named(world), words, invariants)
+    model_name, *words = line.split()
+    return build_search_problem(model_named(model_name), words, invariants)
 
 
-def asking_all(line: str) -> SearchProblem:
+def problem_with_all_invariants(line: str) -> SearchProblem:
     """With all that the world has."""
-    every = invariants_for(layer_named(line.split()[0]))
-    return asking(line, *(inv for inv in every if inv.kind in SAFETY_KINDS))
+    every = invariants_for(model_named(line.split()[0]))
+    return search_problem(line, *(inv for inv in every if inv.kind in SAFETY_KINDS))
 
 
 def invariant(

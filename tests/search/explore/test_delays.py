@@ -5,10 +5,10 @@ import signal
 
 import pytest
 
-from tests.search.explore.questions import asking, invariant
+from tests.search.explore.questions import invariant, search_problem
 from wavetank.core.defects.bank import defect_named
-from wavetank.core.extensions import invariant_named
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.traces.replay import replay
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.invariants.ghosts import ghost
@@ -22,22 +22,22 @@ from wavetank.search.explore.delays.search import explore_delays
 ROLLOUT = ("--start-converged", "--user-operations", "rollout")
 
 
-def of_kube(check, kind=Kind.ALWAYS, **more):
+def kube_invariant(check, kind=Kind.ALWAYS, **more):
     return invariant(check, kind, "kube", **more)
 
 
-def named(name):
-    return invariant_named(layer_named("kube"), name)
+def kube_invariant_named(name):
+    return lookup_invariant(model_named("kube"), name)
 
 
 @pytest.fixture
-def no_calm_phase(monkeypatch):
+def no_recovery_phase(monkeypatch):
     """Skip the calm phase, which takes most of the time, where a test does not look at it."""
     monkeypatch.setattr(search.Run, "settle", lambda run: ())
 
 
 @pytest.mark.slow
-def test_a_race_needs_one_delay_and_is_saved_as_a_trace(wavetank, tmp_path, no_calm_phase):
+def test_a_race_needs_one_delay_and_is_saved_as_a_trace(wavetank, tmp_path, no_recovery_phase):
     only = ("--invariant", "replicaset_creates_no_surplus_pods")
     done = wavetank("explore", "--defect", "B1", *only, "--delays", "2", "--format", "json")
     result = json.loads(done.stdout)
@@ -49,21 +49,25 @@ def test_a_race_needs_one_delay_and_is_saved_as_a_trace(wavetank, tmp_path, no_c
     assert replay(read_trace(saved)).outcome == "same"
 
 
-def test_a_long_delay_lets_timers_fire(no_calm_phase):
-    question = asking("kube pods=1", named("node_with_fresh_lease_is_not_marked_unknown"))
+def test_a_long_delay_lets_timers_fire(no_recovery_phase):
+    question = search_problem(
+        "kube pods=1", kube_invariant_named("node_with_fresh_lease_is_not_marked_unknown")
+    )
     result = explore_delays(question, 1, delay_seconds=60, defect=defect_named("H11"))
     assert [each.seconds for each in result.deviations] == [60]
     assert replay(result.trace).outcome == "same"
 
 
-def test_every_request_is_failed_in_each_allowed_way(no_calm_phase):
+def test_every_request_is_failed_in_each_allowed_way(no_recovery_phase):
     actions = []
 
     def record(before, action, after):
         actions.append(action)
         return ()
 
-    question = asking("kube pods=1 refuse_write=1 lose_answer=1", of_kube(record, Kind.TRANSITION))
+    question = search_problem(
+        "kube pods=1 refuse_write=1 lose_answer=1", kube_invariant(record, Kind.TRANSITION)
+    )
     explore_delays(question, 0)
     requests = [(each.process, each.key) for each in actions if type(each) is Send]
     assert requests
@@ -73,18 +77,20 @@ def test_every_request_is_failed_in_each_allowed_way(no_calm_phase):
     assert not any(type(each) is Crash for each in actions)
 
 
-def test_two_deviations_are_tried_only_after_all_single_ones(no_calm_phase):
+def test_two_deviations_are_tried_only_after_all_single_ones(no_recovery_phase):
     def at_most_one_is_down(plane):
         if sum(not process.up for process in plane.processes.values()) > 1:
             yield "two processes are down"
 
-    result = explore_delays(asking("kube pods=1 crash_process=2", of_kube(at_most_one_is_down)), 2)
+    result = explore_delays(
+        search_problem("kube pods=1 crash_process=2", kube_invariant(at_most_one_is_down)), 2
+    )
     assert (result.verdict, result.finished) == ("violated", 1)
     assert [type(each) for each in result.trace.actions] == [Crash, Crash]
 
 
 @pytest.mark.slow
-def test_merging_loses_no_state_and_no_ghost_value(monkeypatch, no_calm_phase):
+def test_merging_loses_no_state_and_no_ghost_value(monkeypatch, no_recovery_phase):
     @ghost("kube", start=lambda plane: 0, when=lambda plane: plane.informers)
     def cache_changes(count, before, seen, after):
         """The number of steps that changed an informer, which a crash does not reset."""
@@ -97,11 +103,13 @@ def test_merging_loses_no_state_and_no_ghost_value(monkeypatch, no_calm_phase):
             states.add((plane, count))
             return ()
 
-        recorder = of_kube(record, ghosts=(cache_changes,))
-        return explore_delays(asking("kube pods=1 crash_process=1", recorder), 1).merged, states
+        recorder = kube_invariant(record, ghosts=(cache_changes,))
+        return explore_delays(
+            search_problem("kube pods=1 crash_process=1", recorder), 1
+        ).merged, states
 
     merged, states = states_of_a_search()
-    monkeypatch.setattr(search._Search, "_is_visited", lambda *_: False)
+    monkeypatch.setattr(search._DelayBoundedSearch, "_is_visited", lambda *_: False)
     assert merged
     assert states_of_a_search() == (0, states)
 
@@ -112,15 +120,17 @@ def test_an_exceeded_liveness_bound_is_undecided():
             yield "too early"
 
     def verdict(within):
-        liveness = of_kube(a_minute_has_passed, Kind.EVENTUALLY, within=within)
-        return explore_delays(asking("kube pods=1", liveness), 0).verdict
+        liveness = kube_invariant(a_minute_has_passed, Kind.EVENTUALLY, within=within)
+        return explore_delays(search_problem("kube pods=1", liveness), 0).verdict
 
     assert [verdict(6), verdict(5), verdict(1)] == ["held", "undecided", "undecided"]
 
 
-def test_a_schedule_that_never_rests_is_not_reported_as_held(monkeypatch, no_calm_phase):
-    monkeypatch.setattr("wavetank.search.explore.delays.scheduler.MAX_EFFORT", 1)
-    result = explore_delays(asking("kube", named("uids_are_never_reused")), 0)
+def test_a_schedule_that_never_rests_is_not_reported_as_held(monkeypatch, no_recovery_phase):
+    monkeypatch.setattr("wavetank.search.explore.delays.scheduler.MAX_REQUESTS_AND_PASSES", 1)
+    result = explore_delays(
+        search_problem("kube", kube_invariant_named("uids_are_never_reused")), 0
+    )
     assert (result.verdict, result.unconverged) == ("undecided", 1)
     assert delay_result_to_json(result)["complete_up_to"] is None
 
@@ -132,7 +142,7 @@ def test_an_interrupt_keeps_the_finished_bound():
 
     previous = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        question = asking("kube pods=1", named("uids_are_never_reused"))
+        question = search_problem("kube pods=1", kube_invariant_named("uids_are_never_reused"))
         result = explore_delays(question, 1, on_progress=interrupt)
     finally:
         signal.signal(signal.SIGINT, previous)

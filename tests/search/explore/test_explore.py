@@ -9,7 +9,7 @@ import pytest
 
 from tests.model.assembled.contract.reachable import PINNED, SMALL
 from tests.paths import ROOT
-from tests.search.explore.questions import asking, asking_all, invariant
+from tests.search.explore.questions import invariant, problem_with_all_invariants, search_problem
 from wavetank.core.defects.bank import defect_named
 from wavetank.invariants.invariant import Kind
 from wavetank.model.raft.group.group import RaftGroup
@@ -26,10 +26,10 @@ from wavetank.search.explore.space import SearchProblem
     "name",
     [*(name for name in SMALL if name.startswith("raft")), "kube: a user"],
 )
-def test_as_many_worlds_as_a_naive_search_counts(name: str) -> None:
+def test_state_count_matches_a_naive_search(name: str) -> None:
     small, pinned = SMALL[name], json.loads(PINNED.read_text())[name]
     explored = explore(
-        SearchProblem(small.layer, small.config, (), UNBOUNDED_ACTIONS),
+        SearchProblem(small.model, small.config, (), UNBOUNDED_ACTIONS),
         limits=SearchLimits(small.depth),
     )
     found = explored.searched
@@ -46,8 +46,11 @@ def test_as_many_worlds_as_a_naive_search_counts(name: str) -> None:
         "kube crash_process=1 seconds=20",
     ],
 )
-def test_the_tables_lead_where_the_rules_lead(line: str) -> None:
-    tables, random = (RaftSpace if "raft" in line else MemoizedSpace)(asking_all(line)), Random(0)
+def test_transition_tables_match_the_rules(line: str) -> None:
+    tables, random = (
+        (RaftSpace if "raft" in line else MemoizedSpace)(problem_with_all_invariants(line)),
+        Random(0),
+    )
     after = [tables.first()]
     for _ in range(50 if "raft" in line else 20):
         place = random.choice(after)
@@ -59,23 +62,27 @@ def test_the_tables_lead_where_the_rules_lead(line: str) -> None:
 @pytest.mark.parametrize(
     "way", [{}, {"how": "plain"}, {"how": "symmetry"}, {"means": SearchOptions(workers=2)}], ids=str
 )
-def test_the_way_to_a_bug_is_a_shortest_one(way: dict[str, Any]) -> None:
-    trace = explore(asking_all("raft members=2"), defect=defect_named("R3"), **way).trace
+def test_counterexample_is_a_shortest_path(way: dict[str, Any]) -> None:
+    trace = explore(
+        problem_with_all_invariants("raft members=2"), defect=defect_named("R3"), **way
+    ).trace
     assert trace is not None
     assert len(trace.actions) == 5
 
 
-def few_are_in_flight(group: RaftGroup) -> Iterator[str]:
+def at_most_two_links_are_busy(group: RaftGroup) -> Iterator[str]:
     if len(group.network.queues) > 2:
         yield "three links are busy"
 
 
-def one_writes_at_a_time(group: RaftGroup) -> Iterator[str]:
+def not_all_members_are_writing(group: RaftGroup) -> Iterator[str]:
     if all(member.memory and member.memory.writes for member in group.members.values()):
         yield "all write"
 
 
-def nobody_stands_late(before: RaftGroup, action: Any, after: RaftGroup) -> Iterator[str]:
+def no_timeout_after_a_synced_term(
+    before: RaftGroup, action: Any, after: RaftGroup
+) -> Iterator[str]:
     if action.kind() == "time_out" and any(m.disk.synced.term for m in before.members.values()):
         yield "a term is on a disk already"
 
@@ -83,24 +90,24 @@ def nobody_stands_late(before: RaftGroup, action: Any, after: RaftGroup) -> Iter
 @pytest.mark.parametrize(
     ("asked", "steps"),
     [
-        (invariant(few_are_in_flight), 4),
-        (invariant(one_writes_at_a_time), 3),
-        (invariant(nobody_stands_late, Kind.TRANSITION), 3),
+        (invariant(at_most_two_links_are_busy), 4),
+        (invariant(not_all_members_are_writing), 3),
+        (invariant(no_timeout_after_a_synced_term, Kind.TRANSITION), 3),
     ],
 )
-def test_an_invariant_need_not_say_what_it_reads(asked: Any, steps: int) -> None:
-    explored = explore(asking("raft", asked))
+def test_invariant_need_not_declare_its_reads(asked: Any, steps: int) -> None:
+    explored = explore(search_problem("raft", asked))
     assert explored.trace is not None
     assert (len(explored.trace.actions), explored.how) == (steps, RaftSpace.name)
 
 
-def test_what_python_hashes_alike_has_other_fingerprints() -> None:
+def test_values_with_equal_hashes_have_distinct_fingerprints() -> None:
     values = [(-1,), (-2,), ("-1",), ((), (1,)), ((1,), ()), frozenset({-1})]
     assert len(set(map(Fingerprinter(), values))) == len(values)
 
 
 @pytest.mark.parametrize(("fault", "code"), [("tear=1", 1), ("crash=1", 0)])
-def test_it_takes_a_torn_write_to_stand_two_changes_behind(
+def test_lagging_two_conf_changes_needs_a_torn_write(
     wavetank: Callable[..., Any], fault: str, code: int
 ) -> None:
     (trace,) = (ROOT / "traces").glob("raft-W5-election_safety-*.json")
@@ -117,7 +124,7 @@ def test_it_takes_a_torn_write_to_stand_two_changes_behind(
     assert done.returncode == code, done.stdout + done.stderr
 
 
-TOLD = {
+EXPECTED_OUTPUT = {
     "raft members=1 crashes=1 -v": (0, "the chance of a collision is below"),
     "kube objects=0": (0, "Search complete: "),
     "kube --depth 2 --symmetry": (
@@ -134,9 +141,9 @@ TOLD = {
 }
 
 
-@pytest.mark.parametrize("line", TOLD)
-def test_what_is_told(wavetank: Callable[..., Any], line: str) -> None:
-    code, said = TOLD[line]
+@pytest.mark.parametrize("line", EXPECTED_OUTPUT)
+def test_explore_output_and_exit_codes(wavetank: Callable[..., Any], line: str) -> None:
+    code, said = EXPECTED_OUTPUT[line]
     done = wavetank("explore", *line.split())
     assert done.returncode == code, done.stdout + done.stderr
     assert said in done.stdout + done.stderr

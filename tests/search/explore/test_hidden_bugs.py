@@ -8,7 +8,7 @@ from typing import Any, NewType
 import pytest
 from attrs import evolve, frozen
 
-from tests.search.explore.questions import asking, invariant
+from tests.search.explore.questions import invariant, search_problem
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
@@ -37,119 +37,125 @@ class Count(Action):
     who: Who
 
 
-def all_is_right(world: Counters) -> Iterator[str]:
-    yield from ["it is not"] * world.is_wrong
+def error_flag_is_unset(state: Counters) -> Iterator[str]:
+    yield from ["it is not"] * state.is_wrong
 
 
-def counting(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> SearchProblem:
+def counter_problem(goes_wrong: Callable[[Counters, Who], bool], **shortcuts: Any) -> SearchProblem:
     """Three count to five."""
 
-    def count(world: Counters, action: Count) -> Transition[Counters]:
-        counts = world.counts.set(action.who, min(5, world.counts[action.who] + 1))
-        return Transition(evolve(world, counts=counts, is_wrong=goes_wrong(world, action.who)))
+    def count(state: Counters, action: Count) -> Transition[Counters]:
+        counts = state.counts.set(action.who, min(5, state.counts[action.who] + 1))
+        return Transition(evolve(state, counts=counts, is_wrong=goes_wrong(state, action.who)))
 
     start = Counters(FrozenMap({1: 0, 2: 0, 3: 0}))
     rules, whole = (Rule(Count, count, lambda _: ((1, 2, 3),)),), (Component("all", lambda w: w),)
-    layer = Model("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
-    return SearchProblem(layer, None, (invariant(all_is_right, of="all"),))
+    model = Model("counters", object, lambda _: start, rules, whole, lambda _: (), **shortcuts)
+    return SearchProblem(model, None, (invariant(error_flag_is_unset, of="all"),))
 
 
 @pytest.mark.parametrize("special", [1, 2, 3])
-def test_one_that_reads_more_than_its_twins(special: int) -> None:
-    def goes_wrong(world: Counters, who: Who) -> bool:
-        return who == special and world.counts[who] == 2 and {*world.counts.values()} == {2, 4, 5}
+def test_symmetry_finds_a_bug_in_an_asymmetric_rule(special: int) -> None:
+    def goes_wrong(state: Counters, who: Who) -> bool:
+        return who == special and state.counts[who] == 2 and {*state.counts.values()} == {2, 4, 5}
 
-    question = counting(goes_wrong, parts=("counts.*",), symmetries=(ALIKE,))
+    question = counter_problem(goes_wrong, parts=("counts.*",), symmetries=(ALIKE,))
     assert explore(question, how="symmetry").trace is not None
 
 
 @pytest.mark.slow
-def test_a_verdict_says_that_it_rests_on_spot_checks() -> None:
-    explored = explore(asking("etcd clients=2 requests=0"), how="spot checks")
+def test_verdict_reports_its_spot_checked_assumptions() -> None:
+    explored = explore(search_problem("etcd clients=2 requests=0"), how="spot checks")
     assert any(
         line.startswith("Search complete, assuming")
         for line in format_search_result(explored, SearchOptions())
     )
 
 
-def test_a_symmetry_that_takes_off_what_matters() -> None:
-    tidy = evolve(ALIKE, tidy=lambda _: {Counters: lambda world: evolve(world, box=())})
-    question = counting(lambda w, who: bool(w.box) and w.counts[who] == 1, symmetries=(tidy,))
+def test_symmetry_is_abandoned_if_it_drops_relevant_state() -> None:
+    tidy = evolve(ALIKE, tidy=lambda _: {Counters: lambda state: evolve(state, box=())})
+    question = counter_problem(
+        lambda w, who: bool(w.box) and w.counts[who] == 1, symmetries=(tidy,)
+    )
     assert "`tidy`" in explore(question, how="symmetry").method.given_up[0]
 
 
-def test_a_sequence_pattern_is_a_look_at_a_part() -> None:
-    def goes_wrong(world: Counters, who: Who) -> bool:
-        match world.box:
+def test_sequence_pattern_counts_as_a_read() -> None:
+    def goes_wrong(state: Counters, who: Who) -> bool:
+        match state.box:
             case [_]:
-                return tuple(world.counts.values()) == (3, 4, 2)
+                return tuple(state.counts.values()) == (3, 4, 2)
         return False
 
-    explored = explore(counting(goes_wrong, parts=("counts.*", "box")))
+    explored = explore(counter_problem(goes_wrong, parts=("counts.*", "box")))
     assert explored.trace is not None
     assert not explored.method.given_up
 
 
-def test_an_invariant_of_steps_that_reads_all_links() -> None:
+def test_step_invariant_reading_all_links_disables_the_reduction() -> None:
     def looks(before: Any, action: Action, after: Any) -> Iterator[str]:
         yield from ["too many"] * (len(after) > 6)
 
     asked = invariant(looks, Kind.TRANSITION, reads=lambda group: group.network.queues)
-    explored = explore(asking("raft", asked), limits=SearchLimits(2))
+    explored = explore(search_problem("raft", asked), limits=SearchLimits(2))
     assert "looks reads the network links" in explored.method.given_up[0]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("confluence", [False, True])
-def test_an_invariant_of_steps_that_looks_behind_the_oldest_message(confluence: bool) -> None:
+def test_step_invariant_sees_messages_behind_the_queue_head(confluence: bool) -> None:
     def no_copy_waits(before: Any, action: Action, after: Any) -> Iterator[str]:
         if isinstance(action, Deliver):
             first, *behind = before.network.waiting(action.source, action.target)
             if first in behind and first.index == 2 == before.node(action.target).applied:
                 yield "one does"
 
-    question = asking("raft members=2 duplicate=1", invariant(no_copy_waits, Kind.TRANSITION))
+    question = search_problem(
+        "raft members=2 duplicate=1", invariant(no_copy_waits, Kind.TRANSITION)
+    )
     explored = explore(question, confluence=confluence)
     assert explored.trace is not None
     assert not explored.method.given_up
 
 
 @pytest.mark.slow
-def test_a_message_that_a_full_link_loses_is_not_on_it() -> None:
-    def a_commit_is_told(before: Any, action: Action, after: Any) -> Iterator[str]:
+def test_message_dropped_by_a_full_link_is_not_in_flight() -> None:
+    def commit_is_announced(before: Any, action: Action, after: Any) -> Iterator[str]:
         if action == Deliver(2, 1) and before.node(1).commit < after.node(1).commit == 2:
-            leads, is_told = after.node(1).leader == 1, after.network.has_got
-            yield from ["it is not"] * (leads and not is_told(before.network, 1, 2, bool))
+            leads, is_reported = after.node(1).leader == 1, after.network.has_got
+            yield from ["it is not"] * (leads and not is_reported(before.network, 1, 2, bool))
 
-    question = asking("raft members=2 proposals=2", invariant(a_commit_is_told, Kind.TRANSITION))
+    question = search_problem(
+        "raft members=2 proposals=2", invariant(commit_is_announced, Kind.TRANSITION)
+    )
     assert explore(question).trace is not None
 
 
-def test_a_rule_that_widens_the_links() -> None:
+def test_bug_is_found_if_a_rule_raises_link_capacity() -> None:
     def widen(group: Any, action: Action) -> Transition[Any]:
         return Transition(evolve(group, network=evolve(group.network, capacity=3)))
 
     def two_at_most(group: Any) -> Iterator[str]:
         yield from ["three"] * (len(group.network.waiting(1, 2)) > 2)
 
-    question = asking("raft members=2 proposals=2", invariant(two_at_most))
-    layer = question.layer.with_rules(Rule(Count, widen, lambda group: ((0,),)))
-    assert explore(evolve(question, layer=layer)).trace is not None
+    question = search_problem("raft members=2 proposals=2", invariant(two_at_most))
+    model = question.model.with_rules(Rule(Count, widen, lambda group: ((0,),)))
+    assert explore(evolve(question, model=model)).trace is not None
 
 
 @pytest.mark.parametrize("kind", [Kind.ALWAYS, Kind.TRANSITION])
-def test_an_invariant_whose_sentence_is_empty(kind: Kind) -> None:
+def test_violation_with_an_empty_message_is_found(kind: Kind) -> None:
     def nothing_is_applied(*shown: Any) -> Iterator[str]:
         is_of_one = len(shown) == 1 or getattr(shown[1], "member", None) == 1
         yield from [""] * (is_of_one and shown[-1].node(1).applied == 2)
 
-    explored = explore(asking("raft members=2", invariant(nothing_is_applied, kind)))
+    explored = explore(search_problem("raft members=2", invariant(nothing_is_applied, kind)))
     assert explored.trace is not None
     assert not explored.method.given_up  # the tables have seen it, not a spot check
 
 
 @pytest.mark.parametrize("read", ["group.node(1).timeout", "getattr(group.node(1), 'timeout')"])
-def test_an_invariant_that_reads_what_a_symmetry_takes_off(
+def test_invariant_sees_state_that_symmetry_drops(
     read: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:
     (tmp_path / "my_timer.py").write_text(
@@ -157,7 +163,9 @@ def test_an_invariant_that_reads_what_a_symmetry_takes_off(
     )
     monkeypatch.syspath_prepend(tmp_path)
     request.addfinalizer(lambda: sys.modules.pop("my_timer"))
-    question = asking("raft members=2 terms=2 proposals=0", invariant(__import__("my_timer").law))
+    question = search_problem(
+        "raft members=2 terms=2 proposals=0", invariant(__import__("my_timer").law)
+    )
     explored = explore(question, how="symmetry")
     assert "my_timer.py, line 2 reads `timeout`" in explored.method.given_up[0]
     assert explored.trace is not None
@@ -169,16 +177,18 @@ def test_an_invariant_that_reads_members_for_one_link_only() -> None:
         asked = any(each.type.name == "VOTE" for each in group.network.waiting(3, 1))
         yield from ["it does not"] * bool(asked and group.node(3).applied and group.node(2).applied)
 
-    assert explore(asking("raft proposals=0", invariant(one_hears_early)), how="symmetry").trace
+    assert explore(
+        search_problem("raft proposals=0", invariant(one_hears_early)), how="symmetry"
+    ).trace
 
 
-def test_what_a_users_code_imports_counts_too(
+def test_imports_of_user_code_are_inspected_too(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, request: pytest.FixtureRequest
 ) -> None:
     (tmp_path / "my_law.py").write_text("import my_words\ndef law(group): return ()\n")
     (tmp_path / "my_words.py").write_text("KIND = type(())\n")
     monkeypatch.syspath_prepend(tmp_path)
-    question = asking("raft members=1", invariant(__import__("my_law").law))
+    question = search_problem("raft members=1", invariant(__import__("my_law").law))
     request.addfinalizer(lambda: [sys.modules.pop(name) for name in ("my_law", "my_words")])
     means = SearchOptions(checkpoint=tmp_path / "run")
     assert "my_words.py, line 1" in explore(question, means=means).method.given_up[0]
@@ -188,10 +198,10 @@ def test_what_a_users_code_imports_counts_too(
 
 
 def test_a_bound_that_would_cover_nothing_is_refused() -> None:
-    assert "lose_readiness" in [rule.name for rule in asking("kube lose_readiness=1").rules]
+    assert "lose_readiness" in [rule.name for rule in search_problem("kube lose_readiness=1").rules]
     with pytest.raises(BadInput, match="has no setting"):
-        asking("full kube.tear=1")
+        search_problem("full kube.tear=1")
     with pytest.raises(BadInput, match="max_inflight"):
-        asking("raft max_inflight=0")
+        search_problem("raft max_inflight=0")
     with pytest.raises(BadInput, match="choose from: 1, 2, 3"):
-        build_search_problem(asking("raft").layer, (), (), only=["time_out member=9"])
+        build_search_problem(search_problem("raft").model, (), (), only=["time_out member=9"])

@@ -31,7 +31,7 @@ class Round(Action):
     pass
 
 
-def it_arrives(room: str) -> Iterator[str]:
+def reaches_room_z(room: str) -> Iterator[str]:
     if room != "Z":
         yield f"it is in {room}"
 
@@ -48,30 +48,32 @@ def it_arrives(room: str) -> Iterator[str]:
         ("AxZ AfB", ("f", "")),  # a dead end
     ],
 )
-def test_which_loops_are_livelocks(doors: str, lasso: tuple[str, str] | None) -> None:
-    assert lasso_in(doors, Go("x"), Go("y")) == lasso
+def test_only_fair_loops_are_livelocks(doors: str, lasso: tuple[str, str] | None) -> None:
+    assert find_lasso(doors, Go("x"), Go("y")) == lasso
 
 
-def test_a_schedule_is_not_done_with_its_first_step() -> None:
-    assert lasso_in("AyB ByA AxZ BxZ", Round()) is None
+def test_fairness_covers_every_step_of_a_round() -> None:
+    assert find_lasso("AyB ByA AxZ BxZ", Round()) is None
 
 
-def test_each_world_has_its_own_bound() -> None:
+def test_each_state_has_its_own_liveness_bound() -> None:
     """A and B come to C by the same round."""
-    hurried = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=lambda r: 1 if r == "B" else 5)
-    assert found_in("AxC BxC CxD DxZ AoB", (Go("x"),), hurried).actions == (Go("o"),)
+    hurried = invariant(
+        reaches_room_z, Kind.EVENTUALLY, "rooms", within=lambda r: 1 if r == "B" else 5
+    )
+    assert find_violation("AxC BxC CxD DxZ AoB", (Go("x"),), hurried).actions == (Go("o"),)
 
 
-def test_what_is_only_late_hides_nothing_that_is_broken() -> None:
-    late = invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=1)
+def test_exceeded_liveness_bound_hides_no_violation() -> None:
+    late = invariant(reaches_room_z, Kind.EVENTUALLY, "rooms", within=1)
     never = invariant(lambda room: iter(["it is in Q"] * (room == "Q")), of="rooms")
     doors = "AxB BxC CxZ CoQ QxZ"
-    assert found_in(doors, (Go("x"),), late).verdict == "not_reached"
-    assert found_in(doors, (Go("x"),), late, never).evidence == ("it is in Q",)
+    assert find_violation(doors, (Go("x"),), late).verdict == "not_reached"
+    assert find_violation(doors, (Go("x"),), late, never).evidence == ("it is in Q",)
 
 
 @pytest.mark.parametrize(("counts_to", "verdict"), [(5, None), (4, "livelock")])
-def test_a_world_that_repeats_while_a_ghost_goes_on(counts_to: int, verdict: str | None) -> None:
+def test_repeating_state_with_a_changing_ghost(counts_to: int, verdict: str | None) -> None:
     @ghost("rooms", start=lambda room: 0)
     def doors_passed(count: int, *_: Any) -> int:
         """As far as it counts."""
@@ -81,16 +83,18 @@ def test_a_world_that_repeats_while_a_ghost_goes_on(counts_to: int, verdict: str
         yield from ["not yet"] * (count < 5)
 
     far = invariant(it_gets_far, Kind.EVENTUALLY, "rooms", within=9, ghosts=(doors_passed,))
-    trace = found_in("AxB BxA", (Go("x"),), far)
+    trace = find_violation("AxB BxA", (Go("x"),), far)
     assert (trace and trace.verdict) == verdict
 
 
-def lasso_in(doors: str, *calm: Action) -> Any:
-    trace = found_in(doors, calm, invariant(it_arrives, Kind.EVENTUALLY, "rooms", within=9))
+def find_lasso(doors: str, *recovery: Action) -> Any:
+    trace = find_violation(
+        doors, recovery, invariant(reaches_room_z, Kind.EVENTUALLY, "rooms", within=9)
+    )
     return trace and tuple("".join(go.by for go in way) for way in (trace.actions, trace.loop))
 
 
-def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> Any:
+def find_violation(doors: str, recovery: tuple[Action, ...], *invariants: Invariant) -> Any:
     leads = {(room, by): then for room, by, then in doors.split()}
     go = Rule(
         Go,
@@ -103,8 +107,8 @@ def found_in(doors: str, calm: tuple[Action, ...], *invariants: Invariant) -> An
         Round, lambda *_: (Go(by) for by in "yx"), why_not=lambda room, _: go.why_not(room, Go("y"))
     )
     parts = (Component("rooms", lambda room: room),)
-    layer = Model("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: calm)
-    return explore(SearchProblem(layer, None, invariants), liveness=True).trace
+    model = Model("rooms", object, lambda _: "A", (go, fall, both), parts, lambda _: recovery)
+    return explore(SearchProblem(model, None, invariants), liveness=True).trace
 
 
 def test_a_livelock_is_saved_with_its_loop(wavetank: Callable[..., Any], tmp_path: Path) -> None:

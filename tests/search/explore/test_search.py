@@ -33,51 +33,51 @@ class Turn(Action):
     by: int
 
 
-def turn(dials: Dials, action: Turn) -> Transition[Dials]:
+def turn_dial(dials: Dials, action: Turn) -> Transition[Dials]:
     at = action.dial
     return Transition((*dials[:at], (dials[at] + action.by) % 9, *dials[at + 1 :]))
 
 
-TURN = Rule(Turn, turn, lambda dials: (range(3), (-1, 1)))
+TURN = Rule(Turn, turn_dial, lambda dials: (range(3), (-1, 1)))
 PARTS = (Component("lock", lambda dials: dials),)
 LOCK = Model("lock", Config, lambda _: (0, 0, 0), (TURN,), PARTS, lambda _: (), parts=("*",))
 QUESTION = SearchProblem(LOCK, Config(), ())
 ALL = (9**3, 6 * 9**3)
 
 
-def counts(**way: Any) -> tuple[int, int]:
+def search_counts(**way: Any) -> tuple[int, int]:
     searched = explore(QUESTION, **way).searched
     return searched.distinct, searched.generated
 
 
-def it_stays_shut(dials: Dials) -> Iterator[str]:
+def lock_stays_shut(dials: Dials) -> Iterator[str]:
     if dials == (4, 6, 3):
         yield "it opens"
 
 
-OPENS = evolve(QUESTION, invariants=(invariant(it_stays_shut, of="lock"),))
+OPENS = evolve(QUESTION, invariants=(invariant(lock_stays_shut, of="lock"),))
 
 
 @pytest.mark.parametrize("depth_first", [False, True])
 @pytest.mark.parametrize("workers", [1, 3])
-def test_each_world_is_expanded_once(depth_first: bool, workers: int, tmp_path: Path) -> None:
-    assert counts(means=SearchOptions(depth_first, workers, spill=tmp_path)) == ALL
+def test_each_state_is_expanded_once(depth_first: bool, workers: int, tmp_path: Path) -> None:
+    assert search_counts(means=SearchOptions(depth_first, workers, spill=tmp_path)) == ALL
     assert not list(tmp_path.iterdir())
 
 
-def test_whole_worlds_are_as_many_as_their_fingerprints() -> None:
-    assert counts(exact=True) == ALL
+def test_exact_and_fingerprint_state_counts_agree() -> None:
+    assert search_counts(exact=True) == ALL
 
 
 def test_depth_first_misses_nothing_within_its_depth() -> None:
     assert (
-        counts(limits=SearchLimits(6), means=SearchOptions(depth_first=True))[0]
-        == counts(limits=SearchLimits(6))[0]
+        search_counts(limits=SearchLimits(6), means=SearchOptions(depth_first=True))[0]
+        == search_counts(limits=SearchLimits(6))[0]
     )
 
 
 @pytest.mark.slow
-def test_depth_first_is_complete_where_all_is_within_its_depth() -> None:
+def test_depth_first_is_complete_if_its_depth_covers_all_states() -> None:
     deepest = explore(QUESTION).searched.depth
     for depth in (deepest, deepest + 1):
         searched = explore(
@@ -86,20 +86,22 @@ def test_depth_first_is_complete_where_all_is_within_its_depth() -> None:
         assert searched.is_complete == (depth > deepest)
 
 
-def test_what_is_spilled_may_lie_in_the_checkpoint(tmp_path: Path) -> None:
+def test_spill_file_may_be_in_the_checkpoint_directory(tmp_path: Path) -> None:
     assert (
-        counts(means=SearchOptions(spill=tmp_path / "run/table", checkpoint=tmp_path / "run"))
+        search_counts(
+            means=SearchOptions(spill=tmp_path / "run/table", checkpoint=tmp_path / "run")
+        )
         == ALL
     )
 
 
-def test_flags_without_a_name_are_told_apart() -> None:
+def test_unnamed_flags_have_distinct_fingerprints() -> None:
     bits = IntFlag("bits", ("first",))
     assert Fingerprinter()(bits(0)) != Fingerprinter()(bits(4))
 
 
 @pytest.mark.slow
-def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:
+def test_shortest_path_survives_a_checkpoint_and_other_workers(tmp_path: Path) -> None:
     assert not explore(
         OPENS, limits=SearchLimits(places=300), means=SearchOptions(checkpoint=tmp_path)
     ).trace
@@ -110,7 +112,7 @@ def test_a_shortest_way_outlives_a_checkpoint_and_other_workers(tmp_path: Path) 
 
 
 @pytest.mark.parametrize("ending", [signal.SIGINT, signal.SIGKILL])
-def test_a_search_that_is_ended_goes_on(ending: int, tmp_path: Path) -> None:
+def test_stopped_search_resumes(ending: int, tmp_path: Path) -> None:
     def end(now: SearchResult) -> None:
         coordinator.CHECKPOINT_INTERVAL_SECONDS = 0 if 100 < now.distinct < 300 else 99
         if now.distinct > 400:
@@ -118,7 +120,7 @@ def test_a_search_that_is_ended_goes_on(ending: int, tmp_path: Path) -> None:
 
     def begin() -> None:
         signal.signal(signal.SIGINT, signal.default_int_handler)
-        counts(means=SearchOptions(checkpoint=tmp_path), on_progress=end)
+        search_counts(means=SearchOptions(checkpoint=tmp_path), on_progress=end)
 
     process = multiprocessing.get_context("fork").Process(target=begin)
     process.start()
@@ -141,19 +143,19 @@ def test_a_search_that_loses_a_worker_is_not_complete() -> None:
     )
 
 
-def test_a_checkpoint_of_something_else_or_a_damaged_one_is_refused(tmp_path: Path) -> None:
+def test_mismatched_or_corrupt_checkpoint_is_rejected(tmp_path: Path) -> None:
     means = SearchOptions(checkpoint=tmp_path)
-    counts(limits=SearchLimits(2), means=means)
+    search_counts(limits=SearchLimits(2), means=means)
     with pytest.raises(BadInput, match="belongs to a search with different invariants"):
         explore(OPENS, means=means)
     (tmp_path / "trail-0").write_bytes(b"")
     with pytest.raises(BadInput, match="trail-0 is corrupt"):
-        counts(means=means)
+        search_counts(means=means)
 
 
-def test_what_a_rule_says_it_touches_is_not_believed() -> None:
-    layer = evolve(LOCK, rules=(evolve(TURN, touches=lambda action: ("0", "1")),))
-    searched = explore(evolve(QUESTION, layer=layer)).searched
+def test_undeclared_access_by_a_rule_is_detected() -> None:
+    model = evolve(LOCK, rules=(evolve(TURN, touches=lambda action: ("0", "1")),))
+    searched = explore(evolve(QUESTION, model=model)).searched
     assert (searched.distinct, searched.generated) == ALL
     assert searched.remarks == [
         "turn also accesses 2, which it does not declare; the search included it"

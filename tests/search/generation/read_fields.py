@@ -19,10 +19,13 @@ from typing import Any
 import attrs
 
 import wavetank.model
-from wavetank.model.api.codec import layout
+from wavetank.model.api.codec import field_codecs
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.schema import openapi
-from wavetank.search.generation.variations.boundaries import field_name, struct_of
+from wavetank.search.generation.variations.boundaries import (
+    qualified_field_name,
+    schema_struct_name,
+)
 
 ROOT = Path(wavetank.model.__file__).parent
 
@@ -37,7 +40,7 @@ _WELL_KNOWN = re.compile(r"([\w.-]+\.)?(kubernetes|k8s)\.io/[\w.-]+")
 
 
 @cache
-def _names(skipped: frozenset[str]) -> tuple[set[str], set[str]]:
+def _attributes_and_strings(skipped: frozenset[str]) -> tuple[set[str], set[str]]:
     """Return the attributes and the strings in the source, except in ``skipped`` modules."""
     files = [path for each in COMPONENTS for path in (ROOT / each).rglob("*.py")]
     files += [path for path in ROOT.glob("api/*.py") if not _NOT_ACCESSORS.search(path.name)]
@@ -56,35 +59,41 @@ def _names(skipped: frozenset[str]) -> tuple[set[str], set[str]]:
 def well_known_keys(skipped: frozenset[str]) -> set[str]:
     """Return the labels, annotations, taints and finalizers in Kubernetes's own domains."""
     return {
-        each for each in _names(skipped)[1] if _WELL_KNOWN.fullmatch(each) and "/v1" not in each
+        each
+        for each in _attributes_and_strings(skipped)[1]
+        if _WELL_KNOWN.fullmatch(each) and "/v1" not in each
     }
 
 
-def read_fields(kind: str, skipped: frozenset[str]) -> dict[str, openapi.Field]:
+def read_fields(kind: str, skipped: frozenset[str]) -> dict[str, openapi.FieldSchema]:
     """Return the fields of a kind that are read, by names such as ``JobSpec.parallelism``."""
-    return dict(_read(struct_of(kind), KINDS[kind].cls, KINDS[kind].keeps_status, skipped))
+    return dict(
+        _read_struct_fields(
+            schema_struct_name(kind), KINDS[kind].cls, KINDS[kind].keeps_status, skipped
+        )
+    )
 
 
 @cache
-def _read(
+def _read_struct_fields(
     struct: str, cls: Any, has_status: bool, skipped: frozenset[str]
-) -> list[tuple[str, openapi.Field]]:
-    attributes, strings = _names(skipped)
-    slots = {slot.key: slot.name for slot in layout(cls)} if cls else {}
+) -> list[tuple[str, openapi.FieldSchema]]:
+    attributes, strings = _attributes_and_strings(skipped)
+    slots = {slot.key: slot.name for slot in field_codecs(cls)} if cls else {}
     hints = typing.get_type_hints(cls) if cls else {}
-    fields, found = openapi.struct(struct), []
+    fields, found = openapi.struct_fields(struct), []
     fixed = ("kind", "apiVersion", "" if has_status else "status") * ("metadata" in fields)
     for key, field in fields.items():
         if key not in fixed and (slots[key] in attributes if key in slots else key in strings):
-            found.append((field_name(struct, key), field))
+            found.append((qualified_field_name(struct, key), field))
             if "/" in field.type:
-                inner = next(_classes(hints.get(slots.get(key, ""))), None)
-                found += _read(field.type.lstrip("[]{}"), inner, False, skipped)
+                inner = next(_attrs_classes_in(hints.get(slots.get(key, ""))), None)
+                found += _read_struct_fields(field.type.lstrip("[]{}"), inner, False, skipped)
     return found
 
 
-def _classes(hint: Any) -> Iterator[type]:
+def _attrs_classes_in(hint: Any) -> Iterator[type]:
     if isinstance(hint, type) and attrs.has(hint):
         yield hint
     for each in typing.get_args(hint):
-        yield from _classes(each)
+        yield from _attrs_classes_in(each)

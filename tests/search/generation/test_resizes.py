@@ -15,8 +15,8 @@ FAULTS = {
     "a sidecar's resize is dropped": (
         "pod_resize",
         (
-            "api.resizing",
-            "resized",
+            "api.pod_resize",
+            "apply_pod_resize",
             "old_spec.init_containers, spec.init",
             "old_spec.init_containers, old_spec.init",
         ),
@@ -24,34 +24,39 @@ FAULTS = {
     ),
     "a shrink counts before the kubelet has seen it": (
         "scheduled_resize",
-        ("api.resizing", "resized", "status=status,", ""),
+        ("api.pod_resize", "apply_pod_resize", "status=status,", ""),
         "pod_downsize_keeps_allocation_until_kubelet_acts",
     ),
     "a resize is allocated without room": (
         "pod_resize",
-        ("kubelet.resize", "after_resize", "not lacking(", "True or lacking("),
+        (
+            "kubelet.resize",
+            "attempt_resize",
+            "not insufficient_resource(",
+            "True or insufficient_resource(",
+        ),
         "kubelet_running_pods_fit_allocatable",
     ),
     "a deferred resize is never retried": (
         "pod_resize",
-        ("kubelet.kubelet", "keep_running", "sandbox.resize == DEFERRED", "False"),
+        ("kubelet.kubelet", "sync_running_pod", "sandbox.resize == DEFERRED", "False"),
         "controller_requeues_time_based_work",
     ),
     "an undone resize stays pending": (
         "pod_resize",
-        ("kubelet.resize", "after_resize", " and not was_resized", ""),
+        ("kubelet.resize", "attempt_resize", " and not was_resized", ""),
         "pod_resize_completes_or_reports_pending",
     ),
     "a restarted kubelet admits the desired size": (
         "pod_resize",
-        ("kubelet.admission", "admission_refusal", "allocated_spec(pod)", "pod.spec"),
+        ("kubelet.admission", "admission_rejection_reason", "allocated_spec(pod)", "pod.spec"),
         "kubelet_rejects_only_pods_that_do_not_fit",
     ),
     "a sidecar's pending resize counts as allocated": (
         "pod_resize",
         (
-            "api.pod_sizes",
-            "with_sizes",
+            "api.resize_resources",
+            "with_allocated_resources",
             "listed(status.init_container_statuses)",
             "status.init_container_statuses",
         ),
@@ -60,43 +65,53 @@ FAULTS = {
     "a pod that shrinks wakes no pending pod": (
         "scheduled_resize",
         (
-            "scheduler.hints",
-            "room_grows",
-            "a_pod_leaves(pod, event) or _is_less(",
-            "a_pod_leaves(pod, event) or False and _is_less(",
+            "scheduler.queueing_hints",
+            "node_resources_hint",
+            "does_pod_free_resources(pod, event) or _has_less_of_any_resource(",
+            "does_pod_free_resources(pod, event) or False and _has_less_of_any_resource(",
         ),
         "scheduler_requeues_pod_once_it_fits",
     ),
     "the scheduler counts only the spec": (
         "scheduled_resize",
-        ("scheduler.snapshot", "pod_requests", "counted_spec(pod)", "pod.spec"),
+        ("scheduler.snapshot", "pod_requests", "effective_resource_spec(pod)", "pod.spec"),
         "scheduler_requeues_pod_once_it_fits",
     ),
     "an infeasible resize holds capacity": (
         "scheduled_resize",
-        ("api.pod_sizes", "counted_spec", "pending.reason == INFEASIBLE", "False"),
+        (
+            "api.resize_resources",
+            "effective_resource_spec",
+            "pending.reason == INFEASIBLE",
+            "False",
+        ),
         "scheduler_requeues_pod_once_it_fits",
     ),
     "a resize is not charged": (
         "quota_resize",
-        ("apiserver.admission.quota", "_may_use_more", "(CREATE, RESIZE)", "(CREATE,)"),
+        (
+            "apiserver.admission.quota",
+            "_may_increase_usage",
+            "(CREATE, RESIZE_SUBRESOURCE)",
+            "(CREATE,)",
+        ),
         "quota_admission_charges_exact_usage_delta",
     ),
     "a quota is not replenished after a shrink": (
         "quota_resize",
-        ("controllers.resource_quota", "_keys", " or _changes_size(event)", ""),
+        ("controllers.resource_quota", "_keys_for_event", " or _changes_pod_usage(event)", ""),
         "quota_enqueued_on_spec_change_or_freed_usage",
     ),
     "a quota ignores the limits that a pod still has": (
         "quota_resize",
-        ("api.pod_sizes", "_combined", ", limits=limits", ""),
+        ("api.resize_resources", "_spec_with_max_resources", ", limits=limits", ""),
         "quota_status_matches_cache",
     ),
     "an autoscaler takes all pods to be of one size": (
         "autoscaler_resize",
         (
             "controllers.autoscaling.replicas",
-            "for_resource",
+            "replicas_for_utilization",
             "sum(requests[name] for",
             "sum(max(requests.values()) for",
         ),

@@ -12,9 +12,9 @@ from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
 
 
-def play(recipe, *script):
+def play_scenario(recipe, *script):
     search = ScenarioSearch(Checker.of(KUBE, ()), Random(0))
-    return search.play(Scenario(recipe, ("settle", *script))).run.world
+    return search.play(Scenario(recipe, ("settle", *script))).run.state
 
 
 def test_a_pod_variation_reaches_the_template_of_a_cron_job():
@@ -33,10 +33,10 @@ def test_a_variation_can_apply_to_one_object():
 
 def test_an_invalid_value_is_skipped_at_the_start_and_rejected_as_an_edit():
     value = "DeploymentSpec.replicas=-1"
-    world = play({"vary.field": value, "edit9": f"then.field={value}"}, "edit 9")
-    assert [each.spec.replicas for each in world.config.edits] == [-1]
-    assert world.wishes == world.config.wishes - 1
-    assert [each.spec.replicas for each in world.objects("Deployment")] == [1]
+    state = play_scenario({"vary.field": value, "edit9": f"then.field={value}"}, "edit 9")
+    assert [each.spec.replicas for each in state.config.edits] == [-1]
+    assert state.user_operations_left == state.config.max_user_operations - 1
+    assert [each.spec.replicas for each in state.objects("Deployment")] == [1]
 
 
 @pytest.mark.parametrize(("field", "surges"), [("maxSurge", True), ("maxUnavailable", False)])
@@ -48,8 +48,8 @@ def test_the_limits_of_a_rollout_stay_in_proportion_to_the_cluster(field, surges
 
 def test_a_patch_edits_a_pod_that_a_controller_created():
     def versions(*script):
-        world = play({"web.replicas": 2, "edit1": "patch.Pod=label & on=last"}, *script)
-        return [each.metadata.labels.get("version") for each in world.objects("Pod")]
+        state = play_scenario({"web.replicas": 2, "edit1": "patch.Pod=label & on=last"}, *script)
+        return [each.metadata.labels.get("version") for each in state.objects("Pod")]
 
     assert versions("edit 1") == [None, "v2"]
     assert versions("edit 1", "revert 1") == [None, None]

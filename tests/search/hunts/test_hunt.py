@@ -4,11 +4,11 @@ import pytest
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.replay import replay, replay_clean
+from wavetank.core.traces.replay import replay, replay_without_defect
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.hunt import HuntProgress, hunt
 from wavetank.search.hunts.request import HuntRequest
@@ -27,11 +27,11 @@ FOUND |= {"E5": 0, "E20": 6}
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", FOUND)
-def test_a_planted_bug_is_found_and_its_trace_breaks_with_it_and_holds_without(name: str) -> None:
+def test_planted_bug_is_found_and_its_trace_holds_without_it(name: str) -> None:
     trace = hunt_for(name, seed=FOUND[name], budget=Budget(steps=60_000)).traces[0]
     assert trace.invariant in defect_named(name).breaks
     assert replay(trace).outcome == "same"
-    assert replay_clean(trace).outcome == "holds"
+    assert replay_without_defect(trace).outcome == "holds"
 
 
 def test_the_same_seed_is_the_same_hunt() -> None:
@@ -45,34 +45,34 @@ def test_the_same_seed_is_the_same_hunt() -> None:
 @pytest.mark.parametrize("name", ["raft", "etcd"])
 def test_the_clean_model_holds(name: str) -> None:
     """For a while; ``make hunt`` goes on for longer, in every world."""
-    layer = layer_named(name)
-    result = hunt(layer, layer.config(), invariants_for(layer), budget=Budget(steps=2500), seed=3)
+    model = model_named(name)
+    result = hunt(model, model.config(), invariants_for(model), budget=Budget(steps=2500), seed=3)
     assert result.traces == ()
     assert result.steps >= 2500
 
 
 def test_no_action_of_a_shrunk_trace_can_be_left_out() -> None:
     trace = hunt_for("R3").traces[0]
-    layer = layer_named("raft")
-    from wavetank.core.extensions import invariant_named
+    model = model_named("raft")
+    from wavetank.core.extensions import lookup_invariant
     from wavetank.invariants.checker import Checker
 
-    checker = Checker.of(layer, (invariant_named(layer, trace.invariant),))
+    checker = Checker.of(model, (lookup_invariant(model, trace.invariant),))
     with put_back(defect_named("R3")):
         for position in range(len(trace.actions)):
-            run = Run(layer, trace.config, checker)
+            run = Run(model, trace.config, checker)
             run.follow(trace.actions[:position] + trace.actions[position + 1 :])
             assert not run.findings, f"step {position + 1} is not needed"
 
 
 def test_shrinking_keeps_the_invariant() -> None:
-    layer = layer_named("raft")
+    model = model_named("raft")
     from wavetank.invariants.checker import Checker
 
-    checker = Checker.of(layer, invariants_for(layer))
+    checker = Checker.of(model, invariants_for(model))
     trace = hunt_for("R3").traces[0]
     with put_back(defect_named("R3")):
-        run = Run(layer, trace.config, checker)
+        run = Run(model, trace.config, checker)
         run.follow(trace.actions)
         assert shrink(run).run.findings[0].invariant.name == trace.invariant
 
@@ -86,29 +86,29 @@ def test_a_budget_is_a_time_or_a_number_of_steps(text: str, budget: Budget) -> N
 
 
 @pytest.mark.parametrize("text", ["", "soon", "-1", "0", "s", "1w"])
-def test_a_budget_that_is_none_says_what_would_be_right(text: str) -> None:
+def test_invalid_budget_error_shows_the_expected_form(text: str) -> None:
     with pytest.raises(BadInput, match="expected a duration such as 60s"):
         Budget.parse(text)
 
 
-def test_an_interrupt_while_shrinking_keeps_what_was_found() -> None:
+def test_interrupt_while_shrinking_keeps_the_counterexample() -> None:
     defect = defect_named("R3")
-    layer = layer_named("raft")
+    model = model_named("raft")
 
     def interrupt(progress: HuntProgress) -> None:
         if progress.doing.startswith("shrinking"):
             raise KeyboardInterrupt
 
-    asked = invariants_for(layer, "R3")
+    asked = invariants_for(model, "R3")
     result = hunt(
-        layer, layer.config(), asked, budget=STEPS, seed=0, defect=defect, on_progress=interrupt
+        model, model.config(), asked, budget=STEPS, seed=0, defect=defect, on_progress=interrupt
     )
     assert result.interrupted
     (trace,) = result.traces
     assert replay(trace).outcome == "same"
 
 
-def test_a_second_interrupt_keeps_the_counterexample_as_it_was_found(monkeypatch) -> None:
+def test_second_interrupt_keeps_the_unshrunk_counterexample(monkeypatch) -> None:
     def interrupt(*arguments):
         raise KeyboardInterrupt
 
@@ -124,10 +124,10 @@ def test_a_second_interrupt_keeps_the_counterexample_as_it_was_found(monkeypatch
     assert replay(trace).outcome == "same"
 
 
-def test_what_has_broken_is_not_asked_again_and_the_others_get_their_turn() -> None:
+def test_violated_invariant_is_dropped_so_others_can_be_found() -> None:
     defect = defect_named("R3")
-    layer = layer_named("raft")
-    asked = invariants_for(layer, "R3")
-    result = hunt(layer, layer.config(), asked, budget=STEPS, seed=0, defect=defect, findings_max=3)
+    model = model_named("raft")
+    asked = invariants_for(model, "R3")
+    result = hunt(model, model.config(), asked, budget=STEPS, seed=0, defect=defect, findings_max=3)
     broken = [trace.invariant for trace in result.traces]
     assert len(broken) == len(set(broken)) == 3

@@ -12,30 +12,35 @@ from wavetank.cli.hunt_report import report_hunt
 from wavetank.search.hunts import parallel
 from wavetank.search.hunts.dask_pool import DaskPool
 from wavetank.search.hunts.hunt import HuntProgress
-from wavetank.search.hunts.parallel import ParallelHunt, plan_round, run_parallel_hunt, run_task
+from wavetank.search.hunts.parallel import (
+    ParallelHunt,
+    plan_task_round,
+    run_parallel_hunt,
+    run_task,
+)
 from wavetank.search.hunts.process_pool import ProcessPool
 from wavetank.search.hunts.request import HuntRequest
 
-WORDS = {"world": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
+WORDS = {"model": "raft", "defect": "R3", "seed": 7, "budget": "4000"}
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("jobs", ["1", "2"])
-def test_who_does_a_task_makes_no_difference(wavetank: Callable[..., Any], jobs: str) -> None:
-    (task,) = plan_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
+def test_task_result_is_independent_of_the_worker(wavetank: Callable[..., Any], jobs: str) -> None:
+    (task,) = plan_task_round(ParallelHunt(HuntRequest.of(**WORDS), WORDS), 0, ())
     (found,) = run_task(task).traces
     done = wavetank(
         *("hunt", "--defect", "R3", "--seed", "7", "--budget", "4000"),
         *("--jobs", jobs, "--json", "--no-save"),
     )
     assert done.returncode == 1, done.stderr
-    (told,) = json.loads(done.stdout)["counterexamples"]
-    assert told["evidence"] == json.loads(found)["evidence"]
-    assert told["steps"] == len(json.loads(found)["actions"])
+    (reported,) = json.loads(done.stdout)["counterexamples"]
+    assert reported["evidence"] == json.loads(found)["evidence"]
+    assert reported["steps"] == len(json.loads(found)["actions"])
 
 
-def test_what_has_broken_is_not_asked_again_in_the_next_round() -> None:
-    (task,) = plan_round(
+def test_violated_invariant_is_skipped_in_the_next_round() -> None:
+    (task,) = plan_task_round(
         ParallelHunt(HuntRequest.of(**WORDS), WORDS),
         0,
         ("raft_match_index_is_durable_on_follower",),
@@ -48,13 +53,13 @@ def test_what_has_broken_is_not_asked_again_in_the_next_round() -> None:
 
 def test_tasks_share_the_steps_of_the_budget() -> None:
     whole = ParallelHunt(HuntRequest.of(**{**WORDS, "budget": "50000"}), WORDS)
-    tasks = list(plan_round(whole, 0, ()))
+    tasks = list(plan_task_round(whole, 0, ()))
     assert [task.words["budget"] for task in tasks] == ["20000", "20000", "10000"]
     assert len({task.words["seed"] for task in tasks}) == 3
 
 
 @pytest.mark.slow
-def test_what_a_task_finds_is_told_before_it_ends() -> None:
+def test_finding_is_reported_before_its_task_ends() -> None:
     whole = ParallelHunt(HuntRequest.of(**WORDS), WORDS, findings_max=9)
 
     def interrupt(now: HuntProgress) -> None:
@@ -71,12 +76,12 @@ def test_what_a_task_finds_is_told_before_it_ends() -> None:
     assert steps == [0]
 
 
-def test_a_finding_is_told_before_it_is_shrunk() -> None:
-    told: list[HuntProgress] = []
-    (trace,) = HuntRequest.of(**WORDS).carry_out(1, told.append).traces
-    raw, shrunk = (each for each in told if each.found is not None)
+def test_finding_is_reported_before_it_is_shrunk() -> None:
+    reported: list[HuntProgress] = []
+    (trace,) = HuntRequest.of(**WORDS).carry_out(1, reported.append).traces
+    raw, shrunk = (each for each in reported if each.found is not None)
     assert (raw.is_raw, shrunk.is_raw, shrunk.found) == (True, False, trace)
-    assert not any(each.doing.startswith("shrinking") for each in told[: told.index(raw)])
+    assert not any(each.doing.startswith("shrinking") for each in reported[: reported.index(raw)])
 
 
 def test_a_hunt_without_a_run_is_undecided() -> None:
@@ -106,7 +111,7 @@ def test_a_dask_worker_that_is_killed_loses_nothing(monkeypatch: pytest.MonkeyPa
         "samples": 99,
     }
     whole = ParallelHunt(HuntRequest.of(**words), words)
-    alone = [run_task(task).result for task in plan_round(whole, 0, ())]
+    alone = [run_task(task).result for task in plan_task_round(whole, 0, ())]
     with distributed.LocalCluster(
         n_workers=1,
         threads_per_worker=1,

@@ -31,7 +31,7 @@ def test_a_defect_is_found_and_the_clean_model_holds_beside_it(wavetank) -> None
     assert (done.returncode, row["found"], row["false_alarms"], row["clean"]) == (0, 2, {}, "held")
 
 
-def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Path) -> None:
+def test_violation_without_the_defect_is_not_counted(wavetank, tmp_path: Path) -> None:
     (tmp_path / "strict.py").write_text(TOO_STRICT)
     done = wavetank("bench", "defects", "R3", *QUICKLY, "--clean", "--with", "strict.py")
     assert done.returncode == 1
@@ -43,7 +43,7 @@ def test_what_breaks_without_the_defect_too_is_no_finding(wavetank, tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) -> None:
+def test_trace_of_a_cached_hunt_is_saved(wavetank, tmp_path: Path) -> None:
     for folder in ("first", "again"):
         wavetank("bench", "defects", "R3", *QUICKLY, "--keep", "kept.json", "--save", folder)
     (first,), (again,) = (list((tmp_path / each).iterdir()) for each in ("first", "again"))
@@ -51,14 +51,14 @@ def test_the_trace_of_a_hunt_that_was_kept_is_saved(wavetank, tmp_path: Path) ->
 
 
 @pytest.mark.slow
-def test_the_clean_model_has_no_bit_that_flips(wavetank) -> None:
+def test_clean_model_is_hunted_without_bit_flips(wavetank) -> None:
     """That breaks ordinary invariants, and rightly so."""
     done = wavetank("bench", "defects", "M1", *QUICKLY[2:], "--seeds", "1", "--clean", "--json")
     (row,) = json.loads(done.stdout)
     assert (done.returncode, row["found"], row["clean"]) == (0, 1, "held")
 
 
-def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
+def test_kill_table_caches_hunts_and_counts_a_miss_as_never(tmp_path: Path) -> None:
     shots = DetectionCache(tmp_path / "kills.json")
     for shot in (
         DetectionResult(10, 1.0, "law", 5),
@@ -71,7 +71,7 @@ def test_the_kill_table_keeps_its_hunts_and_counts_a_miss_as_never(tmp_path: Pat
 
 
 @pytest.mark.parametrize("was, now", [('"code": "', '"code": "0'), ('"steps": 10', '"steps": "x"')])
-def test_a_kill_table_of_other_code_or_a_damaged_one(tmp_path: Path, was: str, now: str) -> None:
+def test_stale_or_corrupt_kill_table_is_rejected(tmp_path: Path, was: str, now: str) -> None:
     kept = tmp_path / "kills.json"
     DetectionCache(kept).add("R1", DetectionResult(10, 1.0))
     kept.write_text(kept.read_text().replace(was, now))

@@ -6,7 +6,7 @@ from wavetank.search.hunts.request import HuntRequest
 
 
 def test_a_target_that_is_impossible_in_one_task_is_not_thereby_reached():
-    request = HuntRequest.of(world="raft")
+    request = HuntRequest.of(model="raft")
     merger = _ResultMerger(ParallelHunt(request, {}), lambda progress: None)
     common = ("raft", 0, request.budget, None, 1, 1, 0.0, ())
     merger.parts = [

@@ -35,7 +35,7 @@ class Switch(Action):
 
 rule = Rule(Switch, lambda lamp, _: Transition(Lamp(not lamp.on)), why_not=lambda lamp, _: WHY_NOT)
 parts = (Component("lamp", lambda lamp: lamp),)
-add_world(Model("lamp", Lamp, lambda lamp: lamp, (rule,), parts, lambda lamp: ()))
+add_model(Model("lamp", Lamp, lambda lamp: lamp, (rule,), parts, lambda lamp: ()))
 """
 LAMP_IS_OFF = """
 @always("lamp")
@@ -56,7 +56,7 @@ def with_file(wavetank, tmp_path):
 @pytest.mark.parametrize(
     ("text", "why"), [(FOR_KUBE, "it is for kube"), ("def forgotten(group): ...", "it declares no")]
 )
-def test_a_file_of_which_nothing_applies_gets_a_warning(with_file, text, why):
+def test_inapplicable_extension_file_gets_a_warning(with_file, text, why):
     done = with_file(text, *RAFT)
     assert done.returncode == 0
     assert f"--with mine.py: nothing in it applies to the raft model: {why}" in done.stderr
@@ -71,7 +71,7 @@ def test_a_file_of_which_nothing_applies_gets_a_warning(with_file, text, why):
         ("own_plugin.py", ("--model", "kube")),
     ],
 )
-def test_a_file_that_applies_gets_none(wavetank, example, options):
+def test_applicable_extension_file_gets_no_warning(wavetank, example, options):
     file = str(ROOT / "examples" / example)
     done = wavetank("hunt", "--plain", "--steps", "5", "--no-save", "--with", file, *options)
     assert done.returncode != 2, done.stderr

@@ -76,30 +76,32 @@ def project(tmp_path, wavetank):
     return run
 
 
-def violated(report):
+def violated_invariants(report):
     return [each["invariant"] for each in report["counterexamples"]]
 
 
 @pytest.mark.parametrize("seed", ["2", "6", "7"])
 def test_the_effect_of_a_node_crash_is_found_with_any_seed(project, seed):
     report = project("hunt", READY, *CRASH, "--steps", "200", "--seed", seed)
-    assert violated(report) == ["two_pods_are_ready"]
+    assert violated_invariants(report) == ["two_pods_are_ready"]
 
 
-def test_check_finds_it_too(project):
-    assert violated(project("check", READY, *CRASH, "--steps", "500")) == ["two_pods_are_ready"]
+def test_check_finds_the_effect_of_a_node_crash(project):
+    assert violated_invariants(project("check", READY, *CRASH, "--steps", "500")) == [
+        "two_pods_are_ready"
+    ]
 
 
 def test_one_replica_misses_the_deadline_also_in_replay(project, wavetank):
     report = project("hunt", ANSWERS, *CRASH, "--steps", "500", replicas=1)
-    assert violated(report) == ["web_answers"]
+    assert violated_invariants(report) == ["web_answers"]
     replayed = wavetank("replay", *report["saved"], "--with", "claims.py")
     assert "and the limit is 90 s" in replayed.stdout
 
 
-def test_two_spread_replicas_meet_it_and_the_pass_says_what_it_covered(project):
+def test_two_spread_replicas_meet_the_deadline_and_report_coverage(project):
     report = project("hunt", ANSWERS, *CRASH, "--steps", "1200")
-    assert not violated(report)
+    assert not violated_invariants(report)
     assert report["timelines"]["singles"] == {"played": 3, "left": 0, "left_is_estimate": False}
     assert report["timelines"]["summary"].startswith("all 3 single disturbances")
     assert list(report["faults_injected"]) == ["crash_node"]
@@ -110,18 +112,18 @@ def test_two_spread_replicas_meet_it_and_the_pass_says_what_it_covered(project):
 def test_a_rollout_of_a_good_image_ends_in_time(project, driver):
     claim = ROLLOUT.replace("EXCUSED", "wanted in cluster.config.bad_images")
     report = project("hunt", claim, *ROLL, "--steps", "1000", "--driver", driver)
-    assert not violated(report) and report["actions"]["roll_out"]
+    assert not violated_invariants(report) and report["actions"]["roll_out"]
 
 
-def test_a_rollout_of_a_bad_image_does_not(project):
+def test_rollout_of_a_bad_image_misses_the_deadline(project):
     report = project("hunt", ROLLOUT.replace("EXCUSED", "False"), *ROLL, "--steps", "1000")
-    assert violated(report) == ["a_rollout_ends"]
+    assert violated_invariants(report) == ["a_rollout_ends"]
 
 
-def test_nor_does_one_that_a_quota_blocks(project):
+def test_rollout_blocked_by_a_quota_misses_the_deadline(project):
     claim = ROLLOUT.replace("EXCUSED", "wanted in cluster.config.bad_images")
     report = project("hunt", claim, *ROLL, "--steps", "1000", more=QUOTA)
-    assert violated(report) == ["a_rollout_ends"]
+    assert violated_invariants(report) == ["a_rollout_ends"]
 
 
 def test_a_timeline_that_the_budget_cuts_short_is_not_counted(project):
@@ -131,9 +133,9 @@ def test_a_timeline_that_the_budget_cuts_short_is_not_counted(project):
 
 
 @pytest.mark.parametrize(
-    "options", [{"world": "raft"}, {"world": "kube"}, {"world": "kube", "plain": True}]
+    "options", [{"model": "raft"}, {"model": "kube"}, {"model": "kube", "plain": True}]
 )
-def test_other_hunts_play_none(options):
+def test_other_hunts_run_no_timelines(options):
     assert HuntRequest.of(**options).new_timelines() is None
 
 
@@ -153,7 +155,7 @@ class InlinePool:
         self.results.clear()
 
 
-def test_tasks_continue_one_search_whatever_runs_them(tmp_path, monkeypatch):
+def test_pooled_and_sequential_tasks_continue_the_same_search(tmp_path, monkeypatch):
     (tmp_path / "app.yaml").write_text(APP.replace("REPLICAS", "1"))
     monkeypatch.setattr(parallel, "MAX_TASK_STEPS", 200)
     played, play = [], TimelineSearch._play

@@ -8,7 +8,7 @@ from attrs import evolve
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.assembled.kube import KUBE
-from wavetank.report.hunt_summary import covered_as_json, format_covered
+from wavetank.report.hunt_summary import format_hunt_coverage, hunt_coverage_to_json
 from wavetank.search.hunts import scenario_runs
 from wavetank.search.hunts.parallel import HuntTask
 from wavetank.search.scenarios.search import ScenarioSearch
@@ -38,7 +38,7 @@ def test_a_branch_recovers_only_if_it_has_not_converged():
     search = ScenarioSearch(Checker.of(KUBE, [invariant]), Random(0))
     runs = [search.play(each).run for each in SEED.expanded()]
     assert [bool(run.findings) for run in runs] == [False, True, False]
-    assert runs[2].calm is None
+    assert runs[2].recovery is None
 
 
 def test_a_users_liveness_invariant_must_last_in_a_branch_too():
@@ -59,9 +59,9 @@ def test_a_rebuild_does_not_change_a_seeds_id():
 @pytest.mark.parametrize(("ends_with_seeds", "played"), [(True, 1), (False, 0)])
 def test_a_seed_counts_once_all_its_branches_are_played(monkeypatch, ends_with_seeds, played):
     monkeypatch.setattr(scenario_runs, "seed_tiers", lambda: ((SEED,), ()))
-    monkeypatch.setattr(scenario_runs, "seed_slices", lambda hunt_seed: ((), (SEED,)))
-    words = {"world": "kube", "budget": "1", "seed": 0}
+    monkeypatch.setattr(scenario_runs, "seeds_by_task", lambda hunt_seed: ((), (SEED,)))
+    words = {"model": "kube", "budget": "1", "seed": 0}
     result = HuntTask(1, words, (), 1, ends_with_seeds=ends_with_seeds).run(print).result
     assert result.episodes == (3 if ends_with_seeds else 1)
-    assert format_covered(result)[0].startswith(f"scenarios: {played} of 1 seeds")
-    assert covered_as_json(result)["scenarios"]["seeds"] == {"played": played, "total": 1}
+    assert format_hunt_coverage(result)[0].startswith(f"scenarios: {played} of 1 seeds")
+    assert hunt_coverage_to_json(result)["scenarios"]["seeds"] == {"played": played, "total": 1}

@@ -10,10 +10,10 @@ from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
 from wavetank.model.assembled.kube import KUBE
 from wavetank.search.generation.clusters import build_cluster, mutate_cluster, random_cluster
-from wavetank.search.generation.control_plane import IDLE
+from wavetank.search.generation.control_plane import DISABLED_CONTROLLERS_CHOICE
 from wavetank.search.generation.subjects import all_subjects
 from wavetank.search.hunts.request import HuntRequest
-from wavetank.search.hunts.scenario_runs import seed_slices
+from wavetank.search.hunts.scenario_runs import seeds_by_task
 from wavetank.search.scenarios.search import ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario, seed_tiers, shipped_seeds
 
@@ -36,13 +36,13 @@ def test_the_same_seed_gives_the_same_scenarios():
     assert scenarios() == scenarios()
 
 
-def test_a_search_ends_if_no_cluster_meets_the_settings():
+def test_search_ends_if_no_cluster_meets_the_settings():
     search = ScenarioSearch(CHECKER, Random(0), adapt=lambda config: None, subjects=["deployment"])
     assert list(search.explore()) == []
 
 
 def test_the_tasks_of_a_parallel_hunt_share_out_all_seeds():
-    one, other = (tuple(seed for part in seed_slices(n) for seed in part) for n in (1, 2))
+    one, other = (tuple(seed for part in seeds_by_task(n) for seed in part) for n in (1, 2))
     first = len(seed_tiers()[0])
     assert sorted(one, key=id) == sorted((*seed_tiers()[0], *seed_tiers()[1]), key=id)
     assert one[:first] == other[:first] == seed_tiers()[0]
@@ -63,12 +63,14 @@ def test_the_shipped_seeds_hold_on_the_unmodified_model(part):
 @pytest.mark.parametrize("has_own_checks", [False, True])
 def test_idle_controllers_run_under_a_users_checks(has_own_checks):
     search = ScenarioSearch(CHECKER, Random(0), has_own_checks=has_own_checks)
-    run = search.play(Scenario({"subject": "deployment", IDLE: "scheduler"}, ("stop",))).run
-    assert ("scheduler" in run.world.names) == has_own_checks
+    run = search.play(
+        Scenario({"subject": "deployment", DISABLED_CONTROLLERS_CHOICE: "scheduler"}, ("stop",))
+    ).run
+    assert ("scheduler" in run.state.names) == has_own_checks
 
 
 def test_all_controllers_run_in_the_seeds_that_a_search_changes():
-    assert not any(IDLE in each.varied().recipe for each in shipped_seeds())
+    assert not any(DISABLED_CONTROLLERS_CHOICE in each.varied().recipe for each in shipped_seeds())
 
 
 def test_a_seed_survives_its_file_format():
@@ -77,7 +79,7 @@ def test_a_seed_survives_its_file_format():
 
 
 @pytest.mark.slow
-def test_a_bug_is_found_without_its_configuration_in_a_simplified_cluster():
+def test_bug_is_found_without_its_config_in_a_simplified_cluster():
     request = HuntRequest.of(defect="U120649", budget="20000")
     (trace,) = evolve(request, polishes=False).carry_out().traces
     assert trace.invariant in request.defect.breaks

@@ -6,7 +6,7 @@ import pytest
 from attrs import evolve
 
 from tests.paths import ROOT
-from wavetank.core.conditions.recording import record_conditions
+from wavetank.core.conditions.recording import record_condition_coverage
 from wavetank.search.scenarios.seed_corpus import Scenario, read_scenarios
 
 PACKAGES = ("wavetank.model.controllers.adoption",)
@@ -23,7 +23,7 @@ def builder(monkeypatch):
 def new_build(builder, monkeypatch, tmp_path):
     monkeypatch.setattr(builder, "PACKAGES", PACKAGES)
     monkeypatch.setattr(builder, "SEEDS_FOLDER", tmp_path)
-    monkeypatch.setattr(builder, "SECOND_TIER", tmp_path / "extended.jsonl")
+    monkeypatch.setattr(builder, "EXTENDED_SEEDS_FILE", tmp_path / "extended.jsonl")
     monkeypatch.setattr(builder, "all_defects", tuple)
     monkeypatch.setattr(builder, "seed_tiers", lambda: ((SEED,), ()))
     words = ["--journal", str(tmp_path / "journal")]
@@ -40,7 +40,7 @@ def test_a_branch_follows_its_trunk_and_given_features_count_less(builder):
 
 @pytest.mark.slow
 def test_a_variation_is_dropped_if_the_requests_change(builder):
-    with record_conditions(packages=PACKAGES) as probes:
+    with record_condition_coverage(packages=PACKAGES) as probes:
         grower = builder.Grower(probes, 0, pytest.fail)
         plain, story = grower.measure(SEED), grower.recorder.story
         grower.times.update(dict.fromkeys(plain.features, 100))  # other seeds reach everything

@@ -14,23 +14,23 @@ from wavetank.model.evolve import evolve
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.generation.snapshots import snapshot_cases
 from wavetank.search.scenarios.search import ScenarioSearch
-from wavetank.search.scenarios.seed_corpus import real_seeds, seed_tiers
+from wavetank.search.scenarios.seed_corpus import seed_tiers, seeds_for_real_components
 from wavetank.search.scenarios.shrink import shrink_scenario
-from wavetank.stateful.screening import Screening
+from wavetank.stateful.screening import BatchedScenarioSearch
 
 SEEDS = {each.name: each for each in seed_tiers()[0]}
 SNAPSHOTS = [name for name, each in SEEDS.items() if each.is_snapshot]
 CHECKER = Checker.of(KUBE, invariants_for(KUBE))
 
 
-def violated(name):
+def violated_invariants(name):
     search = ScenarioSearch(CHECKER, Random(0), is_reached=lambda target: True)
     runs = [search.play(each).run for each in SEEDS[name].expanded()]
     assert all(run.actions for run in runs)
     return {each.invariant.name for run in runs for each in run.findings}
 
 
-def test_words_describe_an_owner_and_its_pods():
+def test_snapshot_notation_describes_an_owner_and_its_pods():
     job, *pods = snapshot_cases([{"job name=a parallelism=2": ["2*failed=30", "absent"]}])[0]
     assert (job["spec"]["parallelism"], len(pods)) == (2, 2)
     assert pods[1]["metadata"]["ownerReferences"][0]["uid"] == job["metadata"]["uid"]
@@ -41,14 +41,16 @@ def test_words_describe_an_owner_and_its_pods():
 
 
 def test_a_snapshot_is_played_only_as_it_is_written():
-    assert SNAPSHOTS and not any(each.is_snapshot for each in real_seeds())
+    assert SNAPSHOTS and not any(each.is_snapshot for each in seeds_for_real_components())
     search = ScenarioSearch(CHECKER, Random(0), adapt=lambda config: evolve(config, api_servers=2))
     assert search.play(SEEDS[SNAPSHOTS[0]]) is None
 
 
 def test_a_machines_own_checks_see_no_snapshot():
     def first_snapshot(has_own_checks):
-        screening = Screening(Checker.of(KUBE, ()), lambda each: each, Random(0), has_own_checks)
+        screening = BatchedScenarioSearch(
+            Checker.of(KUBE, ()), lambda each: each, Random(0), has_own_checks
+        )
         return screening.find_failure(1, lambda outcome: outcome.scenario.is_snapshot)
 
     seed = SEEDS["batch/time_to_live"]
@@ -61,7 +63,7 @@ def test_a_machines_own_checks_see_no_snapshot():
 def test_a_snapshot_is_valid_and_holds(name):
     objects = build_cluster(SEEDS[name].recipe).config.running
     KUBE.start(KubeConfig(nodes=(), objects=objects, controllers=("reader",)))  # validates them
-    assert not violated(name)
+    assert not violated_invariants(name)
 
 
 @pytest.mark.parametrize(
@@ -70,35 +72,35 @@ def test_a_snapshot_is_valid_and_holds(name):
         (
             "controller_updates_only_its_own_fields",
             "controllers/budgets",
-            "controllers.disruption._with_condition",
+            "controllers.disruption._with_disruption_condition",
             "tuple(conditions.values())",
             '(conditions["DisruptionAllowed"],)',
         ),
         (
             "controller_updates_only_its_own_fields",
             "batch/job_states",
-            "controllers.job.pods.stop_tracking",
-            "if each != TRACKING",
+            "controllers.job.pods.remove_tracking_finalizer",
+            "if each != JOB_TRACKING_FINALIZER",
             "if False",
         ),
         (
             "binder_assigns_default_class_to_classless_claims",
             "controllers/binding",
-            "controllers.binding.reconcile",
-            "class_name(claim) is None",
+            "controllers.persistent_volume.reconcile",
+            "storage_class_name_of(claim) is None",
             "claim.spec.storage_class_name is None",
         ),
         (
             "controller_requeues_on_error_not_on_success",
             "apps/single_failures",
-            "controllers.daemon_set.controller._carry_out",
+            "controllers.daemon_set.controller._sync_nodes",
             "create_failure or delete_failure",
             "create_failure",
         ),
         (
             "lease_taken_over_only_after_expiry",
             "controllers/foreign_leader",
-            "client.candidacy.may_take",
+            "client.election_state.can_acquire_lease",
             "(record.lease_duration_seconds or 0)",
             "LEASE_DURATION",
         ),
@@ -106,12 +108,15 @@ def test_a_snapshot_is_valid_and_holds(name):
 )
 def test_a_seed_exposes_a_fault(invariant, seed, function, old, new):
     with apply_edits([SourceEdit(*f"wavetank.model.{function}".rsplit(".", 1), old, new)]):
-        assert invariant in violated(seed)
+        assert invariant in violated_invariants(seed)
 
 
 def test_a_counterexample_keeps_only_the_case_that_fails():
     fault = SourceEdit(
-        "wavetank.model.controllers.deletion_ranking", "deletion_key", "-candidate.restarts,", ""
+        "wavetank.model.controllers.deletion_ranking",
+        "deletion_sort_key",
+        "-candidate.restarts,",
+        "",
     )
     with apply_edits([fault]):
         run = shrink_scenario(

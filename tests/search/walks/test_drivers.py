@@ -32,53 +32,53 @@ from wavetank.search.walks.pool import RunPool
 from wavetank.search.walks.random_walk import generate_episodes
 
 
-def test_the_draw_is_as_a_blind_one_and_tells_its_refusals() -> None:
-    world = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).world
+def test_action_sampler_is_unbiased_and_reports_rejections() -> None:
+    state = RAFT.step(RAFT.start(RAFT.config()), TimeOut(1)).state
     choice, random = (
         ActionSampler(RAFT, {"time_out": 4, "sync": 12, "deliver": 44}),
         Random(0).random,
     )
-    draws = [choice.draw(world, random, 1000) for _ in range(1000)]
+    draws = [choice.draw(state, random, 1000) for _ in range(1000)]
     assert Counter(action for (_, action), _ in draws)[Sync(1)] == pytest.approx(500, rel=0.1)
     assert sum(refusals for _, refusals in draws) == pytest.approx(9000, rel=0.1)  # 6 of 60 can be
-    assert ActionSampler(RAFT, {"deliver": 1}).draw(world, random, float("inf"))[0] is None
+    assert ActionSampler(RAFT, {"deliver": 1}).draw(state, random, float("inf"))[0] is None
 
 
-def canonical(defect: str, seed: int):
+def find_canonical_trace(defect: str, seed: int):
     order = HuntRequest.of(defect=defect)
-    checker = Checker.of(order.layer, [i for i in order.asked if i.name == order.defect.breaks[0]])
+    checker = Checker.of(order.model, [i for i in order.asked if i.name == order.defect.breaks[0]])
     with put_back(order.defect):
-        runs = generate_episodes(order.layer, order.config, checker, Random(seed))
+        runs = generate_episodes(order.model, order.config, checker, Random(seed))
         return shrink(next(run for run in runs if run.findings), canonical=True).run
 
 
-def test_equal_causes_give_equal_traces_without_bystanders() -> None:
-    one, two = canonical("R20", 0), canonical("R20", 1)
+def test_same_cause_gives_the_same_minimal_trace() -> None:
+    one, two = find_canonical_trace("R20", 0), find_canonical_trace("R20", 1)
     assert (one.actions, one.config) == (two.actions, two.config)
     assert (len(one.actions), one.config.members, dict(one.config.faults)) == (6, 2, {})
 
 
-def test_a_group_is_as_small_as_the_story_allows() -> None:
-    run = canonical("R6", 0)
+def test_raft_group_shrinks_to_the_fewest_members() -> None:
+    run = find_canonical_trace("R6", 0)
     assert (len(run.actions), run.config.members) == (4, 1)
 
 
-def test_a_way_of_a_damaged_corpus_is_passed_over() -> None:
+def test_invalid_corpus_action_is_skipped() -> None:
     run = Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
     assert RunPool(Random(0)).follow(run, [Cut(1, 9), TimeOut(1)]).actions == [TimeOut(1)]
 
 
-def test_a_step_is_made_once_for_all_cases_that_begin_alike() -> None:
+def test_common_prefix_steps_are_computed_once() -> None:
     known, start = StepCache(), Run(RAFT, RAFT.config(), Checker.of(RAFT, ()))
     one, two, other = runs = [Run.resume(start) for _ in range(3)]
     for run, member in zip(runs, (1, 1, 2), strict=True):
         for action in (TimeOut(member), TimeOut(3)):
             known.take(run, RAFT.rule_of(action), action)
-    assert one.world is two.world != other.world
+    assert one.state is two.state != other.state
     assert one.actions == two.actions
 
 
-def test_what_was_saved_on_the_way_gives_way_but_not_what_was_there(tmp_path: Path) -> None:
+def test_interim_traces_are_replaced_but_existing_ones_remain(tmp_path: Path) -> None:
     old, early, last = map(read_trace, sorted(resolve_bundled(Path("traces")).glob("raft-*"))[:3])
     save_traces([old], tmp_path)
     meanwhile = ProvisionalTraces(tmp_path)
@@ -89,12 +89,12 @@ def test_what_was_saved_on_the_way_gives_way_but_not_what_was_there(tmp_path: Pa
 
 
 @pytest.mark.slow
-def test_servers_nodes_and_objects_that_need_not_take_part_go() -> None:
+def test_shrinking_removes_unneeded_servers_nodes_and_objects() -> None:
     order, process = HuntRequest.of(defect="B1"), "replicaset-controller"
     made = [CatchUp("deployment-controller"), CatchUp(process)]
     detour = [CrashServer("api-1"), RestartServer("api-1"), Relist(f"{process}/ReplicaSet")]
     with put_back(order.defect):
-        run = Run(order.layer, order.config, Checker.of(order.layer, order.asked))
+        run = Run(order.model, order.config, Checker.of(order.model, order.asked))
         assert run.follow([*made, *detour, CatchUp(process)])
         run = shrink(run, canonical=True).run
     assert run.actions == [*made, BreakWatch(f"{process}/Pod"), CatchUp(process)]
@@ -121,25 +121,27 @@ def test_findings_are_grouped_and_the_next_hunt_begins_with_them(tmp_path: Path)
 
 
 @pytest.mark.parametrize("driver", ["explore", "machine"])
-def test_every_driver_comes_to_the_same_trace(driver: str) -> None:
+def test_every_driver_finds_the_same_trace(driver: str) -> None:
     (trace,) = HuntRequest.of(defect="R26", driver=driver, budget="5000").carry_out().traces
     assert (trace.driver, trace.actions) == (driver, (TimeOut(1),))
 
 
-def test_without_the_action_that_adds_a_node_its_kubelet_is_passed_over() -> None:
-    start = KUBE.start(KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_wishes=True))
-    later = KUBE.step(start, AddNode("n4")).world
+def test_kubelet_actions_are_skipped_if_its_node_is_not_added() -> None:
+    start = KUBE.start(
+        KUBE.config(spare_nodes=(example_node("n4", "zone-a"),), rare_user_operations=True)
+    )
+    later = KUBE.step(start, AddNode("n4")).state
     for action in KUBE.enabled(later):
         if why_not_enabled(KUBE, start, action) is None:
             assert "n4" not in repr(action)
     assert not Run(KUBE, start.config, Checker.of(KUBE, ())).try_step(CatchUp("kubelet-n4"))
 
 
-def test_one_write_is_plainer_than_many_and_one_client_than_two() -> None:
+def test_shrinking_prefers_one_write_and_one_client() -> None:
     order = HuntRequest.of(defect="E5")
     trace = read_trace(next(Path("traces").glob("etcd-E5-*.json")))
     many = [PutAll("client 2", a.server) if isinstance(a, Put) else a for a in trace.actions]
     with put_back(order.defect):
-        run = Run(order.layer, order.config, Checker.of(order.layer, order.asked))
+        run = Run(order.model, order.config, Checker.of(order.model, order.asked))
         assert run.follow(many)
         assert Put("client 1", 1, "a") in shrink(run, canonical=True).run.actions

@@ -13,7 +13,7 @@ from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import DEFAULT_FAULTS, web_deployment
 from wavetank.model.cluster.process_actions import CatchUp, Receive
 from wavetank.search.walks.checkpoints import Checkpoint
-from wavetank.search.walks.delay_scheduler import ActionRoles, DelayScheduler
+from wavetank.search.walks.delay_scheduler import ActionClassifier, DelayScheduler
 from wavetank.search.walks.paced_walk import PacedWalk
 from wavetank.search.walks.pool import RunPool
 
@@ -26,40 +26,42 @@ def start() -> Run:
     return Run(KUBE, COLD, Checker.of(KUBE, ()))
 
 
-def work_from(run: Run) -> DelayScheduler:
-    return DelayScheduler(Checkpoint(run), ActionRoles(run), RunPool(Random(0)), Random(0))
+def delay_scheduler_for(run: Run) -> DelayScheduler:
+    return DelayScheduler(Checkpoint(run), ActionClassifier(run), RunPool(Random(0)), Random(0))
 
 
-def test_a_world_comes_to_rest_while_no_time_passes() -> None:
-    work = work_from(start())
-    assert ActionRoles(start()).clocks == {PassTime}
+def test_cluster_converges_without_advancing_the_clock() -> None:
+    work = delay_scheduler_for(start())
+    assert ActionClassifier(start()).clocks == {PassTime}
     assert work.go_on()
-    (pod,) = work.run.world.objects("Pod")
-    assert (pod.status.ready, work.run.world.clock) == (True, 0)
+    (pod,) = work.run.state.objects("Pod")
+    assert (pod.status.ready, work.run.state.clock) == (True, 0)
 
 
-def test_all_else_goes_on_while_one_watch_is_held_back() -> None:
-    work = work_from(start())
+def test_other_work_continues_while_one_watch_is_delayed() -> None:
+    work = delay_scheduler_for(start())
     work.hold(Receive("kubelet-n1/Pod@n1"))
     assert not work.go_on(patience=0.0)
-    (pod,) = work.run.world.objects("Pod")
+    (pod,) = work.run.state.objects("Pod")
     assert (pod.spec.node_name, pod.status.phase) == ("n1", "Pending")
     assert work.go_on()
-    assert work.run.world.objects("Pod")[0].status.ready
+    assert work.run.state.objects("Pod")[0].status.ready
 
 
-def test_the_actions_of_every_run_lead_to_its_world() -> None:
+def test_replaying_a_runs_actions_gives_its_state() -> None:
     for run in islice(PacedWalk(start(), RunPool(Random(0)), Random(0)), 20):
         again = start()
         for action in run.actions:
             again.step(action)
-        assert again.world == run.world
+        assert again.state == run.state
 
 
 def test_a_schedule_that_throws_is_a_finding() -> None:
-    broken = Replacement("wavetank.model.cluster.servers", "follow_etcd", lambda *_: 1 / 0)
-    bug = Defect(id="X", name="x", title="", source="", layer="kube", breaks=(), replaces=(broken,))
-    work = work_from(start())
+    broken = Replacement(
+        "wavetank.model.cluster.servers", "etcd_catch_up_actions", lambda *_: 1 / 0
+    )
+    bug = Defect(id="X", name="x", title="", source="", model="kube", breaks=(), replaces=(broken,))
+    work = delay_scheduler_for(start())
     with put_back(bug):
         assert not work.go_on()
     assert work.run.findings
@@ -74,4 +76,4 @@ def test_a_halved_pool_keeps_every_coverage_target() -> None:
     assert pool.size() == 13
     pool.halve()
     assert [len(pool.runs["common"]), len(pool.runs["rare"]), len(pool.moments)] == [4, 1, 2]
-    assert pool.moments.draw().run.world is start().world
+    assert pool.moments.draw().run.state is start().state

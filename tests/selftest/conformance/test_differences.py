@@ -12,7 +12,7 @@ from wavetank.selftest.conformance.raft.runner import ScriptResult, run_script
 SCRIPTS = Path(__file__).parent / "scripts"
 
 
-def _changed(tmp_path: Path, name: str, old: str, new: str) -> ScriptResult:
+def _run_edited_script(tmp_path: Path, name: str, old: str, new: str) -> ScriptResult:
     """The result of one of our scripts in which a text that is there once was changed."""
     text = (SCRIPTS / f"{name}.txt").read_text(encoding="utf-8")
     assert text.count(old) == 1
@@ -21,14 +21,14 @@ def _changed(tmp_path: Path, name: str, old: str, new: str) -> ScriptResult:
     return run_script(path)
 
 
-def _differing(name: str) -> list[str]:
+def _differing_directives(name: str) -> list[str]:
     outcomes = run_script(SCRIPTS / f"{name}.txt").outcomes
     return [each.block.directive for each in outcomes if not each.agrees]
 
 
 def test_a_wrong_expectation_is_one_difference_with_both_lines(tmp_path: Path) -> None:
     right, wrong = "3: StateReplicate match=11 next=14 inflight=2", "3: StateProbe match=11 next=12"
-    result = _changed(tmp_path, "lagging_snapshot", right, wrong)
+    result = _run_edited_script(tmp_path, "lagging_snapshot", right, wrong)
     (outcome,) = (each for each in result.outcomes if not each.agrees)
     assert (result.differ, result.agree) == (1, len(result.outcomes) - 1)
     where = f"{tmp_path / 'lagging_snapshot.txt'}:{outcome.block.line}: status 1"
@@ -59,22 +59,24 @@ def test_a_wrong_expectation_is_one_difference_with_both_lines(tmp_path: Path) -
     ],
     ids=["a line is missing", "a line is cut", "a line too many", "an indent is lost"],
 )
-def test_each_character_counts(tmp_path: Path, old: str, new: str) -> None:
-    assert _changed(tmp_path, "figure_8", old, new).differ == 1
+def test_output_is_compared_character_by_character(tmp_path: Path, old: str, new: str) -> None:
+    assert _run_edited_script(tmp_path, "figure_8", old, new).differ == 1
 
 
-def test_a_wrong_majority_shows(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_wrong_majority_causes_a_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     def half(voters: Collection[int], match: Mapping[int, int]) -> int:
         acknowledged = sorted((match.get(voter, 0) for voter in voters), reverse=True)
         return acknowledged[(len(voters) - 1) // 2] if voters else 2**64 - 1
 
-    assert _differing("quorum_majority") == []
+    assert _differing_directives("quorum_majority") == []
     monkeypatch.setattr("wavetank.model.raft.quorum.committed_index", half)
-    assert "committed cfg=(1,2,3) cfgj=(3,4) idx=(9,9,9,5)" in _differing("quorum_majority")
-    assert _differing("learner_promotion")
+    assert "committed cfg=(1,2,3) cfgj=(3,4) idx=(9,9,9,5)" in _differing_directives(
+        "quorum_majority"
+    )
+    assert _differing_directives("learner_promotion")
 
 
-def test_what_other_ways_to_compute_it_say_is_printed_first(
+def test_alternative_computations_are_printed_first(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     def lowest(voters: Collection[int], match: Mapping[int, int]) -> int:
@@ -91,13 +93,13 @@ def test_what_other_ways_to_compute_it_say_is_printed_first(
     ]
 
 
-def test_a_vote_for_a_shorter_log_shows(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_vote_for_a_shorter_log_causes_a_difference(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("wavetank.model.raft.election.is_up_to_date", lambda log, term, index: True)
-    assert _differing("prevote_return")
-    assert _differing("figure_8")
+    assert _differing_directives("prevote_return")
+    assert _differing_directives("figure_8")
 
 
-def test_a_model_that_fails_ends_its_script_and_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_model_exception_ends_the_script_and_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     def fail(node: Node, message: Message) -> Node:
         raise KeyError("no such thing")
 
@@ -115,7 +117,7 @@ def test_a_model_that_fails_ends_its_script_and_is_named(monkeypatch: pytest.Mon
     assert "+the model failed at line" in failed.difference()
 
 
-def test_a_group_that_never_comes_to_rest_ends(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_stabilize_stops_at_its_round_limit(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("wavetank.selftest.conformance.raft.group.has_ready", lambda raw: True)
     outcomes = run_script(SCRIPTS / "safe_read.txt").outcomes
     assert "do not stabilize within 1,000 rounds" in outcomes[3].printed

@@ -27,7 +27,7 @@ def _scripts() -> list[Any]:
 
 
 @pytest.mark.parametrize("path", _scripts())
-def test_the_model_prints_what_etcd_prints(path: Path) -> None:
+def test_model_output_matches_etcd_testdata(path: Path) -> None:
     result = run_script(path)
     assert result.outcomes
     assert not result.differ, "".join(each.difference() for each in result.outcomes)

@@ -4,7 +4,12 @@ import pytest
 
 from tests.core.support.real_programs import slow
 from tests.selftest.conformance import known_differences
-from tests.selftest.conformance.known_differences import CAUSES, RECORDED, complaints, listed
+from tests.selftest.conformance.known_differences import (
+    CAUSES,
+    RECORDED,
+    listed_differences,
+    unexpected_differences,
+)
 from wavetank.selftest.conformance.kubelet.suite import KubeletSuite
 
 FILES = sorted(RECORDED.rglob("*.jsonl.gz"))
@@ -29,13 +34,13 @@ def test_every_cause_describes_both_sides_and_names_existing_recordings():
 def test_a_sample_of_each_fresh_recording_differs_only_as_listed(name):
     pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     every = STRIDES.get(name.removeprefix("fresh/").partition("_")[0], 1)
-    assert complaints(name, every) == []
+    assert unexpected_differences(name, every) == []
 
 
 @slow
 @pytest.mark.parametrize("name", NAMES)
 def test_a_whole_recording_differs_only_as_listed(name):
-    assert complaints(name) == []
+    assert unexpected_differences(name) == []
 
 
 @slow
@@ -47,8 +52,8 @@ def test_kubelet_scenarios_differ_only_as_they_state(path):
 
 
 def test_a_new_difference_fails_and_so_does_one_that_is_gone(monkeypatch):
-    wrong = listed("reads_1.34") ^ {("versions", 22), ("versions", 2)}
-    monkeypatch.setattr(known_differences, "listed", lambda recording: wrong)
-    new, gone = complaints("reads_1.34")
+    wrong = listed_differences("reads_1.34") ^ {("versions", 22), ("versions", 2)}
+    monkeypatch.setattr(known_differences, "listed_differences", lambda recording: wrong)
+    new, gone = unexpected_differences("reads_1.34")
     assert new.startswith("new difference: --- versions, step 22")
     assert gone == "versions, 2: listed, but no longer differs"

@@ -10,7 +10,7 @@ SCRIPTS = find_scripts(Path(__file__).parent / "scripts")
 
 
 @pytest.mark.parametrize("path", SCRIPTS, ids=lambda path: path.stem)
-def test_the_model_prints_what_etcd_would(path: Path) -> None:
+def test_model_output_matches_the_expected_etcd_output(path: Path) -> None:
     result = run_script(path)
     assert len(result.outcomes) > 10
     assert not result.differ, "".join(each.difference() for each in result.outcomes)

@@ -15,8 +15,8 @@ from wavetank.model.etcd.lease_requests import LeaseGrant
 from wavetank.model.etcd.requests import Compact, Put, Txn
 from wavetank.model.etcd.watch_stream import WatchCreate
 from wavetank.programs.etcd.server import find_binary
-from wavetank.selftest.conformance.etcd.releases import DIFFERENCES, emulate_release
-from wavetank.selftest.conformance.etcd.sequences import sequences
+from wavetank.selftest.conformance.etcd.releases import RELEASE_DIFFERENCES, emulate_release
+from wavetank.selftest.conformance.etcd.sequences import request_sequences
 
 
 def with_long_leases(steps: list[Any]) -> list[Any]:
@@ -43,14 +43,14 @@ def real() -> Iterator[Any]:
             "wavetank.selftest.conformance.etcd.watch_comparison.RESPONSE_TIMEOUT", HANG_SECONDS
         )
         patch.setattr(
-            "wavetank.selftest.conformance.etcd.differential.sequences",
-            lambda: sequences().map(with_long_leases),
+            "wavetank.selftest.conformance.etcd.differential.request_sequences",
+            lambda: request_sequences().map(with_long_leases),
         )
         yield server, client
 
 
 @pytest.mark.slow
-def test_the_model_answers_as_a_real_etcd(real: Any) -> None:
+def test_model_responses_match_real_etcd(real: Any) -> None:
     from wavetank.selftest.conformance.etcd.differential import run_random_sequences
 
     outcome = run_random_sequences(*real, requests=400, first_seed=0)
@@ -75,7 +75,7 @@ def test_a_compaction_waits_for_a_slow_watch(real: Any, monkeypatch: pytest.Monk
     assert SequenceComparison(*real).run(steps) is None
 
 
-def test_a_wrong_model_is_found_out(real: Any) -> None:
+def test_wrong_model_is_detected(real: Any) -> None:
     from wavetank.selftest.conformance.etcd.comparison import SequenceComparison
 
     steps = [Put("a", "1"), Txn((), (Put("a", "2"), Put("b", "1")))]
@@ -86,9 +86,7 @@ def test_a_wrong_model_is_found_out(real: Any) -> None:
     assert isinstance(difference.request, Txn)
 
 
-def test_a_difference_that_does_not_repeat_is_told(
-    real: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_unreproducible_difference_is_reported(real: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     from wavetank.selftest.conformance.etcd.comparison import ResponseDifference, SequenceComparison
     from wavetank.selftest.conformance.etcd.differential import run_random_sequences
 
@@ -101,8 +99,8 @@ def test_a_difference_that_does_not_repeat_is_told(
     assert outcome.once[0].difference.words == "too late"
 
 
-def test_a_difference_is_known_of_the_releases_before_its_end() -> None:
-    at_compaction = DIFFERENCES[0]
+def test_known_difference_applies_only_before_its_fix_release() -> None:
+    at_compaction = RELEASE_DIFFERENCES[0]
     assert at_compaction.is_in((3, 5, 17))
     assert at_compaction.is_in((3, 3, 99))
     assert not at_compaction.is_in((3, 5, 18))

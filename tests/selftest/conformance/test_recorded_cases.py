@@ -9,7 +9,7 @@ import pytest
 from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.release import RELEASES, V1_20
 from wavetank.selftest.conformance.json_lines import read_json_lines
-from wavetank.selftest.conformance.kubernetes.baseline import mark_responses
+from wavetank.selftest.conformance.kubernetes.baseline import mark_response_agreement
 from wavetank.selftest.conformance.kubernetes.record.cases import read_cases
 from wavetank.selftest.conformance.kubernetes.recording import read_recording
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
@@ -21,28 +21,28 @@ LONG = ("all-addresses", "-families", "evict-crowded", "of-all-kinds")
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["storage_1.34", "storage_1.20", "reads_1.34", "services_1.34"])
-def test_the_cases_are_answered_alike(name: str) -> None:
+def test_case_responses_match_the_recording(name: str) -> None:
     for sequence in read_recording(RECORDED / f"{name}.jsonl.gz"):
         if not sequence.name.endswith(LONG):
             for outcome in replay_sequence(sequence, RELEASES[sequence.release]):
                 assert outcome.agrees, outcome.difference()
 
 
-def test_a_baseline_marks_just_the_answer_that_differs() -> None:
+def test_baseline_marks_only_the_differing_response() -> None:
     _, data = next(iter(read_json_lines(RECORDED / "storage_1.20.jsonl.gz", "a sequence")))
     data["steps"][3]["response"]["code"] = 418
-    mark_responses(data, V1_20)
+    mark_response_agreement(data, V1_20)
     assert [n for n, step in enumerate(data["steps"]) if "differs" in step["response"]] == [3]
 
 
-def test_a_step_is_asked_once_for_each_value(tmp_path: Path) -> None:
+def test_step_is_expanded_once_for_each_value(tmp_path: Path) -> None:
     (tmp_path / "c.yaml").write_text("one: [[POST pods, {kind: !each [Pod, omit]}], GET pods]")
     steps = [["POST pods", {"kind": "Pod"}], ["POST pods", {}], ["GET pods"]]
     assert read_cases(tmp_path / "c.yaml") == {"one": steps}
 
 
 @pytest.mark.parametrize("text", ["[]", "One: []", "one: [get]", "one: [WAIT long]", "one: ["])
-def test_what_is_no_file_of_cases_is_refused(tmp_path: Path, text: str) -> None:
+def test_invalid_case_file_is_rejected(tmp_path: Path, text: str) -> None:
     (tmp_path / "c.yaml").write_text(text)
     with pytest.raises(BadInput, match=r"c\.yaml: .*expected"):
         read_cases(tmp_path / "c.yaml")

@@ -18,7 +18,7 @@ OWN = Path(__file__).parent / "controllers"
 
 
 @pytest.mark.parametrize("path", find_recordings(OWN), ids=lambda path: path.stem)
-def test_recorded_decisions_are_the_models_too(path: Path) -> None:
+def test_controller_decisions_match_the_recording(path: Path) -> None:
     for outcome in map(run_decision, read_cases(path)):
         assert outcome.agrees, outcome.difference()
 
@@ -53,7 +53,7 @@ def test_a_difference_is_shown_and_counted(
         ),
     ],
 )
-def test_what_is_no_recording_is_told_with_its_line(
+def test_invalid_recording_is_reported_with_its_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], text: str, complaint: str
 ) -> None:
     path = tmp_path / "some.jsonl"
@@ -62,7 +62,7 @@ def test_what_is_no_recording_is_told_with_its_line(
     assert complaint in capsys.readouterr().err
 
 
-def test_a_directory_without_recordings_is_told(
+def test_directory_without_recordings_is_reported(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert main(["conform", "controllers", str(tmp_path)]) == 2

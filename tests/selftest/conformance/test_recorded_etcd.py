@@ -8,7 +8,7 @@ import pytest
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.etcd.recording import first_difference, read_sequences
-from wavetank.selftest.conformance.json_lines import new_recording, read_json_lines
+from wavetank.selftest.conformance.json_lines import read_json_lines, recording_writer
 
 RECORDED = Path(__file__).parent / "etcd" / "etcd_3.5.1.jsonl.gz"
 
@@ -23,9 +23,9 @@ def test_the_model_agrees_and_a_wrong_one_does_not() -> None:
 
 def test_a_recording_never_replaces_another(tmp_path: Path) -> None:
     path = tmp_path / "new.jsonl.gz"
-    with new_recording(path) as lines:
+    with recording_writer(path) as lines:
         lines.append({"a": 1})
-    with pytest.raises(BadInput, match="a new file"), new_recording(path):
+    with pytest.raises(BadInput, match="a new file"), recording_writer(path):
         pass
     assert list(read_json_lines(path, "anything")) == [(1, {"a": 1})]
     with pytest.raises(BadInput, match=r"new\.jsonl\.gz:1: expected a line written by"):

@@ -16,7 +16,7 @@ RECORDED = Path(__file__).with_name("recorded")
 
 @pytest.mark.slow
 @pytest.mark.parametrize("cases", ["patches", "apply", "custom", "admission", "updates"])
-def test_the_cases_are_answered_alike(cases: str) -> None:
+def test_patch_responses_match_the_recording(cases: str) -> None:
     if cases == "custom":
         pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     for sequence in read_recording(RECORDED / f"{cases}_1.34.jsonl.gz"):

@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.cli import main
-from wavetank.model.apiserver.release import CURRENT, RELEASES, V1_20
+from wavetank.model.apiserver.release import CURRENT_RELEASE, RELEASES, V1_20
 from wavetank.selftest.conformance.kubernetes.http_replay import serve_api_server
 from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
@@ -23,19 +23,19 @@ PUBLIC = SHARED / "conformance/kubernetes/apiserver/requests.jsonl.gz"
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(OWN)), ids=lambda each: each.name)
-def test_a_recorded_sequence_is_answered_alike(sequence: RequestSequence) -> None:
+def test_sequence_responses_match_the_recording(sequence: RequestSequence) -> None:
     for outcome in replay_sequence(sequence):
         assert outcome.agrees, outcome.difference()
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(REASONED)), ids=lambda each: each.name)
-def test_what_nobody_has_recorded_is_answered_as_the_sources_say(sequence: RequestSequence) -> None:
-    for outcome in replay_sequence(sequence, CURRENT):
+def test_unrecorded_requests_match_the_upstream_source(sequence: RequestSequence) -> None:
+    for outcome in replay_sequence(sequence, CURRENT_RELEASE):
         assert outcome.agrees, outcome.difference()
 
 
 @pytest.mark.parametrize("sequence", tuple(read_recording(SAMPLE)), ids=lambda each: each.name)
-def test_what_the_recorder_has_asked_is_answered_alike(sequence: RequestSequence) -> None:
+def test_recorder_requests_match_the_recording(sequence: RequestSequence) -> None:
     if sequence.name.startswith("rules"):
         pytest.importorskip("cel", reason="pip install 'wavetank[cel]'")
     for outcome in replay_sequence(sequence, RELEASES[sequence.release]):
@@ -47,7 +47,7 @@ def test_a_recording_is_never_written_over(capsys: pytest.CaptureFixture[str]) -
     assert "needs exactly one new file" in capsys.readouterr().err
 
 
-def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:
+def test_http_responses_match_in_process_responses() -> None:
     sequence = next(iter(read_recording(OWN)))
     with serve_api_server(V1_20) as server:
         outcomes = replay_sequence(sequence, V1_20, server)
@@ -56,8 +56,8 @@ def test_the_served_api_server_answers_by_http_as_the_function_does() -> None:
 
 
 @pytest.mark.slow
-@needs(PUBLIC)
-def test_all_recorded_sequences_are_answered_alike() -> None:
+@skip_unless_exists(PUBLIC)
+def test_all_sequences_match_their_recordings() -> None:
     outcomes = [each for sequence in read_recording(PUBLIC) for each in replay_sequence(sequence)]
     differing = [each.difference() for each in outcomes if not each.agrees]
     assert len(outcomes) > 7000
@@ -91,7 +91,7 @@ def test_a_difference_is_shown_and_counted(
         ('{"steps": [{"request": {}, "response": {}}]}', "steps[0]: expected a method, a path"),
     ],
 )
-def test_what_is_no_recording_is_told_with_its_line(
+def test_invalid_recording_is_reported_with_its_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], text: str, complaint: str
 ) -> None:
     path = tmp_path / "some.jsonl"

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.paths import ROOT
-from tests.selftest.conformance.known_differences import listed
+from tests.selftest.conformance.known_differences import listed_differences
 from wavetank.cli import main
 from wavetank.selftest.conformance.scenes.replay import first_difference
 from wavetank.selftest.conformance.scenes.script import bundled_scenes, read_scenes
@@ -15,22 +15,22 @@ RECORDING = ROOT / "tests/selftest/conformance/recorded/scenes_1.34.jsonl.gz"
 
 
 @pytest.mark.slow
-def test_the_scenes_that_differ_are_those_that_are_listed() -> None:
-    known = {name for name, _ in listed("scenes_1.34")}
+def test_only_the_listed_scenes_differ() -> None:
+    known = {name for name, _ in listed_differences("scenes_1.34")}
     for scene in read_scenes(RECORDING):
         if len(scene["lines"][0]["moves"]) < 100:  # large clusters are left to the command
             found = first_difference(scene)
             assert bool(found) == (scene["name"] in known), found
 
 
-def test_words_become_objects() -> None:
+def test_scene_shorthand_expands_to_objects() -> None:
     scene = next(each for each in bundled_scenes() if each["name"] == "scheduler: to the last unit")
     (put, kind, name, pod), deletion = scene["lines"][1]["moves"]
     assert (put, kind, name, deletion) == ("put", "Pod", "p", ["delete", "Pod", "p"])
     assert pod["spec"]["containers"][0]["resources"] == {"requests": {"cpu": "2001m"}}
 
 
-def test_a_difference_is_told_with_its_line(
+def test_difference_is_reported_with_its_line(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     scene = next(each for each in read_scenes(RECORDING) if each["name"] == "scheduler: gates")

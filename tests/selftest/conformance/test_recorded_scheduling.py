@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.cli import main
 from wavetank.selftest.conformance.controllers.decision_files import read_cases, run_decision
@@ -18,7 +18,7 @@ OWN = Path(__file__).parent / "scheduler/decisions.jsonl"
 PUBLIC = SHARED / "conformance/kubernetes/scheduler/decisions.jsonl.gz"
 
 
-def test_recorded_decisions_are_the_models_too() -> None:
+def test_scheduler_decisions_match_the_recording() -> None:
     """Every plugin that says anything, and preemption with budgets."""
     for case in read_cases(OWN, (SCHEDULER_DECISION,)):
         outcome = run_decision(case)
@@ -26,8 +26,8 @@ def test_recorded_decisions_are_the_models_too() -> None:
 
 
 @pytest.mark.slow
-@needs(PUBLIC)
-def test_more_of_them_agree() -> None:
+@skip_unless_exists(PUBLIC)
+def test_sampled_scheduler_decisions_match_the_recording() -> None:
     """Each thirtieth; ``wavetank conform scheduler`` takes all 3,000 in some seconds."""
     for case in islice(read_cases(PUBLIC, (SCHEDULER_DECISION,)), 0, None, 30):
         outcome = run_decision(case)
@@ -75,7 +75,7 @@ def test_a_difference_names_the_plugin(tmp_path: Path, capsys: pytest.CaptureFix
 
 
 @pytest.mark.parametrize("expected", [None, {}, {"nodes": [3]}, {"nodes": {}, "scores": 7}])
-def test_what_is_no_decision_is_refused(
+def test_invalid_decision_is_rejected(
     expected: object, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """In a file that was saved on Windows."""
@@ -86,7 +86,9 @@ def test_what_is_no_decision_is_refused(
     assert "one.jsonl:1: expected: not a scheduling decision" in capsys.readouterr().err
 
 
-def test_another_recording_is_refused(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_recording_of_another_suite_is_rejected(
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     path = tmp_path / "other.jsonl"
     path.write_text('{"input": {"pods": []}, "expected": {}}', encoding="utf-8")
     assert main(["conform", "scheduler", str(path)]) == 2

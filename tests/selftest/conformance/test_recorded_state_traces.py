@@ -2,18 +2,18 @@
 
 from __future__ import annotations
 
-from tests.external_data import needs
+from tests.external_data import skip_unless_exists
 from tests.paths import SHARED
 from wavetank.selftest.conformance.raft_trace.read import read_trace
-from wavetank.selftest.conformance.raft_trace.validate import validate
+from wavetank.selftest.conformance.raft_trace.validate import validate_trace
 from wavetank.selftest.conformance.raft_trace.verdict import TraceStatus, describe_result
 
 RECORDED = SHARED / "conformance/raft_state_traces"
 
 
-@needs(RECORDED)
+@skip_unless_exists(RECORDED)
 def test_recorded_traces_are_explained() -> None:
     """Each sixth; ``wavetank conform trace`` takes all of them in a few seconds."""
     for path in sorted(RECORDED.glob("*.ndjson"))[::6]:
-        verdict = validate(read_trace(str(path)), path.name)
+        verdict = validate_trace(read_trace(str(path)), path.name)
         assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.selftest.conformance.known_differences import complaints
+from tests.selftest.conformance.known_differences import unexpected_differences
 from wavetank.cli import main
 from wavetank.model.apiserver.release import RELEASES
 from wavetank.selftest.conformance.cluster.recording import read_scenarios
@@ -26,7 +26,7 @@ def stories() -> dict:
 
 
 @pytest.mark.slow
-def test_the_model_lives_through_them_alike(stories: dict) -> None:
+def test_model_matches_the_recorded_scenarios(stories: dict) -> None:
     assert {theme: found for theme, s in stories.items() if (found := first_difference(s))} == {}
 
 
@@ -37,7 +37,9 @@ def test_the_model_lives_through_them_alike(stories: dict) -> None:
         ('"POST", "ReplicaSet"', '"POST", "Ship"', 2, "story.jsonl:1: rounds[0]: expected"),
     ],
 )
-def test_what_is_wrong_with_a_story_is_told(stories, tmp_path, capsys, right, wrong, code, said):
+def test_invalid_or_differing_scenario_is_reported(
+    stories, tmp_path, capsys, right, wrong, code, said
+):
     (tmp_path / "story.jsonl").write_text(json.dumps(stories["replicas"]).replace(right, wrong))
     assert main(["conform", "cluster", str(tmp_path / "story.jsonl")]) == code
     assert said in "".join(capsys.readouterr())
@@ -51,5 +53,5 @@ def test_webhooks_are_called_and_clients_warned_as_by_a_real_server() -> None:
 
 
 @pytest.mark.slow
-def test_nodes_daemons_and_the_others_live_through_written_stories_alike() -> None:
-    assert complaints("infrastructure_1.34", every=10) == []
+def test_infrastructure_scenarios_match_the_recording() -> None:
+    assert unexpected_differences("infrastructure_1.34", every=10) == []

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import control_plane, slow
+from tests.core.support.real_programs import require_control_plane, slow
 from tests.paths import ROOT
 from tests.selftest.conformance.known_differences import RECORDED
 from wavetank.cli import main
@@ -73,7 +73,7 @@ def test_bad_input_leaves_no_recording(fresh, tmp_path, capsys, arguments, messa
 @slow
 def test_the_model_agrees_with_a_real_control_plane(tmp_path, capsys):
     sizes = ["--sequences", "2", "--scenarios", "2", "--rounds", "3", "--decisions", "40"]
-    places = ["--bin", str(control_plane()), "--output", str(tmp_path)]
+    places = ["--bin", str(require_control_plane()), "--output", str(tmp_path)]
     main(["conform", "fresh", *places, *sizes, "--seed", "1", "--format", "json"])
     suites = json.loads(capsys.readouterr().out)["suites"]
     assert {name: each["differences"] for name, each in suites.items()} == {

@@ -7,7 +7,7 @@ import pytest
 
 from wavetank.cli.conform_report import write_recording
 from wavetank.selftest.conformance import recorder
-from wavetank.selftest.conformance.recorder import component, run_scripts
+from wavetank.selftest.conformance.recorder import control_plane_process, run_timed_coroutines
 
 
 class Clock:
@@ -40,7 +40,7 @@ def clock(monkeypatch):
 
 
 def recordings(*scripts, **options):
-    return list(filter(None, run_scripts(scripts, **options)))
+    return list(filter(None, run_timed_coroutines(scripts, **options)))
 
 
 def test_scripts_interleave_by_time(clock):
@@ -66,7 +66,7 @@ def test_interrupt_closes_every_script_and_keeps_finished_recordings(clock, tmp_
         (0, clock.script("running", 9)),
         (0, clock.script("interrupted", 2, error=KeyboardInterrupt)),
     ]
-    lines = (each for each in run_scripts(scripts) if each)
+    lines = (each for each in run_timed_coroutines(scripts) if each)
     with pytest.raises(KeyboardInterrupt):
         write_recording(tmp_path / "new.jsonl", lines, str)
     assert (2, "running ends") in clock.log
@@ -74,8 +74,10 @@ def test_interrupt_closes_every_script_and_keeps_finished_recordings(clock, tmp_
 
 
 def test_component_keeps_to_loopback_and_its_folder(tmp_path):
-    manager = component(Path("bin/kube-controller-manager"), tmp_path)._command
-    scheduler = component(Path("bin/kube-scheduler"), tmp_path, config={"parallelism": 1})._command
+    manager = control_plane_process(Path("bin/kube-controller-manager"), tmp_path)._command
+    scheduler = control_plane_process(
+        Path("bin/kube-scheduler"), tmp_path, config={"parallelism": 1}
+    )._command
     for command in (manager, scheduler):
         assert {"--bind-address=127.0.0.1", "--secure-port=0"} <= set(command)
     assert f"--flex-volume-plugin-dir={tmp_path}/volume-plugins" in manager

@@ -14,10 +14,10 @@ from wavetank.selftest.conformance.raft.go_text import (
     quote,
 )
 from wavetank.selftest.conformance.raft.runner import find_scripts, run_script
-from wavetank.selftest.conformance.raft.script import Block, read_script
+from wavetank.selftest.conformance.raft.script import ScriptBlock, read_script
 
 
-def _read(tmp_path: Path, text: str) -> tuple[Block, ...]:
+def _read(tmp_path: Path, text: str) -> tuple[ScriptBlock, ...]:
     path = tmp_path / "some.txt"
     path.write_bytes(text.encode())
     return read_script(path)
@@ -36,14 +36,16 @@ def _read(tmp_path: Path, text: str) -> tuple[Block, ...]:
         ("propose 1 a=b=c", [Argument("1"), ("a", "b=c")]),
     ],
 )
-def test_arguments(line: str, arguments: list[Argument | tuple[str, ...]]) -> None:
+def test_directive_arguments_are_parsed(
+    line: str, arguments: list[Argument | tuple[str, ...]]
+) -> None:
     expected = [a if isinstance(a, Argument) else Argument(a[0], a[1:]) for a in arguments]
     command, found = parse_directive(line)
     assert command == line.split()[0]
     assert list(found) == expected
 
 
-def test_a_script_with_everything_that_the_format_has(tmp_path: Path) -> None:
+def test_every_datadriven_feature_is_parsed(tmp_path: Path) -> None:
     text = """\
 # a comment
   # another
@@ -99,7 +101,7 @@ fourth
         ("subtest a\nsubtest end b\n", 2, "expected the end of subtest 'a'"),
     ],
 )
-def test_what_is_wrong_with_a_script_is_said_with_its_place(
+def test_invalid_script_is_reported_with_its_location(
     tmp_path: Path, text: str, line: int, why: str
 ) -> None:
     with pytest.raises(BadInput) as raised:
@@ -146,7 +148,7 @@ ADD = "add-nodes 1 voters=(1) index=2\n----\nok\n\n"
         ("log-level", "expected a level"),
     ],
 )
-def test_arguments_that_no_test_of_etcd_could_have(tmp_path: Path, case: str, why: str) -> None:
+def test_invalid_interaction_arguments_are_rejected(tmp_path: Path, case: str, why: str) -> None:
     path = tmp_path / "some.txt"
     path.write_text(f"{ADD}{case}\n----\nok\n", encoding="utf-8")
     with pytest.raises(BadInput) as raised:
@@ -167,7 +169,9 @@ def test_arguments_that_no_test_of_etcd_could_have(tmp_path: Path, case: str, wh
         ("enter-joint autoleave=yes", 'strconv.ParseBool: parsing "yes"'),
     ],
 )
-def test_arguments_of_the_other_suites(tmp_path: Path, case: str, why: str) -> None:
+def test_invalid_quorum_and_confchange_arguments_are_rejected(
+    tmp_path: Path, case: str, why: str
+) -> None:
     path = tmp_path / "some.txt"
     path.write_text(f"{case}\n----\nok\n", encoding="utf-8")
     with pytest.raises(BadInput) as raised:
@@ -176,7 +180,7 @@ def test_arguments_of_the_other_suites(tmp_path: Path, case: str, why: str) -> N
     assert why in str(raised.value)
 
 
-def test_a_checkout_is_known_by_its_directories_testdata(tmp_path: Path) -> None:
+def test_scripts_of_a_checkout_are_found_in_testdata(tmp_path: Path) -> None:
     for name in ("testdata/a.txt", "quorum/testdata/b.txt", "quorum/testdata/.c.txt", "notes.txt"):
         (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / name).touch()
@@ -186,7 +190,7 @@ def test_a_checkout_is_known_by_its_directories_testdata(tmp_path: Path) -> None
     assert find_scripts(tmp_path / "testdata") == [tmp_path / "testdata" / "a.txt"]
 
 
-def test_numbers_and_words_are_those_of_go() -> None:
+def test_integers_and_booleans_parse_as_in_go() -> None:
     assert quote('a"\\\n\té\x00\x7f\u200b\U000e0001') == r'"a\"\\\n\té\x00\x7f\u200b\U000e0001"'
     assert [parse_uint("18446744073709551615"), parse_int("-3"), parse_bool("T")] == [
         2**64 - 1,

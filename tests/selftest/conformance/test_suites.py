@@ -9,12 +9,12 @@ from pathlib import Path
 import pytest
 
 from wavetank.cli import main
-from wavetank.cli.conform import SUITES
+from wavetank.cli.conform import SUITE_MODULES
 from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.raft_trace.record import Plan, record
 from wavetank.selftest.conformance.raft_trace.write import as_lines
-from wavetank.selftest.conformance.suite import REGISTRY, load_suite, suite_for
+from wavetank.selftest.conformance.suite import SUITE_REGISTRY, detect_suite, load_suite
 
 HERE = Path(__file__).parent
 RECORDINGS = [
@@ -32,7 +32,7 @@ RECORDINGS = [
 
 
 def test_each_suite_has_a_subcommand() -> None:
-    assert list(REGISTRY) == list(SUITES) == [name for name, _ in RECORDINGS]
+    assert list(SUITE_REGISTRY) == list(SUITE_MODULES) == [name for name, _ in RECORDINGS]
 
 
 @pytest.mark.parametrize(("name", "file"), RECORDINGS)
@@ -44,7 +44,7 @@ def test_a_recording_gives_trials_that_can_be_pickled(name, file, tmp_path: Path
     else:
         shortest = min((json.dumps(data) for _, data in read_json_lines(HERE / file, "")), key=len)
         (path := tmp_path / "one.jsonl").write_text(shortest)
-    suite = suite_for(path)
+    suite = detect_suite(path)
     assert type(suite) is type(load_suite(name))
     assert pickle.loads(pickle.dumps(suite.trials(path)[0]))() == ""
 
@@ -52,7 +52,7 @@ def test_a_recording_gives_trials_that_can_be_pickled(name, file, tmp_path: Path
 def test_a_file_of_no_suite_is_bad_input(tmp_path: Path) -> None:
     (path := tmp_path / "other.jsonl").write_text('{"name": "web"}\n')
     with pytest.raises(BadInput, match=r"other\.jsonl: not a recording; expected a file for"):
-        suite_for(path)
+        detect_suite(path)
 
 
 def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
@@ -61,7 +61,7 @@ def test_a_scheduler_log_is_compared_pod_by_pod(tmp_path: Path, capsys) -> None:
     scored = next(each for each in log["decisions"] if each["scores"])
     next(iter(scored["scores"].values()))["TaintToleration"] = 7
     (path := tmp_path / "log.jsonl").write_text(json.dumps(log))
-    assert type(suite_for(path)) is type(load_suite("scheduler"))
+    assert type(detect_suite(path)) is type(load_suite("scheduler"))
     assert main(["conform", "scheduler", str(path)]) == 1
     output = capsys.readouterr().out
     assert "TaintToleration score for" in output
@@ -75,7 +75,8 @@ def test_building_the_command_line_imports_no_suite() -> None:
     code = "import sys, wavetank.cli as c; c.parser('conform'); print(*sys.modules)"
     loaded = subprocess.check_output([sys.executable, "-c", code], text=True).split()
     modules = {
-        f"wavetank.selftest.conformance.{each.partition(':')[0]}" for each in REGISTRY.values()
+        f"wavetank.selftest.conformance.{each.partition(':')[0]}"
+        for each in SUITE_REGISTRY.values()
     }
     assert "wavetank.selftest.conformance.suite" in loaded
     assert not modules & set(loaded)

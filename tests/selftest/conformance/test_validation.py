@@ -5,15 +5,22 @@ from random import Random
 
 import pytest
 
-from tests.selftest.conformance.known_differences import RECORDED, complaints
+from tests.selftest.conformance.known_differences import RECORDED, unexpected_differences
 from wavetank.cli import main
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.read import read_manifests_text
-from wavetank.model.api.client_rules.apply_constraints import RULES, constraints
+from wavetank.model.api.client_rules.apply_constraints import (
+    CROSS_FIELD_VALIDATORS,
+    constraints_by_struct,
+)
 from wavetank.model.api.kinds import KINDS
-from wavetank.model.api.schema.openapi import struct
+from wavetank.model.api.schema.openapi import struct_fields
 from wavetank.selftest.conformance.json_lines import read_json_lines
-from wavetank.selftest.conformance.validation.mutations import mutated, mutations, valid_objects
+from wavetank.selftest.conformance.validation.mutations import (
+    apply_mutation,
+    generate_mutations,
+    valid_objects,
+)
 
 RECORDING = "fresh/validation_9127"
 
@@ -25,23 +32,27 @@ def test_every_typed_kind_has_a_valid_object():
 def test_mutations_depend_only_on_the_seed_and_include_omitted_fields():
     service = valid_objects()["Service-1"]
     before = json.dumps(service)
-    found = mutations(service, Random(1), 1)
-    assert found == mutations(service, Random(1), 1) != mutations(service, Random(2), 1)
+    found = generate_mutations(service, Random(1), 1)
+    assert (
+        found
+        == generate_mutations(service, Random(1), 1)
+        != generate_mutations(service, Random(2), 1)
+    )
     paths = {tuple(edits[0][0]) for edits in found[1:]}
-    assert {("spec", key) for key in struct("core/v1/ServiceSpec")} <= paths
-    assert any(mutated(service, edits) != service for edits in found)
+    assert {("spec", key) for key in struct_fields("core/v1/ServiceSpec")} <= paths
+    assert any(apply_mutation(service, edits) != service for edits in found)
     assert json.dumps(service) == before
 
 
 def test_every_constraint_names_a_field_of_the_schema():
-    assert all(map(struct, RULES))
-    for name, entries in constraints().items():
+    assert all(map(struct_fields, CROSS_FIELD_VALIDATORS))
+    for name, entries in constraints_by_struct().items():
         for _, entry in entries:
             for path in entry.partition(":")[0].lstrip("=?").split("|"):
                 within = name
                 for key in path.split("."):
-                    assert key in struct(within), f"{name} {entry}"
-                    within = struct(within)[key].type.lstrip("[]{}")
+                    assert key in struct_fields(within), f"{name} {entry}"
+                    within = struct_fields(within)[key].type.lstrip("[]{}")
 
 
 def test_a_wrong_decision_is_reported_with_its_mutation(tmp_path, capsys):
@@ -55,7 +66,7 @@ def test_a_wrong_decision_is_reported_with_its_mutation(tmp_path, capsys):
 
 @pytest.mark.slow
 def test_a_sixth_of_the_recording_differs_only_as_listed():
-    assert complaints(RECORDING, every=6) == []
+    assert unexpected_differences(RECORDING, every=6) == []
 
 
 def test_a_manifest_needs_a_node_port_that_can_be_allocated():

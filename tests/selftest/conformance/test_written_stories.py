@@ -38,14 +38,14 @@ def test_events_are_held_and_requests_refused(tmp_path: Path, story: str, pods: 
 @pytest.mark.parametrize(
     ("story", "said"), [("sett(1)", "expected METHOD Kind"), ("echo", "recursive macro")]
 )
-def test_what_is_no_move_is_told(tmp_path: Path, story: str, said: str) -> None:
+def test_invalid_scenario_step_is_reported(tmp_path: Path, story: str, said: str) -> None:
     (tmp_path / "mine.yaml").write_text(SCRIPT + story)
     with pytest.raises(BadInput, match=f"scenario it: {said}"):
         read_script(tmp_path / "mine.yaml")
 
 
 @pytest.mark.slow
-def test_workloads_do_what_real_ones_have_done() -> None:
+def test_workload_scenarios_match_the_recording() -> None:
     """Every tenth story; `wavetank conform cluster` asks all."""
     stories = list(read_scenarios(HERE / "recorded/workloads_1.34.jsonl.gz"))[::10]
     assert {s["name"]: found for s in stories if (found := first_difference(s))} == {}

@@ -12,53 +12,57 @@ from tests.clock import HANG_SECONDS, eventually
 from wavetank.cli import main
 from wavetank.selftest.etcd_faults.checker import check_history
 from wavetank.selftest.etcd_faults.divergence import explain_divergence
-from wavetank.selftest.etcd_faults.history import HistoryLine, HistoryRecorder, entries_of
+from wavetank.selftest.etcd_faults.history import (
+    HistoryLine,
+    HistoryRecorder,
+    entries_for_operation,
+)
 
 
-def recorded(name: str) -> list[HistoryLine]:
+def recorded_history(name: str) -> list[HistoryLine]:
     path = Path(__file__).with_name("recorded") / f"etcd-3.5.1-{name}.jsonl.gz"
     return [json.loads(line) for line in gzip.decompress(path.read_bytes()).splitlines()]
 
 
-def broken(lines: list[HistoryLine]) -> list[str]:
+def violated_guarantees(lines: list[HistoryLine]) -> list[str]:
     return [promise.name for promise in check_history(lines).promises if promise.broken]
 
 
-def test_a_calm_cluster_has_kept_all() -> None:
-    assert broken(recorded("calm")) == []
+def test_fault_free_history_violates_no_guarantee() -> None:
+    assert violated_guarantees(recorded_history("calm")) == []
 
 
 def test_the_model_explains_the_write_that_a_real_member_has_lost() -> None:
-    lines = recorded("issue-13766")
+    lines = recorded_history("issue-13766")
     assert {"etcd_stores_match_at_same_applied_index", "etcd_acknowledged_write_is_durable"} <= set(
-        broken(lines)
+        violated_guarantees(lines)
     )
     assert "the model reproduces this only with bug E1" in list(explain_divergence(lines))[1]
     unharmed = [line for line in lines if line["process"] != "faults"]
     assert "does not reproduce" in list(explain_divergence(unharmed))[1]
 
 
-def _without_prev_kv(said: Any) -> None:
+def _drop_prev_kv(said: Any) -> None:
     said["events"][0][2] = None
 
 
-def _from_the_start(said: Any) -> None:
+def _corrupt_mod_revision(said: Any) -> None:
     said["events"][0][1][3] = 2
 
 
-def _updates(said: Any) -> bool:
+def _is_late_update(said: Any) -> bool:
     kind, kv, before = said["events"][0]
     return bool(kind == "put" and before and kv[3] > 9)
 
 
 CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
-    "etcd_watch_events_are_ordered": ("watch-events", _updates, _from_the_start),
+    "etcd_watch_events_are_ordered": ("watch-events", _is_late_update, _corrupt_mod_revision),
     "etcd_watch_events_are_unique": (
         "watch-events",
         bool,
         lambda said: said["events"].append(said["events"][-1]),
     ),
-    "etcd_watch_delivers_revisions_atomically": ("watch-events", _updates, _without_prev_kv),
+    "etcd_watch_delivers_revisions_atomically": ("watch-events", _is_late_update, _drop_prev_kv),
     "etcd_watch_skips_no_event": ("watch-events", bool, lambda said: said["events"].clear()),
     "etcd_watch_progress_follows_its_events": (
         "watch-progress",
@@ -88,11 +92,11 @@ CORRUPTED: dict[str, tuple[str, Callable[[Any], Any], Callable[[Any], Any]]] = {
 
 
 @pytest.mark.parametrize("name", CORRUPTED)
-def test_one_wrong_line_is_told(name: str) -> None:
+def test_one_corrupted_line_is_reported(name: str) -> None:
     kind, is_fit, corrupt = CORRUPTED[name]
-    lines = recorded("calm")
-    corrupt([said for _, said in entries_of(lines, kind) if is_fit(said)][1])
-    assert name in broken(lines)
+    lines = recorded_history("calm")
+    corrupt([said for _, said in entries_for_operation(lines, kind) if is_fit(said)][1])
+    assert name in violated_guarantees(lines)
 
 
 def test_another_kind_of_history_is_bad_input(tmp_path: Path) -> None:
@@ -119,7 +123,7 @@ def untimed_run(monkeypatch: pytest.MonkeyPatch) -> None:
         record(*arguments)
 
     monkeypatch.setattr(run, "HistoryRecorder", lambda: history)
-    monkeypatch.setattr(run, "_wait", lambda *_: eventually(is_enough))
+    monkeypatch.setattr(run, "_sleep_with_progress", lambda *_: eventually(is_enough))
     monkeypatch.setattr(run, "_record_final_state", record_patiently)
     monkeypatch.setattr(run, "RECOVERY_TIMEOUT", HANG_SECONDS)
 

@@ -6,14 +6,18 @@ import pytest
 
 from tests.core.support.real_programs import slow
 from wavetank.cli import main
-from wavetank.cli.live_torn_write import summarize
+from wavetank.cli.live_torn_write import torn_write_verdict
 from wavetank.programs.etcd.server import find_binary
 from wavetank.selftest.etcd_faults import wal
 from wavetank.selftest.etcd_faults.growing_cluster import Derailed, run_growing_cluster
-from wavetank.selftest.etcd_faults.torn_write import LARGE_VALUE, TornWriteRun, end_of_log
+from wavetank.selftest.etcd_faults.torn_write import (
+    LARGE_VALUE,
+    TornWriteRun,
+    wal_end_after_power_failure,
+)
 
 
-def records(pattern):
+def wal_records(pattern):
     """E is a small entry, L the large one and S a hard state."""
     found, start = [], 1000
     for letter in pattern:
@@ -24,17 +28,17 @@ def records(pattern):
 
 
 def test_the_tear_is_inside_the_large_entry_and_the_control_keeps_the_hard_state():
-    written = records("SEEEEEEELSES")
+    written = wal_records("SEEEEEEELSES")
     large, hard_state = written[8:10]
-    tear = end_of_log(written, is_torn=True)
+    tear = wal_end_after_power_failure(written, is_torn=True)
     assert large.start < tear < large.end and tear % wal.PAGE_BYTES == 0
-    assert end_of_log(written, is_torn=False) == hard_state.end
+    assert wal_end_after_power_failure(written, is_torn=False) == hard_state.end
 
 
 @pytest.mark.parametrize("pattern", ["EEEESEEELS", "SELS", "EEEEEEEL", ""])
 def test_a_catch_up_in_several_writes_is_not_cut(pattern):
     with pytest.raises(Derailed):
-        end_of_log(records(pattern), is_torn=True)
+        wal_end_after_power_failure(wal_records(pattern), is_torn=True)
 
 
 def test_the_log_of_a_real_member_is_read_and_cut():
@@ -47,7 +51,7 @@ def test_the_log_of_a_real_member_is_read_and_cut():
         assert large.type == wal.ENTRY
         assert wal.HARD_STATE in {each.type for each in before}
         size = log.stat().st_size
-        wal.zero_from(log, wal.page_boundary_inside(large))
+        wal.zero_from_offset(log, wal.page_boundary_inside(large))
         assert wal.read_records(log) == before[: before.index(large) + 1]
         assert log.stat().st_size == size
 
@@ -68,8 +72,8 @@ SILENT = TornWriteRun(True, ((4, 3), (5, 1)), silent=((3, "timeout"),))
         (ONE_LEADER, ONE_LEADER, 0, "neither"),
     ],
 )
-def test_verdict(torn, control, code, words):
-    found, summary = summarize(torn, control)
+def test_verdict_summarizes_the_runs(torn, control, code, words):
+    found, summary = torn_write_verdict(torn, control)
     assert found == code
     assert words in summary
 

@@ -40,7 +40,7 @@ FITS = dedent(
 )
 
 
-def _mistaken(text: str) -> dict[str, set[str]]:
+def _mutated_lines(text: str) -> dict[str, set[str]]:
     """By kind of mistake: the lines as they read with it."""
     found: dict[str, set[str]] = {}
     for each in generate_mutations("model/fits.py", text):
@@ -49,8 +49,8 @@ def _mistaken(text: str) -> dict[str, set[str]]:
     return found
 
 
-def test_mistakes_are_those_that_people_make() -> None:
-    assert _mistaken(FITS) == {
+def test_mutations_resemble_typical_mistakes() -> None:
+    assert _mutated_lines(FITS) == {
         "another operator": {"if asked != 0:", "return asked < free and not why"},
         "a guard is gone": {"if False:"},
         "one too many": {"if asked == 1:"},
@@ -61,10 +61,12 @@ def test_mistakes_are_those_that_people_make() -> None:
     }
 
 
-def test_a_field_can_be_left_out_and_texts_for_people_stay() -> None:
+def test_field_can_be_dropped_and_messages_are_not_mutated() -> None:
     text = 'done = evolve(pod, phase=1 + 1, note="in " + "time")\n'
-    assert _mistaken(text)["a field is not set"] == {'done = evolve(pod,  note="in " + "time")'}
-    assert _mistaken(text)["another operator"] == {
+    assert _mutated_lines(text)["a field is not set"] == {
+        'done = evolve(pod,  note="in " + "time")'
+    }
+    assert _mutated_lines(text)["another operator"] == {
         'done = evolve(pod, phase=1 - 1, note="in " + "time")'
     }
 
@@ -72,7 +74,7 @@ def test_a_field_can_be_left_out_and_texts_for_people_stay() -> None:
 @pytest.mark.parametrize(
     "file", ["model/scheduler/filters.py", "model/controllers/endpoint_slices.py"]
 )
-def test_every_mistake_is_python_and_has_a_name_of_its_own(file: str) -> None:
+def test_every_mutant_is_valid_python_with_a_unique_id(file: str) -> None:
     text = read_model_source(file)
     found = generate_mutations(file, text)
     assert len({each.id for each in found}) == len(found) > 30
@@ -83,27 +85,31 @@ def test_every_mistake_is_python_and_has_a_name_of_its_own(file: str) -> None:
 QUESTIONS = [(2, 0, ""), (2, 1, ""), (2, 2, ""), (2, 3, ""), (2, 1, "no")]
 
 
-def _answers(source: str | ast.Module, questions=QUESTIONS) -> list[bool]:
+def _evaluate_fits(source: str | ast.Module, questions=QUESTIONS) -> list[bool]:
     names: dict[str, Callable[..., bool]] = {}
     exec(compile(source, "fits", "exec"), names)  # as the importer does
     return [names["fits"](free, asked, why=why) for free, asked, why in questions]
 
 
-def test_a_mistake_that_is_switched_on_is_the_one_that_is_written() -> None:
+def test_switched_on_mutant_behaves_like_the_mutated_source() -> None:
     every = generate_mutations("model/fits.py", FITS)
     for each in every:
         activate_mutant(each.id)
-        assert _answers(build_switchable_module(every, FITS)) == _answers(each.applied_to(FITS))
+        assert _evaluate_fits(build_switchable_module(every, FITS)) == _evaluate_fits(
+            each.applied_to(FITS)
+        )
     activate_mutant("")
-    assert _answers(build_switchable_module(every, FITS)) == _answers(FITS)
+    assert _evaluate_fits(build_switchable_module(every, FITS)) == _evaluate_fits(FITS)
 
 
 @pytest.mark.parametrize("question", QUESTIONS)
-def test_probes_change_nothing_and_tell_which_mistakes_would(question) -> None:
+def test_probes_detect_infected_mutants_without_changing_behaviour(question) -> None:
     every, probes = generate_mutations("model/fits.py", FITS), InfectionProbes()
-    right = _answers(FITS, [question])
-    assert _answers(probes.put_into(every, FITS), [question]) == right
-    matter = {each.id for each in every if _answers(each.applied_to(FITS), [question]) != right}
+    right = _evaluate_fits(FITS, [question])
+    assert _evaluate_fits(probes.put_into(every, FITS), [question]) == right
+    matter = {
+        each.id for each in every if _evaluate_fits(each.applied_to(FITS), [question]) != right
+    }
     infected = probes.take()
     assert matter <= infected
     (strict,) = (each for each in every if each.instead == "<")
@@ -111,7 +117,7 @@ def test_probes_change_nothing_and_tell_which_mistakes_would(question) -> None:
 
 
 @pytest.mark.slow
-def test_a_larger_sample_has_the_smaller_one() -> None:
+def test_larger_sample_contains_the_smaller_one() -> None:
     files = find_model_files(["model/scheduler"])
     few, more = sample_mutations(files, 5, seed=1), sample_mutations(files, 20, seed=1)
     assert len(few) == 5 and set(few) < set(more)
@@ -119,9 +125,9 @@ def test_a_larger_sample_has_the_smaller_one() -> None:
     assert few[0].description in format_diff(few[0])
 
 
-def test_a_pattern_that_means_no_file_is_refused() -> None:
+def test_pattern_that_matches_no_file_is_refused() -> None:
     with pytest.raises(BadInput, match=r"matches no model file; did you mean 'model/scheduler/sc"):
-        find_model_files(["model/scheduler/score.py"])
+        find_model_files(["model/scheduler/score_plugin.py"])
 
 
 def test_the_tests_of_a_file_are_those_that_import_it() -> None:
@@ -134,7 +140,7 @@ def test_the_tests_of_a_file_are_those_that_import_it() -> None:
 
 
 @pytest.mark.slow
-def test_a_recording_notices_a_mistake_only_if_the_model_agrees_with_it(tmp_path: Path) -> None:
+def test_recording_kills_a_mutant_only_if_the_clean_model_matches_it(tmp_path: Path) -> None:
     every = sample_mutations(find_model_files(["model/controllers/pdb_status.py"]), None, seed=0)
     wrong = next(each for each in every if each.kind == "max or min")
     elsewhere = sample_mutations(
@@ -156,7 +162,7 @@ def test_a_recording_notices_a_mistake_only_if_the_model_agrees_with_it(tmp_path
 
 
 @pytest.mark.slow
-def test_an_interrupted_table_goes_on_where_it_stood(
+def test_interrupted_mutation_run_resumes_from_the_cache(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     looks: list[str] = []
@@ -180,7 +186,7 @@ def test_an_interrupted_table_goes_on_where_it_stood(
     assert len(VerdictCache(kept).known) == 4
 
 
-def test_what_nobody_notices_is_shown_as_a_diff(
+def test_surviving_mutant_is_shown_as_a_diff(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.setattr(
@@ -195,7 +201,7 @@ def test_what_nobody_notices_is_shown_as_a_diff(
 
 
 @pytest.mark.slow
-def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
+def test_truncated_cache_line_is_reevaluated(tmp_path: Path) -> None:
     """And what is written after it can be read."""
     kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
     mistake = generate_mutations("model/fits.py", FITS)[0]
@@ -207,7 +213,7 @@ def test_a_line_that_was_cut_off_is_looked_at_again(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_verdict_of_other_code_is_looked_at_again(tmp_path: Path) -> None:
+def test_cached_verdict_is_invalidated_by_a_code_change(tmp_path: Path) -> None:
     kept, case = tmp_path / "kept.jsonl", MutationTestRequest("tests", tmp_path)
     mistake = generate_mutations("model/fits.py", FITS)[0]
     VerdictCache(kept).keep(case, mistake, MutantVerdict("a test"))
@@ -216,7 +222,7 @@ def test_a_verdict_of_other_code_is_looked_at_again(tmp_path: Path) -> None:
     assert VerdictCache(kept).of(case, mistake) is None
 
 
-def test_a_verdict_of_other_recordings_is_looked_at_again(tmp_path: Path) -> None:
+def test_cached_verdict_is_invalidated_by_a_recording_change(tmp_path: Path) -> None:
     kept, recorded = tmp_path / "kept.jsonl", tmp_path / "recorded" / "cases.jsonl"
     recorded.parent.mkdir()
     recorded.write_text("a case")
@@ -229,13 +235,13 @@ def test_a_verdict_of_other_recordings_is_looked_at_again(tmp_path: Path) -> Non
 
 
 @pytest.mark.parametrize("content", [b"my notes\n", b"{}", b"\x92\x00"])
-def test_other_files_are_no_kept_verdicts(tmp_path: Path, content: bytes) -> None:
+def test_unrelated_file_is_refused_as_a_verdict_cache(tmp_path: Path, content: bytes) -> None:
     notes = tmp_path / "notes"
     notes.write_bytes(content)
     with pytest.raises(BadInput, match="notes"):
         VerdictCache(notes)
 
 
-def test_tests_that_are_not_there_are_no_verdict(capsys: pytest.CaptureFixture[str]) -> None:
+def test_missing_test_path_is_an_error_not_a_verdict(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["bench", "mutants", "--by", "tests", "--tests", "nowhere"]) == 2
     assert "nowhere does not exist" in capsys.readouterr().err

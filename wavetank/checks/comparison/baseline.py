@@ -8,34 +8,42 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.findings import ManifestFinding, Severity, SimilarObjects, describe_similar
-from wavetank.checks.locations import WORKLOAD_FIELDS, object_index
+from wavetank.checks.findings import (
+    ManifestFinding,
+    Severity,
+    SimilarObjects,
+    describe_similar_objects,
+)
+from wavetank.checks.locations import WORKLOAD_FIELDS_BY_FINDING, object_index
 from wavetank.checks.rules.claims import VOLUME_BLOCKS_ROLLOUT
 from wavetank.checks.runner import CheckResult
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.generated_secrets import generated_secrets, is_unmounted
+from wavetank.manifests.inventory.generated_secrets import (
+    generated_secrets,
+    is_unmounted_provider_class,
+)
 from wavetank.manifests.inventory.suppliers import (
-    MIN_OUTSIDE_SECRETS,
-    THE_CLUSTER,
+    CLUSTER_SUPPLIER,
+    EXTERNAL_SECRETS_THRESHOLD,
     declared_names,
     find_supplier,
 )
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.repository.setup_steps import SETUP_FILE
 
-REGRESSIONS = (
+REGRESSION_FINDING_IDS = (
     *("rollout-outage", "hpa-replicas-conflict", "webhook-deadlock"),
     *("emptydir-exceeds-storage-limit", "heap-exceeds-memory-limit"),
 )
 """These stop pods or traffic at times: a choice in a new workload, an error in a running one."""
 
-_OPTIONAL = ("headless-service-missing",)
+_OPTIONAL_OBJECT_FINDING_IDS = ("headless-service-missing",)
 """Pods run without these objects, so a reference in the base is no sign that they exist."""
 
-_UNSTABLE = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
+_HASH_OR_INDEX_PATTERN = re.compile(r"-[24-9bcdfghkmt]{10}\b|\[\d+]")
 """kustomize's hash suffixes, and positions in lists."""
 
-Identity = tuple[str, ...]
+FindingIdentity = tuple[str, ...]
 
 
 class Baseline:
@@ -51,15 +59,16 @@ class Baseline:
         self._supplied = {
             each.missing
             for each in base.causes
-            if each.supplier not in ("", THE_CLUSTER) and not _may_be_unread(each.missing, base)
+            if each.supplier not in ("", CLUSTER_SUPPLIER)
+            and not _may_be_unread(each.missing, base)
         }
-        needed = (each for each in base.causes if each.type.id not in _OPTIONAL)
+        needed = (each for each in base.causes if each.type.id not in _OPTIONAL_OBJECT_FINDING_IDS)
         outside = (each for each in needed if each.missing not in self._supplied)
         self._missing = {n for e in outside for n in (e.missing, self._rename(e.missing)) if n}
-        self._known: dict[Identity, set[ManifestFinding]] = {}
+        self._known: dict[FindingIdentity, set[ManifestFinding]] = {}
         for finding in base.causes:
             for kind, *names in (
-                e for own in _identities(finding, base.manifests).values() for e in own
+                e for own in _finding_identities(finding, base.manifests).values() for e in own
             ):
                 about, subject = names
                 for key in (
@@ -67,18 +76,22 @@ class Baseline:
                     (self._rename(about), subject),
                     map(self._rename, names),
                 ):
-                    self._known.setdefault(_stable((kind, *key)), set()).add(finding)
+                    self._known.setdefault(_normalize_identity((kind, *key)), set()).add(finding)
 
     def _rename(self, text: str) -> str:
         return self._words.get(text) or re.sub(
             r"[\w-]+", lambda word: self._words.get(word[0], word[0]), text
         )
 
-    def _earlier(self, identities: Iterable[Identity]) -> set[ManifestFinding]:
-        return {old for each in identities for old in self._known.get(_stable(each), ())}
+    def _earlier(self, identities: Iterable[FindingIdentity]) -> set[ManifestFinding]:
+        return {
+            old for each in identities for old in self._known.get(_normalize_identity(each), ())
+        }
 
     def _is_unchanged(self, old: ManifestFinding, new: ManifestFinding) -> bool:
-        return _blamed(old, self._old) == _blamed(new, self._new)
+        return _evidence_with_field_value(old, self._old) == _evidence_with_field_value(
+            new, self._new
+        )
 
     def newly_affected(self, finding: ManifestFinding) -> list[str]:
         """Return the finding's objects for which the base has no such finding, or a milder one."""
@@ -94,13 +107,13 @@ class Baseline:
 
         return [
             name
-            for name, identities in _identities(finding, self._new).items()
+            for name, identities in _finding_identities(finding, self._new).items()
             if not any(map(covers, self._earlier(identities)))
         ]
 
     def has(self, finding: ManifestFinding) -> bool:
         """Return whether the base has such a finding, of any severity, for all its objects."""
-        return all(map(self._earlier, _identities(finding, self._new).values()))
+        return all(map(self._earlier, _finding_identities(finding, self._new).values()))
 
     def introduced(
         self, finding: ManifestFinding, among: Sequence[ManifestFinding]
@@ -119,7 +132,7 @@ class Baseline:
             story.append(f"the base has this already; the change extends it to {names[0]}")
             finding = evolve(finding, about=names[0], mentions=(), field_path="", verified=())
         others = [name for name in names if name != finding.about]
-        return evolve(finding, story=(*story, *describe_similar(others)))
+        return evolve(finding, story=(*story, *describe_similar_objects(others)))
 
     def graded(self, finding: ManifestFinding, changed: Collection[str]) -> ManifestFinding:
         """Return a new finding as an error if it stops pods or traffic.
@@ -135,7 +148,9 @@ class Baseline:
         if finding.is_a(VOLUME_BLOCKS_ROLLOUT) and not (is_running or self._new.of_kind("Node")):
             # The install works, and the cluster may have no second node for a later rollout.
             return evolve(finding, weight=Severity.WARNING)
-        stops = finding.type.is_blocking or (is_running and finding.type.id in REGRESSIONS)
+        stops = finding.type.is_blocking or (
+            is_running and finding.type.id in REGRESSION_FINDING_IDS
+        )
         if not stops or finding.is_conditional or finding.about_nodes or finding.undecided:
             return finding
         if finding.missing in self._declared - declared_names(self._new):
@@ -143,14 +158,14 @@ class Baseline:
                 return finding
             story = f"{finding.about} needs {finding.missing}, which the change removes"
             for source, *_ in self._generated.get(finding.missing, ()):
-                is_idle = is_unmounted(source, self._new)
+                is_idle = is_unmounted_provider_class(source, self._new)
                 story += f": {source.title} " + ("is no longer mounted" if is_idle else "wrote it")
             fix = "restore it, or change the reference"
             return evolve(finding, story=(story,), suggestion=fix, weight=Severity.WRONG)
         if finding.weight is not Severity.WARNING:
             return finding
         secrets = sum(name.startswith("Secret ") for name in self._missing)
-        is_usual = finding.missing.startswith("Secret ") and secrets >= MIN_OUTSIDE_SECRETS
+        is_usual = finding.missing.startswith("Secret ") and secrets >= EXTERNAL_SECRETS_THRESHOLD
         if finding.missing in self._missing and not finding.missing.endswith("/"):
             why = "the base relies on it too, so the cluster probably has it"
         elif is_usual and not is_running and not finding.meant:
@@ -173,7 +188,7 @@ class Baseline:
             return finding
         near = tuple(e for e in self._new.unread if e.namespace or e.title in changed)
         supplier = find_supplier(evolve(self._new, unread=near), finding.missing, finding.about)
-        if supplier not in ("", THE_CLUSTER):
+        if supplier not in ("", CLUSTER_SUPPLIER):
             return finding
         story = f"{finding.about} now needs {finding.missing} instead of {old}; the input lacks it"
         return evolve(
@@ -195,7 +210,7 @@ def may_be_replaced(name: str, new: Manifests, changed: Collection[str]) -> bool
         resources=tuple(each for each in new.resources if each.title in changed),
         unread=tuple(each for each in new.unread if each.title in changed),
     )
-    return find_supplier(touched, name) not in ("", THE_CLUSTER)
+    return find_supplier(touched, name) not in ("", CLUSTER_SUPPLIER)
 
 
 def _may_be_unread(title: str, base: CheckResult) -> bool:
@@ -203,25 +218,27 @@ def _may_be_unread(title: str, base: CheckResult) -> bool:
     return base.manifests.unread_source("", namespace) is not None
 
 
-def _blamed(finding: ManifestFinding, manifests: Manifests) -> object:
+def _evidence_with_field_value(finding: ManifestFinding, manifests: Manifests) -> object:
     """Return the finding's evidence, with the value of the field that it points at."""
     place = object_index(manifests).locate(finding)
     value = place.tree.find(place.path)[0].plain() if place and place.tree else None
     return finding.missing, finding.supplier, finding.blames, finding.reasons, value
 
 
-def _stable(identity: Iterable[str]) -> Identity:
-    return tuple(_UNSTABLE.sub("", part) for part in identity)
+def _normalize_identity(identity: Iterable[str]) -> FindingIdentity:
+    return tuple(_HASH_OR_INDEX_PATTERN.sub("", part) for part in identity)
 
 
-def _identities(finding: ManifestFinding, manifests: Manifests) -> dict[str, list[Identity]]:
+def _finding_identities(
+    finding: ManifestFinding, manifests: Manifests
+) -> dict[str, list[FindingIdentity]]:
     """Return the identities of the finding for each of its objects.
 
     A simulated outage names a workload, or whichever of its Services or budgets failed first.
     """
-    index, found = object_index(manifests), dict[str, list[Identity]]()
+    index, found = object_index(manifests), dict[str, list[FindingIdentity]]()
     for kind, name, subject in sorted(finding.identities):
-        is_loose = finding.operation is not None or kind in WORKLOAD_FIELDS
+        is_loose = finding.operation is not None or kind in WORKLOAD_FIELDS_BY_FINDING
         obj = index.named(name) if is_loose else None
         names = map(kind_and_key_of, filter(None, (obj, *index.workloads_behind(obj))))
         found[name] = [(kind, each, subject) for each in (name, *names)]

@@ -9,22 +9,22 @@ from attrs import evolve
 
 from wavetank.checks.comparison.baseline import Baseline, may_be_replaced
 from wavetank.checks.comparison.mounted_files import check_mounted_files
-from wavetank.checks.comparison.pairing import Pair
+from wavetank.checks.comparison.pairing import EnvironmentPair
 from wavetank.checks.comparison.scope import ChangeScope
-from wavetank.checks.custom_resource_findings import restate_for_custom_kinds
+from wavetank.checks.custom_resource_findings import rewrite_for_custom_resources
 from wavetank.checks.fault_injection import restrict_hunt, run_hunt
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.formats import finding_of_counterexample
-from wavetank.checks.grading import grade
-from wavetank.checks.object_dependencies import neighbourhoods_of, only
+from wavetank.checks.grading import grade_finding
+from wavetank.checks.object_dependencies import dependency_graph_of, restrict_manifests
 from wavetank.checks.operations import OperationKind
 from wavetank.checks.rules import upgrades as types
-from wavetank.checks.rules.operations import TIMEOUT
+from wavetank.checks.rules.operations import SIMULATION_TIMEOUT
 from wavetank.checks.runner import CheckOptions, CheckResult, check_manifests
-from wavetank.checks.upgrade.plan import Upgrade, entries_of, plan_between
-from wavetank.checks.upgrade.releases import is_same, plan_releases
+from wavetank.checks.upgrade.plan import Upgrade, manifest_entries, plan_release_upgrade
+from wavetank.checks.upgrade.releases import is_object_unchanged, plan_upgrades_by_release
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import MANIFESTS_WORLD, layer_named
+from wavetank.core.models import MANIFESTS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace import Trace
@@ -35,7 +35,7 @@ from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, gener
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import in_canonical_order
-from wavetank.manifests.read import Extent
+from wavetank.manifests.read import InputCompleteness
 from wavetank.manifests.repository import Environment
 from wavetank.manifests.resource import Resource
 
@@ -45,32 +45,36 @@ MAX_DEPENDENTS = 10
 LIMITING_KINDS = ("Node ", "Namespace ", "ResourceQuota ", "LimitRange ")
 """A change to one of these is simulated with all the workloads that it limits."""
 
-_DEFAULT_CLASS = re.compile(r'(is-default-class|globalDefault)": "?true')
+_DEFAULT_CLASS_PATTERN = re.compile(r'(is-default-class|globalDefault)": "?true')
 
-BASE_HUNTS = 3
+BASELINE_HUNT_COUNT = 3
 """The hunts in which the base must not violate an invariant, before the change is blamed."""
 
 
-def judge_environment(
-    pair: Pair,
+def check_environment_change(
+    pair: EnvironmentPair,
     versions: tuple[Manifests, Manifests],
     touched: Collection[str],
     options: CheckOptions,
     tool: str,
 ) -> tuple[CheckResult, ChangeScope]:
     """Return the result with only the new findings. ``touched``: the changed unread input."""
-    old, new = (evolve(each, extent=Extent.CHANGE) for each in versions)
-    new = _with_unreadable(old, new) if pair.is_upgrade else new
-    focus = _focus(pair, old, new)
-    running, wanted = _with_owners(old, pair.old), _with_owners(new, pair.new)
-    upgrades = list(plan_releases(running, wanted, tool, is_narrow=True)) if pair.is_upgrade else []
+    old, new = (evolve(each, extent=InputCompleteness.CHANGE) for each in versions)
+    new = _restore_unreadable_objects(old, new) if pair.is_upgrade else new
+    focus = _affected_objects(pair, old, new)
+    running, wanted = _with_gitops_owners(old, pair.old), _with_gitops_owners(new, pair.new)
+    upgrades = (
+        list(plan_upgrades_by_release(running, wanted, tool, is_narrow=True))
+        if pair.is_upgrade
+        else []
+    )
     # The upgrade rolls a new image out, and no other operation depends on the image.
     operations = () if pair.is_routine and not options.is_custom else tuple(OperationKind)
     try:
         base = check_manifests(
             old,
             evolve(options, all_traces=False),
-            upgrades=[_unchanged(each, running) for each in upgrades],
+            upgrades=[_noop_upgrade(each, running) for each in upgrades],
             focus=focus,
             is_known=lambda finding: True,
             inject_faults=False,
@@ -85,19 +89,21 @@ def judge_environment(
         new, options, upgrades=upgrades, focus=focus, is_known=baseline.has, operations=operations
     )
     workloads = (each.kind_and_key for each in all_pod_sources(head.manifests))
-    read = focus & entries_of(versions[1]).keys()
+    read = focus & manifest_entries(versions[1]).keys()
     simulated = tuple(name for name in workloads if name in read and not head.not_hunted)
     changed = {*pair.changed, *touched}
-    found = [each for each in base.causes if each.is_a(TIMEOUT)]
+    found = [each for each in base.causes if each.is_a(SIMULATION_TIMEOUT)]
     existing = []
     for each in head.causes:
         if (own := baseline.introduced(each, head.causes)) is None:
-            existing.append(grade(each, versions[1]))
-        elif not (any(e.is_a(TIMEOUT) for e in found) and own.operation):  # the base may have it
-            found.append(_graded(own, baseline, pair, new, changed))
+            existing.append(grade_finding(each, versions[1]))
+        elif not (
+            any(e.is_a(SIMULATION_TIMEOUT) for e in found) and own.operation
+        ):  # the base may have it
+            found.append(_grade_against_baseline(own, baseline, pair, new, changed))
     if pair.is_upgrade and not pair.is_routine:
         lost = [each for each in check_mounted_files(old, new) if each.about not in touched]
-        found += restate_for_custom_kinds(lost, new)
+        found += rewrite_for_custom_resources(lost, new)
     remaining = Baseline(head, base.manifests, {b: a for a, b in pair.renamed.items()})
     is_complete = pair.is_upgrade and not (touched or head.result.interrupted or head.not_hunted)
     resolved = [each for each in base.causes if is_complete and not remaining.has(each)]
@@ -122,18 +128,20 @@ def judge_environment(
     return evolve(head, causes=causes, result=evolve(head.result, traces=traces)), scope
 
 
-def _graded(
+def _grade_against_baseline(
     finding: ManifestFinding,
     baseline: Baseline,
-    pair: Pair,
+    pair: EnvironmentPair,
     new: Manifests,
     changed: Collection[str],
 ) -> ManifestFinding:
-    if finding.is_a(types.REMOVED_IN_USE) and may_be_replaced(finding.about, new, changed):
+    if finding.is_a(types.UPGRADE_REMOVES_USED_OBJECT) and may_be_replaced(
+        finding.about, new, changed
+    ):
         story = (*finding.story, "another part of the change may supply it")
         return evolve(finding, story=story, weight=Severity.WARNING)
     finding = baseline.graded(finding, changed)
-    gone = finding.about if finding.is_a(types.REMOVED_IN_USE) else finding.missing
+    gone = finding.about if finding.is_a(types.UPGRADE_REMOVES_USED_OBJECT) else finding.missing
     if pair.is_upgrade and gone in pair.renamed:
         story = (*finding.story, f"the change seems to rename it to {pair.renamed[gone]}")
         return evolve(finding, story=story)
@@ -143,14 +151,14 @@ def _graded(
     return finding
 
 
-def _with_owners(manifests: Manifests, environment: Environment) -> Manifests:
+def _with_gitops_owners(manifests: Manifests, environment: Environment) -> Manifests:
     """Add the Flux and Argo CD objects, which say how their releases are applied."""
     owners = filter(None, (each.owner for each in environment.releases))
     added = (Resource.of(each.item, each.place) for each in owners)
     return evolve(manifests, resources=(*manifests.resources, *added))
 
 
-def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
+def _restore_unreadable_objects(old: Manifests, new: Manifests) -> Manifests:
     """Keep the old version of what can no longer be read, and of the objects that it needs."""
     lost = {each.title for each in new.unread}
     lost -= {place.release for place in new.places}
@@ -159,23 +167,27 @@ def _with_unreadable(old: Manifests, new: Manifests) -> Manifests:
     def is_lost(name: str, place: SourceLocation) -> bool:
         return name not in present and bool(lost & {name, place.release, f"file {place.file}"})
 
-    names = {name for name, each in entries_of(old).items() if is_lost(name, each.place)}
-    kept = only(old, names and neighbourhoods_of(old).around(names) - present)
+    names = {name for name, each in manifest_entries(old).items() if is_lost(name, each.place)}
+    kept = restrict_manifests(old, names and dependency_graph_of(old).around(names) - present)
     resources = (*new.resources, *(e for e in old.resources if is_lost(e.title, e.place)))
     objects, places = (*new.objects, *kept.objects), (*new.places, *kept.places)
     return in_canonical_order(evolve(new, objects=objects, places=places, resources=resources))
 
 
-def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
+def _affected_objects(pair: EnvironmentPair, old: Manifests, new: Manifests) -> set[str]:
     """Return the changed objects, with what depends on them or goes with them in either version."""
-    before, after = entries_of(old), entries_of(new)
-    changed = {n for n in before.keys() | after.keys() if not is_same(before.get(n), after.get(n))}
+    before, after = manifest_entries(old), manifest_entries(new)
+    changed = {
+        n
+        for n in before.keys() | after.keys()
+        if not is_object_unchanged(before.get(n), after.get(n))
+    }
     changed |= pair.changed | pair.orphans
     for name, sources in (*generated_secrets(old).items(), *generated_secrets(new).items()):
         changed.update(name for each in sources if each.source.title in pair.changed)
     classes = _users_of_classes(pair)
     changed.update(name for users in classes.values() for name in sorted(users)[:MAX_DEPENDENTS])
-    indexes, found = (neighbourhoods_of(old), neighbourhoods_of(new)), set(changed)
+    indexes, found = (dependency_graph_of(old), dependency_graph_of(new)), set(changed)
     changed -= classes.keys()
     for index in indexes:
         found |= index.dependents({name for name in changed if name.startswith(LIMITING_KINDS)})
@@ -185,20 +197,22 @@ def _focus(pair: Pair, old: Manifests, new: Manifests) -> set[str]:
     return found
 
 
-def _users_of_classes(pair: Pair) -> dict[str, set[str]]:
+def _users_of_classes(pair: EnvironmentPair) -> dict[str, set[str]]:
     """Return the objects that name each changed class. A default class can affect any."""
     documents = (*pair.before.values(), *pair.after.values())
     return {
         name: {e.title for e in documents if f'"{name.partition(" ")[2]}"' in e.text} - {name}
         for name in pair.changed
         if name.startswith(("StorageClass ", "PriorityClass ", "RuntimeClass "))
-        if not any(e.title == name and _DEFAULT_CLASS.search(e.text) for e in documents)
+        if not any(e.title == name and _DEFAULT_CLASS_PATTERN.search(e.text) for e in documents)
     }
 
 
-def _unchanged(upgrade: Upgrade, old: Manifests) -> Upgrade:
+def _noop_upgrade(upgrade: Upgrade, old: Manifests) -> Upgrade:
     """Return the upgrade of the base to itself, which shows what any change would run into."""
-    same = plan_between(old, old, upgrade.tool, release=upgrade.release, members=upgrade.members)
+    same = plan_release_upgrade(
+        old, old, upgrade.tool, release=upgrade.release, members=upgrade.members
+    )
     return evolve(same, simulated=upgrade.simulated)
 
 
@@ -208,15 +222,15 @@ def _new_counterexamples(
     """Drop the violations that the base shows too, after the same steps or in further hunts."""
     if not traces or not all_pod_sources(Manifests(base.config.objects)):
         return tuple(traces)
-    layer, left = layer_named(MANIFESTS_WORLD), []
+    model, left = model_named(MANIFESTS_MODEL), []
     config, _ = restrict_hunt(base.config, options.conditions.restrictions, None)
     for trace in traces:
-        invariants = [each for each in invariants_for(layer) if each.name == trace.invariant]
-        run = Run(layer, config, Checker.of(layer, invariants))
+        invariants = [each for each in invariants_for(model) if each.name == trace.invariant]
+        run = Run(model, config, Checker.of(model, invariants))
         if not (run.findings or run.follow(trace.actions) or run.settle()):
             left.append(trace)
     budget = evolve(options, budget=None).limit if options.limit.seconds else options.limit
-    for seed in range(options.seed, options.seed + BASE_HUNTS):
+    for seed in range(options.seed, options.seed + BASELINE_HUNT_COUNT):
         if left and (
             again := run_hunt(config, budget, seed, options.on_progress, options.is_custom)
         ):

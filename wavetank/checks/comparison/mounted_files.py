@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.locations import object_index
-from wavetank.checks.rules.upgrades import REMOVED_IN_USE
+from wavetank.checks.rules.upgrades import UPGRADE_REMOVES_USED_OBJECT
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import containers_of, environment_of
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
@@ -31,22 +31,22 @@ class _Mount(NamedTuple):
 def check_mounted_files(old: Manifests, new: Manifests) -> Iterator[ManifestFinding]:
     """Report the files that disappear, although a subPath or a setting still names them."""
     before = {
-        (workload.kind_and_key, each.name): _mounts(old, workload, each)
+        (workload.kind_and_key, each.name): _container_mounts(old, workload, each)
         for workload in all_pod_sources(old)
         for _, each in containers_of(workload)
     }
     for workload in all_pod_sources(new):
         for field, container in containers_of(workload):
-            mounts = _mounts(new, workload, container)
-            had = _files(before.get((workload.kind_and_key, container.name), {}))
-            for path in sorted(had.keys() - _files(mounts).keys()):
+            mounts = _container_mounts(new, workload, container)
+            had = _contents_by_path(before.get((workload.kind_and_key, container.name), {}))
+            for path in sorted(had.keys() - _contents_by_path(mounts).keys()):
                 top = max((e for e in mounts if f"{path}/".startswith(f"{e}/")), default="")
                 if not top or (mount := mounts[top]).files is None:
                     continue  # the image, or another volume, may have it
-                if mount.is_single_file or _is_named(path, new, workload, container):
+                if mount.is_single_file or _is_path_referenced(path, new, workload, container):
                     user = "its subPath mount" if mount.is_single_file else "its configuration"
                     yield ManifestFinding(
-                        REMOVED_IN_USE,
+                        UPGRADE_REMOVES_USED_OBJECT,
                         (
                             f"container {container.name} of {workload.kind_and_key} loses the file "
                             f"{path}, which {user} still names: {mount.source} does not provide it",
@@ -58,22 +58,26 @@ def check_mounted_files(old: Manifests, new: Manifests) -> Iterator[ManifestFind
                     )
 
 
-def _is_named(path: str, manifests: Manifests, workload: Workload, container: Container) -> bool:
+def _is_path_referenced(
+    path: str, manifests: Manifests, workload: Workload, container: Container
+) -> bool:
     """Return whether the path is a whole argument or setting. A script may test for the file."""
     texts = (
         *(each for name in ("command", "args") for each in container.rest.get(name) or ()),
         *environment_of(manifests, workload.namespace, container).values(),
-        *_files(_mounts(manifests, workload, container)).values(),
+        *_contents_by_path(_container_mounts(manifests, workload, container)).values(),
     )
     setting = re.compile(rf"""(?m)^[ \t]*([\w."-]+ ?[=:] *)?["']?{re.escape(path)}["',]*$""")
     return any(setting.search(str(each)) for each in texts if not str(each).startswith("#!"))
 
 
-def _files(mounts: dict[str, _Mount]) -> dict[str, str]:
+def _contents_by_path(mounts: dict[str, _Mount]) -> dict[str, str]:
     return {path: text for each in mounts.values() for path, text in (each.files or {}).items()}
 
 
-def _mounts(manifests: Manifests, workload: Workload, container: Container) -> dict[str, _Mount]:
+def _container_mounts(
+    manifests: Manifests, workload: Workload, container: Container
+) -> dict[str, _Mount]:
     volumes = {each.get("name"): each for each in workload.spec.rest.get("volumes") or ()}
     found = {}
     for mount in container.rest.get("volumeMounts") or ():
@@ -83,7 +87,9 @@ def _mounts(manifests: Manifests, workload: Workload, container: Container) -> d
         name = f"{kind} {workload.namespace}/{source.get(field)}"
         top = posixpath.normpath(mount.get("mountPath") or "/")
         data = (
-            None if source.get("optional") or mount.get("subPathExpr") else _data(manifests, name)
+            None
+            if source.get("optional") or mount.get("subPathExpr")
+            else _config_entries(manifests, name)
         )
         if data is not None:
             items = {e.get("path"): data.get(e.get("key"), "") for e in source.get("items") or ()}
@@ -99,7 +105,7 @@ def _mounts(manifests: Manifests, workload: Workload, container: Container) -> d
     return found
 
 
-def _data(manifests: Manifests, name: str) -> dict[str, str] | None:
+def _config_entries(manifests: Manifests, name: str) -> dict[str, str] | None:
     """Return an object's entries, or None if they are unknown or may be filled in later."""
     found: dict[str, str] = {}
     for each in generated_secrets(manifests).get(name, ()):

@@ -9,28 +9,30 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.core.support.differences import differences
+from wavetank.core.support.differences import find_differences
 from wavetank.manifests.documents import Document
-from wavetank.manifests.inventory.addresses import in_setting
+from wavetank.manifests.inventory.addresses import addresses_in_setting
 from wavetank.manifests.repository import Environment, Release, Repository
 
-MIN_LIKENESS = 0.6
+MIN_RENAME_SIMILARITY = 0.6
 """The share of their words that two objects have in common if one is the other, renamed."""
 
-_ROUTINE_FIELD = re.compile(r"\.image$|(helm\.sh/chart|kubernetes\.io/version)$|\.checksum[/-]")
+_VERSION_BUMP_FIELD_PATTERN = re.compile(
+    r"\.image$|(helm\.sh/chart|kubernetes\.io/version)$|\.checksum[/-]"
+)
 """The fields of a new version that no other release can depend on."""
 
-_INTERNAL = (
+_INTERNAL_FIELDS = (
     *("image", "resources", "strategy", "updateStrategy", "schedule", "lifecycle"),
     *("livenessProbe", "readinessProbe", "startupProbe", "terminationGracePeriodSeconds"),
 )
 """The fields that concern no other release, unless that sets a quota or limits."""
 
-_SETTING = re.compile(r"\.(value|(args|command)\[\d+])$")
+_ENV_OR_ARG_FIELD_PATTERN = re.compile(r"\.(value|(args|command)\[\d+])$")
 
 
 @frozen(eq=False)
-class Pair:
+class EnvironmentPair:
     """Two versions of an environment.
 
     ``is_upgrade``: if False, ``new`` is added, and ``old`` is only the one that it resembles.
@@ -43,12 +45,12 @@ class Pair:
     @cached_property
     def before(self) -> dict[str, Document]:
         """The old objects by kind and key."""
-        return _documents(self.old.releases)
+        return _documents_by_title(self.old.releases)
 
     @cached_property
     def after(self) -> dict[str, Document]:
         """The new objects by kind and key."""
-        return _documents(self.new.releases)
+        return _documents_by_title(self.new.releases)
 
     @cached_property
     def removed(self) -> set[str]:
@@ -70,14 +72,14 @@ class Pair:
     @cached_property
     def changed(self) -> set[str]:
         """The objects that the change adds, edits, repeats or removes."""
-        old, new = _texts(self.old), _texts(self.new)
+        old, new = _texts_by_title(self.old), _texts_by_title(self.new)
         return self.added | self.removed | {name for name in new if old.get(name) != new[name]}
 
     @cached_property
     def orphans(self) -> set[str]:
         """The objects that name one which the change removes from a neighbouring environment."""
-        near = _documents(self.old.neighbours)
-        gone = near.keys() - _documents(self.new.neighbours).keys() - self.after.keys()
+        near = _documents_by_title(self.old.neighbours)
+        gone = near.keys() - _documents_by_title(self.new.neighbours).keys() - self.after.keys()
         names = {f'"{near[each].name}"' for each in gone}
         return {name for name, each in self.after.items() if any(n in each.text for n in names)}
 
@@ -88,12 +90,15 @@ class Pair:
         if self.added or self.removed or old != new:
             return False
         versions = ((self.before[n].item.plain(), self.after[n].item.plain()) for n in self.changed)
-        edits = [each for pair in versions for each in differences("", *pair)]
+        edits = [each for pair in versions for each in find_differences("", *pair)]
         images = ((str(a), str(b)) for path, a, b in edits if path.endswith(".image"))
         tags = [(a.rpartition(":")[2], b.rpartition(":")[2]) for a, b in images]
         return all(
-            _ROUTINE_FIELD.search(path)
-            or (_SETTING.search(path) and any(str(a).replace(*tag) == b for tag in tags))
+            _VERSION_BUMP_FIELD_PATTERN.search(path)
+            or (
+                _ENV_OR_ARG_FIELD_PATTERN.search(path)
+                and any(str(a).replace(*tag) == b for tag in tags)
+            )
             for path, a, b in edits
         )
 
@@ -105,8 +110,8 @@ class Pair:
             return False
         return self.is_routine or all(
             self.after[name].kind in ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
-            and _interface(self.before[name].item.plain())
-            == _interface(self.after[name].item.plain())
+            and _without_internal_fields(self.before[name].item.plain())
+            == _without_internal_fields(self.after[name].item.plain())
             for name in self.changed
         )
 
@@ -114,14 +119,14 @@ class Pair:
         """Return the old values of the object's fields that change to this value."""
         if name not in self.before or name not in self.after or not self.is_upgrade:
             return []
-        edits = differences("", self.before[name].item.plain(), self.after[name].item.plain())
+        edits = find_differences("", self.before[name].item.plain(), self.after[name].item.plain())
         return [old for _, old, new in edits if new == value and isinstance(old, str)]
 
     @cached_property
     def renamed(self) -> dict[str, str]:
         """The new kind and key of each object whose name or namespace has changed."""
-        gone = {n: _words(d) for n, d in self.before.items() if n not in self.after}
-        come = {n: _words(d) for n, d in self.after.items() if n not in self.before}
+        gone = {n: _document_tokens(d) for n, d in self.before.items() if n not in self.after}
+        come = {n: _document_tokens(d) for n, d in self.after.items() if n not in self.before}
         scores = [
             (len(a & b) / len(a | b) + (self.before[old].name == self.after[new].name), old, new)
             for old, a in gone.items()
@@ -130,57 +135,59 @@ class Pair:
         ]
         found: dict[str, str] = {}
         for score, old, new in sorted(scores, reverse=True):
-            if score >= MIN_LIKENESS and old not in found and new in come:
+            if score >= MIN_RENAME_SIMILARITY and old not in found and new in come:
                 del come[new]
                 found[old] = new
         return found
 
 
-def _interface(value: Any) -> Any:
+def _without_internal_fields(value: Any) -> Any:
     """Return a workload without its internal fields, and the variables that hold no address."""
     if isinstance(value, list):
-        return list(map(_interface, value))
+        return list(map(_without_internal_fields, value))
     if not isinstance(value, dict):
         return value
     kept = {
-        k: v if k == "labels" else _interface(v) for k, v in value.items() if k not in _INTERNAL
+        k: v if k == "labels" else _without_internal_fields(v)
+        for k, v in value.items()
+        if k not in _INTERNAL_FIELDS
     }
     if isinstance(variables := kept.get("env") or [], list):
-        kept["env"] = list(filter(_may_refer, variables))
+        kept["env"] = list(filter(_may_hold_address, variables))
     return kept
 
 
-def _may_refer(variable: Any) -> bool:
+def _may_hold_address(variable: Any) -> bool:
     if not isinstance(variable, dict) or "value" not in variable:
         return True
     name, value = str(variable.get("name")), str(variable["value"])
-    return "PORT" in name.upper() or "$" in value or any(in_setting(name, {name: value}))
+    return "PORT" in name.upper() or "$" in value or any(addresses_in_setting(name, {name: value}))
 
 
-def _words(document: Document) -> set[str]:
+def _document_tokens(document: Document) -> set[str]:
     return set(re.findall(r"\w+", document.text))
 
 
-def _documents(releases: tuple[Release, ...]) -> dict[str, Document]:
+def _documents_by_title(releases: tuple[Release, ...]) -> dict[str, Document]:
     return {each.title: each for release in releases for each in release.documents}
 
 
-def _texts(environment: Environment) -> dict[str, list[str]]:
+def _texts_by_title(environment: Environment) -> dict[str, list[str]]:
     found: dict[str, list[str]] = {}
     for each in (each for release in environment.releases for each in release.documents):
         found.setdefault(each.title, []).append(each.text)
     return {name: sorted(texts) for name, texts in found.items()}
 
 
-def _features(environment: Environment) -> set[object]:
-    documents = _documents(environment.releases).values()
+def _similarity_features(environment: Environment) -> set[object]:
+    documents = _documents_by_title(environment.releases).values()
     names = (each.name for each in environment.releases if each.documents or each.tool)
     return {*names, *(f for d in documents for f in (d.title, d.text, (d.kind, d.name)))}
 
 
-def pair_environments(old: Repository, new: Repository) -> Iterator[Pair]:
+def pair_environments(old: Repository, new: Repository) -> Iterator[EnvironmentPair]:
     """Yield a pair for each new environment, and one with an empty new side for each removed."""
-    features = {each: _features(each) for each in (*old.environments, *new.environments)}
+    features = {each: _similarity_features(each) for each in (*old.environments, *new.environments)}
 
     def likeness(pair: tuple[Environment, Environment]) -> float:
         a, b = (features[each] for each in pair)
@@ -192,7 +199,7 @@ def pair_environments(old: Repository, new: Repository) -> Iterator[Pair]:
     for a, b in ranked:
         if b not in partners and a not in partners.values():
             partners[b] = a
-    was, now = _unique_releases(old), _unique_releases(new)
+    was, now = _path_named_releases(old), _path_named_releases(new)
 
     def regrouped(before: Environment, after: Environment) -> Environment:
         """A new root can move others to another environment, which changes nothing in them."""
@@ -203,21 +210,28 @@ def pair_environments(old: Repository, new: Repository) -> Iterator[Pair]:
     for each in new.environments:
         before = regrouped(partners.get(each, evolve(each, releases=())), each)
         model = next((a for a, b in ranked if b is each), before)
-        pair = Pair(_without_unlisted(before, each), _without_unlisted(each, before))
-        yield pair if before.releases else Pair(model, each, is_upgrade=False)
+        pair = EnvironmentPair(
+            _without_unlisted_directories(before, each), _without_unlisted_directories(each, before)
+        )
+        yield pair if before.releases else EnvironmentPair(model, each, is_upgrade=False)
     for each in (each for each in old.environments if each not in partners.values()):
         nothing = Environment(each.name, ())
-        yield Pair(regrouped(each, nothing), nothing)
+        yield EnvironmentPair(regrouped(each, nothing), nothing)
 
 
-def _without_unlisted(own: Environment, other: Environment) -> Environment:
+def _without_unlisted_directories(own: Environment, other: Environment) -> Environment:
     """Drop the directories that a Flux or Argo CD release lists only in the other version.
 
     Their files are in both versions, but their objects are pruned, or not yet installed.
     """
     names, known = ({each.name for each in env.releases} for env in (own, other))
-    listed = _documents(tuple(each for each in other.releases if each.owner and each.name in names))
-    unlisted = listed.keys() - _documents(tuple(each for each in own.releases if each.owner)).keys()
+    listed = _documents_by_title(
+        tuple(each for each in other.releases if each.owner and each.name in names)
+    )
+    unlisted = (
+        listed.keys()
+        - _documents_by_title(tuple(each for each in own.releases if each.owner)).keys()
+    )
     dropped = set[str]()
     for each in own.releases:
         is_loose = each.name not in known and any(d.title in unlisted for d in each.documents)
@@ -226,17 +240,17 @@ def _without_unlisted(own: Environment, other: Environment) -> Environment:
     return evolve(own, releases=tuple(each for each in own.releases if each.name not in dropped))
 
 
-def path_of(release: Release) -> str:
+def release_directory(release: Release) -> str:
     """Return the directory after which a release is named, or ""."""
     kind, _, path = release.name.partition(" ")
     return path if kind in ("directory", "kustomization", "chart") else ""
 
 
-def _unique_releases(repository: Repository) -> dict[str, Release]:
+def _path_named_releases(repository: Repository) -> dict[str, Release]:
     """Return the releases that are named after a path, and so are the same in any environment."""
     return {
         each.name: each
         for environment in repository.environments
         for each in environment.releases
-        if path_of(each)
+        if release_directory(each)
     }

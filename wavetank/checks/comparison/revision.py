@@ -19,11 +19,13 @@ from wavetank.manifests.repository.workspace import git_root
 ABSENT, LINK, SUBMODULE = "000000", "120000", "160000"
 """Git's file modes."""
 
-_DEEPEN = "this clone is shallow: run git fetch --unshallow, or check out with fetch-depth: 0"
+_SHALLOW_CLONE_HINT = (
+    "this clone is shallow: run git fetch --unshallow, or check out with fetch-depth: 0"
+)
 
 
 @frozen
-class Revision:
+class BaseRevision:
     """The ``commit`` at which HEAD left ``ref``, in the work tree at ``root``.
 
     - ``is_tip``: whether ``ref`` names that commit itself.
@@ -48,37 +50,49 @@ class Revision:
         """Yield the earlier first-parent commits that this clone has, each with its ``files``."""
         flags = ("--first-parent", "--skip=1", f"--max-count={most}")
         with suppress(BadInput):
-            for commit in _git(self.root, "rev-list", *flags, self.commit).decode().split():
-                yield commit[:8], _old_files(self.root, commit, [])
+            for commit in _run_git(self.root, "rev-list", *flags, self.commit).decode().split():
+                yield commit[:8], _read_base_files(self.root, commit, [])
 
     def ignored(self, paths: Iterable[str]) -> list[str]:
         """Return the paths that Git ignores, and of which it therefore has no old version."""
-        listed = _names(_git(self.root, "ls-files", "-zoi", "--exclude-standard", "--directory"))
+        listed = _split_nul_separated(
+            _run_git(self.root, "ls-files", "-zoi", "--exclude-standard", "--directory")
+        )
         starts = tuple(f"{Path(self.root, name)}/" for name in listed)
         return [path for path in paths if f"{os.path.realpath(path)}/".startswith(starts)]
 
 
-def read_revision(paths: Sequence[str], ref: str) -> Revision:
+def read_base_revision(paths: Sequence[str], ref: str) -> BaseRevision:
     """Return the merge base of ``ref`` and HEAD in the paths' repository. Raises ``BadInput``."""
-    root = _common_root(paths)
-    is_shallow = _git(root, "rev-parse", "--is-shallow-repository").strip() == b"true"
-    tip = "" if ref.startswith("-") else _commit(root, "rev-parse", "--verify", f"{ref}^{{commit}}")
+    root = _common_git_root(paths)
+    is_shallow = _run_git(root, "rev-parse", "--is-shallow-repository").strip() == b"true"
+    tip = (
+        ""
+        if ref.startswith("-")
+        else _resolve_commit(root, "rev-parse", "--verify", f"{ref}^{{commit}}")
+    )
     if not tip:
-        known = os.fsdecode(_git(root, "for-each-ref", "--format=%(refname:short)")).split()
+        known = os.fsdecode(_run_git(root, "for-each-ref", "--format=%(refname:short)")).split()
         remote = [name for name in known if name.endswith(f"/{ref}")]
         hint = f"; did you mean {remote[0]!r}?" if remote else did_you_mean(ref, known)
-        fix = _DEEPEN if is_shallow else "name a branch, tag or commit, and fetch it first"
+        fix = (
+            _SHALLOW_CLONE_HINT
+            if is_shallow
+            else "name a branch, tag or commit, and fetch it first"
+        )
         raise BadInput(f"--base: {ref!r} is no commit of {root}; {fix}{hint}")
-    commit = _commit(root, "merge-base", tip, "HEAD")
+    commit = _resolve_commit(root, "merge-base", tip, "HEAD")
     if not commit:
-        fix = _DEEPEN if is_shallow else "name the branch that this one was started from"
+        fix = (
+            _SHALLOW_CLONE_HINT if is_shallow else "name the branch that this one was started from"
+        )
         raise BadInput(f"--base: {ref!r} and HEAD have no common ancestor; {fix}")
     unknown: list[str] = []
-    files = _old_files(root, commit, unknown)
-    return Revision(root, ref, commit, commit == tip, files, tuple(unknown))
+    files = _read_base_files(root, commit, unknown)
+    return BaseRevision(root, ref, commit, commit == tip, files, tuple(unknown))
 
 
-def _common_root(paths: Sequence[str]) -> str:
+def _common_git_root(paths: Sequence[str]) -> str:
     roots = {path: "" if path == "-" else git_root(os.path.realpath(path)) for path in paths}
     for path, root in roots.items():
         if not root:
@@ -89,22 +103,24 @@ def _common_root(paths: Sequence[str]) -> str:
     return roots[paths[0]]
 
 
-def _old_files(root: str, commit: str, unknown: list[str]) -> dict[str, bytes | str | None]:
-    untracked = _names(_git(root, "ls-files", "-z", "--others", "--exclude-standard"))
+def _read_base_files(root: str, commit: str, unknown: list[str]) -> dict[str, bytes | str | None]:
+    untracked = _split_nul_separated(
+        _run_git(root, "ls-files", "-z", "--others", "--exclude-standard")
+    )
     files: dict[str, bytes | str | None] = {str(Path(root, name)): None for name in untracked}
-    fields, blobs = _differences(root, commit), []
+    fields, blobs = _git_diff_raw(root, commit), []
     for header, name in zip(fields[::2], fields[1::2], strict=True):
         path, (mode, _, old, *_) = str(Path(root, name)), header[1:].split()
         if mode == ABSENT:
             files[path] = None
         elif mode != SUBMODULE:
             blobs.append((path, mode, old))
-        elif git_root(path) == path and _commit(path, "rev-parse", f"{old}^{{commit}}"):
-            files |= _old_files(path, old, unknown)
+        elif git_root(path) == path and _resolve_commit(path, "rev-parse", f"{old}^{{commit}}"):
+            files |= _read_base_files(path, old, unknown)
         else:
             unknown.append(path)
     wanted = "".join(f"{old}\n" for _, _, old in blobs).encode()
-    stream = io.BytesIO(_git(root, "cat-file", "--batch", given=wanted))
+    stream = io.BytesIO(_run_git(root, "cat-file", "--batch", given=wanted))
     for path, mode, _ in blobs:
         size = stream.readline().split()[-1]
         if not size.isdigit():
@@ -114,29 +130,31 @@ def _old_files(root: str, commit: str, unknown: list[str]) -> dict[str, bytes | 
     return files
 
 
-def _differences(root: str, commit: str) -> list[str]:
+def _git_diff_raw(root: str, commit: str) -> list[str]:
     """Return the fields of ``git diff --raw``. It refreshes the index, so it gets a copy."""
-    index = os.fsdecode(_git(root, "rev-parse", "--git-path", "index")).removesuffix("\n")
+    index = os.fsdecode(_run_git(root, "rev-parse", "--git-path", "index")).removesuffix("\n")
     with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
         with suppress(FileNotFoundError):
             shutil.copy2(Path(root, index), f"{folder}/index")
         flags = ("--raw", "-z", "--no-renames", "--no-abbrev", "--ignore-submodules=untracked")
-        return _names(_git(root, "diff", *flags, commit, "--", GIT_INDEX_FILE=f"{folder}/index"))
+        return _split_nul_separated(
+            _run_git(root, "diff", *flags, commit, "--", GIT_INDEX_FILE=f"{folder}/index")
+        )
 
 
-def _names(output: bytes) -> list[str]:
+def _split_nul_separated(output: bytes) -> list[str]:
     return [os.fsdecode(each) for each in output.split(b"\0") if each]
 
 
-def _commit(root: str, *arguments: str) -> str:
+def _resolve_commit(root: str, *arguments: str) -> str:
     """Return the commit that a command prints, or "" if it fails."""
     try:
-        return _git(root, *arguments).decode().strip()
+        return _run_git(root, *arguments).decode().strip()
     except BadInput:
         return ""
 
 
-def _git(root: str, *arguments: str, given: bytes = b"", **variables: str) -> bytes:
+def _run_git(root: str, *arguments: str, given: bytes = b"", **variables: str) -> bytes:
     of_hook = ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE")
     env = {name: value for name, value in os.environ.items() if name not in of_hook}
     env |= {"GIT_OPTIONAL_LOCKS": "0", "GIT_TERMINAL_PROMPT": "0", **variables}

@@ -9,31 +9,31 @@ from pathlib import Path
 from attrs import evolve, fields, frozen
 
 from wavetank.checks.comparison.dropped_fields import without_dropped_fields
-from wavetank.checks.comparison.environment_check import judge_environment
-from wavetank.checks.comparison.last_rendered import is_broken
-from wavetank.checks.comparison.pairing import Pair
-from wavetank.checks.comparison.revision import Revision, read_revision
+from wavetank.checks.comparison.environment_check import check_environment_change
+from wavetank.checks.comparison.last_rendered import fails_to_render
+from wavetank.checks.comparison.pairing import EnvironmentPair
+from wavetank.checks.comparison.revision import BaseRevision, read_base_revision
 from wavetank.checks.comparison.scope import ChangeScope
-from wavetank.checks.comparison.undeployed_files import is_leftover
+from wavetank.checks.comparison.undeployed_files import is_leftover_overlay
 from wavetank.checks.comparison.unread import (
+    classify_changed_unread,
     damaged_files,
-    dropped_parts,
-    is_touched,
-    judge_touched,
-    moved_revisions,
-    only_in_base,
-    removed_unread,
-    without_history,
+    inputs_without_git_history,
+    is_unread_input_changed,
+    removed_unread_releases,
+    removed_unread_sources,
+    repinned_releases,
+    unread_only_in_base,
 )
-from wavetank.checks.comparison.versions import Versions
-from wavetank.checks.environments import merge_results, prepare
+from wavetank.checks.comparison.versions import RepositoryVersions
+from wavetank.checks.environments import merge_results, prepare_manifests
 from wavetank.checks.findings import Severity
 from wavetank.checks.runner import CheckOptions, CheckResult
 from wavetank.core.support.deadlines import time_limit
-from wavetank.manifests.file_tree import SUFFIXES
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.repository import Environment, Renderer, Repository
-from wavetank.manifests.repository.kustomize import FILE_NAMES
-from wavetank.manifests.unread import Obstacle, Unread, distinct_unread
+from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES
+from wavetank.manifests.unread import UnreadInput, UnreadReason, distinct_unread_inputs
 
 
 def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str) -> CheckResult:
@@ -41,9 +41,11 @@ def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str)
 
     The result lists as unread only what the change touches, and counts only simulated workloads.
     """
-    revision = read_revision(options.paths, ref)
+    revision = read_base_revision(options.paths, ref)
     with time_limit(options.limit.seconds) as reading:
-        versions = Versions(options.paths, revision, renderer.options, renderer.on_progress)
+        versions = RepositoryVersions(
+            options.paths, revision, renderer.options, renderer.on_progress
+        )
     if reading.passed:
         why = f"the manifests were not read within the limit of {options.limit}; increase --timeout"
         return options.empty_result(why)
@@ -59,8 +61,8 @@ def check_change(options: CheckOptions, renderer: Renderer, ref: str, tool: str)
 
 @frozen
 class _Comparison:
-    versions: Versions
-    revision: Revision
+    versions: RepositoryVersions
+    revision: BaseRevision
     options: CheckOptions
     renderer: Renderer
     tool: str
@@ -69,13 +71,13 @@ class _Comparison:
         """Judge all environments. An interrupt keeps the results so far."""
         options, results, is_interrupted = self.options, list[tuple[str, CheckResult]](), False
         unknown = (
-            *without_history(options.paths, self.versions.new, self.revision),
+            *inputs_without_git_history(options.paths, self.versions.new, self.revision),
             *damaged_files(self.versions.pairs, self.versions.new, self.revision),
         )
         earlier = tuple(f"{name} at {commit}" for name, commit in self.versions.earlier.items())
         scopes = [
-            evolve(_scope_of(unknown), earlier=earlier),
-            *map(_objects_of, self.versions.pairs),
+            evolve(_scope_of_unread(unknown), earlier=earlier),
+            *map(_scope_of_changed_objects, self.versions.pairs),
         ]
         try:
             for pair in self.versions.pairs:
@@ -84,9 +86,11 @@ class _Comparison:
                     break
         except KeyboardInterrupt:
             is_interrupted = True
-        scope = _merged(str(self.revision), scopes)
+        scope = _merge_scopes(str(self.revision), scopes)
         stated = {*scope.repaired, *(each.title for each in (*scope.unread, *scope.excluded))}
-        gone = (e for e in only_in_base(self.versions.pairs) if not self.versions.is_deferred(e))
+        gone = (
+            e for e in unread_only_in_base(self.versions.pairs) if not self.versions.is_deferred(e)
+        )
         scope = evolve(scope, uncompared=tuple(e.title for e in gone if e.title not in stated))
         if not scope.unread:
             scope = evolve(scope, without_effect=tuple(self._without_effect(scope)))
@@ -125,60 +129,71 @@ class _Comparison:
         sources, altered = (set(map(os.path.realpath, each)) for each in (sources, altered))
         tops = list(map(os.path.realpath, self.options.paths))
         for path in map(Path, sorted(self.revision.files.keys() - altered)):
-            is_input = path.suffix in (*SUFFIXES, ".tpl") and any(map(path.is_relative_to, tops))
+            is_input = path.suffix in (*MANIFEST_SUFFIXES, ".tpl") and any(
+                map(path.is_relative_to, tops)
+            )
             charts = [each for each in path.parents if is_input and (each / "Chart.yaml").exists()]
             if is_partial and charts and charts[0] / "templates" not in rendered:
                 continue
             is_template = charts and charts[0] / "templates" in path.parents and path.name[0] != "_"
-            is_source = str(path) in sources or (is_input and path.name in FILE_NAMES)
+            is_source = str(path) in sources or (is_input and path.name in KUSTOMIZATION_FILE_NAMES)
             if is_template or (not has_effect and (charts or is_source)):
                 yield os.path.relpath(path)
 
-    def _judge(self, pair: Pair, results: list[tuple[str, CheckResult]]) -> Iterator[ChangeScope]:
+    def _judge(
+        self, pair: EnvironmentPair, results: list[tuple[str, CheckResult]]
+    ) -> Iterator[ChangeScope]:
         if not (pair.changed or pair.orphans) or not pair.new.releases:
             yield self._unread(pair, Repository((pair.old,)).unread, Repository((pair.new,)).unread)
             return
         self.renderer.on_environment(f"checking the change to {pair.new.name}")
         pair, dropped = without_dropped_fields(pair)
         yield ChangeScope("", untouched=dropped)
-        old, new = prepare(pair.old), prepare(pair.new)
+        old, new = prepare_manifests(pair.old), prepare_manifests(pair.new)
         yield (unread := self._unread(pair, old.unread, new.unread))
         touched = {each.title for each in (*unread.unread, *unread.excluded)}
-        result, scope = judge_environment(pair, (old, new), touched, self.options, self.tool)
+        result, scope = check_environment_change(pair, (old, new), touched, self.options, self.tool)
         results.append((pair.new.name, result))
         yield scope
 
-    def _unread(self, pair: Pair, old: Sequence[Unread], new: Sequence[Unread]) -> ChangeScope:
+    def _unread(
+        self, pair: EnvironmentPair, old: Sequence[UnreadInput], new: Sequence[UnreadInput]
+    ) -> ChangeScope:
         versions = self.versions
         loose = [each for each in versions.old.unread if not each.place.release]
         before = [*(old if pair.is_upgrade else ()), *loose]
-        touched, untouched = [*removed_unread(pair, versions.new), *moved_revisions(pair)], []
-        touched += (e for e in dropped_parts(pair, versions.new) if not versions.is_deferred(e))
+        touched, untouched = (
+            [*removed_unread_releases(pair, versions.new), *repinned_releases(pair)],
+            [],
+        )
+        touched += (
+            e for e in removed_unread_sources(pair, versions.new) if not versions.is_deferred(e)
+        )
         for each in (each for each in new if not versions.is_deferred(each)):
-            if not is_touched(each, before, self.revision):
+            if not is_unread_input_changed(each, before, self.revision):
                 untouched.append(each)
-            elif is_leftover(each, pair, versions.new, self.revision):
+            elif is_leftover_overlay(each, pair, versions.new, self.revision):
                 reason = f"nothing deploys it, and {each.reason}"
-                touched.append(evolve(each, obstacle=Obstacle.EXCLUDED, reason=reason))
+                touched.append(evolve(each, obstacle=UnreadReason.EXCLUDED, reason=reason))
             else:
-                touched.append(judge_touched(each, before, pair))
-        return evolve(_scope_of(touched), untouched=tuple(untouched))
+                touched.append(classify_changed_unread(each, before, pair))
+        return evolve(_scope_of_unread(touched), untouched=tuple(untouched))
 
 
-def _scope_of(touched: Sequence[Unread]) -> ChangeScope:
+def _scope_of_unread(touched: Sequence[UnreadInput]) -> ChangeScope:
     return ChangeScope(
         "",
-        unread=tuple(each for each in touched if each.obstacle is not Obstacle.EXCLUDED),
-        excluded=tuple(each for each in touched if each.obstacle is Obstacle.EXCLUDED),
+        unread=tuple(each for each in touched if each.obstacle is not UnreadReason.EXCLUDED),
+        excluded=tuple(each for each in touched if each.obstacle is UnreadReason.EXCLUDED),
     )
 
 
-def _objects_of(pair: Pair) -> ChangeScope:
+def _scope_of_changed_objects(pair: EnvironmentPair) -> ChangeScope:
     def releases(environment: Environment, names: set[str]) -> set[str]:
         return {r.name for r in environment.releases if any(d.title in names for d in r.documents)}
 
     changed = releases(pair.new, pair.changed) | releases(pair.old, pair.removed)
-    failed = {each.name for each in pair.old.releases if pair.is_upgrade and is_broken(each)}
+    failed = {each.name for each in pair.old.releases if pair.is_upgrade and fails_to_render(each)}
     return ChangeScope(
         "",
         added=tuple(sorted(pair.added)),
@@ -189,8 +204,10 @@ def _objects_of(pair: Pair) -> ChangeScope:
     )
 
 
-def _merged(base: str, scopes: Sequence[ChangeScope]) -> ChangeScope:
+def _merge_scopes(base: str, scopes: Sequence[ChangeScope]) -> ChangeScope:
     names = [each.name for each in fields(ChangeScope) if each.name != "base"]
     parts = {name: tuple(e for scope in scopes for e in getattr(scope, name)) for name in names}
-    parts |= {name: distinct_unread(parts[name]) for name in ("unread", "excluded", "untouched")}
+    parts |= {
+        name: distinct_unread_inputs(parts[name]) for name in ("unread", "excluded", "untouched")
+    }
     return ChangeScope(base, **parts)

@@ -7,19 +7,21 @@ import re
 
 from attrs import evolve
 
-from wavetank.checks.comparison.revision import Revision
+from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Release, Repository
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
-_BLANK = re.compile(r"(?i:(change|replace|fill)[-_]?me(?![a-z]))|^(TODO|TBD|FIXME|<.+>)$")
+_PLACEHOLDER_PATTERN = re.compile(
+    r"(?i:(change|replace|fill)[-_]?me(?![a-z]))|^(TODO|TBD|FIXME|<.+>)$"
+)
 """A value for a person to replace. A pipeline may well deploy a file with ``${NAME}``."""
 
-_PATH = re.compile(r"(?i)template|skel|scaffold|boilerplate|example|sample")
+_SCAFFOLD_PATH_PATTERN = re.compile(r"(?i)template|skel|scaffold|boilerplate|example|sample")
 
 
-def without_scaffolds(repository: Repository, revision: Revision) -> Repository:
+def without_scaffolds(repository: Repository, revision: BaseRevision) -> Repository:
     """Return it with these files as left out. A file that was complete in the base is none."""
     releases = [release for each in repository.environments for release in each.releases]
     deployed = {
@@ -29,13 +31,13 @@ def without_scaffolds(repository: Repository, revision: Revision) -> Repository:
 
     def is_scaffold(document: Document) -> bool:
         kind = document.get("kind")
-        blank = _BLANK.search(kind) or _BLANK.search(document.name)
+        blank = _PLACEHOLDER_PATTERN.search(kind) or _PLACEHOLDER_PATTERN.search(document.name)
         if not blank or (path := os.path.realpath(document.place.file)) not in revision.files:
             return False
         if (old := revision.files[path]) and blank[0] not in os.fsdecode(old):
             return False
-        is_named = _PATH.search(os.path.relpath(path, revision.root))
-        return bool(is_named or (has_deployers and _BLANK.search(kind)))
+        is_named = _SCAFFOLD_PATH_PATTERN.search(os.path.relpath(path, revision.root))
+        return bool(is_named or (has_deployers and _PLACEHOLDER_PATTERN.search(kind)))
 
     documents = (d for each in releases if not each.is_literal for d in each.documents)
     if not (files := {each.place.file for each in documents if is_scaffold(each)} - deployed):
@@ -44,12 +46,16 @@ def without_scaffolds(repository: Repository, revision: Revision) -> Repository:
     def rest_of(release: Release) -> Release:
         own = sorted(files & {each.place.file for each in release.documents})
         kept = tuple(each for each in release.documents if each.place.file not in files)
-        return evolve(release, documents=kept, unread=(*release.unread, *map(_left_out, own)))
+        return evolve(
+            release, documents=kept, unread=(*release.unread, *map(_excluded_scaffold, own))
+        )
 
     found = (evolve(e, releases=tuple(map(rest_of, e.releases))) for e in repository.environments)
     return evolve(repository, environments=tuple(found))
 
 
-def _left_out(file: str) -> Unread:
+def _excluded_scaffold(file: str) -> UnreadInput:
     reason, place = "it is a template that nothing deploys", SourceLocation(file, 1, 1)
-    return Unread(f"file {file}", reason, place, is_invalid=True, obstacle=Obstacle.EXCLUDED)
+    return UnreadInput(
+        f"file {file}", reason, place, is_invalid=True, obstacle=UnreadReason.EXCLUDED
+    )

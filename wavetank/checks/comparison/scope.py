@@ -9,7 +9,7 @@ from attrs import asdict, frozen
 
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.plurals import format_count
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 MAX_NAMES = 3
 
@@ -40,9 +40,9 @@ class ChangeScope:
     simulated: tuple[str, ...] = ()
     unmodelled: tuple[str, ...] = ()
     without_effect: tuple[str, ...] = ()
-    unread: tuple[Unread, ...] = ()
-    excluded: tuple[Unread, ...] = ()
-    untouched: tuple[Unread, ...] = ()
+    unread: tuple[UnreadInput, ...] = ()
+    excluded: tuple[UnreadInput, ...] = ()
+    untouched: tuple[UnreadInput, ...] = ()
     existing: tuple[ManifestFinding, ...] = ()
     resolved: tuple[ManifestFinding, ...] = ()
     repaired: tuple[str, ...] = ()
@@ -65,7 +65,7 @@ class ChangeScope:
     def as_json(self) -> dict[str, Any]:
         """Return it as JSON data."""
 
-        def encode(item: str | Unread | ManifestFinding) -> Any:
+        def encode(item: str | UnreadInput | ManifestFinding) -> Any:
             if isinstance(item, ManifestFinding):
                 return {"id": item.type.id, "severity": item.weight.label, "about": item.about}
             return item if isinstance(item, str) else {"name": item.title, "reason": item.reason}
@@ -77,20 +77,20 @@ class ChangeScope:
         """Yield a label and a statement for each part of a report."""
         yield "compared with", self.base
         objects = ("added", self.added), ("edited", self.edited), ("removed", self.removed)
-        if listed := [(verb, name_some(names)) for verb, names in objects if names]:
+        if listed := [(verb, format_first_names(names)) for verb, names in objects if names]:
             yield from listed
-            yield "releases", name_some(self.releases)
+            yield "releases", format_first_names(self.releases)
             if places := ["the input" if each == "." else each for each in self.environments]:
-                yield "static checks", f"both versions of {name_some(places)}"
+                yield "static checks", f"both versions of {format_first_names(places)}"
             workloads = format_count(len(self.simulated), "workload")
             what = (
-                f"the upgrade, with {workloads} ({name_some(self.simulated)})"
+                f"the upgrade, with {workloads} ({format_first_names(self.simulated)})"
                 if self.simulated
                 else "no workload"
             )
             yield "simulated", what
-        invalid = [each for each in self.untouched if each.obstacle is Obstacle.INVALID]
-        unread = sorted(self.untouched, key=lambda each: each.obstacle is Obstacle.EXCLUDED)
+        invalid = [each for each in self.untouched if each.obstacle is UnreadReason.INVALID]
+        unread = sorted(self.untouched, key=lambda each: each.obstacle is UnreadReason.EXCLUDED)
         for label, names in (
             ("does not render in the base, so compared with", self.earlier),
             ("checked as a first install, since the base does not render", self.repaired),
@@ -105,14 +105,14 @@ class ChangeScope:
             ("not read, and not changed", [e.title for e in unread if e not in invalid]),
         ):
             if names:
-                yield label, name_some(names)
+                yield label, format_first_names(names)
         for label, findings in (
             ("resolved", self.resolved),
             ("already in the base", self.existing),
         ):
             if counts := ", ".join(count_by_severity([each.weight for each in findings])):
                 ranked = sorted(findings, key=lambda each: each.weight.rank)
-                yield label, f"{counts} ({name_some([each.type.id for each in ranked])})"
+                yield label, f"{counts} ({format_first_names([each.type.id for each in ranked])})"
 
 
 def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Iterator[str]:
@@ -124,7 +124,7 @@ def count_by_severity(weights: Sequence[Severity], adjective: str = "") -> Itera
             )
 
 
-def name_some(names: Sequence[str]) -> str:
+def format_first_names(names: Sequence[str]) -> str:
     """Return the first few distinct names, and the number of the others."""
     names = list(dict.fromkeys(names))
     more = len(names) - MAX_NAMES

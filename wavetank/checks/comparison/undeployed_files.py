@@ -6,25 +6,29 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.checks.comparison.pairing import Pair, path_of
-from wavetank.checks.comparison.revision import Revision
+from wavetank.checks.comparison.pairing import EnvironmentPair, release_directory
+from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.manifests.repository import Environment, Release, Repository
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 _WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob")
 
 
-def without_retired(old: Repository, new: Repository, revision: Revision) -> Repository:
+def without_undeployed_directories(
+    old: Repository, new: Repository, revision: BaseRevision
+) -> Repository:
     """Drop the unchanged directories that are roots only because what deployed them is gone."""
     before = [release for each in old.environments for release in each.releases]
     names = {each.name for each in before}
     deployed = {d.place.file for each in before if each.owner for d in each.documents}
 
     def is_retired(release: Release) -> bool:
-        if release.name in names or not path_of(release):
+        if release.name in names or not release_directory(release):
             return False
         files = {each.place.file for each in release.documents}
-        return bool(files & deployed) and not _changes(revision, path_of(release), *files)
+        return bool(files & deployed) and not _has_changes_under(
+            revision, release_directory(release), *files
+        )
 
     def remaining(environment: Environment) -> Environment:
         gone = set[str]()
@@ -39,18 +43,20 @@ def without_retired(old: Repository, new: Repository, revision: Revision) -> Rep
     )
 
 
-def _changes(revision: Revision, *paths: str) -> bool:
+def _has_changes_under(revision: BaseRevision, *paths: str) -> bool:
     starts = tuple(f"{Path(each).resolve()}/" for each in paths)
     return any(f"{name}/".startswith(starts) for name in revision.files)
 
 
-def is_leftover(unread: Unread, pair: Pair, new: Repository, revision: Revision) -> bool:
+def is_leftover_overlay(
+    unread: UnreadInput, pair: EnvironmentPair, new: Repository, revision: BaseRevision
+) -> bool:
     """Return whether it is an undeployed overlay of an application that the change deletes.
 
     Only where Flux or Argo CD deploys other directories is an overlay known to be undeployed.
     """
     old = next((each for each in pair.old.releases if each.name == unread.title), None)
-    if unread.obstacle is not Obstacle.FAILED or old is None or old.owner:
+    if unread.obstacle is not UnreadReason.FAILED or old is None or old.owner:
         return False
     sources = {Path(each.place.file).resolve().parent for each in old.documents}
     workloads = {(d.kind, d.name) for d in old.documents if d.kind in _WORKLOAD_KINDS}
@@ -60,5 +66,5 @@ def is_leftover(unread: Unread, pair: Pair, new: Repository, revision: Revision)
         and not any((d.kind, d.name) in workloads for each in releases for d in each.documents)
         and any(each.owner and each.documents for each in releases)
         and not all(map(Path.exists, sources))
-        and not _changes(revision, path_of(old))
+        and not _has_changes_under(revision, release_directory(old))
     )

@@ -10,15 +10,17 @@ from pathlib import Path
 
 from attrs import evolve
 
-from wavetank.checks.comparison.pairing import Pair
-from wavetank.checks.comparison.revision import Revision
+from wavetank.checks.comparison.pairing import EnvironmentPair
+from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.invariants.statements import facts_of
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository import Repository
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 
-def is_touched(unread: Unread, before: Sequence[Unread], revision: Revision) -> bool:
+def is_unread_input_changed(
+    unread: UnreadInput, before: Sequence[UnreadInput], revision: BaseRevision
+) -> bool:
     """Return whether the base lacks this unread input, or has another version of it."""
     path = os.path.realpath(unread.place.file)
     is_edited = any(f"{name}/".startswith(f"{path}/") for name in revision.files)
@@ -31,26 +33,28 @@ def is_touched(unread: Unread, before: Sequence[Unread], revision: Revision) -> 
     return all(each.digest != unread.digest for each in before)
 
 
-def judge_touched(unread: Unread, before: Sequence[Unread], pair: Pair) -> Unread:
+def classify_changed_unread(
+    unread: UnreadInput, before: Sequence[UnreadInput], pair: EnvironmentPair
+) -> UnreadInput:
     """Return it as invalid if the change broke it. What was broken already is only unavailable."""
     earlier = [each for each in before if each.title == unread.title]
-    if unread.obstacle is Obstacle.INVALID and any(e.reason == unread.reason for e in earlier):
+    if unread.obstacle is UnreadReason.INVALID and any(e.reason == unread.reason for e in earlier):
         reason = f"it is invalid in the base too: {unread.reason}"
-        return evolve(unread, obstacle=Obstacle.UNAVAILABLE, reason=reason, fix="correct it")
+        return evolve(unread, obstacle=UnreadReason.UNAVAILABLE, reason=reason, fix="correct it")
     known = {*pair.before, *(each.name for each in pair.old.releases if each.documents)}
     was_read = (
         pair.is_upgrade
         and unread.title in known
-        and all(e.obstacle is not Obstacle.FAILED for e in earlier)
+        and all(e.obstacle is not UnreadReason.FAILED for e in earlier)
     )
-    if unread.obstacle is Obstacle.FAILED and was_read:
+    if unread.obstacle is UnreadReason.FAILED and was_read:
         where = f"{unread.place.file}:{unread.place.line}"
         message = f"{where}: the change breaks {unread.title}: {unread.reason}"
-        return evolve(unread, obstacle=Obstacle.INVALID, message=message, fix="")
+        return evolve(unread, obstacle=UnreadReason.INVALID, message=message, fix="")
     return unread
 
 
-def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
+def removed_unread_releases(pair: EnvironmentPair, new: Repository) -> Iterator[UnreadInput]:
     """Yield the removed releases whose objects were never seen, if others may still need them."""
     names, digests = {each.name for each in pair.new.releases}, {e.digest for e in new.unread}
     broken = {each.name for each in pair.new.releases if each.unread and not each.documents}
@@ -64,13 +68,13 @@ def removed_unread(pair: Pair, new: Repository) -> Iterator[Unread]:
             continue  # it goes with its namespace, and with all that names it
         for each in release.unread if pair.is_upgrade and names else ():
             if (
-                each.obstacle in (Obstacle.UNAVAILABLE, Obstacle.EXCLUDED)
+                each.obstacle in (UnreadReason.UNAVAILABLE, UnreadReason.EXCLUDED)
                 and each.digest not in digests
             ):
                 yield evolve(each, reason=f"the change removes it, and {each.reason}")
 
 
-def dropped_parts(pair: Pair, new: Repository) -> Iterator[Unread]:
+def removed_unread_sources(pair: EnvironmentPair, new: Repository) -> Iterator[UnreadInput]:
     """Yield the remote bases and encrypted files that an otherwise unchanged release loses."""
     now, digests = {each.name: each for each in pair.new.releases}, {e.digest for e in new.unread}
     added = now.keys() - {each.name for each in pair.old.releases}
@@ -83,14 +87,14 @@ def dropped_parts(pair: Pair, new: Repository) -> Iterator[Unread]:
         for each in release.unread:
             if (
                 (each.title == release.name or each.kinds)
-                and each.obstacle in (Obstacle.UNAVAILABLE, Obstacle.EXCLUDED)
+                and each.obstacle in (UnreadReason.UNAVAILABLE, UnreadReason.EXCLUDED)
                 and each.digest not in digests
                 and all(other.title != each.title for other in kept.unread)
             ):
                 yield evolve(each, reason=f"the change removes an unread part: {each.reason}")
 
 
-def only_in_base(pairs: Sequence[Pair]) -> Iterator[Unread]:
+def unread_only_in_base(pairs: Sequence[EnvironmentPair]) -> Iterator[UnreadInput]:
     """Yield the base's unread input that the change removes, or makes readable."""
     new = Repository(tuple(each.new for each in pairs)).unread
     known = {key for each in new for key in (each.title, each.digest) if key}
@@ -98,7 +102,9 @@ def only_in_base(pairs: Sequence[Pair]) -> Iterator[Unread]:
     return (each for each in old if known.isdisjoint((each.title, each.digest)))
 
 
-def damaged_files(pairs: Sequence[Pair], new: Repository, revision: Revision) -> Iterator[Unread]:
+def damaged_files(
+    pairs: Sequence[EnvironmentPair], new: Repository, revision: BaseRevision
+) -> Iterator[UnreadInput]:
     """Yield the changed files that are ignored, although they were manifests or look like one."""
     emptied = {os.path.realpath(p.before[name].place.file) for p in pairs for name in p.removed}
     for name in (name for each in new.passed_over for name in facts_of(each).names):
@@ -110,13 +116,13 @@ def damaged_files(pairs: Sequence[Pair], new: Repository, revision: Revision) ->
             continue  # it configures a tool, or is commented out
         if path in emptied:
             fix = "restore its apiVersion and kind, or delete the file"
-            yield Unread(f"file {name}", "it is no longer a manifest", place, fix)
+            yield UnreadInput(f"file {name}", "it is no longer a manifest", place, fix)
         elif "metadata" in keys and keys & {"spec", "data"}:
             reason = "it lacks apiVersion and kind"
-            yield Unread(f"file {name}", reason, place, obstacle=Obstacle.EXCLUDED)
+            yield UnreadInput(f"file {name}", reason, place, obstacle=UnreadReason.EXCLUDED)
 
 
-def moved_revisions(pair: Pair) -> Iterator[Unread]:
+def repinned_releases(pair: EnvironmentPair) -> Iterator[UnreadInput]:
     """Yield the releases that the change points at another revision of this repository.
 
     Several releases can have one name, each with its own revision.
@@ -130,7 +136,9 @@ def moved_revisions(pair: Pair) -> Iterator[Unread]:
         yield from (pin for pin in release.pinned if (release.name, pin.digest) in moved)
 
 
-def without_history(paths: Sequence[str], new: Repository, revision: Revision) -> Iterator[Unread]:
+def inputs_without_git_history(
+    paths: Sequence[str], new: Repository, revision: BaseRevision
+) -> Iterator[UnreadInput]:
     """Yield the input of which Git has no old version: ignored files, and moved submodules."""
     documents = (d for each in new.environments for r in each.releases for d in r.documents)
     files = {
@@ -139,9 +147,11 @@ def without_history(paths: Sequence[str], new: Repository, revision: Revision) -
     for path in revision.ignored(paths) or revision.ignored(sorted(files)):
         fix = "check its source and --exclude it, or compare two renderings with --from"
         reason = "Git ignores it, so its old version is unknown"
-        yield Unread(f"path {path}", reason, SourceLocation(path, 1, 1), fix)
+        yield UnreadInput(f"path {path}", reason, SourceLocation(path, 1, 1), fix)
     inputs = [f"{os.path.realpath(each)}/" for each in (*paths, *files)]
     for path in revision.unknown:
         if any(f"{path}/".startswith(each) or each.startswith(f"{path}/") for each in inputs):
             place, fix = SourceLocation(os.path.relpath(path), 1, 1), "fetch its history"
-            yield Unread(f"submodule {place.file}", "its old commit is not available", place, fix)
+            yield UnreadInput(
+                f"submodule {place.file}", "its old commit is not available", place, fix
+            )

@@ -10,11 +10,11 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.comparison.last_rendered import MAX_ANCESTORS, with_last_rendered
-from wavetank.checks.comparison.pairing import Pair, pair_environments
-from wavetank.checks.comparison.revision import Revision
+from wavetank.checks.comparison.pairing import EnvironmentPair, pair_environments
+from wavetank.checks.comparison.revision import BaseRevision
 from wavetank.checks.comparison.scaffolds import without_scaffolds
-from wavetank.checks.comparison.undeployed_files import without_retired
-from wavetank.manifests.documents import Document, digest_of, relocate
+from wavetank.checks.comparison.undeployed_files import without_undeployed_directories
+from wavetank.manifests.documents import Document, copy_line_numbers, digest_of
 from wavetank.manifests.file_tree import FileTree
 from wavetank.manifests.repository import (
     Environment,
@@ -25,19 +25,23 @@ from wavetank.manifests.repository import (
     read_repository,
 )
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
-_DEPLOYS = re.compile(rb"toolkit\.fluxcd\.io/v|kind\W+Application")
-_CHART_SOURCE = re.compile(rb"(?s)\bsource:(.*?)\b(?:helm|destination):")
-_LIMITS = re.compile(rb"kind\W+(ResourceQuota|LimitRange)")
-_RANDOM = re.compile(rb"\{\{[^}]*\b(rand[A-Z]|gen[A-Z]|uuidv4|now\b|htpasswd|bcrypt)")
+_GITOPS_RESOURCE_PATTERN = re.compile(rb"toolkit\.fluxcd\.io/v|kind\W+Application")
+_CHART_SOURCE_PATTERN = re.compile(rb"(?s)\bsource:(.*?)\b(?:helm|destination):")
+_QUOTA_OR_LIMIT_PATTERN = re.compile(rb"kind\W+(ResourceQuota|LimitRange)")
+_RANDOM_FUNCTION_PATTERN = re.compile(
+    rb"\{\{[^}]*\b(rand[A-Z]|gen[A-Z]|uuidv4|now\b|htpasswd|bcrypt)"
+)
 
 
 def _may_deploy_local_files(template: bytes) -> bool:
     """An Application whose only source is a chart repository reads nothing of this repository."""
-    if not (count := len(_DEPLOYS.findall(template))):
+    if not (count := len(_GITOPS_RESOURCE_PATTERN.findall(template))):
         return False
-    sources = [each for each in _CHART_SOURCE.findall(template) if re.search(rb'\bchart[:"]', each)]
+    sources = [
+        each for each in _CHART_SOURCE_PATTERN.findall(template) if re.search(rb'\bchart[:"]', each)
+    ]
     is_local = any(re.search(rb"(?i)path|\bif\b", each) for each in sources)
     return is_local or len(sources) != count or b" sources:" in template
 
@@ -52,7 +56,7 @@ class _LazyRenderer(Renderer):
         super().__init__(options, on_progress)
         self.is_wanted: Callable[[str], bool] = lambda key: False
         self.seen, self.random, self.again = set[str](), set[str](), set[str]()
-        self.limiting, self._limits = set[str](), cache(_LIMITS.search)
+        self.limiting, self._limits = set[str](), cache(_QUOTA_OR_LIMIT_PATTERN.search)
         self._deploys, self._digest = cache(_may_deploy_local_files), cache(digest_of)
 
     def render(self, files: Mapping[str, bytes], command: Sequence[str]) -> str:
@@ -64,14 +68,17 @@ class _LazyRenderer(Renderer):
             if any(map(self._limits, files.values())):
                 self.limiting.add(key)
             if not self.is_wanted(key):
-                raise NotRendered("it is unchanged", key, Obstacle.EXCLUDED)
-            if any(name.endswith(".tgz") or _RANDOM.search(e) for name, e in files.items()):
+                raise NotRendered("it is unchanged", key, UnreadReason.EXCLUDED)
+            if any(
+                name.endswith(".tgz") or _RANDOM_FUNCTION_PATTERN.search(e)
+                for name, e in files.items()
+            ):
                 self.random.add(key)
             files = {**files, "again": b""} if key in self.again else files
         return super().render(files, command)
 
 
-class Versions:
+class RepositoryVersions:
     """The ``old`` and the ``new`` repository, and their environments in ``pairs``.
 
     ``earlier``: for each release that does not render in the base, the commit that ``old`` has.
@@ -80,7 +87,7 @@ class Versions:
     def __init__(
         self,
         paths: Sequence[str],
-        revision: Revision,
+        revision: BaseRevision,
         options: ReadOptions,
         on_progress: Callable[[str], None],
     ) -> None:
@@ -105,7 +112,7 @@ class Versions:
         ]
         self.render((*involved, *self.new.environments) if is_deleting else involved)
 
-    def is_deferred(self, unread: Unread) -> bool:
+    def is_deferred(self, unread: UnreadInput) -> bool:
         """Return whether this is an unchanged chart that was not worth rendering."""
         return unread.fix in self._deferred
 
@@ -136,23 +143,25 @@ class Versions:
         """A value that differs between two renderings of the old version is no change."""
         old = self._with_last_rendered(old)
         self.old, renderer = old, self._renderer
-        new = without_retired(old, self.new, self._revision)
+        new = without_undeployed_directories(old, self.new, self._revision)
         self.pairs = list(pair_environments(old, new))
         if any(each.changed for each in self.pairs) and renderer.random & self._replaced:
             renderer.again = renderer.random & self._replaced
             twins = pair_environments(self._with_last_rendered(self._read(self._tree)), new)
             renderer.again = set()
             by_name = {each.new.name: each for each in twins}
-            self.pairs = [_without_chance(e, by_name.get(e.new.name, e)) for e in self.pairs]
+            self.pairs = [
+                _without_random_differences(e, by_name.get(e.new.name, e)) for e in self.pairs
+            ]
 
 
-def _without_chance(pair: Pair, twin: Pair) -> Pair:
+def _without_random_differences(pair: EnvironmentPair, twin: EnvironmentPair) -> EnvironmentPair:
     def steady(document: Document) -> Document:
         again, new = twin.before.get(document.title), pair.after.get(document.title)
         if again is None or new is None or again.text == document.text:
             return document
-        data = _steady(*(each.item.plain() for each in (document, again, new)))
-        return Document(relocate(data, document.item, document.item.line), document.place)
+        data = _mask_random_values(*(each.item.plain() for each in (document, again, new)))
+        return Document(copy_line_numbers(data, document.item, document.item.line), document.place)
 
     def of_release(release: Release) -> Release:
         return evolve(release, documents=tuple(map(steady, release.documents)))
@@ -160,12 +169,19 @@ def _without_chance(pair: Pair, twin: Pair) -> Pair:
     return evolve(pair, old=evolve(pair.old, releases=tuple(map(of_release, pair.old.releases))))
 
 
-def _steady(old: Any, again: Any, new: Any) -> Any:
+def _mask_random_values(old: Any, again: Any, new: Any) -> Any:
     """Return ``old`` with the values of ``new`` wherever it differs from ``again``."""
     if old == again or not type(old) is type(again) is type(new):
         return old
     if isinstance(old, dict):
-        return {key: _steady(value, again.get(key), new.get(key)) for key, value in old.items()}
+        return {
+            key: _mask_random_values(value, again.get(key), new.get(key))
+            for key, value in old.items()
+        }
     if isinstance(old, list):
-        return list(map(_steady, old, again, new)) if len(old) == len(again) == len(new) else old
+        return (
+            list(map(_mask_random_values, old, again, new))
+            if len(old) == len(again) == len(new)
+            else old
+        )
     return new

@@ -10,11 +10,11 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.documents import relocate
+from wavetank.manifests.documents import copy_line_numbers
 from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.read import read_built_in
-from wavetank.model.api.object_codec import as_stored, decode_object, encode_object
+from wavetank.manifests.read import read_built_in_object
+from wavetank.model.api.object_codec import decode_object, encode_object, prepare_for_storage
 
 
 @frozen
@@ -32,7 +32,7 @@ class Edit:
 
     def applied_to(self, data: Any) -> Any:
         """Return a manifest with this edit."""
-        return _assign(data, re.findall(r"[^.\[\]]+", self.path), self.value)
+        return _with_value_at_path(data, re.findall(r"[^.\[\]]+", self.path), self.value)
 
     def __str__(self) -> str:
         name = self.path.rpartition(".")[2]
@@ -46,21 +46,23 @@ class Edit:
         )
 
 
-def _assign(data: Any, path: Sequence[str], value: Any) -> Any:
+def _with_value_at_path(data: Any, path: Sequence[str], value: Any) -> Any:
     if not path:
         return value
     key, *rest = path
     if isinstance(data, list):
-        items = (_assign(e, rest, value) if str(n) == key else e for n, e in enumerate(data))
+        items = (
+            _with_value_at_path(e, rest, value) if str(n) == key else e for n, e in enumerate(data)
+        )
         return [each for each in items if each is not None]
     fields = dict(data or {})
     if value is None and fields.get(key) is None:
         return data
-    fields[key] = _assign(fields.get(key), rest, value)
+    fields[key] = _with_value_at_path(fields.get(key), rest, value)
     return {name: each for name, each in fields.items() if name != key or each is not None}
 
 
-def _edited(data: Any, edits: Iterable[Edit]) -> Any:
+def _apply_edits(data: Any, edits: Iterable[Edit]) -> Any:
     for each in edits:
         data = each.applied_to(data)
     return data
@@ -71,8 +73,15 @@ def edit_objects(objects: Iterable[Any], edits: Sequence[Edit]) -> tuple[Any, ..
     found = []
     for obj in objects:
         own = [each for each in edits if each.path and each.target == kind_and_key_of(obj)]
-        found.append(as_stored(decode_object(_edited(encode_object(obj), own))) if own else obj)
-    return (*found, *(as_stored(decode_object(each.value)) for each in edits if not each.path))
+        found.append(
+            prepare_for_storage(decode_object(_apply_edits(encode_object(obj), own)))
+            if own
+            else obj
+        )
+    return (
+        *found,
+        *(prepare_for_storage(decode_object(each.value)) for each in edits if not each.path),
+    )
 
 
 def edit_manifests(manifests: Manifests, edits: Sequence[Edit]) -> Manifests:
@@ -80,13 +89,15 @@ def edit_manifests(manifests: Manifests, edits: Sequence[Edit]) -> Manifests:
     entries = []
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
         if own := [each for each in edits if each.path and each.target == kind_and_key_of(obj)]:
-            data = _edited(place.tree.plain() if place.tree else encode_object(obj), own)
-            edited, at = read_built_in(relocate(data, place.tree, place.line), place)
+            data = _apply_edits(place.tree.plain() if place.tree else encode_object(obj), own)
+            edited, at = read_built_in_object(
+                copy_line_numbers(data, place.tree, place.line), place
+            )
             entries.append((evolve(edited, metadata=obj.metadata), at))
         else:
             entries.append((obj, place))
-    added = (relocate(each.value, None, 1) for each in edits if not each.path)
-    entries += (read_built_in(each, SourceLocation("the fix", 1, 1)) for each in added)
+    added = (copy_line_numbers(each.value, None, 1) for each in edits if not each.path)
+    entries += (read_built_in_object(each, SourceLocation("the fix", 1, 1)) for each in added)
     unsized = {e.target for e in edits if e.path == "spec.replicas" and e.value is None}
     return evolve(
         manifests,

@@ -11,10 +11,14 @@ from wavetank.checks.findings import Fix, ManifestFinding, Remedy
 from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.operations import ZONE_KEY
 from wavetank.checks.rules.claims import single_node_claims
-from wavetank.checks.rules.operations import ADD_BUDGET, ALLOW_ONE_DISRUPTION, allow_unavailable
-from wavetank.checks.rules.scheduling import HONOR_TAINTS
+from wavetank.checks.rules.operations import (
+    ADD_BUDGET_ADVICE,
+    ALLOW_ONE_DISRUPTION_ADVICE,
+    max_unavailable_advice,
+)
+from wavetank.checks.rules.scheduling import HONOR_TAINTS_ADVICE
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL
-from wavetank.invariants.statements import Reason
+from wavetank.invariants.statements import FailureReason
 from wavetank.manifests import Manifests
 from wavetank.manifests.behaviours import parse_behaviours
 from wavetank.manifests.inventory.attachments import needs_attachment
@@ -23,18 +27,23 @@ from wavetank.manifests.inventory.container_settings import (
     may_be_database,
     pod_spec_path,
 )
-from wavetank.manifests.inventory.nodes import is_pinned, why_one_per_node
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, pod_of, scaler_of
+from wavetank.manifests.inventory.nodes import is_pinned_to_node, one_pod_per_node_reason
+from wavetank.manifests.inventory.workloads import (
+    Workload,
+    autoscaler_of,
+    kind_and_key_of,
+    representative_pod,
+)
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 from wavetank.model.kubelet.probes import startup_probe
 
-SIDE_BY_SIDE = "if old and new pods can run side by side"
+SIDE_BY_SIDE_CAVEAT = "if old and new pods can run side by side"
 
 
 @frozen
-class Subject:
+class FixContext:
     """A ``finding`` in ``manifests``, with the one ``workload`` that it concerns."""
 
     finding: ManifestFinding
@@ -69,31 +78,31 @@ class Subject:
         return Fix(self.finding.suggestion, edits, self.finding.remedies)
 
 
-def _together(*parts: Fix | None) -> Iterator[Fix]:
+def _combine_fixes(*parts: Fix | None) -> Iterator[Fix]:
     if fixes := list(filter(None, parts)):
         edits = tuple(edit for each in fixes for edit in each.edits)
         remedies = tuple(remedy for each in fixes for remedy in each.remedies)
         yield Fix(", and ".join(each.text for each in fixes), edits, remedies)
 
 
-def _second_pod(of: Subject) -> Fix | None:
+def _second_replica_fix(of: FixContext) -> Fix | None:
     if of.workload.replicas != 1 or not hasattr(of.spec, "replicas"):
         return None
     lead = "if several of its pods may run at once (it uses Recreate), " * of.is_recreated
     if not of.workload.scaled_by:
         return Fix(f"{lead}run at least 2 replicas", (of.edit("spec.replicas", 2),))
-    scaler = scaler_of(of.manifests, of.workload)
+    scaler = autoscaler_of(of.manifests, of.workload)
     names = ("minReplicas", "maxReplicas")[: 1 + (scaler.spec.max_replicas <= 2)]
     edits = [Edit(kind_and_key_of(scaler), f"spec.{e}", n) for n, e in enumerate(names, start=2)]
     values = " and ".join(f"{name}: {n}" for n, name in enumerate(names, start=2))
     return Fix(f"{lead}set {values} on its autoscaler", tuple(edits), (Remedy.MIN_REPLICAS,))
 
 
-def _one_disruption(budget: str) -> tuple[Edit, ...]:
+def _allow_one_disruption_edits(budget: str) -> tuple[Edit, ...]:
     return Edit(budget, "spec.minAvailable", None), Edit(budget, "spec.maxUnavailable", 1)
 
 
-def _budget(of: Subject) -> Fix | None:
+def _disruption_budget_fix(of: FixContext) -> Fix | None:
     """Add a budget that keeps one pod, or tighten the existing one."""
     workload = of.workload
     for budget in of.manifests.of_kind("PodDisruptionBudget"):
@@ -101,23 +110,23 @@ def _budget(of: Subject) -> Fix | None:
             if budget.spec.max_unavailable == 1 or budget.spec.min_available not in (None, 0, "0%"):
                 return None
             text = "set maxUnavailable: 1 on its PodDisruptionBudget"
-            return Fix(text, _one_disruption(kind_and_key_of(budget)))
+            return Fix(text, _allow_one_disruption_edits(kind_and_key_of(budget)))
     spec = {"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow"}
     manifest = {
         "apiVersion": "policy/v1",
         "kind": "PodDisruptionBudget",
         "metadata": {"name": f"{workload.name}-pods", "namespace": workload.namespace},
-        "spec": spec | {"selector": _selector(of)},
+        "spec": spec | {"selector": _workload_selector(of)},
     }
     name = f"PodDisruptionBudget {workload.namespace}/{workload.name}-pods"
-    return Fix(ADD_BUDGET, (Edit(name, "", manifest),), (Remedy.BUDGET,))
+    return Fix(ADD_BUDGET_ADVICE, (Edit(name, "", manifest),), (Remedy.BUDGET,))
 
 
-def _selector(of: Subject) -> Any:
+def _workload_selector(of: FixContext) -> Any:
     return encode_object(of.workload.template_of)["spec"].get("selector")
 
 
-def _spread(of: Subject, key: str) -> Fix | None:
+def _topology_spread_fix(of: FixContext, key: str) -> Fix | None:
     """Require a spread over this topology key, or tighten the constraint that exists."""
     pod = encode_object(of.workload.template_of)["spec"].get("template", {}).get("spec", {})
     given = pod.get("topologySpreadConstraints", [])
@@ -129,66 +138,76 @@ def _spread(of: Subject, key: str) -> Fix | None:
             values = " and ".join(f"{name}: {value}" for name, value in lacking.items())
             edits = tuple(of.edit(f"{path}[{number}].{k}", v) for k, v in lacking.items())
             return Fix(f"set {values} in the spread over {key}", edits) if edits else None
-    added = {"topologyKey": key, "labelSelector": _selector(of), "nodeTaintsPolicy": "Honor"}
+    added = {
+        "topologyKey": key,
+        "labelSelector": _workload_selector(of),
+        "nodeTaintsPolicy": "Honor",
+    }
     text = f"spread the pods with topologySpreadConstraints over {key}"
     return Fix(text, (of.edit(path, [*given, strict | added]),))
 
 
-def _rollout_outage(of: Subject) -> Iterator[Fix]:
+def _fixes_for_rollout_outage(of: FixContext) -> Iterator[Fix]:
     surge = {"maxSurge": 1, "maxUnavailable": 0}
     field = "strategy" if of.workload.kind == "Deployment" else "updateStrategy"
-    if is_pinned(of.workload.spec) and (why := why_one_per_node(of.workload)):
+    if is_pinned_to_node(of.workload.spec) and (why := one_pod_per_node_reason(of.workload)):
         yield Fix(
             f"accept the outage, or allow a second node: {why} blocks a surge pod on its node"
         )
     elif of.is_recreated:
         edit = of.edit("spec.strategy.type", "RollingUpdate")
-        yield Fix(f"use strategy RollingUpdate, {SIDE_BY_SIDE}", (edit,), (Remedy.ROLLING_UPDATE,))
+        yield Fix(
+            f"use strategy RollingUpdate, {SIDE_BY_SIDE_CAVEAT}", (edit,), (Remedy.ROLLING_UPDATE,)
+        )
     elif of.workload.replicas > 1:
         yield of.as_worded(of.edit(f"spec.{field}.rollingUpdate.maxUnavailable", 1))
     elif of.workload.kind == "Deployment":
         given = of.spec.strategy
-        if Strategy.of(1, given.max_surge, given.max_unavailable).max_surge:
+        if ResolvedStrategy.of(1, given.max_surge, given.max_unavailable).max_surge:
             del surge["maxSurge"]
         values = " and ".join(f"{name}: {value}" for name, value in surge.items())
         edits = tuple(of.edit(f"spec.strategy.rollingUpdate.{k}", v) for k, v in surge.items())
-        yield Fix(f"set {values}, {SIDE_BY_SIDE}", edits, (Remedy.SURGE,))
+        yield Fix(f"set {values}, {SIDE_BY_SIDE_CAVEAT}", edits, (Remedy.SURGE,))
 
 
-def _rollout_stuck(of: Subject) -> Iterator[Fix]:
+def _fixes_for_stuck_rollout(of: FixContext) -> Iterator[Fix]:
     if of.workload.kind == "DaemonSet" and of.finding.experiment is not None:
         limits = {"maxSurge": 0, "maxUnavailable": 1}
         yield of.as_worded(of.edit("spec.updateStrategy.rollingUpdate", limits))
     elif Remedy.RAISE_QUOTA not in of.finding.remedies:
-        is_quota = Reason.QUOTA in of.finding.reasons or not of.finding.about_nodes
+        is_quota = FailureReason.QUOTA in of.finding.reasons or not of.finding.about_nodes
         room = "raise the quota" if is_quota else "add a node that fits the surge pod"
-        if edit := unavailable_pod(of.workload):
-            yield Fix(f"{allow_unavailable(of.workload.replicas)}, or {room}", (edit,))
+        if edit := max_unavailable_edit(of.workload):
+            yield Fix(f"{max_unavailable_advice(of.workload.replicas)}, or {room}", (edit,))
         yield Fix(room)
 
 
-def unavailable_pod(workload: Workload) -> Edit | None:
+def max_unavailable_edit(workload: Workload) -> Edit | None:
     """Return the edit that lets a rollout stop an old pod first, or None if it already can."""
     strategy = getattr(workload.template_of.spec, "strategy", None)
     if strategy is None or strategy.type != "RollingUpdate":
         return None
-    if Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable).max_unavailable:
+    if ResolvedStrategy.of(
+        workload.replicas, strategy.max_surge, strategy.max_unavailable
+    ).max_unavailable:
         return None
     return Edit(workload.kind_and_key, "spec.strategy.rollingUpdate.maxUnavailable", 1)
 
 
-def _blocked_drain(of: Subject) -> Iterator[Fix]:
+def _fixes_for_blocked_drain(of: FixContext) -> Iterator[Fix]:
     if of.finding.experiment is None or not hasattr(of.spec, "replicas"):
         return
-    fix = of.as_worded(*_one_disruption(of.finding.about))
+    fix = of.as_worded(*_allow_one_disruption_edits(of.finding.about))
     if of.holds_state and of.workload.replicas == 1:
-        fix = evolve(fix, text=ALLOW_ONE_DISRUPTION)
+        fix = evolve(fix, text=ALLOW_ONE_DISRUPTION_ADVICE)
     elif "minReplicas" in of.finding.blames:
-        fix = evolve(fix, text=f"{ALLOW_ONE_DISRUPTION}, or raise its autoscaler's minReplicas")
+        fix = evolve(
+            fix, text=f"{ALLOW_ONE_DISRUPTION_ADVICE}, or raise its autoscaler's minReplicas"
+        )
     yield fix
 
 
-def _honor_taints(of: Subject) -> Iterator[Fix]:
+def _node_taints_policy_fixes(of: FixContext) -> Iterator[Fix]:
     """A drained or lost node still counts for a topology spread that ignores taints."""
     path = f"{pod_spec_path(of.workload)}.topologySpreadConstraints"
     edits = tuple(
@@ -196,12 +215,12 @@ def _honor_taints(of: Subject) -> Iterator[Fix]:
         for number, each in enumerate(of.workload.spec.topology_spread_constraints)
         if each.node_taints_policy != "Honor" and each.when_unsatisfiable == "DoNotSchedule"
     )
-    if edits and Reason.SPREAD in of.finding.reasons:
-        yield Fix(HONOR_TAINTS, edits)
+    if edits and FailureReason.SPREAD in of.finding.reasons:
+        yield Fix(HONOR_TAINTS_ADVICE, edits)
         yield of.as_worded()
 
 
-def _dropped_requests(of: Subject) -> Iterator[Fix]:
+def _fixes_for_dropped_requests(of: FixContext) -> Iterator[Fix]:
     spec, path = of.workload.spec, pod_spec_path(of.workload)
     hooks = [(each.rest.get("lifecycle") or {}).get("preStop") for each in spec.containers]
     edits = [
@@ -223,12 +242,12 @@ def _dropped_requests(of: Subject) -> Iterator[Fix]:
     grace = of.edit(f"{path}.terminationGracePeriodSeconds", 30)
     is_short = spec.termination_grace_period_seconds <= 10
     longer = Fix("raise terminationGracePeriodSeconds to 30", (grace,))
-    yield from _together(fix, longer if is_short else None)
+    yield from _combine_fixes(fix, longer if is_short else None)
 
 
-def _killed_containers(of: Subject) -> Iterator[Fix]:
+def _fixes_for_killed_containers(of: FixContext) -> Iterator[Fix]:
     """Propose a fix for each possible killer, and then all at once. What works names the cause."""
-    pod, fixes = pod_of(of.workload.template_of), []
+    pod, fixes = representative_pod(of.workload.template_of), []
     behaviours = {} if pod is None else parse_behaviours(pod)
     for path, each in concurrent_containers_of(of.workload):
         if (does := behaviours.get(each.image)) is None:
@@ -266,64 +285,68 @@ def _killed_containers(of: Subject) -> Iterator[Fix]:
             )
     mechanical = [each for each in fixes if each.edits]
     yield from mechanical
-    for fix in _together(*mechanical) if len(mechanical) > 1 else ():
+    for fix in _combine_fixes(*mechanical) if len(mechanical) > 1 else ():
         yield evolve(fix, cause="; ".join(each.cause for each in mechanical))
     yield from (each for each in fixes if not each.edits)
 
 
-Proposer = Callable[[Subject], Iterator[Fix]]
+FixProposer = Callable[[FixContext], Iterator[Fix]]
 
 
-def _sets(path: str, value: Any) -> Proposer:
+def _set_field_proposer(path: str, value: Any) -> FixProposer:
     """For a suggestion to set one field of the finding's own object."""
     return lambda of: iter([of.as_worded(Edit(of.finding.about, path, value))])
 
 
-def _deadline(of: Subject) -> Iterator[Fix]:
+def _active_deadline_fixes(of: FixContext) -> Iterator[Fix]:
     job = "spec.jobTemplate.spec" if of.workload.kind == "CronJob" else "spec"
     yield of.as_worded(of.edit(f"{job}.activeDeadlineSeconds", 3600))
 
 
-def _shares_volume(of: Subject) -> bool:
+def _has_single_node_volume(of: FixContext) -> bool:
     claims = single_node_claims(of.manifests, of.workload)
     return any(needs_attachment(of.manifests, each) for each in claims)
 
 
-def _survives(*parts: Callable[[Subject], Fix | None]) -> Proposer:
+def _outage_fix_proposer(*parts: Callable[[FixContext], Fix | None]) -> FixProposer:
     """For an outage, which needs a second pod and these further fixes."""
 
-    def propose(of: Subject) -> Iterator[Fix]:
+    def propose(of: FixContext) -> Iterator[Fix]:
         if not hasattr(of.spec, "replicas"):
             return
-        if is_pinned(of.workload.spec):  # a budget would only block the drain
+        if is_pinned_to_node(of.workload.spec):  # a budget would only block the drain
             yield Fix("accept the outage, or run a pod on a second node: all are pinned to one")
-        elif of.workload.replicas > 1 and _shares_volume(of):
+        elif of.workload.replicas > 1 and _has_single_node_volume(of):
             yield Fix("use ReadWriteMany, or one claim per pod, so that the pods can be spread")
         else:
-            fixes = list(_together(_second_pod(of), *(part(of) for part in parts)))
+            fixes = list(_combine_fixes(_second_replica_fix(of), *(part(of) for part in parts)))
             yield from fixes or [Fix("relax what ties its pods to the same nodes, or add nodes")]
 
     return propose
 
 
-PROPOSERS: dict[str, Proposer] = {
-    "containers-killed": _killed_containers,
-    "deployment-paused": _sets("spec.paused", None),
-    "drain-blocked-by-unready-pods": _sets("spec.unhealthyPodEvictionPolicy", "AlwaysAllow"),
-    "drain-outage": _survives(_budget),
-    "drain-two-nodes-outage": _survives(_budget),
-    "drain-unschedulable": _honor_taints,
-    "hpa-replicas-conflict": _sets("spec.replicas", None),
-    "job-deadline-missing": _deadline,
-    "node-loss-outage": _survives(lambda of: _spread(of, HOSTNAME_LABEL)),
-    "node-loss-unschedulable": _honor_taints,
-    "pdb-allows-all-evictions": lambda of: iter([of.as_worded(*_one_disruption(of.finding.about))]),
-    "pdb-blocks-drain": _blocked_drain,
-    "rollout-blocked-by-volume": _sets("spec.strategy", {"type": "Recreate"}),
-    "rollout-drops-requests": _dropped_requests,
-    "rollout-outage": _rollout_outage,
-    "rollout-stuck": _rollout_stuck,
-    "zone-loss-outage": _survives(lambda of: _spread(of, ZONE_KEY)),
-    "zone-loss-unschedulable": _honor_taints,
+FIX_PROPOSERS: dict[str, FixProposer] = {
+    "containers-killed": _fixes_for_killed_containers,
+    "deployment-paused": _set_field_proposer("spec.paused", None),
+    "drain-blocked-by-unready-pods": _set_field_proposer(
+        "spec.unhealthyPodEvictionPolicy", "AlwaysAllow"
+    ),
+    "drain-outage": _outage_fix_proposer(_disruption_budget_fix),
+    "drain-two-nodes-outage": _outage_fix_proposer(_disruption_budget_fix),
+    "drain-unschedulable": _node_taints_policy_fixes,
+    "hpa-replicas-conflict": _set_field_proposer("spec.replicas", None),
+    "job-deadline-missing": _active_deadline_fixes,
+    "node-loss-outage": _outage_fix_proposer(lambda of: _topology_spread_fix(of, HOSTNAME_LABEL)),
+    "node-loss-unschedulable": _node_taints_policy_fixes,
+    "pdb-allows-all-evictions": lambda of: iter(
+        [of.as_worded(*_allow_one_disruption_edits(of.finding.about))]
+    ),
+    "pdb-blocks-drain": _fixes_for_blocked_drain,
+    "rollout-blocked-by-volume": _set_field_proposer("spec.strategy", {"type": "Recreate"}),
+    "rollout-drops-requests": _fixes_for_dropped_requests,
+    "rollout-outage": _fixes_for_rollout_outage,
+    "rollout-stuck": _fixes_for_stuck_rollout,
+    "zone-loss-outage": _outage_fix_proposer(lambda of: _topology_spread_fix(of, ZONE_KEY)),
+    "zone-loss-unschedulable": _node_taints_policy_fixes,
 }
 """By the id of the finding. A rule can instead put its candidates in ``ManifestFinding.fixes``."""

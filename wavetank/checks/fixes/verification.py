@@ -11,26 +11,26 @@ from attrs import evolve
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.fixes.edits import Edit, edit_manifests, edit_objects
 from wavetank.checks.isolated_trials import plan_trials
-from wavetank.checks.object_dependencies import neighbourhoods_of, only
+from wavetank.checks.object_dependencies import dependency_graph_of, restrict_manifests
 from wavetank.checks.operation_findings import merge_findings
-from wavetank.checks.partitions import is_large
+from wavetank.checks.partitions import is_large_cluster
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.checks.routine_operations import simulate_operations
-from wavetank.checks.rules import declared
-from wavetank.checks.severities import lower_if_routine
-from wavetank.checks.small_cluster import with_short_jobs
+from wavetank.checks.rules import collect_rule_declarations
+from wavetank.checks.severities import downgrade_if_routine
+from wavetank.checks.small_cluster import with_capped_job_completions
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.feasibility.deadline import WorkLimit
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.workloads import workloads_of
+from wavetank.manifests.inventory.workloads import top_level_workloads
 from wavetank.model.cluster.config import KubeConfig
 
 MAX_OBJECTS, SOLVER_SECONDS = 500, 5.0
 """A fix is tried among up to this many objects, with this limit for the solver."""
 
 
-class Effect(Enum):
+class FixEffect(Enum):
     """What a fix does. ``UNKNOWN``: it was not tried, or the failure could not be repeated."""
 
     WORKS = auto()
@@ -39,10 +39,10 @@ class Effect(Enum):
     HARMS = auto()
 
 
-class Trial(NamedTuple):
+class FixTrial(NamedTuple):
     """The ``effect`` of a fix, and the finding that it causes if it harms."""
 
-    effect: Effect
+    effect: FixEffect
     caused: ManifestFinding | None = None
 
 
@@ -53,79 +53,89 @@ def try_fix(
     config: KubeConfig,
     *,
     simulate: bool = True,
-) -> Trial:
+) -> FixTrial:
     """Return the effect of the edits. Without ``simulate``, only the static checks can object."""
     names = (finding.about, *finding.mentions, *(each.target for each in edits))
-    before = only(manifests, neighbourhoods_of(manifests).around(names))
+    before = restrict_manifests(manifests, dependency_graph_of(manifests).around(names))
     if len(before.objects) > MAX_OBJECTS:
-        return Trial(Effect.UNKNOWN)
+        return FixTrial(FixEffect.UNKNOWN)
     try:
         after = edit_manifests(before, edits)
     except BadInput:
-        return Trial(Effect.NONE)
+        return FixTrial(FixEffect.NONE)
     known = {each.identity for each in _check_statically(before, config)}
     found = list(_check_statically(after, config))
     if any(each.identity == finding.identity for each in found):
-        return Trial(Effect.NONE)
-    for each in (lower_if_routine(e, after) for e in found if e.identity not in known):
-        if _is_harm(each, finding):
-            return Trial(Effect.HARMS, each)
+        return FixTrial(FixEffect.NONE)
+    for each in (downgrade_if_routine(e, after) for e in found if e.identity not in known):
+        if _is_harmful_side_effect(each, finding):
+            return FixTrial(FixEffect.HARMS, each)
     if not simulate:
-        return Trial(Effect.UNKNOWN)
+        return FixTrial(FixEffect.UNKNOWN)
     if finding.experiment is not None:
-        return Trial(_repeat_experiment(finding, (*edits, *_scaling(before, after)), config))
+        return FixTrial(
+            _repeat_experiment(finding, (*edits, *_autoscaler_replica_edits(before, after)), config)
+        )
     if finding.identity in known:
-        return Trial(Effect.WORKS)
+        return FixTrial(FixEffect.WORKS)
     # A failure that needs the other workloads must be repeated among them.
-    if not _recurs(finding, before, config):
-        if finding.operation is None or is_large(config) or before.objects == manifests.objects:
-            return Trial(Effect.UNKNOWN)
+    if not _finding_recurs(finding, before, config):
+        if (
+            finding.operation is None
+            or is_large_cluster(config)
+            or before.objects == manifests.objects
+        ):
+            return FixTrial(FixEffect.UNKNOWN)
         after = edit_manifests(manifests, edits)
-    return Trial(Effect.NONE if _recurs(finding, after, config) else Effect.WORKS)
+    return FixTrial(FixEffect.NONE if _finding_recurs(finding, after, config) else FixEffect.WORKS)
 
 
-def _scaling(before: Manifests, after: Manifests) -> Iterator[Edit]:
+def _autoscaler_replica_edits(before: Manifests, after: Manifests) -> Iterator[Edit]:
     """Yield what edited autoscalers do to the replicas, since experiments run without them."""
-    for old, new in zip(workloads_of(before), workloads_of(after), strict=True):
+    for old, new in zip(top_level_workloads(before), top_level_workloads(after), strict=True):
         if old.replicas != new.replicas:
             yield Edit(new.kind_and_key, "spec.replicas", new.replicas)
 
 
-def _is_harm(caused: ManifestFinding, fixed: ManifestFinding) -> bool:
+def _is_harmful_side_effect(caused: ManifestFinding, fixed: ManifestFinding) -> bool:
     """A warning that blocks nothing is a fair price for an error, as a short outage is."""
     is_fair = fixed.weight is Severity.WRONG and not caused.type.is_blocking
     return caused.weight.reaches(Severity.WRONG if is_fair else Severity.WARNING)
 
 
 def _check_statically(manifests: Manifests, config: KubeConfig) -> Iterator[ManifestFinding]:
-    for check in declared("STATIC_CHECKS"):
+    for check in collect_rule_declarations("STATIC_CHECKS"):
         yield from check(manifests)
-    for check in declared("CAPACITY_CHECKS"):
+    for check in collect_rule_declarations("CAPACITY_CHECKS"):
         found = check(manifests, config, WorkLimit(SOLVER_SECONDS))
         yield from (each for each in found if manifests.of_kind("Node") or not each.about_nodes)
 
 
 def _repeat_experiment(
     finding: ManifestFinding, edits: Sequence[Edit], config: KubeConfig
-) -> Effect:
+) -> FixEffect:
     experiment = finding.experiment
     if experiment is None or reproduce_finding(finding, config).shown is None:
-        return Effect.UNKNOWN
+        return FixEffect.UNKNOWN
     objects = edit_objects(experiment.objects, edits)
     experiment = evolve(experiment, objects=objects, says="")
     again = reproduce_finding(evolve(finding, shown=None, experiment=experiment), config)
-    return Effect.WORKS if again.shown is None else Effect.NONE
+    return FixEffect.WORKS if again.shown is None else FixEffect.NONE
 
 
-def _recurs(finding: ManifestFinding, manifests: Manifests, whole: KubeConfig) -> bool:
+def _finding_recurs(finding: ManifestFinding, manifests: Manifests, whole: KubeConfig) -> bool:
     """Return whether the finding's type of operation fails for its object, on the same nodes."""
-    config = evolve(with_short_jobs(build_kube_config(manifests)[0]), nodes=whole.nodes)
+    config = evolve(with_capped_job_completions(build_kube_config(manifests)[0]), nodes=whole.nodes)
     config = evolve(config, schedulers=whole.schedulers)
-    if is_large(config):
+    if is_large_cluster(config):
         return False
     found: Iterator[ManifestFinding]
     if finding.operation is None:
-        found = (each for check in declared("TRAFFIC_CHECKS") for each in check(manifests, config))
+        found = (
+            each
+            for check in collect_rule_declarations("TRAFFIC_CHECKS")
+            for each in check(manifests, config)
+        )
     else:
         result = simulate_operations(
             config,

@@ -14,26 +14,30 @@ from wavetank.checks.placing.questions import Question, select_rollouts
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.feasibility.grouping import DEFAULT_MAX_PODS, is_tied_to_node
 from wavetank.invariants.feasibility.messages import format_names
-from wavetank.invariants.feasibility.problem import node_terms_of, spreads_of, topology_domain
+from wavetank.invariants.feasibility.problem import (
+    hard_spread_constraints,
+    node_affinity_terms,
+    topology_domain,
+)
 from wavetank.invariants.feasibility.transforms import needs_rescheduling
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.assumptions import (
+    ASSUME_BARE_PODS_RESCHEDULED,
     ASSUME_STAYS_UNREADY,
     ASSUME_TERMINATED,
-    ASSUME_UNMANAGED_MOVE,
     find_assumptions,
     has_stricter_replacement,
 )
-from wavetank.manifests.inventory.budgets import is_unready, list_operated_pods
+from wavetank.manifests.inventory.budgets import is_unready, list_operator_protected_pods
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.manifests.inventory.devices import list_device_assumptions, list_unknown
+from wavetank.manifests.inventory.devices import list_device_assumptions, list_missing_dra_inputs
 from wavetank.model.api.container_validation import may_be_overcommitted
 from wavetank.model.api.devices import claim_references
 from wavetank.model.api.pod import Pod, PodSpec, is_active
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 
 
-def _format_lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
+def _format_caveat_lines(about: Mapping[str, Iterable[str]]) -> tuple[str, ...]:
     listed = ((what, list(dict.fromkeys(names))) for what, names in about.items())
     return tuple(f"{what}: {format_names(names)}" for what, names in listed if names)
 
@@ -55,14 +59,14 @@ def _groups_to_place(wanted: PodDemand, question: Question) -> Iterator[PodGroup
     yield from (wanted.template(each, 1, "") for each in select_rollouts(wanted, question.rollout))
 
 
-def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
+def list_unevaluated_rules(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     """Return a line for each rule that applies to these pods in a real cluster and is not
     evaluated.
     """
     about: dict[str, list[str]] = defaultdict(list)
     skipped = {kind.partition(".")[0] for kind in wanted.manifests.skipped}
     for group in _groups_to_place(wanted, question):
-        for what in list_unknown(wanted.manifests, group.namespace, group.spec):
+        for what in list_missing_dra_inputs(wanted.manifests, group.namespace, group.spec):
             about[what].append(group.name)
         for reference in claim_references(group.namespace, group.spec):
             if reference in wanted.devices.inexact:
@@ -77,19 +81,23 @@ def list_unevaluated(wanted: PodDemand, question: Question) -> tuple[str, ...]:
             elif (
                 "CSIStorageCapacity" in skipped
                 and claim.driver
-                and not _is_bound(wanted, claim.key)
+                and not _is_claim_bound(wanted, claim.key)
             ):
                 about["storage capacity for new volumes (CSIStorageCapacity)"].append(claim.key)
     about["replacement pods whose template has larger requests or stricter node constraints"] = (
-        list(_changed_templates(wanted, question))
+        list(_workloads_with_stricter_template(wanted, question))
     )
     about["replacement pods whose requests a LimitRange increases (use whatif)"] = [
-        title for title, old, new in _resized_replacements(wanted, question) if _exceeds(new, old)
+        title
+        for title, old, new in _resized_replacements(wanted, question)
+        if _requests_exceed(new, old)
     ]
-    about["pods that their operator must release"] = [*list_operated_pods(wanted, question.drain)]
+    about["pods that their operator must release"] = [
+        *list_operator_protected_pods(wanted, question.drain)
+    ]
     missing = wanted.admission.missing
     about["RuntimeClasses missing from the input"] = sorted(missing["RuntimeClass"])
-    return _format_lines(about)
+    return _format_caveat_lines(about)
 
 
 def _displaced_pods(wanted: PodDemand, question: Question) -> Iterator[Pod]:
@@ -98,7 +106,7 @@ def _displaced_pods(wanted: PodDemand, question: Question) -> Iterator[Pod]:
             yield pod
 
 
-def _changed_templates(wanted: PodDemand, question: Question) -> Iterator[str]:
+def _workloads_with_stricter_template(wanted: PodDemand, question: Question) -> Iterator[str]:
     for pod in _displaced_pods(wanted, question):
         workload = wanted.workload_of(pod)
         if workload is not None and has_stricter_replacement(workload.template_of, pod):
@@ -120,18 +128,20 @@ def _resized_replacements(
             if not rejection:
                 yield (
                     title,
-                    requests_of(wanted.as_admitted(pod).spec),
-                    requests_of(replacement.spec),
+                    effective_requests(wanted.as_admitted(pod).spec),
+                    effective_requests(replacement.spec),
                 )
 
 
-def _exceeds(requests: Mapping[str, int], other: Mapping[str, int]) -> bool:
+def _requests_exceed(requests: Mapping[str, int], other: Mapping[str, int]) -> bool:
     return any(amount > other.get(name, 0) for name, amount in requests.items())
 
 
 def has_smaller_replacements(wanted: PodDemand, question: Question) -> bool:
     """Return whether a LimitRange now gives a displaced pod's replacement smaller requests."""
-    return any(_exceeds(old, new) for _, old, new in _resized_replacements(wanted, question))
+    return any(
+        _requests_exceed(old, new) for _, old, new in _resized_replacements(wanted, question)
+    )
 
 
 def find_retargeted_workloads(wanted: PodDemand, question: Question) -> set[str]:
@@ -145,12 +155,12 @@ def find_retargeted_workloads(wanted: PodDemand, question: Question) -> set[str]
         if workload is not None and has_stricter_replacement(workload.template_of, pod):
             new, old = workload.template_of.spec.template.spec, pod.spec
             keeps = old.node_selector.items() <= new.node_selector.items()
-            if not keeps or node_terms_of(old) not in (None, node_terms_of(new)):
+            if not keeps or node_affinity_terms(old) not in (None, node_affinity_terms(new)):
                 found.add(workload.title)
     return found
 
 
-def _is_bound(wanted: PodDemand, key: str) -> bool:
+def _is_claim_bound(wanted: PodDemand, key: str) -> bool:
     claim = wanted.storage.claims.get(key)
     return claim is not None and bool(claim.spec.rest.get("volumeName"))
 
@@ -175,7 +185,7 @@ def list_assumptions(wanted: PodDemand, question: Question) -> tuple[str, ...]:
     if question.preempt:
         missing = sorted(wanted.admission.missing["PriorityClass"])
         about["PriorityClasses missing from the input have priority 0"] = missing
-    return _format_lines(about)
+    return _format_caveat_lines(about)
 
 
 def _node_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[str, str]]:
@@ -244,7 +254,7 @@ def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[st
                     )
         if group.spec.rest.get("schedulingGates"):
             yield "scheduling gates will be removed", group.name
-        if question.lose and not question.not_ready and spreads_of(group.spec):
+        if question.lose and not question.not_ready and hard_spread_constraints(group.spec):
             yield (
                 "lost nodes are deleted, so topology spread ignores them (see --not-ready)",
                 group.name,
@@ -260,7 +270,7 @@ def _pod_assumptions(wanted: PodDemand, question: Question) -> Iterator[tuple[st
     for group in _displaced_groups(wanted, question):
         if group.name.startswith("Pod "):
             how = " (kubectl drain requires --force, which deletes them)"
-            yield ASSUME_UNMANAGED_MOVE + how * bool(question.drain), group.name
+            yield ASSUME_BARE_PODS_RESCHEDULED + how * bool(question.drain), group.name
     if wanted.admission.selects_namespaces and not wanted.manifests.of_kind("Namespace"):
         for name in sorted(wanted.admission.namespaces):
             yield "namespaces have only the kubernetes.io/metadata.name label", name

@@ -17,8 +17,8 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.profile import CURRENT
-from wavetank.model.scheduler.snapshot import only_with, take_snapshot, with_node, with_pods
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE
+from wavetank.model.scheduler.snapshot import take_snapshot, with_node, with_only_pods, with_pods
 
 
 def confirm_placement(
@@ -50,10 +50,10 @@ def confirm_placement(
             info = infos[step.node]
             if step.count < 0:
                 pod = next(each for each in info.pods if groups[each.metadata.name] == step.group)
-                info = only_with(info, [each for each in info.pods if each is not pod])
+                info = with_only_pods(info, [each for each in info.pods if each is not pod])
             else:
                 pod = pod_of(step.group, step.node)
-                refusal = CURRENT.refuses(pod, info, snapshot)
+                refusal = DEFAULT_PROFILE.refuses(pod, info, snapshot)
                 assert not refusal, (
                     f"the scheduler rejects a pod of {step.group.name} on {step.node}: {refusal}"
                 )

@@ -12,7 +12,7 @@ from attrs import evolve
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.manifests.inventory.workloads import workloads_of
+from wavetank.manifests.inventory.workloads import top_level_workloads
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 
@@ -26,7 +26,7 @@ def with_next_jobs(wanted: PodDemand) -> PodDemand:
         for each in wanted.manifests.of_kind(CronJob.kind)
         if not each.spec.suspend and not each.status.active
     )
-    runs = [job for job in workloads_of(Manifests(jobs)) if job.replicas]
+    runs = [job for job in top_level_workloads(Manifests(jobs)) if job.replicas]
     groups = [
         evolve(
             wanted.template(job, job.replicas, ""),

@@ -8,9 +8,9 @@ from typing import Any
 from attrs import evolve, field, frozen
 
 from wavetank.checks.placing.rejections import (
-    describe_rejected,
+    describe_rejection,
+    find_loss_causing_rejection,
     find_rejected_replacement,
-    find_rejecting_loss,
     find_rollout_rejections,
 )
 from wavetank.core.support.errors import BadInput
@@ -34,14 +34,14 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.budgets import build_disruption_budgets
 from wavetank.manifests.inventory.demand import REVISION_LABELS, PodDemand
 from wavetank.manifests.inventory.workloads import Workload
-from wavetank.model.api.causes import nearest
-from wavetank.model.controllers.daemon_set.planning import surge
-from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.model.api.causes import did_you_mean
+from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 
 ALL_WORKLOADS = "all"
 
 
-def _names(given: str | Sequence[str] | None) -> tuple[str, ...]:
+def _as_name_tuple(given: str | Sequence[str] | None) -> tuple[str, ...]:
     return (given,) if given and isinstance(given, str) else tuple(given or ())
 
 
@@ -61,8 +61,8 @@ class Question:
 
     lose: int | str | None = None
     not_ready: bool = False
-    drain: tuple[str, ...] = field(default=(), converter=_names)
-    rollout: tuple[str, ...] = field(default=(), converter=_names)
+    drain: tuple[str, ...] = field(default=(), converter=_as_name_tuple)
+    rollout: tuple[str, ...] = field(default=(), converter=_as_name_tuple)
     preempt: bool = False
 
     @property
@@ -96,14 +96,18 @@ class Question:
         )
 
 
-def solve_question(wanted: PodDemand, question: Question, left: TimeLeft) -> ScenarioResult:
+def solve_feasibility_question(
+    wanted: PodDemand, question: Question, left: TimeLeft
+) -> ScenarioResult:
     """Decide whether the pods are admitted and can be placed.
 
     Raises ``BadInput`` for a question about a node or workload that is not in the input.
     """
     found = find_placement(wanted, question, left)
     if wanted.rejected:
-        return _with_reasons(found, [describe_rejected(*each) for each in wanted.rejected.items()])
+        return _with_infeasibility_reasons(
+            found, [describe_rejection(*each) for each in wanted.rejected.items()]
+        )
     if isinstance(found.answer, Infeasible) or not wanted.admission.has_policy:
         return found
     return _find_rejected_change(wanted, question) or found
@@ -121,7 +125,9 @@ def _find_rejected_change(wanted: PodDemand, question: Question) -> ScenarioResu
         if isinstance(lost, str):
             values = ((node.metadata.name, topology_domain(node, lost)) for node in wanted.nodes)
             domain_of = {name: f"{lost}={value}" for name, value in values if value is not None}
-        if loss := find_rejecting_loss(wanted, domain_of, 1 if isinstance(lost, str) else lost):
+        if loss := find_loss_causing_rejection(
+            wanted, domain_of, 1 if isinstance(lost, str) else lost
+        ):
             nodes = [name for name in domain_of if domain_of[name] in loss[0]]
             return infeasible(
                 f"after losing {format_names(loss[0], 'more nodes')}", loss[1], nodes=nodes
@@ -154,7 +160,7 @@ def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> Sce
     elif question.drain:
         names = [room.name for room in problem.nodes]
         for name in sorted(set(question.drain) - set(names)):
-            raise BadInput(f"--drain {name}: node not found{nearest(name, names)}")
+            raise BadInput(f"--drain {name}: node not found{did_you_mean(name, names)}")
         found = check_drain(problem, question.drain, list(build_disruption_budgets(wanted)), left)
     elif question.rollout:
         rollouts = [
@@ -165,10 +171,10 @@ def find_placement(wanted: PodDemand, question: Question, left: TimeLeft) -> Sce
         found = check_with_preemption(problem, left)
     else:
         found = ScenarioResult(decide_feasibility(problem, left=left))
-    return _with_reasons(found, wanted.refused) if wanted.refused else found
+    return _with_infeasibility_reasons(found, wanted.refused) if wanted.refused else found
 
 
-def _with_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResult:
+def _with_infeasibility_reasons(found: ScenarioResult, reasons: Sequence[str]) -> ScenarioResult:
     """Return an infeasible outcome for these independent reasons, followed by those found."""
     first, *further = [(reason,) for reason in reasons]
     answer, other = Infeasible(first, tuple(further), minimal=True, by="counting"), found.answer
@@ -190,7 +196,7 @@ def select_rollouts(wanted: PodDemand, names: Sequence[str]) -> list[Workload]:
         if name.lower() not in known:
             raise BadInput(
                 f"--rollout {name}: no Deployment, StatefulSet or DaemonSet has this "
-                f"name{nearest(name, known)}"
+                f"name{did_you_mean(name, known)}"
             )
     return list({each.title: each for name in names for each in known[name.lower()]}.values())
 
@@ -203,9 +209,9 @@ def _build_rollout(wanted: PodDemand, workload: Workload) -> Rollout:
     if workload.kind == "StatefulSet":
         return evolve(found, keeps="claims")
     if workload.kind == "DaemonSet":
-        surges = surge(workload.template_of, 1) > 0
+        surges = resolve_max_surge(workload.template_of, 1) > 0
         return evolve(found, keeps="node", max_surge=int(surges), max_unavailable=int(not surges))
     if spec.strategy.type != "RollingUpdate":
         return evolve(found, max_unavailable=replicas)
-    steps = Strategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
+    steps = ResolvedStrategy.of(replicas, spec.strategy.max_surge, spec.strategy.max_unavailable)
     return evolve(found, max_surge=steps.max_surge, max_unavailable=steps.max_unavailable)

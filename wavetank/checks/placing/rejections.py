@@ -14,12 +14,12 @@ from wavetank.invariants.feasibility import Rollout
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.demand import PodDemand
-from wavetank.manifests.inventory.pod_creation import Creation, replica_set_of
+from wavetank.manifests.inventory.pod_creation import PodCreationResult, replica_set_of
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.pod import Pod
 
 
-def describe_rejected(title: str, creation: Creation) -> str:
+def describe_rejection(title: str, creation: PodCreationResult) -> str:
     """Return the reason why a workload, or a Pod, with this title does not get all its pods."""
     lacking = format_count(creation.wanted - creation.admitted, "pod")
     what = title if title.startswith("Pod ") else f"{lacking} of {title}"
@@ -41,7 +41,7 @@ def find_rejected_replacement(wanted: PodDemand, pods: Sequence[Pod]) -> str:
     return ""
 
 
-def find_rejecting_loss(
+def find_loss_causing_rejection(
     wanted: PodDemand, domain_of: Mapping[str, str], size: int
 ) -> tuple[tuple[str, ...], str] | None:
     """Return at most ``size`` domains whose loss leaves a pod without a replacement, and why.

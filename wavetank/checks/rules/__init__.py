@@ -47,7 +47,7 @@ from wavetank.core.support.discovery import modules_below
 
 
 @cache
-def declared(name: str) -> tuple[Any, ...]:
+def collect_rule_declarations(name: str) -> tuple[Any, ...]:
     """Return the items of the tuple ``name`` from all modules here, in order of module name."""
     modules = map(import_module, modules_below(__name__))
     return tuple(item for module in modules for item in getattr(module, name, ()))

@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
-from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.experiment import Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.references import describe_labels, is_near
+from wavetank.checks.rules.references import describe_labels, labels_nearly_match
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.operations.pod_intent import affinity_and_spread_selectors_match_pods
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import pod_spec_path
@@ -22,19 +22,21 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
-    with_replicas_at_most,
+    representative_pod,
+    with_capped_replicas,
 )
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.cluster.users import Apply
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
-UNSATISFIABLE = FindingType(
+AFFINITY_UNSATISFIABLE = FindingType(
     "affinity-unsatisfiable", "Required pod affinity selects no pods", is_blocking=True
 )
-INEFFECTIVE = FindingType("scheduling-rule-ineffective", "Scheduling rule selects no pods")
+SCHEDULING_RULE_INEFFECTIVE = FindingType(
+    "scheduling-rule-ineffective", "Scheduling rule selects no pods"
+)
 
 GENERATED_LABELS = frozenset(
     {*PER_POD_LABELS, *REVISION_LABELS.values(), "job-name", "batch.kubernetes.io/job-name"}
@@ -42,7 +44,7 @@ GENERATED_LABELS = frozenset(
 """Labels that controllers add to pods, and that templates therefore lack."""
 
 
-class Rule(NamedTuple):
+class SchedulingRule(NamedTuple):
     """A rule: its ``kind`` and ``path``, and the pods that it means. No ``namespaces``: any."""
 
     kind: str
@@ -51,18 +53,20 @@ class Rule(NamedTuple):
     namespaces: tuple[str, ...]
 
 
-def _rules_of(workload: Workload) -> Iterator[Rule]:
-    pod, path = pod_of(workload.template_of), pod_spec_path(workload)
+def _scheduling_rules(workload: Workload) -> Iterator[SchedulingRule]:
+    pod, path = representative_pod(workload.template_of), pod_spec_path(workload)
     assert pod is not None
     for nth, spread in enumerate(pod.spec.topology_spread_constraints):
         at = f"{path}.topologySpreadConstraints[{nth}]"
-        yield Rule("topology spread constraint", at, spread.label_selector, (workload.namespace,))
+        yield SchedulingRule(
+            "topology spread constraint", at, spread.label_selector, (workload.namespace,)
+        )
     if (affinity := pod.spec.affinity) is None:
         return
 
-    def rule(kind: str, at: str, term: PodAffinityTerm) -> Rule:
+    def rule(kind: str, at: str, term: PodAffinityTerm) -> SchedulingRule:
         spaces = term.namespaces or (workload.namespace,)
-        return Rule(
+        return SchedulingRule(
             kind, at, term.label_selector, () if "namespaceSelector" in term.rest else spaces
         )
 
@@ -77,22 +81,22 @@ def _rules_of(workload: Workload) -> Iterator[Rule]:
             yield rule(f"preferred {name}", at % ("preferred", nth), each.pod_affinity_term)
 
 
-@once
+@memoize_last_call
 def _labels_by_namespace(manifests: Manifests) -> dict[str, dict[FrozenMap[str, str], None]]:
     found: dict[str, dict[FrozenMap[str, str], None]] = {}
-    for pod in filter(None, map(pod_of, manifests.objects)):
+    for pod in filter(None, map(representative_pod, manifests.objects)):
         found.setdefault(pod.metadata.namespace, {})[pod.metadata.labels] = None
     return found
 
 
-def _wanted_labels(selector: LabelSelector | None) -> dict[str, str]:
+def _required_labels(selector: LabelSelector | None) -> dict[str, str]:
     """Return the labels that the selector requires, with the first of several values."""
     expressions = selector.match_expressions if selector else ()
     wanted = {each.key: each.values[0] for each in expressions if each.operator == "In"}
     return wanted | dict(selector.match_labels if selector else {})
 
 
-def _selects_nothing(manifests: Manifests, workload: Workload, rule: Rule) -> bool:
+def _selects_nothing(manifests: Manifests, workload: Workload, rule: SchedulingRule) -> bool:
     if rule.selector is None:
         return True
     keys = {*rule.selector.match_labels, *(each.key for each in rule.selector.match_expressions)}
@@ -107,15 +111,17 @@ def _selects_nothing(manifests: Manifests, workload: Workload, rule: Rule) -> bo
 def check_affinity_terms(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report the first rule of each workload that selects no pod."""
     for workload in all_pod_sources(manifests):
-        rules = (r for r in _rules_of(workload) if _selects_nothing(manifests, workload, r))
+        rules = (r for r in _scheduling_rules(workload) if _selects_nothing(manifests, workload, r))
         for rule in sorted(rules, key=lambda rule: rule.kind != "required podAffinity")[:1]:
-            yield from _report(manifests, workload, rule)
+            yield from _report_unmatched_rule(manifests, workload, rule)
 
 
-def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[ManifestFinding]:
-    wanted, owner = _wanted_labels(rule.selector), workload.template_of
+def _report_unmatched_rule(
+    manifests: Manifests, workload: Workload, rule: SchedulingRule
+) -> Iterator[ManifestFinding]:
+    wanted, owner = _required_labels(rule.selector), workload.template_of
     candidates = (workload, *all_pod_sources(manifests))
-    near = next((each for each in candidates if is_near(wanted, each.labels)), None)
+    near = next((each for each in candidates if labels_nearly_match(wanted, each.labels)), None)
     labels = ", ".join(f"{key}={value}" for key, value in wanted.items())
     selects = f"selects {labels or 'labels'}, which no pod in the manifests has"
     fix = "make its labelSelector match the labels of the intended pods"
@@ -133,9 +139,9 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
             return  # its pods were scheduled, next to pods that the dump lacks
         is_certain = is_certain or bool(manifests.of_kind("Node"))
         unless = "" if is_certain else ", unless such a pod already runs in the cluster"
-        small = with_replicas_at_most(owner, 1)
+        small = with_capped_replicas(owner, 1)
         yield ManifestFinding(
-            UNSATISFIABLE,
+            AFFINITY_UNSATISFIABLE,
             (
                 f"the {rule.kind} of {workload.title} {selects}: its pods stay Pending{unless}",
                 *details,
@@ -149,8 +155,8 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
                 (),
-                (fixed_actions(Apply(kind_and_key_of(small))), *fair_rounds(1)),
-                Reason.UNSCHEDULABLE,
+                (step_from_actions(Apply(kind_and_key_of(small))), *fair_rounds(1)),
+                FailureReason.UNSCHEDULABLE,
                 {"edits": (small,)},
             ),
         )
@@ -162,7 +168,7 @@ def _report(manifests: Manifests, workload: Workload, rule: Rule) -> Iterator[Ma
         workload.replicas > 1 or workload.scaled_by or near not in (None, workload)
     )
     yield ManifestFinding(
-        INEFFECTIVE,
+        SCHEDULING_RULE_INEFFECTIVE,
         (f"the {rule.kind} of {workload.title} {selects}: the rule would have no effect", *details),
         fix,
         Severity.WARNING
@@ -179,5 +185,5 @@ def _shares_labels(workload: Workload, wanted: Mapping[str, str]) -> bool:
     return any(workload.labels.get(key) == value for key, value in wanted.items())
 
 
-FINDING_TYPES = (UNSATISFIABLE, INEFFECTIVE)
+FINDING_TYPES = (AFFINITY_UNSATISFIABLE, SCHEDULING_RULE_INEFFECTIVE)
 STATIC_CHECKS = (check_affinity_terms,)

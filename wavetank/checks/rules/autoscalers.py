@@ -14,37 +14,37 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import hpa_scales_up_under_load
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     scales_from_zero,
-    with_replicas_at_most,
-    workloads_of,
+    top_level_workloads,
+    with_capped_replicas,
 )
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 
-NO_METRIC = FindingType(
+HPA_METRIC_UNAVAILABLE = FindingType(
     "hpa-metric-unavailable",
     "HorizontalPodAutoscaler cannot compute a metric",
     "an autoscaler cannot measure",
 )
-FIXED_REPLICAS = FindingType(
+HPA_FIXED_REPLICAS = FindingType(
     "hpa-fixed-replicas", "HorizontalPodAutoscaler never scales", "an autoscaler never scales"
 )
-TWO_SCALERS = FindingType(
+HPA_OVERLAP = FindingType(
     "hpa-overlap", "Two HorizontalPodAutoscalers share a target", "two autoscalers have one target"
 )
 
 
 def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the reasons why autoscalers cannot scale."""
-    scaled = {(each.namespace, each.scaled_by): each for each in workloads_of(manifests)}
-    admission = Admission(manifests)
+    scaled = {(each.namespace, each.scaled_by): each for each in top_level_workloads(manifests)}
+    admission = AdmissionPolicy(manifests)
     firsts: dict[tuple[str, ...], HorizontalPodAutoscaler] = {}
     for scaler in manifests.of_kind("HorizontalPodAutoscaler"):
         meta, spec, to = scaler.metadata, scaler.spec, scaler.spec.scale_target_ref
@@ -57,7 +57,7 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield from _check_metrics(scaler, evolve(target, spec=admitted.spec))
         if spec.min_replicas == spec.max_replicas and not scales_from_zero(manifests, scaler):
             yield ManifestFinding(
-                FIXED_REPLICAS,
+                HPA_FIXED_REPLICAS,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} has "
                     f"minReplicas and maxReplicas both set to {spec.min_replicas}, so it cannot "
@@ -66,16 +66,16 @@ def check_autoscalers(manifests: Manifests) -> Iterator[ManifestFinding]:
                 "raise maxReplicas",
                 Severity.WARNING,
                 about=kind_and_key_of(scaler),
-                experiment=None if target is None else _load_experiment(scaler, target),
+                experiment=None if target is None else _overload_experiment(scaler, target),
             )
 
 
 def _report_shared_target(
     first: HorizontalPodAutoscaler, other: HorizontalPodAutoscaler, target: Workload
 ) -> ManifestFinding:
-    alone = _load_experiment(other, target)
+    alone = _overload_experiment(other, target)
     return ManifestFinding(
-        TWO_SCALERS,
+        HPA_OVERLAP,
         (
             f"{target.title} is scaled by both {first.metadata.name} and {other.metadata.name}: "
             "each ignores its metrics and enforces its own replica limits",
@@ -101,7 +101,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
         ]
         if not measured:
             yield ManifestFinding(
-                NO_METRIC,
+                HPA_METRIC_UNAVAILABLE,
                 (
                     f"{kind_and_key_of(scaler)} measures container {only}, which {target.title} "
                     "does not have",
@@ -109,7 +109,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
                 "set the metric's container to an existing one, such as "
                 f"{target.spec.containers[0].name}",
                 about=kind_and_key_of(target.template_of),
-                experiment=_load_experiment(scaler, target, resource),
+                experiment=_overload_experiment(scaler, target, resource),
             )
         pod_resources = target.spec.resources
         if (
@@ -125,7 +125,7 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
             meta = scaler.metadata
             effect = " on that metric, and never down" * (len(scaler.spec.metrics) > 1)
             yield ManifestFinding(
-                NO_METRIC,
+                HPA_METRIC_UNAVAILABLE,
                 (
                     f"{format_object_name(scaler.kind, meta.namespace, meta.name)} scales on "
                     f"{resource} utilization, but container {without_request[0]} of "
@@ -135,18 +135,23 @@ def _check_metrics(scaler: HorizontalPodAutoscaler, target: Workload) -> Iterato
                 about=kind_and_key_of(target.template_of),
                 subject=resource,
                 blames=(f"requests.{resource}",),
-                experiment=_load_experiment(scaler, target, resource),
+                experiment=_overload_experiment(scaler, target, resource),
             )
 
 
-def _load_experiment(
+def _overload_experiment(
     scaler: HorizontalPodAutoscaler, target: Workload, of: str = "cpu"
 ) -> Experiment:
     """Return an experiment in which the minimum replicas get far more load than they can handle."""
-    obj = with_replicas_at_most(target.as_scaled, scaler.spec.min_replicas)
-    busy = evolve(obj, metadata=evolve(obj.metadata, annotations=FrozenMap({f"{LOAD}{of}": "1T"})))
+    obj = with_capped_replicas(target.as_scaled, scaler.spec.min_replicas)
+    busy = evolve(
+        obj,
+        metadata=evolve(
+            obj.metadata, annotations=FrozenMap({f"{LOAD_ANNOTATION_PREFIX}{of}": "1T"})
+        ),
+    )
     return Experiment(hpa_scales_up_under_load, (busy, scaler), whole=True)
 
 
-FINDING_TYPES = (NO_METRIC, FIXED_REPLICAS, TWO_SCALERS)
+FINDING_TYPES = (HPA_METRIC_UNAVAILABLE, HPA_FIXED_REPLICAS, HPA_OVERLAP)
 STATIC_CHECKS = (check_autoscalers,)

@@ -10,11 +10,15 @@ from attrs import evolve
 from wavetank.checks.experiment import Experiment, drain_first_node
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.operations import ALLOW_ONE_DISRUPTION, DRAIN_BLOCKED, USE_INTEGER_BUDGET
+from wavetank.checks.rules.operations import (
+    ALLOW_ONE_DISRUPTION_ADVICE,
+    DRAIN_BLOCKED,
+    INTEGER_BUDGET_ADVICE,
+)
 from wavetank.checks.rules.references import (
     describe_labels,
     find_closest_workload,
-    find_meant_workload,
+    find_intended_workload,
 )
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
@@ -30,28 +34,28 @@ from wavetank.manifests.inventory.budgets import (
     blocks_drains,
     compute_budget_status,
     describe_limit,
-    limits_of,
-    operator_of,
+    disruption_limit_fields,
+    owning_custom_resource,
 )
 from wavetank.manifests.inventory.workloads import (
     Workload,
+    autoscaler_of,
     kind_and_key_of,
-    scaler_of,
     selected_workloads,
-    workloads_of,
+    top_level_workloads,
 )
 from wavetank.model.api.selectors import matches
 
-SELECTS_NO_PODS = FindingType(
+PDB_SELECTS_NO_PODS = FindingType(
     "pdb-selects-no-pods", "PodDisruptionBudget selects no pods", "a budget guards nobody"
 )
-ALLOWS_ALL = FindingType(
+PDB_ALLOWS_ALL_EVICTIONS = FindingType(
     "pdb-allows-all-evictions",
     "PodDisruptionBudget allows all pods to be evicted",
     "a budget guards nothing",
 )
-OPERATED = FindingType("drain-depends-on-operator", "Drain depends on an operator")
-OVERLAP = FindingType(
+DRAIN_DEPENDS_ON_OPERATOR = FindingType("drain-depends-on-operator", "Drain depends on an operator")
+PDB_OVERLAP = FindingType(
     "pdb-overlap", "Pod is selected by several PodDisruptionBudgets", "two budgets select one pod"
 )
 
@@ -63,20 +67,20 @@ def check_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
         guarded = selected_workloads(manifests, budget)
         for workload in guarded:
             guards.setdefault(workload.title, []).append(budget)
-        if operator_of(budget) and _holds_all_pods(manifests, budget, guarded):
-            yield _report_operated(budget)
+        if owning_custom_resource(budget) and _input_has_all_pods(manifests, budget, guarded):
+            yield _report_operator_managed_pdb(budget)
         elif not guarded:
             yield from _check_empty_selection(manifests, budget)
         elif all(each.kind != "DaemonSet" for each in guarded):  # a drain skips DaemonSet pods
             yield from _check_allowed_disruptions(
-                budget, [_at_min_replicas(manifests, w) for w in guarded if w.kind != "CronJob"]
+                budget, [_with_min_replicas(manifests, w) for w in guarded if w.kind != "CronJob"]
             )
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         if len(guards.get(workload.title, ())) > 1:
             yield _report_overlap(workload, guards[workload.title])
 
 
-def _holds_all_pods(manifests: Manifests, budget: Any, guarded: Sequence[Workload]) -> bool:
+def _input_has_all_pods(manifests: Manifests, budget: Any, guarded: Sequence[Workload]) -> bool:
     space, selector = budget.metadata.namespace, budget.spec.selector
     pods = (each.metadata for each in manifests.of_kind("Pod"))
     count = sum(each.namespace == space and matches(selector, each.labels) for each in pods)
@@ -84,12 +88,13 @@ def _holds_all_pods(manifests: Manifests, budget: Any, guarded: Sequence[Workloa
     return any(each.pods for each in owned) and blocks_drains(budget, owned)
 
 
-def _report_operated(budget: Any) -> ManifestFinding:
+def _report_operator_managed_pdb(budget: Any) -> ManifestFinding:
     return ManifestFinding(
-        OPERATED,
+        DRAIN_DEPENDS_ON_OPERATOR,
         (
             f"{kind_and_key_of(budget)} ({describe_limit(budget)}) allows 0 disruptions, but the "
-            f"operator of {operator_of(budget)} may move its pods when their node is cordoned",
+            f"operator of {owning_custom_resource(budget)} "
+            f"may move its pods when their node is cordoned",
         ),
         "see how that operator handles a drain",
         Severity.UNDECIDED,
@@ -97,17 +102,17 @@ def _report_operated(budget: Any) -> ManifestFinding:
     )
 
 
-def _at_min_replicas(manifests: Manifests, workload: Workload) -> Workload:
+def _with_min_replicas(manifests: Manifests, workload: Workload) -> Workload:
     """Return the workload as its autoscaler scales it under low load."""
     if not workload.scaled_by or not workload.replicas:
         return workload
-    return evolve(workload, replicas=scaler_of(manifests, workload).spec.min_replicas)
+    return evolve(workload, replicas=autoscaler_of(manifests, workload).spec.min_replicas)
 
 
 def _report_overlap(workload: Workload, budgets: Sequence[Any]) -> ManifestFinding:
     names = " and ".join(budget.metadata.name for budget in budgets)
     return ManifestFinding(
-        OVERLAP,
+        PDB_OVERLAP,
         (
             f"the pods of {workload.title} are selected by {names}: every eviction fails, so a "
             "drain of their nodes never completes",
@@ -137,10 +142,10 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
     near = find_closest_workload(manifests, budget, selector.match_labels if selector else {})
     budgets = manifests.of_kind("PodDisruptionBudget")
     guarded = {each.title for other in budgets for each in selected_workloads(manifests, other)}
-    servers = [each for each in workloads_of(manifests) if each.kind != "Job"]
+    servers = [each for each in top_level_workloads(manifests) if each.kind != "Job"]
     is_spare = bool(guarded) and all(each.title in guarded for each in near or servers)
     yield ManifestFinding(
-        SELECTS_NO_PODS,
+        PDB_SELECTS_NO_PODS,
         (
             "the selector of "
             f"{format_object_name('PodDisruptionBudget', meta.namespace, meta.name)} matches no "
@@ -150,7 +155,7 @@ def _check_empty_selection(manifests: Manifests, budget: Any) -> Iterator[Manife
         "remove it" if is_spare else "make its selector match the labels of the pod template",
         Severity.NOTE if is_spare else Severity.WARNING,
         missing=f"Pod {meta.namespace}/",
-        meant=find_meant_workload(manifests, budget, selector.match_labels if selector else {}),
+        meant=find_intended_workload(manifests, budget, selector.match_labels if selector else {}),
         about=kind_and_key_of(budget),
         experiment=Experiment(
             pdb_selects_at_least_one_pod, (budget, *(each.template_of for each in near))
@@ -176,7 +181,7 @@ def _check_allowed_disruptions(
     desired = status.desired_healthy if status is not None and status.expected_pods else None
     if expected > 1 and desired == 0:
         yield ManifestFinding(
-            ALLOWS_ALL,
+            PDB_ALLOWS_ALL_EVICTIONS,
             (
                 f"{kind_and_key_of(budget)} ({limit}) allows all {expected:,} pods to be evicted "
                 "at once",
@@ -198,9 +203,9 @@ def _check_allowed_disruptions(
     healthy = "is healthy" if expected == 1 else "are healthy"
     where = "its node" if expected == 1 else "any node that runs one of them"
     more = f", or run more than {format_count(least, 'replica')}" if isinstance(least, int) else ""
-    suggestion = ALLOW_ONE_DISRUPTION + more
+    suggestion = ALLOW_ONE_DISRUPTION_ADVICE + more
     if any(each.kind in (*KINDS_WITHOUT_SCALE, "Pod") for each in guarded) and desired is None:
-        suggestion = USE_INTEGER_BUDGET
+        suggestion = INTEGER_BUDGET_ADVICE
     yield ManifestFinding(
         DRAIN_BLOCKED,
         (
@@ -218,7 +223,7 @@ def _check_allowed_disruptions(
         about=kind_and_key_of(budget),
         mentions=tuple(each.kind_and_key for each in guarded),
         blames=(
-            next(iter(limits_of(budget)), "neither"),
+            next(iter(disruption_limit_fields(budget)), "neither"),
             *("minReplicas" for each in guarded if each.scaled_by and least),
         ),
         experiment=Experiment(
@@ -230,5 +235,10 @@ def _check_allowed_disruptions(
     )
 
 
-FINDING_TYPES = (SELECTS_NO_PODS, ALLOWS_ALL, OPERATED, OVERLAP)
+FINDING_TYPES = (
+    PDB_SELECTS_NO_PODS,
+    PDB_ALLOWS_ALL_EVICTIONS,
+    DRAIN_DEPENDS_ON_OPERATOR,
+    PDB_OVERLAP,
+)
 STATIC_CHECKS = (check_budgets,)

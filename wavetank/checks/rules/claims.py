@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, fixed_actions, rollout_action
+from wavetank.checks.experiment import Experiment, rollout_action, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.feasibility.problem import HOSTNAME_LABEL, affinity_of
@@ -18,42 +18,42 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import is_storage_known, needs_attachment
 from wavetank.manifests.inventory.cluster_size import may_have_one_node
-from wavetank.manifests.inventory.nodes import is_pinned
+from wavetank.manifests.inventory.nodes import is_pinned_to_node
 from wavetank.manifests.inventory.placeholders import DEFAULT_STORAGE_CLASS
 from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
-    with_replicas_at_most,
-    workloads_of,
+    top_level_workloads,
+    with_capped_replicas,
 )
-from wavetank.manifests.read import Extent
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.read import InputCompleteness
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
     PersistentVolumeClaimSpec,
 )
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.api.volume_binding import class_name
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.api.volume_binding import storage_class_name_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Cordon, Scale
-from wavetank.model.controllers.deployment_scaling import Strategy
-from wavetank.model.identity_cache import once
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action
 
-NO_VOLUME = FindingType(
+PVC_UNBOUND = FindingType(
     "pvc-unbound",
     "PersistentVolumeClaim never binds",
     "a claim never gets a volume",
     is_blocking=True,
 )
-SHARED_VOLUME = FindingType(
+PVC_SHARED_ACROSS_NODES = FindingType(
     "pvc-shared-across-nodes",
     "Pods share a single-node volume",
     "pods share a volume of one node",
@@ -66,15 +66,15 @@ VOLUME_BLOCKS_ROLLOUT = FindingType(
     is_blocking=True,
 )
 
-ADD_CLASS_OR_VOLUME = "use a StorageClass with a provisioner, or add a matching PersistentVolume"
+UNBOUND_CLAIM_ADVICE = "use a StorageClass with a provisioner, or add a matching PersistentVolume"
 
-SINGLE_NODE_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
+SINGLE_NODE_ACCESS_MODES = frozenset(("ReadWriteOnce", "ReadWriteOncePod"))
 """The access modes that tie all pods of a claim to one node."""
 
 NO_PROVISIONER = "kubernetes.io/no-provisioner"
 """The provisioner of StorageClasses whose volumes are created manually."""
 
-_UNKNOWN_CLUSTER = (Extent.PARTIAL, Extent.RELEASE)
+_EXTENTS_WITHOUT_CLUSTER = (InputCompleteness.PARTIAL, InputCompleteness.RELEASE)
 
 
 def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -83,14 +83,14 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         why = _why_unbound(manifests, claim)
         if why:
             yield ManifestFinding(
-                NO_VOLUME,
+                PVC_UNBOUND,
                 (f"{kind_and_key_of(claim)}: {why}; pods that use it do not start",),
-                ADD_CLASS_OR_VOLUME,
+                UNBOUND_CLAIM_ADVICE,
                 assumes=Assumption.NO_PROVISIONER.unless(
                     claim.spec.rest.get("volumeName") or manifests.of_kind("Node")
                 ),
                 about=kind_and_key_of(claim),
-                missing=_absent_volume(manifests, claim),
+                missing=_missing_volume_name(manifests, claim),
                 experiment=Experiment(
                     pvc_is_eventually_bound,
                     (
@@ -103,16 +103,16 @@ def check_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     yield from _check_shared_claims(manifests)
 
 
-def _absent_volume(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
+def _missing_volume_name(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Return the volume that an unbound claim lacks, or "" if the input has unsuitable ones."""
     name, volumes = claim.spec.rest.get("volumeName", ""), manifests.of_kind("PersistentVolume")
-    is_absent = name or class_name(claim) not in map(class_name, volumes)
+    is_absent = name or storage_class_name_of(claim) not in map(storage_class_name_of, volumes)
     return f"PersistentVolume {name}" if is_absent else ""
 
 
 def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     """Return why the claim cannot bind, or "" if it may bind or the input does not tell."""
-    wanted, name = class_name(claim), claim.spec.rest.get("volumeName")
+    wanted, name = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     known = [each.metadata.name for each in manifests.of_kind("PersistentVolume")]
     is_bound, has_storage = (
         claim.status.phase == "Bound",
@@ -126,7 +126,11 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     of_class = classes.get(wanted)
     if wanted and of_class is not None and of_class.provisioner != NO_PROVISIONER:
         return ""
-    volumes = [each for each in manifests.of_kind("PersistentVolume") if class_name(each) == wanted]
+    volumes = [
+        each
+        for each in manifests.of_kind("PersistentVolume")
+        if storage_class_name_of(each) == wanted
+    ]
     is_whole_cluster = classes and manifests.of_kind("Node")
     is_manual = any("csi" not in each.spec.rest for each in volumes)
     if wanted and of_class is None and not is_whole_cluster and not is_manual:
@@ -142,49 +146,52 @@ def _why_unbound(manifests: Manifests, claim: PersistentVolumeClaim) -> str:
     return ""
 
 
-@once
-def _single_node_claims(manifests: Manifests) -> dict[str, PersistentVolumeClaim]:
+@memoize_last_call
+def _single_node_claims_by_key(manifests: Manifests) -> dict[str, PersistentVolumeClaim]:
     return {
         key_of(claim): claim
         for claim in manifests.of_kind("PersistentVolumeClaim")
-        if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= SINGLE_NODE_MODES
+        if (modes := claim.spec.rest.get("accessModes")) and set(modes) <= SINGLE_NODE_ACCESS_MODES
     }
 
 
 def single_node_claims(manifests: Manifests, workload: Workload) -> list[PersistentVolumeClaim]:
     """Return the claims that all pods of the workload use, and that attach to one node only."""
-    single = _single_node_claims(manifests)
+    single = _single_node_claims_by_key(manifests)
     keys = (f"{workload.namespace}/{name}" for name in claim_names(workload))
     return [single[key] for key in keys if key in single]
 
 
 def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report Deployments in which a new pod waits for a volume that another pod holds."""
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         claims = [
             each
             for each in single_node_claims(manifests, workload)
-            if _is_exclusive(each) or needs_attachment(manifests, each)
+            if _is_read_write_once_pod(each) or needs_attachment(manifests, each)
         ]
         if workload.kind != "Deployment" or not claims or not workload.replicas:
             continue
         spec, name = workload.spec, claims[0].metadata.name
-        if is_pinned(spec) or affinity_of(spec):
+        if is_pinned_to_node(spec) or affinity_of(spec):
             continue  # its pods share a node
-        is_chart, caveats = releases_of(manifests).is_chart(workload.template_of), []
+        is_chart, caveats = release_index_of(manifests).is_chart(workload.template_of), []
         assumes = Assumption.ATTACHED.unless(
             is_chart  # some of its users' classes do
-            or any(_is_exclusive(each) or is_storage_known(manifests, each) for each in claims)
+            or any(
+                _is_read_write_once_pod(each) or is_storage_known(manifests, each)
+                for each in claims
+            )
         )
-        if not any(map(_is_exclusive, claims)):
-            if any(_has_one_node(manifests, each) for each in claims):
+        if not any(map(_is_read_write_once_pod, claims)):
+            if any(_is_volume_pinned_to_node(manifests, each) for each in claims):
                 continue
             assumes += Assumption.SEVERAL_NODES.unless(
-                manifests.of_kind("Node") or not _needs_hardware(workload)
+                manifests.of_kind("Node") or not _requests_device(workload)
             )
             if not is_chart and may_have_one_node(manifests):
                 assumes = (Assumption.NOT_SINGLE_NODE, *assumes)
-            elif manifests.extent in _UNKNOWN_CLUSTER and not manifests.of_kind("Node"):
+            elif manifests.extent in _EXTENTS_WITHOUT_CLUSTER and not manifests.of_kind("Node"):
                 caveats.append("this needs a second schedulable node; the input lists no Nodes")
         if workload.replicas > 1:
             shared = _report_shared_claim(workload, claims)
@@ -192,7 +199,7 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
-        steps = Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
+        steps = ResolvedStrategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
         if steps.max_unavailable == 0:
             yield ManifestFinding(
                 VOLUME_BLOCKS_ROLLOUT,
@@ -206,7 +213,9 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                     *caveats,
                 ),
                 "use strategy Recreate and accept a short outage, or use a ReadWriteMany volume",
-                Severity.WRONG if _must_move(manifests, workload, claims) else Severity.WARNING,
+                Severity.WRONG
+                if _needs_volume_detach(manifests, workload, claims)
+                else Severity.WARNING,
                 assumes=assumes,
                 mentions=tuple(map(kind_and_key_of, claims)),
                 about=kind_and_key_of(workload.template_of),
@@ -216,11 +225,13 @@ def _check_shared_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-def _has_one_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
+def _is_volume_pinned_to_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim names a volume whose node affinity keeps all pods on one node."""
     for volume in manifests.of_kind("PersistentVolume"):
         if volume.metadata.name == claim.spec.rest.get("volumeName"):
-            terms = within(volume.spec.rest, "nodeAffinity", "required").get("nodeSelectorTerms")
+            terms = nested_object(volume.spec.rest, "nodeAffinity", "required").get(
+                "nodeSelectorTerms"
+            )
             rules = (each for term in terms or () for each in term.get("matchExpressions") or ())
             pins = (e for e in rules if (e["key"], e["operator"]) == (HOSTNAME_LABEL, "In"))
             hosts = {value for each in pins for value in each["values"]}
@@ -228,18 +239,18 @@ def _has_one_node(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     return False
 
 
-def _needs_hardware(workload: Workload) -> bool:
+def _requests_device(workload: Workload) -> bool:
     """Return whether its pods ask for a device, which often only one node has."""
     spec = workload.spec
     names = (*spec.node_selector, *(name for each in spec.containers for name in each.limits))
     return any(re.search("gpu|usb|serial|zigbee|zwave|coral|device", each) for each in names)
 
 
-def _is_exclusive(claim: PersistentVolumeClaim) -> bool:
+def _is_read_write_once_pod(claim: PersistentVolumeClaim) -> bool:
     return "ReadWriteOncePod" in claim.spec.rest["accessModes"]
 
 
-def _must_move(
+def _needs_volume_detach(
     manifests: Manifests, workload: Workload, claims: Sequence[PersistentVolumeClaim]
 ) -> bool:
     """Return whether a volume has to be detached for a new pod, which is usually on another node.
@@ -247,20 +258,22 @@ def _must_move(
     That is unknown for a volume that is created manually, and if other input may set the default
     class.
     """
-    if any(map(_is_exclusive, claims)):
+    if any(map(_is_read_write_once_pod, claims)):
         return True
     selector, affinity = workload.spec.node_selector.items(), workload.spec.affinity
     nodes = manifests.of_kind("Node")
     eligible = [n for n in nodes if all(n.metadata.labels.get(k) == v for k, v in selector)]
     if (nodes and len(eligible) < 2) or (affinity is not None and affinity.pod_affinity):
         return False
-    manual = {class_name(volume) for volume in manifests.of_kind("PersistentVolume")}
+    manual = {storage_class_name_of(volume) for volume in manifests.of_kind("PersistentVolume")}
 
     def is_attached(claim: PersistentVolumeClaim) -> bool:
-        name = class_name(claim)
+        name = storage_class_name_of(claim)
         if name == "" or name in manual or claim.spec.rest.get("volumeName"):
             return False
-        return name is not None or not (manifests.unread or manifests.extent in _UNKNOWN_CLUSTER)
+        return name is not None or not (
+            manifests.unread or manifests.extent in _EXTENTS_WITHOUT_CLUSTER
+        )
 
     return any(map(is_attached, claims))
 
@@ -269,7 +282,7 @@ def _report_shared_claim(
     workload: Workload, claims: Sequence[PersistentVolumeClaim]
 ) -> ManifestFinding:
     return ManifestFinding(
-        SHARED_VOLUME,
+        PVC_SHARED_ACROSS_NODES,
         (
             f"the {workload.replicas:,} pods of {workload.title} share PersistentVolumeClaim "
             f"{claims[0].metadata.name}, which attaches to one node at a time: pods on other "
@@ -301,13 +314,13 @@ def _second_pod_experiment(
         )
         for each in claims
     ]
-    owner = with_replicas_at_most(workload.template_of, 1)
-    steps = (elsewhere, fixed_actions(action))
+    owner = with_capped_replicas(workload.template_of, 1)
+    steps = (elsewhere, step_from_actions(action))
     return Experiment(
         workload_pods_are_created_and_scheduled,
         (DEFAULT_STORAGE_CLASS, *fresh, owner),
         steps,
-        Reason.NOT_ATTACHED,
+        FailureReason.NOT_ATTACHED,
     )
 
 
@@ -319,5 +332,5 @@ def claim_names(workload: Workload) -> Iterator[str]:
             yield claim["claimName"]
 
 
-FINDING_TYPES = (NO_VOLUME, SHARED_VOLUME, VOLUME_BLOCKS_ROLLOUT)
+FINDING_TYPES = (PVC_UNBOUND, PVC_SHARED_ACROSS_NODES, VOLUME_BLOCKS_ROLLOUT)
 STATIC_CHECKS = (check_claims,)

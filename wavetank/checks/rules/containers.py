@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, Name, fair_rounds, wait_seconds
+from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
 from wavetank.invariants.operations.object_intent import (
@@ -26,32 +26,34 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
-    with_replicas_at_most,
+    representative_pod,
+    with_capped_replicas,
 )
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.repository.contents import PLACEHOLDER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.kubelet.container_validation import (
     CONFIG_ERROR,
     INVALID_IMAGE,
-    is_image_name,
-    runs_as_forbidden_root,
+    is_valid_image_name,
+    violates_run_as_non_root,
 )
 from wavetank.model.kubelet.probes import startup_probe
 from wavetank.model.machines.behaviour import Behaviour
 
-NEVER_RESTARTED = FindingType(
+LIVENESS_PROBE_MISSING = FindingType(
     "liveness-probe-missing", "Hung container is never restarted", "a container that hangs stays"
 )
-KILLED = FindingType(
+CONTAINERS_KILLED = FindingType(
     "containers-killed",
     "Containers are killed repeatedly",
     "containers do not stay up",
     is_blocking=True,
 )
-REFUSED = FindingType("container-refused", "Kubelet refuses a container", is_blocking=True)
-DEADLINE_EXCEEDED = FindingType(
+CONTAINER_REFUSED = FindingType(
+    "container-refused", "Kubelet refuses a container", is_blocking=True
+)
+ROLLOUT_DEADLINE_EXCEEDED = FindingType(
     "rollout-deadline-exceeded",
     "Rollout exceeds progressDeadlineSeconds",
     "a rollout is declared failed",
@@ -64,35 +66,35 @@ OBSERVATION_STEPS = (*wait_seconds(30) * 6, *wait_seconds(600) * 3, *wait_second
 """The steps for which containers are observed: several hours, at short intervals first."""
 
 
-def suspect_containers(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_container_behaviour(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings with their experiments. Raises ``BadInput`` for a bad
     annotation.
     """
     places = dict(zip(map(kind_and_key_of, manifests.objects), manifests.places, strict=True))
     for workload in all_pod_sources(manifests):
-        pod = pod_of(workload.template_of)
+        pod = representative_pod(workload.template_of)
         try:
             behaviours = {} if pod is None else parse_behaviours(pod)
         except ValueError as error:
             raise places[kind_and_key_of(workload.template_of)].error(str(error)) from None
         if behaviours and workload.spec.restart_policy == "Always":
-            yield from _suspect_declared_behaviour(workload, behaviours)
+            yield from _check_declared_behaviour(workload, behaviours)
         if not behaviours:
-            yield from _suspect_tiny_memory_limit(workload)
+            yield from _check_tiny_memory_limit(workload)
         if workload.kind == "Deployment":
-            yield from _suspect_progress_deadline(workload, behaviours)
+            yield from _check_progress_deadline(workload, behaviours)
 
 
-def _suspect_declared_behaviour(
+def _check_declared_behaviour(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     owner, settings = (
-        with_replicas_at_most(workload.template_of, 1),
+        with_capped_replicas(workload.template_of, 1),
         {"behaviours": FrozenMap(behaviours)},
     )
     if any(each.hangs_after is not None for each in behaviours.values()):
         yield ManifestFinding(
-            NEVER_RESTARTED,
+            LIVENESS_PROBE_MISSING,
             (f"a container of {workload.title} stops responding and is never restarted",),
             "add a livenessProbe",
             about=kind_and_key_of(owner),
@@ -112,7 +114,7 @@ def _suspect_declared_behaviour(
     if not causes or any(each.ends_after is not None or each.binds for each in declared):
         causes["by its own exit"] = "keep it running, or use a Job"
     yield ManifestFinding(
-        KILLED,
+        CONTAINERS_KILLED,
         (
             f"a container of {workload.title} is stopped {' or '.join(causes)} when it behaves as "
             "its annotation declares",
@@ -125,15 +127,15 @@ def _suspect_declared_behaviour(
     )
 
 
-def _suspect_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
+def _check_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect a memory limit with no unit, or with the CPU suffix: 512m is half a byte."""
-    owner = with_replicas_at_most(workload.template_of, 1)
+    owner = with_capped_replicas(workload.template_of, 1)
     for each in workload.spec.containers:
         limit = each.resources.limits.get("memory", 0)
         if 0 < limit < MIN_MEMORY_BYTES:
             uses = {"behaviours": FrozenMap({each.image: Behaviour(memory=MIN_MEMORY_BYTES)})}
             yield ManifestFinding(
-                KILLED,
+                CONTAINERS_KILLED,
                 (
                     f"container {each.name} of {workload.title} has a memory limit of "
                     f"{format_count(limit, 'byte')}",
@@ -146,11 +148,11 @@ def _suspect_tiny_memory_limit(workload: Workload) -> Iterator[ManifestFinding]:
             )
 
 
-def _suspect_progress_deadline(
+def _check_progress_deadline(
     workload: Workload, behaviours: dict[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     """Suspect that pods cannot become ready within ``progressDeadlineSeconds``."""
-    owner, containers = with_replicas_at_most(workload.template_of, 1), workload.spec.containers
+    owner, containers = with_capped_replicas(workload.template_of, 1), workload.spec.containers
     behaviours = {each.image: Behaviour() for each in containers} | behaviours
     waits = [
         max(probe.initial_delay_seconds, behaviours[each.image].opens_after)
@@ -160,7 +162,7 @@ def _suspect_progress_deadline(
     deadline = owner.spec.progress_deadline_seconds
     if deadline and max(waits, default=0) > deadline:
         yield ManifestFinding(
-            DEADLINE_EXCEEDED,
+            ROLLOUT_DEADLINE_EXCEEDED,
             (
                 f"the pods of {workload.title} need {max(waits):,} seconds to become ready, but "
                 f"progressDeadlineSeconds is {deadline:,}: kubectl rollout status fails with "
@@ -177,27 +179,27 @@ def _suspect_progress_deadline(
         )
 
 
-def check_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_kubelet_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report the first container of each workload that the model's kubelet refuses to create."""
     for workload in all_pod_sources(manifests):
         for path, container in containers_of(workload):
-            if container.image and not is_image_name(container.image):
+            if container.image and not is_valid_image_name(container.image):
                 field, reason, fix = (
                     "image",
                     INVALID_IMAGE,
                     "write the image as NAME[:TAG][@DIGEST]",
                 )
                 why = f"{container.image!r} is not an image name"
-            elif runs_as_forbidden_root(workload.spec, container):
+            elif violates_run_as_non_root(workload.spec, container):
                 field, reason = "securityContext", CONFIG_ERROR
                 why = "it has runAsUser: 0 under runAsNonRoot: true"
                 fix = "set runAsNonRoot: false on this container, or use another user"
             else:
                 continue
-            is_deployed = releases_of(manifests).is_deployed(workload.template_of)
+            is_deployed = release_index_of(manifests).is_deployed(workload.template_of)
             is_final = is_deployed and not PLACEHOLDER.search(container.image)
             yield ManifestFinding(
-                REFUSED,
+                CONTAINER_REFUSED,
                 (f"container {container.name} of {workload.title} never starts ({reason}): {why}",),
                 fix,
                 assumes=Assumption.FINAL.unless(field != "image" or is_final),
@@ -207,12 +209,17 @@ def check_refusals(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (workload.template_of,),
-                    says=Name(reason),
+                    says=ExpectedName(reason),
                 ),
             )
             break
 
 
-FINDING_TYPES = (NEVER_RESTARTED, KILLED, REFUSED, DEADLINE_EXCEEDED)
-STATIC_CHECKS = (check_refusals,)
-CONFIRMED_CHECKS = (suspect_containers,)
+FINDING_TYPES = (
+    LIVENESS_PROBE_MISSING,
+    CONTAINERS_KILLED,
+    CONTAINER_REFUSED,
+    ROLLOUT_DEADLINE_EXCEEDED,
+)
+STATIC_CHECKS = (check_kubelet_refusals,)
+CONFIRMED_CHECKS = (check_container_behaviour,)

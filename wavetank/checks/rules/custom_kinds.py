@@ -10,35 +10,41 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.checks.timeline import summarize_run
-from wavetank.core.extensions import invariant_named, loaded_extensions
-from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.extensions import loaded_extensions, lookup_invariant
+from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     reasons_in,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.adapters import SURGE_PODS
-from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads, workloads_of
+from wavetank.manifests.adapters import SURGE_PODS_ANNOTATION
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    selected_workloads,
+    top_level_workloads,
+)
 from wavetank.manifests.resource import Resource
 from wavetank.manifests.unmodelled_kinds import find_pod_field
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Scale
 
-UNKNOWN_PODS = FindingType("custom-kind-has-pods", "Pods of a custom resource are not simulated")
-NO_SURGE_ROOM = FindingType(
+CUSTOM_KIND_HAS_PODS = FindingType(
+    "custom-kind-has-pods", "Pods of a custom resource are not simulated"
+)
+SURGE_DOES_NOT_FIT = FindingType(
     "surge-does-not-fit", "Second set of pods does not fit", is_blocking=True
 )
 
 FINDING_TYPES = (
-    UNKNOWN_PODS,
-    NO_SURGE_ROOM,
+    CUSTOM_KIND_HAS_PODS,
+    SURGE_DOES_NOT_FIT,
     FindingType("argo-rollout-invalid", "Argo Rollout is invalid", is_blocking=True),
     FindingType(
         "argo-rollout-reference-missing",
@@ -58,9 +64,9 @@ FINDING_TYPES = (
 
 _SEVERITIES = {"error": Severity.WRONG, "warning": Severity.WARNING, "note": Severity.NOTE}
 
-_DEVICE_CLAIMS = ("ResourceClaim.resource.k8s.io", "ResourceClaimTemplate.resource.k8s.io")
+_DEVICE_CLAIM_KINDS = ("ResourceClaim.resource.k8s.io", "ResourceClaimTemplate.resource.k8s.io")
 
-_REMOVED_FIELDS = ("].metadata.type",)
+_REMOVED_FIELD_SUFFIXES = ("].metadata.type",)
 """The ends of the field paths that older versions of an operator accept: here, of KEDA."""
 
 WARM_UP_ROUNDS = 6
@@ -77,7 +83,7 @@ def report_adapter_problems(manifests: Manifests) -> Iterator[ManifestFinding]:
             about=resource.title,
             field_path=problem.path,
             missing=problem.missing,
-            assumes=Assumption.LATEST.unless(not problem.path.endswith(_REMOVED_FIELDS)),
+            assumes=Assumption.LATEST.unless(not problem.path.endswith(_REMOVED_FIELD_SUFFIXES)),
         )
 
 
@@ -93,14 +99,17 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
         may_be_run = kind not in manifests.skipped and loaded_extensions()  # by a user's controller
         if may_be_run or resource.title in owners:
             continue
-        if kind in _DEVICE_CLAIMS and kind in manifests.skipped:
+        if kind in _DEVICE_CLAIM_KINDS and kind in manifests.skipped:
             story, path, stake = "asks for devices, which are not simulated", "", "placement"
         elif path := find_pod_field(resource):
-            story, stake = f"has pods ({path}) that are not simulated", _stake(manifests, resource)
+            story, stake = (
+                f"has pods ({path}) that are not simulated",
+                _affected_verdict_part(manifests, resource),
+            )
         else:
             continue
         yield ManifestFinding(
-            UNKNOWN_PODS,
+            CUSTOM_KIND_HAS_PODS,
             (f"{resource.title} {story}" + (f", and {stake} depends on them" if stake else ""),),
             f"write an adapter for {kind}, and load it with --with",
             Severity.UNDECIDED if stake else Severity.NOTE,
@@ -109,7 +118,7 @@ def check_unknown_kinds(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-def _stake(manifests: Manifests, resource: Resource) -> str:
+def _affected_verdict_part(manifests: Manifests, resource: Resource) -> str:
     """Return the part of the verdict that the resource's pods can change, or ""."""
     if manifests.of_kind("Node"):
         return "the free capacity of the nodes"
@@ -130,29 +139,31 @@ def check_full_surge(manifests: Manifests, config: KubeConfig) -> Iterator[Manif
     has_nodes = bool(manifests.of_kind("Node"))
     if not (has_nodes or manifests.of_kind("ResourceQuota")):
         return
-    layer, config = (
-        layer_named(OPERATIONS_WORLD),
+    model, config = (
+        model_named(OPERATIONS_MODEL),
         evolve(config, warm_up=WARM_UP_ROUNDS, max_user_operations=1),
     )
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         owner = workload.template_of
-        surge = owner.metadata.annotations.get(SURGE_PODS, "")
+        surge = owner.metadata.annotations.get(SURGE_PODS_ANNOTATION, "")
         if workload.kind != "Deployment" or not surge.isdecimal():
             continue
         extra = max(int(surge), workload.replicas if workload.scaled_by else 0)
-        if extra < 2 or estimate_pods(config) + extra > MAX_EXPERIMENT_PODS:
+        if extra < 2 or estimate_pod_count(config) + extra > MAX_EXPERIMENT_PODS:
             continue  # the rollout of every Deployment is tried with one surge pod
         fixed = tuple(obj for obj in config.objects if obj.kind != "HorizontalPodAutoscaler")
-        checker = Checker.of(layer, [invariant_named(layer, "workload_reaches_desired_ready_pods")])
-        run = Run(layer, evolve(config, objects=fixed), checker)
+        checker = Checker.of(
+            model, [lookup_invariant(model, "workload_reaches_desired_ready_pods")]
+        )
+        run = Run(model, evolve(config, objects=fixed), checker)
         if Run.resume(run).settle():
             return
         run.follow([Scale(key_of(owner), workload.replicas + extra)])
         reasons = run.findings[0].evidence[2:] if run.settle() else ()
-        is_rejected = Reason.REJECTED in reasons_in(reasons[:1])
+        is_rejected = FailureReason.REJECTED in reasons_in(reasons[:1])
         if reasons and (has_nodes or is_rejected):
             yield ManifestFinding(
-                NO_SURGE_ROOM,
+                SURGE_DOES_NOT_FIT,
                 (
                     f"{workload.title} starts {format_count(extra, 'new pod')} before it stops an "
                     "old one. They do not all fit, so an update is never promoted",

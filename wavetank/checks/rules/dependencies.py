@@ -14,8 +14,8 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.call_graph import merge_alike
-from wavetank.checks.experiment import Experiment, Name, fair_rounds
+from wavetank.checks.call_graph import merge_similar_findings
+from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
@@ -25,7 +25,7 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_pass_admission,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
@@ -36,26 +36,26 @@ from wavetank.manifests.inventory.placeholders import (
     config_references,
 )
 from wavetank.manifests.inventory.runtime_objects import (
-    creating_jobs,
-    has_named_creator,
-    is_filled_later,
+    has_configured_creator,
+    is_filled_at_runtime,
+    jobs_that_may_create,
 )
-from wavetank.manifests.inventory.suppliers import declared_names, names_in_resources
+from wavetank.manifests.inventory.suppliers import declared_names, names_in_custom_resources
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
+    representative_pod,
 )
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
-from wavetank.model.kubelet.references import Reference, in_volumes
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.kubelet.references import ConfigReference, volume_references
 
 MISSING_DEPENDENCY = FindingType(
     "missing-dependency",
@@ -71,7 +71,7 @@ MISSING_KEY = FindingType(
 )
 
 
-def dependencies_of(workload: Workload) -> Iterator[Reference]:
+def dependencies_of(workload: Workload) -> Iterator[ConfigReference]:
     """Yield the objects without which the workload's pods do not start."""
     space = workload.namespace
     pod = Pod(ObjectMeta(workload.name, space), workload.spec)
@@ -79,25 +79,28 @@ def dependencies_of(workload: Workload) -> Iterator[Reference]:
     yield from class_references(pod)
     account = pod.spec.rest.get("serviceAccountName") or "default"
     if account != "default":
-        yield Reference(ServiceAccount.kind, f"{space}/{account}")
+        yield ConfigReference(ServiceAccount.kind, f"{space}/{account}")
     templates = getattr(workload.template_of.spec, "volume_claim_templates", ())
     its_own = {(each.get("metadata") or {}).get("name") for each in templates}
     for volume in pod.spec.rest.get("volumes") or ():
         claim = volume.get("persistentVolumeClaim")
         if claim and volume.get("name") not in its_own:
-            yield Reference(PersistentVolumeClaim.kind, f"{space}/{claim['claimName']}")
+            yield ConfigReference(PersistentVolumeClaim.kind, f"{space}/{claim['claimName']}")
 
 
 def check_dependencies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for pods that cannot start with these manifests alone."""
     # A missing claim also explains why each of its workloads is unschedulable.
-    return merge_alike(
-        (number if each.is_a(MISSING_KEY) or _lacks_claim(each) else each.missing, each)
+    return merge_similar_findings(
+        (
+            number if each.is_a(MISSING_KEY) or _is_missing_claim_finding(each) else each.missing,
+            each,
+        )
         for number, each in enumerate(_check_workloads(manifests))
     )
 
 
-def _lacks_claim(finding: ManifestFinding) -> bool:
+def _is_missing_claim_finding(finding: ManifestFinding) -> bool:
     return finding.blames == (PersistentVolumeClaim.kind,)
 
 
@@ -114,24 +117,24 @@ def _check_workloads(manifests: Manifests) -> Iterator[ManifestFinding]:
             if each.name in present or each.name in generated_secrets(manifests):
                 if each.entries:
                     yield from _check_keys(manifests, workload, each, present.get(each.name))
-            elif not has_named_creator(manifests, each.name):
+            elif not has_configured_creator(manifests, each.name):
                 reported.add(each.name)
-                missing = report_missing(workload, each)
+                missing = report_missing_dependency(workload, each)
                 yield (
-                    _as_other_target(manifests, each, missing)
-                    or _as_misplaced(manifests, workload, each, missing)
-                    or _with_near_name(manifests, each, missing)
+                    _report_wrong_secret_target(manifests, each, missing)
+                    or _report_wrong_namespace(manifests, workload, each, missing)
+                    or _with_similar_name_hint(manifests, each, missing)
                 )
 
 
 def workloads_without_claims(manifests: Manifests) -> set[str]:
     """Return the kind and key of each workload that is reported to lack a claim."""
-    return {each.about for each in _check_workloads(manifests) if _lacks_claim(each)}
+    return {each.about for each in _check_workloads(manifests) if _is_missing_claim_finding(each)}
 
 
-@once
-def _referenced(manifests: Manifests) -> set[str]:
-    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+@memoize_last_call
+def _referenced_objects(manifests: Manifests) -> set[str]:
+    pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
     optional = {each.name for pod in pods for each in config_references(pod)}
     for each in manifests.of_kind("Ingress"):
         names = (tls.get("secretName") for tls in each.spec.rest.get("tls") or ())
@@ -139,12 +142,12 @@ def _referenced(manifests: Manifests) -> set[str]:
     return optional | {each.name for w in all_pod_sources(manifests) for each in dependencies_of(w)}
 
 
-def _as_other_target(
-    manifests: Manifests, needed: Reference, finding: ManifestFinding
+def _report_wrong_secret_target(
+    manifests: Manifests, needed: ConfigReference, finding: ManifestFinding
 ) -> ManifestFinding | None:
     """Return an error if the resource with the Secret's name writes another, which no pod uses."""
     for title, declarations in generated_secrets(manifests).items():
-        for source, name, _ in declarations if title not in _referenced(manifests) else ():
+        for source, name, _ in declarations if title not in _referenced_objects(manifests) else ():
             if needed.name == f"Secret {source.namespace}/{source.name}":
                 return evolve(
                     finding,
@@ -156,8 +159,8 @@ def _as_other_target(
     return None
 
 
-def _as_misplaced(
-    manifests: Manifests, workload: Workload, needed: Reference, finding: ManifestFinding
+def _report_wrong_namespace(
+    manifests: Manifests, workload: Workload, needed: ConfigReference, finding: ManifestFinding
 ) -> ManifestFinding | None:
     """Name the object if the manifests have it, unused, in another namespace. Else return None.
 
@@ -165,7 +168,7 @@ def _as_misplaced(
     """
     name, index = needed.key.rpartition("/")[2], object_index(manifests)
     for obj in manifests.of_kind(needed.kind):
-        if obj.metadata.name != name or kind_and_key_of(obj) in _referenced(manifests):
+        if obj.metadata.name != name or kind_and_key_of(obj) in _referenced_objects(manifests):
             continue
         is_certain = all(map(index.has_known_namespace, (obj, workload.template_of)))
         is_copied = needed.kind in ("ConfigMap", "Secret") or obj.metadata.uid
@@ -182,14 +185,14 @@ def _as_misplaced(
     return None
 
 
-def _with_near_name(
-    manifests: Manifests, needed: Reference, finding: ManifestFinding
+def _with_similar_name_hint(
+    manifests: Manifests, needed: ConfigReference, finding: ManifestFinding
 ) -> ManifestFinding:
     """Name an object with a similar name that no pod uses. For a claim, that is an error."""
     name = needed.key.rpartition("/")[2]
     prefix, spare = (
         needed.name.removesuffix(name),
-        declared_names(manifests) - _referenced(manifests),
+        declared_names(manifests) - _referenced_objects(manifests),
     )
     unused = sorted(each.removeprefix(prefix) for each in spare if each.startswith(prefix))
     is_claim = needed.kind == PersistentVolumeClaim.kind
@@ -205,8 +208,8 @@ def _with_near_name(
     source = next((each.source for each in generated_secrets(manifests).get(other, ())), other)
     is_meant = (
         get_close_matches(name, near[:1], 1, 0.75)
-        and near[0] not in names_in_resources(manifests)
-        and not releases_of(manifests).are_separate(finding.about, source)
+        and near[0] not in names_in_custom_resources(manifests)
+        and not release_index_of(manifests).are_separate(finding.about, source)
     )
     return evolve(
         finding,
@@ -217,20 +220,23 @@ def _with_near_name(
     )
 
 
-def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
+def report_missing_dependency(workload: Workload, needed: ConfigReference) -> ManifestFinding:
     """Return the warning for an absent dependency, with an experiment that denies it."""
     kind, name, owner = needed.kind, needed.key.rpartition("/")[2], workload.template_of
     pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
     is_data = kind in ("ConfigMap", "Secret")
     if is_data:
         experiment = Experiment(
-            workload_pods_are_created_and_scheduled, (owner,), says=Name(name), without=needed.name
+            workload_pods_are_created_and_scheduled,
+            (owner,),
+            says=ExpectedName(name),
+            without=needed.name,
         )
     elif kind == PersistentVolumeClaim.kind:
         experiment = Experiment(
             workload_pods_are_created_and_scheduled,
             (DEFAULT_STORAGE_CLASS, owner),
-            says=Name(needed.name),
+            says=ExpectedName(needed.name),
         )
     else:
         usual = ServiceAccount(ObjectMeta("default", workload.namespace))
@@ -240,7 +246,7 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
             workload_pods_pass_admission,
             (*accounts, owner),
             fair_rounds(2),
-            Name(name),
+            ExpectedName(name),
             {"warm_up": 0},
             needed.name,
         )
@@ -254,13 +260,13 @@ def report_missing(workload: Workload, needed: Reference) -> ManifestFinding:
         Severity.WARNING,
         about=kind_and_key_of(owner),
         missing=needed.name,
-        blames=("env",) if is_data and needed not in in_volumes(pod) else (kind,),
+        blames=("env",) if is_data and needed not in volume_references(pod) else (kind,),
         experiment=experiment,
     )
 
 
 def _check_keys(
-    manifests: Manifests, workload: Workload, needed: Reference, obj: Any
+    manifests: Manifests, workload: Workload, needed: ConfigReference, obj: Any
 ) -> Iterator[ManifestFinding]:
     """Report missing keys. An object with no keys is only a warning: it may be filled in later."""
     keys: list[str] = []
@@ -270,7 +276,7 @@ def _check_keys(
             *(obj.rest.get("binaryData") or ()),
             *(obj.rest.get("stringData") or ()),
         )
-        if is_filled_later(manifests, obj):
+        if is_filled_at_runtime(manifests, obj):
             return
     declarations, origin = generated_secrets(manifests).get(needed.name, ()), ""
     for source, name, written in declarations:
@@ -279,8 +285,8 @@ def _check_keys(
         keys, origin = [*keys, *sorted(written)], f", as {source.kind} {source.name} writes it,"
         data = FrozenMap(dict.fromkeys(keys, BLANK_SECRET_VALUE))
         obj = Secret(ObjectMeta(name, workload.namespace), data=data)
-    if creating_jobs(manifests, needed.name) or (
-        not obj.data and has_named_creator(manifests, needed.name)
+    if jobs_that_may_create(manifests, needed.name) or (
+        not obj.data and has_configured_creator(manifests, needed.name)
     ):
         return
     for key in needed.entries:
@@ -299,7 +305,7 @@ def _check_keys(
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (obj, workload.template_of),
-                    says=Reason.CONFIG_MISSING,
+                    says=FailureReason.CONFIG_MISSING,
                 ),
             )
 

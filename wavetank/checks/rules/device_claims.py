@@ -13,26 +13,26 @@ from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import pod_spec_path
 from wavetank.manifests.inventory.devices import (
-    claimed,
-    classes_of,
-    given_devices,
+    device_claim_references,
     has_known_devices,
+    input_dra_objects,
     list_device_assumptions,
+    requested_device_classes,
 )
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
 from wavetank.model.api.devices import claim_references
 
-MISSING = FindingType(
+DEVICE_CLAIM_MISSING = FindingType(
     "device-claim-missing", "Pod claims devices through a missing object", is_blocking=True
 )
-ASSUMED = FindingType("devices-assumed", "Devices are not fully evaluated")
+DEVICES_ASSUMED = FindingType("devices-assumed", "Devices are not fully evaluated")
 
 
 def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for missing claims, templates and classes, and notes for assumptions."""
-    if not claimed(manifests):
+    if not device_claim_references(manifests):
         return
-    devices = given_devices(manifests)
+    devices = input_dra_objects(manifests)
     for workload in all_pod_sources(manifests):
         for kind, key in claim_references(workload.namespace, workload.spec):
             if (kind, key) not in devices.claims:
@@ -46,27 +46,33 @@ def check_device_claims(manifests: Manifests) -> Iterator[ManifestFinding]:
                 ]
                 about = kind_and_key_of(workload.template_of)
                 path = f"{pod_spec_path(workload)}.resourceClaims"
-                yield _report(workload.title, f"{kind} {key}", near, about, path)
-    for reference in claimed(manifests) if devices.classes else ():
-        for name in sorted({*classes_of(devices, reference)} - devices.classes.keys()):
+                yield _report_missing_reference(workload.title, f"{kind} {key}", near, about, path)
+    for reference in device_claim_references(manifests) if devices.classes else ():
+        for name in sorted(
+            {*requested_device_classes(devices, reference)} - devices.classes.keys()
+        ):
             near = [f"DeviceClass {e}" for e in get_close_matches(name, sorted(devices.classes), 1)]
             about = " ".join(reference)
-            yield _report(about, f"DeviceClass {name}", near, about, "spec")
+            yield _report_missing_reference(about, f"DeviceClass {name}", near, about, "spec")
     assumed = [*list_device_assumptions(manifests)] if manifests.of_kind("Node") else []
     if manifests.of_kind("Node") and not has_known_devices(manifests):
-        assumed = [("every node has the claimed devices", " ".join(claimed(manifests)[0]))]
+        assumed = [
+            ("every node has the claimed devices", " ".join(device_claim_references(manifests)[0]))
+        ]
     for what, about in assumed:
         fix = "include the cluster's DeviceClasses and ResourceSlices, or check these by hand"
         story = (f"{about}: it is assumed that {what}",)
-        yield ManifestFinding(ASSUMED, story, fix, Severity.NOTE, about=about)
+        yield ManifestFinding(DEVICES_ASSUMED, story, fix, Severity.NOTE, about=about)
 
 
-def _report(user: str, missing: str, near: list[str], about: str, path: str) -> ManifestFinding:
+def _report_missing_reference(
+    user: str, missing: str, near: list[str], about: str, path: str
+) -> ManifestFinding:
     story = (
         f"{user} refers to {missing}, which is not in the manifests; without it pods stay Pending"
     )
     return ManifestFinding(
-        MISSING,
+        DEVICE_CLAIM_MISSING,
         (story,),
         f"did you mean {near[0]}?" if near else f"add {missing}, or create it first",
         Severity.WRONG if near else Severity.WARNING,
@@ -76,5 +82,5 @@ def _report(user: str, missing: str, near: list[str], about: str, path: str) -> 
     )
 
 
-FINDING_TYPES = (MISSING, ASSUMED)
+FINDING_TYPES = (DEVICE_CLAIM_MISSING, DEVICES_ASSUMED)
 STATIC_CHECKS = (check_device_claims,)

@@ -13,7 +13,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.container_settings import (
     command_line_of,
     concurrent_containers_of,
@@ -24,17 +24,21 @@ from wavetank.manifests.inventory.container_settings import (
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.api.quantity import format_amount, parse_quantity
-from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.quantity import format_resource_quantity, parse_quantity
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 
-DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
-HEAP = FindingType("heap-exceeds-memory-limit", "Heap may outgrow the memory limit")
-SCRATCH = FindingType("emptydir-exceeds-storage-limit", "emptyDir may outgrow the storage limit")
+ENV_DUPLICATE = FindingType("env-duplicate", "Environment variable is set twice")
+HEAP_EXCEEDS_MEMORY_LIMIT = FindingType(
+    "heap-exceeds-memory-limit", "Heap may outgrow the memory limit"
+)
+EMPTYDIR_EXCEEDS_STORAGE_LIMIT = FindingType(
+    "emptydir-exceeds-storage-limit", "emptyDir may outgrow the storage limit"
+)
 
-NOT_SIMULATED = "(read from the manifest, not simulated)"
+NOT_SIMULATED_REMARK = "(read from the manifest, not simulated)"
 
 
-def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_duplicate_env_vars(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of variables whose first value is never used. ``$(NAME)`` may build on it."""
     for workload in all_pod_sources(manifests):
         for path, container in containers_of(workload):
@@ -47,10 +51,10 @@ def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]
                     is_same = unused[name] == variable
                     effect = "with the same value" if is_same else "and the later entry wins"
                     yield ManifestFinding(
-                        DUPLICATE,
+                        ENV_DUPLICATE,
                         (
                             f"container {container.name} of {workload.title} sets {name} twice, "
-                            f"{effect} {NOT_SIMULATED}",
+                            f"{effect} {NOT_SIMULATED_REMARK}",
                         ),
                         "remove one of the two entries",
                         Severity.NOTE if is_same else Severity.WARNING,
@@ -61,7 +65,7 @@ def check_duplicate_variables(manifests: Manifests) -> Iterator[ManifestFinding]
                 unused[name] = variable
 
 
-class Heap(NamedTuple):
+class HeapLimit(NamedTuple):
     """A heap limit: the ``setting`` that states it, its ``size`` in bytes, and its ``source``."""
 
     setting: str
@@ -69,57 +73,64 @@ class Heap(NamedTuple):
     source: str
 
 
-_JVM = re.compile(r"(?:-Xm([xs])|-XX:(Max|Initial)HeapSize=)(\d{1,15})([kmgt]?)\b", re.IGNORECASE)
-_JVM_SHARE = re.compile(r"-XX:MaxRAMPercentage=(\d{1,3})(?:\.\d+)?")
-_NODE = re.compile(r"--max[-_]old[-_]space[-_]size[= ](\d{1,9})\b")
-_GO = re.compile(r"(\d{1,15})(?:([KMGT])iB|B)?")
-_HEAP_VARIABLE = re.compile(r"(\w+_)?(MAX_HEAP(_?SIZE)?|HEAP_?SIZE|HEAP_MAX|XMX)")
-_PRECEDENCE = {"JAVA_TOOL_OPTIONS": 0, "NODE_OPTIONS": 0, "its command": 2, "_JAVA_OPTIONS": 3}
+_JVM_HEAP_FLAG_PATTERN = re.compile(
+    r"(?:-Xm([xs])|-XX:(Max|Initial)HeapSize=)(\d{1,15})([kmgt]?)\b", re.IGNORECASE
+)
+_JVM_RAM_PERCENTAGE_PATTERN = re.compile(r"-XX:MaxRAMPercentage=(\d{1,3})(?:\.\d+)?")
+_NODEJS_HEAP_FLAG_PATTERN = re.compile(r"--max[-_]old[-_]space[-_]size[= ](\d{1,9})\b")
+_GOMEMLIMIT_PATTERN = re.compile(r"(\d{1,15})(?:([KMGT])iB|B)?")
+_HEAP_ENV_VAR_PATTERN = re.compile(r"(\w+_)?(MAX_HEAP(_?SIZE)?|HEAP_?SIZE|HEAP_MAX|XMX)")
+_HEAP_SOURCE_PRECEDENCE = {
+    "JAVA_TOOL_OPTIONS": 0,
+    "NODE_OPTIONS": 0,
+    "its command": 2,
+    "_JAVA_OPTIONS": 3,
+}
 """Of several sources, the runtime obeys the highest. Variables for start scripts have 1."""
 
 
-def _bytes(number: str, unit: str) -> int:
+def _size_in_bytes(number: str, unit: str) -> int:
     return int(number) << 10 * " kmgt".index(unit.lower() or " ")
 
 
-def _heaps(sources: Mapping[str, str], limit: int) -> Iterator[Heap]:
+def _effective_heap_limits(sources: Mapping[str, str], limit: int) -> Iterator[HeapLimit]:
     """Yield the heap limit that is in effect for each runtime."""
     largest = initial = share = node = None
-    for source in sorted(sources, key=lambda name: _PRECEDENCE.get(name, 1)):
+    for source in sorted(sources, key=lambda name: _HEAP_SOURCE_PRECEDENCE.get(name, 1)):
         text = sources[source]
-        for found in _JVM.finditer(text):
-            heap = Heap(found[0], _bytes(found[3], found[4]), source)
+        for found in _JVM_HEAP_FLAG_PATTERN.finditer(text):
+            heap = HeapLimit(found[0], _size_in_bytes(found[3], found[4]), source)
             if (found[1] or found[2]).lower() in ("x", "max"):
                 largest = heap
             else:
                 initial = heap
-        for found in _JVM_SHARE.finditer(text):
-            share = Heap(found[0], limit * int(found[1]) // 100, source)
-        for found in _NODE.finditer(text):
-            node = Heap(found[0], _bytes(found[1], "m"), source)
+        for found in _JVM_RAM_PERCENTAGE_PATTERN.finditer(text):
+            share = HeapLimit(found[0], limit * int(found[1]) // 100, source)
+        for found in _NODEJS_HEAP_FLAG_PATTERN.finditer(text):
+            node = HeapLimit(found[0], _size_in_bytes(found[1], "m"), source)
         sized = re.fullmatch(r"(\d{1,9})([mg])b?", text, re.IGNORECASE)
-        if sized and _HEAP_VARIABLE.fullmatch(source):
-            largest = Heap(text, _bytes(sized[1], sized[2]), source)
+        if sized and _HEAP_ENV_VAR_PATTERN.fullmatch(source):
+            largest = HeapLimit(text, _size_in_bytes(sized[1], sized[2]), source)
     yield from filter(None, (largest or share or initial, node))
-    go = _GO.fullmatch(sources.get("GOMEMLIMIT", ""))
-    if go and (size := _bytes(go[1], go[2] or "")) > limit:  # it covers more than the heap
-        yield Heap(go[0], size, "GOMEMLIMIT")
+    go = _GOMEMLIMIT_PATTERN.fullmatch(sources.get("GOMEMLIMIT", ""))
+    if go and (size := _size_in_bytes(go[1], go[2] or "")) > limit:  # it covers more than the heap
+        yield HeapLimit(go[0], size, "GOMEMLIMIT")
 
 
-def _smaller_setting(heap: Heap, limit: int) -> str:
+def _suggest_heap_setting(heap: HeapLimit, limit: int) -> str:
     """Return the setting, in its own syntax, for a heap of three quarters of the limit."""
     megabytes = max(limit * 3 // 4 >> 20, 1)
     name = re.split(r"\d", heap.setting, maxsplit=1)[0]
     if not name:
         return f"{heap.source}={megabytes}{'MiB' if heap.source == 'GOMEMLIMIT' else 'm'}"
-    if _JVM_SHARE.match(heap.setting):
+    if _JVM_RAM_PERCENTAGE_PATTERN.match(heap.setting):
         return f"{name}75.0"
-    return f"{name}{megabytes}{'' if _NODE.match(heap.setting) else 'm'}"
+    return f"{name}{megabytes}{'' if _NODEJS_HEAP_FLAG_PATTERN.match(heap.setting) else 'm'}"
 
 
-def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_heap_limits(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of a JVM, Node.js or Go heap that leaves no memory for the rest of the process."""
-    admission = Admission(manifests)
+    admission = AdmissionPolicy(manifests)
     for workload in all_pod_sources(manifests):
         pod = Pod(ObjectMeta(workload.name, workload.namespace), workload.spec)
         spec = admission.review(pod).spec if admission.has_policy else pod.spec
@@ -131,19 +142,24 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
             if not limit:
                 continue
             sources = environment_of(manifests, workload.namespace, container)
-            for heap in _heaps(sources | {"its command": command_line_of(container)}, limit):
+            for heap in _effective_heap_limits(
+                sources | {"its command": command_line_of(container)}, limit
+            ):
                 if heap.size >= limit:
-                    is_shared = _is_for_other_program(manifests, workload, container, heap, limit)
+                    is_shared = _is_heap_for_other_image(
+                        manifests, workload, container, heap, limit
+                    )
                     yield ManifestFinding(
-                        HEAP,
+                        HEAP_EXCEEDS_MEMORY_LIMIT,
                         (
                             f"container {container.name} of {workload.title} allows a heap of "
-                            f"{format_amount('memory', heap.size)} ({heap.setting} in "
+                            f"{format_resource_quantity('memory', heap.size)} ({heap.setting} in "
                             f"{heap.source}) under a memory limit of "
-                            f"{format_amount('memory', limit)}: it is OOMKilled before the heap "
-                            f"is full {NOT_SIMULATED}",
+                            f"{format_resource_quantity('memory', limit)}: "
+                            f"it is OOMKilled before the heap "
+                            f"is full {NOT_SIMULATED_REMARK}",
                         ),
-                        f"set {_smaller_setting(heap, limit)}, or raise the limit",
+                        f"set {_suggest_heap_setting(heap, limit)}, or raise the limit",
                         Severity.WARNING,
                         about=kind_and_key_of(workload.template_of),
                         subject=f"container {container.name}",
@@ -152,8 +168,8 @@ def check_heaps(manifests: Manifests) -> Iterator[ManifestFinding]:
                     )
 
 
-def _is_for_other_program(
-    manifests: Manifests, workload: Workload, container: Container, heap: Heap, limit: int
+def _is_heap_for_other_image(
+    manifests: Manifests, workload: Workload, container: Container, heap: HeapLimit, limit: int
 ) -> bool:
     """Return whether the container shares the variable with another image that has more memory."""
     is_stated = any(each["name"] == heap.source for each in container.rest.get("env") or ())
@@ -166,7 +182,7 @@ def _is_for_other_program(
     )
 
 
-def check_scratch_volumes(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_emptydir_size_limits(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn of an emptyDir on disk that is larger than the limit of its pod, which includes it."""
     name = "ephemeral-storage"
     for workload in all_pod_sources(manifests):
@@ -174,16 +190,17 @@ def check_scratch_volumes(manifests: Manifests) -> Iterator[ManifestFinding]:
         limit = max(
             (together, *(each.limits.get(name, 0) for each in workload.spec.init_containers))
         )
-        for number, volume in items_of(workload.spec.rest, "volumes") if limit else ():
-            source = within(volume, "emptyDir")
+        for number, volume in enumerate_list_field(workload.spec.rest, "volumes") if limit else ():
+            source = nested_object(volume, "emptyDir")
             size = str(source.get("sizeLimit") or 0)
             if not source.get("medium") and parse_quantity(size, 1) > limit:
                 yield ManifestFinding(
-                    SCRATCH,
+                    EMPTYDIR_EXCEEDS_STORAGE_LIMIT,
                     (
                         f"emptyDir {volume['name']} of {workload.title} may grow to {size}, but "
-                        f"the pod is evicted at its {name} limit of {format_amount(name, limit)} "
-                        f"{NOT_SIMULATED}",
+                        f"the pod is evicted at its {name} limit "
+                        f"of {format_resource_quantity(name, limit)} "
+                        f"{NOT_SIMULATED_REMARK}",
                     ),
                     f"raise the {name} limit above {size}, or lower sizeLimit",
                     Severity.WARNING,
@@ -193,5 +210,5 @@ def check_scratch_volumes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 )
 
 
-FINDING_TYPES = (DUPLICATE, HEAP, SCRATCH)
-STATIC_CHECKS = (check_duplicate_variables, check_heaps, check_scratch_volumes)
+FINDING_TYPES = (ENV_DUPLICATE, HEAP_EXCEEDS_MEMORY_LIMIT, EMPTYDIR_EXCEEDS_STORAGE_LIMIT)
+STATIC_CHECKS = (check_duplicate_env_vars, check_heap_limits, check_emptydir_size_limits)

@@ -7,10 +7,14 @@ from string import Template
 
 from attrs import evolve
 
-from wavetank.checks.experiment import Experiment, Name, wait_seconds
+from wavetank.checks.experiment import ExpectedName, Experiment, wait_seconds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import catch_up, declared_behaviours, with_scripts
+from wavetank.checks.scripted_pods import (
+    declared_behaviours,
+    with_scripted_containers,
+    zero_time_fair_round,
+)
 from wavetank.invariants.operations.pod_intent import containers_stop_gracefully
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.container_settings import (
@@ -25,15 +29,15 @@ from wavetank.model.cluster.users import DeletePod
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import PRE_STOP, hook_seconds, sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container_timeline import LEFT_AFTER_HOOK
+from wavetank.model.machines.container_timeline import MIN_GRACE_PERIOD_SECONDS
 
-GRACE_TOO_SHORT = FindingType("grace-period-too-short", "Shutdown outlasts the grace period")
+GRACE_PERIOD_TOO_SHORT = FindingType("grace-period-too-short", "Shutdown outlasts the grace period")
 
-SHUTDOWN_MARGIN = 10
+SHUTDOWN_MARGIN_SECONDS = 10
 """The seconds for the shutdown that the suggested grace period allows, if none are declared."""
 
 
-def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Find containers whose hook, plus any declared shutdown, may fill the grace period."""
     for workload in all_pod_sources(manifests):
         if workload.spec.restart_policy != "Always":
@@ -42,28 +46,30 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
         declared = declared_behaviours(workload)
         for _, container in concurrent_containers_of(workload):
             behaviour = declared.get(container.name, Behaviour())
-            if seconds := _sleep_from_environment(manifests, workload, container):
+            if seconds := _prestop_sleep_from_env(manifests, workload, container):
                 behaviour = evolve(behaviour, hook_takes=seconds)
             hook, stops_in = hook_seconds(container, PRE_STOP, behaviour), behaviour.stops_in or 0
             if hook and hook >= grace:
-                behaviour = evolve(behaviour, stops_in=stops_in or LEFT_AFTER_HOOK + 1)
+                behaviour = evolve(behaviour, stops_in=stops_in or MIN_GRACE_PERIOD_SECONDS + 1)
                 takes = f"has a preStop hook of {hook:,} seconds"
-                effect = f"it gets {LEFT_AFTER_HOOK} seconds between SIGTERM and SIGKILL"
+                effect = f"it gets {MIN_GRACE_PERIOD_SECONDS} seconds between SIGTERM and SIGKILL"
             elif hook + stops_in > grace:
                 takes = f"needs {stops_in:,} seconds to stop"
                 takes += f" after a preStop hook of {hook:,}" if hook else ""
                 effect = "it is killed before it has stopped"
             else:
                 continue
-            owner, settings = with_scripts(workload, {container.name: behaviour})
+            owner, settings = with_scripted_containers(workload, {container.name: behaviour})
             yield ManifestFinding(
-                GRACE_TOO_SHORT,
+                GRACE_PERIOD_TOO_SHORT,
                 (
                     f"container {container.name} of {workload.title} {takes}, but "
                     f"terminationGracePeriodSeconds is {grace:,}: {effect}",
                 ),
                 "raise terminationGracePeriodSeconds to at least "
-                f"{hook + (stops_in or SHUTDOWN_MARGIN):,}" + ", or shorten the hook" * bool(hook),
+                f"{hook + (stops_in or SHUTDOWN_MARGIN_SECONDS):,}"
+                + ", or shorten the hook"
+                * bool(hook),
                 Severity.WARNING,
                 about=kind_and_key_of(workload.template_of),
                 subject=f"container {container.name}",
@@ -71,14 +77,18 @@ def suspect_grace_periods(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     containers_stop_gracefully,
                     (owner,),
-                    (_delete_first_pod, catch_up, *wait_seconds(grace + LEFT_AFTER_HOOK)),
-                    Name(container.name),
+                    (
+                        _delete_first_pod,
+                        zero_time_fair_round,
+                        *wait_seconds(grace + MIN_GRACE_PERIOD_SECONDS),
+                    ),
+                    ExpectedName(container.name),
                     settings,
                 ),
             )
 
 
-def _sleep_from_environment(manifests: Manifests, workload: Workload, container: Container) -> int:
+def _prestop_sleep_from_env(manifests: Manifests, workload: Workload, container: Container) -> int:
     """Return how long a preStop hook such as ``sleep $DELAY`` takes, or 0."""
     handler = (container.rest.get("lifecycle") or {}).get(PRE_STOP) or {}
     command = " ".join((handler.get("exec") or {}).get("command") or ())
@@ -92,5 +102,5 @@ def _delete_first_pod(plane: ControlPlane) -> list[Action]:
     return [DeletePod(key) for key in plane.pods[:1]]
 
 
-FINDING_TYPES = (GRACE_TOO_SHORT,)
-CONFIRMED_CHECKS = (suspect_grace_periods,)
+FINDING_TYPES = (GRACE_PERIOD_TOO_SHORT,)
+CONFIRMED_CHECKS = (check_grace_periods,)

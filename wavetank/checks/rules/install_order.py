@@ -18,41 +18,47 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import called_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.dependencies import dependencies_of, report_missing
+from wavetank.checks.rules.dependencies import dependencies_of, report_missing_dependency
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.addresses import split_commands
-from wavetank.manifests.inventory.calls import Call, all_calls, pod_spec_path, script_of, waits
+from wavetank.manifests.inventory.calls import (
+    NetworkCall,
+    all_calls,
+    expanded_command_line,
+    is_blocking_wait_script,
+    pod_spec_path,
+)
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
 from wavetank.manifests.inventory.initial_objects import HELM_HOOK
-from wavetank.manifests.inventory.runtime_objects import creating_jobs
+from wavetank.manifests.inventory.runtime_objects import jobs_that_may_create
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests.releases import annotations_of, releases_of
+from wavetank.manifests.releases import annotations_of, release_index_of
 from wavetank.manifests.resource import Resource
-from wavetank.model.kubelet.references import Reference
+from wavetank.model.kubelet.references import ConfigReference
 
-LATER_PHASE = FindingType(
+INSTALL_WAITS_FOR_HOOK = FindingType(
     "install-waits-for-hook", "Installation waits for a later phase", is_blocking=True
 )
-HOOK_DEADLOCK = FindingType(
+HELM_HOOK_DEADLOCK = FindingType(
     "helm-hook-deadlock",
     "Helm hook needs an object that is installed later",
     "an installation waits for its own hook",
     is_blocking=True,
 )
-CYCLE = FindingType(
+INIT_CONTAINERS_DEADLOCK = FindingType(
     "init-containers-deadlock", "Init containers wait for each other", is_blocking=True
 )
-MISSING = FindingType(
+AWAITED_OBJECT_MISSING = FindingType(
     "awaited-object-missing", "Init container waits for a missing object", is_blocking=True
 )
 
 ARGO_HOOK, ARGO_WAVE = "argocd.argoproj.io/hook", "argocd.argoproj.io/sync-wave"
-HELM_WEIGHT = "helm.sh/hook-weight"
+HELM_HOOK_WEIGHT_ANNOTATION = "helm.sh/hook-weight"
 BEFORE, MAIN, AFTER = range(3)
 
 AWAITED_KINDS = {
@@ -72,7 +78,7 @@ AWAITED_KINDS = {
 """The kinds that kubectl or k8s-wait-for can wait for, by their names on the command line."""
 
 
-class Need(NamedTuple):
+class InstallDependency(NamedTuple):
     """An object that a workload needs, by kind and key, with a description and a field path.
 
     ``is_certain``: the pod cannot start without it. Otherwise the pod only has its address.
@@ -84,7 +90,7 @@ class Need(NamedTuple):
     how: str
     field_path: str
     is_certain: bool = True
-    reference: Reference | None = None
+    reference: ConfigReference | None = None
 
 
 def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
@@ -92,10 +98,18 @@ def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
     objects = {kind_and_key_of(each): each for each in manifests.objects}
     awaited = list(_awaited_objects(manifests))
     late: dict[str, list[ManifestFinding]] = {}
-    for need in (*_references(manifests), *awaited, *_called_objects(manifests)):
-        sources = [objects[need.name]] if need.name in objects else _sources(manifests, need.name)
-        if sources and all(_is_later(manifests, each, need.workload) for each in sources):
-            late.setdefault(need.workload.title, []).append(_report_late(need, sources[0]))
+    for need in (*_referenced_objects(manifests), *awaited, *_called_objects(manifests)):
+        sources = (
+            [objects[need.name]]
+            if need.name in objects
+            else _creators_of_missing_object(manifests, need.name)
+        )
+        if sources and all(
+            _is_applied_after_workload(manifests, each, need.workload) for each in sources
+        ):
+            late.setdefault(need.workload.title, []).append(
+                _report_late_dependency(need, sources[0])
+            )
     for findings in late.values():
         first = min(findings, key=lambda each: each.weight.rank)
         more = sorted({each.subject for each in findings} - {first.subject})
@@ -104,15 +118,19 @@ def check_install_order(manifests: Manifests) -> Iterator[ManifestFinding]:
     for need in awaited:
         prefix, _, name = need.name.partition("/")
         names = [each.partition("/")[2] for each in objects if each.startswith(f"{prefix}/")]
-        is_absent = need.name not in objects and not _sources(manifests, need.name)
+        is_absent = need.name not in objects and not _creators_of_missing_object(
+            manifests, need.name
+        )
         if is_absent and (near := get_close_matches(name, names, 1, 0.75)):
             story = f"{need.how} {need.name}, which is not in the manifests"
-            yield _report(MISSING, need, story, f"did you mean {near[0]}?", Severity.WARNING)
-    yield from _check_cycles(manifests, awaited)
+            yield _report_dependency(
+                AWAITED_OBJECT_MISSING, need, story, f"did you mean {near[0]}?", Severity.WARNING
+            )
+    yield from _check_init_container_cycles(manifests, awaited)
 
 
-def _report(
-    kind: FindingType, need: Need, story: str, fix: str, weight: Severity
+def _report_dependency(
+    kind: FindingType, need: InstallDependency, story: str, fix: str, weight: Severity
 ) -> ManifestFinding:
     about, path = need.workload.kind_and_key, need.field_path
     return ManifestFinding(
@@ -124,16 +142,18 @@ def _report(
         field_path=path,
         subject=need.name,
         assumes=Assumption.CALLS.unless(need.is_certain),
-        missing=need.name if kind is MISSING else "",
+        missing=need.name if kind is AWAITED_OBJECT_MISSING else "",
     )
 
 
-def _awaited_objects(manifests: Manifests) -> Iterator[Need]:
+def _awaited_objects(manifests: Manifests) -> Iterator[InstallDependency]:
     """Yield the objects that init containers wait for through the API."""
     for workload in all_pod_sources(manifests):
         for number, container in enumerate(workload.spec.init_containers):
-            script = script_of(manifests, workload, container)
-            if container.restart_policy == "Always" or not waits(container, script):
+            script = expanded_command_line(manifests, workload, container)
+            if container.restart_policy == "Always" or not is_blocking_wait_script(
+                container, script
+            ):
                 continue
             how = f"init container {container.name} of {workload.title} waits for"
             path = f"{pod_spec_path(workload)}.initContainers[{number}]"
@@ -144,35 +164,39 @@ def _awaited_objects(manifests: Manifests) -> Iterator[Need]:
                     continue
                 given = re.search(r" (?:-n|--namespace)[= ](\S+)", text)
                 space = given[1] if given else workload.namespace
-                for kind, name in re.findall(_KIND_AND_NAME, text):
+                for kind, name in re.findall(_KIND_AND_NAME_PATTERN, text):
                     if "for=delete" not in text:
-                        yield Need(workload, f"{AWAITED_KINDS[kind]} {space}/{name}", how, path)
+                        yield InstallDependency(
+                            workload, f"{AWAITED_KINDS[kind]} {space}/{name}", how, path
+                        )
 
 
-_KIND_AND_NAME = (
+_KIND_AND_NAME_PATTERN = (
     rf"(?:^| )({'|'.join(AWAITED_KINDS)})s?(?:\.batch|\.apps)?[/ ]([a-z0-9][a-z0-9.-]*)(?= |$)"
 )
 
 
-def _called_objects(manifests: Manifests) -> Iterator[Need]:
+def _called_objects(manifests: Manifests) -> Iterator[InstallDependency]:
     """Yield the Services that pods call, and their workloads."""
     for call in all_calls(manifests):
         service = called_service(manifests, call)
         is_made = call.blocks or (call.caller.kind == "Job" and call.address.port)
-        if service is None or call.in_file or not is_made or _is_inherited(manifests, call):
+        if service is None or call.in_file or not is_made or _is_address_inherited(manifests, call):
             continue
         how = f"{call.caller.title} ({call.where}) {'waits for' if call.blocks else 'calls'}"
         serving = () if call.address.is_lookup else selected_workloads(manifests, service)
         for each in (service, *(w.template_of for w in serving if len(serving) == 1)):
-            yield Need(call.caller, kind_and_key_of(each), how, call.field_path, call.blocks)
+            yield InstallDependency(
+                call.caller, kind_and_key_of(each), how, call.field_path, call.blocks
+            )
 
 
-def _is_inherited(manifests: Manifests, call: Call) -> bool:
+def _is_address_inherited(manifests: Manifests, call: NetworkCall) -> bool:
     """Return whether a Job has the address only because it shares its application's variables.
 
     Such a Job is usually a migration, which does call the database.
     """
-    if call.blocks or any(map(_DATABASE.search, (*call.names, call.address.host))):
+    if call.blocks or any(map(_DATABASE_NAME_PATTERN.search, (*call.names, call.address.host))):
         return False
     return any(
         (each.where, each.address) == (call.where, call.address) and "Job" not in each.caller.kind
@@ -180,29 +204,31 @@ def _is_inherited(manifests: Manifests, call: Call) -> bool:
     )
 
 
-_DATABASE = re.compile(r"(?i)sql|postgres|mongo|cassandra|clickhouse|database|db(?![a-z])|\bpg")
+_DATABASE_NAME_PATTERN = re.compile(
+    r"(?i)sql|postgres|mongo|cassandra|clickhouse|database|db(?![a-z])|\bpg"
+)
 
 
-def _references(manifests: Manifests) -> Iterator[Need]:
+def _referenced_objects(manifests: Manifests) -> Iterator[InstallDependency]:
     for workload in all_pod_sources(manifests):
         how, path = f"{workload.title} cannot start without", pod_spec_path(workload)
         for each in dict.fromkeys(dependencies_of(workload)):
-            yield Need(workload, each.name, how, path, reference=each)
+            yield InstallDependency(workload, each.name, how, path, reference=each)
 
 
-def _sources(manifests: Manifests, name: str) -> list[Any]:
+def _creators_of_missing_object(manifests: Manifests, name: str) -> list[Any]:
     """Return the resources and Jobs that create a Secret or ConfigMap which the input lacks."""
     if not name.startswith(("Secret ", "ConfigMap ")):
         return []
     declared = [each.source for each in generated_secrets(manifests).get(name, ())]
-    return declared or [each.template_of for each in creating_jobs(manifests, name)]
+    return declared or [each.template_of for each in jobs_that_may_create(manifests, name)]
 
 
-def _phase(obj: Any) -> tuple[int, int] | None:
+def _install_phase_and_wave(obj: Any) -> tuple[int, int] | None:
     """Return the phase and the wave of an object in a first installation, or None for none."""
     annotations = annotations_of(obj)
     hooks = annotations.get(ARGO_HOOK) or annotations.get(HELM_HOOK, "")
-    weight = annotations.get(HELM_WEIGHT, "0") if _is_helm_hook(obj) else "0"
+    weight = annotations.get(HELM_HOOK_WEIGHT_ANNOTATION, "0") if _is_helm_hook(obj) else "0"
     wave = annotations.get(ARGO_WAVE, weight)
     number = int(wave) if re.fullmatch(r"[-+]?[0-9]{1,9}", wave) else 0
     if re.search("pre-install|PreSync", hooks):
@@ -216,15 +242,15 @@ def _is_helm_hook(obj: Any) -> bool:
     return HELM_HOOK in annotations_of(obj) and ARGO_HOOK not in annotations_of(obj)
 
 
-def _is_later(manifests: Manifests, source: Any, workload: Workload) -> bool:
+def _is_applied_after_workload(manifests: Manifests, source: Any, workload: Workload) -> bool:
     """Return whether an installer waits for the workload's pods before it applies the source."""
     waiter = workload.template_of
     has_pods = workload.kind != "CronJob" and (workload.replicas or workload.kind == "DaemonSet")
     is_awaited = workload.kind in ("Job", "Pod") if _is_helm_hook(waiter) else has_pods
-    own, other = _phase(waiter), _phase(source)
+    own, other = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
     if own is None or other is None or other <= own or waiter.metadata.uid or not is_awaited:
         return False
-    releases = releases_of(manifests)
+    releases = release_index_of(manifests)
     if releases.of(waiter).startswith("Kustomization "):
         return False  # Flux knows neither hooks nor waves
     if releases.of(waiter).startswith("HelmRelease "):
@@ -234,9 +260,9 @@ def _is_later(manifests: Manifests, source: Any, workload: Workload) -> bool:
     return not releases.are_separate(waiter, source)
 
 
-def _report_late(need: Need, source: Any) -> ManifestFinding:
+def _report_late_dependency(need: InstallDependency, source: Any) -> ManifestFinding:
     waiter, is_certain = need.workload.template_of, need.is_certain
-    own, other = _phase(waiter), _phase(source)
+    own, other = _install_phase_and_wave(waiter), _install_phase_and_wave(source)
     assert own is not None and other is not None
     name = source.title if isinstance(source, Resource) else kind_and_key_of(source)
     if own[0] == other[0] and _is_helm_hook(source) and ARGO_WAVE not in annotations_of(source):
@@ -259,24 +285,34 @@ def _report_late(need: Need, source: Any) -> ManifestFinding:
     end = "waits for itself and never ends" if need.is_certain else "fails if the call is made"
     needed = name if name == need.name else f"{need.name} from {name}"
     story = f"{need.how} {needed}, which {why}: a first installation {end}"
-    kind = HOOK_DEADLOCK if need.reference and _is_helm_hook(waiter) else LATER_PHASE
-    finding = _report(kind, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING)
+    kind = (
+        HELM_HOOK_DEADLOCK if need.reference and _is_helm_hook(waiter) else INSTALL_WAITS_FOR_HOOK
+    )
+    finding = _report_dependency(
+        kind, need, story, fix, Severity.WRONG if is_certain else Severity.WARNING
+    )
     if need.reference is None:
         return finding
-    return evolve(finding, experiment=report_missing(need.workload, need.reference).experiment)
+    return evolve(
+        finding, experiment=report_missing_dependency(need.workload, need.reference).experiment
+    )
 
 
-_CLIENT = re.compile(r"(\S*/)?(curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|mongosh) ")
+_CLIENT_COMMAND_PATTERN = re.compile(
+    r"(\S*/)?(curl|wget|nc|nslookup|pg_isready|psql|mysql\w*|redis-cli|mongosh) "
+)
 """Matches the programs that certainly connect to the address in their arguments."""
 
 
-def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[ManifestFinding]:
+def _check_init_container_cycles(
+    manifests: Manifests, awaited: list[InstallDependency]
+) -> Iterator[ManifestFinding]:
     """Report each cycle of workloads whose init containers wait, unconditionally, for the next."""
-    edges: dict[str, dict[str, Need]] = {}
+    edges: dict[str, dict[str, InstallDependency]] = {}
     needs = [each for each in awaited if each.name.startswith(("Job", "Deployment", "Stateful"))]
     for call in filter(lambda each: each.blocks, all_calls(manifests)):
         service = called_service(manifests, call)
-        script = script_of(manifests, call.caller, call.container)
+        script = expanded_command_line(manifests, call.caller, call.container)
         if service is None or re.search(r"\b(if|case|break|exit)\b|\|\||\[", script):
             continue
         serving, spec = selected_workloads(manifests, service), service.spec
@@ -284,12 +320,14 @@ def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[Manifes
         if len(serving) == 1 and not (call.address.is_lookup and needs_no_pod):
             how = f"{call.where} of {call.caller.title} waits for {call.address}, served by"
             name = kind_and_key_of(serving[0].template_of)
-            is_certain = waits(call.container, script) or bool(_CLIENT.match(script))
-            needs.append(Need(call.caller, name, how, call.field_path, is_certain))
+            is_certain = is_blocking_wait_script(call.container, script) or bool(
+                _CLIENT_COMMAND_PATTERN.match(script)
+            )
+            needs.append(InstallDependency(call.caller, name, how, call.field_path, is_certain))
     for need in needs:
         edges.setdefault(kind_and_key_of(need.workload.template_of), {})[need.name] = need
     for start in sorted(edges):
-        paths: dict[str, tuple[Need, ...]] = {start: ()}
+        paths: dict[str, tuple[InstallDependency, ...]] = {start: ()}
         queue = [start]
         for name in queue:
             for other, need in sorted(edges.get(name, {}).items()):
@@ -301,9 +339,20 @@ def _check_cycles(manifests: Manifests, awaited: list[Need]) -> Iterator[Manifes
                 story = "; ".join(f"{each.how} {each.name}" for each in cycle)
                 fix = "remove one of the waits, and let the application retry"
                 first = cycle[0]._replace(is_certain=all(each.is_certain for each in cycle))
-                yield _report(CYCLE, first, f"no pod ever starts: {story}", fix, Severity.WRONG)
+                yield _report_dependency(
+                    INIT_CONTAINERS_DEADLOCK,
+                    first,
+                    f"no pod ever starts: {story}",
+                    fix,
+                    Severity.WRONG,
+                )
                 break
 
 
-FINDING_TYPES = (LATER_PHASE, HOOK_DEADLOCK, CYCLE, MISSING)
+FINDING_TYPES = (
+    INSTALL_WAITS_FOR_HOOK,
+    HELM_HOOK_DEADLOCK,
+    INIT_CONTAINERS_DEADLOCK,
+    AWAITED_OBJECT_MISSING,
+)
 STATIC_CHECKS = (check_install_order,)

@@ -12,43 +12,45 @@ from typing import Any
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import with_scripts
+from wavetank.checks.scripted_pods import with_scripted_containers
 from wavetank.invariants.operations.pod_intent import pdb_counts_only_long_running_pods
 from wavetank.invariants.operations.rollouts_and_drains import planned_node_drain_completes
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.budgets import describe_limit
 from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, selected_workloads
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.users import Drain
 from wavetank.model.interface import Action
 from wavetank.model.machines.behaviour import Behaviour
 
-SELECTS_JOB_PODS = FindingType("pdb-selects-job-pods", "PodDisruptionBudget selects a Job's pods")
+PDB_SELECTS_JOB_PODS = FindingType(
+    "pdb-selects-job-pods", "PodDisruptionBudget selects a Job's pods"
+)
 
-RUN_SECONDS = 3600
+JOB_RUN_SECONDS = 3600
 """How long the Job runs in the experiments."""
 
 
-def suspect_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_job_budgets(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a suspected finding for each budget that selects both kinds of pods."""
     for budget in manifests.of_kind("PodDisruptionBudget"):
         selected = [
             each
             for each in selected_workloads(manifests, budget)
-            if not releases_of(manifests).may_be_alternatives(budget, each.template_of)
+            if not release_index_of(manifests).may_be_alternatives(budget, each.template_of)
         ]
         servers = [w for w in selected if w.replicas and w.spec.restart_policy == "Always"]
-        jobs = [w for w in selected if w.kind in ("CronJob", "Job") and not _is_transient(w)]
+        jobs = [w for w in selected if w.kind in ("CronJob", "Job") and not _is_transient_job(w)]
         if servers and jobs:
-            yield _report(budget, servers, min(jobs, key=lambda job: job.kind))
+            yield _report_pdb_selects_job(budget, servers, min(jobs, key=lambda job: job.kind))
 
 
-def _is_transient(job: Workload) -> bool:
+def _is_transient_job(job: Workload) -> bool:
     """Return whether the Job never runs, or runs once and is then deleted with its pods."""
     owner = job.template_of
     if owner.spec.suspend or job.kind == "CronJob":
@@ -58,15 +60,17 @@ def _is_transient(job: Workload) -> bool:
     return is_deleted or owner.spec.ttl_seconds_after_finished is not None
 
 
-def _drain_server(plane: ControlPlane) -> list[Action]:
+def _drain_node_of_server_pod(plane: ControlPlane) -> list[Action]:
     servers = (pod for pod in plane.objects(Pod.kind) if pod.spec.restart_policy == "Always")
     nodes = [pod.spec.node_name for pod in servers if pod.spec.node_name]
     return [Drain(node) for node in nodes[:1]]
 
 
-def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> ManifestFinding:
-    running = {each.name: Behaviour(ends_after=RUN_SECONDS) for each in job.spec.containers}
-    owner, settings = with_scripts(job, running)
+def _report_pdb_selects_job(
+    budget: Any, servers: Sequence[Workload], job: Workload
+) -> ManifestFinding:
+    running = {each.name: Behaviour(ends_after=JOB_RUN_SECONDS) for each in job.spec.containers}
+    owner, settings = with_scripted_containers(job, running)
     objects = (servers[0].as_scaled, owner, budget)
     if isinstance(budget.spec.min_available, int):
         effect = "they count as available while they run, so a drain can evict too many servers"
@@ -74,11 +78,15 @@ def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> Manifest
     else:
         effect = "while one of them exists, even a finished one, every eviction is refused"
         experiment = Experiment(
-            planned_node_drain_completes, objects, (_drain_server,), Reason.NO_DISRUPTIONS, settings
+            planned_node_drain_completes,
+            objects,
+            (_drain_node_of_server_pod,),
+            FailureReason.NO_DISRUPTIONS,
+            settings,
         )
     blocks = experiment.invariant is planned_node_drain_completes
     return ManifestFinding(
-        SELECTS_JOB_PODS,
+        PDB_SELECTS_JOB_PODS,
         (
             f"{kind_and_key_of(budget)} ({describe_limit(budget)}) of {servers[0].title} also "
             f"selects the pods of {job.title}: {effect}" + ", so drains block" * blocks,
@@ -92,5 +100,5 @@ def _report(budget: Any, servers: Sequence[Workload], job: Workload) -> Manifest
     )
 
 
-FINDING_TYPES = (SELECTS_JOB_PODS,)
-CONFIRMED_CHECKS = (suspect_job_budgets,)
+FINDING_TYPES = (PDB_SELECTS_JOB_PODS,)
+CONFIRMED_CHECKS = (check_job_budgets,)

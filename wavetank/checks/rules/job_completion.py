@@ -13,16 +13,21 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, ExperimentStep, Name, fixed_actions
+from wavetank.checks.experiment import ExpectedName, Experiment, ExperimentStep, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import catch_up, declared_behaviours, pass_time, with_scripts
+from wavetank.checks.scripted_pods import (
+    advance_clock_actions,
+    declared_behaviours,
+    with_scripted_containers,
+    zero_time_fair_round,
+)
 from wavetank.invariants.operations.pod_intent import (
     cronjob_does_not_replace_job_before_completion,
     job_eventually_completes,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import mounted_files
@@ -40,42 +45,44 @@ from wavetank.model.api.pod import Container
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
-from wavetank.model.controllers.cron_job.controller import CRON_JOB
+from wavetank.model.controllers.cron_job.controller import CRON_JOB_CONTROLLER
 from wavetank.model.interface import Action
 from wavetank.model.kubelet.hooks import sleep_seconds
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container_timeline import next_end
+from wavetank.model.machines.container_timeline import next_container_exit_time
 
-SIDECAR = FindingType(
+JOB_SIDECAR_NEVER_EXITS = FindingType(
     "job-sidecar-never-exits", "Sidecar keeps a Job from completing", is_blocking=True
 )
-DEADLINE = FindingType(
+JOB_DEADLINE_TOO_SHORT = FindingType(
     "job-deadline-too-short", "Job is terminated before its run ends", is_blocking=True
 )
-OUT_OF_MEMORY = FindingType("job-out-of-memory", "Job exceeds its memory limit", is_blocking=True)
+JOB_OUT_OF_MEMORY = FindingType(
+    "job-out-of-memory", "Job exceeds its memory limit", is_blocking=True
+)
 
-FOREVER = 10**8
+ENDLESS_RUN_SECONDS = 10**8
 """The run time in seconds of a container that does not exit."""
 
-MAX_EXITS = 12
+MAX_CONTAINER_EXITS = 12
 """The number of successive container exits that an experiment follows."""
 
-SIDECAR_IMAGES = re.compile(
+SIDECAR_IMAGE_PATTERN = re.compile(
     r"(cloud-?sql|gce|alloydb-auth|oauth2|linkerd2?|kube-rbac|sql)-proxy|proxyv2|envoy|daprd"
     r"|pgbouncer|proxysql|fluent-?bit|fluentd|promtail|filebeat|jaeger-agent|statsd-exporter"
     r"|(opentelemetry|otel)-collector|aws-xray-daemon"
 )
 """Matches the images of proxies and agents that run until they are stopped."""
 
-SERVER_NAMES = re.compile(
+SIDECAR_NAME_PATTERN = re.compile(
     r"sidecar|proxy|shipper|tunnel|vault-agent|-exporter$|^(nginx|redis|memcached|dind)$"
 )
 
-_ENDLESS_COMMAND = re.compile(
+_ENDLESS_COMMAND_PATTERN = re.compile(
     r"\bsleep inf|\btail (-\S+ (\+?\d+ )?)*-[fF]\b|\bwhile (true|:|\[ ?(1|true) ?\])\s*[;\n]"
 )
-_LEAVES_LOOP = re.compile(r"\b(break|exit|timeout|kill)\b|--pid\b")
-_STOPS_SIDECAR = re.compile(
+_LOOP_EXIT_PATTERN = re.compile(r"\b(break|exit|timeout|kill)\b|--pid\b")
+_SIDECAR_SHUTDOWN_PATTERN = re.compile(
     r"/(quit|shutdown|drain_listeners)|\b(p?kill|killall|scuttle|kubexit|linkerd-await)\b"
     r"|\bshutdown\b",
     re.IGNORECASE,
@@ -83,16 +90,16 @@ _STOPS_SIDECAR = re.compile(
 """Matches the usual ways in which a Job's script ends its sidecar."""
 
 
-def suspect_jobs(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_job_completion(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings of Jobs and CronJobs, each with its experiment."""
     for workload in all_pod_sources(manifests):
         if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
             declared = declared_behaviours(workload)
-            behaviours = _with_sleeps(workload, declared)
-            yield from _suspect_sidecars(manifests, workload, declared)
-            yield from _suspect_deadlines(workload, behaviours)
-            yield from _suspect_replacement(workload, behaviours)
-            yield from _suspect_memory(workload, declared)
+            behaviours = _with_sleep_durations(workload, declared)
+            yield from _check_sidecars(manifests, workload, declared)
+            yield from _check_deadlines(workload, behaviours)
+            yield from _check_concurrency_replace(workload, behaviours)
+            yield from _check_memory_limits(workload, declared)
 
 
 def _job_spec(obj: Any) -> JobSpec:
@@ -100,14 +107,16 @@ def _job_spec(obj: Any) -> JobSpec:
     return spec
 
 
-def _with_sleeps(workload: Workload, declared: Mapping[str, Behaviour]) -> dict[str, Behaviour]:
+def _with_sleep_durations(
+    workload: Workload, declared: Mapping[str, Behaviour]
+) -> dict[str, Behaviour]:
     """Add the run time of the containers whose command sleeps."""
     sleeps = ((c.name, sleep_seconds(command_line_of(c))) for _, c in containers_of(workload))
     timed = {name: Behaviour(ends_after=seconds) for name, seconds in sleeps if seconds}
     return {**timed, **declared}
 
 
-def _run_seconds(workload: Workload, behaviours: Mapping[str, Behaviour]) -> int:
+def _min_pod_run_seconds(workload: Workload, behaviours: Mapping[str, Behaviour]) -> int:
     """Return the least time that one pod takes."""
 
     def seconds(container: Container) -> int:
@@ -118,7 +127,7 @@ def _run_seconds(workload: Workload, behaviours: Mapping[str, Behaviour]) -> int
     return sum(map(seconds, inits)) + max(map(seconds, spec.containers))
 
 
-def _successive_pods(spec: JobSpec) -> int:
+def _sequential_pod_count(spec: JobSpec) -> int:
     """Return how many pods must run one after the other."""
     if spec.success_policy is not None:
         return 1
@@ -135,21 +144,21 @@ def _endless_containers(
         if each not in workload.spec.containers or (behaviour and behaviour.ends_after is not None):
             continue
         is_script = bool(re.match(r"(\S*/)?(ba|a|da)?sh\b", command))
-        loops = _ENDLESS_COMMAND.search(command) and not _LEAVES_LOOP.search(command)
+        loops = _ENDLESS_COMMAND_PATTERN.search(command) and not _LOOP_EXIT_PATTERN.search(command)
         serves = each.ports or each.readiness_probe or (is_database(each) and not command)
         if (
             loops
-            or (SIDECAR_IMAGES.search(image_name_of(each)) and not is_script)
+            or (SIDECAR_IMAGE_PATTERN.search(image_name_of(each)) and not is_script)
             or (has_declared_end and behaviour is not None)
         ):
             yield path, each, True
         elif not is_script and (
-            serves or any(map(SERVER_NAMES.search, (each.name, image_name_of(each))))
+            serves or any(map(SIDECAR_NAME_PATTERN.search, (each.name, image_name_of(each))))
         ):
             yield path, each, has_declared_end
 
 
-def _suspect_sidecars(
+def _check_sidecars(
     manifests: Manifests, workload: Workload, declared: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     endless = list(_endless_containers(workload, declared))
@@ -163,15 +172,15 @@ def _suspect_sidecars(
     commands = " ".join(repr(each.rest.discard("lifecycle")) for each in workers)
     files = mounted_files(manifests, workload)
     scripts = (text for name, _, text in files if name in commands)
-    if any(map(_STOPS_SIDECAR.search, (commands, *scripts))):
+    if any(map(_SIDECAR_SHUTDOWN_PATTERN.search, (commands, *scripts))):
         return
     if workload.spec.rest.get("shareProcessNamespace"):
         is_certain = False  # the program may signal it
     if any("quitquitquit" in command_line_of(each) for _, each, _ in endless):
         is_certain = False  # the program may call it
     behaviours = {each.name: Behaviour(ends_after=1) for each in workers}
-    behaviours |= {name: Behaviour(ends_after=FOREVER) for name in names}
-    owner, settings = with_scripts(workload, behaviours)
+    behaviours |= {name: Behaviour(ends_after=ENDLESS_RUN_SECONDS) for name in names}
+    owner, settings = with_scripted_containers(workload, behaviours)
     job = _as_serial_job(owner, completions=1, active_deadline_seconds=None)
     effect = "the Job never completes"
     if _job_spec(owner).active_deadline_seconds is not None:
@@ -180,7 +189,7 @@ def _suspect_sidecars(
         effect += ", and concurrencyPolicy: Forbid skips all later runs"
     sidecar, worker = f"container {' and '.join(names)} of {workload.title}", workers[0].name
     yield ManifestFinding(
-        SIDECAR,
+        JOB_SIDECAR_NEVER_EXITS,
         (
             f"{sidecar} keeps running after container {worker} exits, so {effect}"
             if is_certain
@@ -191,7 +200,9 @@ def _suspect_sidecars(
         assumes=Assumption.BEHAVIOUR.unless(is_certain),
         about=kind_and_key_of(workload.template_of),
         field_path=endless[0][0],
-        experiment=Experiment(job_eventually_completes, (job,), (), Reason.STILL_RUNNING, settings),
+        experiment=Experiment(
+            job_eventually_completes, (job,), (), FailureReason.STILL_RUNNING, settings
+        ),
     )
 
 
@@ -201,30 +212,30 @@ def _as_serial_job(owner: Any, **changes: Any) -> Job:
     return Job(meta, evolve(_job_spec(owner), parallelism=1, **changes))
 
 
-def _follow_exits(seconds: int) -> tuple[ExperimentStep, ...]:
+def _steps_through_container_exits(seconds: int) -> tuple[ExperimentStep, ...]:
     """Return steps that run a new Job for this long, pausing at each container's exit."""
 
     def to_next_exit(plane: ControlPlane) -> Iterator[Action]:
-        exits = filter(None, map(next_end, plane.machines.values()))
+        exits = filter(None, map(next_container_exit_time, plane.machines.values()))
         return wait_until(plane, min(exits, default=0))
 
     def wait_until(plane: ControlPlane, moment: int) -> Iterator[Action]:
         end = plane.objects(Job.kind)[0].metadata.creation_timestamp + seconds
         if (left := min(moment, end) - plane.clock) > 0:
-            yield from pass_time(plane, left)
+            yield from advance_clock_actions(plane, left)
 
     return (
-        *(catch_up, catch_up, to_next_exit) * MAX_EXITS,
+        *(zero_time_fair_round, zero_time_fair_round, to_next_exit) * MAX_CONTAINER_EXITS,
         lambda plane: wait_until(plane, plane.clock + seconds),
-        catch_up,
+        zero_time_fair_round,
     )
 
 
-def _suspect_deadlines(
+def _check_deadlines(
     workload: Workload, behaviours: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     spec, path = _job_spec(workload.template_of), pod_spec_path(workload)
-    seconds, pods = _run_seconds(workload, behaviours), _successive_pods(spec)
+    seconds, pods = _min_pod_run_seconds(workload, behaviours), _sequential_pod_count(spec)
     limits = (
         ("its pods'", workload.spec.rest.get("activeDeadlineSeconds"), seconds, path),
         ("its", spec.active_deadline_seconds, seconds * pods, path.removesuffix(".template.spec")),
@@ -232,10 +243,10 @@ def _suspect_deadlines(
     for whose, deadline, needed, parent in limits:
         if deadline is None or needed <= deadline:
             continue
-        owner, settings = with_scripts(workload, behaviours)
+        owner, settings = with_scripted_containers(workload, behaviours)
         in_turn = f" ({pods} pods in turn)" if needed != seconds else ""
         yield ManifestFinding(
-            DEADLINE,
+            JOB_DEADLINE_TOO_SHORT,
             (
                 f"a run of {workload.title} takes {needed:,} seconds{in_turn}, but {whose} "
                 f"activeDeadlineSeconds is {deadline:,}: it fails with DeadlineExceeded",
@@ -246,30 +257,30 @@ def _suspect_deadlines(
             experiment=Experiment(
                 job_eventually_completes,
                 (_as_serial_job(owner, completions=pods),),
-                _follow_exits(deadline),
-                Name("DeadlineExceeded"),
+                _steps_through_container_exits(deadline),
+                ExpectedName("DeadlineExceeded"),
                 settings | {"warm_up": 0},
             ),
         )
         return
 
 
-def _suspect_replacement(
+def _check_concurrency_replace(
     workload: Workload, behaviours: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     """Check whether the next run may replace one that is still running."""
-    spec, seconds = workload.template_of.spec, _run_seconds(workload, behaviours)
+    spec, seconds = workload.template_of.spec, _min_pod_run_seconds(workload, behaviours)
     if getattr(spec, "concurrency_policy", "") != "Replace" or seconds <= 60:
         return
-    owner, settings = with_scripts(workload, behaviours)
+    owner, settings = with_scripted_containers(workload, behaviours)
 
     def to_next_run(plane: ControlPlane) -> Iterator[Action]:
-        due = [when for when, _ in plane.processes[CRON_JOB.name].later]
+        due = [when for when, _ in plane.processes[CRON_JOB_CONTROLLER.name].later]
         if due and (left := min(due) - plane.clock) > 0:
-            yield from pass_time(plane, left)
+            yield from advance_clock_actions(plane, left)
 
     yield ManifestFinding(
-        DEADLINE,
+        JOB_DEADLINE_TOO_SHORT,
         (
             f"a run of {workload.title} takes {seconds:,} seconds, but the next one on the "
             f"schedule {spec.schedule!r} replaces it sooner (concurrencyPolicy: Replace)",
@@ -281,25 +292,35 @@ def _suspect_replacement(
             cronjob_does_not_replace_job_before_completion,
             (),
             (
-                fixed_actions(Apply(kind_and_key_of(owner))),
-                *(catch_up, catch_up, to_next_run, *_job_before_cron_job()) * 2,
-                catch_up,
+                step_from_actions(Apply(kind_and_key_of(owner))),
+                *(
+                    zero_time_fair_round,
+                    zero_time_fair_round,
+                    to_next_run,
+                    *_sync_job_before_cron_job(),
+                )
+                * 2,
+                zero_time_fair_round,
             ),
             settings=settings | {"edits": (owner,)},
         ),
     )
 
 
-def _job_before_cron_job() -> tuple[ExperimentStep, ...]:
+def _sync_job_before_cron_job() -> tuple[ExperimentStep, ...]:
     """Return steps in which a Job that ended during a wait is seen to have ended."""
 
     def others(plane: ControlPlane) -> list[Action]:
-        return [each for each in catch_up(plane) if each != CatchUp(CRON_JOB.name)]
+        return [
+            each
+            for each in zero_time_fair_round(plane)
+            if each != CatchUp(CRON_JOB_CONTROLLER.name)
+        ]
 
     return (others, others)
 
 
-def _suspect_memory(
+def _check_memory_limits(
     workload: Workload, declared: Mapping[str, Behaviour]
 ) -> Iterator[ManifestFinding]:
     for path, each in containers_of(workload):
@@ -308,9 +329,9 @@ def _suspect_memory(
             continue
         seconds = behaviour.ends_after or 0
         if behaviour.memory + behaviour.leaks * seconds > limit:
-            owner, settings = with_scripts(workload, declared)
+            owner, settings = with_scripted_containers(workload, declared)
             yield ManifestFinding(
-                OUT_OF_MEMORY,
+                JOB_OUT_OF_MEMORY,
                 (f"container {each.name} of {workload.title} is OOMKilled before its run ends",),
                 "raise its memory limit above the use that its annotation declares",
                 about=kind_and_key_of(workload.template_of),
@@ -318,12 +339,12 @@ def _suspect_memory(
                 experiment=Experiment(
                     job_eventually_completes,
                     (_as_serial_job(owner, completions=1),),
-                    _follow_exits(seconds + 1),
-                    Name("OOMKilled"),
+                    _steps_through_container_exits(seconds + 1),
+                    ExpectedName("OOMKilled"),
                     settings | {"warm_up": 0},
                 ),
             )
 
 
-FINDING_TYPES = (SIDECAR, DEADLINE, OUT_OF_MEMORY)
-CONFIRMED_CHECKS = (suspect_jobs,)
+FINDING_TYPES = (JOB_SIDECAR_NEVER_EXITS, JOB_DEADLINE_TOO_SHORT, JOB_OUT_OF_MEMORY)
+CONFIRMED_CHECKS = (check_job_completion,)

@@ -11,15 +11,15 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import (
     Experiment,
     fair_rounds,
-    fixed_actions,
     rollout_action,
+    step_from_actions,
     wait_seconds,
 )
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
 from wavetank.checks.isolated_trials import group_similar
 from wavetank.checks.rules.cluster_health import DELETION_STUCK
-from wavetank.checks.rules.operations import CHURN
+from wavetank.checks.rules.operations import POD_CHURN
 from wavetank.invariants.operations.object_intent import (
     deletion_is_not_stuck_on_finalizer,
     hpa_does_not_scale_up_at_low_load,
@@ -30,27 +30,27 @@ from wavetank.invariants.operations.workload_lifecycle import (
     workload_pods_are_not_replaced_endlessly,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
+    autoscaler_of,
     kind_and_key_of,
-    scaler_of,
-    workloads_of,
+    top_level_workloads,
 )
-from wavetank.manifests.unmodelled_kinds import is_delivery_kind
+from wavetank.manifests.unmodelled_kinds import is_gitops_kind
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.meta import controller_of, is_deleting
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.cluster.recovery import calm_round
+from wavetank.model.cluster.recovery import recovery_round
 from wavetank.model.cluster.users import DeleteObject
-from wavetank.model.controllers.autoscaling.metrics import USAGE
-from wavetank.model.controllers.deployment import DEPLOYMENT
+from wavetank.model.controllers.autoscaling.metrics import USAGE_ANNOTATION_PREFIX
+from wavetank.model.controllers.deployment import DEPLOYMENT_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
@@ -60,55 +60,57 @@ ROLLBACK_STUCK = FindingType(
 NAMESPACE_STUCK = FindingType(
     "namespace-stuck", "Namespace stays Terminating", "a namespace is never gone"
 )
-SCALES_ON_SURGE = FindingType(
+HPA_SCALES_ON_SURGE = FindingType(
     "hpa-scales-on-surge",
     "HorizontalPodAutoscaler scales up during a rollout",
     "an autoscaler fights a rollout",
 )
 
-BUILT_IN_FINALIZER = re.compile(
+BUILT_IN_FINALIZER_PATTERN = re.compile(
     r"(^|\.)(kubernetes|k8s)\.io/|^(kubernetes|orphan|foregroundDeletion)$"
 )
 """Matches the finalizers that Kubernetes itself removes."""
 
-OPERATOR_NAME = re.compile("operator|controller|manager")
+OPERATOR_NAME_PATTERN = re.compile("operator|controller|manager")
 """Matches the usual names of workloads that manage other objects."""
 
-USAGE_PERCENT = 89
+USAGE_PERCENT_OF_TARGET = 89
 """A pod's usage in percent of its target, just outside the autoscaler's tolerance."""
 
 
-def suspect_lifecycles(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_workload_lifecycles(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect stuck rollbacks, eviction loops and autoscalers that react to a rollout."""
     in_order = (
         ((spec.update_strategy, spec.replicas), each.title, each)
-        for each in workloads_of(manifests)
+        for each in top_level_workloads(manifests)
         if getattr(spec := each.template_of.spec, "pod_management_policy", "") == "OrderedReady"
     )
     for first, others in group_similar(in_order):
-        yield from _suspect_stuck_rollback(first, others)
+        yield from _check_stuck_rollback(first, others)
     for workload in all_pod_sources(manifests):
-        yield from _suspect_eviction_loop(manifests, workload)
+        yield from _check_eviction_loop(manifests, workload)
         if workload.kind == "Deployment" and workload.scaled_by:
-            yield from _suspect_autoscaler_surge(workload, scaler_of(manifests, workload))
+            yield from _check_autoscaler_surge(workload, autoscaler_of(manifests, workload))
 
 
-def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
+def _check_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect finalizers that block a deletion, as when their operator is deleted with the
     namespace.
     """
     spaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     for obj in manifests.objects:
         space = obj.metadata.namespace
-        foreign = [each for each in obj.metadata.finalizers if not BUILT_IN_FINALIZER.search(each)]
+        foreign = [
+            each for each in obj.metadata.finalizers if not BUILT_IN_FINALIZER_PATTERN.search(each)
+        ]
         if not foreign or is_deleting(obj) or controller_of(obj) is not None:
             continue
-        if is_delivery_kind(obj.kind):
+        if is_gitops_kind(obj.kind):
             continue  # its finalizer is how Argo CD and Flux are told to prune
         beside = [
             w
-            for w in workloads_of(manifests)
-            if w.namespace == space and OPERATOR_NAME.search(w.name)
+            for w in top_level_workloads(manifests)
+            if w.namespace == space and OPERATOR_NAME_PATTERN.search(w.name)
         ]
         stays = f"{kind_and_key_of(obj)} is not deleted until its finalizer {foreign[0]} is removed"
         if beside and space in spaces:
@@ -125,7 +127,7 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     deletion_is_not_stuck_on_finalizer,
                     (deleted, obj, operator.template_of),
-                    (fixed_actions(DeleteObject(kind_and_key_of(deleted))), *fair_rounds(6)),
+                    (step_from_actions(DeleteObject(kind_and_key_of(deleted))), *fair_rounds(6)),
                 ),
             )
         elif not obj.metadata.uid:  # in a dump, a running controller has added it
@@ -139,12 +141,12 @@ def _suspect_finalizers(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     deletion_is_not_stuck_on_finalizer,
                     (obj,),
-                    (fixed_actions(DeleteObject(kind_and_key_of(obj))),),
+                    (step_from_actions(DeleteObject(kind_and_key_of(obj))),),
                 ),
             )
 
 
-def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
+def _check_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that a pod with ``tolerationSeconds`` is repeatedly scheduled to a node and
     evicted.
     """
@@ -156,7 +158,7 @@ def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator
         taints = (taint for node in manifests.of_kind("Node") for taint in node.spec.taints)
         if any(each.effect == "NoExecute" and each.key == toleration.key for each in taints):
             yield ManifestFinding(
-                CHURN,
+                POD_CHURN,
                 (
                     f"the pods of {workload.title} can be scheduled to nodes with the taint "
                     f"{toleration.key}, and are evicted from them after "
@@ -173,7 +175,7 @@ def _suspect_eviction_loop(manifests: Manifests, workload: Workload) -> Iterator
             )
 
 
-def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator[ManifestFinding]:
+def _check_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterator[ManifestFinding]:
     """Suspect that a rollback from a never-ready version gets stuck
     (kubernetes/kubernetes#67250).
     """
@@ -184,7 +186,7 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
         (
             f"{workload.title} replaces no pod while one is unready, not even the unready pod: a "
             "rollback from a revision that never becomes ready gets stuck",
-            *describe_similar(others),
+            *describe_similar_objects(others),
         ),
         "delete the unready pod manually after the rollback, or set podManagementPolicy: Parallel",
         Severity.WARNING,
@@ -193,17 +195,17 @@ def _suspect_stuck_rollback(workload: Workload, others: Sequence[str]) -> Iterat
             workload_pods_are_created_and_scheduled,
             (owner,),
             (
-                fixed_actions(rollout_action(owner, bad)),
+                step_from_actions(rollout_action(owner, bad)),
                 *fair_rounds(3),
-                fixed_actions(rollout_action(owner, good)),
+                step_from_actions(rollout_action(owner, good)),
             ),
-            Reason.NOT_READY,
+            FailureReason.NOT_READY,
             {"bad_images": (bad,)},
         ),
     )
 
 
-def _suspect_autoscaler_surge(
+def _check_autoscaler_surge(
     workload: Workload, scaler: HorizontalPodAutoscaler
 ) -> Iterator[ManifestFinding]:
     """Suspect that an autoscaler scales up while old and new pods of a rollout are both ready.
@@ -212,21 +214,26 @@ def _suspect_autoscaler_surge(
     """
 
     def before_old_pods_go(plane: ControlPlane) -> list[Action]:
-        return [each for each in calm_round(plane) if each != CatchUp(DEPLOYMENT.name)]
+        return [
+            each for each in recovery_round(plane) if each != CatchUp(DEPLOYMENT_CONTROLLER.name)
+        ]
 
-    use = dict(_steady_usage(workload, scaler))
+    use = dict(_usage_below_target(workload, scaler))
     steady = [name for name in use if name != "cpu"]
     if not steady:
         return
     owner, template = workload.template_of, workload.template_of.spec.template
-    notes = {f"{USAGE}{name}": f"{use[name] if name in steady else 0}m" for name in use}
+    notes = {
+        f"{USAGE_ANNOTATION_PREFIX}{name}": f"{use[name] if name in steady else 0}m" for name in use
+    }
     template = evolve(template, metadata=evolve(template.metadata, annotations=FrozenMap(notes)))
     owner = evolve(owner, spec=evolve(owner.spec, template=template, replicas=workload.replicas))
     yield ManifestFinding(
-        SCALES_ON_SURGE,
+        HPA_SCALES_ON_SURGE,
         (
             f"HorizontalPodAutoscaler {scaler.metadata.name} counts the surge pods during a "
-            f"rollout of {workload.title}: if each pod stays at {USAGE_PERCENT}% of the target "
+            f"rollout of {workload.title}: if each pod stays "
+            f"at {USAGE_PERCENT_OF_TARGET}% of the target "
             f"for {steady[0]}, as is typical of memory and of long averages, it scales up "
             "unnecessarily",
         ),
@@ -238,7 +245,9 @@ def _suspect_autoscaler_surge(
             hpa_does_not_scale_up_at_low_load,
             (owner, scaler),
             (
-                fixed_actions(rollout_action(owner), *(CatchUp(DEPLOYMENT.name),) * 4),
+                step_from_actions(
+                    rollout_action(owner), *(CatchUp(DEPLOYMENT_CONTROLLER.name),) * 4
+                ),
                 *(before_old_pods_go,) * 3,
             ),
             whole=True,
@@ -246,7 +255,9 @@ def _suspect_autoscaler_surge(
     )
 
 
-def _steady_usage(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterator[tuple[str, int]]:
+def _usage_below_target(
+    workload: Workload, scaler: HorizontalPodAutoscaler
+) -> Iterator[tuple[str, int]]:
     """Yield (metric, usage in thousandths) for a pod that is just below its target."""
     for metric in scaler.spec.metrics:
         source = metric.get("resource") or metric.get("pods")
@@ -254,11 +265,14 @@ def _steady_usage(workload: Workload, scaler: HorizontalPodAutoscaler) -> Iterat
             continue
         name, target = source.get("name") or source["metric"]["name"], source["target"]
         if target.get("averageValue"):
-            yield name, parse_quantity(str(target["averageValue"]), 1000) * USAGE_PERCENT // 100
+            yield (
+                name,
+                parse_quantity(str(target["averageValue"]), 1000) * USAGE_PERCENT_OF_TARGET // 100,
+            )
         elif target.get("averageUtilization"):
             requested = sum(each.requests.get(name, 0) for each in workload.spec.containers)
-            yield name, requested * target["averageUtilization"] * USAGE_PERCENT // 10
+            yield name, requested * target["averageUtilization"] * USAGE_PERCENT_OF_TARGET // 10
 
 
-FINDING_TYPES = (ROLLBACK_STUCK, NAMESPACE_STUCK, SCALES_ON_SURGE)
-CONFIRMED_CHECKS = (_suspect_finalizers, suspect_lifecycles)
+FINDING_TYPES = (ROLLBACK_STUCK, NAMESPACE_STUCK, HPA_SCALES_ON_SURGE)
+CONFIRMED_CHECKS = (_check_finalizers, check_workload_lifecycles)

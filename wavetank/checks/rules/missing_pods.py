@@ -13,7 +13,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rejected_pods import WITHIN_LIMITS
+from wavetank.checks.rejected_pods import LIMIT_RANGE_ADVICE
 from wavetank.checks.rules.operations import PODS_REJECTED
 from wavetank.checks.rules.ports import service_request_experiment
 from wavetank.invariants.kube.oracle.filters import find_unfit_reason
@@ -23,14 +23,14 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_pass_admission,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
+    autoscaler_of,
     kind_and_key_of,
-    scaler_of,
     scales_from_zero,
     selected_workloads,
 )
@@ -58,25 +58,25 @@ DROPS_LOCAL_TRAFFIC = FindingType(
 )
 
 
-def suspect_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_missing_pods(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield the suspected findings, each with its experiment."""
     for workload in all_pod_sources(manifests):
         if workload.kind in ("Job", "CronJob") and not workload.template_of.spec.suspend:
-            yield from _suspect_rejected_job(manifests, workload)
+            yield from _check_rejected_job_pods(manifests, workload)
         if workload.kind in ("DaemonSet", "CronJob"):
-            yield from _suspect_no_eligible_node(manifests, workload)
+            yield from _check_no_eligible_node(manifests, workload)
     for service in manifests.of_kind("Service"):
         if service.spec.ports and (serving := selected_workloads(manifests, service)):
             scalers = (
-                scaler_of(manifests, each)
+                autoscaler_of(manifests, each)
                 for each in serving
                 if each.scaled_by and not each.replicas
             )
             if not any(scales_from_zero(manifests, each) for each in scalers):
-                yield from _suspect_unserved_service(service, serving)
+                yield from _check_missing_endpoints(service, serving)
 
 
-def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
+def _check_rejected_job_pods(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that a Job's pods are rejected. Routine simulations wait for neither Jobs nor
     CronJobs.
     """
@@ -88,7 +88,7 @@ def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[
         yield ManifestFinding(
             PODS_REJECTED,
             (f"{workload.title} never runs: the API server rejects its pods",),
-            WITHIN_LIMITS,
+            LIMIT_RANGE_ADVICE,
             about=kind_and_key_of(owner),
             experiment=Experiment(
                 workload_pods_pass_admission,
@@ -99,9 +99,7 @@ def _suspect_rejected_job(manifests: Manifests, workload: Workload) -> Iterator[
         )
 
 
-def _suspect_no_eligible_node(
-    manifests: Manifests, workload: Workload
-) -> Iterator[ManifestFinding]:
+def _check_no_eligible_node(manifests: Manifests, workload: Workload) -> Iterator[ManifestFinding]:
     """Suspect that no node accepts the workload's pods, even when empty."""
     owner, nodes = workload.template_of, {key_of(each): each for each in manifests.of_kind("Node")}
     pod = Pod(ObjectMeta(workload.name, workload.namespace, labels=workload.labels), workload.spec)
@@ -118,12 +116,12 @@ def _suspect_no_eligible_node(
         experiment=Experiment(daemonset_has_eligible_node, (owner,))
         if is_daemon
         else Experiment(
-            workload_pods_are_created_and_scheduled, (owner,), says=Reason.UNSCHEDULABLE
+            workload_pods_are_created_and_scheduled, (owner,), says=FailureReason.UNSCHEDULABLE
         ),
     )
 
 
-def _suspect_unserved_service(
+def _check_missing_endpoints(
     service: Service, serving: Sequence[Workload]
 ) -> Iterator[ManifestFinding]:
     if any(each.kind == "DaemonSet" for each in serving):
@@ -163,4 +161,4 @@ def _suspect_unserved_service(
 
 
 FINDING_TYPES = (NO_ELIGIBLE_NODE, SCALED_TO_ZERO, DROPS_LOCAL_TRAFFIC)
-CONFIRMED_CHECKS = (suspect_missing_pods,)
+CONFIRMED_CHECKS = (check_missing_pods,)

@@ -6,17 +6,21 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.permissions import ANY_NAME, account_name_of, policy_of
+from wavetank.manifests.inventory.permissions import (
+    ANY_NAME,
+    rbac_policy_of,
+    service_account_name_of,
+)
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.rbac import Binding
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.apiserver.rbac import Access, allows, namespace_of_subject
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.rbac import AnyRoleBinding
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.apiserver.rbac import AccessAttributes, namespace_of_subject, rule_allows
 
-_WRITES = {"create", "update", "patch", "*"}
+_WRITE_VERBS = {"create", "update", "patch", "*"}
 
 
-class NearGrant(NamedTuple):
+class RbacNearMiss(NamedTuple):
     """Why a grant does not apply (``cause``), its ``fix``, and whether that ``is_certain``."""
 
     cause: str
@@ -24,36 +28,38 @@ class NearGrant(NamedTuple):
     is_certain: bool
 
 
-def find_near_grant(
-    manifests: Manifests, workload: Workload, missing: Sequence[Access]
-) -> NearGrant | None:
+def find_rbac_near_miss(
+    manifests: Manifests, workload: Workload, missing: Sequence[AccessAttributes]
+) -> RbacNearMiss | None:
     """Return why the workload lacks these accesses to one resource, or None.
 
     A grant that may work after all is preferred, because the others then prove nothing.
     """
-    name = account_name_of(workload)
-    accounts = {(each.namespace, account_name_of(each)) for each in all_pod_sources(manifests)}
+    name = service_account_name_of(workload)
+    accounts = {
+        (each.namespace, service_account_name_of(each)) for each in all_pod_sources(manifests)
+    }
     found = [
         near
         for kind in ("RoleBinding", "ClusterRoleBinding")
         for binding in manifests.of_kind(kind)
-        for _, subject in items_of(binding.rest, "subjects")
+        for _, subject in enumerate_list_field(binding.rest, "subjects")
         if (subject.get("kind"), subject.get("name")) == ("ServiceAccount", name)
         if (space := namespace_of_subject(subject, binding)) == workload.namespace
         or (space, name) not in accounts
-        for near in _explain(manifests, workload, binding, space, missing)
+        for near in _explain_binding_mismatch(manifests, workload, binding, space, missing)
     ]
     return min(found, key=lambda each: each.is_certain, default=None)
 
 
-def _explain(
+def _explain_binding_mismatch(
     manifests: Manifests,
     workload: Workload,
-    binding: Binding,
+    binding: AnyRoleBinding,
     subject_namespace: str,
-    missing: Sequence[Access],
-) -> Iterator[NearGrant]:
-    policy, first = policy_of(manifests), missing[0]
+    missing: Sequence[AccessAttributes],
+) -> Iterator[RbacNearMiss]:
+    policy, first = rbac_policy_of(manifests), missing[0]
     role = policy.role_of(binding)
     if role is None:
         return
@@ -61,10 +67,10 @@ def _explain(
     title, own = kind_and_key_of(role), binding.metadata.namespace
     # Objects without a namespace are read into "default", but may be installed anywhere.
     is_placed = "default" not in (own, workload.namespace)
-    is_granted = all(any(_allows(rule, each) for rule in rules) for each in missing)
+    is_granted = all(any(_rule_allows_access(rule, each) for rule in rules) for each in missing)
     if subject_namespace != workload.namespace:
         if is_granted and own in ("", first.namespace):
-            yield NearGrant(
+            yield RbacNearMiss(
                 f"{kind_and_key_of(binding)} names the account in namespace {subject_namespace}",
                 f"set the subject's namespace to {workload.namespace}",
                 is_placed,
@@ -72,46 +78,48 @@ def _explain(
     elif own not in ("", first.namespace):
         if is_granted:
             to = f"move the RoleBinding and any Role to namespace {first.namespace}"
-            yield NearGrant(
+            yield RbacNearMiss(
                 f"{kind_and_key_of(binding)} grants that only in namespace {own}",
                 f"{to}, or use namespace {own}" if first.namespace else "use a ClusterRoleBinding",
                 is_placed and _has_objects_in(manifests, first.namespace),
             )
     else:
         for rule in rules:
-            if near := _explain_rule(rule, title, missing):
+            if near := _explain_rule_mismatch(rule, title, missing):
                 yield near._replace(is_certain=near.is_certain and (is_placed or bool(own)))
 
 
-def _explain_rule(rule: Rest, title: str, missing: Sequence[Access]) -> NearGrant | None:
+def _explain_rule_mismatch(
+    rule: UntypedFields, title: str, missing: Sequence[AccessAttributes]
+) -> RbacNearMiss | None:
     first, verbs = missing[0], {*(rule.get("verbs") or ())}
-    unnamed = [each for each in missing if allows(rule.discard("resourceNames"), each)]
+    unnamed = [each for each in missing if rule_allows(rule.discard("resourceNames"), each)]
     if any(each.verb == "create" for each in unnamed):
         names = [each.name for each in unnamed if each.name not in ("", ANY_NAME)]
-        return NearGrant(
+        return RbacNearMiss(
             f"{title} limits create with resourceNames, which never match a create request",
             f"allow create on {first.resource} in a separate rule without resourceNames"
             + "".join(f", and add {name} to resourceNames" for name in names[:1]),
             True,
         )
     if unnamed and unnamed[0].name not in ("", ANY_NAME):  # a program may add a suffix to the name
-        return NearGrant(
+        return RbacNearMiss(
             f"the resourceNames in {title} lack {unnamed[0].name}",
             f"add {unnamed[0].name} to resourceNames",
             False,
         )
-    if unnamed or not verbs & _WRITES:
+    if unnamed or not verbs & _WRITE_VERBS:
         return None
     if not {"*", first.group} & {*(rule.get("apiGroups") or ())}:
         cause = f"the rule for {first.resource} in {title} has another API group"
-        return NearGrant(cause, f"add {first.group!r} to the rule's apiGroups", True)
+        return RbacNearMiss(cause, f"add {first.group!r} to the rule's apiGroups", True)
     lacking = ", ".join(each.verb for each in missing)
     cause = f"the rule for {first.resource} in {title} lacks {lacking}"
-    return NearGrant(cause, f"add {lacking} to the rule's verbs", True)
+    return RbacNearMiss(cause, f"add {lacking} to the rule's verbs", True)
 
 
-def _allows(rule: Rest, access: Access) -> bool:
-    return allows(rule.discard("resourceNames") if access.name == ANY_NAME else rule, access)
+def _rule_allows_access(rule: UntypedFields, access: AccessAttributes) -> bool:
+    return rule_allows(rule.discard("resourceNames") if access.name == ANY_NAME else rule, access)
 
 
 def _has_objects_in(manifests: Manifests, namespace: str) -> bool:

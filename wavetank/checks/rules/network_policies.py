@@ -15,39 +15,46 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
-    is_monitoring,
-    is_own,
-    merge_alike,
-    pod_port,
-    report_call,
+    is_monitoring_name,
+    merge_similar_findings,
+    report_failed_call,
+    resolve_target_port,
+    service_selects_caller,
 )
 from wavetank.checks.experiment import Experiment, request_service
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.invariants.operations.object_intent import service_request_reaches_listening_pod
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.addresses import Address
-from wavetank.manifests.inventory.calls import Call, all_calls, calls_in_secrets, template_pod
+from wavetank.manifests.inventory.calls import (
+    NetworkCall,
+    all_calls,
+    calls_in_secrets,
+    pod_from_template,
+)
 from wavetank.manifests.inventory.container_settings import is_database
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, selected_workloads
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service, ServicePort
-from wavetank.model.api.untyped_fields import items_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.services import network_policy as policy
-from wavetank.model.services.ingress import port_of, ways_of
-from wavetank.model.services.network_policy import EGRESS, INGRESS, Denial, Peer
+from wavetank.model.services import network_policy
+from wavetank.model.services.ingress import find_service_port, ingress_routes
+from wavetank.model.services.network_policy import EGRESS, INGRESS, Peer, PolicyDenial
 from wavetank.model.services.resolver import why_not_cluster_dns
 
-BLOCKS_CALL = FindingType(
+NETWORK_POLICY_BLOCKS_CALL = FindingType(
     "network-policy-blocks-call", "NetworkPolicy blocks a call", is_blocking=True
 )
-BLOCKS_DNS = FindingType("network-policy-blocks-dns", "NetworkPolicy blocks DNS", is_blocking=True)
-UNREACHABLE = FindingType(
+NETWORK_POLICY_BLOCKS_DNS = FindingType(
+    "network-policy-blocks-dns", "NetworkPolicy blocks DNS", is_blocking=True
+)
+SERVICE_UNREACHABLE = FindingType(
     "service-unreachable", "NetworkPolicy lets no client reach a Service", is_blocking=True
 )
 
@@ -60,7 +67,7 @@ DNS_POD_LABELS = tuple(
 )
 """The labels of the DNS pods in common distributions."""
 
-ALLOW_DNS = (
+ALLOW_DNS_ADVICE = (
     "add an egress rule for port 53 (UDP and TCP) to the namespace with the label "
     "kubernetes.io/metadata.name: kube-system"
 )
@@ -70,15 +77,15 @@ def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield findings for blocked DNS, blocked calls and Services that no client can reach."""
     if not manifests.of_kind("NetworkPolicy"):
         return
-    found = [*merge_alike(_check_dns(manifests))]
+    found = [*merge_similar_findings(_check_dns(manifests))]
     reported = set()
     for service in manifests.of_kind("Service"):
-        for finding in _check_service(manifests, service):
+        for finding in _check_service_reachable(manifests, service):
             found.append(finding)
             if finding.weight is Severity.WRONG:
                 reported.add(key_of(service))
-    found += merge_alike(_check_calls(manifests, reported))
-    found += merge_alike(_check_calls_to_unseen_pods(manifests))
+    found += merge_similar_findings(_check_calls(manifests, reported))
+    found += merge_similar_findings(_check_calls_to_operator_pods(manifests))
     kinds = {*manifests.skipped, *(obj.kind for obj in manifests.objects)}
     others = sorted(kind for kind in kinds if kind.endswith(OTHER_POLICY_GROUPS))
     for each in found:
@@ -88,16 +95,16 @@ def check_network_policies(manifests: Manifests) -> Iterator[ManifestFinding]:
         yield each
 
 
-def _peer(manifests: Manifests, workload: Workload) -> Peer:
+def _workload_as_peer(manifests: Manifests, workload: Workload) -> Peer:
     labels = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
-    pod = template_pod(workload)
+    pod = pod_from_template(workload)
     if workload.kind == "StatefulSet":
         first = {"statefulset.kubernetes.io/pod-name": f"{workload.name}-0"}
         pod = evolve(pod, metadata=evolve(pod.metadata, labels=pod.metadata.labels.update(first)))
-    return policy.peer_of(pod, labels.get(workload.namespace))
+    return network_policy.pod_to_peer(pod, labels.get(workload.namespace))
 
 
-def _blame(finding: ManifestFinding, denial: Denial) -> ManifestFinding:
+def _attribute_to_policy(finding: ManifestFinding, denial: PolicyDenial) -> ManifestFinding:
     about, path = f"NetworkPolicy {denial.policies[0]}", f"spec.{denial.direction.lower()}"
     return evolve(finding, about=about, field_path=path)
 
@@ -105,131 +112,149 @@ def _blame(finding: ManifestFinding, denial: Denial) -> ManifestFinding:
 def _check_dns(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
     policies, namespaces = manifests.of_kind("NetworkPolicy"), manifests.of_kind("Namespace")
     for workload in all_pod_sources(manifests):
-        source = _peer(manifests, workload)
-        applying = policy.isolating(policies, source, EGRESS)
-        if not applying or why_not_cluster_dns(template_pod(workload)):
+        source = _workload_as_peer(manifests, workload)
+        applying = network_policy.isolating_policies(policies, source, EGRESS)
+        if not applying or why_not_cluster_dns(pod_from_template(workload)):
             continue
-        denial = policy.find_dns_denial(policies, source, namespaces)
-        doubt = None if denial else _find_usual_dns_denial(manifests, source)
+        denial = network_policy.find_dns_denial(policies, source, namespaces)
+        doubt = None if denial else _find_default_dns_denial(manifests, source)
         blamed = denial or doubt
         if blamed is None:
             continue
         why = f"no egress rule of NetworkPolicy {', '.join(blamed.policies)} allows port 53/UDP "
         why += "to cluster DNS" + ", as its pods and namespace are usually labelled" * (not denial)
-        remark, fix = _advise_dns(manifests, source)
+        remark, fix = _suggest_dns_fix(manifests, source)
         why += remark
         calls = [each for each in all_calls(manifests) if each.caller.title == workload.title]
         needed = [
             each
             for each in calls
-            if (service := called_service(manifests, each)) and not is_own(manifests, each, service)
+            if (service := called_service(manifests, each))
+            and not service_selects_caller(manifests, each, service)
         ]
-        has_rules = any(True for each in applying for _ in policy.rules_of(each, EGRESS))
+        has_rules = any(
+            True for each in applying for _ in network_policy.policy_rules(each, EGRESS)
+        )
         if calls:
             call = min(needed or calls, key=lambda each: (each.in_file, each.is_imported))
-            says, why = Reason.DNS_DENIED if denial else None, f"cannot resolve it: {why}"
+            says, why = FailureReason.DNS_DENIED if denial else None, f"cannot resolve it: {why}"
             is_certain = bool(denial and (needed or call.blocks)) and (
                 has_rules or not call.is_imported
             )
-            finding = report_call(manifests, call, BLOCKS_DNS, why, fix, is_certain, says)
+            finding = report_failed_call(
+                manifests, call, NETWORK_POLICY_BLOCKS_DNS, why, fix, is_certain, says
+            )
         elif has_rules:
             story = (f"{workload.title} cannot resolve any name: {why}",)
             finding = ManifestFinding(
-                BLOCKS_DNS, story, fix, Severity.WARNING, assumes=(Assumption.CLIENTS,)
+                NETWORK_POLICY_BLOCKS_DNS,
+                story,
+                fix,
+                Severity.WARNING,
+                assumes=(Assumption.CLIENTS,),
             )
         else:
             continue
-        yield blamed.policies, _blame(evolve(finding, subject=""), blamed)
+        yield blamed.policies, _attribute_to_policy(evolve(finding, subject=""), blamed)
 
 
-def _advise_dns(manifests: Manifests, source: Peer) -> tuple[str, str]:
+def _suggest_dns_fix(manifests: Manifests, source: Peer) -> tuple[str, str]:
     """Return a remark if a rule allows DNS over TCP only, and the fix."""
     has_tcp_rule = any(
         port.get("port") == 53 and port.get("protocol", "TCP") == "TCP"
-        for each in policy.isolating(manifests.of_kind("NetworkPolicy"), source, EGRESS)
-        for rule in policy.rules_of(each, EGRESS)
-        for _, port in items_of(rule, "ports")
+        for each in network_policy.isolating_policies(
+            manifests.of_kind("NetworkPolicy"), source, EGRESS
+        )
+        for rule in network_policy.policy_rules(each, EGRESS)
+        for _, port in enumerate_list_field(rule, "ports")
     )
-    if not has_tcp_rule or _find_usual_dns_denial(manifests, source, "TCP"):
-        return "", ALLOW_DNS
+    if not has_tcp_rule or _find_default_dns_denial(manifests, source, "TCP"):
+        return "", ALLOW_DNS_ADVICE
     remark = "; its rule for port 53 allows only TCP, which is the default protocol"
     return remark, "add {port: 53, protocol: UDP} to that rule's ports"
 
 
-def _find_usual_dns_denial(
+def _find_default_dns_denial(
     manifests: Manifests, source: Peer, protocol: str = "UDP"
-) -> Denial | None:
+) -> PolicyDenial | None:
     """Return why DNS is blocked if kube-system and its DNS pods have only their usual labels."""
     policies = manifests.of_kind("NetworkPolicy")
     known = {each.metadata.name: each.metadata.labels for each in manifests.of_kind("Namespace")}
     labels = known.get("kube-system", FrozenMap())
     servers = [(Peer("kube-system", each, labels), 53) for each in DNS_POD_LABELS]
     servers.append((Peer("openshift-dns", None, FrozenMap()), 5353))
-    denials = [policy.find_denial(policies, source, peer, port, protocol) for peer, port in servers]
+    denials = [
+        network_policy.find_denial(policies, source, peer, port, protocol) for peer, port in servers
+    ]
     return denials[0] if all(denials) else None
 
 
-def _deny(
+def _find_denial(
     manifests: Manifests, source: Peer, service: Service, port: ServicePort
-) -> tuple[Workload, Denial] | None:
+) -> tuple[Workload, PolicyDenial] | None:
     """Return a workload and its denial if the source reaches no pod behind a Service port."""
     policies = manifests.of_kind("NetworkPolicy")
     found = None
     for each in selected_workloads(manifests, service):
-        if number := pod_port(each, port):
-            target = _peer(manifests, each)
-            denial = policy.find_denial(policies, source, target, number, port.protocol)
+        if number := resolve_target_port(each, port):
+            target = _workload_as_peer(manifests, each)
+            denial = network_policy.find_denial(policies, source, target, number, port.protocol)
             if denial is None:
                 return None
             found = found or (each, denial)
     return found
 
 
-def _advise(
-    manifests: Manifests, source: Peer, port: ServicePort, target: Workload, denial: Denial
+def _suggest_policy_fix(
+    manifests: Manifests, source: Peer, port: ServicePort, target: Workload, denial: PolicyDenial
 ) -> tuple[str, str]:
     """Return a remark if a policy has the Service's port in place of the pod's, and the fix."""
-    policies, peer = manifests.of_kind("NetworkPolicy"), _peer(manifests, target)
-    again = policy.find_denial(policies, source, peer, port.port, port.protocol)
+    policies, peer = manifests.of_kind("NetworkPolicy"), _workload_as_peer(manifests, target)
+    again = network_policy.find_denial(policies, source, peer, port.port, port.protocol)
     if again is None or (denial.direction, again.direction) == (EGRESS, INGRESS):
         remark = f"; it allows the Service's port {port.port}, but a policy sees the pod's port"
-        return remark, f"change the policy's port to {pod_port(target, port)}"
+        return remark, f"change the policy's port to {resolve_target_port(target, port)}"
     return "", f"add an {denial.direction.lower()} rule that allows port {denial.port}"
 
 
 def _check_calls(
     manifests: Manifests, unreachable: set[str]
 ) -> Iterator[tuple[object, ManifestFinding]]:
-    for call in _policed_calls(manifests):
+    for call in _calls_to_check(manifests):
         service = called_service(manifests, call)
         if service is None or call.address.is_lookup or key_of(service) in unreachable:
             continue
-        source, is_self = _peer(manifests, call.caller), is_own(manifests, call, service)
+        source, is_self = (
+            _workload_as_peer(manifests, call.caller),
+            service_selects_caller(manifests, call, service),
+        )
         if is_self and (call.caller.replicas < 2 or service.spec.cluster_ip != "None"):
             continue
-        ports = _ports_of(call, service)
-        denials = [_deny(manifests, source, service, port) for port in ports]
+        ports = _candidate_service_ports(call, service)
+        denials = [_find_denial(manifests, source, service, port) for port in ports]
         if not denials or denials[0] is None or not all(denials):
             continue
         target, denial = denials[0]
-        remark, fix = _advise(manifests, source, ports[0], target, denial)
+        remark, fix = _suggest_policy_fix(manifests, source, ports[0], target, denial)
         other = f"from {call.caller.title}" if denial.direction == INGRESS else f"to {target.title}"
         why = (
             f"no {denial.direction.lower()} rule of NetworkPolicy {', '.join(denial.policies)} "
             f"allows port {denial.port} {other}{remark}"
         )
         fix += f" {other}" * (not remark)
-        says = Reason.DENIED  # a failed DNS query does not demonstrate this
-        finding = report_call(manifests, call, BLOCKS_CALL, why, fix, not is_self, says)
-        if call.is_imported and _is_for_others(manifests, call, service, ports[0]):
+        says = FailureReason.DENIED  # a failed DNS query does not demonstrate this
+        finding = report_failed_call(
+            manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, not is_self, says
+        )
+        if call.is_imported and _is_call_of_other_workload(manifests, call, service, ports[0]):
             finding = evolve(finding, weight=Severity.NOTE, experiment=None)
         finding = evolve(
             finding, subject=f"{call.caller.kind_and_key} to Service {key_of(service)}"
         )
-        yield (call.caller.title, key_of(service)), _blame(finding, denial)
+        yield (call.caller.title, key_of(service)), _attribute_to_policy(finding, denial)
 
 
-def _policed_calls(manifests: Manifests) -> Iterator[Call]:
+def _calls_to_check(manifests: Manifests) -> Iterator[NetworkCall]:
     """Yield all calls. One from a Secret is reduced to a Service and port that the input shows."""
     yield from all_calls(manifests)
     for call in calls_in_secrets(manifests):
@@ -238,58 +263,72 @@ def _policed_calls(manifests: Manifests) -> Iterator[Call]:
             yield call._replace(address=Address(host, call.address.port))
 
 
-def _check_calls_to_unseen_pods(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+def _check_calls_to_operator_pods(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
     """Check the calls to Services whose pods an operator creates, by the selector's labels."""
-    for call in _policed_calls(manifests):
+    for call in _calls_to_check(manifests):
         service = called_service(manifests, call)
         if service is None or not service.spec.selector or selected_workloads(manifests, service):
             continue
         port, space = called_port(service, call), service.metadata.namespace
         if port is None or manifests.unread_source("NetworkPolicy", space):
             continue
-        if denial := _deny_unseen(manifests, _peer(manifests, call.caller), service, port):
+        if denial := _find_operator_pod_denial(
+            manifests, _workload_as_peer(manifests, call.caller), service, port
+        ):
             why = (
                 f"no ingress rule of NetworkPolicy {', '.join(denial.policies)} admits it to any "
                 f"pod that Service {key_of(service)} can select"
             )
             fix = f"add an ingress rule that allows port {denial.port} from {call.caller.title}"
-            finding = report_call(manifests, call, BLOCKS_CALL, why, fix, False, None)
+            finding = report_failed_call(
+                manifests, call, NETWORK_POLICY_BLOCKS_CALL, why, fix, False, None
+            )
             subject = f"{call.caller.kind_and_key} to Service {key_of(service)}"
-            yield subject, _blame(evolve(finding, subject=subject, assumes=()), denial)
+            yield (
+                subject,
+                _attribute_to_policy(evolve(finding, subject=subject, assumes=()), denial),
+            )
 
 
-def _deny_unseen(
+def _find_operator_pod_denial(
     manifests: Manifests, source: Peer, service: Service, port: ServicePort
-) -> Denial | None:
+) -> PolicyDenial | None:
     """Return a denial if a policy isolates the pods, and none that may select them admits it."""
     labels, number = service.spec.selector, port.target_port or port.port
     target, names = Peer(service.metadata.namespace, labels), []
     for each in manifests.of_kind("NetworkPolicy"):
-        selector = policy.selector_of(within(each.spec.rest, "podSelector"))
+        selector = network_policy.decode_label_selector(
+            nested_object(each.spec.rest, "podSelector")
+        )
         is_excluded = any(labels.get(k, v) != v for k, v in selector.match_labels.items())
         if is_excluded or each.metadata.namespace != target.namespace:
             continue
-        for rule in policy.rules_of(each, INGRESS):
-            is_open = isinstance(number, str) or policy.allows_port(
+        for rule in network_policy.policy_rules(each, INGRESS):
+            is_open = isinstance(number, str) or network_policy.allows_port(
                 rule, target, number, port.protocol
             )
-            if is_open and policy.allows_peer(each, rule, INGRESS, source):
+            if is_open and network_policy.allows_peer(each, rule, INGRESS, source):
                 return None
         if all(term.key in labels for term in selector.match_expressions):
-            names += [key_of(found) for found in policy.isolating((each,), target, INGRESS)]
-    return Denial(INGRESS, tuple(names), f"{number}/{port.protocol}") if names else None
+            names += [
+                key_of(found)
+                for found in network_policy.isolating_policies((each,), target, INGRESS)
+            ]
+    return PolicyDenial(INGRESS, tuple(names), f"{number}/{port.protocol}") if names else None
 
 
-def _is_for_others(manifests: Manifests, call: Call, service: Service, port: ServicePort) -> bool:
+def _is_call_of_other_workload(
+    manifests: Manifests, call: NetworkCall, service: Service, port: ServicePort
+) -> bool:
     """Return whether another workload imports the same setting, and is allowed to make the call."""
     return any(
         (each.address, each.where, each.is_imported) == (call.address, call.where, True)
-        and not _deny(manifests, _peer(manifests, each.caller), service, port)
+        and not _find_denial(manifests, _workload_as_peer(manifests, each.caller), service, port)
         for each in all_calls(manifests)
     )
 
 
-def _ports_of(call: Call, service: Service) -> tuple[ServicePort, ...]:
+def _candidate_service_ports(call: NetworkCall, service: Service) -> tuple[ServicePort, ...]:
     """Return the Service ports that the call may use. A headless Service translates none."""
     port, number = called_port(service, call), call.address.port
     if number and service.spec.cluster_ip == "None":
@@ -297,27 +336,38 @@ def _ports_of(call: Call, service: Service) -> tuple[ServicePort, ...]:
     return (port,) if port else () if number else service.spec.ports
 
 
-def _check_service(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
+def _check_service_reachable(manifests: Manifests, service: Service) -> Iterator[ManifestFinding]:
     """Check that some client, and each kind of client that the Service is exposed to, gets in."""
     ports = service.spec.ports
-    closed = [(p, d) for p in ports if (d := _deny(manifests, policy.ANYONE, service, p))]
+    closed = [
+        (p, d)
+        for p in ports
+        if (d := _find_denial(manifests, network_policy.UNKNOWN_PEER, service, p))
+    ]
     is_needed = service.spec.cluster_ip != "None" and not (
-        is_monitoring(service.metadata.name) or all(is_monitoring(each.name) for each in ports)
+        is_monitoring_name(service.metadata.name)
+        or all(is_monitoring_name(each.name) for each in ports)
     )
     for port, (target, denial) in closed if is_needed else ():
-        remark, fix = _advise(manifests, policy.ANYONE, port, target, denial)
+        remark, fix = _suggest_policy_fix(
+            manifests, network_policy.UNKNOWN_PEER, port, target, denial
+        )
         if remark or (len(closed) == len(ports) and not _is_reachable(manifests, target)):
-            finding = _report(manifests, service, port, "any client", remark, fix, Severity.WRONG)
+            finding = _report_unreachable_service(
+                manifests, service, port, "any client", remark, fix, Severity.WRONG
+            )
             yield _with_caller(manifests, finding, service, port)
             return
     for port, (_, denial) in closed[:1]:
         fix = f"allow port {denial.port}, or remove it from the Service"
         weight = Severity.WARNING if len(closed) == len(ports) else Severity.NOTE
-        yield _report(manifests, service, port, "any client", "", fix, weight)
-    for port, client, who in _exposures(manifests, service):
-        if _deny(manifests, client, service, port):
+        yield _report_unreachable_service(manifests, service, port, "any client", "", fix, weight)
+    for port, client, who in _exposed_ports(manifests, service):
+        if _find_denial(manifests, client, service, port):
             fix = f"add an ingress rule for {who}"
-            yield _report(manifests, service, port, who, "", fix, Severity.WARNING, client)
+            yield _report_unreachable_service(
+                manifests, service, port, who, "", fix, Severity.WARNING, client
+            )
             return
     if not closed:
         yield from _check_misspelt_clients(manifests, service)
@@ -335,12 +385,16 @@ def _with_caller(
         if (
             called_service(manifests, call) is service
             and called_port(service, call) == port
-            and not is_own(manifests, call, service)
-            and not policy.isolating(policies, _peer(manifests, call.caller), EGRESS)
-            and not why_not_cluster_dns(template_pod(call.caller))
+            and not service_selects_caller(manifests, call, service)
+            and not network_policy.isolating_policies(
+                policies, _workload_as_peer(manifests, call.caller), EGRESS
+            )
+            and not why_not_cluster_dns(pod_from_template(call.caller))
         ):
-            says = Reason.DENIED
-            failed = report_call(manifests, call, UNREACHABLE, "gets no answer", "", True, says)
+            says = FailureReason.DENIED
+            failed = report_failed_call(
+                manifests, call, SERVICE_UNREACHABLE, "gets no answer", "", True, says
+            )
             story = (*finding.story, *failed.story)
             return evolve(
                 finding,
@@ -354,14 +408,17 @@ def _with_caller(
 def _is_reachable(manifests: Manifests, workload: Workload) -> bool:
     """Return whether any client reaches the workload through any of its Services."""
     return any(
-        pod_port(workload, port) and not _deny(manifests, policy.ANYONE, service, port)
+        resolve_target_port(workload, port)
+        and not _find_denial(manifests, network_policy.UNKNOWN_PEER, service, port)
         for service in manifests.of_kind("Service")
         if any(each.title == workload.title for each in selected_workloads(manifests, service))
         for port in service.spec.ports
     )
 
 
-def _exposures(manifests: Manifests, service: Service) -> Iterator[tuple[ServicePort, Peer, str]]:
+def _exposed_ports(
+    manifests: Manifests, service: Service
+) -> Iterator[tuple[ServicePort, Peer, str]]:
     """Yield the ports that an Ingress or a load balancer exposes, with their kind of client."""
     space = service.metadata.namespace
     has_own_controller = any(
@@ -369,15 +426,17 @@ def _exposures(manifests: Manifests, service: Service) -> Iterator[tuple[Service
         for each in all_pod_sources(manifests)
     )
     for ingress in () if has_own_controller else manifests.of_kind("Ingress"):
-        for way in ways_of(ingress):
-            if way.service == key_of(service) and (port := port_of(service, way.port)):
+        for way in ingress_routes(ingress):
+            if way.service == key_of(service) and (port := find_service_port(service, way.port)):
                 who = f"the controller of Ingress {way.of}, which runs in another namespace"
-                yield port, policy.INGRESS_PROXY, who
+                yield port, network_policy.INGRESS_PROXY, who
     if service.spec.type in ("LoadBalancer", "NodePort"):
         who = f"clients outside the cluster (type {service.spec.type})"
         ports = service.spec.ports
-        if all(_deny(manifests, policy.EXTERNAL_CLIENT, service, each) for each in ports):
-            yield from ((port, policy.EXTERNAL_CLIENT, who) for port in ports)
+        if all(
+            _find_denial(manifests, network_policy.EXTERNAL_CLIENT, service, each) for each in ports
+        ):
+            yield from ((port, network_policy.EXTERNAL_CLIENT, who) for port in ports)
 
 
 _PROXY_NAMES = ("ingress", "traefik", "haproxy", "envoy", "kong")
@@ -388,28 +447,37 @@ def _check_misspelt_clients(manifests: Manifests, service: Service) -> Iterator[
     space, serving = service.metadata.namespace, selected_workloads(manifests, service)
     local = [each for each in all_pod_sources(manifests) if each.namespace == space]
     for port in service.spec.ports[:1] if serving else ():
-        clients = (policy.INGRESS_PROXY, *(_peer(manifests, each) for each in local))
-        if not all(_deny(manifests, each, service, port) for each in clients):
+        clients = (
+            network_policy.INGRESS_PROXY,
+            *(_workload_as_peer(manifests, each) for each in local),
+        )
+        if not all(_find_denial(manifests, each, service, port) for each in clients):
             return
         policies = manifests.of_kind("NetworkPolicy")
         wanted = (
             label
-            for each in policy.isolating(policies, _peer(manifests, serving[0]), INGRESS)
-            for rule in policy.rules_of(each, INGRESS)
-            for _, peer in items_of(rule, "from")
-            for label in policy.selector_of(within(peer, "podSelector")).match_labels.items()
+            for each in network_policy.isolating_policies(
+                policies, _workload_as_peer(manifests, serving[0]), INGRESS
+            )
+            for rule in network_policy.policy_rules(each, INGRESS)
+            for _, peer in enumerate_list_field(rule, "from")
+            for label in network_policy.decode_label_selector(
+                nested_object(peer, "podSelector")
+            ).match_labels.items()
         )
         present = {f"{k}={v}" for each in local for k, v in each.labels.items()}
         for text in (f"{key}={value}" for key, value in wanted):
             if text not in present and (near := get_close_matches(text, sorted(present), 1, 0.9)):
                 remark = f"; it admits pods with {text}, which no workload has"
                 fix, who = f"did you mean {near[0]}?", "any pod in the manifests"
-                client = policy.INGRESS_PROXY
-                yield _report(manifests, service, port, who, remark, fix, Severity.WARNING, client)
+                client = network_policy.INGRESS_PROXY
+                yield _report_unreachable_service(
+                    manifests, service, port, who, remark, fix, Severity.WARNING, client
+                )
                 return
 
 
-def _report(
+def _report_unreachable_service(
     manifests: Manifests,
     service: Service,
     port: ServicePort,
@@ -417,9 +485,9 @@ def _report(
     remark: str,
     fix: str,
     weight: Severity,
-    client: Peer = policy.ANYONE,
+    client: Peer = network_policy.UNKNOWN_PEER,
 ) -> ManifestFinding:
-    denied = _deny(manifests, client, service, port)
+    denied = _find_denial(manifests, client, service, port)
     assert denied is not None
     target, denial = denied
     story = (
@@ -433,16 +501,16 @@ def _report(
         service_request_reaches_listening_pod,
         (service, target.template_of, *policies),
         (request_service(service, port),),
-        Reason.DENIED,
+        FailureReason.DENIED,
     )
     is_closed_database = (
         weight is Severity.WRONG
         and is_database(target.spec.containers[0])
-        and not releases_of(manifests).is_floating(service)
+        and not release_index_of(manifests).is_floating(service)
     )
     subject = f"Service {key_of(service)} port {port.port}"
     finding = ManifestFinding(
-        UNREACHABLE,
+        SERVICE_UNREACHABLE,
         (story,),
         fix,
         weight,
@@ -451,8 +519,10 @@ def _report(
         mentions=(target.kind_and_key,),
     )
     is_shown = weight is Severity.WRONG
-    return _blame(evolve(finding, experiment=experiment) if is_shown else finding, denial)
+    return _attribute_to_policy(
+        evolve(finding, experiment=experiment) if is_shown else finding, denial
+    )
 
 
-FINDING_TYPES = (BLOCKS_CALL, BLOCKS_DNS, UNREACHABLE)
+FINDING_TYPES = (NETWORK_POLICY_BLOCKS_CALL, NETWORK_POLICY_BLOCKS_DNS, SERVICE_UNREACHABLE)
 STATIC_CHECKS = (check_network_policies,)

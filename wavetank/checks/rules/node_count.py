@@ -12,25 +12,27 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.nodes import why_one_per_node
-from wavetank.manifests.inventory.workloads import kind_and_key_of, workloads_of
-from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.manifests.inventory.nodes import one_pod_per_node_reason
+from wavetank.manifests.inventory.workloads import kind_and_key_of, top_level_workloads
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 
-SPARE_NODE = FindingType("rollout-needs-spare-node", "Rollout needs a spare node")
+ROLLOUT_NEEDS_SPARE_NODE = FindingType("rollout-needs-spare-node", "Rollout needs a spare node")
 
 
 def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report Deployments whose surge pod cannot share a node with an old pod."""
-    for workload in () if manifests.of_kind("Node") else workloads_of(manifests):
-        cause, replicas = why_one_per_node(workload), workload.replicas
+    for workload in () if manifests.of_kind("Node") else top_level_workloads(manifests):
+        cause, replicas = one_pod_per_node_reason(workload), workload.replicas
         if workload.kind != "Deployment" or not cause or not replicas:
             continue
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
-        if not Strategy.of(replicas, strategy.max_surge, strategy.max_unavailable).max_unavailable:
+        if not ResolvedStrategy.of(
+            replicas, strategy.max_surge, strategy.max_unavailable
+        ).max_unavailable:
             yield ManifestFinding(
-                SPARE_NODE,
+                ROLLOUT_NEEDS_SPARE_NODE,
                 (
                     f"{cause} allows one pod of {workload.title} per node, and maxUnavailable is "
                     f"0 pods: a rollout would never complete with fewer than "
@@ -44,5 +46,5 @@ def check_spare_nodes(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-FINDING_TYPES = (SPARE_NODE,)
+FINDING_TYPES = (ROLLOUT_NEEDS_SPARE_NODE,)
 STATIC_CHECKS = (check_spare_nodes,)

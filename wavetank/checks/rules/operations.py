@@ -36,29 +36,29 @@ ROLLOUT_STUCK = FindingType(
 ROLLOUT_OUTAGE = FindingType(
     "rollout-outage", "Rollout stops all pods at once", "a rollout takes all pods at once"
 )
-REPLICAS_CONFLICT = FindingType(
+HPA_REPLICAS_CONFLICT = FindingType(
     "hpa-replicas-conflict",
     "spec.replicas conflicts with a HorizontalPodAutoscaler",
     "an autoscaler fights the manifest",
 )
-PEAK_UNSCHEDULABLE = FindingType(
+HPA_EXCEEDS_CAPACITY = FindingType(
     "hpa-exceeds-capacity",
     "maxReplicas exceeds capacity",
     "an autoscaler asks for more than there is room for",
 )
-QUOTA_REJECTS = FindingType(
+QUOTA_REJECTS_PODS = FindingType(
     "quota-rejects-pods", "ResourceQuota rejects pods", "a quota refuses pods", is_blocking=True
 )
 PODS_REJECTED = FindingType(
     "pods-rejected", "API server rejects pods", "pods are refused", is_blocking=True
 )
-NEVER_READY = FindingType(
+PODS_NEVER_READY = FindingType(
     "pods-never-ready", "Pods never become ready", "pods never become ready", is_blocking=True
 )
-CHURN = FindingType(
+POD_CHURN = FindingType(
     "pod-churn", "Pods are replaced in a loop", "pods are replaced without end", is_blocking=True
 )
-UNPLACEABLE = FindingType(
+PODS_UNSCHEDULABLE = FindingType(
     "pods-unschedulable",
     "Some pods cannot be scheduled",
     "not everything can be placed",
@@ -67,7 +67,7 @@ UNPLACEABLE = FindingType(
 ZONE_OUTAGE = FindingType(
     "zone-loss-outage", "Zone loss causes an outage", "the loss of a zone is an outage"
 )
-ZONE_UNSCHEDULABLE = FindingType(
+ZONE_LOSS_UNSCHEDULABLE = FindingType(
     "zone-loss-unschedulable",
     "Pods are unschedulable after a zone loss",
     "the loss of a zone leaves pods without a place",
@@ -75,7 +75,7 @@ ZONE_UNSCHEDULABLE = FindingType(
 NODE_OUTAGE = FindingType(
     "node-loss-outage", "Node loss causes an outage", "the loss of a node is an outage"
 )
-NODE_UNSCHEDULABLE = FindingType(
+NODE_LOSS_UNSCHEDULABLE = FindingType(
     "node-loss-unschedulable",
     "Pods are unschedulable after a node loss",
     "the loss of a node leaves pods without a place",
@@ -86,24 +86,24 @@ SCALE_DOWN_OUTAGE = FindingType(
 JOB_HANGS = FindingType(
     "job-deadline-missing", "Hung Job is never terminated", "nothing ends a run that hangs"
 )
-TIMEOUT = FindingType(
+SIMULATION_TIMEOUT = FindingType(
     "simulation-timeout",
     "Time limit reached before all operations were simulated",
     "not everything was tried",
 )
 
 
-ALLOW_ONE_DISRUPTION = "allow one disruption: set maxUnavailable: 1"
-USE_INTEGER_BUDGET = (
+ALLOW_ONE_DISRUPTION_ADVICE = "allow one disruption: set maxUnavailable: 1"
+INTEGER_BUDGET_ADVICE = (
     "set minAvailable to an integer below the pod count; other forms need an owner with replicas"
 )
-ADD_BUDGET = (
+ADD_BUDGET_ADVICE = (
     "add a PodDisruptionBudget with maxUnavailable: 1 and unhealthyPodEvictionPolicy: AlwaysAllow"
 )
 
 FINDING_TYPES = tuple(each for each in tuple(globals().values()) if isinstance(each, FindingType))
 
 
-def allow_unavailable(replicas: int) -> str:
+def max_unavailable_advice(replicas: int) -> str:
     """Return the advice to set ``maxUnavailable: 1``, with its cost if there is only one pod."""
     return "set maxUnavailable: 1" + " (a short outage, with one replica)" * (replicas == 1)

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions
+from wavetank.checks.experiment import Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.operations import PODS_REJECTED
 from wavetank.invariants.operations.object_intent import workload_pods_pass_admission
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import pod_spec_path
@@ -20,7 +20,7 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
+    representative_pod,
 )
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.pod import Pod
@@ -29,18 +29,18 @@ from wavetank.model.apiserver.admission.pod_security import (
     ENFORCE_LABEL,
     LEVELS,
     WARN,
-    Standard,
-    label_errors,
-    standard_of,
+    LevelVersion,
+    level_from_labels,
+    validate_pod_security_labels,
 )
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
 
-INVALID_LABEL = FindingType(
+POD_SECURITY_LABEL_INVALID = FindingType(
     "pod-security-label-invalid", "Pod Security label is invalid", is_blocking=True
 )
-NOT_ENFORCED = FindingType(
+POD_SECURITY_NOT_ENFORCED = FindingType(
     "pod-security-not-enforced", "Pods violate a Pod Security level that is not enforced"
 )
 
@@ -50,9 +50,9 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
     namespaces = {each.metadata.name: each for each in manifests.of_kind(Namespace.kind)}
     labels = {name: each.metadata.labels for name, each in namespaces.items()}
     for name in labels:
-        for cause in label_errors(labels[name]):
+        for cause in validate_pod_security_labels(labels[name]):
             yield ManifestFinding(
-                INVALID_LABEL,
+                POD_SECURITY_LABEL_INVALID,
                 (f"the API server rejects Namespace {name}: {cause.field}: {cause.message}",),
                 "use privileged, baseline or restricted, and a version such as latest or v1.34",
                 about=f"Namespace {name}",
@@ -60,19 +60,19 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
                 field_path="metadata.labels",
             )
     for workload in all_pod_sources(manifests):
-        pod, owner = pod_of(workload.template_of), workload.template_of
+        pod, owner = representative_pod(workload.template_of), workload.template_of
         is_running_pod = isinstance(owner, Pod) and not is_unapplied(owner)
         if pod is None or is_running_pod or workload.namespace not in labels:
             continue
         modes = labels[workload.namespace]
-        if (enforced := standard_of(modes)).violations(pod):
+        if (enforced := level_from_labels(modes)).violations(pod):
             yield _report_rejected(workload, pod, enforced, namespaces[workload.namespace])
             continue
         for mode in (WARN, AUDIT):
-            if found := (standard := standard_of(modes, mode)).violations(pod):
+            if found := (standard := level_from_labels(modes, mode)).violations(pod):
                 reasons = ", ".join(each.reason for each in found)
                 yield ManifestFinding(
-                    NOT_ENFORCED,
+                    POD_SECURITY_NOT_ENFORCED,
                     (f'{workload.title} would violate the {mode} level "{standard}": {reasons}',),
                     "correct these fields before the namespace enforces that level",
                     Severity.NOTE,
@@ -83,27 +83,33 @@ def check_pod_security(manifests: Manifests) -> Iterator[ManifestFinding]:
 
 
 def _report_rejected(
-    workload: Workload, pod: Pod, standard: Standard, namespace: Namespace
+    workload: Workload, pod: Pod, standard: LevelVersion, namespace: Namespace
 ) -> ManifestFinding:
     owner, found = workload.template_of, standard.violations(pod)
     experiment = Experiment(
-        workload_pods_pass_admission, (owner,), fair_rounds(2), Reason.POD_SECURITY, {"warm_up": 0}
+        workload_pods_pass_admission,
+        (owner,),
+        fair_rounds(2),
+        FailureReason.POD_SECURITY,
+        {"warm_up": 0},
     )
     what = f"the pods of {workload.title}"
     if isinstance(owner, Pod):
         new, what = as_initial_object(owner), workload.title
-        steps = (fixed_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
+        steps = (step_from_actions(Apply(kind_and_key_of(new)), CatchUp(KUBECTL)),)
         experiment = Experiment(
             workload_pods_pass_admission,
             (namespace,),
             steps,
-            Reason.POD_SECURITY,
+            FailureReason.POD_SECURITY,
             {"edits": (new,)},
         )
     is_idle = getattr(owner.spec, "suspend", False) or getattr(owner.spec, "replicas", 1) == 0
     is_live = any(getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready"))
     admitting = next(
-        level for level in reversed(LEVELS) if not Standard(level, standard.version).violations(pod)
+        level
+        for level in reversed(LEVELS)
+        if not LevelVersion(level, standard.version).violations(pod)
     )
     return ManifestFinding(
         PODS_REJECTED,
@@ -122,5 +128,5 @@ def _report_rejected(
     )
 
 
-FINDING_TYPES = (INVALID_LABEL, NOT_ENFORCED)
+FINDING_TYPES = (POD_SECURITY_LABEL_INVALID, POD_SECURITY_NOT_ENFORCED)
 STATIC_CHECKS = (check_pod_security,)

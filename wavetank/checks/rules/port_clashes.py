@@ -9,12 +9,12 @@ from itertools import combinations
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.call_graph import is_monitoring
+from wavetank.checks.call_graph import is_monitoring_name
 from wavetank.checks.experiment import Experiment, fair_rounds
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.scripted_pods import declared_behaviours, with_scripts
-from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.checks.scripted_pods import declared_behaviours, with_scripted_containers
+from wavetank.invariants.feasibility.problem import node_affinity_terms
 from wavetank.invariants.operations.object_intent import (
     healthy_container_does_not_restart_loop,
     workload_pods_are_created_and_scheduled,
@@ -27,29 +27,29 @@ from wavetank.manifests.inventory.container_settings import (
     environment_of,
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.pod import Container, PodSpec
-from wavetank.model.api.untyped_fields import within
+from wavetank.model.api.untyped_fields import nested_object
 from wavetank.model.machines.behaviour import Behaviour
 
-PORT_CLASH = FindingType(
+CONTAINER_PORT_CONFLICT = FindingType(
     "container-port-conflict", "Two containers of a pod use the same port", is_blocking=True
 )
-HOST_PORT_CLASH = FindingType(
+HOST_PORT_CONFLICT = FindingType(
     "host-port-conflict", "Two workloads need the same host port", is_blocking=True
 )
 
-Port = tuple[int, str]
+PortAndProtocol = tuple[int, str]
 """A port number and its protocol."""
 
-_LISTENS = re.compile(
+_LISTEN_FLAG_PATTERN = re.compile(
     r"(?:(?:listen|bind)[\w.-]*[= ]\"?(?:0\.0\.0\.0|\[::\])?:|listen[-_]?port[= ]|TCP4?-LISTEN:"
     r"|\bn(?:c|cat) (?:-\w+ )*-\w*l\w* (?:-\w+ )*|http\.server |\bhttpd (?:-\w )*-p )(\d{2,5})\b",
     re.IGNORECASE,
 )
 """Matches ``--listen-address=:8080``, ``nc -l -p 8080`` and the like."""
 
-_OWN_PORT = re.compile(
+_OWN_PORT_SETTING_PATTERN = re.compile(
     r"(?<!\S)-*((?:health|probe|liveness|readiness|metrics|admin|status|listen)[\w.-]*"
     r"(?:port|addr|address))[= ](?:0\.0\.0\.0)?:?(\d{2,5})(?!\S)",
     re.IGNORECASE,
@@ -57,16 +57,16 @@ _OWN_PORT = re.compile(
 """Matches ``HEALTH_PORT=8080``, ``--metrics-addr=:8080`` and the like."""
 
 
-def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_container_port_conflicts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Find the pods in which two containers list or listen on the same port."""
     for workload in all_pod_sources(manifests):
         containers = list(concurrent_containers_of(workload))
         if len(containers) < 2:
             continue
-        ports = {each.name: _ports_of(manifests, workload, each) for _, each in containers}
+        ports = {each.name: _container_ports(manifests, workload, each) for _, each in containers}
         served = {each.name: _served_ports(manifests, workload, each) for _, each in containers}
         containers.sort(key=lambda each: not each[1].ports)  # a declared port should stay
-        found: dict[Port, ManifestFinding] = {}
+        found: dict[PortAndProtocol, ManifestFinding] = {}
         for (_, first), (path, second) in combinations(containers, 2):
             ours, theirs = ports[first.name], ports[second.name]
             shared = served[first.name].keys() & served[second.name].keys()
@@ -74,17 +74,24 @@ def suspect_port_clashes(manifests: Manifests) -> Iterator[ManifestFinding]:
                 known | {port: True for name, port in served[each].items() if name not in shared}
                 for known, each in ((ours, first.name), (theirs, second.name))
             )
-            if _port_variables(first) != _port_variables(second):  # not a shared block of settings
-                ours, theirs = _port_variables(first) | ours, _port_variables(second) | theirs
+            if _ports_from_env_vars(first) != _ports_from_env_vars(
+                second
+            ):  # not a shared block of settings
+                ours, theirs = (
+                    _ports_from_env_vars(first) | ours,
+                    _ports_from_env_vars(second) | theirs,
+                )
             is_twin = evolve(first, name=second.name) == second
             for port in sorted(ours.keys() & theirs.keys())[:1]:
                 is_certain = is_twin or (ours[port] and theirs[port])
                 if is_certain or port not in found:
-                    found[port] = _report(workload, first, second, path, port[0], is_certain)
+                    found[port] = _report_port_conflict(
+                        workload, first, second, path, port[0], is_certain
+                    )
         yield from found.values()
 
 
-def _port_variables(container: Container) -> dict[Port, bool]:
+def _ports_from_env_vars(container: Container) -> dict[PortAndProtocol, bool]:
     """Return the ports in variables such as ``PORT``, by which many programs choose theirs."""
     return {
         (int(value), "TCP"): False
@@ -96,17 +103,17 @@ def _port_variables(container: Container) -> dict[Port, bool]:
 
 def _served_ports(
     manifests: Manifests, workload: Workload, container: Container
-) -> dict[str, Port]:
+) -> dict[str, PortAndProtocol]:
     """Return, by setting, the ports that a container is given for itself and is probed on.
 
     A probe alone is no evidence, because it may ask another container of the pod.
     """
-    found = _OWN_PORT.findall(_settings_of(manifests, workload, container))
+    found = _OWN_PORT_SETTING_PATTERN.findall(_command_and_env_text(manifests, workload, container))
     probed = _probed_ports(container)
     return {f"{name}={port}": (int(port), "TCP") for name, port in found if int(port) in probed}
 
 
-def _settings_of(manifests: Manifests, workload: Workload, container: Container) -> str:
+def _command_and_env_text(manifests: Manifests, workload: Workload, container: Container) -> str:
     environment = environment_of(manifests, workload.namespace, container)
     return " ".join((command_line_of(container), *map("=".join, environment.items())))
 
@@ -115,17 +122,26 @@ def _probed_ports(container: Container) -> set[int | str]:
     probes = [each.rest for each in (container.readiness_probe, container.liveness_probe) if each]
     return {
         handler.get("port")
-        for probe in (*probes, within(container.rest, "startupProbe"))
+        for probe in (*probes, nested_object(container.rest, "startupProbe"))
         for handler in map(probe.get, ("httpGet", "tcpSocket", "grpc"))
         if handler
     }
 
 
-def _ports_of(manifests: Manifests, workload: Workload, container: Container) -> dict[Port, bool]:
+def _container_ports(
+    manifests: Manifests, workload: Workload, container: Container
+) -> dict[PortAndProtocol, bool]:
     """Return the container's ports, each with whether more than ``ports`` says that it is open."""
-    settings, probed = _settings_of(manifests, workload, container), _probed_ports(container)
+    settings, probed = (
+        _command_and_env_text(manifests, workload, container),
+        _probed_ports(container),
+    )
     behaviour = declared_behaviours(workload).get(container.name, Behaviour())
-    bound = {*map(int, _LISTENS.findall(settings)), *behaviour.ports, *behaviour.binds} - {0}
+    bound = {
+        *map(int, _LISTEN_FLAG_PATTERN.findall(settings)),
+        *behaviour.ports,
+        *behaviour.binds,
+    } - {0}
     listed = {
         (each.container_port, each.protocol): bool(
             probed & {each.container_port, each.name}
@@ -136,18 +152,20 @@ def _ports_of(manifests: Manifests, workload: Workload, container: Container) ->
     return listed | {(number, "TCP"): True for number in bound}
 
 
-def _report(
+def _report_port_conflict(
     workload: Workload, first: Container, second: Container, path: str, port: int, is_certain: bool
 ) -> ManifestFinding:
     binding = Behaviour(binds=(port,))
-    owner, settings = with_scripts(workload, {first.name: binding, second.name: binding})
+    owner, settings = with_scripted_containers(
+        workload, {first.name: binding, second.name: binding}
+    )
     is_server = workload.spec.restart_policy == "Always"
     effect = "the one that starts second exits with 'address already in use'"
     is_templated = (first.image, first.ports) == (second.image, second.ports) and any(
-        each.container_port == port and is_monitoring(each.name) for each in first.ports
+        each.container_port == port and is_monitoring_name(each.name) for each in first.ports
     )
     return ManifestFinding(
-        PORT_CLASH,
+        CONTAINER_PORT_CONFLICT,
         (
             f"containers {first.name} and {second.name} of {workload.title} share a network "
             f"namespace and both {'use' if is_certain else 'declare'} port {port}: "
@@ -196,15 +214,17 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
         is_running = other.replicas or other.kind == "DaemonSet"
         if daemon.kind != "DaemonSet" or not shared or not is_running:
             continue
-        if releases_of(manifests).may_be_alternatives(daemon.template_of, other.template_of):
+        if release_index_of(manifests).may_be_alternatives(daemon.template_of, other.template_of):
             continue
-        is_certain = _covers(daemon.spec, other.spec) or (
-            other.kind == "DaemonSet" and _covers(other.spec, daemon.spec)
+        is_certain = _daemon_set_covers_nodes(daemon.spec, other.spec) or (
+            other.kind == "DaemonSet" and _daemon_set_covers_nodes(other.spec, daemon.spec)
         )
-        if not is_certain and (node_terms_of(daemon.spec) or _exclude(daemon.spec, other.spec)):
+        if not is_certain and (
+            node_affinity_terms(daemon.spec) or _node_selectors_conflict(daemon.spec, other.spec)
+        ):
             continue
         yield ManifestFinding(
-            HOST_PORT_CLASH,
+            HOST_PORT_CONFLICT,
             (
                 f"{daemon.title} and {other.title} both need host port {shared[0]}: "
                 f"{'' if is_certain else 'on a node that both select, '}one of their pods stays "
@@ -222,22 +242,22 @@ def check_host_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-def _covers(daemon: PodSpec, other: PodSpec) -> bool:
+def _daemon_set_covers_nodes(daemon: PodSpec, other: PodSpec) -> bool:
     """Return whether the DaemonSet runs on every node that the other pods can use."""
     selects = daemon.node_selector.items() <= other.node_selector.items()
     tolerates = set(other.tolerations) <= set(daemon.tolerations) or any(
         not (each.key or each.effect) for each in daemon.tolerations
     )
-    is_anywhere = not other.node_selector and node_terms_of(other) is None
-    same_terms = node_terms_of(daemon) in (None, node_terms_of(other))
+    is_anywhere = not other.node_selector and node_affinity_terms(other) is None
+    same_terms = node_affinity_terms(daemon) in (None, node_affinity_terms(other))
     return selects and same_terms and (tolerates or is_anywhere)
 
 
-def _exclude(one: PodSpec, other: PodSpec) -> bool:
+def _node_selectors_conflict(one: PodSpec, other: PodSpec) -> bool:
     """Return whether the node selectors contradict each other."""
     return any(other.node_selector.get(key, v) != v for key, v in one.node_selector.items())
 
 
-FINDING_TYPES = (PORT_CLASH, HOST_PORT_CLASH)
+FINDING_TYPES = (CONTAINER_PORT_CONFLICT, HOST_PORT_CONFLICT)
 STATIC_CHECKS = (check_host_ports,)
-CONFIRMED_CHECKS = (suspect_port_clashes,)
+CONFIRMED_CHECKS = (check_container_port_conflicts,)

@@ -24,10 +24,10 @@ from wavetank.invariants.operations.object_intent import (
     workload_pods_are_created_and_scheduled,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.calls import texts_of
+from wavetank.manifests.inventory.calls import decoded_secret_values
 from wavetank.manifests.inventory.container_settings import command_line_of
 from wavetank.manifests.inventory.placeholders import config_references
 from wavetank.manifests.inventory.workloads import (
@@ -49,17 +49,17 @@ UNLISTED_PROBE_PORT = FindingType(
     "a probe asks a port that nobody lists",
     is_blocking=True,
 )
-NO_TARGET_PORT = FindingType(
+TARGET_PORT_MISSING = FindingType(
     "service-target-port-missing",
     "Service targetPort matches no container port",
     "a service names a port that nobody has",
     is_blocking=True,
 )
 
-PROBES = ("startup", "liveness", "readiness")
+PROBE_TYPES = ("startup", "liveness", "readiness")
 """A container's probes. If several fail, the first in this order determines the effect."""
 
-COMPONENT_PORTS = range(10_248, 10_260)
+KUBE_COMPONENT_PORTS = range(10_248, 10_260)
 """The ports on which Kubernetes components and its ingress controller serve probes unlisted."""
 
 
@@ -75,13 +75,19 @@ IMAGE_HEALTH_PORTS = {
 }
 """The ports that programs open for probes by default, by a part of the image's name."""
 
-INJECTED_PORTS = ("http-envoy-prom", "linkerd-admin", "dapr-http", "dapr-grpc", "dapr-metrics")
+INJECTED_SIDECAR_PORT_NAMES = (
+    "http-envoy-prom",
+    "linkerd-admin",
+    "dapr-http",
+    "dapr-grpc",
+    "dapr-metrics",
+)
 """The names of the ports of sidecars that a webhook adds."""
 
 CONTROLLER_HEALTH_PORT = 8081
 """The health port of programs built with controller-runtime."""
 
-_AUXILIARY_PORT = re.compile("metric|prom|stats|monitor|webhook|pprof|debug|jmx")
+_AUXILIARY_PORT_NAME_PATTERN = re.compile("metric|prom|stats|monitor|webhook|pprof|debug|jmx")
 """Matches the names of ports that are not the one on which a program serves its clients."""
 
 
@@ -90,10 +96,10 @@ def check_ports(manifests: Manifests) -> Iterator[ManifestFinding]:
     for workload in all_pod_sources(manifests):
         for container in _long_running_containers(workload):
             probes_by_port: dict[Any, list[str]] = {}
-            for name in PROBES:
+            for name in PROBE_TYPES:
                 probes_by_port.setdefault(_probe_and_port(container, name)[1], []).append(name)
             for port, names in probes_by_port.items():
-                if not _is_open(manifests, workload, container, port):
+                if not _is_port_likely_open(manifests, workload, container, port):
                     yield _report_probe(workload, container, names)
     for service in manifests.of_kind("Service"):
         serving = selected_workloads(manifests, service)
@@ -106,12 +112,12 @@ def _long_running_containers(workload: Workload) -> tuple[Container, ...]:
     return (*sidecars, *workload.spec.containers)
 
 
-def _listed_ports(*some: Workload) -> tuple[int, ...]:
+def _declared_ports(*some: Workload) -> tuple[int, ...]:
     containers = (each for workload in some for each in _long_running_containers(workload))
     return tuple(sorted({port.container_port for each in containers for port in each.ports}))
 
 
-def lists_port(workload: Workload, port: Any) -> bool:
+def declares_port(workload: Workload, port: Any) -> bool:
     """Return whether one of the workload's containers lists the port, by number or name."""
     return any(
         port in (p.container_port, p.name)
@@ -120,7 +126,7 @@ def lists_port(workload: Workload, port: Any) -> bool:
     )
 
 
-_REMOTE_PORT = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
+_REMOTE_PORT_PATTERN = re.compile(r"(://|@)(?!localhost\b)[a-zA-Z][\w.-]*:\d+")
 """Matches the port in ``http://auth:80``, which belongs to another host."""
 
 
@@ -137,15 +143,17 @@ def _is_port_mentioned(manifests: Manifests, workload: Workload, port: int) -> b
         each.data for each in manifests.of_kind("ConfigMap") if kind_and_key_of(each) in given
     ]
     settings += [
-        texts_of(each) for each in manifests.of_kind("Secret") if kind_and_key_of(each) in given
+        decoded_secret_values(each)
+        for each in manifests.of_kind("Secret")
+        if kind_and_key_of(each) in given
     ]
-    return re.search(rf"\b{port}\b", _REMOTE_PORT.sub("", repr(settings))) is not None
+    return re.search(rf"\b{port}\b", _REMOTE_PORT_PATTERN.sub("", repr(settings))) is not None
 
 
-def listed_ports_settings(*some: Workload) -> dict[str, Any]:
+def declared_ports_only_settings(*some: Workload) -> dict[str, Any]:
     """Return configuration settings under which these pods listen only on their listed ports."""
     behaviours = {
-        each.image: Behaviour(ports=_listed_ports(workload) or (0,))
+        each.image: Behaviour(ports=_declared_ports(workload) or (0,))
         for workload in some
         for each in _long_running_containers(workload)
     }
@@ -163,18 +171,20 @@ def _probe_and_port(container: Container, name: str) -> tuple[Probe, Any]:
     return probe, None if handler.get("host") and isinstance(port, int) else port
 
 
-def _is_open(manifests: Manifests, workload: Workload, container: Container, port: Any) -> bool:
+def _is_port_likely_open(
+    manifests: Manifests, workload: Workload, container: Container, port: Any
+) -> bool:
     """Return whether the port is presumably open.
 
     A name is resolved in this container only. A number may belong to any container of the pod.
     """
     if not isinstance(port, int):
         return port is None or any(port == each.name for each in container.ports)
-    if lists_port(workload, port) or port in COMPONENT_PORTS or port in HEALTH_PORTS:
+    if declares_port(workload, port) or port in KUBE_COMPONENT_PORTS or port in HEALTH_PORTS:
         return True
     if any(port in ports for name, ports in IMAGE_HEALTH_PORTS.items() if name in container.image):
         return True
-    if all(_AUXILIARY_PORT.search(each.name) for each in container.ports):
+    if all(_AUXILIARY_PORT_NAME_PATTERN.search(each.name) for each in container.ports):
         return True  # its main port is not listed either
     is_controller = re.search(
         "operator|controller|manager|leader-elect",
@@ -192,14 +202,18 @@ def _report_probe(
     is_name = isinstance(_probe_and_port(container, names[0])[1], str)
     name = "readiness" if is_name and "readiness" in names else names[0]
     probe, port = _probe_and_port(container, name)
-    owner, opened = (workload.template_of,), listed_ports_settings(workload)
+    owner, opened = (workload.template_of,), declared_ports_only_settings(workload)
     patience = wait_seconds(
         probe.initial_delay_seconds + probe.period_seconds * probe.failure_threshold
     )
     if name == "readiness" or (is_name and name == "startup"):
         effect = "the pod never becomes ready"
         experiment = Experiment(
-            workload_pods_are_created_and_scheduled, owner, patience, Reason.NOT_READY, opened
+            workload_pods_are_created_and_scheduled,
+            owner,
+            patience,
+            FailureReason.NOT_READY,
+            opened,
         )
     elif is_name:
         effect = "the probe never runs, so a hung container is not restarted"
@@ -231,52 +245,60 @@ def _report_probe(
     )
 
 
-def _reaches(port: ServicePort, ports: Sequence[ContainerPort]) -> bool:
+def _targets_container_port(port: ServicePort, ports: Sequence[ContainerPort]) -> bool:
     target = port.target_port or port.port
     return any(
         p.container_port == target or (p.name, p.protocol) == (target, port.protocol) for p in ports
     )
 
 
-def _is_misspelt(service: Service, name: str, ports: Sequence[ContainerPort]) -> bool:
+def _is_port_name_misspelt(service: Service, name: str, ports: Sequence[ContainerPort]) -> bool:
     """Return whether the Service fails to reach a container port with a similar name."""
-    unused = [p.name for p in ports if not any(_reaches(s, (p,)) for s in service.spec.ports)]
+    unused = [
+        p.name
+        for p in ports
+        if not any(_targets_container_port(s, (p,)) for s in service.spec.ports)
+    ]
     return bool(get_close_matches(name, unused))
 
 
-def _is_served_otherwise(
+def _are_non_probe_ports_exposed(
     manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]
 ) -> bool:
     """Return whether Services reach all of the workload's ports, except those for probes."""
     services = (each for each in services_of(manifests, workload) if each.spec.cluster_ip != "None")
     exposed = [port for each in services for port in each.spec.ports]
     wanted = [each for each in ports if not re.search("probe|health", each.name)]
-    return bool(wanted) and all(any(_reaches(s, (p,)) for s in exposed) for p in wanted)
+    return bool(wanted) and all(
+        any(_targets_container_port(s, (p,)) for s in exposed) for p in wanted
+    )
 
 
-def _reaches_all(manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]) -> bool:
+def _services_reach_all_ports(
+    manifests: Manifests, workload: Workload, ports: Sequence[ContainerPort]
+) -> bool:
     exposed = [port for each in services_of(manifests, workload) for port in each.spec.ports]
-    return all(any(_reaches(each, (port,)) for each in exposed) for port in ports)
+    return all(any(_targets_container_port(each, (port,)) for each in exposed) for port in ports)
 
 
-def _misses_probed_port(manifests: Manifests, workload: Workload) -> bool:
+def _has_unexposed_probe_port(manifests: Manifests, workload: Workload) -> bool:
     """Return whether a probe shows that the pods listen on a port which no Service reaches."""
     return any(
         _probe_and_port(container, name)[1] in (port.container_port, port.name)
         and not re.search("probe|health|admin|manage", port.name)
-        and not _AUXILIARY_PORT.search(port.name)
-        and not _reaches_all(manifests, workload, (port,))
+        and not _AUXILIARY_PORT_NAME_PATTERN.search(port.name)
+        and not _services_reach_all_ports(manifests, workload, (port,))
         for container in workload.spec.containers
         for port in container.ports
-        for name in PROBES
+        for name in PROBE_TYPES
     )
 
 
 def _has_copied_ports(manifests: Manifests, workload: Workload) -> bool:
     """Return whether another subcommand of its image lists the same, unused ports."""
     own = workload.spec.containers[0]
-    if any(_probe_and_port(own, name)[1] for name in PROBES) or any(
-        _is_port_mentioned(manifests, workload, each) for each in _listed_ports(workload)
+    if any(_probe_and_port(own, name)[1] for name in PROBE_TYPES) or any(
+        _is_port_mentioned(manifests, workload, each) for each in _declared_ports(workload)
     ):
         return False
     twins = (
@@ -292,15 +314,15 @@ def _check_target_port(
     ports = [
         each for workload in serving for c in _long_running_containers(workload) for each in c.ports
     ]
-    if _reaches(port, ports) or target in INJECTED_PORTS:
+    if _targets_container_port(port, ports) or target in INJECTED_SIDECAR_PORT_NAMES:
         return
     is_headless = service.spec.cluster_ip == "None"
-    is_secondary = any(_reaches(each, ports) for each in service.spec.ports)
-    if isinstance(target, int) and is_secondary and _AUXILIARY_PORT.search(port.name):
+    is_secondary = any(_targets_container_port(each, ports) for each in service.spec.ports)
+    if isinstance(target, int) and is_secondary and _AUXILIARY_PORT_NAME_PATTERN.search(port.name):
         return  # programs open such ports by default
     if isinstance(target, int):
         containers = [each for workload in serving for each in _long_running_containers(workload)]
-        probed = {_probe_and_port(each, name)[1] for each in containers for name in PROBES}
+        probed = {_probe_and_port(each, name)[1] for each in containers for name in PROBE_TYPES}
         is_open = target in probed or any(
             _is_port_mentioned(manifests, each, target) for each in serving
         )
@@ -311,11 +333,11 @@ def _check_target_port(
     if weight is Severity.WRONG and is_headless:  # clients connect to the pod's own address
         weight = Severity.NOTE if is_secondary else Severity.WARNING
     elif weight is Severity.WRONG and (
-        (is_secondary and not _is_misspelt(service, str(target), ports))
-        or _is_served_otherwise(manifests, serving[0], ports)
+        (is_secondary and not _is_port_name_misspelt(service, str(target), ports))
+        or _are_non_probe_ports_exposed(manifests, serving[0], ports)
     ):
         weight = Severity.WARNING  # probably for a feature that is switched off
-    elif is_secondary and _reaches_all(manifests, serving[0], ports):
+    elif is_secondary and _services_reach_all_ports(manifests, serving[0], ports):
         weight = Severity.NOTE  # no declared port can have been meant
     elif isinstance(target, int) and _has_copied_ports(manifests, serving[0]):
         weight = Severity.NOTE
@@ -324,7 +346,7 @@ def _check_target_port(
         ", so it would go unused" if is_note and is_headless else f" (declared: {listed or 'none'})"
     )
     yield ManifestFinding(
-        NO_TARGET_PORT,
+        TARGET_PORT_MISSING,
         (
             f"{format_object_name('Service', meta.namespace, meta.name)} has targetPort "
             f"{target!r} ({port.protocol}), which no container of {serving[0].title} "
@@ -335,7 +357,7 @@ def _check_target_port(
         else "set targetPort to the name or number of a container port with the same protocol",
         weight,
         assumes=Assumption.PORTS.unless(
-            isinstance(target, str) or _misses_probed_port(manifests, serving[0])
+            isinstance(target, str) or _has_unexposed_probe_port(manifests, serving[0])
         ),
         about=kind_and_key_of(service),
         subject=f"port {port.port}/{port.protocol}",
@@ -354,9 +376,9 @@ def service_request_experiment(service: Service, port: ServicePort, *some: Workl
         service_request_reaches_listening_pod,
         (service, *(each.template_of for each in some)),
         (*(wait_seconds(delay) if delay else ()), request_service(service, port)),
-        settings=listed_ports_settings(*some),
+        settings=declared_ports_only_settings(*some),
     )
 
 
-FINDING_TYPES = (UNLISTED_PROBE_PORT, NO_TARGET_PORT)
+FINDING_TYPES = (UNLISTED_PROBE_PORT, TARGET_PORT_MISSING)
 STATIC_CHECKS = (check_ports,)

@@ -10,27 +10,27 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.experiment import Experiment, fair_rounds, fixed_actions, rollout_action
+from wavetank.checks.experiment import Experiment, fair_rounds, rollout_action, step_from_actions
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.reproduction import reproduce_finding
 from wavetank.invariants.operations.pod_intent import long_running_pods_are_not_preempted
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.container_settings import pod_spec_path
 from wavetank.manifests.inventory.placeholders import generate_pod_classes
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
 from wavetank.model.api.batch import CronJob, Job
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.users import Apply
 from wavetank.model.interface import Action
 
-PREEMPTION = FindingType("pod-preemption", "Pods preempt running servers")
+POD_PREEMPTION = FindingType("pod-preemption", "Pods preempt running servers")
 
-AVOID_PREEMPTION = (
+AVOID_PREEMPTION_ADVICE = (
     "set preemptionPolicy: Never on its PriorityClass so that it waits, lower its requests, or add "
     "capacity"
 )
@@ -43,7 +43,7 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
     """Start each high-priority Job, and roll out each such Deployment, beside all servers."""
     if not manifests.of_kind("Node"):
         return
-    admission, workloads = Admission(manifests), all_pod_sources(manifests)
+    admission, workloads = AdmissionPolicy(manifests), all_pod_sources(manifests)
     specs = {
         each.title: admission.review(Pod(ObjectMeta(each.name, each.namespace), each.spec)).spec
         for each in workloads
@@ -61,14 +61,14 @@ def simulate_preemption(manifests: Manifests, config: KubeConfig) -> Iterator[Ma
         and each.kind in ("CronJob", "Job", "Deployment")
         and not getattr(each.template_of.spec, "suspend", False)
     ]
-    suspects.sort(key=lambda w: (w.kind == "Deployment", -requests_of(w.spec).get("cpu", 0)))
+    suspects.sort(key=lambda w: (w.kind == "Deployment", -effective_requests(w.spec).get("cpu", 0)))
     for workload in suspects[:MAX_EXPERIMENTS]:
-        found = reproduce_finding(_suspect(workload, servers), config)
+        found = reproduce_finding(_build_preemption_finding(workload, servers), config)
         if found.shown is not None:
             yield evolve(found, story=(f"{found.story[0]}: {found.shown.evidence[0]}",))
 
 
-def _suspect(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding:
+def _build_preemption_finding(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding:
     owner, settings = workload.template_of, dict[str, Any]()
     action: Action
     if workload.kind == "Deployment":
@@ -78,21 +78,21 @@ def _suspect(workload: Workload, servers: Sequence[Workload]) -> ManifestFinding
         job = Job(ObjectMeta(workload.name, workload.namespace), spec)
         action, subject, settings = Apply(kind_and_key_of(job)), "a run", {"edits": (job,)}
     return ManifestFinding(
-        PREEMPTION,
+        POD_PREEMPTION,
         (f"{subject} of {workload.title} fits on no node, and preempts lower-priority pods",),
-        AVOID_PREEMPTION,
+        AVOID_PREEMPTION_ADVICE,
         Severity.WARNING,
         about=kind_and_key_of(owner),
         field_path=f"{pod_spec_path(workload)}.priorityClassName",
         experiment=Experiment(
             long_running_pods_are_not_preempted,
             tuple(each.as_scaled for each in servers),
-            (fixed_actions(action), *fair_rounds(3)),
+            (step_from_actions(action), *fair_rounds(3)),
             settings=settings,
             whole=True,
         ),
     )
 
 
-FINDING_TYPES = (PREEMPTION,)
+FINDING_TYPES = (POD_PREEMPTION,)
 SIMULATED_CHECKS = (simulate_preemption,)

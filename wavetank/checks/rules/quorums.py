@@ -11,10 +11,10 @@ from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.rollouts import services_of
-from wavetank.checks.scripted_pods import annotations_of
+from wavetank.checks.scripted_pods import pod_annotations_of
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import mounted_files
@@ -23,96 +23,98 @@ from wavetank.manifests.inventory.container_settings import (
     environment_of,
     image_name_of,
 )
-from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, workloads_of
+from wavetank.manifests.inventory.workloads import Workload, kind_and_key_of, top_level_workloads
 from wavetank.model.api.pod import Container, Probe
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.cluster.containers import PODS_NEEDED
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
 from wavetank.model.frozen_map import FrozenMap
 
 QUORUM_DEADLOCK = FindingType(
     "quorum-never-forms", "StatefulSet waits for a quorum that cannot form", is_blocking=True
 )
 
-QUORUM = "wavetank.dev/quorum"
+QUORUM_ANNOTATION = "wavetank.dev/quorum"
 """Pod template annotation: the number of members that must run before any becomes ready."""
 
-_QUORUM_PROBE = re.compile(
+_QUORUM_PROBE_PATTERN = re.compile(
     r"quorum|endpoint\W+health|/v1/status/leader|/_cluster/health(?!\?local=true)|/health\?ready=1"
     r"|zkServer\.sh\W+status"
 )
 """Matches readiness probes that ask about the whole cluster."""
 
-_NEEDS_PEERS = re.compile(
+_PEER_BOOTSTRAP_PATTERN = re.compile(
     r"initial[-_]cluster[= ]\S+,|bootstrap[-_]expect[= ][2-9]|initial_master_nodes=\S+,\w"
     r"|quorum[._]voters=\S+,|--join[= ]\S+,|\bserver\.2=",
     re.IGNORECASE,
 )
 """Matches settings with which a member cannot bootstrap alone."""
 
-_JETSTREAM = re.compile(
+_JETSTREAM_FLAG_PATTERN = re.compile(
     r"""(?<!\S)--?(js|jetstream)(?!\S)"""
     r"""|\bjetstream"?\s*[:=]?\s*(\{(?![^}]*\benabled?"?\W+false)|"?enabled?\b|true)"""
 )
 """Matches the settings that turn on NATS JetStream."""
 
 
-def suspect_quorums(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_quorum_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Find ordered starts, and headless Services that omit the members that are not ready."""
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         owner = workload.template_of
         if workload.kind != "StatefulSet" or workload.replicas < 2 or owner.status.ready_replicas:
             continue
         for container in workload.spec.containers:
             if (is_declared := _needs_quorum(manifests, workload, container)) is not None:
-                yield from _suspect(manifests, workload, container, is_declared)
+                yield from _report_quorum_deadlock(manifests, workload, container, is_declared)
                 break
 
 
-def _handler(probe: Probe | None) -> list[Any]:
+def _probe_handlers(probe: Probe | None) -> list[Any]:
     return [probe and probe.rest.get(name) for name in ("httpGet", "exec", "tcpSocket", "grpc")]
 
 
 def _needs_quorum(manifests: Manifests, workload: Workload, container: Container) -> bool | None:
     """Return True if that is declared or known, False if the probe suggests it, or else None."""
-    settings = _settings_of(manifests, workload, container)
-    if _needs_meta_leader(workload, container, settings):
+    settings = _container_config_text(manifests, workload, container)
+    if _needs_jetstream_leader(workload, container, settings):
         return not re.search(r"\b(gateway|leafnodes)\b", settings)  # other clusters may vote
     if container.readiness_probe is None:
         return None
-    annotations, handler = annotations_of(workload), _handler(container.readiness_probe)
-    asks_cluster = bool(_QUORUM_PROBE.search(repr(handler)))
-    declared = annotations.get(QUORUM, "")
+    annotations, handler = pod_annotations_of(workload), _probe_handlers(container.readiness_probe)
+    asks_cluster = bool(_QUORUM_PROBE_PATTERN.search(repr(handler)))
+    declared = annotations.get(QUORUM_ANNOTATION, "")
     if (
         asks_cluster
         or container.liveness_probe is None
-        or handler == _handler(container.liveness_probe)
+        or handler == _probe_handlers(container.liveness_probe)
     ):
-        declared = declared or annotations.get(PODS_NEEDED, "")
+        declared = declared or annotations.get(PODS_NEEDED_ANNOTATION, "")
     if declared.isdecimal():
         return declared.lstrip("0") not in ("", "1") or None
     path = (handler[0] or {}).get("path")
     asks_cluster |= image_name_of(container) == "etcd" and path in ("/health", "/readyz")
-    is_likely = "quorum" in repr(handler) or (asks_cluster and _NEEDS_PEERS.search(settings))
+    is_likely = "quorum" in repr(handler) or (
+        asks_cluster and _PEER_BOOTSTRAP_PATTERN.search(settings)
+    )
     return False if is_likely else None
 
 
-def _settings_of(manifests: Manifests, workload: Workload, container: Container) -> str:
+def _container_config_text(manifests: Manifests, workload: Workload, container: Container) -> str:
     """Return the command line, the variables and the mounted ConfigMaps, without comments."""
     environment = environment_of(manifests, workload.namespace, container)
     files = (text for _, _, text in mounted_files(manifests, workload))
     return " ".join((command_line_of(container), *map("=".join, environment.items()), *files))
 
 
-def _healthz_probe(container: Container) -> str:
+def _healthz_probe_type(container: Container) -> str:
     """Return the kind of probe that gets ``/healthz`` without parameters, or ""."""
     readiness = container.readiness_probe or Probe()
-    probes = {"readiness": readiness.rest, "startup": within(container.rest, "startupProbe")}
+    probes = {"readiness": readiness.rest, "startup": nested_object(container.rest, "startupProbe")}
     return next(
-        (k for k, v in probes.items() if within(v, "httpGet").get("path") == "/healthz"), ""
+        (k for k, v in probes.items() if nested_object(v, "httpGet").get("path") == "/healthz"), ""
     )
 
 
-def _needs_meta_leader(workload: Workload, container: Container, settings: str) -> bool:
+def _needs_jetstream_leader(workload: Workload, container: Container, settings: str) -> bool:
     """Return whether this is a JetStream cluster whose probe fails without an elected leader.
 
     ``/healthz`` without parameters does (nats-io/k8s issues 594 and 622).
@@ -120,18 +122,18 @@ def _needs_meta_leader(workload: Workload, container: Container, settings: str) 
     routes = re.findall(r"nats(?:-route)?://(?:[^\s@/]*@)?([\w-]+)", settings)
     return (
         image_name_of(container) == "nats"
-        and bool(_healthz_probe(container))
-        and bool(_JETSTREAM.search(settings))
+        and bool(_healthz_probe_type(container))
+        and bool(_JETSTREAM_FLAG_PATTERN.search(settings))
         and bool(routes)
         and all(each.startswith(workload.name) for each in routes)
     )
 
 
-def _suspect(
+def _report_quorum_deadlock(
     manifests: Manifests, workload: Workload, container: Container, is_declared: bool
 ) -> Iterator[ManifestFinding]:
     owner, settings = workload.template_of, {"quorums": FrozenMap({container.image: 2})}
-    kind = _healthz_probe(container) if image_name_of(container) == "nats" else ""
+    kind = _healthz_probe_type(container) if image_name_of(container) == "nats" else ""
     probe = f"the {kind or 'readiness'} probe of container {container.name} of {workload.title}"
     needs = (
         f"{probe} needs a quorum, but" if is_declared else f"{probe} seems to need a quorum, but"
@@ -153,7 +155,11 @@ def _suspect(
             about=kind_and_key_of(owner),
             field_path="spec.podManagementPolicy",
             experiment=Experiment(
-                workload_pods_are_created_and_scheduled, (owner,), (), Reason.NOT_READY, settings
+                workload_pods_are_created_and_scheduled,
+                (owner,),
+                (),
+                FailureReason.NOT_READY,
+                settings,
             ),
         )
     elif is_hidden:
@@ -173,11 +179,11 @@ def _suspect(
                 workload_pods_are_created_and_scheduled,
                 (owner, *headless),
                 (),
-                Reason.NOT_READY,
+                FailureReason.NOT_READY,
                 settings,
             ),
         )
 
 
 FINDING_TYPES = (QUORUM_DEADLOCK,)
-CONFIRMED_CHECKS = (suspect_quorums,)
+CONFIRMED_CHECKS = (check_quorum_deadlocks,)

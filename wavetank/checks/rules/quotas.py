@@ -9,21 +9,26 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from wavetank.checks.experiment import MAX_EXPERIMENT_PODS, Experiment, fair_rounds, fixed_actions
+from wavetank.checks.experiment import (
+    MAX_EXPERIMENT_PODS,
+    Experiment,
+    fair_rounds,
+    step_from_actions,
+)
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding
 from wavetank.checks.rejected_pods import fix_for_rejection
-from wavetank.checks.rules.operations import PODS_REJECTED, QUOTA_REJECTS
+from wavetank.checks.rules.operations import PODS_REJECTED, QUOTA_REJECTS_PODS
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import (
     manifests_pass_admission,
     workload_pods_pass_admission,
 )
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.initial_objects import as_initial_object
 from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.quotas import QuotaLedger, format_quota_amount
@@ -32,11 +37,11 @@ from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
     namespace_labels,
-    pod_of,
+    representative_pod,
 )
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.admission.pod_security import standard_of
+from wavetank.model.apiserver.admission.pod_security import level_from_labels
 from wavetank.model.cluster.cluster import KUBECTL
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply
@@ -51,7 +56,7 @@ QUOTA_REJECTS_OBJECTS = FindingType(
 
 def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each way in which admission rejects pods or other manifests."""
-    admission = Admission(manifests)
+    admission = AdmissionPolicy(manifests)
     if not admission.has_policy:
         return
     demand: list[tuple[Workload, Pod]] = []
@@ -63,21 +68,21 @@ def check_quotas(manifests: Manifests) -> Iterator[ManifestFinding]:
         spec, rejection = admission.review(Pod(meta, workload.spec))
         if not rejection:
             demand.append((workload, Pod(meta, spec)))
-        elif standard_of(spaces[workload.namespace]).violations(
-            pod_of(workload.template_of) or Pod(meta, spec)
+        elif level_from_labels(spaces[workload.namespace]).violations(
+            representative_pod(workload.template_of) or Pod(meta, spec)
         ):
             continue  # reported by ``rules/pod_security.py``
         elif workload.kind == Pod.kind and is_unapplied(workload.template_of):
             yield _report_rejected_pod(workload, rejection)
     for quota in manifests.of_kind("ResourceQuota"):
-        yield from _check_objects(admission, quota)
+        yield from _check_object_quota(admission, quota)
         inside = [each for each in demand if each[0].namespace == quota.metadata.namespace]
-        yield from _check_pods(admission, quota, inside)
+        yield from _check_pod_quota(admission, quota, inside)
 
 
 def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
     pod = as_initial_object(workload.template_of)
-    steps = (fixed_actions(Apply(kind_and_key_of(pod)), CatchUp(KUBECTL)),)
+    steps = (step_from_actions(Apply(kind_and_key_of(pod)), CatchUp(KUBECTL)),)
     return ManifestFinding(
         PODS_REJECTED,
         (f"the API server rejects {workload.title}: {rejection}",),
@@ -87,7 +92,7 @@ def _report_rejected_pod(workload: Workload, rejection: str) -> ManifestFinding:
     )
 
 
-def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding]:
+def _check_object_quota(admission: AdmissionPolicy, quota: Any) -> Iterator[ManifestFinding]:
     """Report new Services, claims and other objects beyond the quota. Live ones were admitted."""
     ledger, namespace = QuotaLedger(admission, (quota,)), quota.metadata.namespace
     objects = (o for o in admission.manifests.objects if o.metadata.namespace == namespace)
@@ -98,7 +103,7 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
         edits = tuple(
             as_initial_object(o) for o in counted if (key_of(quota), name) in ledger.usage_of(o)
         )
-        steps = [fixed_actions(Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)) for obj in edits]
+        steps = [step_from_actions(Apply(kind_and_key_of(obj)), CatchUp(KUBECTL)) for obj in edits]
         yield ManifestFinding(
             QUOTA_REJECTS_OBJECTS,
             (
@@ -109,7 +114,11 @@ def _check_objects(admission: Admission, quota: Any) -> Iterator[ManifestFinding
             about=kind_and_key_of(quota),
             subject=name,
             experiment=Experiment(
-                manifests_pass_admission, (quota,), tuple(steps), Reason.QUOTA, {"edits": edits}
+                manifests_pass_admission,
+                (quota,),
+                tuple(steps),
+                FailureReason.QUOTA,
+                {"edits": edits},
             ),
         )
 
@@ -120,8 +129,8 @@ def _exceeded_resources(ledger: QuotaLedger, obj: Any) -> Iterator[str]:
         yield from rejection.exceeded
 
 
-def _check_pods(
-    admission: Admission, quota: Any, demand: Sequence[tuple[Workload, Pod]]
+def _check_pod_quota(
+    admission: AdmissionPolicy, quota: Any, demand: Sequence[tuple[Workload, Pod]]
 ) -> Iterator[ManifestFinding]:
     """Report workloads that omit a resource which the quota limits, or together exceed it."""
     ledger = QuotaLedger(admission, (quota,))
@@ -133,7 +142,7 @@ def _check_pods(
             valid.append((workload, pod))
             continue
         yield ManifestFinding(
-            QUOTA_REJECTS,
+            QUOTA_REJECTS_PODS,
             (
                 f"{title} sets a quota on {' and '.join(missing)}, which not every container of "
                 f"{workload.title} specifies: its pods are never created",
@@ -141,7 +150,7 @@ def _check_pods(
             "set it on every container, or add a LimitRange with defaults",
             about=kind_and_key_of(workload.template_of),
             blames=tuple(name if "." in name else f"requests.{name}" for name in missing),
-            experiment=_apply_under_quota(quota, workload),
+            experiment=_quota_experiment(quota, workload),
         )
     for workload, pod in valid:
         ledger.charge([pod], workload.active_replicas)
@@ -149,7 +158,7 @@ def _check_pods(
         users = [w for w, pod in valid if (key_of(quota), name) in ledger.usage_of(pod)]
         want = "needs" if len(users) == 1 else "together need"
         yield ManifestFinding(
-            QUOTA_REJECTS,
+            QUOTA_REJECTS_PODS,
             (
                 f"{title} caps {name} at {format_quota_amount(name, ledger.hard(quota)[name])}, "
                 f"but {' and '.join(each.title for each in users)} {want} "
@@ -160,17 +169,21 @@ def _check_pods(
             about=kind_and_key_of(quota),
             subject=name,
             mentions=tuple(each.kind_and_key for each in users),
-            experiment=_apply_under_quota(quota, *(workload for workload, _ in valid)),
+            experiment=_quota_experiment(quota, *(workload for workload, _ in valid)),
         )
 
 
-def _apply_under_quota(quota: Any, *workloads: Workload) -> Experiment:
+def _quota_experiment(quota: Any, *workloads: Workload) -> Experiment:
     """Return an experiment that creates the workloads once the quota is in force."""
     owners = tuple(each.as_scaled for each in workloads)
-    steps = (fixed_actions(*(Apply(kind_and_key_of(each)) for each in owners)), *fair_rounds(8))
+    steps = (step_from_actions(*(Apply(kind_and_key_of(each)) for each in owners)), *fair_rounds(8))
     is_small = sum(each.replicas for each in workloads) <= MAX_EXPERIMENT_PODS
     return Experiment(
-        workload_pods_pass_admission, (quota,), steps * is_small, Reason.QUOTA, {"edits": owners}
+        workload_pods_pass_admission,
+        (quota,),
+        steps * is_small,
+        FailureReason.QUOTA,
+        {"edits": owners},
     )
 
 

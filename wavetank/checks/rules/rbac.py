@@ -14,28 +14,28 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.locations import object_index
-from wavetank.checks.rules.near_grants import find_near_grant
+from wavetank.checks.rules.near_grants import find_rbac_near_miss
 from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import pod_spec_path
 from wavetank.manifests.inventory.permissions import (
     ANY_NAME,
-    LEASES,
-    Need,
-    account_name_of,
+    LEASE_GROUP_RESOURCE,
+    RequiredAccess,
     is_allowed,
-    needs_of,
-    policy_of,
-    user_of,
+    rbac_policy_of,
+    required_accesses_of,
+    service_account_name_of,
+    service_account_user_of,
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, kind_and_key_of
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.manifests.unmodelled_kinds import may_create_pods
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.rbac import Binding
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.rbac import Access, namespace_of_subject, role_ref
+from wavetank.model.api.rbac import AnyRoleBinding
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.rbac import AccessAttributes, namespace_of_subject, role_ref_of
 
 MISSING_ROLE = FindingType(
     "rbac-missing-role", "Binding refers to a missing role", is_blocking=True
@@ -50,34 +50,41 @@ MISSING_PERMISSION = FindingType(
     "rbac-missing-permission", "ServiceAccount lacks a permission", is_blocking=True
 )
 
-PLATFORM_ROLES = ("system:", "eks:", "gce:", "psp:", "cluster-monitoring-", "cluster-reader")
+PLATFORM_ROLE_PREFIXES = (
+    "system:",
+    "eks:",
+    "gce:",
+    "psp:",
+    "cluster-monitoring-",
+    "cluster-reader",
+)
 """Name prefixes of the roles that distributions of Kubernetes add."""
 
 
-def _bindings(manifests: Manifests) -> tuple[Binding, ...]:
+def _all_role_bindings(manifests: Manifests) -> tuple[AnyRoleBinding, ...]:
     return (*manifests.of_kind("ClusterRoleBinding"), *manifests.of_kind("RoleBinding"))
 
 
-def _title(binding: Binding) -> str:
+def _binding_display_name(binding: AnyRoleBinding) -> str:
     return kind_and_key_of(binding).replace(" default/", " ")
 
 
-def _accounts_in(binding: Binding) -> Iterator[tuple[int, str, str]]:
+def _service_account_subjects(binding: AnyRoleBinding) -> Iterator[tuple[int, str, str]]:
     """Yield (position, namespace, name) for each ServiceAccount among the binding's subjects."""
-    for number, subject in items_of(binding.rest, "subjects"):
+    for number, subject in enumerate_list_field(binding.rest, "subjects"):
         if subject.get("kind") == "ServiceAccount":
-            yield number, namespace_of_subject(subject, binding), text_of(subject, "name")
+            yield number, namespace_of_subject(subject, binding), string_field(subject, "name")
 
 
 def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each binding whose role is neither in the input nor a default one."""
     roles = (*manifests.of_kind("Role"), *manifests.of_kind("ClusterRole"))
-    for binding in _bindings(manifests):
-        kind, name = role_ref(binding)
+    for binding in _all_role_bindings(manifests):
+        kind, name = role_ref_of(binding)
         is_partial_dump = binding.metadata.uid and not manifests.of_kind(kind)
-        if is_partial_dump or name.startswith(PLATFORM_ROLES):
+        if is_partial_dump or name.startswith(PLATFORM_ROLE_PREFIXES):
             continue
-        if policy_of(manifests).role_of(binding) is not None:
+        if rbac_policy_of(manifests).role_of(binding) is not None:
             continue
         same_name = next((each for each in roles if each.metadata.name == name), None)
         hint = did_you_mean(name, [each.metadata.name for each in roles])
@@ -87,7 +94,12 @@ def check_role_references(manifests: Manifests) -> Iterator[ManifestFinding]:
             advice = "correct roleRef.kind, or put the Role and its RoleBinding in one namespace"
         yield ManifestFinding(
             MISSING_ROLE,
-            (f"{_title(binding)} grants nothing: {kind} {name} is not in the manifests{hint}",),
+            (
+                (
+                    f"{_binding_display_name(binding)} grants nothing: "
+                    f"{kind} {name} is not in the manifests{hint}"
+                ),
+            ),
             advice,
             Severity.WARNING,
             about=kind_and_key_of(binding),
@@ -104,14 +116,18 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
     An account in a namespace where the input runs nothing is taken to be another application's.
     """
     defined = {(a.metadata.namespace, a.metadata.name) for a in manifests.of_kind("ServiceAccount")}
-    used = {(each.namespace, account_name_of(each)) for each in all_pod_sources(manifests)}
-    known, are_separate = sorted(defined | used), releases_of(manifests).are_separate
-    granted = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
-    for binding in _bindings(manifests):
+    used = {(each.namespace, service_account_name_of(each)) for each in all_pod_sources(manifests)}
+    known, are_separate = sorted(defined | used), release_index_of(manifests).are_separate
+    granted = {
+        (space, name)
+        for b in _all_role_bindings(manifests)
+        for _, space, name in _service_account_subjects(b)
+    }
+    for binding in _all_role_bindings(manifests):
         if binding.metadata.uid and not defined:
             continue
-        bound = {(namespace, name) for _, namespace, name in _accounts_in(binding)}
-        for number, namespace, name in _accounts_in(binding):
+        bound = {(namespace, name) for _, namespace, name in _service_account_subjects(binding)}
+        for number, namespace, name in _service_account_subjects(binding):
             is_in_use = namespace != "default" or any(space == namespace for space, _ in known)
             if (namespace, name) in known or (name == "default" and is_in_use):
                 continue
@@ -129,12 +145,14 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             if elsewhere:
                 hint = f", but the account {name} is in namespace {elsewhere[0]}"
                 advice = f"set the subject's namespace to {elsewhere[0]}"
-                if _is_applied_anywhere(manifests, f"ServiceAccount {elsewhere[0]}/{name}"):
+                if _lacks_explicit_namespace(manifests, f"ServiceAccount {elsewhere[0]}/{name}"):
                     severity, advice = Severity.NOTE, f"pass -n {namespace}, or {advice}"
             elif beside and namespace != "kube-system" and not binding.metadata.uid:
-                if _may_be_generated(manifests, namespace, name):
+                if _operator_may_create_account(manifests, namespace, name):
                     continue
-                meant = [e for e in beside if (namespace, e) not in granted or _is_near(name, e)]
+                meant = [
+                    e for e in beside if (namespace, e) not in granted or _is_similar_name(name, e)
+                ]
                 severity = Severity.WARNING if meant else Severity.NOTE
                 hint = f", which is not in the manifests{did_you_mean(name, meant)}"
                 advice = "add the ServiceAccount, or correct the subject's name"
@@ -142,7 +160,12 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
                 continue
             yield ManifestFinding(
                 MISSING_ACCOUNT,
-                (f"{_title(binding)} grants its role to ServiceAccount {namespace}/{name}{hint}",),
+                (
+                    (
+                        f"{_binding_display_name(binding)} grants its "
+                        f"role to ServiceAccount {namespace}/{name}{hint}"
+                    ),
+                ),
                 advice,
                 severity,
                 about=kind_and_key_of(binding),
@@ -151,20 +174,20 @@ def check_subjects(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-def _is_applied_anywhere(manifests: Manifests, title: str) -> bool:
+def _lacks_explicit_namespace(manifests: Manifests, title: str) -> bool:
     """Return whether an object is written by hand without a namespace, for ``kubectl apply -n``."""
     index = object_index(manifests)
     obj = index.named(title)
-    return bool(obj) and not (index.has_known_namespace(obj) or releases_of(manifests).of(obj))
+    return bool(obj) and not (index.has_known_namespace(obj) or release_index_of(manifests).of(obj))
 
 
-def _is_near(name: str, other: str) -> bool:
+def _is_similar_name(name: str, other: str) -> bool:
     """Return whether the names differ by a typo, a prefix or a suffix."""
     short, long = sorted((name, other), key=len)
     return f"-{short}-" in f"-{long}-" or bool(get_close_matches(name, [other], cutoff=0.8))
 
 
-def _may_be_generated(manifests: Manifests, namespace: str, name: str) -> bool:
+def _operator_may_create_account(manifests: Manifests, namespace: str, name: str) -> bool:
     """Return whether an operator may create the account, named after one of its resources."""
     return any(
         each.namespace == namespace
@@ -177,15 +200,19 @@ def _may_be_generated(manifests: Manifests, namespace: str, name: str) -> bool:
 def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Report a workload that runs as ``default`` although a bound account has its name."""
     workloads = all_pod_sources(manifests)
-    bound = {(space, name) for b in _bindings(manifests) for _, space, name in _accounts_in(b)}
-    idle = bound - {(each.namespace, account_name_of(each)) for each in workloads}
+    bound = {
+        (space, name)
+        for b in _all_role_bindings(manifests)
+        for _, space, name in _service_account_subjects(b)
+    }
+    idle = bound - {(each.namespace, service_account_name_of(each)) for each in workloads}
     for each in workloads:
         names = (each.name + suffix for suffix in ("", "-sa", "-serviceaccount"))
         name = next((name for name in names if (each.namespace, name) in idle), None)
         account = f"ServiceAccount {each.namespace}/{name}"
-        if releases_of(manifests).are_separate(each.template_of, account):
+        if release_index_of(manifests).are_separate(each.template_of, account):
             continue
-        if name and account_name_of(each) == "default" and _has_token(manifests, each):
+        if name and service_account_name_of(each) == "default" and _has_token(manifests, each):
             yield ManifestFinding(
                 UNUSED_ACCOUNT,
                 (
@@ -202,11 +229,11 @@ def check_unused_accounts(manifests: Manifests) -> Iterator[ManifestFinding]:
 def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each permission that a workload needs and its ServiceAccount lacks."""
     for workload in all_pod_sources(manifests):
-        needs = list(needs_of(manifests, workload))
+        needs = list(required_accesses_of(manifests, workload))
         if not needs or not _has_all_bindings(manifests, workload):
             continue
         account = format_object_name(
-            "ServiceAccount", workload.namespace, account_name_of(workload)
+            "ServiceAccount", workload.namespace, service_account_name_of(workload)
         )
         problems, severity = {}, Severity.WARNING
         assumed: list[tuple[Assumption, ...]] = []
@@ -223,13 +250,17 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
                 kind = "Role" if first.namespace else "ClusterRole"
                 line = f"{start} {account} may not {what} {where}"
                 fix = f"let it {what} {where}, with a {kind} and a {kind}Binding"
-                if near := find_near_grant(manifests, workload, missing):
+                if near := find_rbac_near_miss(manifests, workload, missing):
                     line, fix = f"{line}: {near.cause}", near.fix
                     is_running = workload.replicas or workload.kind == "DaemonSet"
-                    if near.is_certain and is_running and (first.group, first.resource) == LEASES:
+                    if (
+                        near.is_certain
+                        and is_running
+                        and (first.group, first.resource) == LEASE_GROUP_RESOURCE
+                    ):
                         line, severity = f"{line}, so no pod ever leads", Severity.WRONG
                 problems[line] = fix
-                if not near and _has_older_lock(manifests, workload, first):
+                if not near and _may_write_legacy_leader_lock(manifests, workload, first):
                     assumed.append((Assumption.LEASE_LOCK,))
                 else:
                     assumed.append(Assumption.NO_GRANTS.unless(near and near.is_certain))
@@ -245,22 +276,26 @@ def check_permissions(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-def _has_older_lock(manifests: Manifests, workload: Workload, denied: Access) -> bool:
+def _may_write_legacy_leader_lock(
+    manifests: Manifests, workload: Workload, denied: AccessAttributes
+) -> bool:
     """Return whether a workload without a Lease may write the locks that preceded Leases."""
-    return (denied.group, denied.resource) == LEASES and any(
-        is_allowed(policy_of(manifests), user_of(workload), access)
+    return (denied.group, denied.resource) == LEASE_GROUP_RESOURCE and any(
+        is_allowed(rbac_policy_of(manifests), service_account_user_of(workload), access)
         for resource in ("configmaps", "endpoints")
-        for access in (Access("update", "", resource, denied.namespace, ANY_NAME),)
+        for access in (AccessAttributes("update", "", resource, denied.namespace, ANY_NAME),)
     )
 
 
-def _missing_accesses(manifests: Manifests, workload: Workload, need: Need) -> list[Access]:
+def _missing_accesses(
+    manifests: Manifests, workload: Workload, need: RequiredAccess
+) -> list[AccessAttributes]:
     """Return what is lacking in the first of the need's namespaces; nothing if any will do."""
-    policy, user = policy_of(manifests), user_of(workload)
+    policy, user = rbac_policy_of(manifests), service_account_user_of(workload)
     with_leases = {each.metadata.namespace for each in manifests.of_kind("Lease")}
 
-    def is_met(access: Access) -> bool:
-        if (access.group, access.resource) == LEASES:
+    def is_met(access: AccessAttributes) -> bool:
+        if (access.group, access.resource) == LEASE_GROUP_RESOURCE:
             if access.verb == "create" and access.namespace in with_leases:
                 return True
             if access.verb == "update" and is_allowed(policy, user, access._replace(verb="patch")):
@@ -276,31 +311,43 @@ def _missing_accesses(manifests: Manifests, workload: Workload, need: Need) -> l
 
 def _has_all_bindings(manifests: Manifests, workload: Workload) -> bool:
     """Return whether the input can be expected to hold all roles of the workload's account."""
-    policy, user, name = policy_of(manifests), user_of(workload), account_name_of(workload)
+    policy, user, name = (
+        rbac_policy_of(manifests),
+        service_account_user_of(workload),
+        service_account_name_of(workload),
+    )
     if workload.template_of.metadata.uid and not all(
         map(manifests.of_kind, ("RoleBinding", "ClusterRoleBinding"))
     ):
         return False
-    spaces = {each.metadata.namespace for each in _bindings(manifests)}
+    spaces = {each.metadata.namespace for each in _all_role_bindings(manifests)}
     if any(policy.role_of(b) is None for s in spaces for b, _ in policy.bindings_of(user, s)):
         return False
     accounts = {*map(key_of, manifests.of_kind("ServiceAccount"))}
     key = f"{workload.namespace}/{name}"
     if key not in accounts and manifests.unread_source("ServiceAccount", workload.namespace, name):
         return False
-    accounts |= {f"{s}/{n}" for each in _bindings(manifests) for _, s, n in _accounts_in(each)}
+    accounts |= {
+        f"{s}/{n}"
+        for each in _all_role_bindings(manifests)
+        for _, s, n in _service_account_subjects(each)
+    }
     # An input without any account or binding leaves RBAC to other manifests.
     return bool(accounts) if name == "default" else key in accounts
 
 
 def _has_token(manifests: Manifests, workload: Workload) -> bool:
     """Return whether the pods get a token, automatically or through a volume."""
-    field, key = "automountServiceAccountToken", f"{workload.namespace}/{account_name_of(workload)}"
+    field, key = (
+        "automountServiceAccountToken",
+        f"{workload.namespace}/{service_account_name_of(workload)}",
+    )
     accounts = (each.rest for each in manifests.of_kind("ServiceAccount") if key_of(each) == key)
     stated = (each[field] for each in (workload.spec.rest, *accounts) if field in each)
     return next(stated, True) is not False or any(
-        within(volume, "projected") or "token" in text_of(within(volume, "secret"), "secretName")
-        for _, volume in items_of(workload.spec.rest, "volumes")
+        nested_object(volume, "projected")
+        or "token" in string_field(nested_object(volume, "secret"), "secretName")
+        for _, volume in enumerate_list_field(workload.spec.rest, "volumes")
     )
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.call_graph import merge_alike
+from wavetank.checks.call_graph import merge_similar_findings
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
@@ -15,11 +15,11 @@ from wavetank.manifests.inventory.workloads import kind_and_key_of
 from wavetank.manifests.located_yaml import SourceLocation
 
 UNCHECKED_PATTERN = FindingType("pattern-not-understood", "Value is not checked against a pattern")
-ASSUMED_GATE = FindingType("feature-gate-assumed", "Field needs a feature gate")
+FEATURE_GATE_ASSUMED = FindingType("feature-gate-assumed", "Field needs a feature gate")
 
-FIXES = {
+DEFAULT_WARNING_FIXES = {
     UNCHECKED_PATTERN.id: "check the value with kubectl apply --dry-run=server",
-    ASSUMED_GATE.id: "enable the feature gate in the cluster, or remove the field",
+    FEATURE_GATE_ASSUMED.id: "enable the feature gate in the cluster, or remove the field",
 }
 """The fixes of the warnings that have none of their own."""
 
@@ -29,10 +29,10 @@ def check_reader_warnings(manifests: Manifests) -> Iterator[ManifestFinding]:
 
     A chart's helper repeats its mistake in every object, so each release gets one of each type.
     """
-    return merge_alike(_findings(manifests))
+    return merge_similar_findings(_findings_from_warnings(manifests))
 
 
-def _findings(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
+def _findings_from_warnings(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
     if not manifests.warnings:
         return
     documents: dict[tuple[str, int], list[tuple[SourceLocation, str]]] = {}
@@ -50,7 +50,7 @@ def _findings(manifests: Manifests) -> Iterator[tuple[object, ManifestFinding]]:
         finding = ManifestFinding(
             warning.id,
             (": ".join(filter(None, (title, place.path, warning.message))),),
-            warning.fix or FIXES.get(warning.id, ""),
+            warning.fix or DEFAULT_WARNING_FIXES.get(warning.id, ""),
             Severity.NOTE if warning.id == UNCHECKED_PATTERN.id else Severity.WARNING,
             subject=re.sub(r"\[\d+]", "", place.path),
             about=title,
@@ -65,6 +65,6 @@ FINDING_TYPES = (
     FindingType("merge-overrides-key", "Merge key replaces a field"),
     FindingType("boolean-key", "Field name is read as a boolean"),
     UNCHECKED_PATTERN,
-    ASSUMED_GATE,
+    FEATURE_GATE_ASSUMED,
 )
 STATIC_CHECKS = (check_reader_warnings,)

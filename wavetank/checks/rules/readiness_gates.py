@@ -18,23 +18,30 @@ from wavetank.invariants.operations.object_intent import workload_pods_are_creat
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import pod_spec_path
-from wavetank.manifests.inventory.permissions import ANY_NAME, is_allowed, policy_of, user_of
+from wavetank.manifests.inventory.permissions import (
+    ANY_NAME,
+    is_allowed,
+    rbac_policy_of,
+    service_account_user_of,
+)
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
+    representative_pod,
     selected_workloads,
 )
 from wavetank.model.api.meta import condition, is_deleting
 from wavetank.model.api.pod import READY, Pod
-from wavetank.model.apiserver.rbac import Access
-from wavetank.model.kubelet.status_manager import gates_of
+from wavetank.model.apiserver.rbac import AccessAttributes
+from wavetank.model.kubelet.status_manager import readiness_gate_types
 
-GATE_CLOSED = FindingType("readiness-gate-closed", "Readiness gate never opens", is_blocking=True)
+READINESS_GATE_CLOSED = FindingType(
+    "readiness-gate-closed", "Readiness gate never opens", is_blocking=True
+)
 
 KUBELET_CONDITIONS = ("PodScheduled", "Initialized", "PodReadyToStartContainers", "ContainersReady")
-WELL_KNOWN_GATES = (
+WELL_KNOWN_GATE_PREFIXES = (
     *("target-health.elbv2.k8s.aws/", "target-health.alb.ingress.k8s.aws/"),
     *("application-networking.k8s.aws/", "cloud.google.com/load-balancer-neg-ready"),
     *("service.readiness.alibabacloud.com/", "target-health.alb.k8s.alibabacloud"),
@@ -43,57 +50,61 @@ WELL_KNOWN_GATES = (
 )
 """Prefixes of the conditions that load balancer controllers and OpenKruise set."""
 
-TARGET_HEALTH, TARGET_BINDING = WELL_KNOWN_GATES[0], "TargetGroupBinding.elbv2.k8s.aws"
+TARGET_HEALTH, TARGET_BINDING = WELL_KNOWN_GATE_PREFIXES[0], "TargetGroupBinding.elbv2.k8s.aws"
 
-IN_PROGRESS = ("Elb.RegistrationInProgress", "Elb.InitialHealthChecking")
+IN_PROGRESS_REASONS = ("Elb.RegistrationInProgress", "Elb.InitialHealthChecking")
 """Reasons of a condition that is about to become True."""
 
-ADVICE = (
+READINESS_GATE_ADVICE = (
     "run the controller that sets this condition and let it patch pods/status, or remove the gate"
 )
 
 
-def check_dumped_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_live_pod_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each gate that alone keeps dumped pods from being ready."""
     groups: dict[tuple[str, str], list[Pod]] = defaultdict(list)
     for pod in manifests.of_kind(Pod.kind):
-        for gate in gates_of(pod) if not is_deleting(pod) else ():
-            if _is_true(pod, "ContainersReady"):
+        for gate in readiness_gate_types(pod) if not is_deleting(pod) else ():
+            if _is_condition_true(pod, "ContainersReady"):
                 groups[workload_of(manifests, pod), gate].append(pod)
     owners = {kind_and_key_of(each.template_of): each for each in all_pod_sources(manifests)}
     for (name, gate), pods in groups.items():
-        if closed := [pod for pod in pods if not _is_true(pod, gate) and not pod.status.ready]:
-            yield _report_dumped(name, owners.get(name), gate, closed, len(pods))
+        if closed := [
+            pod for pod in pods if not _is_condition_true(pod, gate) and not pod.status.ready
+        ]:
+            yield _report_live_pod_gate(name, owners.get(name), gate, closed, len(pods))
 
 
-def _is_true(pod: Pod, type: str) -> bool:
+def _is_condition_true(pod: Pod, type: str) -> bool:
     found = condition(pod.status.conditions, type)
     return found is not None and found.status == "True"
 
 
-def _report_dumped(
+def _report_live_pod_gate(
     name: str, workload: Workload | None, gate: str, closed: Sequence[Pod], total: int
 ) -> ManifestFinding:
     state = condition(closed[0].status.conditions, gate)
     why = "no controller has set its condition"
     if state is not None:
         why = f"its condition is {state.status}: {state.message or state.reason}".removesuffix(": ")
-    is_certain = len(closed) == total and (state is None or state.reason not in IN_PROGRESS)
+    is_certain = len(closed) == total and (state is None or state.reason not in IN_PROGRESS_REASONS)
     pods = f"{len(closed)} of {format_count(total, 'pod')} of {name}"
     owner = closed[0] if workload is None else workload.template_of
     return ManifestFinding(
-        GATE_CLOSED,
+        READINESS_GATE_CLOSED,
         (f"readiness gate {gate} keeps {pods} from being ready: {why}",),
-        ADVICE if state is None else "resolve what the condition reports, or remove the gate",
+        READINESS_GATE_ADVICE
+        if state is None
+        else "resolve what the condition reports, or remove the gate",
         Severity.WRONG if is_certain else Severity.WARNING,
         about=kind_and_key_of(owner),
         subject=gate,
-        experiment=None if workload is None else _experiment(workload, gate),
+        experiment=None if workload is None else _closed_gate_experiment(workload, gate),
         field_path="" if workload is None else f"{pod_spec_path(workload)}.readinessGates",
     )
 
 
-def _experiment(workload: Workload, gate: str) -> Experiment:
+def _closed_gate_experiment(workload: Workload, gate: str) -> Experiment:
     owner = workload.template_of
     return Experiment(
         workload_pods_are_created_and_scheduled, (owner,), without=f"ReadinessGate {gate}"
@@ -105,50 +116,50 @@ def check_declared_gates(manifests: Manifests) -> Iterator[ManifestFinding]:
     live = {
         workload_of(manifests, p)
         for p in manifests.of_kind(Pod.kind)
-        if gates_of(p) and p.status.conditions
+        if readiness_gate_types(p) and p.status.conditions
     }
     for workload in all_pod_sources(manifests):
-        owner, pod = workload.template_of, pod_of(workload.template_of)
+        owner, pod = workload.template_of, representative_pod(workload.template_of)
         is_ready = any(
             getattr(owner.status, name, 0) for name in ("ready_replicas", "number_ready")
         )
         if pod is None or is_ready or kind_and_key_of(owner) in live:
             continue
-        for number, gate in enumerate(gates_of(pod)):
+        for number, gate in enumerate(readiness_gate_types(pod)):
             path = f"{pod_spec_path(workload)}.readinessGates[{number}]"
-            if unbound := _why_not_registered(manifests, workload, gate):
+            if unbound := _why_no_target_group_binding(manifests, workload, gate):
                 yield ManifestFinding(
-                    GATE_CLOSED,
+                    READINESS_GATE_CLOSED,
                     (f"readiness gate {gate} keeps {workload.title} unready: {unbound[0]}",),
                     unbound[1],
                     Severity.WARNING,
                     about=kind_and_key_of(owner),
                     subject=gate,
-                    experiment=_experiment(workload, gate),
+                    experiment=_closed_gate_experiment(workload, gate),
                     field_path=path,
                 )
-            if gate in KUBELET_CONDITIONS or gate.startswith(WELL_KNOWN_GATES):
+            if gate in KUBELET_CONDITIONS or gate.startswith(WELL_KNOWN_GATE_PREFIXES):
                 continue
             if gate != READY and _has_status_writer(manifests, workload.namespace, gate):
                 continue
             why = "nothing in the manifests may write pods/status to set that condition"
             yield ManifestFinding(
-                GATE_CLOSED,
+                READINESS_GATE_CLOSED,
                 (
                     f"the pods of {workload.title} are not ready until their readiness gate {gate} "
                     f"is True, and {'that is their own readiness' if gate == READY else why}",
                 ),
-                ADVICE,
+                READINESS_GATE_ADVICE,
                 Severity.WRONG if gate == READY else Severity.WARNING,
                 missing="" if gate == READY else "Pod /",  # a controller in any namespace
                 about=kind_and_key_of(owner),
                 subject=gate,
-                experiment=_experiment(workload, gate),
+                experiment=_closed_gate_experiment(workload, gate),
                 field_path=path,
             )
 
 
-def _why_not_registered(
+def _why_no_target_group_binding(
     manifests: Manifests, workload: Workload, gate: str
 ) -> tuple[str, str] | None:
     """Return why no TargetGroupBinding of the input opens the gate, and the fix, or None."""
@@ -186,15 +197,15 @@ def _has_status_writer(manifests: Manifests, namespace: str, gate: str) -> bool:
 
     If the input has no RBAC bindings, it is enough that a container's configuration names the gate.
     """
-    policy, workloads = policy_of(manifests), all_pod_sources(manifests)
+    policy, workloads = rbac_policy_of(manifests), all_pod_sources(manifests)
     if not (manifests.of_kind("RoleBinding") or manifests.of_kind("ClusterRoleBinding")):
         return any(gate in repr(c.rest) for each in workloads for c in each.spec.containers)
     return any(
-        is_allowed(policy, user, Access(verb, "", "pods/status", namespace, ANY_NAME))
-        for user in set(map(user_of, workloads))
+        is_allowed(policy, user, AccessAttributes(verb, "", "pods/status", namespace, ANY_NAME))
+        for user in set(map(service_account_user_of, workloads))
         for verb in ("patch", "update")
     )
 
 
-FINDING_TYPES = (GATE_CLOSED,)
-STATIC_CHECKS = (check_dumped_gates, check_declared_gates)
+FINDING_TYPES = (READINESS_GATE_CLOSED,)
+STATIC_CHECKS = (check_live_pod_gates, check_declared_gates)

@@ -25,7 +25,11 @@ from wavetank.invariants.operations.object_intent import (
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.calls import all_calls
-from wavetank.manifests.inventory.runtime_objects import grants, has_operator, sets_labels
+from wavetank.manifests.inventory.runtime_objects import (
+    any_role_allows,
+    has_operator,
+    sets_pod_labels,
+)
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.workloads import (
     Workload,
@@ -33,20 +37,20 @@ from wavetank.manifests.inventory.workloads import (
     kind_and_key_of,
     selected_workloads,
 )
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.selectors import LabelSelector, matches
 
 NO_SCALE_TARGET = FindingType(
     "hpa-target-missing", "Autoscaler target is missing", "an autoscaler scales nothing"
 )
-SELECTS_NO_PODS = FindingType(
+SERVICE_SELECTS_NO_PODS = FindingType(
     "service-selects-no-pods",
     "Service selects no pods",
     "a service selects nobody",
     is_blocking=True,
 )
-NO_BACKEND = FindingType(
+INGRESS_BACKEND_MISSING = FindingType(
     "ingress-backend-missing",
     "Ingress backend is missing",
     "an ingress leads nowhere",
@@ -113,21 +117,21 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
             continue
         labels = ", ".join(f"{key}={value}" for key, value in service.spec.selector.items())
         near = find_closest_workload(manifests, service, service.spec.selector)
-        weight, unless = _judge_empty_service(manifests, service, near)
+        weight, unless = _grade_service_without_pods(manifests, service, near)
         if weight is None:
             continue
-        meant = find_meant_workload(manifests, service, service.spec.selector)
+        meant = find_intended_workload(manifests, service, service.spec.selector)
         may_be_labelled = (unless and not meant) or any(
             all(
                 each.labels.get(key, value) == value for key, value in service.spec.selector.items()
             )
-            and (unless or grants(manifests, ("patch", "update"), ("pods",)))
+            and (unless or any_role_allows(manifests, ("patch", "update"), ("pods",)))
             for each in near
         )
         lacks_service = any(not services_of(manifests, each) for each in near)
         requests = tuple(request_service(service, port) for port in service.spec.ports)
         yield ManifestFinding(
-            SELECTS_NO_PODS,
+            SERVICE_SELECTS_NO_PODS,
             (
                 f"{format_object_name('Service', meta.namespace, meta.name)} selects pods with "
                 f"{labels}, but no workload in its namespace has these labels, so it has no "
@@ -150,11 +154,13 @@ def _check_service_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
         )
 
 
-_ROLE_LABEL = re.compile("active|leader|master|primary|replica|standby|follower|slave|secondary")
+_ROLE_LABEL_PATTERN = re.compile(
+    "active|leader|master|primary|replica|standby|follower|slave|secondary"
+)
 """Matches the role labels that pods set on themselves, as those of Vault and Patroni do."""
 
 
-MIN_LIKENESS = 0.8
+MIN_TYPO_SIMILARITY = 0.8
 """The similarity from which a label value counts as a misspelling of another."""
 
 
@@ -163,10 +169,10 @@ def _may_relabel_pods(manifests: Manifests, namespace: str) -> bool:
     users = (w for w in all_pod_sources(manifests) if w.spec.rest.get("serviceAccountName"))
     roles = (each.metadata for each in manifests.of_kind("Role"))
     uses_rbac = any(each.namespace == namespace for each in (*users, *roles))
-    return uses_rbac and grants(manifests, ("patch", "update"), ("pods",))
+    return uses_rbac and any_role_allows(manifests, ("patch", "update"), ("pods",))
 
 
-def _judge_empty_service(
+def _grade_service_without_pods(
     manifests: Manifests, service: Any, near: Sequence[Workload]
 ) -> tuple[Severity | None, str]:
     """Return the severity of a Service without pods, and a clause on how it may still get some.
@@ -180,20 +186,23 @@ def _judge_empty_service(
         if len(lacking) == len(wanted):
             continue
         if any(key in each.labels for key in lacking):
-            is_role = all("role" in key and _ROLE_LABEL.search(wanted[key]) for key in lacking)
+            is_role = all(
+                "role" in key and _ROLE_LABEL_PATTERN.search(wanted[key]) for key in lacking
+            )
             if is_role and _may_relabel_pods(manifests, meta.namespace):
                 return None, ""  # the template has the role with which a pod starts
             continue
-        if sets_labels(manifests, each, lacking):
+        if sets_pod_labels(manifests, each, lacking):
             return None, ""
-        if all(_ROLE_LABEL.search(key + wanted[key]) for key in lacking):
-            if grants(manifests, ("patch", "update"), ("pods",)):
+        if all(_ROLE_LABEL_PATTERN.search(key + wanted[key]) for key in lacking):
+            if any_role_allows(manifests, ("patch", "update"), ("pods",)):
                 return None, ""
             return Severity.WARNING, f", unless pods are labelled {lacking[0]} at runtime"
     is_meant = any(
-        is_near(wanted, each.labels) or (each.namespace, each.name) == (meta.namespace, meta.name)
+        labels_nearly_match(wanted, each.labels)
+        or (each.namespace, each.name) == (meta.namespace, meta.name)
         for each in workloads
-        if not releases_of(manifests).are_separate(service, each.template_of)
+        if not release_index_of(manifests).are_separate(service, each.template_of)
     )
     if has_operator(manifests):
         if is_meant and near and not services_of(manifests, near[0]):
@@ -204,21 +213,22 @@ def _judge_empty_service(
     is_routed = any(
         name == meta.name
         for ingress in manifests.of_kind("Ingress")
-        for name, _ in _backends(ingress.spec.rest)
+        for name, _ in _ingress_backends(ingress.spec.rest)
     )
     is_exposed = is_routed or service.spec.type != "ClusterIP"
     is_spare = workloads and all(services_of(manifests, each) for each in near or workloads)
-    if releases_of(manifests).count > 1:  # the input then shows its clients
+    if release_index_of(manifests).count > 1:  # the input then shows its clients
         is_called = any(called_service(manifests, each) is service for each in all_calls(manifests))
         is_spare, is_exposed = True, is_routed or is_called or service.spec.type == "LoadBalancer"
     return Severity.WARNING if is_spare and not (is_meant or is_exposed) else Severity.WRONG, ""
 
 
-def is_near(wanted: Mapping[str, str], labels: Mapping[str, str]) -> bool:
+def labels_nearly_match(wanted: Mapping[str, str], labels: Mapping[str, str]) -> bool:
     """Return whether each wanted label is there, misspelt, or there under another key."""
     return bool(wanted) and all(
         value in labels.values()
-        or SequenceMatcher(None, value.lower(), labels.get(key, "").lower()).ratio() >= MIN_LIKENESS
+        or SequenceMatcher(None, value.lower(), labels.get(key, "").lower()).ratio()
+        >= MIN_TYPO_SIMILARITY
         or sorted(value) == sorted(labels.get(key, ""))
         for key, value in wanted.items()
     )
@@ -233,23 +243,23 @@ def find_closest_workload(
         same = sum(each.labels.get(key) == value for key, value in labels.items())
         return same + int(each.name == obj.metadata.name)
 
-    releases = releases_of(manifests)
+    releases = release_index_of(manifests)
     own = (e for e in all_pod_sources(manifests) if not releases.are_separate(obj, e.template_of))
     return sorted(filter(likeness, own), key=likeness)[-1:]
 
 
-def find_meant_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:
+def find_intended_workload(manifests: Manifests, obj: Any, labels: Mapping[str, str]) -> str:
     """Return a workload of the object's release with its name or nearly these labels, or ""."""
     for each in all_pod_sources(manifests):
         is_served = obj.kind == "Service" and services_of(manifests, each)
         is_misspelt = any(is_typo(value, each.labels.get(key, "")) for key, value in labels.items())
         is_alike = each.name == obj.metadata.name or (
-            is_near(labels, each.labels) and (is_misspelt or not is_served)
+            labels_nearly_match(labels, each.labels) and (is_misspelt or not is_served)
         )
         if (
             is_alike
             and "Job" not in each.kind
-            and not releases_of(manifests).are_separate(obj, each.template_of)
+            and not release_index_of(manifests).are_separate(obj, each.template_of)
         ):
             return each.kind_and_key
     return ""
@@ -268,7 +278,7 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
     services = {key_of(each): each for each in manifests.of_kind("Service")}
     for ingress in manifests.of_kind("Ingress"):
         space, absent = ingress.metadata.namespace, set()
-        for name, port in dict.fromkeys(_backends(ingress.spec.rest)):
+        for name, port in dict.fromkeys(_ingress_backends(ingress.spec.rest)):
             service = services.get(f"{space}/{name}")
             if port == "use-annotation" or (service and service.spec.type == "ExternalName"):
                 continue  # the Ingress controller resolves these
@@ -286,7 +296,7 @@ def _check_ingress_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
                 () if service is None else (service, *(each.template_of for each in pods))
             )
             yield ManifestFinding(
-                NO_BACKEND,
+                INGRESS_BACKEND_MISSING,
                 (
                     f"{format_object_name('Ingress', space, ingress.metadata.name)} sends "
                     f"requests to Service {name}, {why}: clients get HTTP 503",
@@ -315,7 +325,7 @@ def _is_for_traefik(ingress: Any) -> bool:
     return "traefik" in (ingress.spec.rest.get("ingressClassName") or older)
 
 
-def _backends(spec: Any) -> Iterator[tuple[str, Any]]:
+def _ingress_backends(spec: Any) -> Iterator[tuple[str, Any]]:
     """Yield (Service name, port name or number) for each backend of an Ingress."""
     paths = [
         path
@@ -350,5 +360,10 @@ def _check_governing_services(manifests: Manifests) -> Iterator[ManifestFinding]
             )
 
 
-FINDING_TYPES = (NO_SCALE_TARGET, SELECTS_NO_PODS, NO_BACKEND, NO_HEADLESS_SERVICE)
+FINDING_TYPES = (
+    NO_SCALE_TARGET,
+    SERVICE_SELECTS_NO_PODS,
+    INGRESS_BACKEND_MISSING,
+    NO_HEADLESS_SERVICE,
+)
 STATIC_CHECKS = (check_references,)

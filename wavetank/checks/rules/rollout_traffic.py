@@ -15,26 +15,26 @@ from attrs import evolve
 
 from wavetank.checks.experiment import rollout_action
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Remedy, Severity, describe_similar_objects
 from wavetank.checks.routine_operations import build_operations_checker
 from wavetank.checks.rules.rollouts import services_of
-from wavetank.checks.small_cluster import isolate_objects
+from wavetank.checks.small_cluster import build_small_cluster_config
 from wavetank.checks.timeline import summarize_run
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     reasons_in,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.placeholders import next_image
+from wavetank.manifests.inventory.placeholders import next_rollout_image
 from wavetank.manifests.inventory.workloads import (
     Workload,
     daemon_sets_of,
     kind_and_key_of,
-    with_replicas_at_most,
-    workloads_of,
+    top_level_workloads,
+    with_capped_replicas,
 )
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.pod import Container, PodSpec, Probe
@@ -43,11 +43,11 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 
-REQUESTS_FAIL = FindingType(
+ROLLOUT_DROPS_REQUESTS = FindingType(
     "rollout-drops-requests", "Requests fail during a rollout", "requests fail during a rollout"
 )
 
-ROLLING_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
+ROLLING_UPDATE_KINDS = ("Deployment", "StatefulSet", "DaemonSet")
 """The kinds that replace their pods gradually."""
 
 MAX_TRAFFIC_REPLICAS = 3
@@ -56,7 +56,7 @@ MAX_TRAFFIC_REPLICAS = 3
 WARM_UP_ROUNDS = 8
 """The fair rounds that such a small cluster needs to converge."""
 
-DEFAULT_BEHAVIOUR = Behaviour(opens_after=3, hook_takes=10)
+DEFAULT_CONTAINER_BEHAVIOUR = Behaviour(opens_after=3, hook_takes=10)
 """The assumed container: it listens after a few seconds and exits immediately on termination.
 
 A preStop hook that runs a command is assumed to wait long enough.
@@ -66,7 +66,7 @@ PRE_STOP_SLEEP = freeze({"preStop": {"sleep": {"seconds": 10}}})
 """A ``lifecycle`` that keeps a container serving until all nodes have removed its endpoint."""
 
 TCP_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 80}}))
-"""A probe for whether a container listens. With :data:`DEFAULT_BEHAVIOUR`, all ports open
+"""A probe for whether a container listens. With :data:`DEFAULT_CONTAINER_BEHAVIOUR`, all ports open
 together.
 """
 
@@ -80,11 +80,11 @@ def check_rollout_traffic(
     Services in ``down``, by kind and key, which are already known to have an outage.
     """
     alike: dict[Hashable, list[tuple[Workload, tuple[Service, ...]]]] = {}
-    for workload in (*workloads_of(manifests), *daemon_sets_of(manifests)):
+    for workload in (*top_level_workloads(manifests), *daemon_sets_of(manifests)):
         serving = services_of(manifests, workload)
         reached = tuple(s for s in serving if s.spec.ports and s.spec.cluster_ip != "None")
         if (
-            workload.kind in ROLLING_KINDS
+            workload.kind in ROLLING_UPDATE_KINDS
             and reached
             and not any(kind_and_key_of(s) in down for s in serving)
         ):
@@ -115,21 +115,23 @@ def _find_failing_run(
     """Return a run with a failed request that a readiness probe and preStop hook would prevent, or
     None.
     """
-    owner = with_replicas_at_most(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
+    owner = with_capped_replicas(workload.as_scaled, MAX_TRAFFIC_REPLICAS)
     images = {each.image for each in owner.spec.template.spec.containers}
     config = evolve(
-        isolate_objects(whole, (*serving, owner)),
+        build_small_cluster_config(whole, (*serving, owner)),
         warm_up=WARM_UP_ROUNDS,
         max_user_operations=1,
-        behaviours=FrozenMap(dict.fromkeys((*images, *map(next_image, images)), DEFAULT_BEHAVIOUR)),
+        behaviours=FrozenMap(
+            dict.fromkeys((*images, *map(next_rollout_image, images)), DEFAULT_CONTAINER_BEHAVIOUR)
+        ),
     )
     run = _simulate_rollout(config, owner)
-    if not _loses_requests(run):
+    if not _has_failed_request(run):
         return None
     template = owner.spec.template
     template = evolve(template, spec=with_graceful_lifecycle(template.spec))
     careful = evolve(owner, spec=evolve(owner.spec, template=template))
-    if _loses_requests(
+    if _has_failed_request(
         _simulate_rollout(evolve(config, objects=(*config.objects[:-1], careful)), careful)
     ):
         return None
@@ -138,14 +140,14 @@ def _find_failing_run(
 
 def _simulate_rollout(config: KubeConfig, owner: Any) -> Run[Any]:
     """Roll the workload out to another image, until convergence or a violation."""
-    layer = layer_named("traffic")
-    run = Run(layer, config, build_operations_checker(layer, builtin_only=True))
+    model = model_named("traffic")
+    run = Run(model, config, build_operations_checker(model, builtin_only=True))
     if not run.findings and run.try_step(rollout_action(owner)):
         run.settle()
     return run
 
 
-def _loses_requests(run: Run[Any]) -> bool:
+def _has_failed_request(run: Run[Any]) -> bool:
     """Return whether a request failed. Other rollout failures are left to the routine
     operations.
     """
@@ -171,14 +173,14 @@ def _with_probe_and_sleep(container: Container) -> Container:
 
 def _without_idle_steps(run: Run[Any]) -> Run[Any]:
     """Return the run without the steps that changed nothing, such as successful requests."""
-    world = run.layer.start(run.config)
+    state = run.model.start(run.config)
     kept = []
     for action in run.actions:
-        after = run.layer.step(world, action).world
-        if after is not world or action is run.actions[-1]:
+        after = run.model.step(state, action).state
+        if after is not state or action is run.actions[-1]:
             kept.append(action)
-        world = after
-    again = Run(run.layer, run.config, run.checker)
+        state = after
+    again = Run(run.model, run.config, run.checker)
     for action in kept:
         again.try_step(action)
     return again if again.findings else run
@@ -189,19 +191,19 @@ def _report_failed_requests(
 ) -> ManifestFinding:
     """Turn the run into a finding about these workloads."""
     trace = build_trace(run, None, "ordinary day", None)
-    is_early = Reason.NOT_LISTENING in reasons_in(trace.evidence)
-    why, suggestion = READY_TOO_EARLY if is_early else STOPS_TOO_SOON
+    is_early = FailureReason.NOT_LISTENING in reasons_in(trace.evidence)
+    why, suggestion = EARLY_READINESS_EXPLANATION if is_early else EARLY_EXIT_EXPLANATION
     hooks = (each.rest.get("lifecycle") or () for each in alike[0].spec.containers)
     needs_sleep = not is_early or not any("preStop" in each for each in hooks)
     if is_early and needs_sleep:
-        suggestion += f"; also {STOPS_TOO_SOON[1]}"
+        suggestion += f"; also {EARLY_EXIT_EXPLANATION[1]}"
     story = [
         f"{alike[0].title}: during a rollout, some requests to Service {service.metadata.name} "
         f"fail although other pods could serve them: {why}",
     ]
-    story += describe_similar([each.title for each in alike[1:]])
+    story += describe_similar_objects([each.title for each in alike[1:]])
     return ManifestFinding(
-        REQUESTS_FAIL,
+        ROLLOUT_DROPS_REQUESTS,
         tuple(story),
         suggestion,
         Severity.WARNING,
@@ -214,17 +216,17 @@ def _report_failed_requests(
     )
 
 
-STOPS_TOO_SOON = (
+EARLY_EXIT_EXPLANATION = (
     "a terminating pod exits before kube-proxy has removed its endpoint on every node",
     "add a preStop sleep to each container, shorter than terminationGracePeriodSeconds: "
     "lifecycle: {preStop: {sleep: {seconds: 10}}}",
 )
-READY_TOO_EARLY = (
+EARLY_READINESS_EXPLANATION = (
     "a new pod is ready as soon as it starts, and receives requests before it listens",
     "add a readinessProbe on the Service's targetPort",
 )
 """The two causes of failed requests, each as (explanation, suggestion)."""
 
 
-FINDING_TYPES = (REQUESTS_FAIL,)
+FINDING_TYPES = (ROLLOUT_DROPS_REQUESTS,)
 TRAFFIC_CHECKS = (check_rollout_traffic,)

@@ -7,23 +7,23 @@ from collections.abc import Iterator, Sequence
 
 from attrs import evolve
 
-from wavetank.checks.capacity_shortages import restate_reasons
+from wavetank.checks.capacity_shortages import format_infeasibility_reasons
 from wavetank.checks.experiment import (
     Experiment,
     ExperimentStep,
     drain_first_node,
     fair_rounds,
-    fixed_actions,
     rollout_action,
+    step_from_actions,
 )
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules.operations import (
-    ADD_BUDGET,
+    ADD_BUDGET_ADVICE,
     DRAIN_OUTAGE,
     ROLLOUT_OUTAGE,
     ROLLOUT_STUCK,
-    allow_unavailable,
+    max_unavailable_advice,
 )
 from wavetank.invariants.feasibility import (
     Feasible,
@@ -34,7 +34,11 @@ from wavetank.invariants.feasibility import (
 )
 from wavetank.invariants.feasibility.deadline import TimeLeft, start_deadline
 from wavetank.invariants.feasibility.preemption import possible_victims, preemption_threshold
-from wavetank.invariants.feasibility.problem import affinity_of, anti_affinity_of, spreads_of
+from wavetank.invariants.feasibility.problem import (
+    affinity_of,
+    anti_affinity_of,
+    hard_spread_constraints,
+)
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.kube.oracle.convergence import completes_within_limit
 from wavetank.invariants.operations.object_intent import workload_pods_are_created_and_scheduled
@@ -43,7 +47,7 @@ from wavetank.invariants.operations.rollouts_and_drains import (
 )
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.demand import PodDemand
@@ -52,17 +56,17 @@ from wavetank.manifests.inventory.workloads import (
     daemon_sets_of,
     kind_and_key_of,
     selected_workloads,
-    workloads_of,
+    top_level_workloads,
 )
 from wavetank.model.api.service import Service
-from wavetank.model.controllers.daemon_set.planning import surge
-from wavetank.model.controllers.deployment_scaling import Strategy
-from wavetank.model.identity_cache import once
+from wavetank.model.controllers.daemon_set.planning import resolve_max_surge
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.model.identity_cache import memoize_last_call
 
-PAUSED = FindingType(
+DEPLOYMENT_PAUSED = FindingType(
     "deployment-paused", "Deployment is paused", "a deployment is paused", is_blocking=True
 )
-TOO_SLOW = FindingType(
+ROLLOUT_TOO_SLOW = FindingType(
     "rollout-too-slow", "Rollout is too slow to simulate", "a rollout is not followed to its end"
 )
 ROLLOUT_UNDECIDED = FindingType(
@@ -75,13 +79,13 @@ def check_rollouts(wanted: PodDemand, ends: TimeLeft | float) -> Iterator[Manife
     left = ends if callable(ends) else start_deadline(ends - time.monotonic())
     manifests = wanted.manifests
     tight: list[Workload] = []
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         if workload.kind != "Deployment" or not workload.replicas:
             continue
         strategy = workload.template_of.spec.strategy
         if strategy.type != "RollingUpdate":
             continue
-        steps = Strategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
+        steps = ResolvedStrategy.of(workload.replicas, strategy.max_surge, strategy.max_unavailable)
         if steps.max_unavailable >= workload.replicas:
             yield from _check_full_unavailability(manifests, workload)
         elif steps.max_unavailable == 0:
@@ -105,7 +109,7 @@ def _solve_with_surge_pods(
     problem, more = wanted.problem, {workload.title: workload for workload in surging}
     groups = tuple(
         evolve(each, count=each.count + 1)
-        if _ignores_revisions(each) and more.pop(each.name, None) is not None
+        if _constraints_ignore_revision(each) and more.pop(each.name, None) is not None
         else each
         for each in problem.groups
     )
@@ -113,10 +117,10 @@ def _solve_with_surge_pods(
     return decide_feasibility(evolve(problem, groups=groups), left=left)
 
 
-def _ignores_revisions(group: PodGroup) -> bool:
+def _constraints_ignore_revision(group: PodGroup) -> bool:
     """Return whether the group's affinity and spread rules treat old and new pods alike."""
     terms = (*affinity_of(group.spec), *anti_affinity_of(group.spec))
-    spreads = spreads_of(group.spec)
+    spreads = hard_spread_constraints(group.spec)
     return not any(term.rest for term in terms) and not any(s.match_label_keys for s in spreads)
 
 
@@ -145,17 +149,17 @@ def _check_surge_capacity(
                 f"{workload.title}: maxUnavailable {unavailable} of "
                 f"{format_count(workload.replicas, 'replica')} allows 0 unavailable pods, so the "
                 "rollout needs a surge pod, which cannot be scheduled:",
-                *restate_reasons(answer.reasons),
+                *format_infeasibility_reasons(answer.reasons),
             ),
-            f"{allow_unavailable(workload.replicas)}, or add a node that fits the surge pod",
+            f"{max_unavailable_advice(workload.replicas)}, or add a node that fits the surge pod",
             about_nodes=True,
             blames=_host_port_fields(workload),
             about=kind_and_key_of(workload.template_of),
             experiment=Experiment(
                 workload_pods_are_created_and_scheduled,
                 (workload.as_scaled,),
-                (fixed_actions(rollout_action(workload.template_of)),),
-                Reason.UNSCHEDULABLE,
+                (step_from_actions(rollout_action(workload.template_of)),),
+                FailureReason.UNSCHEDULABLE,
                 whole=True,
             ),
         )
@@ -172,11 +176,11 @@ def _can_preempt_for_surge(workload: Workload, wanted: PodDemand, left: TimeLeft
     return isinstance(decide_feasibility(emptied, left=left), Feasible)
 
 
-def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_daemon_set_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Suspect that a DaemonSet's surge pod conflicts with the old pod's host ports."""
     for workload in daemon_sets_of(manifests):
         owner, by = workload.template_of, _host_port_fields(workload)
-        if by and surge(owner, 1):
+        if by and resolve_max_surge(owner, 1):
             yield ManifestFinding(
                 ROLLOUT_STUCK,
                 (
@@ -189,7 +193,7 @@ def suspect_daemon_surge(manifests: Manifests) -> Iterator[ManifestFinding]:
                 experiment=Experiment(
                     workload_pods_are_created_and_scheduled,
                     (owner,),
-                    (fixed_actions(rollout_action(owner)), *fair_rounds(2)),
+                    (step_from_actions(rollout_action(owner)), *fair_rounds(2)),
                 ),
             )
 
@@ -209,7 +213,7 @@ def _check_full_unavailability(
     serving = _exclusive_services(manifests, workload)
     if serving:
         unavailable = workload.template_of.spec.strategy.max_unavailable
-        is_allowed = Strategy.of(workload.replicas, 1, unavailable).max_unavailable
+        is_allowed = ResolvedStrategy.of(workload.replicas, 1, unavailable).max_unavailable
         setting = f"maxUnavailable {unavailable} of" if is_allowed else "maxSurge 0 with"
         yield ManifestFinding(
             ROLLOUT_OUTAGE,
@@ -223,7 +227,7 @@ def _check_full_unavailability(
             mentions=(workload.kind_and_key,),
             about=kind_and_key_of(serving[0]),
             experiment=_outage_experiment(
-                workload, serving[0], fixed_actions(rollout_action(workload.template_of))
+                workload, serving[0], step_from_actions(rollout_action(workload.template_of))
             ),
         )
 
@@ -233,7 +237,7 @@ def services_of(manifests: Manifests, workload: Workload) -> tuple[Service, ...]
     return tuple(_index_services(manifests).get(workload.title, ()))
 
 
-@once
+@memoize_last_call
 def _index_services(manifests: Manifests) -> dict[str, list[Service]]:
     found: dict[str, list[Service]] = {}
     for service in manifests.of_kind("Service"):
@@ -261,7 +265,7 @@ def _outage_experiment(workload: Workload, service: Service, step: ExperimentSte
 
 def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn about Services with a single pod, for which a node drain is an outage."""
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         serving = _exclusive_services(manifests, workload)
         if workload.kind != "Job" and workload.replicas == 1 and serving:
             yield ManifestFinding(
@@ -270,7 +274,7 @@ def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
                     f"{workload.title} has one pod, so Service {serving[0].metadata.name} has no "
                     "ready endpoints while that pod's node is drained",
                 ),
-                f"run at least 2 replicas, and {ADD_BUDGET}",
+                f"run at least 2 replicas, and {ADD_BUDGET_ADVICE}",
                 Severity.WARNING,
                 mentions=(workload.kind_and_key,),
                 about=kind_and_key_of(serving[0]),
@@ -279,14 +283,14 @@ def check_single_replicas(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-def check_paused(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_paused_deployments(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Warn about paused Deployments, which apply no change."""
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         if workload.kind == "Deployment" and workload.template_of.spec.paused:
             is_new = not workload.template_of.status.replicas
             what = "it never creates pods" if is_new else "changes to it are not rolled out"
             yield ManifestFinding(
-                PAUSED,
+                DEPLOYMENT_PAUSED,
                 (f"{workload.title} has paused: true, so {what}",),
                 "remove spec.paused, or run kubectl rollout resume",
                 Severity.WARNING,
@@ -303,7 +307,7 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
         if not completes_within_limit(deployment):
             spec = deployment.spec
             yield ManifestFinding(
-                TOO_SLOW,
+                ROLLOUT_TOO_SLOW,
                 (
                     f"Deployment {deployment.metadata.name}: with minReadySeconds "
                     f"{spec.min_ready_seconds:,} and {format_count(spec.replicas, 'replica')}, a "
@@ -315,6 +319,6 @@ def check_slow_rollouts(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-FINDING_TYPES = (PAUSED, TOO_SLOW, ROLLOUT_UNDECIDED)
-STATIC_CHECKS = (check_paused, check_single_replicas, check_slow_rollouts)
-CONFIRMED_CHECKS = (suspect_daemon_surge,)
+FINDING_TYPES = (DEPLOYMENT_PAUSED, ROLLOUT_TOO_SLOW, ROLLOUT_UNDECIDED)
+STATIC_CHECKS = (check_paused_deployments, check_single_replicas, check_slow_rollouts)
+CONFIRMED_CHECKS = (check_daemon_set_surge,)

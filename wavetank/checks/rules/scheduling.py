@@ -8,19 +8,19 @@ from copy import copy
 
 from attrs import evolve
 
-from wavetank.checks.capacity_shortages import is_about_capacity, restate_reasons
+from wavetank.checks.capacity_shortages import format_infeasibility_reasons, is_capacity_shortage
 from wavetank.checks.experiment import MAX_EXPERIMENT_PODS
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.placing.cron_jobs import with_next_jobs
 from wavetank.checks.placing.questions import Question, find_placement
-from wavetank.checks.rules.affinity_terms import UNSATISFIABLE, check_affinity_terms
+from wavetank.checks.rules.affinity_terms import AFFINITY_UNSATISFIABLE, check_affinity_terms
 from wavetank.checks.rules.dependencies import workloads_without_claims
-from wavetank.checks.rules.operations import UNPLACEABLE
+from wavetank.checks.rules.operations import PODS_UNSCHEDULABLE
 from wavetank.checks.rules.port_clashes import check_host_ports
-from wavetank.checks.rules.preemption import AVOID_PREEMPTION, PREEMPTION
+from wavetank.checks.rules.preemption import AVOID_PREEMPTION_ADVICE, POD_PREEMPTION
 from wavetank.checks.rules.rollouts import check_rollouts
-from wavetank.checks.small_cluster import estimate_pods
+from wavetank.checks.small_cluster import estimate_pod_count
 from wavetank.invariants.feasibility import (
     FeasibilityResult,
     Feasible,
@@ -32,7 +32,7 @@ from wavetank.invariants.feasibility import (
 from wavetank.invariants.feasibility.deadline import TimeLeft
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.preemption import possible_victims
-from wavetank.invariants.feasibility.problem import spreads_of
+from wavetank.invariants.feasibility.problem import hard_spread_constraints
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
@@ -47,9 +47,11 @@ PLACEMENT_UNDECIDED = FindingType(
     "placement-undecided", "Scheduling is undecided", "placement is undecided"
 )
 
-RELAX_CONSTRAINTS = "run fewer or smaller pods, add a suitable node, or relax the rule named above"
-REDUCE_DEMAND = "run fewer pods, lower their requests, or add a node that has what they need"
-HONOR_TAINTS = (
+RELAX_CONSTRAINTS_ADVICE = (
+    "run fewer or smaller pods, add a suitable node, or relax the rule named above"
+)
+REDUCE_DEMAND_ADVICE = "run fewer pods, lower their requests, or add a node that has what they need"
+HONOR_TAINTS_ADVICE = (
     "set nodeTaintsPolicy: Honor on the topology spread constraint, so that tainted and cordoned "
     "nodes do not count as empty domains"
 )
@@ -60,13 +62,13 @@ def check_placement(
 ) -> Iterator[ManifestFinding]:
     """Yield findings for pods that do not fit on the nodes, now or during a rollout."""
     wanted = PodDemand(_without_blocked_workloads(manifests), config.nodes)
-    answer = _solve(wanted, left)
+    answer = _solve_placement(wanted, left)
     if isinstance(answer, Infeasible) and possible_victims(wanted.problem, wanted.problem.groups):
-        answer = _solve(wanted, left, Question(preempt=True))
+        answer = _solve_placement(wanted, left, Question(preempt=True))
         if isinstance(answer, Feasible):
             steps, wanted = answer.steps, _with_victims_pending(wanted, answer.steps)
             yield from _report_preemption(manifests, steps)
-            answer = _solve(wanted, left)
+            answer = _solve_placement(wanted, left)
     if isinstance(answer, Infeasible):
         yield from _report_infeasible(wanted, answer, left)
     elif isinstance(answer, Undecided):
@@ -78,11 +80,11 @@ def check_placement(
         )
     else:
         yield from check_rollouts(wanted, left)
-        if estimate_pods(config) > MAX_EXPERIMENT_PODS:  # otherwise the runs are simulated
-            yield from _check_next_jobs(wanted, left)
+        if estimate_pod_count(config) > MAX_EXPERIMENT_PODS:  # otherwise the runs are simulated
+            yield from _check_next_cron_job_runs(wanted, left)
 
 
-def _solve(
+def _solve_placement(
     wanted: PodDemand, left: TimeLeft, question: Question | None = None
 ) -> FeasibilityResult:
     return find_placement(wanted, question or Question(), left).answer
@@ -92,7 +94,11 @@ def _without_blocked_workloads(manifests: Manifests) -> Manifests:
     """Drop the workloads that another finding shows to be unschedulable on any nodes."""
     blocked = {
         *workloads_without_claims(manifests),
-        *(each.about for each in check_affinity_terms(manifests) if each.is_a(UNSATISFIABLE)),
+        *(
+            each.about
+            for each in check_affinity_terms(manifests)
+            if each.is_a(AFFINITY_UNSATISFIABLE)
+        ),
         *(each.about for each in check_host_ports(manifests)),
     }
     if not blocked:
@@ -130,55 +136,57 @@ def _report_preemption(
     objects = {each.title: kind_and_key_of(each.template_of) for each in all_pod_sources(manifests)}
     for title, victims in by_preemptor.items():
         yield ManifestFinding(
-            PREEMPTION,
+            POD_PREEMPTION,
             (
                 f"the pods of {title} fit only by preempting "
                 f"{format_count(len(victims), 'running pod')}, such as {format_names(victims)}",
             ),
             "lower its requests or add capacity, unless it is meant to preempt"
             if title.startswith("DaemonSet")
-            else AVOID_PREEMPTION,
+            else AVOID_PREEMPTION_ADVICE,
             Severity.WARNING,
             about=objects.get(title, ""),
         )
 
 
-def _check_next_jobs(wanted: PodDemand, left: TimeLeft) -> Iterator[ManifestFinding]:
+def _check_next_cron_job_runs(wanted: PodDemand, left: TimeLeft) -> Iterator[ManifestFinding]:
     """Report the CronJobs whose next run fits only by preempting running pods."""
     for group in with_next_jobs(wanted).problem.groups[len(wanted.problem.groups) :]:
         if left() > 0 and possible_victims(wanted.problem, (group,)):
-            busy = _with_groups(wanted, (*wanted.problem.groups, group))
-            answer = _solve(busy, left, Question(preempt=True))
+            busy = _with_pod_groups(wanted, (*wanted.problem.groups, group))
+            answer = _solve_placement(busy, left, Question(preempt=True))
             if isinstance(answer, Feasible):
                 yield from _report_preemption(wanted.manifests, answer.steps)
 
 
-def _with_groups(wanted: PodDemand, groups: Sequence[PodGroup]) -> PodDemand:
+def _with_pod_groups(wanted: PodDemand, groups: Sequence[PodGroup]) -> PodDemand:
     changed = copy(wanted)
     changed.problem = evolve(wanted.problem, groups=tuple(groups))
     return changed
 
 
-def _honouring_taints(group: PodGroup) -> PodGroup:
-    spreads = (evolve(s, node_taints_policy="Honor") for s in spreads_of(group.spec))
+def _with_taints_policy_honor(group: PodGroup) -> PodGroup:
+    spreads = (evolve(s, node_taints_policy="Honor") for s in hard_spread_constraints(group.spec))
     return evolve(group, spec=evolve(group.spec, topology_spread_constraints=tuple(spreads)))
 
 
 def _report_infeasible(
     wanted: PodDemand, answer: Infeasible, left: TimeLeft
 ) -> Iterator[ManifestFinding]:
-    suggestion, groups = RELAX_CONSTRAINTS, wanted.problem.groups
+    suggestion, groups = RELAX_CONSTRAINTS_ADVICE, wanted.problem.groups
     names = {each.title: each.kind_and_key for each in all_pod_sources(wanted.manifests)}
-    if any(spreads_of(g.spec) for g in groups) and any(n.spec.taints for n in wanted.nodes):
-        honouring = _with_groups(wanted, list(map(_honouring_taints, groups)))
-        if isinstance(_solve(honouring, left), Feasible):
-            suggestion = HONOR_TAINTS
+    if any(hard_spread_constraints(g.spec) for g in groups) and any(
+        n.spec.taints for n in wanted.nodes
+    ):
+        honouring = _with_pod_groups(wanted, list(map(_with_taints_policy_honor, groups)))
+        if isinstance(_solve_placement(honouring, left), Feasible):
+            suggestion = HONOR_TAINTS_ADVICE
     for reasons in (answer.reasons, *answer.further):
         titles = (title for each in reasons for title in facts_of(each).objects)
         yield ManifestFinding(
-            UNPLACEABLE,
-            restate_reasons(reasons),
-            REDUCE_DEMAND if is_about_capacity(reasons) else suggestion,
+            PODS_UNSCHEDULABLE,
+            format_infeasibility_reasons(reasons),
+            REDUCE_DEMAND_ADVICE if is_capacity_shortage(reasons) else suggestion,
             about_nodes=True,
             mentions=tuple(dict.fromkeys(names.get(each, each) for each in titles)),
         )

@@ -9,7 +9,7 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.experiment import Experiment
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.ports import lists_port, service_request_experiment
+from wavetank.checks.rules.ports import declares_port, service_request_experiment
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.object_intent import workload_selector_matches_no_extra_pods
 from wavetank.manifests import Manifests
@@ -18,9 +18,9 @@ from wavetank.manifests.inventory.workloads import (
     Workload,
     kind_and_key_of,
     selected_workloads,
-    workloads_of,
+    top_level_workloads,
 )
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.selectors import LabelSelector
 
 SELECTOR_OVERLAP = FindingType(
@@ -28,7 +28,7 @@ SELECTOR_OVERLAP = FindingType(
     "Workload selects another workload's pods",
     "a workload selects the pods of another",
 )
-WRONG_PODS = FindingType(
+SERVICE_SELECTS_WRONG_PODS = FindingType(
     "service-selects-wrong-pods",
     "Service selects pods without its targetPort",
     "a service sends requests to pods that do not listen",
@@ -42,8 +42,8 @@ def check_selectors(manifests: Manifests) -> Iterator[ManifestFinding]:
     yield from _check_service_overlap(manifests)
 
 
-def _selected(manifests: Manifests, obj: Any) -> list[Workload]:
-    found, releases = selected_workloads(manifests, obj), releases_of(manifests)
+def _selected_codeployed_workloads(manifests: Manifests, obj: Any) -> list[Workload]:
+    found, releases = selected_workloads(manifests, obj), release_index_of(manifests)
     return [each for each in found if not releases.may_be_alternatives(obj, each.template_of)]
 
 
@@ -52,11 +52,15 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     generated.
     """
     by_selector: dict[tuple[str, LabelSelector], Workload] = {}
-    for workload in workloads_of(manifests):
+    for workload in top_level_workloads(manifests):
         if workload.selector is not None and workload.kind != "Job":
             by_selector.setdefault((workload.namespace, workload.selector), workload)
     for owner in by_selector.values():
-        others = [each for each in _selected(manifests, owner.template_of) if each != owner]
+        others = [
+            each
+            for each in _selected_codeployed_workloads(manifests, owner.template_of)
+            if each != owner
+        ]
         is_harmless = not owner.scaled_by and all(w.kind in ("Job", "CronJob") for w in others)
         if others:
             yield ManifestFinding(
@@ -76,13 +80,13 @@ def _check_workload_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
             )
 
 
-def _is_idle(workload: Workload) -> bool:
+def _is_scaled_to_zero_or_suspended(workload: Workload) -> bool:
     spec = workload.template_of.spec
     is_parked = getattr(spec, "replicas", 1) == 0 and not workload.scaled_by
     return is_parked or bool(getattr(spec, "suspend", False))
 
 
-def _is_other_program(server: Workload, other: Workload) -> bool:
+def _runs_different_program(server: Workload, other: Workload) -> bool:
     images = set(map(image_name_of, server.spec.containers))
     return "Job" in other.kind or images.isdisjoint(map(image_name_of, other.spec.containers))
 
@@ -93,18 +97,20 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
     A named port is exempt, since it routes only to pods that define the name.
     """
     for service in manifests.of_kind("Service"):
-        meta, reached = service.metadata, _selected(manifests, service)
+        meta, reached = service.metadata, _selected_codeployed_workloads(manifests, service)
         for port in service.spec.ports if len(reached) > 1 else ():
             target = port.target_port or port.port
-            with_port = [each for each in reached if lists_port(each, target)]
+            with_port = [each for each in reached if declares_port(each, target)]
             without_port = [
-                each for each in reached if not (lists_port(each, target) or _is_idle(each))
+                each
+                for each in reached
+                if not (declares_port(each, target) or _is_scaled_to_zero_or_suspended(each))
             ]
             if service.spec.cluster_ip == "None":  # it routes nothing, and a Job's address is brief
                 without_port = [each for each in without_port if "Job" not in each.kind]
             if with_port and without_port and isinstance(target, int):
                 yield ManifestFinding(
-                    WRONG_PODS,
+                    SERVICE_SELECTS_WRONG_PODS,
                     (
                         f"{format_object_name('Service', meta.namespace, meta.name)} selects the "
                         f"pods of both {with_port[0].title} and {without_port[0].title}, but the "
@@ -114,7 +120,7 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                     Severity.WARNING,
                     subject=without_port[0].kind_and_key,
                     assumes=Assumption.PORTS.unless(
-                        _is_other_program(with_port[0], without_port[0])
+                        _runs_different_program(with_port[0], without_port[0])
                     ),
                     about=kind_and_key_of(service),
                     experiment=service_request_experiment(
@@ -124,5 +130,5 @@ def _check_service_overlap(manifests: Manifests) -> Iterator[ManifestFinding]:
                 break
 
 
-FINDING_TYPES = (SELECTOR_OVERLAP, WRONG_PODS)
+FINDING_TYPES = (SELECTOR_OVERLAP, SERVICE_SELECTS_WRONG_PODS)
 STATIC_CHECKS = (check_selectors,)

@@ -16,142 +16,186 @@ from wavetank.checks.assumptions import Assumption
 from wavetank.checks.call_graph import (
     called_port,
     called_service,
-    is_monitoring,
-    is_own,
-    merge_alike,
-    pod_port,
-    report_call,
+    is_monitoring_name,
+    merge_similar_findings,
+    report_failed_call,
+    resolve_target_port,
+    service_selects_caller,
     services_by_key,
 )
 from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
-from wavetank.checks.rules.ports import lists_port
+from wavetank.checks.rules.ports import declares_port
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.calls import Call, all_calls, pod_spec_path, template_pod
+from wavetank.manifests.inventory.calls import (
+    NetworkCall,
+    all_calls,
+    pod_from_template,
+    pod_spec_path,
+)
 from wavetank.manifests.inventory.container_settings import (
     environment_of,
     image_name_of,
     is_database,
 )
-from wavetank.manifests.inventory.similar_names import has_inner_words, is_typo, stem_of
+from wavetank.manifests.inventory.similar_names import (
+    differs_by_inserted_words,
+    is_typo,
+    normalize_service_name,
+)
 from wavetank.manifests.inventory.workloads import all_pod_sources, selected_workloads
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.service import Service
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.identity_cache import once
-from wavetank.model.services.cluster_dns import ZONE
-from wavetank.model.services.resolver import DOMAIN, why_not_cluster_dns
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.services.cluster_dns import SERVICE_DNS_SUFFIX
+from wavetank.model.services.resolver import CLUSTER_DOMAIN, why_not_cluster_dns
 
-MISSING = FindingType(
+CALLED_SERVICE_MISSING = FindingType(
     "called-service-missing", "Workload calls a Service that does not exist", is_blocking=True
 )
-EXTERNAL = FindingType("called-service-external", "Called Service is not in the manifests")
-WRONG_PORT = FindingType(
+CALLED_SERVICE_EXTERNAL = FindingType(
+    "called-service-external", "Called Service is not in the manifests"
+)
+CALLED_PORT_MISSING = FindingType(
     "called-port-missing", "Workload calls a port that the Service lacks", is_blocking=True
 )
-NO_PODS = FindingType(
+CALLED_SERVICE_SCALED_TO_ZERO = FindingType(
     "called-service-scaled-to-zero", "Called Service has no pods", is_blocking=True
 )
-NO_DNS = FindingType(
+DNS_POLICY_HIDES_SERVICES = FindingType(
     "dns-policy-hides-services", "Pod cannot resolve Service names", is_blocking=True
 )
 
-UNRESOLVED = Reason.UNRESOLVED
+UNRESOLVED_NAME_REASON = FailureReason.UNRESOLVED
 
 
 def check_service_calls(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield a finding for each address that cannot be resolved or has no such port."""
-    return merge_alike(
-        (call.caller.title if finding.is_a(NO_DNS) else call.address.host, finding)
+    return merge_similar_findings(
+        (
+            call.caller.title if finding.is_a(DNS_POLICY_HIDES_SERVICES) else call.address.host,
+            finding,
+        )
         for call in all_calls(manifests)
         for finding in _check_call(manifests, call)
     )
 
 
-def _check_call(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
-    pod, service = template_pod(call.caller), called_service(manifests, call)
+def _check_call(manifests: Manifests, call: NetworkCall) -> Iterator[ManifestFinding]:
+    pod, service = pod_from_template(call.caller), called_service(manifests, call)
     why = why_not_cluster_dns(pod)
     if service is None and pod.spec.rest.get("dnsPolicy") == "None":
         spec = evolve(pod.spec, rest=pod.spec.rest.discard("dnsPolicy"))
         service = called_service(manifests, call._replace(caller=evolve(call.caller, spec=spec)))
         why = why or "with dnsPolicy None the search list lacks the cluster's domains"
     if service is None:
-        yield from _check_missing(manifests, call)
+        yield from _check_missing_service(manifests, call)
     elif why:
-        if not is_own(manifests, call, service) and not call.in_file:
+        if not service_selects_caller(manifests, call, service) and not call.in_file:
             policy = f"ClusterFirst{'WithHostNet' * bool(pod.spec.rest.get('hostNetwork'))}"
             why, fix = f"cannot resolve it: {why}", f"set dnsPolicy: {policy}"
-            is_certain = call.blocks or _cannot_resolve(call)
-            finding = report_call(manifests, call, NO_DNS, why, fix, is_certain, UNRESOLVED)
+            is_certain = call.blocks or _needs_cluster_dns(call)
+            finding = report_failed_call(
+                manifests,
+                call,
+                DNS_POLICY_HIDES_SERVICES,
+                why,
+                fix,
+                is_certain,
+                UNRESOLVED_NAME_REASON,
+            )
             yield evolve(finding, subject="", field_path=f"{pod_spec_path(call.caller)}.dnsPolicy")
     elif service.spec.type == "ExternalName":
         alias = str(service.spec.rest.get("externalName", "")).rstrip(".")
         where = f"{call.where}, through ExternalName Service {key_of(service)}"
         call = call._replace(address=call.address._replace(host=alias), where=where)
         target = called_service(manifests, call)
-        if alias.endswith(ZONE) and (target is None or target.spec.type != "ExternalName"):
+        if alias.endswith(SERVICE_DNS_SUFFIX) and (
+            target is None or target.spec.type != "ExternalName"
+        ):
             yield from _check_call(manifests, call)
     else:
-        yield from _check_pod_name(manifests, call, service)
+        yield from _check_pod_dns_name(manifests, call, service)
         yield from _check_port(manifests, call, service)
         serving = selected_workloads(manifests, service)
         is_idle = all(not w.replicas and not w.scaled_by and w.kind != "DaemonSet" for w in serving)
         if serving and is_idle and not call.in_file and not manifests.may_make_more_pods:
             why, fix = f"{serving[0].title} has 0 replicas", f"scale up {serving[0].title}"
-            yield report_call(manifests, call, NO_PODS, why, fix, False, Reason.NO_ENDPOINTS)
+            yield report_failed_call(
+                manifests,
+                call,
+                CALLED_SERVICE_SCALED_TO_ZERO,
+                why,
+                fix,
+                False,
+                FailureReason.NO_ENDPOINTS,
+            )
 
 
-def _cannot_resolve(call: Call) -> bool:
+def _needs_cluster_dns(call: NetworkCall) -> bool:
     """Return whether a pod without cluster DNS evidently has no other way to resolve the name.
 
     A custom resolver may forward the cluster's domain to cluster DNS.
     """
     fields = call.caller.spec.rest
-    if call.is_imported or within(fields, "dnsConfig").keys() & {"nameservers", "searches"}:
+    if call.is_imported or nested_object(fields, "dnsConfig").keys() & {"nameservers", "searches"}:
         return False
     is_chosen = fields.get("dnsPolicy") in ("Default", "None")
-    return not (is_chosen and call.address.host.rstrip(".").endswith(DOMAIN))
+    return not (is_chosen and call.address.host.rstrip(".").endswith(CLUSTER_DOMAIN))
 
 
-def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[ManifestFinding]:
+def _check_port(
+    manifests: Manifests, call: NetworkCall, service: Service
+) -> Iterator[ManifestFinding]:
     number, port = call.address.port, called_port(service, call)
     serving = selected_workloads(manifests, service)
-    is_certain = call.blocks or not is_own(manifests, call, service)
+    is_certain = call.blocks or not service_selects_caller(manifests, call, service)
     if not number:
         return
     if call.port_source is not None:
         call = call._replace(where=call.port_source[0], field_path=call.port_source[1])
     if service.spec.cluster_ip == "None":
-        targets = {pod_port(each, port) for each in serving} - {0, number} if port else ()
-        if targets and not any(lists_port(each, number) for each in serving):
+        targets = (
+            {resolve_target_port(each, port) for each in serving} - {0, number} if port else ()
+        )
+        if targets and not any(declares_port(each, number) for each in serving):
             why = (
                 f"Service {key_of(service)} is headless, so port {number} is not translated to "
                 f"the pods' port {min(targets)}"
             )
             fix = f"call port {min(targets)}"
-            yield report_call(manifests, call, WRONG_PORT, why, fix, is_certain, None)
+            yield report_failed_call(
+                manifests, call, CALLED_PORT_MISSING, why, fix, is_certain, None
+            )
         elif not port and serving and service.spec.ports and not call.address.is_implied:
-            behind = {pod_port(each, p) for each in serving for p in service.spec.ports}
+            behind = {resolve_target_port(each, p) for each in serving for p in service.spec.ports}
             if (
                 is_certain
                 and number not in behind
-                and not any(lists_port(w, number) for w in serving)
+                and not any(declares_port(w, number) for w in serving)
             ):
                 why = f"neither Service {key_of(service)} nor its pods declare port {number}"
                 fix = f"call port {min(behind)}, or declare port {number}"
-                yield report_call(manifests, call, WRONG_PORT, why, fix, False, None)
+                yield report_failed_call(
+                    manifests, call, CALLED_PORT_MISSING, why, fix, False, None
+                )
     elif port is None and (is_certain or not call.address.is_implied):
         ports = service.spec.ports
-        meant = [p.port for p in ports if any(pod_port(each, p) == number for each in serving)]
+        meant = [
+            p.port for p in ports if any(resolve_target_port(each, p) == number for each in serving)
+        ]
         why = f"Service {key_of(service)} has only port {', '.join(str(p.port) for p in ports)}"
         why += f"; {number} is its targetPort" * bool(meant)
         why += f"; {number} is the default of the URL or client" * call.address.is_implied
         fix = f"call port {(meant or [ports[0].port])[0]}, or add port {number} to the Service"
-        found = report_call(manifests, call, WRONG_PORT, why, fix, is_certain, Reason.NO_PORT)
+        found = report_failed_call(
+            manifests, call, CALLED_PORT_MISSING, why, fix, is_certain, FailureReason.NO_PORT
+        )
         if call.address.is_implied and not call.blocks:  # the program may append a port
             variables = environment_of(manifests, call.caller.namespace, call.container)
             given = {value for name, value in variables.items() if "_PORT" in name.upper()}
@@ -162,8 +206,8 @@ def _check_port(manifests: Manifests, call: Call, service: Service) -> Iterator[
         yield found
 
 
-def _check_pod_name(
-    manifests: Manifests, call: Call, service: Service
+def _check_pod_dns_name(
+    manifests: Manifests, call: NetworkCall, service: Service
 ) -> Iterator[ManifestFinding]:
     """Check a name such as ``db-0.db``, which only a StatefulSet of that Service publishes."""
     host, *rest = call.address.host.split(".")
@@ -183,21 +227,25 @@ def _check_pod_name(
     elif not owner.scaled_by and int(ordinal) - spec.start not in range(owner.replicas):
         why = f"{owner.title} has no pod {host} (replicas: {owner.replicas})"
         fix = "remove the address, or raise replicas"
-        yield report_call(manifests, call, MISSING, why, fix, call.blocks, None)
+        yield report_failed_call(
+            manifests, call, CALLED_SERVICE_MISSING, why, fix, call.blocks, None
+        )
         return
     else:
         return
-    yield report_call(manifests, call, MISSING, why, fix, True, UNRESOLVED)
+    yield report_failed_call(
+        manifests, call, CALLED_SERVICE_MISSING, why, fix, True, UNRESOLVED_NAME_REASON
+    )
 
 
-def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | None:
+def _intended_service(manifests: Manifests, call: NetworkCall) -> tuple[str, str] | None:
     """Return the namespace and name that an address asks for, or None for an external one."""
     host = call.address.host.rstrip(".")
-    labels = re.sub(rf"(\.svc)?(\.{re.escape(DOMAIN)})?$", "", host, count=1).split(".")
-    spaces = _namespaces(manifests) | {"default"}
+    labels = re.sub(rf"(\.svc)?(\.{re.escape(CLUSTER_DOMAIN)})?$", "", host, count=1).split(".")
+    spaces = _workload_namespaces(manifests) | {"default"}
     if len(labels) == 1:
         return call.caller.namespace, labels[0]
-    if len(labels) <= 3 and (host.endswith((".svc", DOMAIN)) or labels[-1] in spaces):
+    if len(labels) <= 3 and (host.endswith((".svc", CLUSTER_DOMAIN)) or labels[-1] in spaces):
         return labels[-1], labels[-2]
     if len(labels) == 2 and re.search(r"-\d+$", labels[0]) and "-" in labels[1]:
         return call.caller.namespace, labels[1]
@@ -205,55 +253,63 @@ def _intended_service(manifests: Manifests, call: Call) -> tuple[str, str] | Non
     return (labels[1], labels[0]) if is_mistyped else None
 
 
-def _check_missing(manifests: Manifests, call: Call) -> Iterator[ManifestFinding]:
+def _check_missing_service(manifests: Manifests, call: NetworkCall) -> Iterator[ManifestFinding]:
     intended = _intended_service(manifests, call)
     if intended is not None:
         missing = f"Service {'/'.join(intended)}"
         yield from (
-            evolve(e, missing=missing) for e in _explain_missing(manifests, call, *intended)
+            evolve(e, missing=missing) for e in _explain_missing_service(manifests, call, *intended)
         )
 
 
-def _explain_missing(
-    manifests: Manifests, call: Call, space: str, name: str
+def _explain_missing_service(
+    manifests: Manifests, call: NetworkCall, space: str, name: str
 ) -> Iterator[ManifestFinding]:
     why = f"there is no Service {name} in namespace {space}"
     workloads = [each for each in all_pod_sources(manifests) if each.namespace == space]
-    near = _find_meant(manifests, call, space, name)
+    near = _find_similar_service(manifests, call, space, name)
     same_name = [
         each
         for each in workloads
-        if stem_of(each.name) == stem_of(name)
+        if normalize_service_name(each.name) == normalize_service_name(name)
         and each.title != call.caller.title
         and each.kind not in ("Job", "CronJob")
     ]
     if near is not None:
         service, is_certain = near
         meta = service.metadata
-        if _is_alternative(manifests, call, service):
+        if _has_resolvable_alternative(manifests, call, service):
             return
         if key_of(service) == f"{space}/{name}":
-            why = f"the name lacks a part of <service>.<namespace>{ZONE}"
+            why = f"the name lacks a part of <service>.<namespace>{SERVICE_DNS_SUFFIX}"
         else:
             why += f" (the nearest is {key_of(service)})"
-        fix = f"call {meta.name}.{meta.namespace}{ZONE}"
-        yield report_call(manifests, call, MISSING, why, fix, is_certain, UNRESOLVED)
+        fix = f"call {meta.name}.{meta.namespace}{SERVICE_DNS_SUFFIX}"
+        yield report_failed_call(
+            manifests, call, CALLED_SERVICE_MISSING, why, fix, is_certain, UNRESOLVED_NAME_REASON
+        )
     elif same_name and not manifests.may_make_more_pods:
         why += f", although {same_name[0].title} exists"
         fix = f"add a Service {name} that selects the pods of {same_name[0].title}"
-        yield report_call(manifests, call, MISSING, why, fix, call.blocks, UNRESOLVED)
+        yield report_failed_call(
+            manifests, call, CALLED_SERVICE_MISSING, why, fix, call.blocks, UNRESOLVED_NAME_REASON
+        )
     elif workloads and not manifests.may_make_more_pods:
         fix = f"install Service {name} first, or correct the name"
         if call.blocks:
             why += "; unless it is installed separately, the pods never start"
-            yield report_call(manifests, call, MISSING, why, fix, False, UNRESOLVED)
+            yield report_failed_call(
+                manifests, call, CALLED_SERVICE_MISSING, why, fix, False, UNRESOLVED_NAME_REASON
+            )
         elif call.address.port or ("." in call.address.host and not call.in_file):
             why = f"Service {space}/{name} is not in the manifests"
-            finding = report_call(manifests, call, EXTERNAL, why, fix, False, None)
+            finding = report_failed_call(
+                manifests, call, CALLED_SERVICE_EXTERNAL, why, fix, False, None
+            )
             yield evolve(finding, weight=Severity.NOTE)
 
 
-def _is_alternative(manifests: Manifests, call: Call, service: Service) -> bool:
+def _has_resolvable_alternative(manifests: Manifests, call: NetworkCall, service: Service) -> bool:
     """Return whether the same file also has a name that resolves to the Service."""
     return call.in_file and any(
         each.where == call.where and called_service(manifests, each) is service
@@ -261,18 +317,18 @@ def _is_alternative(manifests: Manifests, call: Call, service: Service) -> bool:
     )
 
 
-def _find_meant(
-    manifests: Manifests, call: Call, space: str, name: str
+def _find_similar_service(
+    manifests: Manifests, call: NetworkCall, space: str, name: str
 ) -> tuple[Service, bool] | None:
     """Return the Service that was probably meant, and whether the evidence is strong."""
     address, found = call.address, []
-    spaces = _namespaces(manifests)
+    spaces = _workload_namespaces(manifests)
     for _, service in sorted(services_by_key(manifests).items()):
         meta = service.metadata
         has_port = any(address.port in (p.port, p.target_port) for p in service.spec.ports)
         if address.port and not has_port and not address.is_implied:
             continue
-        if not call.blocks and is_own(manifests, call, service):
+        if not call.blocks and service_selects_caller(manifests, call, service):
             continue
         if meta.name == name:
             # Objects without a namespace are read into "default", but may be installed anywhere.
@@ -280,32 +336,38 @@ def _find_meant(
                 is_known = space in {*spaces, "default"} or is_typo(space, meta.namespace)
                 is_unsure = space == "default" == call.caller.namespace != meta.namespace
                 is_beside = call.blocks and meta.namespace == call.caller.namespace != "default"
-                is_known |= is_beside and _is_uncalled(manifests, service)
+                is_known |= is_beside and _has_no_callers(manifests, service)
                 found.append((service, is_known and not is_unsure))
             elif space in spaces and call.caller.namespace != "default":
                 found.append((service, False))
         elif meta.namespace != space:
             continue
-        elif is_typo(name, meta.name) or stem_of(name) == stem_of(meta.name):
+        elif is_typo(name, meta.name) or normalize_service_name(name) == normalize_service_name(
+            meta.name
+        ):
             found.append((service, True))
         elif manifests.may_make_more_pods or (
             not call.blocks
-            and releases_of(manifests).are_separate(call.caller.template_of, service)
+            and release_index_of(manifests).are_separate(call.caller.template_of, service)
         ):
             continue
-        elif (is_certain := _is_misnamed(manifests, call, name, service, has_port)) is not None:
+        elif (
+            is_certain := _is_service_name_variant(manifests, call, name, service, has_port)
+        ) is not None:
             found.append((service, is_certain))
         elif (has_port or not address.port) and _is_same_database(manifests, call, name, service):
             found.append((service, False))
-    return max(found, key=lambda e: (e[1], _likeness(name, e[0].metadata.name)), default=None)
+    return max(
+        found, key=lambda e: (e[1], _name_similarity(name, e[0].metadata.name)), default=None
+    )
 
 
-def _likeness(one: str, other: str) -> float:
+def _name_similarity(one: str, other: str) -> float:
     return SequenceMatcher(None, one, other).ratio()
 
 
-def _is_misnamed(
-    manifests: Manifests, call: Call, name: str, service: Service, has_port: bool
+def _is_service_name_variant(
+    manifests: Manifests, call: NetworkCall, name: str, service: Service, has_port: bool
 ) -> bool | None:
     """Judge a name with more or fewer words than the Service's, as Helm's full names cause.
 
@@ -314,14 +376,14 @@ def _is_misnamed(
     bundled database that nothing else calls. Another prefix or suffix may name a separate install.
     """
     address, other = call.address, service.metadata.name
-    is_inner = has_inner_words(name, other)
-    if not (is_inner or _is_part(name, other)):
+    is_inner = differs_by_inserted_words(name, other)
+    if not (is_inner or _differs_by_prefix_or_suffix(name, other)):
         return None
-    is_component = name.startswith(f"{other}-") or is_monitoring(other)
+    is_component = name.startswith(f"{other}-") or is_monitoring_name(other)
     if call.blocks:
         fits = has_port or not (address.port or is_component)
-        return (is_inner and not is_own(manifests, call, service)) if fits else None
-    is_uncalled = _is_uncalled(manifests, service)
+        return (is_inner and not service_selects_caller(manifests, call, service)) if fits else None
+    is_uncalled = _has_no_callers(manifests, service)
     has_same_end = name.rpartition("-")[2] == other.rpartition("-")[2]
     is_same_port = has_port and not address.is_implied
     is_unused_twin = is_uncalled and has_same_end and (has_port or not address.port)
@@ -330,13 +392,17 @@ def _is_misnamed(
     return is_inner and is_uncalled and bool(_databases_behind(manifests, service))
 
 
-def _is_same_database(manifests: Manifests, call: Call, name: str, service: Service) -> bool:
+def _is_same_database(manifests: Manifests, call: NetworkCall, name: str, service: Service) -> bool:
     """Return whether both names mention the database behind a Service that nothing calls."""
     other = service.metadata.name
     return (
-        not (call.in_file or is_monitoring(other) or is_own(manifests, call, service))
+        not (
+            call.in_file
+            or is_monitoring_name(other)
+            or service_selects_caller(manifests, call, service)
+        )
         and any(each in name and each in other for each in _databases_behind(manifests, service))
-        and _is_uncalled(manifests, service)
+        and _has_no_callers(manifests, service)
     )
 
 
@@ -346,7 +412,7 @@ def _databases_behind(manifests: Manifests, service: Service) -> list[str]:
     return [image_name_of(each) for each in containers if is_database(each)]
 
 
-def _is_uncalled(manifests: Manifests, service: Service) -> bool:
+def _has_no_callers(manifests: Manifests, service: Service) -> bool:
     """Return whether no other workload is configured to call the pods of the Service."""
     return all(
         each.title not in _called_workloads(manifests)
@@ -354,7 +420,7 @@ def _is_uncalled(manifests: Manifests, service: Service) -> bool:
     )
 
 
-@once
+@memoize_last_call
 def _called_workloads(manifests: Manifests) -> frozenset[str]:
     """Return the workloads that get calls, except from themselves and from database replicas."""
     return frozenset(
@@ -367,16 +433,22 @@ def _called_workloads(manifests: Manifests) -> frozenset[str]:
     )
 
 
-@once
-def _namespaces(manifests: Manifests) -> frozenset[str]:
+@memoize_last_call
+def _workload_namespaces(manifests: Manifests) -> frozenset[str]:
     return frozenset(each.namespace for each in all_pod_sources(manifests))
 
 
-def _is_part(one: str, other: str) -> bool:
+def _differs_by_prefix_or_suffix(one: str, other: str) -> bool:
     """Return whether one name is the other with a prefix or a suffix."""
     short, long = sorted((one, other), key=len)
     return long.startswith(f"{short}-") or long.endswith(f"-{short}")
 
 
-FINDING_TYPES = (MISSING, EXTERNAL, WRONG_PORT, NO_PODS, NO_DNS)
+FINDING_TYPES = (
+    CALLED_SERVICE_MISSING,
+    CALLED_SERVICE_EXTERNAL,
+    CALLED_PORT_MISSING,
+    CALLED_SERVICE_SCALED_TO_ZERO,
+    DNS_POLICY_HIDES_SERVICES,
+)
 STATIC_CHECKS = (check_service_calls,)

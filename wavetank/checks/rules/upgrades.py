@@ -13,30 +13,53 @@ from wavetank.checks.finding_types import FindingType
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import kind_and_key_of
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 
-REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected", is_blocking=True)
-HOOK_STUCK = FindingType("upgrade-hook-stuck", "Pre-upgrade hook never completes", is_blocking=True)
-STALLS = FindingType("upgrade-stalls", "Rollout stalls during the upgrade", is_blocking=True)
-OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage", is_blocking=True)
-REMOVED_IN_USE = FindingType(
+UPGRADE_REJECTED = FindingType("upgrade-rejected", "Upgrade is rejected", is_blocking=True)
+UPGRADE_HOOK_STUCK = FindingType(
+    "upgrade-hook-stuck", "Pre-upgrade hook never completes", is_blocking=True
+)
+UPGRADE_STALLS = FindingType(
+    "upgrade-stalls", "Rollout stalls during the upgrade", is_blocking=True
+)
+UPGRADE_OUTAGE = FindingType("upgrade-outage", "Upgrade causes an outage", is_blocking=True)
+UPGRADE_REMOVES_USED_OBJECT = FindingType(
     "upgrade-removes-used-object", "Upgrade deletes an object in use", is_blocking=True
 )
 DATA_LOST = FindingType("upgrade-loses-data", "Upgrade leaves stored data behind")
 PERMISSIONS_LOST = FindingType("upgrade-removes-permissions", "Upgrade removes a role in use")
 REPLICAS_RESET = FindingType("upgrade-resets-replicas", "Upgrade scales a workload to one pod")
-REDUCED = FindingType("upgrade-capacity-unchecked", "Capacity for the upgrade is not checked")
-NOT_SIMULATED = FindingType("upgrade-not-simulated", "Upgrade cannot be simulated")
-VERSION_LABEL = FindingType("version-label-breaks-upgrade", "Version label breaks the next upgrade")
+UPGRADE_CAPACITY_UNCHECKED = FindingType(
+    "upgrade-capacity-unchecked", "Capacity for the upgrade is not checked"
+)
+UPGRADE_NOT_SIMULATED = FindingType("upgrade-not-simulated", "Upgrade cannot be simulated")
+VERSION_LABEL_BREAKS_UPGRADE = FindingType(
+    "version-label-breaks-upgrade", "Version label breaks the next upgrade"
+)
 
 FINDING_TYPES = (
-    *(REJECTED, HOOK_STUCK, STALLS, OUTAGE, REMOVED_IN_USE),
-    *(DATA_LOST, PERMISSIONS_LOST, REPLICAS_RESET, REDUCED, NOT_SIMULATED, VERSION_LABEL),
+    *(
+        UPGRADE_REJECTED,
+        UPGRADE_HOOK_STUCK,
+        UPGRADE_STALLS,
+        UPGRADE_OUTAGE,
+        UPGRADE_REMOVES_USED_OBJECT,
+    ),
+    *(
+        DATA_LOST,
+        PERMISSIONS_LOST,
+        REPLICAS_RESET,
+        UPGRADE_CAPACITY_UNCHECKED,
+        UPGRADE_NOT_SIMULATED,
+        VERSION_LABEL_BREAKS_UPGRADE,
+    ),
 )
 
 _VERSION_LABELS = ("helm.sh/chart", "app.kubernetes.io/version")
-_MAYBE_VERSION = re.compile(r"(^|[/._-])(chart|(app|chart)?[-_]?version)$", re.IGNORECASE)
-_RELEASE_NUMBER = re.compile(r"\d+\.\d+\.\d+")
+_VERSION_LABEL_KEY_PATTERN = re.compile(
+    r"(^|[/._-])(chart|(app|chart)?[-_]?version)$", re.IGNORECASE
+)
+_SEMVER_PATTERN = re.compile(r"\d+\.\d+\.\d+")
 
 
 def _version_labels(labels: Mapping[str, str], name: str) -> list[str]:
@@ -48,7 +71,8 @@ def _version_labels(labels: Mapping[str, str], name: str) -> list[str]:
         key
         for key, value in labels.items()
         if (
-            key in _VERSION_LABELS or (_MAYBE_VERSION.search(key) and _RELEASE_NUMBER.search(value))
+            key in _VERSION_LABELS
+            or (_VERSION_LABEL_KEY_PATTERN.search(key) and _SEMVER_PATTERN.search(value))
         )
         and re.search(r"\d", value)
         and not name.endswith(("-" + value, "-" + value.replace(".", "-")))
@@ -61,7 +85,7 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
     for kind in ("Deployment", "StatefulSet", "DaemonSet", "Service"):
         for obj in manifests.of_kind(kind):
             title, selector = kind_and_key_of(obj), obj.spec.selector
-            place = releases_of(manifests).place_of(obj)
+            place = release_index_of(manifests).place_of(obj)
             if kind == "Service":
                 fields = {"spec.selector": selector}
                 effect = "the next version has no endpoints until a new pod is ready"
@@ -74,7 +98,7 @@ def check_version_labels(manifests: Manifests) -> Iterator[ManifestFinding]:
             for path, labels in fields.items() if title not in stand_ins else ():
                 if keys := _version_labels(labels, obj.metadata.name):
                     yield ManifestFinding(
-                        VERSION_LABEL,
+                        VERSION_LABEL_BREAKS_UPGRADE,
                         (f"{title} has {' and '.join(keys)} in {path}: {effect}",),
                         "use only labels that are the same in every version there",
                         Severity.WARNING,

@@ -12,49 +12,49 @@ from typing import Any, NamedTuple
 from attrs import evolve
 
 from wavetank.checks.assumptions import Assumption
-from wavetank.checks.experiment import Experiment, Name, fair_rounds, fixed_actions
+from wavetank.checks.experiment import ExpectedName, Experiment, fair_rounds, step_from_actions
 from wavetank.checks.finding_types import FindingType
-from wavetank.checks.findings import ManifestFinding, Severity, describe_similar
+from wavetank.checks.findings import ManifestFinding, Severity, describe_similar_objects
 from wavetank.core.support.errors import did_you_mean
 from wavetank.invariants.operations.object_intent import webhook_service_has_ready_pod
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.workloads import (
     Workload,
     all_pod_sources,
     kind_and_key_of,
     namespace_labels,
-    pod_of,
+    representative_pod,
     selected_workloads,
 )
 from wavetank.model.api.coordination import Lease
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.meta import ObjectMeta, key_of, names_in_key
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.meta import ObjectMeta, key_of, split_namespace_key
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL, EndpointSlice, Service
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, About
-from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
-from wavetank.model.client.election_state import LEADER_LEASES
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.admission.attributes import CREATE, UPDATE, AdmissionAttributes
+from wavetank.model.apiserver.admission.simulated_webhooks import BEHAVIOUR_ANNOTATION_PREFIX
+from wavetank.model.client.election_state import LEADER_LEASE_NAMESPACE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeletePod
-from wavetank.model.controllers.endpoint_slices import ENDPOINTS
+from wavetank.model.controllers.endpoint_slices import ENDPOINT_SLICE_CONTROLLER
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
-from wavetank.model.services.network_policy import NAME_LABEL
+from wavetank.model.services.network_policy import NAMESPACE_NAME_LABEL
 
-DEADLOCK = FindingType(
+WEBHOOK_DEADLOCK = FindingType(
     "webhook-deadlock", "Admission webhook blocks its own pods", "a webhook keeps its own pods out"
 )
 
-NO_BACKEND = FindingType(
+WEBHOOK_NO_BACKEND = FindingType(
     "webhook-no-backend", "Webhook fails closed and has no backend", is_blocking=True
 )
 
 
-class _Webhook(NamedTuple):
+class _FailClosedWebhook(NamedTuple):
     """A webhook that fails closed and is called through a Service.
 
     ``configuration`` and ``position`` locate its ``fields``. ``service`` is None if the input lacks
@@ -63,48 +63,55 @@ class _Webhook(NamedTuple):
 
     configuration: Any
     position: int
-    fields: Rest
+    fields: UntypedFields
     service_key: str
     service: Service | None
     backends: tuple[Workload, ...]
 
     @property
     def name(self) -> str:
-        return text_of(self.fields, "name")
+        return string_field(self.fields, "name")
 
 
-def _closed_webhooks(manifests: Manifests) -> Iterator[_Webhook]:
+def _fail_closed_webhooks(manifests: Manifests) -> Iterator[_FailClosedWebhook]:
     services = {key_of(each): each for each in manifests.of_kind(Service.kind)}
     for kind in ("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"):
         for obj in manifests.of_kind(kind):
-            for position, fields in items_of(obj.rest, "webhooks"):
-                to = within(fields, "clientConfig", "service")
+            for position, fields in enumerate_list_field(obj.rest, "webhooks"):
+                to = nested_object(fields, "clientConfig", "service")
                 if to and fields.get("rules") and fields.get("failurePolicy") != "Ignore":
-                    key = f"{text_of(to, 'namespace')}/{text_of(to, 'name')}"
+                    key = f"{string_field(to, 'namespace')}/{string_field(to, 'name')}"
                     service = services.get(key)
                     backends = () if service is None else selected_workloads(manifests, service)
-                    yield _Webhook(obj, position, fields, key, service, backends)
+                    yield _FailClosedWebhook(obj, position, fields, key, service, backends)
 
 
-def _pod_requests(workload: Workload) -> Iterator[tuple[str, About]]:
+def _pod_startup_requests(workload: Workload) -> Iterator[tuple[str, AdmissionAttributes]]:
     """Yield (description, request) for each request on the way to a ready pod of the workload."""
-    pod, name = pod_of(workload.template_of), Pod(ObjectMeta(workload.name, workload.namespace))
-    yield "the creation", About(CREATE, pod)
-    yield "the scheduling (pods/binding)", About(CREATE, name, subresource="binding")
-    yield "the status updates (pods/status)", About(UPDATE, pod, pod, "status")
+    pod, name = (
+        representative_pod(workload.template_of),
+        Pod(ObjectMeta(workload.name, workload.namespace)),
+    )
+    yield "the creation", AdmissionAttributes(CREATE, pod)
+    yield "the scheduling (pods/binding)", AdmissionAttributes(CREATE, name, subresource="binding")
+    yield "the status updates (pods/status)", AdmissionAttributes(UPDATE, pod, pod, "status")
 
 
-def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
+def _register_webhooks_experiment(
+    hooks: Sequence[_FailClosedWebhook], *, loses_pods: bool
+) -> Experiment:
     """Return an experiment that registers the webhooks once their pods run."""
 
     def lose_all_pods(plane: ControlPlane) -> list[Action]:
-        noticing = (CatchUp(name) for name in plane.names if name.startswith(ENDPOINTS.name))
+        noticing = (
+            CatchUp(name) for name in plane.names if name.startswith(ENDPOINT_SLICE_CONTROLLER.name)
+        )
         return [*(DeletePod(key, force=True) for key in plane.pods), *noticing]
 
     edits = []
     for name, obj in {kind_and_key_of(h.configuration): h.configuration for h in hooks}.items():
         own = (each.name for each in hooks if kind_and_key_of(each.configuration) == name)
-        annotations = FrozenMap({ANNOTATION + each: "in-cluster" for each in own})
+        annotations = FrozenMap({BEHAVIOUR_ANNOTATION_PREFIX + each: "in-cluster" for each in own})
         edits.append(
             evolve(obj, metadata=ObjectMeta(obj.metadata.name, "", annotations=annotations))
         )
@@ -115,8 +122,8 @@ def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
     return Experiment(
         webhook_service_has_ready_pod,
         tuple({kind_and_key_of(obj): obj for obj in needed}.values()),
-        (fixed_actions(*applying), *((lose_all_pods, *fair_rounds(3)) if loses_pods else ())),
-        Name(hooks[0].name),
+        (step_from_actions(*applying), *((lose_all_pods, *fair_rounds(3)) if loses_pods else ())),
+        ExpectedName(hooks[0].name),
         {"edits": tuple(edits)},
     )
 
@@ -124,58 +131,67 @@ def _experiment(hooks: Sequence[_Webhook], *, loses_pods: bool) -> Experiment:
 # -- webhooks without a backend -----------------------------------------------------------------
 
 
-def check_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_webhook_backends(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Yield one finding for all webhooks whose Service reference fails for the same reason."""
-    groups: dict[tuple[str, str, bool], list[_Webhook]] = {}
-    for hook in _closed_webhooks(manifests):
-        if fault := _backend_fault(manifests, hook):
+    groups: dict[tuple[str, str, bool], list[_FailClosedWebhook]] = {}
+    for hook in _fail_closed_webhooks(manifests):
+        if fault := _diagnose_backend(manifests, hook):
             groups.setdefault(fault, []).append(hook)
     for (why, advice, is_certain), hooks in groups.items():
-        admission = Admission(manifests)
+        admission = AdmissionPolicy(manifests)
         blocked = [
             each.title
             for each in all_pod_sources(manifests)
-            if any(admission.calls(h.fields, r) for h in hooks for _, r in _pod_requests(each))
+            if any(
+                admission.calls(h.fields, r) for h in hooks for _, r in _pod_startup_requests(each)
+            )
         ]
-        first, rules = hooks[0], (rule for h in hooks for _, rule in items_of(h.fields, "rules"))
+        first, rules = (
+            hooks[0],
+            (rule for h in hooks for _, rule in enumerate_list_field(h.fields, "rules")),
+        )
         resources = list(dict.fromkeys(name for rule in rules for name in rule["resources"]))
-        is_own_namespace = f"Namespace {names_in_key(first.service_key)[0]}" in map(
+        is_own_namespace = f"Namespace {split_namespace_key(first.service_key)[0]}" in map(
             kind_and_key_of, manifests.objects
         )
         is_error = is_certain or (blocked and is_own_namespace and first.service is None)
         yield ManifestFinding(
-            NO_BACKEND,
+            WEBHOOK_NO_BACKEND,
             (
                 f"webhook {first.name} has failurePolicy: Fail and calls Service "
                 f"{first.service_key}, {why}",
                 f"the API server rejects the matching writes of {', '.join(resources[:4])}"
                 + (f", so {blocked[0]} gets no new pods" if blocked else ""),
-                *describe_similar([*blocked[1:], *(f"webhook {each.name}" for each in hooks[1:])]),
+                *describe_similar_objects(
+                    [*blocked[1:], *(f"webhook {each.name}" for each in hooks[1:])]
+                ),
             ),
             f"{advice}; or delete the webhook, or set failurePolicy: Ignore",
             Severity.WRONG if is_error else Severity.WARNING,
             about=kind_and_key_of(first.configuration),
             subject=f"Service {first.service_key}",
-            missing=_absent_backend(first),
-            experiment=_experiment([first], loses_pods=False),
+            missing=_missing_backend_name(first),
+            experiment=_register_webhooks_experiment([first], loses_pods=False),
             field_path=f"webhooks[{first.position}].clientConfig.service",
         )
 
 
-def _absent_backend(hook: _Webhook) -> str:
+def _missing_backend_name(hook: _FailClosedWebhook) -> str:
     if hook.service is None:
         return f"Service {hook.service_key}"
     return "" if hook.backends else f"Pod {hook.service.metadata.namespace}/"
 
 
-def _backend_fault(manifests: Manifests, hook: _Webhook) -> tuple[str, str, bool] | None:
+def _diagnose_backend(
+    manifests: Manifests, hook: _FailClosedWebhook
+) -> tuple[str, str, bool] | None:
     """Return (fault, advice, whether it is certain), or None if the webhook has a backend."""
     service, is_dumped = hook.service, bool(hook.configuration.metadata.uid)
     if service is None:
-        return _missing_service(manifests, hook.service_key, is_dumped)
+        return _diagnose_missing_service(manifests, hook.service_key, is_dumped)
     if service.spec.type == "ExternalName":
         return None
-    number = within(hook.fields, "clientConfig", "service").get("port", 443)
+    number = nested_object(hook.fields, "clientConfig", "service").get("port", 443)
     port = next((each for each in service.spec.ports if each.port == number), None)
     if port is None:
         ports = ", ".join(str(each.port) for each in service.spec.ports) or "none"
@@ -208,11 +224,11 @@ def _has_no_ready_pod(workload: Workload) -> bool:
     return bool(getattr(status, "replicas", 0)) and not status.ready_replicas
 
 
-def _missing_service(
+def _diagnose_missing_service(
     manifests: Manifests, key: str, is_dumped: bool
 ) -> tuple[str, str, bool] | None:
-    namespace, name = names_in_key(key)
-    known = [names_in_key(key_of(each)) for each in manifests.of_kind(Service.kind)]
+    namespace, name = split_namespace_key(key)
+    known = [split_namespace_key(key_of(each)) for each in manifests.of_kind(Service.kind)]
     if elsewhere := [space for space, other in known if other == name]:
         why = f"but the Service {name} is in namespace {elsewhere[0]}"
         advice = f"set clientConfig.service.namespace to {elsewhere[0]}"
@@ -228,27 +244,30 @@ def _missing_service(
 # -- webhooks that cannot recover ---------------------------------------------------------------
 
 
-class _Wait(NamedTuple):
+class _WebhookDependency(NamedTuple):
     """The recovery of a webhook needs the webhook at index ``on`` to admit ``what``."""
 
     on: int
     what: str
 
 
-def _served_webhooks(manifests: Manifests) -> list[_Webhook]:
+def _webhooks_with_backends(manifests: Manifests) -> list[_FailClosedWebhook]:
     """Return the webhooks that pods of the input serve, except those with match conditions."""
     return [
         each
-        for each in _closed_webhooks(manifests)
+        for each in _fail_closed_webhooks(manifests)
         if each.backends and not each.fields.get("matchConditions")
-        if _backend_fault(manifests, each) is None
+        if _diagnose_backend(manifests, each) is None
     ]
 
 
-def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_webhook_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Find webhooks that may wait for themselves or for each other once their pods are lost."""
-    hooks, admission = _served_webhooks(manifests), Admission(manifests)
-    waits = {index: list(_waits_of(hook, hooks, admission)) for index, hook in enumerate(hooks)}
+    hooks, admission = _webhooks_with_backends(manifests), AdmissionPolicy(manifests)
+    waits = {
+        index: list(_webhook_dependencies(hook, hooks, admission))
+        for index, hook in enumerate(hooks)
+    }
     reported: set[frozenset[str]] = set()
     for start in waits:
         cycle = _shortest_cycle(start, waits)
@@ -258,31 +277,35 @@ def suspect_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
             yield _report_deadlock(manifests, hooks, cycle)
 
 
-def _waits_of(hook: _Webhook, hooks: Sequence[_Webhook], admission: Admission) -> Iterator[_Wait]:
-    namespace, name = names_in_key(hook.service_key)
+def _webhook_dependencies(
+    hook: _FailClosedWebhook, hooks: Sequence[_FailClosedWebhook], admission: AdmissionPolicy
+) -> Iterator[_WebhookDependency]:
+    namespace, name = split_namespace_key(hook.service_key)
     labels = FrozenMap({SERVICE_NAME_LABEL: name})
     endpoints = EndpointSlice(ObjectMeta(name, namespace, labels=labels))
     requests = [
         *(
             (f"{what} of the pods of {workload.title}", request)
             for workload in hook.backends
-            for what, request in _pod_requests(workload)
+            for what, request in _pod_startup_requests(workload)
         ),
         (
             f"the EndpointSlices for the pods of {hook.backends[0].title}",
-            About(UPDATE, endpoints, endpoints),
+            AdmissionAttributes(UPDATE, endpoints, endpoints),
         ),
     ]
     for index, other in enumerate(hooks):
         for what, request in requests:
             if admission.calls(other.fields, request):
-                yield _Wait(index, what)
+                yield _WebhookDependency(index, what)
                 break
 
 
-def _shortest_cycle(start: int, waits: dict[int, list[_Wait]]) -> tuple[_Wait, ...]:
+def _shortest_cycle(
+    start: int, waits: dict[int, list[_WebhookDependency]]
+) -> tuple[_WebhookDependency, ...]:
     """Return the shortest chain of waits that leads from a webhook back to it, or ()."""
-    paths: list[tuple[_Wait, ...]] = [(each,) for each in waits[start]]
+    paths: list[tuple[_WebhookDependency, ...]] = [(each,) for each in waits[start]]
     seen = set()
     for path in paths:  # grows: a breadth-first search
         last = path[-1].on
@@ -295,16 +318,16 @@ def _shortest_cycle(start: int, waits: dict[int, list[_Wait]]) -> tuple[_Wait, .
 
 
 def _report_deadlock(
-    manifests: Manifests, hooks: Sequence[_Webhook], cycle: Sequence[_Wait]
+    manifests: Manifests, hooks: Sequence[_FailClosedWebhook], cycle: Sequence[_WebhookDependency]
 ) -> ManifestFinding:
     members = [hooks[each.on] for each in cycle]
     needs = ", and ".join(f"webhook {hooks[each.on].name} must admit {each.what}" for each in cycle)
     relation = "which serve it" if len(cycle) == 1 else "so they depend on each other"
-    remarks, fix = _advise_exclusion(
-        manifests, members[0], names_in_key(members[-1].service_key)[0]
+    remarks, fix = _suggest_namespace_exclusion(
+        manifests, members[0], split_namespace_key(members[-1].service_key)[0]
     )
     return ManifestFinding(
-        DEADLOCK,
+        WEBHOOK_DEADLOCK,
         (
             f"{needs}, {relation}: if those pods are all lost at once, the webhook stays down",
             *remarks,
@@ -312,16 +335,16 @@ def _report_deadlock(
         fix,
         assumes=Assumption.NO_LABELS.unless(not members[0].fields.get("namespaceSelector")),
         about=kind_and_key_of(members[0].configuration),
-        experiment=_experiment(members, loses_pods=True),
+        experiment=_register_webhooks_experiment(members, loses_pods=True),
         field_path=f"webhooks[{members[0].position}].namespaceSelector",
     )
 
 
-def _advise_exclusion(
-    manifests: Manifests, hook: _Webhook, namespace: str
+def _suggest_namespace_exclusion(
+    manifests: Manifests, hook: _FailClosedWebhook, namespace: str
 ) -> tuple[tuple[str, ...], str]:
     """Return why the webhook's namespaceSelector fails to exclude the namespace, and the fix."""
-    selector = within(hook.fields, "namespaceSelector")
+    selector = nested_object(hook.fields, "namespaceSelector")
     if not selector:
         return (
             (),
@@ -329,11 +352,11 @@ def _advise_exclusion(
         )
     labels = namespace_labels(manifests).get(namespace, FrozenMap[str, str]())
     fix = (
-        f"add {{key: {NAME_LABEL}, operator: NotIn, values: [{namespace}]}} to the "
+        f"add {{key: {NAMESPACE_NAME_LABEL}, operator: NotIn, values: [{namespace}]}} to the "
         f"matchExpressions of the namespaceSelector of webhook {hook.name}"
     )
-    for _, term in items_of(selector, "matchExpressions"):
-        key, operator = text_of(term, "key"), text_of(term, "operator")
+    for _, term in enumerate_list_field(selector, "matchExpressions"):
+        key, operator = string_field(term, "key"), string_field(term, "operator")
         if key not in labels and operator in ("NotIn", "DoesNotExist"):
             remark = (
                 f"its namespaceSelector excludes namespaces by the label {key}, which namespace "
@@ -341,40 +364,47 @@ def _advise_exclusion(
             )
             values = term.get("values") or ("true",)
             if namespace in values:
-                return (remark,), f"change the key {key} to {NAME_LABEL}, which every namespace has"
+                return (
+                    remark,
+                ), f"change the key {key} to {NAMESPACE_NAME_LABEL}, which every namespace has"
             return (remark,), f"label namespace {namespace} with {key}={values[0]}, or {fix}"
     return (f"its namespaceSelector does not exclude namespace {namespace}",), fix
 
 
-def suspect_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
+def check_lease_deadlocks(manifests: Manifests) -> Iterator[ManifestFinding]:
     """Find a webhook that intercepts the Leases of the controllers that recreate its pods."""
-    lease = Lease(ObjectMeta("kube-controller-manager", LEADER_LEASES))
-    admission = Admission(manifests)
-    for hook in _served_webhooks(manifests):
-        is_reported = any(_waits_of(hook, [hook], admission))
-        if is_reported or not admission.calls(hook.fields, About(UPDATE, lease, lease)):
+    lease = Lease(ObjectMeta("kube-controller-manager", LEADER_LEASE_NAMESPACE))
+    admission = AdmissionPolicy(manifests)
+    for hook in _webhooks_with_backends(manifests):
+        is_reported = any(_webhook_dependencies(hook, [hook], admission))
+        if is_reported or not admission.calls(
+            hook.fields, AdmissionAttributes(UPDATE, lease, lease)
+        ):
             continue
-        experiment = _experiment([hook], loses_pods=True)
+        experiment = _register_webhooks_experiment([hook], loses_pods=True)
         applying, losing, *rounds = experiment.steps
         yield ManifestFinding(
-            DEADLOCK,
+            WEBHOOK_DEADLOCK,
             (
-                f"webhook {hook.name} must admit the Leases in {LEADER_LEASES}: if "
+                f"webhook {hook.name} must admit the Leases in {LEADER_LEASE_NAMESPACE}: if "
                 f"{hook.backends[0].title} is down for longer than a leader's Lease lasts, the "
                 "controller manager and the scheduler stop, and its pods are not replaced",
             ),
-            f"exclude {LEADER_LEASES} with a namespaceSelector, or leave leases out of the rules",
+            (
+                f"exclude {LEADER_LEASE_NAMESPACE} with a "
+                f"namespaceSelector, or leave leases out of the rules"
+            ),
             Severity.WARNING,
             about=kind_and_key_of(hook.configuration),
             experiment=evolve(
                 experiment,
-                steps=(applying, losing, fixed_actions(*(PassTime(10),) * 2), *rounds),
+                steps=(applying, losing, step_from_actions(*(PassTime(10),) * 2), *rounds),
                 settings={**experiment.settings, "controller_replicas": 2},
             ),
             field_path=f"webhooks[{hook.position}].rules",
         )
 
 
-FINDING_TYPES = (NO_BACKEND, DEADLOCK)
-STATIC_CHECKS = (check_backends,)
-CONFIRMED_CHECKS = (suspect_deadlocks, suspect_lease_deadlocks)
+FINDING_TYPES = (WEBHOOK_NO_BACKEND, WEBHOOK_DEADLOCK)
+STATIC_CHECKS = (check_webhook_backends,)
+CONFIRMED_CHECKS = (check_webhook_deadlocks, check_lease_deadlocks)

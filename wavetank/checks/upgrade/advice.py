@@ -14,61 +14,69 @@ from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.rules import upgrades as types
 from wavetank.checks.upgrade.cluster import WEBHOOK_KINDS
-from wavetank.checks.upgrade.list_keys import check_list_keys
+from wavetank.checks.upgrade.list_keys import check_duplicate_list_keys
 from wavetank.checks.upgrade.lost_permissions import check_lost_permissions
-from wavetank.checks.upgrade.patches import manifest_of, previous_manifest
+from wavetank.checks.upgrade.patches import last_applied_manifest, patchable_manifest_of
 from wavetank.checks.upgrade.plan import (
-    DELETE_POLICY,
+    HOOK_DELETE_POLICY_ANNOTATION,
     KEEP,
-    Change,
-    Entry,
+    ManifestEntry,
+    ObjectChange,
     Upgrade,
-    entries_of,
+    find_helm_release,
     is_in_release,
-    release_of,
+    manifest_entries,
 )
-from wavetank.core.support.differences import Pair, differences, split_json
+from wavetank.core.support.differences import Difference, find_differences, pair_json_children
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
 )
-from wavetank.manifests.adapters.gateway_api import ROUTES, service_backends
-from wavetank.manifests.adapters.gateway_listeners import referent
-from wavetank.manifests.adapters.keda import SCALED_OBJECT, rivals_of
-from wavetank.manifests.adapters.translation import inputs_of
+from wavetank.manifests.adapters.gateway_api import ROUTE_KINDS, service_backend_paths
+from wavetank.manifests.adapters.gateway_listeners import ref_namespace_and_name
+from wavetank.manifests.adapters.keda import SCALED_OBJECT, conflicting_scalers
+from wavetank.manifests.adapters.translation import adapter_inputs_of
 from wavetank.manifests.inventory.initial_objects import HELM_HOOK
 from wavetank.manifests.inventory.workloads import kind_and_key_of, selected_workloads
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.api.volume_binding import class_name
-from wavetank.model.apiserver.admission.attributes import UPDATE, About
-from wavetank.model.apiserver.admission.pvc_resize import may_grow
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.api.volume_binding import storage_class_name_of
+from wavetank.model.apiserver.admission.attributes import UPDATE, AdmissionAttributes
+from wavetank.model.apiserver.admission.pvc_resize import check_claim_expansion
+from wavetank.model.apiserver.watch_cache import CachedObject
 
-_FIXED_IN_STATEFUL_SET = ("selector", "volumeClaimTemplates", "serviceName", "podManagementPolicy")
-_ORPHAN = "delete it with kubectl delete --cascade=orphan before the upgrade"
-_PATCH_FIRST = (
+_IMMUTABLE_STATEFUL_SET_FIELDS = (
+    "selector",
+    "volumeClaimTemplates",
+    "serviceName",
+    "podManagementPolicy",
+)
+_ORPHAN_DELETE_ADVICE = "delete it with kubectl delete --cascade=orphan before the upgrade"
+_PATCH_STRATEGY_ADVICE = (
     "patch the strategy before the upgrade: kubectl patch deployment NAME -p "
     """'{"spec":{"strategy":{"$retainKeys":["type"],"type":"Recreate"}}}'"""
 )
 
-_FIXES = (
-    ("", "spec.strategy", _PATCH_FIRST),
+_REJECTED_UPDATE_FIXES = (
+    ("", "spec.strategy", _PATCH_STRATEGY_ADVICE),
     (
         "StatefulSet",
         "spec.volumeClaimTemplates[].spec.resources",
-        f"keep the old size in the template and resize the claims themselves, or {_ORPHAN}",
+        (
+            f"keep the old size in the template and resize "
+            f"the claims themselves, or {_ORPHAN_DELETE_ADVICE}"
+        ),
     ),
     (
         "StatefulSet",
         "spec.volumeClaimTemplates[].metadata",
-        f"keep the claim template's old name, labels and annotations, or {_ORPHAN}",
+        f"keep the claim template's old name, labels and annotations, or {_ORPHAN_DELETE_ADVICE}",
     ),
     (
         "",
         "spec.selector",
         "keep the old selector (add new labels to the pod template only), or recreate the workload",
     ),
-    ("StatefulSet", "", f"keep the old value, or {_ORPHAN}"),
+    ("StatefulSet", "", f"keep the old value, or {_ORPHAN_DELETE_ADVICE}"),
     ("Job", "", "give the Job a new name in each version, or make it a Helm hook"),
     ("PersistentVolumeClaim", "", "keep the old spec, or copy the data to a claim with a new name"),
     ("ConfigMap", "", "give the new content a new name, and refer to that"),
@@ -90,11 +98,11 @@ _REMOVAL_EFFECTS = {
 }
 
 
-def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> ManifestFinding:
+def explain_rejection(upgrade: Upgrade, change: ObjectChange, evidence: str) -> ManifestFinding:
     """Return the finding for a rejected request, with the field that has changed."""
     entry, facts, severity = change.entry, facts_of(evidence), Severity.WRONG
     path = next((each.field for each in getattr(facts.details, "causes", ())), "")
-    is_quota = Reason.QUOTA in facts.reasons
+    is_quota = FailureReason.QUOTA in facts.reasons
     story = [f"{upgrade.command} fails: {evidence}"]
     fix = "raise the quota" if is_quota else "change the object so that it is admitted"
     fixes: tuple[Fix, ...] = ()
@@ -102,14 +110,21 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
         old, new = encode_object(change.old.obj), encode_object(entry.obj)
         paths = [path]
         if entry.obj.kind == "StatefulSet" and path == "spec":
-            paths = [f"spec.{name}" for name in _FIXED_IN_STATEFUL_SET]
+            paths = [f"spec.{name}" for name in _IMMUTABLE_STATEFUL_SET_FIELDS]
         elif entry.obj.kind == "PersistentVolumeClaim":
             paths = [f"spec.{name}" for name in new["spec"]]
         found = [
-            each for at in paths for each in differences(at, _at(old, at), _at(new, at), _split)
+            each
+            for at in paths
+            for each in find_differences(
+                at, _value_at_path(old, at), _value_at_path(new, at), _split_into_subfields
+            )
         ]
         if entry.obj.kind not in ("Secret", "ConfigMap"):
-            story += [f"{at} changes from {_shown(a)} to {_shown(b)}" for at, a, b in found[:3]]
+            story += [
+                f"{at} changes from {_format_field_value(a)} to {_format_field_value(b)}"
+                for at, a, b in found[:3]
+            ]
         path = found[0][0] if found else path
         if [each[:2] for each in found] == [("spec.storageClassName", None)]:
             severity = Severity.WARNING
@@ -119,12 +134,14 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
         if not is_quota:
             field = re.sub(r"\[\d+]", "[]", path)
             fix = next(
-                f for kind, at, f in _FIXES if kind in ("", entry.obj.kind) and field.startswith(at)
+                f
+                for kind, at, f in _REJECTED_UPDATE_FIXES
+                if kind in ("", entry.obj.kind) and field.startswith(at)
             )
-            changed = [at for at in paths if _at(old, at) != _at(new, at)]
-            fixes = tuple(_undoing(change.old, entry, changed, fix))
+            changed = [at for at in paths if _value_at_path(old, at) != _value_at_path(new, at)]
+            fixes = tuple(_immutable_field_fixes(change.old, entry, changed, fix))
     return ManifestFinding(
-        types.REJECTED.id,
+        types.UPGRADE_REJECTED.id,
         tuple(story),
         fix,
         severity,
@@ -136,10 +153,14 @@ def explain_rejection(upgrade: Upgrade, change: Change, evidence: str) -> Manife
     )
 
 
-def _undoing(old: Entry, new: Entry, paths: Sequence[str], text: str) -> Iterator[Fix]:
+def _immutable_field_fixes(
+    old: ManifestEntry, new: ManifestEntry, paths: Sequence[str], text: str
+) -> Iterator[Fix]:
     """Yield the fixes for a change of these immutable fields."""
-    name, before = new.name, manifest_of(old)
-    edits = tuple(Edit(name, path.partition("[")[0], _at(before, path)) for path in paths)
+    name, before = new.name, patchable_manifest_of(old)
+    edits = tuple(
+        Edit(name, path.partition("[")[0], _value_at_path(before, path)) for path in paths
+    )
     if any(path.startswith("spec.strategy") for path in paths):
         yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}, is_live=True),))
     elif new.obj.kind in ("Job", "ConfigMap", "Secret"):
@@ -155,28 +176,28 @@ def _undoing(old: Entry, new: Entry, paths: Sequence[str], text: str) -> Iterato
     yield Fix("delete the object before the upgrade, or give it a new name")
 
 
-def _at(data: Any, path: str) -> Any:
+def _value_at_path(data: Any, path: str) -> Any:
     for name in path.partition("[")[0].split("."):
         data = data.get(name) if isinstance(data, dict) else None
     return data
 
 
-def _split(path: str, old: Any, new: Any) -> list[Pair] | None:
+def _split_into_subfields(path: str, old: Any, new: Any) -> list[Difference] | None:
     """Sort the fields, without the labels that the server adds to a Job. Unset ones stay whole."""
-    parts = None if None in (old, new) else split_json(path, old, new)
+    parts = None if None in (old, new) else pair_json_children(path, old, new)
     if parts and isinstance(old, dict):
         return sorted(e for e in parts if not e[0].endswith(("controller-uid", "job-name")))
     return parts
 
 
-def _shown(value: Any) -> str:
+def _format_field_value(value: Any) -> str:
     if isinstance(value, list):
         return f"a list of {len(value)}"
     text = "unset" if value is None else repr(value)
     return text if len(text) <= 80 else f"{text[:76]} ..."
 
 
-def explain_removal(upgrade: Upgrade, gone: Entry) -> tuple[str, str]:
+def explain_removal(upgrade: Upgrade, gone: ManifestEntry) -> tuple[str, str]:
     """Return the effect of deleting an object that is in use, and the fix."""
     usual = "running pods continue, but a new or restarted pod cannot start"
     effect = _REMOVAL_EFFECTS.get(gone.obj.kind, usual)
@@ -188,11 +209,11 @@ def explain_removal(upgrade: Upgrade, gone: Entry) -> tuple[str, str]:
     )
 
 
-def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+def check_upgrade_statically(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Yield the findings that need no simulation."""
-    yield from _check_ownership(upgrade)
-    yield from check_list_keys(upgrade)
-    yield from _check_unsimulated_users(upgrade)
+    yield from _check_helm_ownership(upgrade)
+    yield from check_duplicate_list_keys(upgrade)
+    yield from _check_deleted_service_users(upgrade)
     yield from _check_lost_data(upgrade)
     yield from _check_changed_kinds(upgrade)
     yield from _check_replaced_scalers(upgrade)
@@ -200,26 +221,28 @@ def review_upgrade(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     for change in upgrade.changes:
         if change.old is not None and change.new is not None:
             yield from _check_removed_fields(upgrade, change.old, change.new)
-            yield from _check_expansion(upgrade, change.old, change.new)
+            yield from _check_claim_expansion(upgrade, change.old, change.new)
 
 
-def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
+def _check_claim_expansion(
+    upgrade: Upgrade, old: ManifestEntry, new: ManifestEntry
+) -> Iterator[ManifestFinding]:
     """Run the admission plugin for claim resizes, which simulated clusters do not enable."""
     if new.obj.kind != "PersistentVolumeClaim":
         return
-    name = class_name(old.obj)
-    known = upgrade.running | entries_of(upgrade.new)
+    name = storage_class_name_of(old.obj)
+    known = upgrade.running | manifest_entries(upgrade.new)
     if (of_class := known.get(f"StorageClass {name}")) is None:
         return
     grown = evolve(old.obj, spec=evolve(old.obj.spec, resources=new.obj.spec.resources))
-    plugin = may_grow(About(UPDATE, grown, old.obj))
+    plugin = check_claim_expansion(AdmissionAttributes(UPDATE, grown, old.obj))
     try:
         next(plugin)
-        plugin.send(Cached(of_class.obj, 1))
+        plugin.send(CachedObject(of_class.obj, 1))
     except StopIteration as end:
         if end.value is not None:
             yield ManifestFinding(
-                types.REJECTED.id,
+                types.UPGRADE_REJECTED.id,
                 (f"{upgrade.command} fails: {end.value.message}",),
                 f"set allowVolumeExpansion: true on StorageClass {name}, or keep the old size",
                 about=new.name,
@@ -227,30 +250,30 @@ def _check_expansion(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[Manif
             )
 
 
-def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+def _check_helm_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report the objects that exist already, and that Helm therefore refuses to create."""
     if upgrade.tool not in ("helm", "server-side"):
         return
-    before = entries_of(upgrade.old)
-    release = release_of(upgrade.running, entries_of(upgrade.new))
+    before = manifest_entries(upgrade.old)
+    release = find_helm_release(upgrade.running, manifest_entries(upgrade.new))
     for change in upgrade.changes:
         new, old = change.new, before.get(change.entry.name)
         if change.hook == "post-upgrade" and "pre-upgrade" in change.entry.hook_events:
             old = new  # from its first run in this upgrade
         if new is None or old is None or "/crds/" in new.place.template:
             continue
-        hook, policy = old.annotation(HELM_HOOK), old.annotation(DELETE_POLICY)
+        hook, policy = old.annotation(HELM_HOOK), old.annotation(HOOK_DELETE_POLICY_ANNOTATION)
         is_left = ("install" in hook or "upgrade" in hook) and (
             old.is_live or "hook-succeeded" not in policy
         )
         if change.hook:
             is_left &= upgrade.tool == "helm"  # server-side apply updates the old object
             if is_left and "before-hook-creation" not in (
-                new.annotation(DELETE_POLICY) or "before-hook-creation"
+                new.annotation(HOOK_DELETE_POLICY_ANNOTATION) or "before-hook-creation"
             ):
                 why, fix = (
                     "is left from the last run of its hook",
-                    f"add before-hook-creation to {DELETE_POLICY}",
+                    f"add before-hook-creation to {HOOK_DELETE_POLICY_ANNOTATION}",
                 )
             else:
                 continue
@@ -261,14 +284,17 @@ def _check_ownership(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         else:
             continue
         story = f"helm upgrade fails: {new.name} already exists. It {why}"
-        yield ManifestFinding(types.REJECTED.id, (story,), fix, about=new.name)
+        yield ManifestFinding(types.UPGRADE_REJECTED.id, (story,), fix, about=new.name)
 
 
-def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+def _check_deleted_service_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report deleted Services that a route or a webhook still names."""
     users: dict[str, str] = {}
-    for route in (each for each in upgrade.new.resources if each.qualified_kind in ROUTES):
-        users |= {"/".join(referent(route, path)): route.title for path in service_backends(route)}
+    for route in (each for each in upgrade.new.resources if each.qualified_kind in ROUTE_KINDS):
+        users |= {
+            "/".join(ref_namespace_and_name(route, path)): route.title
+            for path in service_backend_paths(route)
+        }
     for obj in (obj for kind in WEBHOOK_KINDS for obj in upgrade.new.of_kind(kind)):
         for webhook in encode_object(obj).get("webhooks", ()):
             if service := webhook.get("clientConfig", {}).get("service"):
@@ -280,7 +306,7 @@ def _check_unsimulated_users(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             effect, fix = explain_removal(upgrade, gone)
             story = f"{gone.name} is deleted while in use by {user}", effect
             yield ManifestFinding(
-                types.REMOVED_IN_USE.id, story, fix, about=gone.name, place=gone.place
+                types.UPGRADE_REMOVES_USED_OBJECT.id, story, fix, about=gone.name, place=gone.place
             )
 
 
@@ -297,7 +323,7 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             behind = selected_workloads(upgrade.new, service)
             if [kind_and_key_of(workload.template_of) for workload in behind] == [each.title]:
                 yield ManifestFinding(
-                    types.OUTAGE.id,
+                    types.UPGRADE_OUTAGE.id,
                     (
                         f"{kind_and_key_of(service)} has no ready endpoints: {upgrade.command} "
                         f"deletes the old {each.kind} before {each.resource.title} has a ready pod",
@@ -309,18 +335,18 @@ def _check_changed_kinds(upgrade: Upgrade) -> Iterator[ManifestFinding]:
 
 def _check_replaced_scalers(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Report a new ScaledObject whose predecessor still exists when KEDA's webhook sees it."""
-    old, before = inputs_of(upgrade.old), {each.title for each in upgrade.old.resources}
+    old, before = adapter_inputs_of(upgrade.old), {each.title for each in upgrade.old.resources}
     stand_ins = {each.title for each in upgrade.new.stand_ins}
-    ignored = set(entries_of(upgrade.new)) - stand_ins
+    ignored = set(manifest_entries(upgrade.new)) - stand_ins
     ignored.update(each.title for each in upgrade.old.stand_ins)
     ignored.update(each.title for each in upgrade.new.resources)
     for each in upgrade.new.resources:
         if each.qualified_kind != SCALED_OBJECT or each.title in before:
             continue
-        for rival in [e for e in rivals_of(each, old) if e.title not in ignored][:1]:
+        for rival in [e for e in conflicting_scalers(each, old) if e.title not in ignored][:1]:
             is_renamed = rival.kind == each.kind
             yield ManifestFinding(
-                types.REJECTED.id,
+                types.UPGRADE_REJECTED.id,
                 (
                     f"{upgrade.command} fails: KEDA rejects {each.title}, because {rival.kind} "
                     f"{rival.name} still scales its target when the new object is created",
@@ -354,10 +380,15 @@ def _check_lost_data(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         )
 
 
-def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[ManifestFinding]:
+def _check_removed_fields(
+    upgrade: Upgrade, old: ManifestEntry, new: ManifestEntry
+) -> Iterator[ManifestFinding]:
     if new.obj.kind not in ("Deployment", "StatefulSet"):
         return
-    before, after = previous_manifest(old).get("spec", {}), manifest_of(new).get("spec", {})
+    before, after = (
+        last_applied_manifest(old).get("spec", {}),
+        patchable_manifest_of(new).get("spec", {}),
+    )
     if "replicas" in before and "replicas" not in after and old.obj.spec.replicas > 1:
         yield ManifestFinding(
             types.REPLICAS_RESET.id,
@@ -380,7 +411,7 @@ def _check_removed_fields(upgrade: Upgrade, old: Entry, new: Entry) -> Iterator[
         and not before.get("strategy", {}).get("rollingUpdate")
     ):
         yield ManifestFinding(
-            types.REJECTED.id,
+            types.UPGRADE_REJECTED.id,
             (
                 f"{new.name} changes to strategy Recreate, which server-side apply (the default "
                 "of Helm 4) rejects: the defaulted spec.strategy.rollingUpdate remains",

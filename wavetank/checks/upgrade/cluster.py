@@ -8,13 +8,16 @@ from typing import Any
 
 from attrs import evolve, frozen
 
-from wavetank.checks.small_cluster import estimate_pods, isolate_objects
-from wavetank.checks.upgrade.patches import patch_for
-from wavetank.checks.upgrade.plan import Change, Upgrade
+from wavetank.checks.small_cluster import build_small_cluster_config, estimate_pod_count
+from wavetank.checks.upgrade.patches import compute_upgrade_patch
+from wavetank.checks.upgrade.plan import ObjectChange, Upgrade
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import mark_if_unattached
 from wavetank.manifests.inventory.configuration import build_kube_config
-from wavetank.manifests.inventory.initial_objects import as_initial_object, as_installed
+from wavetank.manifests.inventory.initial_objects import (
+    as_initial_object,
+    without_finished_and_hooks,
+)
 from wavetank.manifests.inventory.nodes import get_or_generate_nodes
 from wavetank.manifests.inventory.placeholders import (
     DEFAULT_STORAGE_CLASS,
@@ -24,10 +27,10 @@ from wavetank.manifests.inventory.placeholders import (
     generate_storage_classes,
 )
 from wavetank.manifests.inventory.similar_names import is_typo
-from wavetank.manifests.inventory.workloads import kind_and_key_of, with_replicas_at_most
+from wavetank.manifests.inventory.workloads import kind_and_key_of, with_capped_replicas
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.storage import StorageClass
-from wavetank.model.api.volume_binding import DEFAULT_CLASS, class_name
+from wavetank.model.api.volume_binding import DEFAULT_CLASS_ANNOTATION, storage_class_name_of
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
@@ -35,7 +38,7 @@ from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
-MAX_WHOLE_CLUSTER = 300
+MAX_SIMULATED_CLUSTER_SIZE = 300
 """The most pods and nodes that are simulated. Of a larger cluster, only the release is."""
 
 MAX_REDUCED_REPLICAS = 4
@@ -53,7 +56,7 @@ class UpgradeCluster:
     """
 
     config: KubeConfig
-    steps: tuple[tuple[Change, Action], ...]
+    steps: tuple[tuple[ObjectChange, Action], ...]
     has_nodes: bool
     is_reduced: bool
 
@@ -64,7 +67,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     old = evolve(
         upgrade.old, objects=tuple(e.obj for e in entries), places=tuple(e.place for e in entries)
     )
-    config, _ = build_kube_config(as_installed(old))
+    config, _ = build_kube_config(without_finished_and_hooks(old))
     both = Manifests((*old.objects, *upgrade.new.objects))
     given = old.of_kind("Node") or upgrade.new.of_kind("Node")
     changes = [each for each in upgrade.changes if each.entry.obj.kind not in WEBHOOK_KINDS]
@@ -84,14 +87,16 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     accounts = (e for e in entries if e.is_live and e.obj.kind == "ServiceAccount")
     live |= {e.name: as_initial_object(e.obj) for e in accounts if e.name.endswith("/default")}
     nodes = get_or_generate_nodes(Manifests(given) if given else both)
-    config = evolve(config, nodes=nodes, objects=tuple(map(_with_address, live.values(), count(1))))
-    is_reduced = estimate_pods(config) + len(nodes) > MAX_WHOLE_CLUSTER
+    config = evolve(
+        config, nodes=nodes, objects=tuple(map(_with_cluster_ip, live.values(), count(1)))
+    )
+    is_reduced = estimate_pod_count(config) + len(nodes) > MAX_SIMULATED_CLUSTER_SIZE
     if is_reduced:
-        config = _reduced(config, changes)
+        config = _reduce_to_changed_objects(config, changes)
         live = {kind_and_key_of(obj): obj for obj in config.objects}
     patches: list[ObjectPatch] = []
     edits: list[Any] = []
-    steps: list[tuple[Change, Action]] = []
+    steps: list[tuple[ObjectChange, Action]] = []
     for each in changes:
         name = each.entry.name
         if each.new is None:
@@ -100,9 +105,9 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
             continue  # its second run creates the same object
         elif each.old is None:
             obj = as_initial_object(each.new.obj)
-            edits.append(with_replicas_at_most(obj, MAX_REDUCED_REPLICAS) if is_reduced else obj)
+            edits.append(with_capped_replicas(obj, MAX_REDUCED_REPLICAS) if is_reduced else obj)
             steps.append((each, Apply(name)))
-        elif patch := patch_for(
+        elif patch := compute_upgrade_patch(
             each.old, each.new, live[name], is_server_side=upgrade.is_server_side(each.new)
         ):
             patch = _without_replicas(patch) if is_reduced else patch
@@ -110,10 +115,10 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
             patches.append(patch)
     config = evolve(
         config,
-        objects=_with_storage(config.objects, edits, patches),
+        objects=_with_bindable_claims(config.objects, edits, patches),
         edits=tuple(edits),
         patches=tuple(patches),
-        granted=tuple(_granted(upgrade, config.objects, edits)),
+        granted=tuple(_objects_assumed_to_exist(upgrade, config.objects, edits)),
         max_user_operations=len(steps),
         images=(),
         faults=FrozenMap(),
@@ -121,7 +126,7 @@ def build_cluster(upgrade: Upgrade) -> UpgradeCluster:
     return UpgradeCluster(config, tuple(steps), bool(given) and not is_reduced, is_reduced)
 
 
-def _with_address(obj: Any, number: int) -> Any:
+def _with_cluster_ip(obj: Any, number: int) -> Any:
     """Give a Service the cluster IP that it got when it was created, which it cannot change."""
     if obj.kind != "Service" or obj.spec.cluster_ip or obj.spec.type == "ExternalName":
         return obj
@@ -129,15 +134,15 @@ def _with_address(obj: Any, number: int) -> Any:
     return evolve(obj, spec=evolve(obj.spec, cluster_ip=address))
 
 
-def _reduced(config: KubeConfig, changes: list[Change]) -> KubeConfig:
+def _reduce_to_changed_objects(config: KubeConfig, changes: list[ObjectChange]) -> KubeConfig:
     """Keep only the objects that the upgrade touches, with few replicas."""
     touched = {each.entry.name for each in changes}
     objects = [
-        with_replicas_at_most(obj, MAX_REDUCED_REPLICAS)
+        with_capped_replicas(obj, MAX_REDUCED_REPLICAS)
         for obj in config.objects
         if kind_and_key_of(obj) in touched or obj.kind == StorageClass.kind
     ]
-    return isolate_objects(config, objects, 2 * MAX_REDUCED_REPLICAS)
+    return build_small_cluster_config(config, objects, 2 * MAX_REDUCED_REPLICAS)
 
 
 def _without_replicas(patch: ObjectPatch) -> ObjectPatch:
@@ -147,7 +152,7 @@ def _without_replicas(patch: ObjectPatch) -> ObjectPatch:
     return evolve(patch, body=patch.body.set("spec", spec.discard("replicas")))
 
 
-def _with_storage(
+def _with_bindable_claims(
     objects: tuple[Any, ...], edits: list[Any], patches: list[ObjectPatch]
 ) -> tuple[Any, ...]:
     """Let the claims bind if one is changed, because only a bound claim can grow."""
@@ -159,22 +164,26 @@ def _with_storage(
         if obj.kind != StorageClass.kind or obj.provisioner != PLACEHOLDER_PROVISIONER
     ]
     classes = [obj for obj in (*given, *edits) if obj.kind == StorageClass.kind]
-    names = {name for obj in (*given, *edits) for name in _class_names(obj) if name}
+    names = {name for obj in (*given, *edits) for name in _storage_class_names(obj) if name}
     names -= {each.metadata.name for each in classes}
     added = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in sorted(names)]
-    if not any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes):
+    if not any(
+        each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
+    ):
         added.append(DEFAULT_STORAGE_CLASS)
     return (*(mark_if_unattached(Manifests(()), each) for each in added), *given)
 
 
-def _class_names(obj: Any) -> Iterator[str | None]:
+def _storage_class_names(obj: Any) -> Iterator[str | None]:
     if obj.kind == "PersistentVolumeClaim":
-        yield class_name(obj)
+        yield storage_class_name_of(obj)
     for template in obj.spec.volume_claim_templates if obj.kind == "StatefulSet" else ():
         yield (template.get("spec") or {}).get("storageClassName")
 
 
-def _granted(upgrade: Upgrade, objects: tuple[Any, ...], edits: list[Any]) -> Iterator[str]:
+def _objects_assumed_to_exist(
+    upgrade: Upgrade, objects: tuple[Any, ...], edits: list[Any]
+) -> Iterator[str]:
     """Yield the missing objects that are assumed to exist.
 
     One that only the new pods need is missing if a dump lists its kind in that namespace.
@@ -182,7 +191,11 @@ def _granted(upgrade: Upgrade, objects: tuple[Any, ...], edits: list[Any]) -> It
     before = set(find_external_dependencies(objects))
     created = set(map(kind_and_key_of, edits))
     live = [each.obj for each in upgrade.running.values() if each.is_live]
-    listed = {f"{obj.kind} {obj.metadata.namespace}" for obj in live if not _is_built_in(obj)}
+    listed = {
+        f"{obj.kind} {obj.metadata.namespace}"
+        for obj in live
+        if not _exists_in_every_namespace(obj)
+    }
     has_makers = any(obj.kind == "Job" for obj in edits)
     for name in find_external_dependencies((*objects, *upgrade.new.objects)):
         where, _, short = name.partition("/")
@@ -194,6 +207,6 @@ def _granted(upgrade: Upgrade, objects: tuple[Any, ...], edits: list[Any]) -> It
     yield from sorted(before)
 
 
-def _is_built_in(obj: Any) -> bool:
+def _exists_in_every_namespace(obj: Any) -> bool:
     """Return whether every namespace has the object, which then says nothing about a dump."""
     return bool(obj.metadata.name == "kube-root-ca.crt")

@@ -8,15 +8,15 @@ from typing import Any
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.fixes.edits import Edit
 from wavetank.checks.rules import upgrades as types
-from wavetank.checks.upgrade.patches import manifest_of
-from wavetank.checks.upgrade.plan import Entry, Upgrade
-from wavetank.model.api.kinds import kind_named
-from wavetank.model.api.schema.merge_schema import Shape, shape_of
-from wavetank.model.apiserver.custom_resources import struct_of_row
-from wavetank.model.apiserver.structured_merge import element_of, indistinct
+from wavetank.checks.upgrade.patches import patchable_manifest_of
+from wavetank.checks.upgrade.plan import ManifestEntry, Upgrade
+from wavetank.model.api.kinds import kind_by_name
+from wavetank.model.api.schema.merge_schema import MergeType, merge_type_of
+from wavetank.model.apiserver.custom_resources import struct_name_of_kind
+from wavetank.model.apiserver.structured_merge import list_item_path_element, list_key_errors
 
 
-def check_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
+def check_duplicate_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     """Yield an error for server-side apply, and a warning for Helm, whose version is unknown."""
     stand_ins = {each.title for each in upgrade.new.stand_ins}
     for change in upgrade.changes:
@@ -27,10 +27,10 @@ def check_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         if not is_certain and upgrade.tool != "helm":
             continue
         who = "server-side apply" + " (the default of Helm 4)" * (not is_certain)
-        for problem, path in _duplicates_in(entry).items():
+        for problem, path in _duplicate_key_errors(entry).items():
             fix = "remove one of the two entries, or give it a key of its own"
             yield ManifestFinding(
-                types.REJECTED.id,
+                types.UPGRADE_REJECTED.id,
                 (f"{who} fails: {entry.name} is rejected: {problem}",),
                 fix,
                 Severity.WRONG if is_certain else Severity.WARNING,
@@ -41,23 +41,29 @@ def check_list_keys(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             )
 
 
-def _duplicates_in(entry: Entry) -> dict[str, str]:
+def _duplicate_key_errors(entry: ManifestEntry) -> dict[str, str]:
     """Return each of the API server's messages with the path of the repeated entry."""
-    struct = None if "." in entry.obj.kind else struct_of_row(kind_named(entry.obj.kind))
+    struct = None if "." in entry.obj.kind else struct_name_of_kind(kind_by_name(entry.obj.kind))
     if not struct:
         return {}
-    data, shape = manifest_of(entry), shape_of(struct)
-    return dict(zip(indistinct(data, shape), _repeated(data, shape, ""), strict=False))
+    data, shape = patchable_manifest_of(entry), merge_type_of(struct)
+    return dict(
+        zip(list_key_errors(data, shape), _duplicate_entry_paths(data, shape, ""), strict=False)
+    )
 
 
-def _repeated(value: Any, shape: Shape, path: str) -> Iterator[str]:
-    """Yield the field paths for the messages of ``indistinct``, in the same order."""
+def _duplicate_entry_paths(value: Any, shape: MergeType, path: str) -> Iterator[str]:
+    """Yield the field paths for the messages of ``list_key_errors``, in the same order."""
     if isinstance(value, dict) and not shape.is_atomic:
         for name, item in value.items():
-            yield from _repeated(item, shape.inside(name), f"{path}.{name}".lstrip("."))
+            yield from _duplicate_entry_paths(
+                item, shape.inside(name), f"{path}.{name}".lstrip(".")
+            )
     elif isinstance(value, list) and shape.list_keys is not None:
-        keys = [element_of(item, shape) for item in value]
+        keys = [list_item_path_element(item, shape) for item in value]
         yield from (f"{path}[{n}]" for n, key in enumerate(keys) if key in (None, *keys[:n]))
         for number, key in enumerate(keys):
             if key and keys.count(key) == 1:
-                yield from _repeated(value[number], shape.inside(), f"{path}[{number}]")
+                yield from _duplicate_entry_paths(
+                    value[number], shape.inside(), f"{path}[{number}]"
+                )

@@ -10,13 +10,18 @@ from collections.abc import Iterator
 
 from wavetank.checks.findings import ManifestFinding, Severity
 from wavetank.checks.rules import upgrades as types
-from wavetank.checks.upgrade.plan import Upgrade, entries_of
-from wavetank.manifests.inventory.permissions import ANY_NAME, account_name_of, is_allowed, user_of
+from wavetank.checks.upgrade.plan import Upgrade, manifest_entries
+from wavetank.manifests.inventory.permissions import (
+    ANY_NAME,
+    is_allowed,
+    service_account_name_of,
+    service_account_user_of,
+)
 from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of
-from wavetank.model.api.rbac import Binding, User
-from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.api.rbac import AnyRoleBinding, User
+from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
 
-_OBSOLETE = ("podsecuritypolicies",)
+_REMOVED_API_RESOURCES = ("podsecuritypolicies",)
 """Resources that Kubernetes has removed, so that charts drop their roles on purpose."""
 
 
@@ -27,8 +32,8 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
         return
     deleted = upgrade.deleted
     remaining = {name: e for name, e in upgrade.running.items() if name not in deleted}
-    before = Policy(each.obj for each in upgrade.running.values())
-    after = Policy(each.obj for each in (remaining | entries_of(upgrade.new)).values())
+    before = RbacPolicy(each.obj for each in upgrade.running.values())
+    after = RbacPolicy(each.obj for each in (remaining | manifest_entries(upgrade.new)).values())
     old_workloads = {each.title: each for each in all_pod_sources(upgrade.old)}
     changes = (e for e in upgrade.changes if e.old and (e.new is None or e.old.obj != e.new.obj))
     changed = {each.entry.name: each.entry.obj.kind for each in changes}
@@ -36,25 +41,30 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
     for workload in all_pod_sources(upgrade.new):
         if not changes_roles and workload.kind_and_key not in changed:
             continue
-        old, user = old_workloads.get(workload.title), user_of(workload)
+        old, user = old_workloads.get(workload.title), service_account_user_of(workload)
         if old is None or workload.spec.rest.get("automountServiceAccountToken") is False:
             continue
         for entry in bindings:
             binding, own = entry.obj, entry.obj.metadata.namespace
-            if not any(b is binding for b, _ in before.bindings_of(user_of(old), own)):
+            if not any(
+                b is binding for b, _ in before.bindings_of(service_account_user_of(old), own)
+            ):
                 continue
             space = own or workload.namespace
             if any(after.role_of(b) is None for b, _ in after.bindings_of(user, space)):
                 continue  # a role that is not in the input may allow anything
-            accesses = list(_accesses_of(before, binding, space))
+            accesses = list(_accesses_granted_by(before, binding, space))
             if not accesses or any(is_allowed(after, user, each) for each in accesses):
                 continue
             is_wildcard = any("*" in (each.group, each.resource) for each in accesses)
-            if is_wildcard and _has_own_binding(after, user, space):
+            if is_wildcard and _has_non_group_binding(after, user, space):
                 continue
             resources = list(dict.fromkeys(each.resource for each in accesses))
             listed = ", ".join(resources[:3]) + " and more" * (len(resources) > 3)
-            why = f"{entry.name} no longer grants it to ServiceAccount {account_name_of(workload)}"
+            why = (
+                f"{entry.name} no longer grants it to "
+                f"ServiceAccount {service_account_name_of(workload)}"
+            )
             if entry.name in deleted:
                 why = f"{upgrade.command} deletes {entry.name}"
             yield ManifestFinding(
@@ -67,17 +77,21 @@ def check_lost_permissions(upgrade: Upgrade) -> Iterator[ManifestFinding]:
             )
 
 
-def _has_own_binding(policy: Policy, user: User, namespace: str) -> bool:
+def _has_non_group_binding(policy: RbacPolicy, user: User, namespace: str) -> bool:
     return any(subject["kind"] != "Group" for _, subject in policy.bindings_of(user, namespace))
 
 
-def _accesses_of(policy: Policy, binding: Binding, namespace: str) -> Iterator[Access]:
+def _accesses_granted_by(
+    policy: RbacPolicy, binding: AnyRoleBinding, namespace: str
+) -> Iterator[AccessAttributes]:
     """Yield what the binding's role allows."""
     role = policy.role_of(binding)
     for rule in () if role is None else policy.rules_of(role):
         for group in rule.get("apiGroups") or ():
             for resource in rule.get("resources") or ():
-                for verb in rule.get("verbs") or () if resource not in _OBSOLETE else ():
-                    yield Access(
+                for verb in (
+                    rule.get("verbs") or () if resource not in _REMOVED_API_RESOURCES else ()
+                ):
+                    yield AccessAttributes(
                         "get" if verb == "*" else verb, group, resource, namespace, ANY_NAME
                     )

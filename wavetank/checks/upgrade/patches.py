@@ -10,51 +10,56 @@ from __future__ import annotations
 from base64 import b64encode
 from typing import Any
 
-from wavetank.checks.upgrade.plan import Entry
+from wavetank.checks.upgrade.plan import ManifestEntry
 from wavetank.manifests.inventory.initial_objects import (
     BLANK_SECRET_VALUE,
     JOB_UID_LABELS,
     SCHEDULING_GATES,
     as_initial_object,
 )
-from wavetank.model.api.json_text import json_object
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.json_text import parse_json_object
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.custom_resources import struct_of_row
-from wavetank.model.apiserver.last_applied import ANNOTATION
-from wavetank.model.apiserver.strategic_merge_patch import RETAIN
+from wavetank.model.apiserver.custom_resources import struct_name_of_kind
+from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION
+from wavetank.model.apiserver.strategic_merge_patch import RETAIN_KEYS
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.cluster.kubectl_apply import three_way_patch
 
-Data = dict[str, Any]
+ManifestData = dict[str, Any]
 
 CHANGED_SECRET_VALUE = "e30K"
 """``{}`` and a newline in base64. It stands for any value that differs from the old one."""
 
-_SET_BY_CLUSTER = (
+_SERVER_ASSIGNED_FIELDS = (
     *("clusterIP", "clusterIPs", "ipFamilies", "ipFamilyPolicy", "healthCheckNodePort"),
     *("volumeName", "storageClassName", "claimRef", "replicas", "nodeName"),
 )
 """Fields of a live object's spec that its manifest has probably not set."""
 
 
-def patch_for(old: Entry, new: Entry, live: Any, *, is_server_side: bool) -> ObjectPatch | None:
+def compute_upgrade_patch(
+    old: ManifestEntry, new: ManifestEntry, live: Any, *, is_server_side: bool
+) -> ObjectPatch | None:
     """Return the patch for ``live``, the simulated old object, or None if there is no change."""
-    previous, wanted = previous_manifest(old), manifest_of(new)
+    previous, wanted = last_applied_manifest(old), patchable_manifest_of(new)
     if previous == wanted and not old.is_live:
         return None
     current = encode_object(live)
     if live.kind == "Secret":
-        previous, wanted = _masked(old.obj, old.obj), _masked(new.obj, old.obj)
+        previous, wanted = (
+            _mask_secret_values(old.obj, old.obj),
+            _mask_secret_values(new.obj, old.obj),
+        )
     if live.kind == "Service" and not wanted.get("spec", {}).get("clusterIP"):
         # The real API server keeps allocated addresses that a manifest omits or leaves empty.
         previous, wanted = (
-            _without(each, "clusterIP", "clusterIPs") for each in (previous, wanted)
+            _without_keys_recursive(each, "clusterIP", "clusterIPs") for each in (previous, wanted)
         )
-    struct = struct_of_row(kind_named(live.kind)) if "." not in live.kind else None
+    struct = struct_name_of_kind(kind_by_name(live.kind)) if "." not in live.kind else None
     body = three_way_patch(previous, wanted, current, struct or "any")
-    body = _without(body, RETAIN) if is_server_side else body
+    body = _without_keys_recursive(body, RETAIN_KEYS) if is_server_side else body
     if metadata := {name: value for name, value in body.pop("metadata", {}).items() if value}:
         body["metadata"] = metadata
     if not body:
@@ -62,68 +67,83 @@ def patch_for(old: Entry, new: Entry, live: Any, *, is_server_side: bool) -> Obj
     return ObjectPatch(live.kind, key_of(live), body, "strategic" if struct else "merge")
 
 
-def manifest_of(entry: Entry) -> Data:
+def patchable_manifest_of(entry: ManifestEntry) -> ManifestData:
     """Return the fields of a manifest that a patch can change."""
     tree = entry.place.tree
-    return _editable(tree.plain() if tree is not None else encode_object(entry.obj))
+    return _patchable_fields(tree.plain() if tree is not None else encode_object(entry.obj))
 
 
-def previous_manifest(old: Entry) -> Data:
+def last_applied_manifest(old: ManifestEntry) -> ManifestData:
     """Return the manifest that was applied last. For a live object of Helm, estimate it."""
     if not old.is_live:
-        return manifest_of(old)
-    if recorded := json_object(old.annotation(ANNOTATION)):
-        return _editable(recorded)
-    data = _editable(encode_object(old.obj))
+        return patchable_manifest_of(old)
+    if recorded := parse_json_object(old.annotation(LAST_APPLIED_ANNOTATION)):
+        return _patchable_fields(recorded)
+    data = _patchable_fields(encode_object(old.obj))
     del data["metadata"]
     spec = data.get("spec")
     if isinstance(spec, dict):
-        data["spec"] = _without(
-            {k: v for k, v in spec.items() if k not in _SET_BY_CLUSTER}, "nodePort"
+        data["spec"] = _without_keys_recursive(
+            {k: v for k, v in spec.items() if k not in _SERVER_ASSIGNED_FIELDS}, "nodePort"
         )
     if old.obj.kind == "Job":
         generated = (*JOB_UID_LABELS, "job-name", "batch.kubernetes.io/job-name")
-        data = _without(data, "selector", *generated)
+        data = _without_keys_recursive(data, "selector", *generated)
     return data
 
 
-def _editable(data: Data) -> Data:
+def _patchable_fields(data: ManifestData) -> ManifestData:
     metadata = data.get("metadata") or {}
-    annotations = {k: v for k, v in (metadata.get("annotations") or {}).items() if k != ANNOTATION}
+    annotations = {
+        k: v for k, v in (metadata.get("annotations") or {}).items() if k != LAST_APPLIED_ANNOTATION
+    }
     kept = {k: v for k, v in data.items() if k not in ("apiVersion", "kind", "status")}
     kept["metadata"] = {"labels": metadata.get("labels") or {}, "annotations": annotations}
-    found: Data = _normalized(_without(kept, SCHEDULING_GATES))
+    found: ManifestData = _normalize_manifest_value(_without_keys_recursive(kept, SCHEDULING_GATES))
     return found
 
 
-def _normalized(value: Any) -> Any:
+def _normalize_manifest_value(value: Any) -> Any:
     """Drop nulls, and write fractions, which only quantities can be, as strings."""
     if isinstance(value, dict):
-        return {key: _normalized(item) for key, item in value.items() if item is not None}
+        return {
+            key: _normalize_manifest_value(item) for key, item in value.items() if item is not None
+        }
     if isinstance(value, list):
-        return list(map(_normalized, value))
+        return list(map(_normalize_manifest_value, value))
     if isinstance(value, float):
         return int(value) if value.is_integer() else str(value)
     return value
 
 
-def _without(value: Any, *names: str) -> Any:
+def _without_keys_recursive(value: Any, *names: str) -> Any:
     if isinstance(value, dict):
-        return {key: _without(item, *names) for key, item in value.items() if key not in names}
-    return [_without(item, *names) for item in value] if isinstance(value, list) else value
+        return {
+            key: _without_keys_recursive(item, *names)
+            for key, item in value.items()
+            if key not in names
+        }
+    return (
+        [_without_keys_recursive(item, *names) for item in value]
+        if isinstance(value, list)
+        else value
+    )
 
 
-def _masked(secret: Any, old: Any) -> Data:
+def _mask_secret_values(secret: Any, old: Any) -> ManifestData:
     """Return a Secret's manifest with values that only show whether they differ from ``old``."""
-    before, data = _values(old), _editable(encode_object(as_initial_object(secret)))
+    before, data = (
+        _encoded_secret_values(old),
+        _patchable_fields(encode_object(as_initial_object(secret))),
+    )
     data.pop("stringData", None)
     data["data"] = {
         key: BLANK_SECRET_VALUE if before.get(key, value) == value else CHANGED_SECRET_VALUE
-        for key, value in _values(secret).items()
+        for key, value in _encoded_secret_values(secret).items()
     }
     return data
 
 
-def _values(secret: Any) -> dict[str, str]:
+def _encoded_secret_values(secret: Any) -> dict[str, str]:
     plain = secret.rest.get("stringData") or {}
     return {**secret.data, **{k: b64encode(v.encode()).decode() for k, v in plain.items()}}

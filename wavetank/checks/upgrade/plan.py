@@ -19,18 +19,18 @@ from attrs import evolve, frozen
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
-from wavetank.manifests.adapters.translation import with_stand_ins
+from wavetank.manifests.adapters.translation import with_adapted_objects
 from wavetank.manifests.dump import read_dump
 from wavetank.manifests.inventory.initial_objects import HELM_HOOK, is_initial_object
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.ordering import PREREQUISITE_KINDS, in_canonical_order
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_attachment import pod_claim_keys
 
-TOOLS = {
+APPLY_TOOLS = {
     "helm": "helm upgrade",
     "server-side": "server-side apply",
     "kubectl": "kubectl apply",
@@ -40,20 +40,20 @@ TOOLS = {
 """The ways to apply manifests, each with its name in messages."""
 
 RELEASE_NAME, KEEP = "meta.helm.sh/release-name", "helm.sh/resource-policy"
-DELETE_POLICY = "helm.sh/hook-delete-policy"
-SYNC_OPTIONS = "argocd.argoproj.io/sync-options"
+HOOK_DELETE_POLICY_ANNOTATION = "helm.sh/hook-delete-policy"
+SYNC_OPTIONS_ANNOTATION = "argocd.argoproj.io/sync-options"
 
 LARGE_DUMP_CHARS = 5_000_000
 """From this size, the old input is read as a dump, without the lines of its fields."""
 
-_KIND_ORDER = (
+_KIND_APPLY_ORDER = (
     *PREREQUISITE_KINDS,
     *("DaemonSet", "Pod", "ReplicaSet", "Deployment", "HorizontalPodAutoscaler", "StatefulSet"),
     *("Job", "CronJob", "IngressClass", "Ingress", "APIService"),
     *("MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"),
 )
 
-SURROUNDING_KINDS = (
+CLUSTER_CONTEXT_KINDS = (
     *("Node", "Namespace", "ResourceQuota", "LimitRange", "PriorityClass", "RuntimeClass"),
     *("StorageClass", "ConfigMap", "Secret", "ServiceAccount"),
 )
@@ -61,7 +61,7 @@ SURROUNDING_KINDS = (
 
 
 @frozen(eq=False)
-class Entry:
+class ManifestEntry:
     """An object, ``obj``, with its location, ``place``."""
 
     obj: Any
@@ -89,18 +89,18 @@ class Entry:
 
 
 @frozen(eq=False)
-class Change:
+class ObjectChange:
     """One request: ``old`` is None for a creation, and ``new`` for a deletion.
 
     ``hook`` is the Helm hook that it belongs to, or "".
     """
 
-    old: Entry | None
-    new: Entry | None
+    old: ManifestEntry | None
+    new: ManifestEntry | None
     hook: str = ""
 
     @property
-    def entry(self) -> Entry:
+    def entry(self) -> ManifestEntry:
         """The new object, or the deleted one."""
         found = self.new or self.old
         assert found is not None
@@ -109,7 +109,7 @@ class Change:
 
 @frozen(eq=False)
 class Upgrade:
-    """An upgrade from ``old`` to ``new`` with ``tool``, a key of :data:`TOOLS`.
+    """An upgrade from ``old`` to ``new`` with ``tool``, a key of :data:`APPLY_TOOLS`.
 
     - ``running``: the old objects that exist when it begins, by kind and key.
     - ``changes``: its requests in order, including patches that change nothing.
@@ -121,23 +121,23 @@ class Upgrade:
     old: Manifests
     new: Manifests
     tool: str
-    running: dict[str, Entry]
-    changes: tuple[Change, ...]
+    running: dict[str, ManifestEntry]
+    changes: tuple[ObjectChange, ...]
     release: str = ""
     members: Collection[str] | None = None
     options: Collection[str] = ()
     simulated: frozenset[str] | None = None
 
-    def is_server_side(self, entry: Entry) -> bool:
+    def is_server_side(self, entry: ManifestEntry) -> bool:
         """Return whether the object is certain to be sent by server-side apply."""
-        options = ",".join((*self.options, entry.annotation(SYNC_OPTIONS)))
+        options = ",".join((*self.options, entry.annotation(SYNC_OPTIONS_ANNOTATION)))
         is_off = "ServerSideApply=false" in options or "Replace=true" in options
         return self.tool == "server-side" or ("ServerSideApply=true" in options and not is_off)
 
     @property
     def command(self) -> str:
         """The name of the tool in messages."""
-        return TOOLS[self.tool]
+        return APPLY_TOOLS[self.tool]
 
     @property
     def summary(self) -> str:
@@ -150,28 +150,28 @@ class Upgrade:
         )
 
     @property
-    def deleted(self) -> dict[str, Entry]:
+    def deleted(self) -> dict[str, ManifestEntry]:
         """The objects that it deletes, by kind and key."""
         return {each.entry.name: each.entry for each in self.changes if each.new is None}
 
 
-def entries_of(manifests: Manifests) -> dict[str, Entry]:
+def manifest_entries(manifests: Manifests) -> dict[str, ManifestEntry]:
     """Return the named objects by kind and key."""
-    entries = map(Entry, manifests.objects, manifests.places)
+    entries = map(ManifestEntry, manifests.objects, manifests.places)
     return {each.name: each for each in entries if each.obj.metadata.name}
 
 
 def plan_upgrade(paths: Sequence[str], new: Manifests, tool: str = "auto") -> Upgrade:
     """Read the old manifests or dump, and plan the upgrade to ``new``. Raises ``BadInput``."""
-    return plan_between(read_old(paths), new, tool)
+    return plan_release_upgrade(read_old_manifests(paths), new, tool)
 
 
-def read_old(paths: Sequence[str]) -> Manifests:
+def read_old_manifests(paths: Sequence[str]) -> Manifests:
     """Read the old manifests or a cluster dump. Raises ``BadInput``."""
-    return in_canonical_order(with_stand_ins(read_dump(paths, LARGE_DUMP_CHARS)))
+    return in_canonical_order(with_adapted_objects(read_dump(paths, LARGE_DUMP_CHARS)))
 
 
-def plan_between(
+def plan_release_upgrade(
     old: Manifests,
     new: Manifests,
     tool: str = "auto",
@@ -180,22 +180,22 @@ def plan_between(
     members: Collection[str] | None = None,
 ) -> Upgrade:
     """Plan the upgrade of one release's ``members``, by default of all objects."""
-    if tool != "auto" and tool not in TOOLS:
-        known = ("auto", *TOOLS)
+    if tool != "auto" and tool not in APPLY_TOOLS:
+        known = ("auto", *APPLY_TOOLS)
         raise BadInput(
             f"unknown tool {tool!r}{did_you_mean(tool, known)}; choose from: {', '.join(known)}"
         )
-    everything = entries_of(old)
+    everything = manifest_entries(old)
     before, after = (
         {name: each for name, each in entries.items() if members is None or name in members}
-        for entries in (everything, entries_of(new))
+        for entries in (everything, manifest_entries(new))
     )
-    options = _options_of(release, (*new.resources, *old.resources))
+    options = _sync_options_of(release, (*new.resources, *old.resources))
     if tool == "auto":
-        tool = _TOOLS_BY_KIND.get(release.partition(" ")[0]) or _choose_tool(before, after)
+        tool = _TOOLS_BY_KIND.get(release.partition(" ")[0]) or _infer_apply_tool(before, after)
     has_hooks = not tool.startswith("kubectl")
 
-    def is_hook(entry: Entry) -> bool:
+    def is_hook(entry: ManifestEntry) -> bool:
         is_marked = entry.hook_events if tool == "argo-cd" else entry.annotation(HELM_HOOK)
         return has_hooks and bool(is_marked)
 
@@ -204,18 +204,22 @@ def plan_between(
         for name, each in before.items()
         if not is_hook(each) and not _is_recreated(each, after.get(name))
     }
-    applied = sorted((e for e in after.values() if is_initial_object(e.obj)), key=_rank)
+    applied = sorted((e for e in after.values() if is_initial_object(e.obj)), key=_apply_order_key)
     hooks = list(filter(is_hook, applied))
     regular = [each for each in applied if each not in hooks]
     kept = {each.name for each in regular}
-    kept |= {f"{each.qualified_kind} {key}" for each in new.resources for key in _keys(each)}
+    kept |= {
+        f"{each.qualified_kind} {key}"
+        for each in new.resources
+        for key in _candidate_resource_keys(each)
+    }
     kept |= {name for each in new.stand_ins for name in each.replaces}
     is_pruned = tool != "kubectl" and "Prune=false" not in options
-    gone = _find_gone(running, after, kept, has_hooks) if is_pruned else []
+    gone = _find_objects_to_prune(running, after, kept, has_hooks) if is_pruned else []
     changes = (
         *_hook_changes(hooks, "pre-upgrade", running, tool),
-        *(Change(running.get(each.name), each) for each in regular),
-        *(Change(each, None) for each in sorted(gone, key=_rank)),
+        *(ObjectChange(running.get(each.name), each) for each in regular),
+        *(ObjectChange(each, None) for each in sorted(gone, key=_apply_order_key)),
         *_hook_changes(hooks, "post-upgrade", running, tool),
     )
     others = {name: each for name, each in everything.items() if name not in before}
@@ -224,13 +228,13 @@ def plan_between(
 
 _TOOLS_BY_KIND = {"Application": "argo-cd", "Kustomization": "server-side", "HelmRelease": "helm"}
 
-_ARGO_EVENTS = {
+_ARGO_HOOK_EVENTS = {
     "pre-upgrade": {"pre-upgrade", "pre-install", "PreSync"},
     "post-upgrade": {"post-upgrade", "post-install", "Sync", "PostSync"},
 }
 
 
-def _options_of(release: str, resources: Sequence[Resource]) -> tuple[str, ...]:
+def _sync_options_of(release: str, resources: Sequence[Resource]) -> tuple[str, ...]:
     """Return the settings of the resource that defines the release, as Argo CD's sync options."""
     for each in (e for e in resources if release in (e.title, f"{e.kind} {e.name}")):
         with suppress(BadInput):
@@ -242,17 +246,19 @@ def _options_of(release: str, resources: Sequence[Resource]) -> tuple[str, ...]:
     return ()
 
 
-def _keys(resource: Any) -> tuple[str, str]:
+def _candidate_resource_keys(resource: Any) -> tuple[str, str]:
     """Return the keys that a custom resource has if it is namespaced, and if it is not."""
     return f"{resource.namespace}/{resource.name}", resource.name
 
 
-def _rank(entry: Entry) -> tuple[int, str]:
+def _apply_order_key(entry: ManifestEntry) -> tuple[int, str]:
     kind = entry.obj.kind
-    return _KIND_ORDER.index(kind) if kind in _KIND_ORDER else len(_KIND_ORDER), entry.name
+    return _KIND_APPLY_ORDER.index(kind) if kind in _KIND_APPLY_ORDER else len(
+        _KIND_APPLY_ORDER
+    ), entry.name
 
 
-def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
+def _infer_apply_tool(before: dict[str, ManifestEntry], after: dict[str, ManifestEntry]) -> str:
     """A dump's metadata names its tool. Two sets of manifests are two versions of one release."""
     if any(each.is_live for each in before.values()):
         is_release = any(e.annotation(RELEASE_NAME) for name, e in before.items() if name in after)
@@ -270,43 +276,48 @@ def _choose_tool(before: dict[str, Entry], after: dict[str, Entry]) -> str:
     return "helm" if is_chart else "kubectl-prune"
 
 
-def _is_recreated(old: Entry, new: Entry | None) -> bool:
+def _is_recreated(old: ManifestEntry, new: ManifestEntry | None) -> bool:
     """Return whether a Job is gone by the upgrade, or an object is replaced and not patched."""
     is_job = old.obj.kind == "Job" and not old.is_live
     if is_job and "ttlSecondsAfterFinished" in encode_object(old.obj)["spec"]:
         return True
     return new is not None and bool(
         new.annotation("argocd.argoproj.io/hook")
-        or "Force=true" in new.annotation(SYNC_OPTIONS)
+        or "Force=true" in new.annotation(SYNC_OPTIONS_ANNOTATION)
         or new.annotation("kustomize.toolkit.fluxcd.io/force").lower() == "enabled"
     )
 
 
-def release_of(running: dict[str, Entry], after: dict[str, Entry]) -> tuple[str, str] | None:
+def find_helm_release(
+    running: dict[str, ManifestEntry], after: dict[str, ManifestEntry]
+) -> tuple[str, str] | None:
     """Return the name and namespace of the Helm release that has most of the new objects."""
-    found = [_release(each) for name, each in running.items() if name in after]
+    found = [_helm_release_annotations(each) for name, each in running.items() if name in after]
     found = [each for each in found if each[0]]
     return max(found, key=found.count, default=None)
 
 
-def _release(entry: Entry) -> tuple[str, str]:
+def _helm_release_annotations(entry: ManifestEntry) -> tuple[str, str]:
     return entry.annotation(RELEASE_NAME), entry.annotation("meta.helm.sh/release-namespace")
 
 
-def is_in_release(entry: Entry, release: tuple[str, str] | None) -> bool:
+def is_in_release(entry: ManifestEntry, release: tuple[str, str] | None) -> bool:
     """Return whether a live object carries the annotations of this Helm release."""
-    return _release(entry) == release
+    return _helm_release_annotations(entry) == release
 
 
-def _find_gone(
-    running: dict[str, Entry], after: dict[str, Entry], kept: set[str], is_helm: bool
-) -> list[Entry]:
+def _find_objects_to_prune(
+    running: dict[str, ManifestEntry],
+    after: dict[str, ManifestEntry],
+    kept: set[str],
+    is_helm: bool,
+) -> list[ManifestEntry]:
     """Return the old objects that the tool manages and the new manifests lack."""
-    release = release_of(running, after)
+    release = find_helm_release(running, after)
     spaces = {each.obj.metadata.namespace for each in after.values()} - {""}
     is_dump = any(each.is_live for each in running.values())
 
-    def is_managed(entry: Entry) -> bool:
+    def is_managed(entry: ManifestEntry) -> bool:
         if not is_dump:
             return "/crds/" not in entry.place.template  # Helm never touches that folder again
         if is_helm:
@@ -322,42 +333,42 @@ def _find_gone(
         and controller_of(each.obj) is None
         and is_managed(each)
         and not (is_helm and each.annotation(KEEP) == "keep")
-        and "Prune=false" not in each.annotation(SYNC_OPTIONS)
+        and "Prune=false" not in each.annotation(SYNC_OPTIONS_ANNOTATION)
         and each.annotation("kustomize.toolkit.fluxcd.io/prune") != "disabled"
     ]
 
 
 def _hook_changes(
-    hooks: Sequence[Entry], event: str, running: dict[str, Entry], tool: str
-) -> Iterator[Change]:
+    hooks: Sequence[ManifestEntry], event: str, running: dict[str, ManifestEntry], tool: str
+) -> Iterator[ObjectChange]:
     is_argo = tool == "argo-cd"
 
-    def weight(entry: Entry) -> tuple[int, str]:
+    def weight(entry: ManifestEntry) -> tuple[int, str]:
         """Argo CD applies a whole wave by kind. Helm waits for each hook, in order of name."""
         text = entry.annotation("argocd.argoproj.io/sync-wave") if is_argo else ""
         text = text or entry.annotation("helm.sh/hook-weight")
         number = int(text) if text.removeprefix("-").isdecimal() else 0
         return number, "" if is_argo else entry.obj.metadata.name
 
-    events = _ARGO_EVENTS[event] if is_argo else {event}
+    events = _ARGO_HOOK_EVENTS[event] if is_argo else {event}
     for each in sorted(hooks, key=weight):
         if events & each.hook_events and each.name not in running:
-            yield Change(None, each, event)
+            yield ObjectChange(None, each, event)
 
 
-def with_surroundings(upgrade: Upgrade) -> Manifests:
+def with_cluster_context(upgrade: Upgrade) -> Manifests:
     """Return the new manifests, with the remaining old objects that their pods depend on."""
     new, deleted = upgrade.new, upgrade.deleted
-    present = entries_of(new)
+    present = manifest_entries(new)
     spaces = {"", *(obj.metadata.namespace for obj in new.objects)}
-    pods = filter(None, map(pod_of, new.objects))
-    storage = {f"PersistentVolumeClaim {key}" for pod in pods for key in claims_of(pod)}
+    pods = filter(None, map(representative_pod, new.objects))
+    storage = {f"PersistentVolumeClaim {key}" for pod in pods for key in pod_claim_keys(pod)}
     claims = [upgrade.running[name].obj for name in storage if name in upgrade.running]
     storage |= {f"PersistentVolume {each.spec.rest.get('volumeName')}" for each in claims}
     around = [
         each
         for name, each in upgrade.running.items()
-        if (each.obj.kind in SURROUNDING_KINDS or name in storage)
+        if (each.obj.kind in CLUSTER_CONTEXT_KINDS or name in storage)
         and each.obj.metadata.namespace in spaces
         and name not in present
         and name not in deleted

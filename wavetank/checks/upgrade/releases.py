@@ -7,33 +7,45 @@ from collections.abc import Iterator
 
 from attrs import evolve
 
-from wavetank.checks.object_dependencies import Neighbourhoods, only
-from wavetank.checks.upgrade.patches import manifest_of
-from wavetank.checks.upgrade.plan import Entry, Upgrade, entries_of, plan_between
-from wavetank.invariants.operations.upgrades import refers_to
+from wavetank.checks.object_dependencies import ObjectDependencyGraph, restrict_manifests
+from wavetank.checks.upgrade.patches import patchable_manifest_of
+from wavetank.checks.upgrade.plan import (
+    ManifestEntry,
+    Upgrade,
+    manifest_entries,
+    plan_release_upgrade,
+)
+from wavetank.invariants.operations.upgrades import depends_on_object
 from wavetank.manifests import Manifests
-from wavetank.manifests.releases import Releases
+from wavetank.manifests.releases import ReleaseIndex
 
 
-def is_same(old: Entry | None, new: Entry | None) -> bool:
+def is_object_unchanged(old: ManifestEntry | None, new: ManifestEntry | None) -> bool:
     """Return whether an object is in both versions, and is written with the same fields."""
     if old is None or new is None or old.obj != new.obj:
         return False
-    return old.place.tree is new.place.tree or manifest_of(old) == manifest_of(new)
+    return old.place.tree is new.place.tree or patchable_manifest_of(old) == patchable_manifest_of(
+        new
+    )
 
 
-def plan_releases(
+def plan_upgrades_by_release(
     old: Manifests, new: Manifests, tool: str = "auto", *, is_narrow: bool = False
 ) -> Iterator[Upgrade]:
     """Yield the upgrades, each simulated among the objects that its changes can affect.
 
     A single release is simulated whole, unless ``is_narrow``.
     """
-    before, after, was, now = entries_of(old), entries_of(new), Releases(old), Releases(new)
+    before, after, was, now = (
+        manifest_entries(old),
+        manifest_entries(new),
+        ReleaseIndex(old),
+        ReleaseIndex(new),
+    )
     releases = {name: now.of(name) for name in after}
     is_single = len(set(releases.values()) - {""}) <= 1
     if is_single and not is_narrow:
-        yield plan_between(old, new, tool, release=max(releases.values(), default=""))
+        yield plan_release_upgrade(old, new, tool, release=max(releases.values(), default=""))
         return
     shared = Counter((was.of(name), releases[name]) for name in after if name in before)
     successors = dict(pair for pair, _ in reversed(shared.most_common()))
@@ -43,13 +55,17 @@ def plan_releases(
     members: dict[str, set[str]] = {}
     for name, release in releases.items():
         members.setdefault(release, set()).add(name)
-    indexes = Neighbourhoods(old), Neighbourhoods(new)
+    indexes = ObjectDependencyGraph(old), ObjectDependencyGraph(new)
     for release, own in sorted(members.items()):
-        changed = {name for name in own if not is_same(before.get(name), after.get(name))}
+        changed = {
+            name for name in own if not is_object_unchanged(before.get(name), after.get(name))
+        }
         if not changed:
             continue
         gone = [before[name].obj for name in changed - after.keys()]
-        near = changed | {n for n, e in after.items() if any(refers_to(e.obj, g) for g in gone)}
+        near = changed | {
+            n for n, e in after.items() if any(depends_on_object(e.obj, g) for g in gone)
+        }
         near |= {name for name in own if name in after and after[name].hook_events}
         for index in (*indexes, *indexes):
             near = index.around(near)
@@ -61,18 +77,18 @@ def plan_releases(
             places=tuple(each.place for each in running.values()),
             stand_ins=(*old.stand_ins, *(e for e in new.stand_ins if e.title in others)),
         )
-        upgrade = plan_between(start, new, tool, release=release, members=own)
+        upgrade = plan_release_upgrade(start, new, tool, release=release, members=own)
         yield evolve(upgrade, simulated=frozenset(near))
 
 
-def narrowed(upgrade: Upgrade) -> Upgrade:
+def with_simulated_objects_only(upgrade: Upgrade) -> Upgrade:
     """Return the upgrade with only the objects that are simulated."""
     if (names := upgrade.simulated) is None:
         return upgrade
     return evolve(
         upgrade,
-        old=only(upgrade.old, names),
-        new=only(upgrade.new, names),
+        old=restrict_manifests(upgrade.old, names),
+        new=restrict_manifests(upgrade.new, names),
         running={name: each for name, each in upgrade.running.items() if name in names},
         changes=tuple(each for each in upgrade.changes if each.entry.name in names),
         simulated=None,

@@ -11,58 +11,67 @@ from attrs import evolve
 from wavetank.checks.findings import Fix, ManifestFinding, Severity
 from wavetank.checks.fixes.choice import with_best_fix
 from wavetank.checks.fixes.edits import Edit, edit_manifests
-from wavetank.checks.fixes.proposals import unavailable_pod
-from wavetank.checks.fixes.verification import Effect, Trial
+from wavetank.checks.fixes.proposals import max_unavailable_edit
+from wavetank.checks.fixes.verification import FixEffect, FixTrial
 from wavetank.checks.rules import upgrades as types
-from wavetank.checks.rules.operations import allow_unavailable
+from wavetank.checks.rules.operations import max_unavailable_advice
 from wavetank.checks.timeline import summarize_run
-from wavetank.checks.upgrade.advice import explain_rejection, explain_removal, review_upgrade
+from wavetank.checks.upgrade.advice import (
+    check_upgrade_statically,
+    explain_rejection,
+    explain_removal,
+)
 from wavetank.checks.upgrade.cluster import UpgradeCluster, build_cluster
-from wavetank.checks.upgrade.plan import Change, Upgrade, entries_of, plan_between
-from wavetank.checks.upgrade.releases import narrowed
-from wavetank.core.extensions import invariant_named
-from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.checks.upgrade.plan import (
+    ObjectChange,
+    Upgrade,
+    manifest_entries,
+    plan_release_upgrade,
+)
+from wavetank.checks.upgrade.releases import with_simulated_objects_only
+from wavetank.core.extensions import lookup_invariant
+from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
     reasons_in,
 )
 from wavetank.manifests.inventory.generated_secrets import generated_secrets
-from wavetank.manifests.inventory.workloads import pod_of, workloads_of
+from wavetank.manifests.inventory.workloads import representative_pod, top_level_workloads
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 
 MAX_WARM_UP_ROUNDS = 20
 """The number of fair rounds after which an old cluster that has not converged is used as it is."""
 
 MAX_SUMMARY_LINES = 8
 
-MAX_TRIALS = 4
+MAX_FIX_TRIALS = 4
 """The most fixes with which an upgrade is simulated again."""
 
-CONTROLLER_TURNS = 4
+DELETION_PROPAGATION_ROUNDS = 4
 """The turns in which a deletion reaches a workload's pods. No container starts that fast."""
 
-Step = tuple[Change, Action]
+UpgradeStep = tuple[ObjectChange, Action]
 
 
 def check_upgrade(
     upgrade: Upgrade, reported: Sequence[ManifestFinding] = ()
 ) -> Iterator[ManifestFinding]:
     """Yield the findings of the upgrade. ``reported`` are those about the new manifests alone."""
-    small, trials = narrowed(upgrade), iter(range(MAX_TRIALS))
-    found = [*review_upgrade(upgrade), *_simulate(small, reported)]
+    small, trials = with_simulated_objects_only(upgrade), iter(range(MAX_FIX_TRIALS))
+    found = [*check_upgrade_statically(upgrade), *_simulate_upgrade(small, reported)]
 
-    def attempt(finding: ManifestFinding, fix: Fix) -> Trial:
+    def attempt(finding: ManifestFinding, fix: Fix) -> FixTrial:
         is_simulated = any(finding.about == each.entry.name for each in small.changes)
         if not is_simulated or next(trials, None) is None:
-            return Trial(Effect.UNKNOWN)
+            return FixTrial(FixEffect.UNKNOWN)
         return _try_fix(small, finding, fix)
 
     distinct = {(each.evidence, each.weight): each for each in found}
@@ -72,78 +81,94 @@ def check_upgrade(
         yield evolve(with_best_fix(each, each.fixes, partial(attempt, each)), fixes=())
 
 
-def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> Trial:
+def _try_fix(upgrade: Upgrade, finding: ManifestFinding, fix: Fix) -> FixTrial:
     """Repeat the upgrade with the fix. It works if the object has no such finding any more."""
     try:
         old = edit_manifests(upgrade.old, [each for each in fix.edits if each.is_live])
         new = edit_manifests(upgrade.new, [each for each in fix.edits if not each.is_live])
     except BadInput:
-        return Trial(Effect.NONE)
-    again = plan_between(old, new, upgrade.tool, release=upgrade.release, members=upgrade.members)
-    found = [*review_upgrade(again), *_simulate(again, ())]
+        return FixTrial(FixEffect.NONE)
+    again = plan_release_upgrade(
+        old, new, upgrade.tool, release=upgrade.release, members=upgrade.members
+    )
+    found = [*check_upgrade_statically(again), *_simulate_upgrade(again, ())]
     if any(each.identity == finding.identity for each in found):
-        return Trial(Effect.NONE)
+        return FixTrial(FixEffect.NONE)
     is_open = any(e.undecided or e.identity[:2] == finding.identity[:2] for e in found)
-    return Trial(Effect.UNKNOWN if is_open else Effect.WORKS)
+    return FixTrial(FixEffect.UNKNOWN if is_open else FixEffect.WORKS)
 
 
-def _simulate(upgrade: Upgrade, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
+def _simulate_upgrade(
+    upgrade: Upgrade, reported: Sequence[ManifestFinding]
+) -> Iterator[ManifestFinding]:
     cluster = build_cluster(upgrade)
     if not cluster.steps:
         return
     try:
-        layer_named(OPERATIONS_WORLD).start(cluster.config)
+        model_named(OPERATIONS_MODEL).start(cluster.config)
     except ValueError as error:
         story = (f"the model's API server rejects an old object: {error}",)
         fix = "correct that object, or remove it from the old input"
-        yield ManifestFinding(types.NOT_SIMULATED.id, story, fix, Severity.UNDECIDED)
+        yield ManifestFinding(types.UPGRADE_NOT_SIMULATED.id, story, fix, Severity.UNDECIDED)
         return
-    yield from _Simulation(upgrade, cluster).findings(reported)
+    yield from _UpgradeSimulation(upgrade, cluster).findings(reported)
 
 
-def without_settled(upgrade: Upgrade, findings: Sequence[ManifestFinding]) -> list[ManifestFinding]:
+def without_superseded_findings(
+    upgrade: Upgrade, findings: Sequence[ManifestFinding]
+) -> list[ManifestFinding]:
     """Drop the findings about an object that the new manifests lack, if the upgrade decides them.
 
     Either the object remains in the cluster, or its absence is reported as an error. A cause
     that both the manifests and the upgrade show is kept once.
     """
-    known = upgrade.running.keys() - entries_of(upgrade.new).keys() - upgrade.deleted.keys()
-    known |= {each.about for each in findings if each.is_a(types.REMOVED_IN_USE)}
-    stalled = {each.about for each in findings if each.is_a(types.STALLS)}
-    rejected = {(e.about, e.field_path) for e in findings if e.is_a(types.REJECTED)}
+    known = upgrade.running.keys() - manifest_entries(upgrade.new).keys() - upgrade.deleted.keys()
+    known |= {each.about for each in findings if each.is_a(types.UPGRADE_REMOVES_USED_OBJECT)}
+    stalled = {each.about for each in findings if each.is_a(types.UPGRADE_STALLS)}
+    rejected = {(e.about, e.field_path) for e in findings if e.is_a(types.UPGRADE_REJECTED)}
     deadlocked = {
-        e.about for e in findings if e.type.id in _DEADLOCKS and e.weight is Severity.WRONG
+        e.about
+        for e in findings
+        if e.type.id in _DEADLOCK_FINDING_IDS and e.weight is Severity.WRONG
     }
     return [
         each
         for each in findings
         if not (each.missing and (each.missing in known or each.about in stalled))
         and not (each.type.id == "env-duplicate" and (each.about, each.field_path) in rejected)
-        and not (each.is_a(types.HOOK_STUCK) and each.about in deadlocked)
+        and not (each.is_a(types.UPGRADE_HOOK_STUCK) and each.about in deadlocked)
     ]
 
 
-_DEADLOCKS = ("helm-hook-deadlock", "install-waits-for-hook")
+_DEADLOCK_FINDING_IDS = ("helm-hook-deadlock", "install-waits-for-hook")
 
 
-class _Simulation:
+class _UpgradeSimulation:
     """The runs of one upgrade. Each checks one invariant, from the same converged state."""
 
     def __init__(self, upgrade: Upgrade, cluster: UpgradeCluster) -> None:
         self.upgrade, self.cluster = upgrade, cluster
-        self.layer, self.config = layer_named(OPERATIONS_WORLD), cluster.config
+        self.model, self.config = model_named(OPERATIONS_MODEL), cluster.config
         first = self._start("upgrade_rollouts_complete")
-        self.stuck = set(_stalls(first.findings[0].evidence)) if first.settle() else set()
-        rounds = MAX_WARM_UP_ROUNDS if first.calm is None or first.findings else first.calm.rounds
+        self.stuck = (
+            set(_stall_evidence_by_workload(first.findings[0].evidence))
+            if first.settle()
+            else set()
+        )
+        rounds = (
+            MAX_WARM_UP_ROUNDS
+            if first.recovery is None or first.findings
+            else first.recovery.rounds
+        )
         self.config = evolve(self.config, warm_up=rounds)
 
     def _start(self, invariant: str) -> Run[Any]:
-        checker = Checker.of(self.layer, [invariant_named(self.layer, invariant)])
-        return Run(self.layer, self.config, checker)
+        checker = Checker.of(self.model, [lookup_invariant(self.model, invariant)])
+        return Run(self.model, self.config, checker)
 
     def _violations(
-        self, invariant: str, steps: Iterable[Step]
-    ) -> Iterator[tuple[Change, Run[Any]]]:
+        self, invariant: str, steps: Iterable[UpgradeStep]
+    ) -> Iterator[tuple[ObjectChange, Run[Any]]]:
         """Take the steps, and yield and undo each one that violates the invariant."""
         start = run = self._start(invariant)
         for change, action in steps:
@@ -170,7 +195,7 @@ class _Simulation:
             yield from self._check_rollouts(reported)
         if self.cluster.is_reduced:
             yield ManifestFinding(
-                types.REDUCED.id,
+                types.UPGRADE_CAPACITY_UNCHECKED.id,
                 ("the cluster is large, so the upgrade was simulated without its other workloads",),
                 "check capacity with `wavetank feasible --rollout`",
                 Severity.NOTE,
@@ -179,9 +204,9 @@ class _Simulation:
     def _check_hooks(self) -> Iterator[ManifestFinding]:
         hooks = [step for step in self.cluster.steps if step[0].hook == "pre-upgrade"]
         for change, run in self._violations("upgrade_hook_dependencies_already_exist", hooks):
-            yield _shown(
+            yield _finding_with_trace(
                 run,
-                types.HOOK_STUCK.id,
+                types.UPGRADE_HOOK_STUCK.id,
                 change.entry.name,
                 f"{self.upgrade.command} waits for this hook before it applies anything else",
                 "make what it needs a PreSync hook too, in an earlier sync wave"
@@ -197,7 +222,9 @@ class _Simulation:
                 continue  # the tool recreates what it cannot patch
             if change.entry.name not in stand_ins:  # a custom kind has rules of its own
                 found = explain_rejection(self.upgrade, change, run.findings[0].evidence[0])
-                yield evolve(found, shown=_trace(run), happened=_summary(run))
+                yield evolve(
+                    found, shown=_build_upgrade_trace(run), happened=_summarize_upgrade_run(run)
+                )
 
     def _check_services(self) -> Iterator[ManifestFinding]:
         steps = self.cluster.steps
@@ -206,11 +233,11 @@ class _Simulation:
         for change, run in self._violations(
             "upgrade_keeps_service_port_backed_by_ready_pod", edits
         ):
-            is_port = Reason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
+            is_port = FailureReason.NO_PORT in reasons_in(run.findings[0].evidence[:1])
             lost.add(change.entry.name)
-            yield _shown(
+            yield _finding_with_trace(
                 run,
-                types.OUTAGE.id,
+                types.UPGRADE_OUTAGE.id,
                 change.entry.name,
                 "the Service changes at once, so requests fail until a new pod is ready",
                 "use a named targetPort that both the old and the new pods have"
@@ -220,24 +247,24 @@ class _Simulation:
             )
         applied = [a for c, a in steps if c.new is not None or c.entry.obj.kind == "Service"]
         for change, action in steps:
-            if change.new is None and pod_of(change.entry.obj) is not None:
+            if change.new is None and representative_pod(change.entry.obj) is not None:
                 yield from self._check_deleted_workload(change, (*applied, action), lost)
 
     def _check_deleted_workload(
-        self, change: Change, actions: Sequence[Action], lost: set[str]
+        self, change: ObjectChange, actions: Sequence[Action], lost: set[str]
     ) -> Iterator[ManifestFinding]:
         run = self._start("service_keeps_ready_pod_during_operations")
-        kubelets = set(map(kubelet_of, run.world.nodes))
-        turn = [CatchUp(name) for name in run.world.names if name not in kubelets]
-        if not run.follow((*actions, *turn * CONTROLLER_TURNS)):
+        kubelets = set(map(kubelet_process_name, run.state.nodes))
+        turn = [CatchUp(name) for name in run.state.names if name not in kubelets]
+        if not run.follow((*actions, *turn * DELETION_PROPAGATION_ROUNDS)):
             return
         first, last = map(facts_of, run.findings[0].evidence[:2])
         service = first.about
         if service not in lost and last.objects[0].startswith(f"Pod {key_of(change.entry.obj)}"):
             lost.add(service)
-            yield _shown(
+            yield _finding_with_trace(
                 run,
-                types.OUTAGE.id,
+                types.UPGRADE_OUTAGE.id,
                 service,
                 f"{self.upgrade.command} deletes {change.entry.name}, which the new manifests "
                 "lack, before any other pod of the Service is ready",
@@ -254,7 +281,9 @@ class _Simulation:
             if change.entry.name in generated_secrets(self.upgrade.new):
                 continue  # an ExternalSecret or the like takes its place
             effect, fix = explain_removal(self.upgrade, change.entry)
-            found = _shown(run, types.REMOVED_IN_USE.id, change.entry.name, effect, fix)
+            found = _finding_with_trace(
+                run, types.UPGRADE_REMOVES_USED_OBJECT.id, change.entry.name, effect, fix
+            )
             yield evolve(found, place=change.entry.place)
 
     def _check_rollouts(self, reported: Sequence[ManifestFinding]) -> Iterator[ManifestFinding]:
@@ -262,13 +291,21 @@ class _Simulation:
         run.follow(action for change, action in self.cluster.steps if not change.hook)
         if not run.settle():
             return
-        for name, lines in _stalls(run.findings[0].evidence).items():
+        for name, lines in _stall_evidence_by_workload(run.findings[0].evidence).items():
             why = reasons_in(lines)
-            about_nodes = Reason.UNSCHEDULABLE in why and Reason.CLAIM_MISSING not in why
+            about_nodes = (
+                FailureReason.UNSCHEDULABLE in why and FailureReason.CLAIM_MISSING not in why
+            )
             is_unsure = about_nodes and not self.cluster.has_nodes
-            if name not in self.stuck and not is_unsure and not _is_reported(name, reported):
-                fix = next((fix for reason, fix in _STALL_FIXES if reason in why), _REPLAY)
-                found = _shown(run, types.STALLS.id, name, "", fix)
+            if (
+                name not in self.stuck
+                and not is_unsure
+                and not _is_stall_already_explained(name, reported)
+            ):
+                fix = next(
+                    (fix for reason, fix in _STALL_FIXES if reason in why), _REPLAY_TRACE_ADVICE
+                )
+                found = _finding_with_trace(run, types.UPGRADE_STALLS.id, name, "", fix)
                 yield evolve(
                     found,
                     story=(f"{lines[0]} in the upgrade", *lines[1:]),
@@ -277,48 +314,52 @@ class _Simulation:
                     fixes=(*self._other_strategy(name, why, fix), Fix(fix)),
                 )
 
-    def _other_strategy(self, name: str, why: frozenset[Reason], other: str) -> Iterator[Fix]:
-        for workload in (w for w in workloads_of(self.upgrade.new) if w.kind_and_key == name):
-            edit = unavailable_pod(workload)
-            if edit and Reason.NOT_ATTACHED in why:
+    def _other_strategy(
+        self, name: str, why: frozenset[FailureReason], other: str
+    ) -> Iterator[Fix]:
+        for workload in (
+            w for w in top_level_workloads(self.upgrade.new) if w.kind_and_key == name
+        ):
+            edit = max_unavailable_edit(workload)
+            if edit and FailureReason.NOT_ATTACHED in why:
                 text = "use strategy Recreate, so that the old pod releases the volume first"
                 yield Fix(text, (Edit(name, "spec.strategy", {"type": "Recreate"}),))
-            elif edit and why & {Reason.QUOTA, Reason.UNSCHEDULABLE}:
-                yield Fix(f"{allow_unavailable(workload.replicas)}, or {other}", (edit,))
+            elif edit and why & {FailureReason.QUOTA, FailureReason.UNSCHEDULABLE}:
+                yield Fix(f"{max_unavailable_advice(workload.replicas)}, or {other}", (edit,))
 
 
 _STALL_FIXES = (
-    (Reason.QUOTA, "raise the quota for old and new pods together"),
+    (FailureReason.QUOTA, "raise the quota for old and new pods together"),
     (
-        Reason.CONFIG_MISSING,
+        FailureReason.CONFIG_MISSING,
         "add the missing object to the manifests, or create it before the upgrade",
     ),
-    (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
-    (Reason.AFFINITY, "add a node, or limit the term with matchLabelKeys"),
-    (Reason.NOT_ATTACHED, "use a ReadWriteMany volume, or one volume for each pod"),
-    (Reason.CLAIM_UNBOUND, "add a volume or a StorageClass that the claim can use"),
-    (Reason.CLAIM_MISSING, "add the claim"),
-    (Reason.UNSCHEDULABLE, "add capacity for old and new pods together"),
+    (FailureReason.REJECTED, "change the pod template so that the API server admits its pods"),
+    (FailureReason.AFFINITY, "add a node, or limit the term with matchLabelKeys"),
+    (FailureReason.NOT_ATTACHED, "use a ReadWriteMany volume, or one volume for each pod"),
+    (FailureReason.CLAIM_UNBOUND, "add a volume or a StorageClass that the claim can use"),
+    (FailureReason.CLAIM_MISSING, "add the claim"),
+    (FailureReason.UNSCHEDULABLE, "add capacity for old and new pods together"),
 )
 """The fix for a stalled rollout, by the first of these reasons that applies."""
 
-_REPLAY = "replay the trace to see what the new pods are waiting for"
+_REPLAY_TRACE_ADVICE = "replay the trace to see what the new pods are waiting for"
 
 
-def _is_reported(name: str, reported: Sequence[ManifestFinding]) -> bool:
+def _is_stall_already_explained(name: str, reported: Sequence[ManifestFinding]) -> bool:
     """Return whether the new manifests alone already explain why the workload lacks pods."""
     return any(
         name in (each.about, *each.mentions)
         for each in reported
-        if each.type.id in _EXPLAINS_STALL
+        if each.type.id in _STALL_CAUSE_IDS
         or (each.weight is Severity.WRONG and not each.type.id.startswith(("pdb-", "hpa-")))
     )
 
 
-_EXPLAINS_STALL = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
+_STALL_CAUSE_IDS = ("rollout-blocked-by-volume", "pvc-shared-across-nodes")
 
 
-def _stalls(evidence: Sequence[str]) -> dict[str, list[str]]:
+def _stall_evidence_by_workload(evidence: Sequence[str]) -> dict[str, list[str]]:
     """Group the lines of evidence by the workload that they concern."""
     found: dict[str, list[str]] = {}
     lines: list[str] = []
@@ -329,21 +370,27 @@ def _stalls(evidence: Sequence[str]) -> dict[str, list[str]]:
     return found
 
 
-def _trace(run: Run[Any]) -> Any:
+def _build_upgrade_trace(run: Run[Any]) -> Any:
     return build_trace(run, None, "upgrade", None)
 
 
-def _summary(run: Run[Any]) -> tuple[str, ...]:
+def _summarize_upgrade_run(run: Run[Any]) -> tuple[str, ...]:
     lines = list(summarize_run(run))
     if len(lines) > MAX_SUMMARY_LINES:
         lines[1 : 2 - MAX_SUMMARY_LINES] = ["..."]
     return ("the old version is running", *lines)
 
 
-def _shown(
+def _finding_with_trace(
     run: Run[Any], name: str, about: str, effect: str, fix: str, path: str = ""
 ) -> ManifestFinding:
     story = (run.findings[0].evidence[0], effect)
     return ManifestFinding(
-        name, story, fix, about=about, shown=_trace(run), happened=_summary(run), field_path=path
+        name,
+        story,
+        fix,
+        about=about,
+        shown=_build_upgrade_trace(run),
+        happened=_summarize_upgrade_run(run),
+        field_path=path,
     )

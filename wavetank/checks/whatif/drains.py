@@ -12,17 +12,17 @@ from attrs import define, evolve, field
 
 from wavetank.checks.whatif import node_operations
 from wavetank.checks.whatif.evaluation import (
-    MAX_STEPS_TO_RETRY,
-    SLOW_RUN_PODS,
-    Evaluation,
+    MAX_STEPS_FOR_RETRY,
+    SLOW_RUN_POD_THRESHOLD,
     NodeOperation,
+    WhatIfEvaluation,
     apply_to_fork,
 )
 from wavetank.checks.whatif.feasibility import check_placement_exists
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import (
+    find_newly_pending_pods,
     find_problems,
-    find_stranded_pods,
     find_unmanaged_evictions,
     has_succeeded,
 )
@@ -32,7 +32,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.api.meta import key_of
 
-ORDER_SEARCH_STEPS = 20_000
+MAX_ORDER_SEARCH_STEPS = 20_000
 """The total number of steps spent on trying other node orders."""
 
 MAX_PODS_FOR_FULL_RUN = 2_000
@@ -42,33 +42,35 @@ PREVIEW_PODS = 1_000
 """The number of pods moved for a provisional result, in upgrades of more than twice as many."""
 
 
-def evaluate_drain(inquiry: Evaluation, names: Sequence[str], *, removes: bool = False) -> None:
+def evaluate_drain(
+    inquiry: WhatIfEvaluation, names: Sequence[str], *, removes: bool = False
+) -> None:
     """Drain these nodes, which all stay cordoned. With ``removes``, also delete them."""
     base, answer, do = (
         inquiry.base,
         inquiry.answer,
-        node_operations.remove if removes else node_operations.drain,
+        node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
     )
     event = partial(do, names)
     after = inquiry.run(event, inquiry.play(event))
-    answer.figures = _format_figures(after.steps, after)
+    answer.figures = _format_drain_stats(after.steps, after)
     inquiry.judge(base, after, event)
     inquiry.conclude(after.steps, after.outages)
     inquiry.has_run(after)
-    if find_stranded_pods(base, after):
+    if find_newly_pending_pods(base, after):
         _find_working_order(inquiry, names, after, removes=removes)
         inquiry.with_more_nodes(after, event, names)
     inquiry.record(after)
 
 
 def _find_working_order(
-    inquiry: Evaluation, names: Sequence[str], after: PlannedCluster, *, removes: bool
+    inquiry: WhatIfEvaluation, names: Sequence[str], after: PlannedCluster, *, removes: bool
 ) -> None:
     """Search for an order of nodes or of evictions in which every pod is scheduled."""
     base, answer, do = (
         inquiry.base,
         inquiry.answer,
-        node_operations.remove if removes else node_operations.drain,
+        node_operations.drain_and_remove_nodes if removes else node_operations.drain_nodes,
     )
     is_possible = check_placement_exists(inquiry, after)
     for order in _candidate_orders(names, len(after.steps)) if is_possible else ():
@@ -82,13 +84,13 @@ def _find_working_order(
         else ()
     ):
         if has_succeeded(
-            base, apply_to_fork(base, partial(node_operations.evict_in_turn, names, order))
+            base, apply_to_fork(base, partial(node_operations.evict_sequentially, names, order))
         ):
             answer.remedies.append(
                 f"evicting pods one at a time in this order (not simulated): {', '.join(order)}"
             )
             break
-    if len(names) > 1 and not removes and len(after.steps) <= MAX_STEPS_TO_RETRY:
+    if len(names) > 1 and not removes and len(after.steps) <= MAX_STEPS_FOR_RETRY:
         single = _try_upgrade(inquiry, names, 1, 0)
         if not single.blocked:
             order = [name for each in single.waves for name in each]
@@ -100,13 +102,13 @@ def _find_working_order(
 
 def _candidate_orders(names: Sequence[str], steps: int) -> Iterable[Sequence[str]]:
     """Return all permutations if the step limit allows, else a sample with a fixed seed."""
-    most, draw = ORDER_SEARCH_STEPS // max(steps, 10 * len(names)), Random(0)
+    most, draw = MAX_ORDER_SEARCH_STEPS // max(steps, 10 * len(names)), Random(0)
     if len(names) < 10 and factorial(len(names)) <= most:
         return list(permutations(names))[::-1]
     return (draw.sample(names, len(names)) for _ in range(most))
 
 
-def _format_figures(steps: Sequence[ScheduleStep], after: PlannedCluster) -> str:
+def _format_drain_stats(steps: Sequence[ScheduleStep], after: PlannedCluster) -> str:
     evicted = format_count(sum(each.verb == "evict" for each in steps), "eviction")
     refused = f", {len(after.refused):,} rejected" if after.refused else ""
     return f"{evicted}{refused}, {format_count(len(after.pending), 'pod')} pending"
@@ -164,7 +166,7 @@ def _apply_waves(
 
 
 def _try_upgrade(
-    inquiry: Evaluation, names: Sequence[str], size: int, surge: int
+    inquiry: WhatIfEvaluation, names: Sequence[str], size: int, surge: int
 ) -> _UpgradeProgress:
     """Plan an upgrade, and simulate it if the plan succeeds."""
     plan = _apply_waves(inquiry.base, _split_into_waves(names, size), surge)
@@ -175,14 +177,17 @@ def _try_upgrade(
     )
 
 
-def _pods_on(cluster: PlannedCluster, names: Iterable[str]) -> int:
+def _count_pods_on_nodes(cluster: PlannedCluster, names: Iterable[str]) -> int:
     return sum(len(cluster.node(name).pods) for name in names)
 
 
 def _progress_reporter(
-    inquiry: Evaluation, names: Sequence[str], how: str
+    inquiry: WhatIfEvaluation, names: Sequence[str], how: str
 ) -> Callable[[_UpgradeProgress], None]:
-    """Return a callback that updates the result between waves. It may raise ``TooSlow``."""
+    """Return a callback that updates the result between waves.
+
+    It may raise ``TooSlow``.
+    """
     base, answer, pace = inquiry.base, inquiry.answer, TimeEstimate(inquiry.left)
     work, why = {name: 1 + len(base.node(name).pods) for name in names}, ""
 
@@ -202,7 +207,7 @@ def _progress_reporter(
     return tell
 
 
-def _preview_waves(inquiry: Evaluation, waves: Sequence[list[str]], surge: int) -> None:
+def _preview_waves(inquiry: WhatIfEvaluation, waves: Sequence[list[str]], surge: int) -> None:
     """Plan a sample of waves, each from the initial state, for a provisional result.
 
     The sample alternates between the fullest waves and those with pods of the smallest workloads,
@@ -221,7 +226,7 @@ def _preview_waves(inquiry: Evaluation, waves: Sequence[list[str]], surge: int) 
     after, number, moved = base, 0, 0
     for wave in dict.fromkeys(map(tuple, chain.from_iterable(ranked))):
         after = apply_to_fork(base, partial(node_operations.upgrade_wave, wave, surge))
-        number, moved = number + 1, moved + _pods_on(base, wave)
+        number, moved = number + 1, moved + _count_pods_on_nodes(base, wave)
         if moved >= PREVIEW_PODS or not has_succeeded(base, after):
             break
     inquiry.expect(
@@ -230,7 +235,7 @@ def _preview_waves(inquiry: Evaluation, waves: Sequence[list[str]], surge: int) 
 
 
 def _plan_upgrade(
-    inquiry: Evaluation, names: Sequence[str], size: int, surge: int
+    inquiry: WhatIfEvaluation, names: Sequence[str], size: int, surge: int
 ) -> tuple[_UpgradeProgress, int]:
     """Plan in name order, or in the first other order that succeeds. Also return the orders
     tried.
@@ -247,7 +252,7 @@ def _plan_upgrade(
 
 
 def _simulate_upgrade(
-    inquiry: Evaluation, names: Sequence[str], waves: list[list[str]], surge: int
+    inquiry: WhatIfEvaluation, names: Sequence[str], waves: list[list[str]], surge: int
 ) -> _UpgradeProgress:
     """Simulate these waves. If they fail although the plan succeeded, try a few other orders."""
     answer, start = inquiry.answer, inquiry.running()
@@ -265,20 +270,22 @@ def _format_progress(so_far: _UpgradeProgress, names: Sequence[str]) -> str:
     return f"{done:,} of {format_count(len(names), 'node')} in {waves}"
 
 
-def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge: int) -> None:
+def evaluate_upgrade(
+    inquiry: WhatIfEvaluation, names: Sequence[str], size: int, surge: int
+) -> None:
     """Drain these nodes ``size`` at a time. ``surge`` nodes of each wave get a new node first."""
     base, answer = inquiry.base, inquiry.answer
     if cordoned := [name for name in names if base.node(name).node.spec.unschedulable]:
         base.facts.assume("cordoned nodes are uncordoned after their upgrade", *cordoned)
     if _report_unevictable_pods(inquiry, names, surge) or _report_unmanaged_pods(inquiry, names):
         return
-    moves = _pods_on(base, names)
+    moves = _count_pods_on_nodes(base, names)
     if moves > 2 * PREVIEW_PODS and size < len(names):
         _preview_waves(inquiry, _split_into_waves(names, size), surge)
     found, orders = _plan_upgrade(inquiry, names, size, surge)
     answer.plan = "fails" if found.blocked else "works"
     answer.figures, answer.seconds_lacking = f"{_format_progress(found, names)} planned", 0
-    if inquiry.runs and moves > SLOW_RUN_PODS:
+    if inquiry.runs and moves > SLOW_RUN_POD_THRESHOLD:
         end = found.stop if found.blocked else None
         inquiry.expect("based on the plan for all waves", end or found.cluster)
     if (
@@ -293,7 +300,7 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
         put_off += found.put_off
     answer.waves = found.waves
     answer.figures = (
-        f"{_format_progress(found, names)}, {_format_figures(found.steps, found.cluster)}"
+        f"{_format_progress(found, names)}, {_format_drain_stats(found.steps, found.cluster)}"
     )
     if not found.blocked:
         if put_off and found.waves != _split_into_waves(names, size):
@@ -303,22 +310,22 @@ def evaluate_upgrade(inquiry: Evaluation, names: Sequence[str], size: int, surge
         inquiry.conclude(found.steps, found.outages)
         inquiry.has_run(found.cluster)
         return
-    last, *_ = [_report_wave(inquiry, found, wave, surge) for wave in found.blocked[:50]]
+    last, *_ = [_report_wave_failure(inquiry, found, wave, surge) for wave in found.blocked[:50]]
     inquiry.conclude([*found.steps, *last.steps], found.outages)
     inquiry.has_run(last)
     left = abbreviate_names(name for wave in found.blocked for name in wave)
     answer.remarks.append(f"not upgraded: {left}; tried {format_count(orders, 'node order')}")
-    if find_stranded_pods(base, last):
+    if find_newly_pending_pods(base, last):
         check_placement_exists(inquiry, last)
     others = dict.fromkeys(((size, size), (1, 0), (1, 1)))
-    for its_size, its_surge in others if 2 * moves <= ORDER_SEARCH_STEPS else ():
+    for its_size, its_surge in others if 2 * moves <= MAX_ORDER_SEARCH_STEPS else ():
         is_new = (its_size, its_surge) != (size, surge)
         if is_new and not _try_upgrade(inquiry, names, its_size, its_surge).blocked:
             answer.remedies.append(f"--wave {its_size} --surge {its_surge}")
     inquiry.record(last)
 
 
-def _report_blocked_wave(inquiry: Evaluation, plan: _UpgradeProgress, surge: int) -> bool:
+def _report_blocked_wave(inquiry: WhatIfEvaluation, plan: _UpgradeProgress, surge: int) -> bool:
     """Simulate first a wave that the plan never completes. Report it and return True if it
     fails.
     """
@@ -327,7 +334,7 @@ def _report_blocked_wave(inquiry: Evaluation, plan: _UpgradeProgress, surge: int
     base, answer, event = (
         inquiry.base,
         inquiry.answer,
-        _smallest_blocked_event(inquiry.base, plan, surge),
+        _smallest_blocked_operation(inquiry.base, plan, surge),
     )
     after = apply_to_fork(inquiry.running(), event)
     if has_succeeded(base, after):
@@ -341,13 +348,13 @@ def _report_blocked_wave(inquiry: Evaluation, plan: _UpgradeProgress, surge: int
         "simulated as the first wave; in the plan, these nodes are also blocked later: "
         f"{abbreviate_names(left)}"
     )
-    if find_stranded_pods(base, after):
+    if find_newly_pending_pods(base, after):
         check_placement_exists(inquiry, after)
     inquiry.record(after)
     return True
 
 
-def _smallest_blocked_event(
+def _smallest_blocked_operation(
     base: PlannedCluster, plan: _UpgradeProgress, surge: int
 ) -> NodeOperation:
     """Return the first blocked wave, or one node of it if that alone has the same problem."""
@@ -362,8 +369,8 @@ def _smallest_blocked_event(
     return partial(node_operations.upgrade_wave, wave, surge)
 
 
-def _report_wave(
-    inquiry: Evaluation, found: _UpgradeProgress, wave: Sequence[str], surge: int
+def _report_wave_failure(
+    inquiry: WhatIfEvaluation, found: _UpgradeProgress, wave: Sequence[str], surge: int
 ) -> PlannedCluster:
     """Report why the wave fails, as the first wave if it has the same problems then."""
     event, base = partial(node_operations.upgrade_wave, wave, surge), inquiry.base
@@ -378,10 +385,10 @@ def _report_wave(
     return late
 
 
-def _report_unmanaged_pods(inquiry: Evaluation, names: Sequence[str]) -> bool:
+def _report_unmanaged_pods(inquiry: WhatIfEvaluation, names: Sequence[str]) -> bool:
     """Report pods without a controller up front, if a simulation would be slow to reach them."""
     base, answer = inquiry.base, inquiry.answer
-    if not inquiry.force and _pods_on(base, names) > SLOW_RUN_PODS:
+    if not inquiry.force and _count_pods_on_nodes(base, names) > SLOW_RUN_POD_THRESHOLD:
         keyed = ((name, key_of(pod)) for name in names for pod in base.movable(name))
         steps = (
             ScheduleStep("evict", *each) for each in keyed if each[1] not in base.facts.written_off
@@ -395,7 +402,7 @@ def _report_unmanaged_pods(inquiry: Evaluation, names: Sequence[str]) -> bool:
     return bool(answer.problems)
 
 
-def _report_unevictable_pods(inquiry: Evaluation, names: Sequence[str], surge: int) -> bool:
+def _report_unevictable_pods(inquiry: WhatIfEvaluation, names: Sequence[str], surge: int) -> bool:
     """Report the pods that cannot be evicted now, under budgets that no pod's recovery will relax.
 
     Only the first few cases are simulated. Return whether there are any.

@@ -10,10 +10,10 @@ from collections.abc import Callable, Hashable, Iterable
 from copy import copy
 from typing import Any
 
-from wavetank.core.models import OPERATIONS_WORLD, layer_named
+from wavetank.core.models import OPERATIONS_MODEL, model_named
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
-from wavetank.model.apiserver.watch_cache import streams_of
+from wavetank.model.apiserver.watch_cache import streams_for_object
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.cluster_import import SERVER
 from wavetank.model.cluster.config import KubeConfig
@@ -23,7 +23,7 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.cluster.users import AddNode, Apply
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action, Observation
-from wavetank.model.kubelet.kubelet import HEARTBEAT, kubelet_of
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY, kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
 
 MAX_TRACE_STEPS = 3_000
@@ -32,7 +32,7 @@ MAX_TRACE_STEPS = 3_000
 UPDATE_WATCH_CACHE = ServerReceives(SERVER)
 
 
-class EventDriver:
+class EventDrivenStepper:
     """Steps a simulation.
 
     - ``plane``, ``count``: the present state, and the number of steps taken.
@@ -41,14 +41,16 @@ class EventDriver:
     """
 
     def __init__(self, config: KubeConfig, see: Callable[[Observation], None]) -> None:
-        self.layer, self.see = layer_named(OPERATIONS_WORLD), see
-        self.config = evolve(config, wishes=MAX_TRACE_STEPS)
+        self.model, self.see = model_named(OPERATIONS_MODEL), see
+        self.config = evolve(config, max_user_operations=MAX_TRACE_STEPS)
         # Only random drivers need the limit on user operations and the names of all past pods.
-        self.plane: ControlPlane = evolve(self.layer.start(self.config), wishes=10**9, pods=())
+        self.plane: ControlPlane = evolve(
+            self.model.start(self.config), user_operations_left=10**9, pods=()
+        )
         self.actions: list[Action] = []
         self.count = 0
 
-    def fork(self, see: Callable[[Observation], None]) -> EventDriver:
+    def fork(self, see: Callable[[Observation], None]) -> EventDrivenStepper:
         """Return a driver that continues independently from this state."""
         other = copy(self)
         other.actions, other.see = list(self.actions), see
@@ -64,20 +66,20 @@ class EventDriver:
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is enabled, and return whether it was."""
-        if is_possible := self.layer.why_not(self.plane, action) is None:
+        if is_possible := self.model.why_not(self.plane, action) is None:
             self.take(action)
         return is_possible
 
     def _step(self, action: Action) -> tuple[Observation, ...]:
-        moved = self.layer.step(self.plane, action)
-        self.plane, self.count = moved.world, self.count + 1
+        moved = self.model.step(self.plane, action)
+        self.plane, self.count = moved.state, self.count + 1
         if self.count <= MAX_TRACE_STEPS:
             self.actions.append(action)
         return moved.observed
 
     def _deliver(self, obj: Any) -> None:
         self._step(UPDATE_WATCH_CACHE)
-        for stream in streams_of(obj):
+        for stream in streams_for_object(obj):
             for name, informer in self.plane.informers.get(stream, {}).items():
                 if informer.connected:
                     self._step(Receive(f"{name}/{stream}"))
@@ -104,7 +106,7 @@ class EventDriver:
         """Start a machine and register its node."""
         self._offer("spare_nodes", node)
         self.take(AddNode(node.metadata.name))
-        self.work(kubelet_of(node.metadata.name), [HEARTBEAT])
+        self.work(kubelet_process_name(node.metadata.name), [HEARTBEAT_QUEUE_KEY])
 
     def apply(self, obj: Any) -> None:
         """Create the object as a user."""

@@ -12,8 +12,8 @@ from wavetank.checks.whatif import node_operations
 from wavetank.checks.whatif.karpenter import find_disruption_warnings
 from wavetank.checks.whatif.planner import POD_ORDERS, PlannedCluster
 from wavetank.checks.whatif.problems import (
+    find_newly_pending_pods,
     find_problems,
-    find_stranded_pods,
     find_unmanaged_evictions,
     find_warnings,
     has_succeeded,
@@ -28,16 +28,16 @@ from wavetank.checks.whatif.result import (
 from wavetank.checks.whatif.simulation import SimulatedCluster
 from wavetank.checks.whatif.trace_recording import record_trace
 from wavetank.invariants.plurals import format_count
-from wavetank.manifests.inventory.assumptions import ASSUME_UNMANAGED_MOVE
-from wavetank.manifests.inventory.devices import list_unknown
+from wavetank.manifests.inventory.assumptions import ASSUME_BARE_PODS_RESCHEDULED
+from wavetank.manifests.inventory.devices import list_missing_dra_inputs
 from wavetank.manifests.inventory.pod_index import Owner
 
 NodeOperation: TypeAlias = Callable[[PlannedCluster], None]
 
-MAX_STEPS_TO_RETRY = 3_000
+MAX_STEPS_FOR_RETRY = 3_000
 """The number of steps up to which an operation is retried in other orders and with more nodes."""
 
-SLOW_RUN_PODS = 300
+SLOW_RUN_POD_THRESHOLD = 300
 """The number of moved pods from which a simulation takes seconds."""
 
 MAX_SHRUNK_PROBLEMS, MAX_PODS_TO_SHRINK = 10, 60
@@ -55,7 +55,7 @@ def apply_to_fork(
 
 
 @define
-class Evaluation:
+class WhatIfEvaluation:
     """The evaluation of one question.
 
     - ``base``: the converged cluster before the operation.
@@ -104,7 +104,7 @@ class Evaluation:
         if not self.runs:
             return planned
         self.answer.plan = "works" if has_succeeded(self.base, planned) else "fails"
-        if sum(each.verb == "evict" for each in planned.steps) > SLOW_RUN_PODS:
+        if sum(each.verb == "evict" for each in planned.steps) > SLOW_RUN_POD_THRESHOLD:
             self.expect("planning", planned)
         return apply_to_fork(self.running(), event, planned.order)
 
@@ -154,7 +154,7 @@ class Evaluation:
         matters.
         """
         runs = [first or apply_to_fork(self.base, event)]
-        if len(runs[0].steps) <= MAX_STEPS_TO_RETRY:
+        if len(runs[0].steps) <= MAX_STEPS_FOR_RETRY:
             runs += [apply_to_fork(self.base, event, order) for order in list(POD_ORDERS)[1:]]
         good = [each for each in runs if has_succeeded(self.base, each)]
         bad = [each for each in runs if each not in good]
@@ -189,13 +189,13 @@ class Evaluation:
         if bare := [
             s.pod for s in steps if s.verb == "vanish" and facts.owners[s.pod].kind == "Pod"
         ]:
-            facts.assume(ASSUME_UNMANAGED_MOVE, *bare)
+            facts.assume(ASSUME_BARE_PODS_RESCHEDULED, *bare)
         placed = (each.pod for each in steps if each.verb in ("move", "bind"))
         manifests = facts.admission.manifests
         unknown = abbreviate_names(
             key
             for key in placed
-            if any(list_unknown(manifests, key.partition("/")[0], facts.pods[key].spec))
+            if any(list_missing_dra_inputs(manifests, key.partition("/")[0], facts.pods[key].spec))
         )
         answer.undecided = unknown and f"not evaluated: the resourceClaims of {unknown}"
         if held := [s.pod for s in steps if s.verb == "evict" and s.pod in facts.operated]:
@@ -210,23 +210,23 @@ class Evaluation:
         self, after: PlannedCluster, event: NodeOperation, likes: Sequence[str]
     ) -> None:
         """Find how many more nodes, copied from ``likes`` in turn, make the operation succeed."""
-        waiting = sum(map(len, find_stranded_pods(self.base, after).values()))
-        if not waiting or not likes or len(after.steps) > MAX_STEPS_TO_RETRY:
+        waiting = sum(map(len, find_newly_pending_pods(self.base, after).values()))
+        if not waiting or not likes or len(after.steps) > MAX_STEPS_FOR_RETRY:
             return
 
         def works(number: int, base: PlannedCluster = self.base) -> bool:
             larger = base.fork()
-            node_operations.add(list(islice(cycle(likes), number)), larger)
+            node_operations.add_node_copies(list(islice(cycle(likes), number)), larger)
             return has_succeeded(larger, apply_to_fork(larger, event))
 
-        number = find_minimum(works, max(waiting + len(after.refused), len(likes)))
+        number = find_minimum_working(works, max(waiting + len(after.refused), len(likes)))
         if number is not None and (self._running is None or works(number, self._running)):
             self.answer.remedies.append(
                 f"{format_count(number, 'more node')} like {abbreviate_names(likes[:number])}"
             )
 
 
-def find_minimum(works: Callable[[int], bool], most: int) -> int | None:
+def find_minimum_working(works: Callable[[int], bool], most: int) -> int | None:
     """Return a number up to ``most`` that works while its predecessor does not, or None."""
     low, high = 0, 1
     while not works(high):

@@ -7,10 +7,10 @@ from __future__ import annotations
 from collections.abc import Collection
 from time import monotonic
 
-from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import abbreviate_names
-from wavetank.core.models import custom_plugins
+from wavetank.core.models import custom_scheduler_plugins
 from wavetank.invariants.feasibility import (
     Feasible,
     Infeasible,
@@ -30,7 +30,7 @@ MAX_SOLVER_SECONDS = 10.0
 """The time limit for a solver call that only explains a verdict."""
 
 
-def _build_problem(
+def _build_placement_problem(
     base: PlannedCluster, cluster: PlannedCluster, loose: Collection[str]
 ) -> PlacementProblem:
     """Build the problem of placing the ``loose`` pods. Pods that are pending in ``base`` are
@@ -54,12 +54,12 @@ def _build_problem(
     )
 
 
-def _has_other_filters(cluster: PlannedCluster) -> bool:
+def _has_filters_unknown_to_solver(cluster: PlannedCluster) -> bool:
     """Return whether a plugin or profile filters nodes differently from the solver."""
     configs, devices = cluster.facts.config.profiles, cluster.snapshot.devices
     if devices is not None and devices.claims:
         return True
-    return any(p.filter or p.pre_enqueue for p in custom_plugins()) or any(
+    return any(p.filter or p.pre_enqueue for p in custom_scheduler_plugins()) or any(
         each.added_affinity.required is not None
         or each.ignored_resources
         or any(c.when_unsatisfiable == HARD for c in each.default_constraints or ())
@@ -68,7 +68,7 @@ def _has_other_filters(cluster: PlannedCluster) -> bool:
     )
 
 
-def find_nodes_beyond_solver(cluster: PlannedCluster) -> set[str]:
+def find_nodes_solver_cannot_model(cluster: PlannedCluster) -> set[str]:
     """Return the nodes with a pod whose replacement needs more than a place for an equal pod.
 
     Such a replacement depends on resource claims, admission, StatefulSet order or a changed
@@ -89,18 +89,18 @@ def find_nodes_beyond_solver(cluster: PlannedCluster) -> set[str]:
     return found
 
 
-def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
+def check_placement_exists(inquiry: WhatIfEvaluation, after: PlannedCluster) -> bool:
     """Add a remark on whether all displaced pods can be placed. Return False if they provably
     cannot.
     """
     waiting = [pod for key, pod in after.pending.items() if key not in inquiry.base.pending]
     if any(pod.spec.node_name for pod in waiting) or all(map(after.held_back, waiting)):
         return True  # it sets nodeName or never reaches the scheduler: not a placement problem
-    if _has_other_filters(after):
+    if _has_filters_unknown_to_solver(after):
         return True
     inquiry.tell("searching for a placement")
     loose = {*(each.pod for each in after.steps), *after.pending, *after.refused}
-    problem = _build_problem(inquiry.base, after, loose)
+    problem = _build_placement_problem(inquiry.base, after, loose)
     found = decide_feasibility(problem, int(1000 * min(MAX_SOLVER_SECONDS, inquiry.left() / 2)))
     if isinstance(found, Infeasible):
         reasons = "".join(f"\n  - {reason}" for reason in found.reasons)
@@ -118,16 +118,19 @@ def check_placement_exists(inquiry: Evaluation, after: PlannedCluster) -> bool:
     return not isinstance(found, Infeasible)
 
 
-def find_infeasible_loss(inquiry: Evaluation, lose: int | str) -> tuple[str, ...] | None:
+def find_infeasible_loss(inquiry: WhatIfEvaluation, lose: int | str) -> tuple[str, ...] | None:
     """Return a set of nodes whose loss leaves no placement.
 
     ``lose`` is a number of nodes, or a label whose values define the sets. Return () if there is no
     such set, and None if that is undecided.
     """
-    if _has_other_filters(inquiry.base):
+    if _has_filters_unknown_to_solver(inquiry.base):
         return None
     inquiry.tell("searching for a placement after each node loss")
-    problem, end = _build_problem(inquiry.base, inquiry.base, ()), monotonic() + inquiry.left() / 2
+    problem, end = (
+        _build_placement_problem(inquiry.base, inquiry.base, ()),
+        monotonic() + inquiry.left() / 2,
+    )
     found = check_node_loss(problem, lose, lambda: end - monotonic())
     if not isinstance(found.answer, Feasible):
         return found.nodes or None

@@ -16,7 +16,7 @@ from typing import Any
 from wavetank.checks.whatif.minimal_spec import (
     minimal_spec_of,
     pin_to_node,
-    with_all_resources,
+    with_original_resources,
     with_security_fields,
 )
 from wavetank.checks.whatif.planner import (
@@ -25,42 +25,54 @@ from wavetank.checks.whatif.planner import (
     UNREADY_STATUS,
     PlannedCluster,
 )
-from wavetank.core.models import custom_plugins
+from wavetank.core.models import custom_scheduler_plugins
 from wavetank.manifests.inventory.admission import security_annotations
-from wavetank.manifests.inventory.new_pods import replacement_spec_of, review_replacement
+from wavetank.manifests.inventory.new_pods import admit_replacement_pod, replacement_spec_of
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner
 from wavetank.model.api.batch import Job, JobSpec
-from wavetank.model.api.devices import DEVICE_KINDS
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.devices import DRA_KINDS
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.pod import Pod, PodSpec, PodTemplate, Probe
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import Overhead, RuntimeClass
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.api.storage import PersistentVolume
-from wavetank.model.api.volume_binding import class_of, with_claim
+from wavetank.model.api.volume_binding import storage_class_of, with_claim_ref
 from wavetank.model.api.workloads import Deployment, DeploymentSpec, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.admission.pod_security import ENFORCE_LABEL
-from wavetank.model.cluster.cluster_import import sandbox_of
+from wavetank.model.cluster.cluster_import import running_pod_sandbox
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.disruption import DISRUPTION
-from wavetank.model.controllers.job.controller import JOB
-from wavetank.model.controllers.persistent_volume import BINDER, BOUND, provisioned
-from wavetank.model.controllers.replica_set import REPLICA_SET
-from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
-from wavetank.model.controllers.revisions import HASH, new_revision, patch_of
-from wavetank.model.controllers.stateful_set.claims import has_its_volumes, volumes_for
-from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
-from wavetank.model.controllers.stateful_set.members import POD_INDEX, POD_NAME, ordinal_of
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
+from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER
+from wavetank.model.controllers.job.controller import JOB_CONTROLLER
+from wavetank.model.controllers.persistent_volume import (
+    BOUND,
+    PV_CONTROLLER,
+    build_provisioned_volume,
+)
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
+from wavetank.model.controllers.revisions import (
+    REVISION_HASH_LABEL,
+    new_revision,
+    template_to_patch,
+)
+from wavetank.model.controllers.stateful_set.claims import build_pod_volumes, storage_matches
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_CONTROLLER
+from wavetank.model.controllers.stateful_set.members import (
+    POD_INDEX_LABEL,
+    POD_NAME_LABEL,
+    ordinal_of,
+)
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.status import reported_status
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.kubelet.status import generate_api_pod_status
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 from wavetank.model.machines.machine import Machine
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.semantic_types import Uid
@@ -73,11 +85,11 @@ READINESS_PROBE = Probe(rest=freeze({"tcpSocket": {"port": 8080}}))
 JOB_BACKOFF_LIMIT = 10_000
 
 KINDS_WITH_RECOMPUTED_STATUS = ("PodDisruptionBudget", "ResourceQuota")
-KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode", *DEVICE_KINDS)
+KINDS_COPIED_UNCHANGED = ("Service", "Namespace", "CSINode", *DRA_KINDS)
 CONTROLLERS_BY_KIND = {
-    Job.kind: JOB,
-    StatefulSet.kind: STATEFUL_SET,
-    "ResourceQuota": RESOURCE_QUOTA,
+    Job.kind: JOB_CONTROLLER,
+    StatefulSet.kind: STATEFUL_SET_CONTROLLER,
+    "ResourceQuota": RESOURCE_QUOTA_CONTROLLER,
 }
 
 
@@ -109,7 +121,7 @@ class InitialStateBuilder:
                     facts.admission.shape_of(pod): pod for pod in map(facts.pods.__getitem__, keys)
                 }
                 if any(
-                    review_replacement(facts, p, is_made=False).rejection for p in pods.values()
+                    admit_replacement_pod(facts, p, is_made=False).rejection for p in pods.values()
                 ):
                     found.add(owner.namespace)
         return found
@@ -136,10 +148,15 @@ class InitialStateBuilder:
         objects += map(self._stored, ranges)
         objects += (*self._storage(), *self._classes.values(), *self._runtimes.values())
         kinds = {obj.kind for obj in objects}
-        playing = [CORDON_TAINT, DISRUPTION, REPLICA_SET, SCHEDULER]
+        playing = [
+            CORDON_TAINT_CONTROLLER,
+            DISRUPTION_CONTROLLER,
+            REPLICA_SET_CONTROLLER,
+            SCHEDULER,
+        ]
         playing += [each for kind, each in CONTROLLERS_BY_KIND.items() if kind in kinds]
         if any(claim.status.phase != BOUND for claim in storage.claims.values()):
-            playing.append(BINDER)
+            playing.append(PV_CONTROLLER)
         return KubeConfig(
             nodes=tuple(self._stored(info.node) for info in base.snapshot.nodes),
             objects=(),
@@ -173,9 +190,9 @@ class InitialStateBuilder:
             if claim.status.phase == BOUND:
                 name = claim.spec.rest.get("volumeName") or f"pvc-{claim.metadata.uid}"
                 volume = volumes.get(name) or PersistentVolume(ObjectMeta(name, ""))
-                if name not in volumes and (of := class_of(claim, storage.classes)):
-                    volume = evolve(volume, spec=provisioned(claim, of, None).spec)
-                volumes[name] = with_claim(volume, claim)
+                if name not in volumes and (of := storage_class_of(claim, storage.classes)):
+                    volume = evolve(volume, spec=build_provisioned_volume(claim, of, None).spec)
+                volumes[name] = with_claim_ref(volume, claim)
                 spec = evolve(claim.spec, rest=claim.spec.rest.set("volumeName", name))
                 claim = evolve(claim, spec=spec)
             yield claim
@@ -225,7 +242,10 @@ class InitialStateBuilder:
             workload: Any = ReplicaSet(meta, ReplicaSetSpec(number, own, template))
             if is_job:
                 workload = Job(
-                    meta, JobSpec(number, None, JOB_BACKOFF_LIMIT, own, _never_finishing(template))
+                    meta,
+                    JobSpec(
+                        number, None, JOB_BACKOFF_LIMIT, own, _never_finishing_template(template)
+                    ),
                 )
             yield workload
             for spec, alike in shapes:
@@ -257,7 +277,7 @@ class InitialStateBuilder:
         policy = spec.rest.get("preemptionPolicy", "PreemptLowerPriority")
         class_name, rest = (
             spec.rest.get("priorityClassName", ""),
-            Rest({"preemptionPolicy": policy}),
+            UntypedFields({"preemptionPolicy": policy}),
         )
         if not (class_name or spec.priority or policy == "Never"):
             return spec
@@ -273,10 +293,10 @@ class InitialStateBuilder:
         meta, wanted = pod.metadata, replacement_spec_of(self.facts, pod, is_made=False)
         spec = self.spec_of(Pod(meta, wanted))
         if self._needs_all_resources(Pod(meta, wanted)):
-            spec = self._with_runtime_class(with_all_resources(spec, wanted))
-        notes = meta.annotations if custom_plugins() else FrozenMap[str, str]()
+            spec = self._with_runtime_class(with_original_resources(spec, wanted))
+        notes = meta.annotations if custom_scheduler_plugins() else FrozenMap[str, str]()
         if meta.namespace in self._rejecting and meta.namespace in self.facts.admission.secured:
-            rejection = review_replacement(self.facts, pod, is_made=False).rejection
+            rejection = admit_replacement_pod(self.facts, pod, is_made=False).rejection
             spec = with_security_fields(spec, wanted, is_rejected=bool(rejection))
             notes = notes.update(security_annotations(pod))
         spec = pin_to_node(spec, wanted.node_name)
@@ -310,8 +330,10 @@ class InitialStateBuilder:
         owners: tuple[OwnerReference, ...],
     ) -> Iterator[Pod]:
         pending, first = self.base.pending, Pod(ObjectMeta(uid=Uid("uid-0")), spec, READY_STATUS)
-        spec = as_stored(first).spec  # else defaulting on update would change the spec
-        runs = reported_status(first, sandbox_of(Machine(Node(ObjectMeta())), first, 0))
+        spec = prepare_for_storage(first).spec  # else defaulting on update would change the spec
+        runs = generate_api_pod_status(
+            first, running_pod_sandbox(Machine(Node(ObjectMeta())), first, 0)
+        )
         for pod in alike:
             was, node, status = pod.metadata, pod.spec.node_name, pod.status
             meta = self._meta(was.name, was.namespace, labels=labels, owner_references=owners)
@@ -344,11 +366,15 @@ class InitialStateBuilder:
         if pods.keys() != {f"{owner.namespace}/{owner.name}-{each}" for each in ordinals}:
             return []
         for pod in pods.values():
-            if not has_its_volumes(given, pod, ordinal_of(pod)):
+            if not storage_matches(given, pod, ordinal_of(pod)):
                 return []
             member_template = self._template(pod, own, is_well=True)
-            labels = member_template.labels.discard(POD_NAME).discard(POD_INDEX).discard(HASH)
-            volumes = volumes_for(given, 0, member_template.spec.rest)[
+            labels = (
+                member_template.labels.discard(POD_NAME_LABEL)
+                .discard(POD_INDEX_LABEL)
+                .discard(REVISION_HASH_LABEL)
+            )
+            volumes = build_pod_volumes(given, 0, member_template.spec.rest)[
                 len(given_spec.volume_claim_templates) :
             ]
             rest = (
@@ -377,20 +403,20 @@ class InitialStateBuilder:
             volume_claim_templates=given_spec.volume_claim_templates,
             ordinals=given_spec.ordinals,
         )
-        workload = as_stored(StatefulSet(self._meta(owner.name, owner.namespace), spec))
+        workload = prepare_for_storage(StatefulSet(self._meta(owner.name, owner.namespace), spec))
         revision = self._revision(workload, next(iter(pods.values())))
-        shared = own.match_labels.set(HASH, revision.metadata.name)
+        shared = own.match_labels.set(REVISION_HASH_LABEL, revision.metadata.name)
         found: list[Any] = [workload, revision]
         for key, pod in pods.items():
             if key not in self.base.pending or not self.base.waits_for(pod):
-                labels = pod.metadata.labels.update(shared).set(POD_NAME, pod.metadata.name)
+                labels = pod.metadata.labels.update(shared).set(POD_NAME_LABEL, pod.metadata.name)
                 found += self._pods([pod], self.spec_of(pod), labels, (owner_of(workload),))
         return found
 
     def _revision(self, workload: StatefulSet, pod: Pod) -> Any:
         """Return the only revision, named as in the pod's label, which selectors may depend on."""
-        revision = new_revision(workload, patch_of(workload.spec.template), 1, 0)
-        was, label = revision.metadata, pod.metadata.labels.get(HASH, "")
+        revision = new_revision(workload, template_to_patch(workload.spec.template), 1, 0)
+        was, label = revision.metadata, pod.metadata.labels.get(REVISION_HASH_LABEL, "")
         name = label if label.startswith(workload.metadata.name) else was.name
         more = {"labels": was.labels, "owner_references": was.owner_references}
         return evolve(revision, metadata=self._meta(name, was.namespace, **more))
@@ -406,7 +432,9 @@ def _with_first_container(spec: PodSpec, **changes: Any) -> PodSpec:
     return evolve(spec, containers=(evolve(first, **changes), *others))
 
 
-def _never_finishing(template: PodTemplate) -> PodTemplate:
+def _never_finishing_template(template: PodTemplate) -> PodTemplate:
     """Return the template for a Job whose pods do not finish during the simulation."""
-    meta = evolve(template.metadata, annotations=template.annotations.set(EXIT_CODES, HANGS))
+    meta = evolve(
+        template.metadata, annotations=template.annotations.set(EXIT_CODES_ANNOTATION, NEVER_EXITS)
+    )
     return PodTemplate(meta, evolve(template.spec, restart_policy="Never"))

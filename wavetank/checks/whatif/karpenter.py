@@ -17,29 +17,33 @@ from attrs import frozen
 from wavetank.checks.whatif.node_operations import add_node, clone_node, daemon_pods_for
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
-from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.invariants.feasibility.problem import node_affinity_terms
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
-    state,
+    FailureReason,
+    attach_facts,
 )
 from wavetank.manifests.resource import Resource
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import IS_READY, Node, NodeSpec, NodeStatus
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import NotAQuantity, format_amount, parse_amount
-from wavetank.model.api.selectors import Requirement, Taint, satisfies
+from wavetank.model.api.quantity import (
+    NotAQuantity,
+    format_resource_quantity,
+    parse_resource_quantity,
+)
+from wavetank.model.api.selectors import Requirement, Taint, matches_requirement
 from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.node_selection import decide
+from wavetank.model.scheduler.node_selection import select_node
 from wavetank.model.scheduler.snapshot import NodeInfo, pod_requests, with_node, with_pods
-from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 POOL_LABEL, DO_NOT_DISRUPT = "karpenter.sh/nodepool", "karpenter.sh/do-not-disrupt"
 ZONE, INSTANCE_TYPE = "topology.kubernetes.io/zone", "node.kubernetes.io/instance-type"
-INSTANCE_CPU = "karpenter.k8s.aws/instance-cpu"
+INSTANCE_CPU_LABEL = "karpenter.k8s.aws/instance-cpu"
 
-CPU_SIZES = (2, 4, 8, 16, 32, 48, 64, 96, 192)
+INSTANCE_CPU_COUNTS = (2, 4, 8, 16, 32, 48, 64, 96, 192)
 GIB_PER_CPU = (4, 8)
 PODS_PER_NODE = 110
 
@@ -74,7 +78,7 @@ def read_node_pool(resource: Resource) -> NodePool:
     get, spec, limits = resource.get, "spec.template.spec", {}
     for name, amount in get("spec.limits", {}).items():
         try:
-            limits[name] = parse_amount(name, str(amount))
+            limits[name] = parse_resource_quantity(name, str(amount))
         except NotAQuantity:
             raise resource.error(f"spec.limits.{name}", "expected a quantity such as 100") from None
     budgets = []
@@ -106,7 +110,7 @@ def read_node_pool(resource: Resource) -> NodePool:
     )
 
 
-class Karpenter:
+class KarpenterAutoscaler:
     """The NodePools of a cluster whose initial nodes are ``nodes``."""
 
     def __init__(self, pools: Sequence[NodePool], nodes: Sequence[Node]) -> None:
@@ -135,7 +139,9 @@ class Karpenter:
             if shape in seen or cluster.facts.stays(key) or cluster.held_back(pod):
                 continue
             seen.add(shape)
-            if not decide(pod, cluster.snapshot, (), cluster.facts.profile_of(pod), enough=1).node:
+            if not select_node(
+                pod, cluster.snapshot, (), cluster.facts.profile_of(pod), enough=1
+            ).node:
                 yield key, self._offer(cluster, pod)
 
     def _offer(self, cluster: PlannedCluster, pod: Pod) -> Node | str:
@@ -143,7 +149,7 @@ class Karpenter:
         why, profile = "", cluster.facts.profile_of(pod)
         for pool in self.pools:
             used: Counter[str] = Counter()
-            for node in _members(pool, [info.node for info in cluster.snapshot.nodes]):
+            for node in _nodes_in_pool(pool, [info.node for info in cluster.snapshot.nodes]):
                 used.update({**node.status.allocatable, "nodes": 1})
             for node in self._candidates(cluster, pool, pod):
                 info = with_pods(NodeInfo(node), self._daemon_pods(cluster, node))
@@ -153,10 +159,10 @@ class Karpenter:
                 over = [n for n, most in pool.limits.items() if used[n] + size.get(n, 0) > most]
                 if not over:
                     return node
-                limit = f"{over[0]} {format_amount(over[0], pool.limits[over[0]])}"
-                why = why or state(
+                limit = f"{over[0]} {format_resource_quantity(over[0], pool.limits[over[0]])}"
+                why = why or attach_facts(
                     f"another node would exceed the limits of NodePool {pool.name} ({limit})",
-                    Reason.POOL_LIMIT,
+                    FailureReason.POOL_LIMIT,
                 )
         return why or "no NodePool's requirements, labels and taints suit the pod"
 
@@ -181,7 +187,7 @@ class Karpenter:
     def _candidates(self, cluster: PlannedCluster, pool: NodePool, pod: Pod) -> Iterator[Node]:
         names = (f"{pool.name}-{number}" for number in count(1))
         name = next(n for n in names if n not in self.nodes and not cluster.snapshot.named(n))
-        members = _members(pool, list(self.nodes.values()))
+        members = _nodes_in_pool(pool, list(self.nodes.values()))
         shapes = {(e.status.allocatable, e.metadata.labels.get(INSTANCE_TYPE)): e for e in members}
         sized = [
             (dict(clone_node(each, name).metadata.labels), each.status.allocatable)
@@ -189,25 +195,27 @@ class Karpenter:
         ]
         is_pinned = any(e.key == INSTANCE_TYPE and e.operator == "In" for e in pool.requirements)
         if not (is_pinned and sized):
-            sized += _common_sizes(pool, pod)
+            sized += _common_instance_types(pool, pod)
         zones = self._zones(cluster, pool)
         for given, allocatable in sized:
             for zone in zones:
-                fixed = {**pool.labels, HOSTNAME: name, **({ZONE: zone} if zone else {})}
-                fixed |= {k: given[k] for k in (INSTANCE_CPU, INSTANCE_TYPE) if k in given}
-                labels = _choose_labels(pool, pod, _DEFAULT_LABELS | given) | fixed
-                if all(satisfies(each, labels) for each in pool.requirements):
+                fixed = {**pool.labels, HOSTNAME_LABEL: name, **({ZONE: zone} if zone else {})}
+                fixed |= {k: given[k] for k in (INSTANCE_CPU_LABEL, INSTANCE_TYPE) if k in given}
+                labels = _choose_node_labels(pool, pod, _DEFAULT_LABELS | given) | fixed
+                if all(matches_requirement(each, labels) for each in pool.requirements):
                     meta = ObjectMeta(name, "", labels=FrozenMap(labels))
                     yield Node(
                         meta, NodeSpec(taints=pool.taints), NodeStatus(allocatable, (IS_READY,))
                     )
 
 
-def _members(pool: NodePool, nodes: Sequence[Node]) -> list[Node]:
+def _nodes_in_pool(pool: NodePool, nodes: Sequence[Node]) -> list[Node]:
     return [node for node in nodes if node.metadata.labels.get(POOL_LABEL) == pool.name]
 
 
-def _common_sizes(pool: NodePool, pod: Pod) -> list[tuple[dict[str, str], FrozenMap[str, int]]]:
+def _common_instance_types(
+    pool: NodePool, pod: Pod
+) -> list[tuple[dict[str, str], FrozenMap[str, int]]]:
     """Return the labels and capacity of common instances, with the devices that the pod needs.
 
     Only a pool that restricts its instances is assumed to have devices.
@@ -220,20 +228,22 @@ def _common_sizes(pool: NodePool, pod: Pod) -> list[tuple[dict[str, str], Frozen
     }
     return [
         (
-            {INSTANCE_CPU: str(cpu)},
+            {INSTANCE_CPU_LABEL: str(cpu)},
             FrozenMap(
                 {**others, "cpu": 1000 * cpu, "memory": cpu * gib << 30, "pods": PODS_PER_NODE}
             ),
         )
-        for cpu in CPU_SIZES
+        for cpu in INSTANCE_CPU_COUNTS
         for gib in GIB_PER_CPU
     ]
 
 
-def _choose_labels(pool: NodePool, pod: Pod, usual: dict[str, str]) -> dict[str, str]:
+def _choose_node_labels(pool: NodePool, pod: Pod, usual: dict[str, str]) -> dict[str, str]:
     """Give each label that Karpenter can choose a value that suits both the pool and the pod."""
     wanted = [Requirement(key, "In", (value,)) for key, value in pod.spec.node_selector.items()]
-    wanted += [e for term in (node_terms_of(pod.spec) or ())[:1] for e in term.match_expressions]
+    wanted += [
+        e for term in (node_affinity_terms(pod.spec) or ())[:1] for e in term.match_expressions
+    ]
     free = [each.key for each in pool.requirements]
     free += [each.key for each in wanted if each.key.startswith(_PROVIDER_LABELS)]
     labels = dict(usual)
@@ -244,7 +254,9 @@ def _choose_labels(pool: NodePool, pod: Pod, usual: dict[str, str]) -> dict[str,
             str(int(value) + step) for value in named if value.isdecimal() for step in (1, -1)
         ]
         values = filter(None, (usual.get(key), *named, *nearby, "any"))
-        if value := next((v for v in values if all(satisfies(e, {key: v}) for e in rules)), None):
+        if value := next(
+            (v for v in values if all(matches_requirement(e, {key: v}) for e in rules)), None
+        ):
             labels[key] = value
     return labels
 
@@ -256,7 +268,7 @@ def find_disruption_warnings(
 ) -> Iterator[str]:
     """Yield what would stop Karpenter from replacing the drained nodes itself, as after drift."""
     facts = cluster.facts
-    pools = cluster.autoscaler.pools if isinstance(cluster.autoscaler, Karpenter) else []
+    pools = cluster.autoscaler.pools if isinstance(cluster.autoscaler, KarpenterAutoscaler) else []
     drained = {step.node for step in steps if step.verb == "drain"}
     nodes = {
         node.metadata.name: node
@@ -283,7 +295,7 @@ def find_disruption_warnings(
             f"{abbreviate_names(protected.values())}; kubectl drain ignores it"
         )
     for pool in pools:
-        members = {each.metadata.name for each in _members(pool, facts.objects[Node.kind])}
+        members = {each.metadata.name for each in _nodes_in_pool(pool, facts.objects[Node.kind])}
         at_once = max((len(members.intersection(wave)) for wave in waves), default=1)
         for limit, schedule in pool.budgets if members & drained else ():
             amount = limit if limit.endswith("%") else int(limit)

@@ -13,35 +13,35 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.checks.whatif.karpenter import Karpenter, read_node_pool
+from wavetank.checks.whatif.karpenter import KarpenterAutoscaler, read_node_pool
 from wavetank.checks.whatif.planner import (
+    MAX_SCORED_NODES,
     PENDING_STATUS,
     READY_STATUS,
-    SAMPLED_NODES,
     UNREADY_STATUS,
     PlannedCluster,
 )
-from wavetank.core.models import custom_plugins
+from wavetank.core.models import custom_scheduler_plugins
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.assumptions import (
     ASSUME_STAYS_UNREADY,
     ASSUME_TERMINATED,
     find_assumptions,
 )
 from wavetank.manifests.inventory.devices import (
-    device_objects,
     has_known_devices,
     list_device_assumptions,
+    simulation_dra_objects,
 )
-from wavetank.manifests.inventory.initial_objects import without_idle_hooks
+from wavetank.manifests.inventory.initial_objects import without_non_install_hooks
 from wavetank.manifests.inventory.new_pods import (
     admitted_spec_of,
     create_missing_daemon_pods,
     create_replicas,
-    node_of_daemon,
+    daemon_pod_node,
 )
 from wavetank.manifests.inventory.nodes import (
     PODS_PER_NODE,
@@ -50,44 +50,49 @@ from wavetank.manifests.inventory.nodes import (
 )
 from wavetank.manifests.inventory.pod_creation import is_unapplied
 from wavetank.manifests.inventory.pod_index import NODE_BOUND_OWNERS, Owner, PodIndex
-from wavetank.manifests.inventory.volumes import with_claims_of
+from wavetank.manifests.inventory.volumes import with_pod_claims
 from wavetank.manifests.inventory.workloads import REPLICATED_KINDS, Workload, all_workloads
-from wavetank.manifests.unmodelled_kinds import NODE_POOL
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.manifests.unmodelled_kinds import KARPENTER_NODE_POOL_KIND
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.meta import ObjectMeta, condition, controller_of, is_deleting, key_of
 from wavetank.model.api.node import READY, Node
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.resize_resources import at_counted_size
+from wavetank.model.api.resize_resources import with_effective_resources
 from wavetank.model.api.selectors import LabelSelector, Taint, matches
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.cluster.cluster_import import is_silent
-from wavetank.model.identity_cache import Same
-from wavetank.model.kubelet.static_pods import MIRROR
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.identity_cache import IdentityKey
+from wavetank.model.kubelet.static_pods import MIRROR_ANNOTATION
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.memory import DEFAULT
-from wavetank.model.scheduler.node_selection import AT_LEAST
-from wavetank.model.scheduler.queue import profiles
+from wavetank.model.scheduler.memory import DEFAULT_SCHEDULER_CONFIG
+from wavetank.model.scheduler.node_selection import MIN_FEASIBLE_NODES_TO_FIND
+from wavetank.model.scheduler.queue import profiles_by_name
 from wavetank.model.scheduler.snapshot import snapshot_of_objects
-from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 WORKLOAD_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "DaemonSet", "Job")
-NOT_READY = Taint("node.kubernetes.io/not-ready")
+NOT_READY_TAINT = Taint("node.kubernetes.io/not-ready")
 
 
-def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> PlannedCluster:
+def load_cluster(
+    manifests: Manifests, config: SchedulerConfig = DEFAULT_SCHEDULER_CONFIG
+) -> PlannedCluster:
     """Return the cluster before any operation. Raises ``BadInput`` if no node states its
     capacity.
     """
-    manifests, hooks = without_idle_hooks(manifests)
+    manifests, hooks = without_non_install_hooks(manifests)
     objects: dict[str, list[Any]] = defaultdict(list)
     for obj in manifests.objects:
         objects[obj.kind].append(obj)
     facts = PodIndex(
-        config, profiles(config, Same(custom_plugins())), objects, Admission(manifests)
+        config,
+        profiles_by_name(config, IdentityKey(custom_scheduler_plugins())),
+        objects,
+        AdmissionPolicy(manifests),
     )
     if hooks:
         facts.assume("Helm hooks that do not run during installation are skipped", *hooks)
-    if unknown := sorted(manifests.skipped.keys() - {NODE_POOL}):
+    if unknown := sorted(manifests.skipped.keys() - {KARPENTER_NODE_POOL_KIND}):
         facts.assume("objects of unknown kinds are ignored", *unknown)
     invalid = {each.title for each, problem in manifests.problems if problem.severity == "error"}
     if invalid := invalid - {each.resource.title for each in manifests.stand_ins}:
@@ -97,8 +102,8 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     if manifests.passed_over:
         facts.assume("files that are not manifests are ignored", *manifests.passed_over)
     facts.workloads = {_as_owner(obj): obj for kind in WORKLOAD_KINDS for obj in objects[kind]}
-    others = _with_devices(manifests, facts)
-    workloads = [each for each in all_workloads(manifests) if _is_top_level(each)]
+    others = _non_pod_non_node_objects(manifests, facts)
+    workloads = [each for each in all_workloads(manifests) if _is_top_level_workload(each)]
     facts.replicas = {
         _as_owner(w.template_of): w.replicas for w in workloads if w.kind in REPLICATED_KINDS
     }
@@ -106,32 +111,36 @@ def load_cluster(manifests: Manifests, config: SchedulerConfig = DEFAULT) -> Pla
     _load_pods(facts, nodes)
     running = [pod for pod in facts.pods.values() if pod.spec.node_name]
     waiting = [pod for pod in facts.pods.values() if not pod.spec.node_name]
-    _note_rollouts(facts)
+    _record_rollout_assumptions(facts)
     daemons, replicas = _create_missing_pods(facts, workloads, nodes)
     facts.count_budgets()
     snapshot = snapshot_of_objects((*nodes.values(), *running, *others))
     snapshot = evolve(snapshot, owners={**_default_spread_selectors(facts), **snapshot.owners})
-    cluster = PlannedCluster(facts, with_claims_of(snapshot, facts.pods.values(), facts))
-    if pools := [read_node_pool(e) for e in manifests.resources if e.qualified_kind == NODE_POOL]:
-        cluster.autoscaler = Karpenter(pools, list(nodes.values()))
+    cluster = PlannedCluster(facts, with_pod_claims(snapshot, facts.pods.values(), facts))
+    if pools := [
+        read_node_pool(e)
+        for e in manifests.resources
+        if e.qualified_kind == KARPENTER_NODE_POOL_KIND
+    ]:
+        cluster.autoscaler = KarpenterAutoscaler(pools, list(nodes.values()))
     for pods in (daemons, (*waiting, *replicas)):
         cluster.pending.update({key_of(pod): pod for pod in pods})
         cluster.settle()
     for key in filter(facts.stays, cluster.pending):
-        facts.unserved.setdefault(node_of_daemon(cluster.pending[key]), []).append(key)
-    _note_assumptions(cluster)
+        facts.unserved.setdefault(daemon_pod_node(cluster.pending[key]), []).append(key)
+    _record_assumptions(cluster)
     preempted = (cluster.pending[key] for key in cluster.replaced)
     cluster.quota_change.update(facts.creator.quotas.total_of(preempted))
     cluster.replaced.clear()
     return cluster.fork()
 
 
-def _is_top_level(workload: Workload) -> bool:
+def _is_top_level_workload(workload: Workload) -> bool:
     """Return whether pods count for this workload. Those of an owned ReplicaSet or Job do not."""
     return workload.kind not in ("ReplicaSet", "Job") or controller_of(workload.template_of) is None
 
 
-def _note_rollouts(facts: PodIndex) -> None:
+def _record_rollout_assumptions(facts: PodIndex) -> None:
     for owner, keys in facts.members.items():
         versions = {facts.pods[key].metadata.labels.get("pod-template-hash") for key in keys}
         if owner.kind == "Deployment" and len(versions) > 1:
@@ -162,15 +171,18 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
                 f"a node without allocatable.pods has capacity for {PODS_PER_NODE} pods", meta.name
             )
             allocatable = allocatable.set("pods", PODS_PER_NODE)
-        if HOSTNAME not in meta.labels:
+        if HOSTNAME_LABEL not in meta.labels:
             facts.assume(
-                f"a node without the label {HOSTNAME} uses its name as the value", meta.name
+                f"a node without the label {HOSTNAME_LABEL} uses its name as the value", meta.name
             )
-            meta = evolve(meta, labels=meta.labels.set(HOSTNAME, meta.name))
-        if _is_down(node):
+            meta = evolve(meta, labels=meta.labels.set(HOSTNAME_LABEL, meta.name))
+        if _is_node_not_ready(node):
             facts.assume("NotReady nodes stay NotReady", meta.name)
-            if all((t.key, t.effect) != (NOT_READY.key, NOT_READY.effect) for t in spec.taints):
-                spec = evolve(spec, taints=(*spec.taints, NOT_READY))
+            if all(
+                (t.key, t.effect) != (NOT_READY_TAINT.key, NOT_READY_TAINT.effect)
+                for t in spec.taints
+            ):
+                spec = evolve(spec, taints=(*spec.taints, NOT_READY_TAINT))
         found[meta.name] = Node(meta, spec, evolve(node.status, allocatable=allocatable))
     if not any(node.status.allocatable for node in given):
         raise BadInput(
@@ -180,7 +192,7 @@ def _load_nodes(manifests: Manifests, facts: PodIndex) -> dict[str, Node]:
     return found
 
 
-def _is_down(node: Node) -> bool:
+def _is_node_not_ready(node: Node) -> bool:
     ready = condition(node.status.conditions, READY)
     return ready is not None and ready.status != "True"
 
@@ -205,7 +217,7 @@ def _load_pods(facts: PodIndex, nodes: Mapping[str, Node]) -> None:
 def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
     if is_terminal(pod):
         return
-    pod = at_counted_size(pod)
+    pod = with_effective_resources(pod)
     if not pod.metadata.name:
         name = f"{pod.metadata.generate_name}{len(facts.pods)}"
         pod = evolve(pod, metadata=evolve(pod.metadata, name=name))
@@ -213,8 +225,13 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
         not pod.spec.node_name or "priorityClassName" in pod.spec.rest or facts.admission.has_policy
     ):
         pod = evolve(pod, spec=admitted_spec_of(facts, pod))
-    key, node, status, owner = key_of(pod), pod.spec.node_name, pod.status, _owner_of(facts, pod)
-    if is_deleting(pod) and node in nodes and is_silent(nodes[node]):
+    key, node, status, owner = (
+        key_of(pod),
+        pod.spec.node_name,
+        pod.status,
+        _top_level_owner(facts, pod),
+    )
+    if is_deleting(pod) and node in nodes and is_node_unreachable(nodes[node]):
         facts.assume(
             "a Terminating pod on an unreachable node stays until the Node is deleted", key
         )
@@ -239,7 +256,7 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
         if owner.kind in (*NODE_BOUND_OWNERS, Pod.kind):
             return
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=""), PENDING_STATUS)
-    elif node and not status.ready and not _is_down(nodes[node]):
+    elif node and not status.ready and not _is_node_not_ready(nodes[node]):
         if status.conditions or not all(each.ready for each in status.container_statuses):
             facts.assume(ASSUME_STAYS_UNREADY, key)
             facts.unwell.add(key)
@@ -249,10 +266,10 @@ def _load_pod(facts: PodIndex, pod: Pod, nodes: Mapping[str, Node]) -> None:
     facts.enrol(pod, owner)
 
 
-def _owner_of(facts: PodIndex, pod: Pod) -> Owner:
+def _top_level_owner(facts: PodIndex, pod: Pod) -> Owner:
     """Return the pod's top-level owner. An orphan belongs to the workload that would adopt it."""
     meta, reference = pod.metadata, controller_of(pod)
-    if MIRROR in meta.annotations:
+    if MIRROR_ANNOTATION in meta.annotations:
         return Owner(Node.kind, meta.namespace, pod.spec.node_name)
     owner = (
         _as_owner(pod)
@@ -318,7 +335,7 @@ def _default_spread_selectors(facts: PodIndex) -> dict[tuple[str, str, str], Lab
     return found
 
 
-def _note_assumptions(cluster: PlannedCluster) -> None:
+def _record_assumptions(cluster: PlannedCluster) -> None:
     facts = cluster.facts
     for owner, keys in facts.members.items():
         if owner not in facts.workloads and owner.kind not in (*NODE_BOUND_OWNERS, Pod.kind):
@@ -328,11 +345,14 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
         name = facts.pods[keys[0]].spec.scheduler_name
         if name not in facts.profiles:
             facts.assume("custom schedulers behave like default-scheduler", name)
-        if any("ephemeral" in v for _, v in items_of(facts.pods[keys[0]].spec.rest, "volumes")):
+        if any(
+            "ephemeral" in v
+            for _, v in enumerate_list_field(facts.pods[keys[0]].spec.rest, "volumes")
+        ):
             facts.assume("ephemeral volumes can be provisioned on every node", str(owner))
     for sentence, about in find_assumptions(facts.objects[Node.kind], list(facts.pods.values())):
         facts.assume(sentence, about)
-    for plugin in custom_plugins():
+    for plugin in custom_scheduler_plugins():
         if plugin.reserve or plugin.permit or plugin.pre_bind or plugin.bind:
             facts.assume(
                 "during planning, the Reserve, Permit, PreBind and Bind steps of plugins succeed",
@@ -367,18 +387,18 @@ def _note_assumptions(cluster: PlannedCluster) -> None:
                 "PodDisruptionBudget's status",
                 key_of(budget),
             )
-    if len(cluster.snapshot.nodes) > AT_LEAST:
+    if len(cluster.snapshot.nodes) > MIN_FEASIBLE_NODES_TO_FIND:
         facts.assume(
-            f"during planning, the scheduler picks the best of {SAMPLED_NODES} feasible nodes"
+            f"during planning, the scheduler picks the best of {MAX_SCORED_NODES} feasible nodes"
         )
 
 
-def _with_devices(manifests: Manifests, facts: PodIndex) -> tuple[Any, ...]:
+def _non_pod_non_node_objects(manifests: Manifests, facts: PodIndex) -> tuple[Any, ...]:
     """Return the objects other than pods and nodes. DRA's count only if the devices are known."""
-    devices = device_objects(manifests, ()) if has_known_devices(manifests) else []
-    for kind in DEVICE_KINDS:
+    devices = simulation_dra_objects(manifests, ()) if has_known_devices(manifests) else []
+    for kind in DRA_KINDS:
         facts.objects[kind][:] = [obj for obj in devices if obj.kind == kind]
     for what, name in list_device_assumptions(manifests) if devices else ():
         facts.assume(what, name)
-    apart = (Pod.kind, Node.kind, *DEVICE_KINDS)
+    apart = (Pod.kind, Node.kind, *DRA_KINDS)
     return (*(obj for obj in manifests.objects if obj.kind not in apart), *devices)

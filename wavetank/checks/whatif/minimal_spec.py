@@ -8,24 +8,24 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.invariants.feasibility.problem import node_affinity_terms
 from wavetank.manifests.inventory.admission import with_resources
 from wavetank.model.api.affinity import Affinity, NodeAffinity, NodeSelector
 from wavetank.model.api.container_validation import may_be_overcommitted
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.pod import Container, ContainerPort, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.selectors import NodeSelectorTerm, Requirement
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.apiserver.admission.limit_ranger import limits_of
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.apiserver.admission.limit_ranger import effective_limits
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import host_ports
-from wavetank.model.scheduler.storage import MIGRATED
-from wavetank.model.scheduler.volumes import DISKS
+from wavetank.model.scheduler.storage import CSI_MIGRATED_VOLUME_TYPES
+from wavetank.model.scheduler.volumes import INLINE_DISK_SOURCES
 
 DEFAULT_IMAGE = "app:1"
-KEPT_FIELDS = (
+RETAINED_SPEC_FIELDS = (
     "resourceClaims",
     "priorityClassName",
     "preemptionPolicy",
@@ -33,7 +33,10 @@ KEPT_FIELDS = (
     "activeDeadlineSeconds",
 )
 DISK_VOLUME_SOURCES = frozenset(
-    {"persistentVolumeClaim", *(each[0] for each in (*DISKS, *MIGRATED))}
+    {
+        "persistentVolumeClaim",
+        *(each[0] for each in (*INLINE_DISK_SOURCES, *CSI_MIGRATED_VOLUME_TYPES)),
+    }
 )
 
 
@@ -62,13 +65,16 @@ def minimal_spec_of(pod: Pod, scheduler: str) -> PodSpec:
         )
         for at, c in enumerate(spec.containers)
     )
-    containers, totals = containers or (Container("app", DEFAULT_IMAGE),), (requests_of, limits_of)
+    containers, totals = (
+        containers or (Container("app", DEFAULT_IMAGE),),
+        (effective_requests, effective_limits),
+    )
     has_more = spec.init_containers or spec.overhead or spec.resources
     if has_more and any(of(spec) != of(PodSpec(containers)) for of in totals):
-        containers = _with_totals(containers, spec)
-    rest = {name: spec.rest[name] for name in KEPT_FIELDS if spec.rest.get(name)}
+        containers = _with_resource_totals(containers, spec)
+    rest = {name: spec.rest[name] for name in RETAINED_SPEC_FIELDS if spec.rest.get(name)}
     if volumes := tuple(
-        v for _, v in items_of(spec.rest, "volumes") if DISK_VOLUME_SOURCES & v.keys()
+        v for _, v in enumerate_list_field(spec.rest, "volumes") if DISK_VOLUME_SOURCES & v.keys()
     ):
         rest["volumes"] = volumes
     return PodSpec(
@@ -79,11 +85,11 @@ def minimal_spec_of(pod: Pod, scheduler: str) -> PodSpec:
         topology_spread_constraints=spec.topology_spread_constraints,
         priority=spec.priority,
         scheduler_name=scheduler,
-        rest=Rest(rest),
+        rest=UntypedFields(rest),
     )
 
 
-def with_all_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
+def with_original_resources(lean_spec: PodSpec, spec: PodSpec) -> PodSpec:
     """Return a minimal spec with the original's init containers and per-container resources.
 
     LimitRanges and quotas check each container, so merged totals would get a different verdict.
@@ -121,14 +127,14 @@ def with_security_fields(lean_spec: PodSpec, spec: PodSpec, *, is_rejected: bool
 
     def restored(container: Container) -> Container:
         original = originals.get(container.name, container)
-        rest = Rest({key: original.rest[key] for key in kept if key in original.rest})
+        rest = UntypedFields({key: original.rest[key] for key in kept if key in original.rest})
         if not is_rejected:
             return evolve(container, rest=rest)
         readiness, liveness = original.readiness_probe, original.liveness_probe
         return evolve(container, rest=rest, readiness_probe=readiness, liveness_probe=liveness)
 
     fields = {name: spec.rest[name] for name in SECURITY_FIELDS if name in spec.rest}
-    volumes = (volume for _, volume in items_of(spec.rest, "volumes"))
+    volumes = (volume for _, volume in enumerate_list_field(spec.rest, "volumes"))
     if is_rejected and (
         own := tuple(v for v in volumes if VOLUMES_WITH_DEPENDENCIES.isdisjoint(v))
     ):
@@ -141,10 +147,12 @@ def with_security_fields(lean_spec: PodSpec, spec: PodSpec, *, is_rejected: bool
     )
 
 
-def _with_totals(containers: tuple[Container, ...], spec: PodSpec) -> tuple[Container, ...]:
+def _with_resource_totals(
+    containers: tuple[Container, ...], spec: PodSpec
+) -> tuple[Container, ...]:
     """Give the first container the totals. The others state 0, since quotas require a value."""
-    requests = {**dict.fromkeys(limits_of(spec), 0), **requests_of(spec)}
-    limits = {name: max(most, requests[name]) for name, most in limits_of(spec).items()}
+    requests = {**dict.fromkeys(effective_limits(spec), 0), **effective_requests(spec)}
+    limits = {name: max(most, requests[name]) for name, most in effective_limits(spec).items()}
     totals = _build_resources(requests, limits)
     zeros = _build_resources(dict.fromkeys(requests, 0), dict.fromkeys(limits, 0))
     return tuple(evolve(c, resources=zeros if at else totals) for at, c in enumerate(containers))
@@ -162,6 +170,8 @@ def pin_to_node(spec: PodSpec, node: str) -> PodSpec:
     if not node:
         return spec
     here = (Requirement("metadata.name", "In", (node,)),)
-    terms = (evolve(t, match_fields=here) for t in node_terms_of(spec) or (NodeSelectorTerm(),))
+    terms = (
+        evolve(t, match_fields=here) for t in node_affinity_terms(spec) or (NodeSelectorTerm(),)
+    )
     wanted = NodeAffinity(NodeSelector(tuple(terms)))
     return evolve(spec, affinity=evolve(spec.affinity or Affinity(), node_affinity=wanted))

@@ -9,19 +9,19 @@ from itertools import combinations, islice, takewhile
 from math import comb
 
 from wavetank.checks.whatif import node_operations
-from wavetank.checks.whatif.evaluation import Evaluation, apply_to_fork
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation, apply_to_fork
 from wavetank.checks.whatif.feasibility import (
     check_placement_exists,
     find_infeasible_loss,
-    find_nodes_beyond_solver,
+    find_nodes_solver_cannot_model,
 )
 from wavetank.checks.whatif.planner import PlannedCluster
-from wavetank.checks.whatif.problems import find_stranded_pods, has_succeeded
+from wavetank.checks.whatif.problems import find_newly_pending_pods, has_succeeded
 from wavetank.checks.whatif.result import ScheduleStep, abbreviate_names
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.pod_index import Owner
-from wavetank.model.scheduler.volumes import TOPOLOGY
+from wavetank.model.scheduler.volumes import TOPOLOGY_LABELS
 
 MAX_MOVES_WITHOUT_SOLVER = 10_000
 """Up to this many pod moves over all cases, every case is planned without the solver."""
@@ -29,22 +29,22 @@ MAX_MOVES_WITHOUT_SOLVER = 10_000
 CASES_BEFORE_SOLVER = 20
 """The number of cases that are planned before the solver is asked about all of them."""
 
-LossCase = tuple[str, Sequence[str]]
+NodeLossCase = tuple[str, Sequence[str]]
 """A loss: its description and the names of its nodes."""
 
 
-def evaluate_named_loss(inquiry: Evaluation, names: Sequence[str]) -> None:
+def evaluate_named_node_loss(inquiry: WhatIfEvaluation, names: Sequence[str]) -> None:
     """Evaluate the simultaneous loss of these nodes."""
-    _evaluate_cases(inquiry, [(abbreviate_names(names), names)], 1)
+    _evaluate_loss_cases(inquiry, [(abbreviate_names(names), names)], 1)
 
 
-def evaluate_any_loss(inquiry: Evaluation, number: int) -> None:
+def evaluate_any_node_loss(inquiry: WhatIfEvaluation, number: int) -> None:
     """Evaluate every loss of ``number`` nodes, the fullest first.
 
     Raises ``BadInput`` if the cluster has fewer nodes.
     """
     nodes = sorted(inquiry.base.snapshot.nodes, key=lambda info: -info.requested.get("cpu", 0))
-    unsure = find_nodes_beyond_solver(inquiry.base)
+    unsure = find_nodes_solver_cannot_model(inquiry.base)
     nodes.sort(key=lambda info: info.name not in unsure)
     if not 1 <= number <= len(nodes):
         raise BadInput(
@@ -66,16 +66,16 @@ def evaluate_any_loss(inquiry: Evaluation, number: int) -> None:
             yield worst
         yield from takewhile(lambda names: worst != () or names[0] in unsure, rest)
 
-    _evaluate_cases(inquiry, ((abbreviate_names(names), names) for names in cases()), every)
+    _evaluate_loss_cases(inquiry, ((abbreviate_names(names), names) for names in cases()), every)
 
 
-def evaluate_domain_loss(inquiry: Evaluation, label: str) -> None:
+def evaluate_failure_domain_loss(inquiry: WhatIfEvaluation, label: str) -> None:
     """Evaluate the loss of each set of nodes that share a value of the label.
 
     ``zone`` and ``region`` stand for the topology labels. Raises ``BadInput`` if no node has the
     label.
     """
-    keys = dict(zip(("zone", "region"), TOPOLOGY, strict=True)).get(label, (label,))
+    keys = dict(zip(("zone", "region"), TOPOLOGY_LABELS, strict=True)).get(label, (label,))
     domains: dict[str, list[str]] = defaultdict(list)
     for info in inquiry.base.snapshot.nodes:
         domains[next(filter(None, map(info.node.metadata.labels.get, keys)), "")].append(info.name)
@@ -89,21 +89,23 @@ def evaluate_domain_loss(inquiry: Evaluation, label: str) -> None:
         worst = find_infeasible_loss(inquiry, keys[0])
         largest_first.sort(key=lambda each: each[1][0] not in (worst or ()))
         if worst == ():
-            unsure = find_nodes_beyond_solver(inquiry.base)
+            unsure = find_nodes_solver_cannot_model(inquiry.base)
             largest_first[1:] = [each for each in largest_first[1:] if unsure & set(each[1])]
-    _evaluate_cases(
+    _evaluate_loss_cases(
         inquiry, ((f"{label} {value}", names) for value, names in largest_first), len(domains)
     )
 
 
-def _evaluate_cases(inquiry: Evaluation, cases: Iterable[LossCase], total: int) -> None:
+def _evaluate_loss_cases(
+    inquiry: WhatIfEvaluation, cases: Iterable[NodeLossCase], total: int
+) -> None:
     """Plan the losses one at a time, stopping at the first that fails."""
     base, answer = inquiry.base, inquiry.answer
     steps: dict[tuple[str, str], ScheduleStep] = {}
     outages: dict[Owner, None] = {}
     skewed: list[Owner] = []
     for number, (description, names) in enumerate(cases, 1):
-        event = partial(node_operations.lose, names)
+        event = partial(node_operations.lose_nodes, names)
         after = apply_to_fork(base, event)
         if not has_succeeded(base, after) or (
             number <= CASES_BEFORE_SOLVER and not answer.warnings
@@ -150,9 +152,9 @@ def _find_blocked_by_lost_nodes(
     """Return the owners whose pods stay pending until the lost Node objects are deleted."""
     moved = {each.pod for each in after.steps if each.verb == "move"}
     spread = {key for key in moved if base.facts.pods[key].spec.topology_spread_constraints}
-    event = partial(node_operations.make_unreachable, names)
+    event = partial(node_operations.make_nodes_unreachable, names)
     return (
-        list(find_stranded_pods(base, apply_to_fork(base, event, after.order, spread)))
+        list(find_newly_pending_pods(base, apply_to_fork(base, event, after.order, spread)))
         if spread
         else []
     )

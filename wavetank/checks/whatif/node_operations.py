@@ -21,9 +21,9 @@ from wavetank.model.controllers.cordon_taint import with_cordon_taint
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node, with_nodes, with_pods
-from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
-UNREACHABLE = Taint("node.kubernetes.io/unreachable")
+UNREACHABLE_TAINT = Taint("node.kubernetes.io/unreachable")
 
 TRANSIENT_TAINT_PREFIXES = (
     "node.kubernetes.io/",
@@ -37,7 +37,7 @@ TRANSIENT_TAINT_PREFIXES = (
 """Key prefixes of taints that describe one machine's state, and not its node pool."""
 
 
-def cordon(cluster: PlannedCluster, name: str, *, is_on: bool = True) -> None:
+def set_cordoned(cluster: PlannedCluster, name: str, *, is_on: bool = True) -> None:
     """Cordon or uncordon the node, including the corresponding taint."""
     node = cluster.node(name).node
     cluster.set_node(with_cordon_taint(evolve(node, spec=evolve(node.spec, unschedulable=is_on))))
@@ -57,28 +57,28 @@ def find_blocked_nodes(cluster: PlannedCluster) -> set[str]:
     return {pod.spec.node_name for pod in cluster.refused.values()}
 
 
-def drain(names: Sequence[str], cluster: PlannedCluster) -> None:
+def drain_nodes(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Cordon all the nodes, then drain them one at a time."""
     for name in names:
-        cordon(cluster, name)
+        set_cordoned(cluster, name)
     for name in names:
         _begin_drain(cluster, name)
         cluster.evict()
 
 
-def evict_in_turn(names: Sequence[str], keys: Sequence[str], cluster: PlannedCluster) -> None:
+def evict_sequentially(names: Sequence[str], keys: Sequence[str], cluster: PlannedCluster) -> None:
     """Cordon the nodes and evict these pods one at a time, each after the last is replaced."""
     for name in names:
-        cordon(cluster, name)
+        set_cordoned(cluster, name)
     pods = {key_of(pod): pod for name in names for pod in cluster.movable(name)}
     for key in keys:
         cluster.refused[key] = pods[key]
         cluster.evict()
 
 
-def remove(names: Sequence[str], cluster: PlannedCluster) -> None:
+def drain_and_remove_nodes(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Drain the nodes, and delete each once it is empty."""
-    drain(names, cluster)
+    drain_nodes(names, cluster)
     _finish_drained_nodes(cluster, names, names)
 
 
@@ -87,9 +87,9 @@ def upgrade_wave(names: Sequence[str], surge: int, cluster: PlannedCluster) -> N
 
     The first ``surge`` nodes get a new node beforehand and are deleted. The others are uncordoned.
     """
-    add(names[:surge], cluster)
+    add_node_copies(names[:surge], cluster)
     for name in names:
-        cordon(cluster, name)
+        set_cordoned(cluster, name)
     for name in names:
         _begin_drain(cluster, name)
     cluster.evict()
@@ -107,13 +107,13 @@ def _finish_drained_nodes(
                 cluster.do(ScheduleStep("remove", name))
                 _delete_node(cluster, name)
             else:
-                cordon(cluster, name, is_on=False)
+                set_cordoned(cluster, name, is_on=False)
         cluster.fresh = deque(empty)
         cluster.settle()
         cluster.evict()
 
 
-def lose(names: Sequence[str], cluster: PlannedCluster) -> None:
+def lose_nodes(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Delete the nodes with their pods, ignoring disruption budgets."""
     cluster.steps += [ScheduleStep("lose", name) for name in names]
     for name in names:
@@ -121,13 +121,13 @@ def lose(names: Sequence[str], cluster: PlannedCluster) -> None:
     cluster.settle()
 
 
-def make_unreachable(names: Sequence[str], cluster: PlannedCluster) -> None:
+def make_nodes_unreachable(names: Sequence[str], cluster: PlannedCluster) -> None:
     """Lose the nodes but keep their Node objects, tainted, so that spread constraints count
     them.
     """
     for name in names:
         node = evolve(
-            cluster.node(name).node, spec=NodeSpec(taints=(UNREACHABLE,)), status=NodeStatus()
+            cluster.node(name).node, spec=NodeSpec(taints=(UNREACHABLE_TAINT,)), status=NodeStatus()
         )
         _delete_node(cluster, name)
         cluster.snapshot = with_node(cluster.snapshot, NodeInfo(node))
@@ -155,7 +155,7 @@ def _pending_daemon_pods(cluster: PlannedCluster, name: str) -> list[Pod]:
 
 def clone_node(like: Node, name: str) -> Node:
     """Return a new node of the same pool and zone, without transient taints and conditions."""
-    old_names = (like.metadata.name, like.metadata.labels.get(HOSTNAME))
+    old_names = (like.metadata.name, like.metadata.labels.get(HOSTNAME_LABEL))
     host = name[-63:].lstrip("-.")  # the maximum length of a label value
     labels = {
         key: host
@@ -171,7 +171,7 @@ def clone_node(like: Node, name: str) -> Node:
     )
 
 
-def add(likes: Sequence[str], cluster: PlannedCluster) -> None:
+def add_node_copies(likes: Sequence[str], cluster: PlannedCluster) -> None:
     """Add a copy of each node, with the same DaemonSet pods, devices and attach limits."""
     for like in likes:
         names = (f"{like}-new" + (f"-{number}" if number > 1 else "") for number in count(1))

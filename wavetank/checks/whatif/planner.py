@@ -14,30 +14,34 @@ from itertools import chain, islice
 from typing import Any, Protocol, Self
 
 from wavetank.checks.whatif.result import ScheduleStep
-from wavetank.checks.whatif.unschedulable import state_unschedulable
+from wavetank.checks.whatif.unschedulable import explain_unschedulable
 from wavetank.invariants.statements import (
-    Reason,
-    restate,
-    state,
+    FailureReason,
+    attach_facts,
+    copy_facts,
 )
-from wavetank.manifests.inventory.new_pods import review_replacement
+from wavetank.manifests.inventory.new_pods import admit_replacement_pod
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex
 from wavetank.manifests.inventory.volumes import bind_claim
 from wavetank.model.api.meta import Condition, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus
 from wavetank.model.api.policy import PodDisruptionBudget
-from wavetank.model.api.volume_attachment import claims_of
-from wavetank.model.apiserver.eviction import can_ignore_budgets, disruption_refused, may_go_unready
-from wavetank.model.cluster.cluster_import import is_silent
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.apiserver.eviction import (
+    can_evict_unready_pod,
+    can_ignore_budgets,
+    check_disruption_allowed,
+)
+from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.controllers.pdb_status import disruptions_allowed
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.node_aggregates import Nodes, changed
-from wavetank.model.scheduler.node_selection import AT_LEAST, decide
-from wavetank.model.scheduler.preemption import Preemption, best
-from wavetank.model.scheduler.profile import prepared
-from wavetank.model.scheduler.queue import is_held_back
+from wavetank.model.scheduler.node_aggregates import Nodes, diff_nodes
+from wavetank.model.scheduler.node_selection import MIN_FEASIBLE_NODES_TO_FIND, select_node
+from wavetank.model.scheduler.preemption import PreemptionEvaluator, best_preemption_nodes
+from wavetank.model.scheduler.profile import run_pre_filter_plugins
+from wavetank.model.scheduler.queue import is_gated
 from wavetank.model.scheduler.snapshot import (
     NodeInfo,
     Snapshot,
@@ -53,20 +57,20 @@ READY_STATUS, UNREADY_STATUS, PENDING_STATUS = (
     PodStatus(),
 )
 
-SAMPLED_NODES = 12
+MAX_SCORED_NODES = 12
 """The number of feasible nodes that are scored, in clusters where kube-scheduler samples too."""
 
 
-def _difficulty(pod: Pod) -> tuple[int, ...]:
+def _placement_difficulty(pod: Pod) -> tuple[int, ...]:
     """Rank how hard a pod is to place: by node constraints, number of resources, CPU and memory."""
     spec, wanted = pod.spec, pod_requests(pod)
-    is_particular = bool(spec.node_selector or spec.affinity or any(claims_of(pod)))
+    is_particular = bool(spec.node_selector or spec.affinity or any(pod_claim_keys(pod)))
     return is_particular, len(wanted), wanted.get("cpu", 0), wanted.get("memory", 0)
 
 
 POD_ORDERS: Mapping[str, Callable[[Pod], Any]] = {
-    "the most demanding first": lambda pod: [-each for each in _difficulty(pod)],
-    "the least demanding first": _difficulty,
+    "the most demanding first": lambda pod: [-each for each in _placement_difficulty(pod)],
+    "the least demanding first": _placement_difficulty,
     "by name": key_of,
 }
 """The orders in which pods of equal priority may reach the scheduler, by description."""
@@ -93,7 +97,8 @@ class PlannedCluster:
     - ``outages``: the owners that have been without a ready pod.
     - ``replaced``: the pending pods that replace a running one.
     - ``rejected``: why admission rejects a replacement, regardless of quotas.
-    - ``quota_change``: the change of quota usage so far. A replacement is charged when it is bound.
+    - ``validate_resource_quota_update``: the change of quota usage so far. A replacement is charged
+      when it is bound.
     - ``only``: the pods that events apply to, or None for all.
     - ``autoscaler``: what adds nodes, or None.
     """
@@ -144,7 +149,7 @@ class PlannedCluster:
                 info = self.node(pod.spec.node_name)
                 if id(pod) not in map(id, info.pods):  # preempted since the drain began
                     del self.refused[key]
-                elif self.may_evict(pod) and not is_silent(info.node):
+                elif self.may_evict(pod) and not is_node_unreachable(info.node):
                     del self.refused[key]
                     self.take_away(pod, "evict", anew=self.is_managed(pod))
             self.settle()  # a cordon alone can unblock a pod whose spread honours taints
@@ -187,8 +192,8 @@ class PlannedCluster:
         if not guards or can_ignore_budgets(pod):
             return True
         budget = self.budget(guards[0])
-        is_free = not pod.status.ready and may_go_unready(budget)
-        return len(guards) == 1 and (is_free or disruption_refused(budget) is None)
+        is_free = not pod.status.ready and can_evict_unready_pod(budget)
+        return len(guards) == 1 and (is_free or check_disruption_allowed(budget) is None)
 
     def take_away(self, pod: Pod, verb: str, why: str = "", *, anew: bool = True) -> None:
         """Remove the pod from its node. With ``anew``, add a pending replacement."""
@@ -202,7 +207,7 @@ class PlannedCluster:
         if verb:
             self.steps.append(ScheduleStep(verb, node, key, why))
         if anew and key in self.facts.owners:
-            spec, rejection = review_replacement(self.facts, pod)
+            spec, rejection = admit_replacement_pod(self.facts, pod)
             self.pending[key] = Pod(pod.metadata, spec, PENDING_STATUS)
             if rejection:
                 self.rejected[key] = rejection
@@ -248,13 +253,14 @@ class PlannedCluster:
     def held_back(self, pod: Pod) -> str:
         """Return why a pending pod does not reach the scheduler, or "" if it does."""
         facts = self.facts
-        if is_held_back(facts.profile_of(pod), pod):
+        if is_gated(facts.profile_of(pod), pod):
             return "it has scheduling gates"
         if key_of(pod) in self.replaced and (why := self._why_not_created(pod)):
-            return restate(f"it cannot be created: {why}", why)
+            return copy_facts(f"it cannot be created: {why}", why)
         first = self.waits_for(pod)
-        return first and state(
-            f"its StatefulSet waits for {first} to be ready (OrderedReady)", Reason.ORDERED_READY
+        return first and attach_facts(
+            f"its StatefulSet waits for {first} to be ready (OrderedReady)",
+            FailureReason.ORDERED_READY,
         )
 
     def _why_not_created(self, pod: Pod) -> str:
@@ -266,7 +272,7 @@ class PlannedCluster:
             return ""
         if rejection.exceeded:
             text = f"exceeded quota {key_of(rejection.quota)} ({rejection.exceeded[0]})"
-            return restate(text, rejection.message)
+            return copy_facts(text, rejection.message)
         return rejection.message
 
     def waits_for(self, pod: Pod) -> str:
@@ -283,10 +289,10 @@ class PlannedCluster:
         profile, seen = self.facts.profile_of(pod), self.snapshot
         failed_on = self._failed_on.pop(key, None)
         among, enough = self._sample()
-        if failed_on and all(row[0].is_local for row in prepared(profile, pod, seen)):
-            among = changed(failed_on, seen.nodes)[1]  # unchanged nodes would fail again
+        if failed_on and all(row[0].is_local for row in run_pre_filter_plugins(profile, pod, seen)):
+            among = diff_nodes(failed_on, seen.nodes)[1]  # unchanged nodes would fail again
             seen = evolve(seen, nodes=among)
-        decision = decide(pod, self.snapshot, (), profile, among=among, enough=enough)
+        decision = select_node(pod, self.snapshot, (), profile, among=among, enough=enough)
         self._next_node += decision.looked_at
         node = decision.node or self._make_room(pod, seen)
         if node:
@@ -302,22 +308,26 @@ class PlannedCluster:
         search ended.
         """
         nodes = self.snapshot.nodes
-        if len(nodes) <= AT_LEAST:
+        if len(nodes) <= MIN_FEASIBLE_NODES_TO_FIND:
             return nodes, None
-        self.fresh.rotate(SAMPLED_NODES // 2)
-        fresh = filter(None, map(self.snapshot.named, islice(self.fresh, SAMPLED_NODES // 2)))
+        self.fresh.rotate(MAX_SCORED_NODES // 2)
+        fresh = filter(None, map(self.snapshot.named, islice(self.fresh, MAX_SCORED_NODES // 2)))
         first = self._next_node % len(nodes)
-        return chain(fresh, map(nodes.__getitem__, range(first - len(nodes), first))), SAMPLED_NODES
+        return chain(
+            fresh, map(nodes.__getitem__, range(first - len(nodes), first))
+        ), MAX_SCORED_NODES
 
     def _make_room(self, pod: Pod, seen: Snapshot) -> str:
         profile = self.facts.profile_of(pod)
         if not profile.preempts or pod.spec.priority <= self.facts.least_priority:
             return ""
-        preemption = Preemption(pod, seen, (), tuple(map(self.budget, self.facts.budgets)), profile)
+        preemption = PreemptionEvaluator(
+            pod, seen, (), tuple(map(self.budget, self.facts.budgets)), profile
+        )
         candidates = preemption.candidates() if preemption.is_eligible() else ()
         if not candidates:
             return ""
-        node = best(candidates)[0]
+        node = best_preemption_nodes(candidates)[0]
         for victim in next(each.victims for each in candidates if each.node_name == node):
             self.take_away(victim, "preempt", key_of(pod), anew=self.is_managed(victim))
         return node
@@ -336,7 +346,7 @@ class PlannedCluster:
             )
         pod = Pod(pod.metadata, evolve(pod.spec, node_name=node), status)
         self.snapshot = with_node(self.snapshot, with_pods(info, (pod,)))
-        for claim in claims_of(pod):
+        for claim in pod_claim_keys(pod):
             assert self.snapshot.storage is not None
             self.snapshot = evolve(
                 self.snapshot, storage=bind_claim(self.snapshot.storage, claim, info.node)
@@ -355,5 +365,5 @@ class PlannedCluster:
         pod = self.pending[key]
         if not (why := self.held_back(pod)):
             remark = self.autoscaler.why_not(self, key) if self.autoscaler else ""
-            why = state_unschedulable(pod, self.snapshot, self.facts.profile_of(pod), remark)
+            why = explain_unschedulable(pod, self.snapshot, self.facts.profile_of(pod), remark)
         return ScheduleStep("strand" if key in self.replaced else "wait", "", key, why)

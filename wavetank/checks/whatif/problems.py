@@ -10,7 +10,7 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import Blocker, ScheduleStep, abbreviate_names
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
 )
 from wavetank.manifests.inventory.attachments import needs_attachment
@@ -19,48 +19,50 @@ from wavetank.manifests.inventory.pod_index import Owner, PodIndex
 from wavetank.manifests.inventory.quotas import format_quota_amount
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.quantity import format_amount
-from wavetank.model.api.untyped_fields import items_of
-from wavetank.model.api.volume_attachment import claims_of
-from wavetank.model.api.volume_binding import modes_of
-from wavetank.model.cluster.cluster_import import is_silent
+from wavetank.model.api.quantity import format_resource_quantity
+from wavetank.model.api.untyped_fields import enumerate_list_field
+from wavetank.model.api.volume_attachment import pod_claim_keys
+from wavetank.model.api.volume_binding import access_modes_of
+from wavetank.model.cluster.cluster_import import is_node_unreachable
 from wavetank.model.scheduler.snapshot import pod_requests
 
-WITHIN_LIMIT_RANGE = "set requests and limits within the namespace's LimitRange"
+LIMIT_RANGE_ADVICE = "set requests and limits within the namespace's LimitRange"
 
 DEFAULT_ADVICE = "add a suitable node, or relax the pod's scheduling constraints"
 
 ADVICE_BY_REASON = (
     (
-        Reason.POD_SECURITY,
+        FailureReason.POD_SECURITY,
         "correct these fields in the pod template, or lower the namespace's level",
     ),
-    (Reason.QUOTA_EXCEEDED, "raise the quota: the running pods already exceed it"),
+    (FailureReason.QUOTA_EXCEEDED, "raise the quota: the running pods already exceed it"),
     (
-        Reason.QUOTA_UNSPECIFIED,
+        FailureReason.QUOTA_UNSPECIFIED,
         "set the resources that the quota requires, in the pod template or a LimitRange",
     ),
-    (Reason.LIMITS, WITHIN_LIMIT_RANGE),
-    (Reason.POOL_LIMIT, "raise the NodePool's spec.limits"),
-    (Reason.REJECTED, "change the pod template so that the API server admits its pods"),
+    (FailureReason.LIMITS, LIMIT_RANGE_ADVICE),
+    (FailureReason.POOL_LIMIT, "raise the NodePool's spec.limits"),
+    (FailureReason.REJECTED, "change the pod template so that the API server admits its pods"),
     (
-        Reason.SPREAD,
+        FailureReason.SPREAD,
         "set nodeTaintsPolicy: Honor or whenUnsatisfiable: ScheduleAnyway (by default, a "
         "cordoned node still counts as a topology domain)",
     ),
     (
-        Reason.ANTI_AFFINITY,
+        FailureReason.ANTI_AFFINITY,
         "keep one more node than replicas, or use preferred instead of required anti-affinity",
     ),
-    (Reason.ATTACH_LIMIT, "add a node: the other nodes are at their volume attach limit"),
-    (Reason.VOLUME_INACCESSIBLE, "add capacity on a node that can access the pod's volume"),
-    (Reason.NO_CAPACITY, "add a node, or lower the pod's resource requests"),
-    (Reason.ORDERED_READY, "fix that pod first, or set podManagementPolicy: Parallel"),
+    (FailureReason.ATTACH_LIMIT, "add a node: the other nodes are at their volume attach limit"),
+    (FailureReason.VOLUME_INACCESSIBLE, "add capacity on a node that can access the pod's volume"),
+    (FailureReason.NO_CAPACITY, "add a node, or lower the pod's resource requests"),
+    (FailureReason.ORDERED_READY, "fix that pod first, or set podManagementPolicy: Parallel"),
 )
 """The advice for a pending pod, by the first of these reasons that applies."""
 
 
-def find_stranded_pods(before: PlannedCluster, after: PlannedCluster) -> dict[Owner, list[str]]:
+def find_newly_pending_pods(
+    before: PlannedCluster, after: PlannedCluster
+) -> dict[Owner, list[str]]:
     """Return the newly pending pods by owner, beyond the number that were pending before.
 
     StatefulSet members are not interchangeable, so one that starts does not offset another.
@@ -82,7 +84,7 @@ def find_stranded_pods(before: PlannedCluster, after: PlannedCluster) -> dict[Ow
 
 def has_succeeded(before: PlannedCluster, after: PlannedCluster) -> bool:
     """Return whether every drain has completed and every displaced pod has a node."""
-    return not after.refused and not find_stranded_pods(before, after)
+    return not after.refused and not find_newly_pending_pods(before, after)
 
 
 def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blocker]:
@@ -93,10 +95,10 @@ def find_problems(before: PlannedCluster, after: PlannedCluster) -> Iterator[Blo
     held: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for key, pod in after.refused.items():
         node = after.node(pod.spec.node_name).node
-        held[() if is_silent(node) else after.facts.guards[key]].append(key)
+        held[() if is_node_unreachable(node) else after.facts.guards[key]].append(key)
     for budgets, keys in held.items():
         yield _describe_blocked_drain(after, budgets, keys)
-    waiting = find_stranded_pods(before, after).values()
+    waiting = find_newly_pending_pods(before, after).values()
     reported = (k for keys in waiting for k in keys if after.facts.guards.get(k, ("",)) not in held)
     yield from describe_unschedulable(after, reported)
 
@@ -111,7 +113,9 @@ def describe_unschedulable(cluster: PlannedCluster, pending: Iterable[str]) -> I
     for keys in groups.values():
         owner, last = cluster.facts.owners[keys[0]], cluster.waiting(keys[0])
         wanted = pod_requests(cluster.pending[keys[0]]).discard("pods")
-        requested = ", ".join(f"{name} {format_amount(name, n)}" for name, n in wanted.items())
+        requested = ", ".join(
+            f"{name} {format_resource_quantity(name, n)}" for name, n in wanted.items()
+        )
         relation = "like" if owner.kind == Pod.kind else "of"
         title = f"cannot schedule {format_count(len(keys), 'pod')} {relation} {owner}"
         why = f"requests per pod: {requested or 'none'}"
@@ -269,7 +273,7 @@ def find_warnings(
         "emptyDir data is lost (kubectl drain --delete-emptydir-data)": (
             str(facts.owners[key])
             for key, pod in evicted
-            if any("emptyDir" in each for _, each in items_of(pod.spec.rest, "volumes"))
+            if any("emptyDir" in each for _, each in enumerate_list_field(pod.spec.rest, "volumes"))
         ),
         "the drain waits for the finalizers of these pods": (
             key
@@ -278,7 +282,7 @@ def find_warnings(
         ),
         (
             "rescheduled onto the drained node, because they tolerate the unschedulable taint"
-        ): _find_returned_pods(steps),
+        ): _find_pods_on_cordoned_nodes(steps),
         "Pending until a drained node is uncordoned or removed": (
             str(facts.owners[k]) for k in _find_delayed_pods(steps)
         ),
@@ -299,15 +303,19 @@ def _find_failing_jobs(facts: PodIndex, gone: Iterable[str]) -> Iterator[str]:
 def _find_shared_claims(facts: PodIndex, steps: Iterable[ScheduleStep]) -> Iterator[str]:
     """Yield the moved ReadWriteOnce claims that several pods use. The scheduler ignores this."""
     placed = (facts.pods[each.pod] for each in steps if each.verb in ("move", "bind"))
-    if moved := {key for pod in placed for key in claims_of(pod)}:
-        users = Counter(key for pod in facts.pods.values() for key in set(claims_of(pod)) & moved)
+    if moved := {key for pod in placed for key in pod_claim_keys(pod)}:
+        users = Counter(
+            key for pod in facts.pods.values() for key in set(pod_claim_keys(pod)) & moved
+        )
         for claim in facts.objects["PersistentVolumeClaim"]:
-            is_shared = users[key_of(claim)] > 1 and set(modes_of(claim)) == {"ReadWriteOnce"}
+            is_shared = users[key_of(claim)] > 1 and set(access_modes_of(claim)) == {
+                "ReadWriteOnce"
+            }
             if is_shared and needs_attachment(facts.admission.manifests, claim):
                 yield key_of(claim)
 
 
-def _find_returned_pods(steps: Iterable[ScheduleStep]) -> Iterator[str]:
+def _find_pods_on_cordoned_nodes(steps: Iterable[ScheduleStep]) -> Iterator[str]:
     cordoned: dict[str, bool] = {}
     for step in steps:
         if step.verb in ("cordon", "uncordon"):

@@ -9,9 +9,8 @@ from functools import partial
 
 from attrs import frozen
 
-from wavetank.checks.whatif import drains, scaling
-from wavetank.checks.whatif import node_loss as losses
-from wavetank.checks.whatif.evaluation import Evaluation
+from wavetank.checks.whatif import drains, node_loss, scaling
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.result import abbreviate_names
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
@@ -19,7 +18,7 @@ from wavetank.manifests.inventory.budgets import KINDS_WITHOUT_SCALE
 from wavetank.manifests.inventory.new_pods import MAX_NEW_PODS
 from wavetank.manifests.inventory.pod_index import Owner
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.apiserver.query_selectors import BadSelector, parse_labels
+from wavetank.model.apiserver.query_selectors import BadSelector, parse_label_selector
 from wavetank.model.controllers.deployment_scaling import resolve_int_or_percent
 
 VERBS = ("drain", "upgrade", "lose", "scale", "add", "remove")
@@ -80,7 +79,7 @@ def validate_question(question: WhatIfQuestion) -> None:
 
 def resolve_question(
     question: WhatIfQuestion, cluster: PlannedCluster
-) -> Callable[[Evaluation], None]:
+) -> Callable[[WhatIfEvaluation], None]:
     """Return the function that evaluates the question.
 
     Raises ``BadInput`` for a node or workload that the cluster lacks.
@@ -108,14 +107,16 @@ def resolve_question(
                 "lose --selector alone to lose the selected nodes"
             )
         if word.isdecimal():
-            return partial(losses.evaluate_any_loss, number=_parse_number("lose", word, 10**6))
+            return partial(
+                node_loss.evaluate_any_node_loss, number=_parse_number("lose", word, 10**6)
+            )
         if is_domain:
-            return partial(losses.evaluate_domain_loss, label=word)
+            return partial(node_loss.evaluate_failure_domain_loss, label=word)
     names = _select_nodes(
         cluster, words if words or question.selector else ("*",), question.selector
     )
     if verb == "lose":
-        return partial(losses.evaluate_named_loss, names=names)
+        return partial(node_loss.evaluate_named_node_loss, names=names)
     if verb != "upgrade":
         return partial(drains.evaluate_drain, names=names, removes=verb == "remove")
     surge = _parse_count_or_percent("--surge", question.surge or "0", len(names))
@@ -163,7 +164,7 @@ def _select_nodes(cluster: PlannedCluster, words: Sequence[str], selector: str) 
         names += found
     if selector:
         try:
-            wanted = LabelSelector(match_expressions=parse_labels(selector))
+            wanted = LabelSelector(match_expressions=parse_label_selector(selector))
         except BadSelector as error:
             raise BadInput(f"--selector: {error}") from None
         names = [name for name in names if matches(wanted, cluster.node(name).node.metadata.labels)]

@@ -10,7 +10,7 @@ from attrs import define, field, frozen
 from wavetank.core.traces.trace import Trace
 from wavetank.invariants.plurals import format_count
 
-STEP_TEMPLATES = {
+STEP_MESSAGE_TEMPLATES = {
     "cordon": "{node} is cordoned",
     "drain": "the drain of {node} begins",
     "uncordon": "{node} is upgraded and uncordoned",
@@ -34,7 +34,7 @@ STEP_TEMPLATES = {
 class ScheduleStep(NamedTuple):
     """One event of an operation.
 
-    - ``verb``: a key of :data:`STEP_TEMPLATES`.
+    - ``verb``: a key of :data:`STEP_MESSAGE_TEMPLATES`.
     - ``node``, ``pod``: the node's name and the pod's key. A replacement keeps the original's key.
     - ``why``: further detail for the message.
     """
@@ -45,7 +45,7 @@ class ScheduleStep(NamedTuple):
     why: str = ""
 
     def __str__(self) -> str:
-        return STEP_TEMPLATES[self.verb].format(**self._asdict())
+        return STEP_MESSAGE_TEMPLATES[self.verb].format(**self._asdict())
 
 
 @frozen

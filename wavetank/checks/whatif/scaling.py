@@ -6,7 +6,7 @@ from collections.abc import Container, Mapping, Sequence
 from functools import partial
 
 from wavetank.checks.whatif import node_operations
-from wavetank.checks.whatif.evaluation import Evaluation, apply_to_fork, find_minimum
+from wavetank.checks.whatif.evaluation import WhatIfEvaluation, apply_to_fork, find_minimum_working
 from wavetank.checks.whatif.feasibility import check_placement_exists
 from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import describe_rejected_pods, describe_unschedulable
@@ -14,21 +14,21 @@ from wavetank.invariants.plurals import format_count
 from wavetank.manifests.inventory.budgets import OwnedPods, blocks_drains, describe_limit
 from wavetank.manifests.inventory.new_pods import create_missing_daemon_pods, create_replicas
 from wavetank.manifests.inventory.pod_index import Owner
-from wavetank.manifests.inventory.volumes import with_claims_of
+from wavetank.manifests.inventory.volumes import with_pod_claims
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
-from wavetank.model.controllers.deletion_ranking import ranked
+from wavetank.model.controllers.deletion_ranking import pods_in_deletion_order
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 from wavetank.model.scheduler.snapshot import NodeInfo, with_node
 
 
-def evaluate_scale(inquiry: Evaluation, wanted: Mapping[Owner, int]) -> None:
+def evaluate_scale(inquiry: WhatIfEvaluation, wanted: Mapping[Owner, int]) -> None:
     """Scale each of these workloads to its number of replicas."""
     base, answer, facts = inquiry.base, inquiry.answer, inquiry.base.facts
     new: list[Pod] = []
     surplus: list[Pod] = []
     for owner, replicas in wanted.items():
-        surplus += _deletion_order(base, owner)[
+        surplus += _scale_down_order(base, owner)[
             : max(0, len(facts.members.get(owner, ())) - replicas)
         ]
     facts.creator.quotas.charge(surplus, -1)
@@ -38,11 +38,11 @@ def evaluate_scale(inquiry: Evaluation, wanted: Mapping[Owner, int]) -> None:
         if owner in facts.rejected:
             answer.problems += describe_rejected_pods(facts, owner, existing)
         answer.warnings += _find_scale_warnings(base, owner, replicas)
-    retried = _retry_rejected(base, wanted) if surplus else []
+    retried = _retry_quota_rejected_pods(base, wanted) if surplus else []
     base.pending.update({key_of(pod): pod for pod in retried})
     # The event releases the quota of each running pod that it deletes.
     facts.creator.quotas.charge(pod for pod in surplus if pod.spec.node_name)
-    base.snapshot = with_claims_of(base.snapshot, (*new, *retried), facts)
+    base.snapshot = with_pod_claims(base.snapshot, (*new, *retried), facts)
     # A scaled workload's pods that are already pending count as missing too.
     waiting = [base.pending.pop(key) for key in list(base.pending) if facts.owners[key] in wanted]
     going = set(map(key_of, surplus))
@@ -60,7 +60,7 @@ def evaluate_scale(inquiry: Evaluation, wanted: Mapping[Owner, int]) -> None:
         inquiry.with_more_nodes(after, event, [_choose_node_to_copy(after, late)])
 
 
-def _retry_rejected(cluster: PlannedCluster, scaled: Container[Owner]) -> list[Pod]:
+def _retry_quota_rejected_pods(cluster: PlannedCluster, scaled: Container[Owner]) -> list[Pod]:
     """Create the pods of other workloads that fit into the quota which a scale-down has freed."""
     facts, pods = cluster.facts, []
     for owner, creation in list(facts.rejected.items()):
@@ -80,14 +80,14 @@ def _apply_scale(new: Sequence[Pod], surplus: Sequence[Pod], cluster: PlannedClu
     cluster.settle()
 
 
-def _deletion_order(cluster: PlannedCluster, owner: Owner) -> list[Pod]:
+def _scale_down_order(cluster: PlannedCluster, owner: Owner) -> list[Pod]:
     every = (*cluster.pending.values(), *(p for info in cluster.snapshot.nodes for p in info.pods))
     pods = [pod for pod in every if cluster.facts.owners[key_of(pod)] == owner]
     if owner.kind == "StatefulSet":
         return sorted(pods, key=ordinal_of, reverse=True)
     # A dump has no timestamp of its own, so use the latest time in it.
     times = (max(pod.metadata.creation_timestamp, pod.status.ready_since or 0) for pod in pods)
-    return ranked(pods, pods, max(times, default=0))
+    return pods_in_deletion_order(pods, pods, max(times, default=0))
 
 
 def _find_scale_warnings(cluster: PlannedCluster, owner: Owner, replicas: int) -> list[str]:
@@ -126,7 +126,7 @@ def _choose_node_to_copy(cluster: PlannedCluster, pods: Sequence[Pod]) -> str:
     return nodes[0].name
 
 
-def evaluate_added_nodes(inquiry: Evaluation, number: int | None, like: str = "") -> None:
+def evaluate_added_nodes(inquiry: WhatIfEvaluation, number: int | None, like: str = "") -> None:
     """Add ``number`` nodes, or for None as few as schedule the most pending pods.
 
     ``like`` is the node to copy, or "" to choose one.
@@ -135,7 +135,7 @@ def evaluate_added_nodes(inquiry: Evaluation, number: int | None, like: str = ""
     like = like or _choose_node_to_copy(base, list(base.pending.values()))
 
     def with_more(nodes: int) -> PlannedCluster:
-        return apply_to_fork(base, partial(node_operations.add, [like] * nodes))
+        return apply_to_fork(base, partial(node_operations.add_node_copies, [like] * nodes))
 
     def needed() -> tuple[int, int]:
         """Return the number of nodes beyond which more do not help, and the pods still pending
@@ -144,7 +144,9 @@ def evaluate_added_nodes(inquiry: Evaluation, number: int | None, like: str = ""
         most = len(base.pending)
         left = len(with_more(most).pending)
         enough = (
-            find_minimum(lambda n: len(with_more(n).pending) <= left, most) if left < most else 0
+            find_minimum_working(lambda n: len(with_more(n).pending) <= left, most)
+            if left < most
+            else 0
         )
         return enough or 0, left
 

@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Sequence
 from typing import Any, Self
 
-from wavetank.checks.whatif.driver import EventDriver
+from wavetank.checks.whatif.driver import EventDrivenStepper
 from wavetank.checks.whatif.initial_state import InitialStateBuilder, daemon_set_reference
 from wavetank.checks.whatif.minimal_spec import pin_to_node
 from wavetank.checks.whatif.planner import POD_ORDERS, PlannedCluster
 from wavetank.checks.whatif.result import ScheduleStep
 from wavetank.invariants.statements import (
-    restate,
-    state_rejection,
+    attach_rejection_facts,
+    copy_facts,
 )
 from wavetank.model.api.meta import ObjectMeta, controller_of, is_deleting, key_of
 from wavetank.model.api.node import Node
@@ -31,22 +31,22 @@ from wavetank.model.cluster.containers import BecomeReady, FinishContainer, Stop
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.servers import Compact
 from wavetank.model.cluster.users import Cordon, DeletePod, Drain, RemoveNode, Uncordon
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.disruption import DISRUPTION
-from wavetank.model.controllers.job.controller import JOB
-from wavetank.model.controllers.persistent_volume import BINDER
-from wavetank.model.controllers.replica_set import REPLICA_SET
-from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA
-from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
+from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER
+from wavetank.model.controllers.job.controller import JOB_CONTROLLER
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER
+from wavetank.model.controllers.resource_quota import RESOURCE_QUOTA_CONTROLLER
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_CONTROLLER
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.scheduler.scheduler import SCHEDULER
 
-USER_ACTIONS = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
+USER_ACTION_BY_VERB = {"cordon": Cordon, "drain": Drain, "uncordon": Uncordon, "remove": RemoveNode}
 
-IDLE_WAITS = (10, 310, 310)
+IDLE_WAIT_SECONDS = (10, 310, 310)
 """The waits, in seconds without any pod change, after which the state is final.
 
 By then kubectl has retried, the scheduler has flushed its queue, and a Job's longest back-off has
@@ -68,7 +68,7 @@ class SimulatedCluster(PlannedCluster):
     def __init__(self, base: PlannedCluster, tell: Callable[[SimulatedCluster], None]) -> None:
         vars(self).update(vars(base.fork()))
         self.tell, self._seeding = tell, InitialStateBuilder(base)
-        self.driver = EventDriver(self._seeding.config(), self._see)
+        self.driver = EventDrivenStepper(self._seeding.config(), self._see)
         self.evictions = self._changes = 0
         self._stands_for = FrozenMap[str, str]()  # replacement's key to the original's
         self._vacant = FrozenMap[str, tuple[str, ...]]()  # by workload, the pods to replace
@@ -95,8 +95,8 @@ class SimulatedCluster(PlannedCluster):
         if step.verb in ("add", "provision"):
             self._add(step.node, step.why)
             return
-        driver.try_step(USER_ACTIONS[step.verb](step.node))
-        driver.work(CORDON_TAINT.name)
+        driver.try_step(USER_ACTION_BY_VERB[step.verb](step.node))
+        driver.work(CORDON_TAINT_CONTROLLER.name)
         if step.verb == "remove":  # as the pod garbage collector would after a minute
             pods = driver.plane.informers[Pod.kind][KUBECTL].objects
             unserved = (k for k in self.facts.unserved.get(step.node, ()) if k in self.pending)
@@ -130,12 +130,12 @@ class SimulatedCluster(PlannedCluster):
 
     def settle(self) -> None:
         """Run all components until no pod changes, even after waiting for retries and back-offs."""
-        driver, waits = self.driver, list(IDLE_WAITS)
+        driver, waits = self.driver, list(IDLE_WAIT_SECONDS)
         while True:
             revision, changes = driver.plane.store.revision, self._changes
             self._round()
             if changes != self._changes:
-                waits = list(IDLE_WAITS)
+                waits = list(IDLE_WAIT_SECONDS)
             if revision != driver.plane.store.revision or self.provision():
                 continue
             if not waits or not (self.replaced or driver.plane.processes[KUBECTL].later):
@@ -147,16 +147,18 @@ class SimulatedCluster(PlannedCluster):
         driver = self.driver
         driver.work(KUBECTL)
         self._kubelets()
-        driver.work(RESOURCE_QUOTA.name)
-        makers = (REPLICA_SET, STATEFUL_SET, JOB)
+        driver.work(RESOURCE_QUOTA_CONTROLLER.name)
+        makers = (REPLICA_SET_CONTROLLER, STATEFUL_SET_CONTROLLER, JOB_CONTROLLER)
         turns = [(each.name, str(key)) for each in makers for key in driver.queue(each.name)]
         for name, key in sorted(turns, key=lambda turn: self._place(turn[1])):
-            if name == STATEFUL_SET.name or not any(map(self.waits_for, self._missed(key))):
+            if name == STATEFUL_SET_CONTROLLER.name or not any(
+                map(self.waits_for, self._missed(key))
+            ):
                 driver.work(name, [key])
         self._scheduler()
-        driver.work(BINDER.name)
+        driver.work(PV_CONTROLLER.name)
         self._kubelets()
-        driver.work(DISRUPTION.name)
+        driver.work(DISRUPTION_CONTROLLER.name)
 
     def _missed(self, workload: str) -> Sequence[Pod]:
         """Return the next pod that the workload has to replace, if any."""
@@ -191,7 +193,7 @@ class SimulatedCluster(PlannedCluster):
         while self._touched:
             touched, self._touched = self._touched, {}
             for node, key in touched:
-                kubelet, pod = kubelet_of(node), driver.plane.object(Pod.kind, key)
+                kubelet, pod = kubelet_process_name(node), driver.plane.object(Pod.kind, key)
                 first = self._stands_for.get(key, key)
                 is_unwell = first in self.facts.unwell and pod is not None and not is_deleting(pod)
                 never_starts = is_unwell and self.facts.pods[first].status.phase == "Pending"
@@ -217,7 +219,7 @@ class SimulatedCluster(PlannedCluster):
         elif isinstance(seen, Answered) and not seen.response.ok:
             code, why = seen.response.code, seen.response.message
             if isinstance(seen.request, Create) and self._is_admission_error(seen.request, code):
-                why = state_rejection(seen.response)
+                why = attach_rejection_facts(seen.response)
                 self._forbidden = self._forbidden.set(_controller_key(seen.request.obj), why)
             elif code in (400, 422):
                 raise CannotRun(f"the API server rejects a request from {seen.process}: {why}")
@@ -279,7 +281,7 @@ class SimulatedCluster(PlannedCluster):
     def held_back(self, pod: Pod) -> str:
         for workload, why in self._forbidden.items():
             if key_of(pod) in self._vacant.get(workload, ()):
-                return restate(f"it cannot be created: {why}", why)
+                return copy_facts(f"it cannot be created: {why}", why)
         return super().held_back(pod)
 
 

@@ -16,16 +16,16 @@ from wavetank.checks.whatif.planner import PlannedCluster
 from wavetank.checks.whatif.problems import find_problems
 from wavetank.checks.whatif.result import Blocker, WhatIfResult
 from wavetank.checks.whatif.simulation import SimulatedCluster
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.record import build_trace
 from wavetank.invariants.checker import Checker
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.volume_attachment import claims_of
+from wavetank.model.api.volume_attachment import pod_claim_keys
 from wavetank.model.cluster.users import Cordon, Drain
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.snapshot import NodeInfo, only_with
+from wavetank.model.scheduler.snapshot import NodeInfo, with_only_pods
 
 MAX_FULL_TRACE_OBJECTS, MAX_TRACE_OBJECTS = 100, 1_000
 """The nodes and pods up to which a trace has the whole cluster, and the most that any trace has."""
@@ -38,7 +38,7 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
     if (
         _count_objects(base) > MAX_FULL_TRACE_OBJECTS
         or after.driver.count > MAX_TRACE_STEPS
-        or _lacks_pods(base, after)
+        or _lacks_pods_without_drain(base, after)
     ):
         problem = answer.problems[0]
         base = _reduce_cluster(base, problem)
@@ -48,24 +48,28 @@ def record_trace(base: PlannedCluster, after: SimulatedCluster, answer: WhatIfRe
             )
             return
         after = SimulatedCluster(base, lambda cluster: None)
-        node_operations.drain(
+        node_operations.drain_nodes(
             [each.node for each in problem.schedule if each.verb == "cordon"], after
         )
         is_same = any(
             (p.about, p.why) == (problem.about, problem.why) for p in find_problems(base, after)
         )
-        if not is_same or after.driver.count > MAX_TRACE_STEPS or _lacks_pods(base, after):
+        if (
+            not is_same
+            or after.driver.count > MAX_TRACE_STEPS
+            or _lacks_pods_without_drain(base, after)
+        ):
             answer.remarks.append(
                 "no trace saved: a short drain of only the affected workloads does not reproduce "
                 "the problem"
             )
             return
         answer.remarks.append(f"the trace contains only the objects related to {problem.about}")
-    layer, name = (
-        after.driver.layer,
+    model, name = (
+        after.driver.model,
         "planned_node_drain_completes" if after.refused else "workload_reaches_desired_ready_pods",
     )
-    run = Run(layer, after.driver.config, Checker.of(layer, [invariant_named(layer, name)]))
+    run = Run(model, after.driver.config, Checker.of(model, [lookup_invariant(model, name)]))
     short = Run.resume(run)
     for action in after.driver.actions:
         run.step(action)
@@ -82,7 +86,7 @@ def _count_objects(cluster: PlannedCluster) -> int:
     return len(cluster.pending) + sum(1 + len(info.pods) for info in cluster.snapshot.nodes)
 
 
-def _lacks_pods(base: PlannedCluster, after: PlannedCluster) -> bool:
+def _lacks_pods_without_drain(base: PlannedCluster, after: PlannedCluster) -> bool:
     """Return whether the invariant would be violated even without a drain."""
     return not after.refused and bool(base.pending or base.facts.unwell)
 
@@ -104,13 +108,13 @@ def _reduce_cluster(base: PlannedCluster, problem: Blocker) -> PlannedCluster:
     cordoned = {each.node for each in problem.schedule}
     thinned = (_keep_only_pods(info, keys) for info in base.snapshot.nodes)
     nodes = {info.name: info for info in thinned if moves or info.pods or info.name in cordoned}
-    claims = {c: storage.claims[c] for key in sorted(keys) for c in claims_of(facts.pods[key])}
+    claims = {c: storage.claims[c] for key in sorted(keys) for c in pod_claim_keys(facts.pods[key])}
     volumes = {each.metadata.name: each for each in filter(None, map(storage.volume_of, claims))}
     wanted = {"PodDisruptionBudget": budgets, "CSINode": set(nodes if claims else ())}
     objects = {
         kind: [e for e in facts.objects[kind] if key_of(e) in wanted[kind]] for kind in wanted
     }
-    objects |= {kind: facts.objects[kind] for kind in DEVICE_KINDS}
+    objects |= {kind: facts.objects[kind] for kind in DRA_KINDS}
     namespaces = {owner.namespace for owner in members}
     objects["LimitRange"] = [
         each for each in facts.objects["LimitRange"] if each.metadata.namespace in namespaces
@@ -133,7 +137,10 @@ def _keep_only_pods(info: NodeInfo, keys: set[str]) -> NodeInfo:
     """Keep only these pods on the node, and reduce its capacity so that as much is free as
     before.
     """
-    reduced, status = only_with(info, (p for p in info.pods if key_of(p) in keys)), info.node.status
+    reduced, status = (
+        with_only_pods(info, (p for p in info.pods if key_of(p) in keys)),
+        info.node.status,
+    )
     allocatable = {
         name: max(0, has - info.requested.get(name, 0)) + reduced.requested.get(name, 0)
         for name, has in status.allocatable.items()

@@ -16,7 +16,11 @@ from typing import Any, get_args, get_origin
 import attrs
 
 from wavetank.core.support.deprecation import warn_deprecated
-from wavetank.core.traces.first_release.objects import OLD_DEFAULTS, OLD_SHAPES, OldShape
+from wavetank.core.traces.first_release.objects import (
+    LEGACY_CLASS_LAYOUTS,
+    OLD_DEFAULTS,
+    LegacyClassLayout,
+)
 from wavetank.model import faults
 from wavetank.model.api.service import Endpoint
 from wavetank.model.interface import Rule
@@ -33,7 +37,7 @@ _ENDPOINT_FIELDS: dict[str, tuple[str, Callable[[Any], Any]]] = {
 @cache
 def install() -> None:
     """Add the old arguments and fields to the classes. Calls in the present form are unchanged."""
-    for cls in {*OLD_SHAPES, *OLD_DEFAULTS}:
+    for cls in {*LEGACY_CLASS_LAYOUTS, *OLD_DEFAULTS}:
         cls.__init__ = _accepting_old_fields(cls)
     for name, (replacement, read) in _ENDPOINT_FIELDS.items():
         setattr(Endpoint, name, _deprecated_field(f"Endpoint.{name}", replacement, read))
@@ -42,7 +46,7 @@ def install() -> None:
 
 
 def _accepting_old_fields(cls: type[Any]) -> Callable[..., None]:
-    init, shape, defaults = cls.__init__, OLD_SHAPES.get(cls), OLD_DEFAULTS.get(cls, {})
+    init, shape, defaults = cls.__init__, LEGACY_CLASS_LAYOUTS.get(cls), OLD_DEFAULTS.get(cls, {})
     present = [field.name for field in attrs.fields(cls)]
     old_types = {} if shape is None else _old_positional_types(shape, present)
 
@@ -67,7 +71,9 @@ def _accepting_old_fields(cls: type[Any]) -> Callable[..., None]:
     return construct
 
 
-def _old_positional_types(shape: OldShape, present: list[str]) -> dict[int, tuple[type, ...]]:
+def _old_positional_types(
+    shape: LegacyClassLayout, present: list[str]
+) -> dict[int, tuple[type, ...]]:
     """Return, by position, the argument types that only a call in the old order can have."""
     types = {}
     for position, (old, new) in enumerate(zip(shape.order.split(), present, strict=False)):

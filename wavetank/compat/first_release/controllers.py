@@ -15,7 +15,7 @@ from attrs import frozen
 
 from wavetank.model.apiserver.requests import Request, Response
 from wavetank.model.client import controller as present
-from wavetank.model.client import effects as asks
+from wavetank.model.client import effects
 from wavetank.model.client.view import View
 from wavetank.model.interface import Observation
 
@@ -87,20 +87,20 @@ def _as_program(
     decide: Callable[[View, Any, str, int], Reconciled],
     answered: Callable[[Any, Request, Response], Any],
     asynchronous: bool,
-) -> Callable[[View, str], asks.Reconciling]:
+) -> Callable[[View, str], effects.Reconciling]:
     """Return a reconcile program, registered in this module because states refer to it by name."""
 
-    def reconcile(view: View, key: str) -> asks.Reconciling:
-        result = decide(view, (yield asks.Recall()), key, view.now)
-        yield asks.Remember(result.memory)
+    def reconcile(view: View, key: str) -> effects.Reconciling:
+        result = decide(view, (yield effects.Recall()), key, view.now)
+        yield effects.Remember(result.memory)
         for observation in result.observed:
-            yield asks.Tell(observation)
-        outcome = asks.Reconciled(result.requeue_after, result.note)
+            yield effects.EmitObservation(observation)
+        outcome = effects.Reconciled(result.requeue_after, result.note)
         for request in result.writes:
             response = yield request
-            yield asks.Remember(answered((yield asks.Recall()), request, response))
+            yield effects.Remember(answered((yield effects.Recall()), request, response))
             if not response.ok:
-                outcome = asks.again_after(response)
+                outcome = effects.requeue_after_error(response)
                 if not asynchronous:
                     break
         return outcome

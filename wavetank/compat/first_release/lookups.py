@@ -6,33 +6,33 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from wavetank.model.api import pod_requests
-from wavetank.model.api.kinds import causes_of, kind_named
+from wavetank.model.api.kinds import kind_by_name, validate_object
 from wavetank.model.api.meta import KubeObject, is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.workloads import Deployment, ReplicaSet
-from wavetank.model.client.flags import FLAGS
+from wavetank.model.client.flags import FLAG_DEFAULTS
 from wavetank.model.client.view import View
 
 REPLACEMENTS = {
-    "LAYERS": "wavetank.core.models.world_names",
+    "LAYERS": "wavetank.core.models.huntable_model_names",
     "GRACE_SECONDS": 'View.flag("node-monitor-grace-period")',
-    "plural": "wavetank.model.api.kinds.kind_named",
+    "plural": "wavetank.model.api.kinds.kind_by_name",
     "pods_of": "View.managed_by",
     "replica_sets_of": "View.managed_by",
-    "requests_of": "wavetank.model.api.pod_requests.requests_of",
-    "validation_error": "wavetank.model.api.kinds.causes_of",
+    "requests_of": "wavetank.model.api.pod_requests.effective_requests",
+    "validation_error": "wavetank.model.api.kinds.validate_object",
 }
 
 LAYERS = ("raft", "etcd", "kube", "full")
 WITH_CONTROLLERS = ("kube", "full")
-GRACE_SECONDS = FLAGS["node-monitor-grace-period"]
+GRACE_SECONDS = FLAG_DEFAULTS["node-monitor-grace-period"]
 PLACES = ("position", "number")  # of c07ea808: the action fields that it could not read
 Plain = str | int | bool | None
 
 
 def plural(kind: str) -> str:
     """Return the resource name of a kind: ``pods`` for ``Pod``."""
-    return kind_named(kind).plural
+    return kind_by_name(kind).plural
 
 
 def is_trace_file(path: Path) -> bool:
@@ -46,7 +46,7 @@ def is_trace_file(path: Path) -> bool:
 
 def requests_of(pod: Pod) -> Mapping[str, int]:
     """Return the total resource requests of a pod."""
-    return pod_requests.requests_of(pod.spec)
+    return pod_requests.effective_requests(pod.spec)
 
 
 def pods_of(view: View, rs: ReplicaSet) -> list[Pod]:
@@ -64,4 +64,4 @@ def replica_sets_of(view: View, deployment: Deployment) -> list[ReplicaSet]:
 
 def validation_error(obj: KubeObject) -> str | None:
     """Return the first reason why an object is invalid, or None."""
-    return next((f"{cause.field}: {cause.message}" for cause in causes_of(obj)), None)
+    return next((f"{cause.field}: {cause.message}" for cause in validate_object(obj)), None)

@@ -8,16 +8,16 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.interface import Action, Row, Rule
-from wavetank.model.raft.group.rules import RULES
+from wavetank.model.raft.group.rules import RAFT_RULES
 
 REPLACEMENTS = {
-    "": "wavetank.model.raft.group.rules.RULES",
+    "": "wavetank.model.raft.group.rules.RAFT_RULES",
     **dict.fromkeys(("listed", "only_if", "while_budget_lasts"), "Rule(candidates=...)"),
 }
 
 
 def _named(names: str) -> tuple[Row[Any], ...]:
-    rules = {rule.name: rule for rule in RULES}
+    rules = {rule.name: rule for rule in RAFT_RULES}
     return tuple(rules[name] for name in names.split())
 
 

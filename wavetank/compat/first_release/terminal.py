@@ -8,4 +8,4 @@ REPLACEMENTS = {"": "wavetank.cli.terminal"}
 
 console = terminal._console()
 errors = terminal._console(stderr=True)
-progress = partial(terminal.progress, "hunt")
+progress = partial(terminal.hunt_progress_line, "hunt")

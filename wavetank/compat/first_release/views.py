@@ -7,9 +7,9 @@ from functools import partial
 from typing import Any
 
 from wavetank.model.interface import Action
-from wavetank.report.model_views import scene_of
+from wavetank.report.model_views import scene_for_model
 
-REPLACEMENTS = {"": "wavetank.report.model_views.scene_of"}
+REPLACEMENTS = {"": "wavetank.report.model_views.scene_for_model"}
 
 Lines = tuple[tuple[str, str], ...]
 """The label and text of each fact about a component."""
@@ -20,13 +20,13 @@ Lanes = tuple[tuple[str, Lines], ...]
 
 def lanes(layer: str, world: Any) -> Lanes:
     """Return the facts about each component in a state."""
-    cards = scene_of(layer).cards(world)
+    cards = scene_for_model(layer).cards(world)
     return tuple((c.lane.title, tuple((f.label, f.words) for f in c.facts)) for c in cards)
 
 
 def arrow(layer: str, world: Any, action: Action) -> tuple[str, str, str] | None:
     """Return the source, target and text of the message that an action delivers, if any."""
-    scene = scene_of(layer)
+    scene = scene_for_model(layer)
     found = scene.arrow(world, action)
     if found is None:
         return None
@@ -37,7 +37,7 @@ def arrow(layer: str, world: Any, action: Action) -> tuple[str, str, str] | None
 
 def told(layer: str, world: Any, action: Action) -> str:
     """Describe an action, with the message that it delivers."""
-    return scene_of(layer).told(world, action)
+    return scene_for_model(layer).describe_action(world, action)
 
 
 def changes(before: Lanes, after: Lanes) -> Iterator[tuple[str, str, str, str]]:

@@ -27,7 +27,7 @@ from unittest.mock import patch
 from wavetank.compat.in_process import REPLACEMENTS as REPLACEMENTS
 from wavetank.compat.in_process.event_loop import HOST, PORT
 from wavetank.core.support.errors import BadInput
-from wavetank.model.assembled.served import BEGINS
+from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.serve.cluster import build_kubeconfig
 
@@ -117,8 +117,8 @@ def deterministic_environment(
             stack.enter_context(patch.object(urllib3, "create_connection", connect))
         except ModuleNotFoundError:
             pass
-        clock = stack.enter_context(travel(BEGINS, tick=False))
-        agenda.on_time = lambda now: clock.move_to(BEGINS + now)
+        clock = stack.enter_context(travel(INITIAL_CLOCK_TIME, tick=False))
+        agenda.on_time = lambda now: clock.move_to(INITIAL_CLOCK_TIME + now)
         root.handlers[:] = [_WarningCapture(hear)]
         try:
             yield begin

@@ -19,8 +19,8 @@ from pathlib import Path
 from types import CodeType
 from typing import NamedTuple
 
-from wavetank.core.conditions.goals import Site
-from wavetank.core.conditions.instrument import SPECULATION_PARAMETER, instrument
+from wavetank.core.conditions.goals import ProbeSite
+from wavetank.core.conditions.instrument import PROBE_LAMBDA_MARKER, instrument
 
 _HASH_SIZE = sha256().digest_size
 
@@ -37,14 +37,14 @@ class CompiledModule(NamedTuple):
     goal_count: int
     packed_sites: bytes
 
-    def sites(self) -> list[Site]:
+    def sites(self) -> list[ProbeSite]:
         """Return the instrumented expressions, in the order of their goals."""
-        sites: list[Site] = marshal.loads(self.packed_sites)
+        sites: list[ProbeSite] = marshal.loads(self.packed_sites)
         return sites
 
 
 @cache
-def compiled_module(filename: str, thorough: bool) -> CompiledModule:
+def load_instrumented_module(filename: str, thorough: bool) -> CompiledModule:
     """Return the instrumented code of a source file, from the cache if that is up to date."""
     source = Path(filename).read_bytes()
     inputs = _transformer_hash() + os.fsencode(filename) + bytes([0, thorough]) + source
@@ -53,47 +53,47 @@ def compiled_module(filename: str, thorough: bool) -> CompiledModule:
             stored = path.read_bytes()
             if stored[:_HASH_SIZE] == sha256(inputs + stored[_HASH_SIZE:]).digest():
                 return CompiledModule(*marshal.loads(stored[_HASH_SIZE:]))
-    compiled = _compile(source, filename, thorough)
+    compiled = _instrument_and_compile(source, filename, thorough)
     payload = marshal.dumps(tuple(compiled))
     contents = sha256(inputs + payload).digest() + payload
     for path in _cache_paths(filename, thorough):
-        if _write(path, contents):
+        if _write_atomically(path, contents):
             break
     return compiled
 
 
-def _compile(source: bytes, filename: str, thorough: bool) -> CompiledModule:
+def _instrument_and_compile(source: bytes, filename: str, thorough: bool) -> CompiledModule:
     tree, sites = instrument(source, filename, thorough)
     pairs = []
     original = SourceFileLoader("module", filename).get_code("module")
     if sites and original is not None:
-        probed = _functions(compile(tree, filename, "exec", dont_inherit=True))
-        for place, olds in _functions(original).items():
+        probed = _group_code_objects(compile(tree, filename, "exec", dont_inherit=True))
+        for place, olds in _group_code_objects(original).items():
             news = probed.get(place, [])
             if len(olds) == len(news):
                 pairs += [(old, new) for old, new in zip(olds, news, strict=True) if old != new]
     return CompiledModule(pairs, sum(len(site[3]) for site in sites), marshal.dumps(sites))
 
 
-def _functions(module: CodeType) -> dict[object, list[CodeType]]:
+def _group_code_objects(module: CodeType) -> dict[object, list[CodeType]]:
     """Group a module's code objects by name, line and free variables. Lambdas can share these."""
     found: dict[object, list[CodeType]] = {}
-    for code in _nested(module):
+    for code in _nested_code_objects(module):
         found.setdefault((code.co_qualname, code.co_firstlineno, code.co_freevars), []).append(code)
     return found
 
 
-def _nested(code: CodeType) -> Iterator[CodeType]:
+def _nested_code_objects(code: CodeType) -> Iterator[CodeType]:
     for each in code.co_consts:
-        if isinstance(each, CodeType) and SPECULATION_PARAMETER not in each.co_varnames:
+        if isinstance(each, CodeType) and PROBE_LAMBDA_MARKER not in each.co_varnames:
             yield each
-            yield from _nested(each)
+            yield from _nested_code_objects(each)
 
 
 @cache
 def _transformer_hash() -> bytes:
     """Return a hash of the interpreter's version and of the code that determines the output."""
-    names = ("compiled.py", "goals.py", "instrument.py", "syntax.py")
+    names = ("compile_cache.py", "goals.py", "instrument.py", "syntax.py")
     sources = b"".join(Path(__file__).with_name(name).read_bytes() for name in names)
     return sha256(MAGIC_NUMBER + f"{sys.version}{sys.flags.optimize}".encode() + sources).digest()
 
@@ -108,7 +108,7 @@ def _cache_paths(filename: str, thorough: bool) -> Iterator[Path]:
         yield home / "wavetank" / "conditions" / f"{name}.{place}.probes"
 
 
-def _write(path: Path, contents: bytes) -> bool:
+def _write_atomically(path: Path, contents: bytes) -> bool:
     """Replace a file atomically, and return whether that succeeded."""
     temporary = path.with_name(f"{path.name}.{os.getpid()}")
     try:

@@ -5,16 +5,16 @@ from __future__ import annotations
 from hashlib import blake2b
 from typing import NamedTuple, TypeAlias
 
-Site: TypeAlias = tuple[int, str, str, tuple[str, ...]]
+ProbeSite: TypeAlias = tuple[int, str, str, tuple[str, ...]]
 """An instrumented expression: its line, function and text, and one outcome for each goal."""
 
-ENTERED = "entered"
-TRUTH = ("true", "false")
-BOUNDARY = ("below", "at", "above")
-WINNER = ("first wins", "second wins")
-SIZES = ("none", "one", "several")
+ENTERED_OUTCOME = "entered"
+BOOLEAN_OUTCOMES = ("true", "false")
+BOUNDARY_OUTCOMES = ("below", "at", "above")
+MIN_MAX_OUTCOMES = ("first wins", "second wins")
+SIZE_OUTCOMES = ("none", "one", "several")
 
-_COMPONENTS = {
+_MODULES_BY_COMPONENT = {
     "deployment": "deployment new_replica_set progress scaling",
     "replicaset": "replica_set deletion_ranking",
     "statefulset": "stateful_set",
@@ -30,10 +30,12 @@ _COMPONENTS = {
     "quota": "resource_quota",
     "controller-utilities": "adoption expectations noticed reader revisions",
 }
-_CONTROLLERS = {name: title for title, names in _COMPONENTS.items() for name in names.split()}
+_COMPONENT_BY_MODULE = {
+    name: title for title, names in _MODULES_BY_COMPONENT.items() for name in names.split()
+}
 
 
-class Goal(NamedTuple):
+class CoverageGoal(NamedTuple):
     """One outcome of one expression.
 
     - ``component``: such as ``deployment`` or ``kubelet``.
@@ -57,7 +59,7 @@ def component_of(file: str) -> str:
     """Return the component of a file, given as in ``model/controllers/job/pods.py``."""
     match file.removesuffix(".py").split("/"):
         case ["model", "controllers", name, *_]:
-            return _CONTROLLERS.get(name, name.replace("_", "-"))
+            return _COMPONENT_BY_MODULE.get(name, name.replace("_", "-"))
         case ["model", "apiserver", "admission", "quota" | "usage"]:
             return "quota"
         case ["model", name, *_]:
@@ -66,7 +68,7 @@ def component_of(file: str) -> str:
             return parts[0]
 
 
-def goals_of(file: str, sites: list[Site]) -> list[Goal]:
+def goals_of(file: str, sites: list[ProbeSite]) -> list[CoverageGoal]:
     """Return the goals of one file, in the order of their numbers."""
     component = component_of(file)
     occurrences: dict[str, int] = {}
@@ -77,5 +79,5 @@ def goals_of(file: str, sites: list[Site]) -> list[Goal]:
             name = f"{file}|{function}|{compact}|{outcome}"
             occurrence = occurrences[name] = occurrences.get(name, 0) + 1
             key = blake2b(f"{name}|{occurrence}".encode(), digest_size=6).hexdigest()
-            goals.append(Goal(component, file, line, function, text, outcome, key))
+            goals.append(CoverageGoal(component, file, line, function, text, outcome, key))
     return goals

@@ -15,32 +15,41 @@ from copy import deepcopy
 from typing import Any, TypeAlias, TypeVar
 
 from wavetank.core.conditions import syntax
-from wavetank.core.conditions.goals import BOUNDARY, ENTERED, SIZES, TRUTH, WINNER, Site
+from wavetank.core.conditions.goals import (
+    BOOLEAN_OUTCOMES,
+    BOUNDARY_OUTCOMES,
+    ENTERED_OUTCOME,
+    MIN_MAX_OUTCOMES,
+    SIZE_OUTCOMES,
+    ProbeSite,
+)
 
-SPECULATION_PARAMETER = "_probe_only_reads"
+PROBE_LAMBDA_MARKER = "_probe_only_reads"
 """The parameter that marks a lambda as inserted. Its default is ``syntax.only_reads(body)``."""
 
-Node = TypeVar("Node", bound=ast.AST)
+AstNodeT = TypeVar("AstNodeT", bound=ast.AST)
 
-Checks: TypeAlias = tuple[ast.expr, ...]
+MaskingChecks: TypeAlias = tuple[ast.expr, ...]
 """Lambdas that all return true if no later operand masks a condition."""
 
 _LOAD, _OR, _NOT = ast.Load(), ast.Or(), ast.Not()
-_ORDERINGS: dict[type, str] = {ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge"}
-_LEAVES = {ast.Name, ast.Constant, ast.Assert, ast.arg, ast.Import, ast.ImportFrom}
-_METHODS = [(x, f"_visit_{n.lower()}") for n, x in vars(ast).items() if isinstance(x, type)]
+_ORDERING_OPERATORS: dict[type, str] = {ast.Lt: "lt", ast.LtE: "le", ast.Gt: "gt", ast.GtE: "ge"}
+_LEAF_NODE_TYPES = {ast.Name, ast.Constant, ast.Assert, ast.arg, ast.Import, ast.ImportFrom}
+_VISITOR_METHOD_NAMES = [
+    (x, f"_visit_{n.lower()}") for n, x in vars(ast).items() if isinstance(x, type)
+]
 _SKIPPED_FIELDS = {"ctx", "op", "ops", "annotation", "returns", "pattern"}
 
 
-def instrument(source: bytes, filename: str, thorough: bool) -> tuple[ast.Module, list[Site]]:
+def instrument(source: bytes, filename: str, thorough: bool) -> tuple[ast.Module, list[ProbeSite]]:
     """Return a module's tree with probes, and its sites, which are the same in both modes."""
     tree = ast.parse(source, filename)
-    transformer = _Transformer(source, thorough)
+    transformer = _ProbeInserter(source, thorough)
     transformer.children(tree)
     return tree, transformer.sites
 
 
-def _at(new: Node, old: Any) -> Node:
+def _copy_location(new: AstNodeT, old: Any) -> AstNodeT:
     """Give a new node the position of an old one. This is faster than ``ast.copy_location``."""
     node: Any = new
     node.lineno, node.col_offset = old.lineno, old.col_offset
@@ -48,38 +57,45 @@ def _at(new: Node, old: Any) -> Node:
     return new
 
 
-def _call(name: str, goal: int, old: ast.AST, *arguments: ast.expr) -> ast.expr:
-    function = _at(ast.Name(f"_probe_{name}", _LOAD), old)
-    return _at(ast.Call(function, [_at(ast.Constant(goal), old), *arguments], []), old)
-
-
-def _probe(goal: int, old: ast.AST, checks: Checks = ()) -> ast.expr:
-    """Return an expression that records a goal and evaluates to True."""
-    table = _at(ast.Name("_probe_seen", _LOAD), old)
-    seen = _at(ast.Subscript(table, _at(ast.Constant(goal), old), _LOAD), old)
-    return _at(
-        ast.BoolOp(_OR, [seen, _call("decide" if checks else "hit", goal, old, *checks)]), old
+def _build_probe_call(name: str, goal: int, old: ast.AST, *arguments: ast.expr) -> ast.expr:
+    function = _copy_location(ast.Name(f"_probe_{name}", _LOAD), old)
+    return _copy_location(
+        ast.Call(function, [_copy_location(ast.Constant(goal), old), *arguments], []), old
     )
 
 
-class _Transformer:
+def _build_goal_probe(goal: int, old: ast.AST, checks: MaskingChecks = ()) -> ast.expr:
+    """Return an expression that records a goal and evaluates to True."""
+    table = _copy_location(ast.Name("_probe_seen", _LOAD), old)
+    seen = _copy_location(ast.Subscript(table, _copy_location(ast.Constant(goal), old), _LOAD), old)
+    return _copy_location(
+        ast.BoolOp(
+            _OR, [seen, _build_probe_call("decide" if checks else "hit", goal, old, *checks)]
+        ),
+        old,
+    )
+
+
+class _ProbeInserter:
     """Rewrites a tree. ``_visit_call`` returns the replacement of a ``Call``, and so on."""
 
     def __init__(self, source: bytes, thorough: bool) -> None:
-        self.sites: list[Site] = []
+        self.sites: list[ProbeSite] = []
         self._lines = source.splitlines()
         self._thorough = thorough
         self._count = 0
         self._scope = ""
         self._in_function = self._in_f_string = self._returns_bool = False
         self._visitors = {
-            kind: getattr(self, method) for kind, method in _METHODS if hasattr(self, method)
+            kind: getattr(self, method)
+            for kind, method in _VISITOR_METHOD_NAMES
+            if hasattr(self, method)
         }
 
     def visit(self, node: Any) -> Any:
         """Return the replacement of a node whose value is used."""
         kind = type(node)
-        if kind in _LEAVES or not isinstance(node, ast.AST):
+        if kind in _LEAF_NODE_TYPES or not isinstance(node, ast.AST):
             return node
         if self._in_function or kind in (ast.FunctionDef, ast.Lambda, ast.ClassDef):
             visitor = self._visitors.get(kind)
@@ -87,7 +103,7 @@ class _Transformer:
                 return visitor(node)
         return self.children(node)
 
-    def children(self, node: Node, skip: str = "") -> Node:
+    def children(self, node: AstNodeT, skip: str = "") -> AstNodeT:
         """Replace the children of a node, except those in the field ``skip``."""
         for name in node._fields:
             if name != skip and name not in _SKIPPED_FIELDS:
@@ -128,8 +144,8 @@ class _Transformer:
         if isinstance(node, ast.FunctionDef) and self._count > before:
             start = 0 if ast.get_docstring(node, clean=False) is None else 1
             first = node.body[min(start, len(body) - 1)]
-            probe = _probe(self._site(node, (ENTERED,), f"def {name}"), first)
-            node.body.insert(start, _at(ast.Expr(probe), first))
+            probe = _build_goal_probe(self._site(node, (ENTERED_OUTCOME,), f"def {name}"), first)
+            node.body.insert(start, _copy_location(ast.Expr(probe), first))
         self._scope, self._in_function, self._returns_bool = outer
 
     def _visit_functiondef(self, node: ast.FunctionDef) -> ast.AST:
@@ -184,7 +200,9 @@ class _Transformer:
         ]
         return node
 
-    def _condition(self, node: ast.expr, checks: Checks = (), keep_value: bool = False) -> ast.expr:
+    def _condition(
+        self, node: ast.expr, checks: MaskingChecks = (), keep_value: bool = False
+    ) -> ast.expr:
         """Probe each atomic condition. Without ``keep_value``, only the truth value is kept."""
         if isinstance(node, ast.Constant):
             return node
@@ -197,54 +215,54 @@ class _Transformer:
                 node.values[index] = self._condition(operand, later + checks, keep_value)
             return node
         if not isinstance(node, ast.Compare):
-            goal = self._site(node, TRUTH)
+            goal = self._site(node, BOOLEAN_OUTCOMES)
             value = self.visit(node)
             if keep_value:
-                return _call("value", goal, node, value, *checks)
-        elif len(node.ops) > 1 and all(map(syntax.is_repeatable, node.comparators[:-1])):
-            return self._condition(_split_chain(node), checks)
+                return _build_probe_call("value", goal, node, value, *checks)
+        elif len(node.ops) > 1 and all(map(syntax.is_safe_to_reevaluate, node.comparators[:-1])):
+            return self._condition(_split_chained_comparison(node), checks)
         else:
             text = ast.unparse(node) if hasattr(node, "from_chain") else self._text(node)
-            goal = self._site(node, TRUTH, text)
+            goal = self._site(node, BOOLEAN_OUTCOMES, text)
             value = self._comparison(node, text)
-        false = _at(ast.UnaryOp(_NOT, _probe(goal + 1, node, checks)), node)
-        return _at(ast.IfExp(value, _probe(goal, node, checks), false), node)
+        false = _copy_location(ast.UnaryOp(_NOT, _build_goal_probe(goal + 1, node, checks)), node)
+        return _copy_location(ast.IfExp(value, _build_goal_probe(goal, node, checks), false), node)
 
-    def _unmasked(self, node: ast.BoolOp, index: int) -> Checks:
+    def _unmasked(self, node: ast.BoolOp, index: int) -> MaskingChecks:
         """Return a check that the operands after ``index`` leave the outcome to that operand."""
         later = [x for x in node.values[index + 1 :] if not isinstance(x, ast.Constant)]
-        later = deepcopy(syntax.speculable(later))
+        later = deepcopy(syntax.side_effect_free_operands(later))
         if not later:
             return ()
-        body = later[0] if len(later) == 1 else _at(ast.BoolOp(node.op, later), node)
+        body = later[0] if len(later) == 1 else _copy_location(ast.BoolOp(node.op, later), node)
         if isinstance(node.op, ast.Or):
-            body = _at(ast.UnaryOp(_NOT, body), node)
+            body = _copy_location(ast.UnaryOp(_NOT, body), node)
         parameters = ast.arguments(
             posonlyargs=[],
-            args=[_at(ast.arg(SPECULATION_PARAMETER), node)],
+            args=[_copy_location(ast.arg(PROBE_LAMBDA_MARKER), node)],
             kwonlyargs=[],
             kw_defaults=[],
-            defaults=[_at(ast.Constant(syntax.only_reads(body)), node)],
+            defaults=[_copy_location(ast.Constant(syntax.is_read_only_expression(body)), node)],
         )
-        return (_at(ast.Lambda(parameters, body), node),)
+        return (_copy_location(ast.Lambda(parameters, body), node),)
 
     # Boundaries
 
     def _comparison(self, node: ast.Compare, text: str) -> ast.expr:
         left, right = node.left, node.comparators[0]
-        name = _ORDERINGS.get(type(node.ops[0]))
+        name = _ORDERING_OPERATORS.get(type(node.ops[0]))
         if name is None or len(node.ops) > 1 or syntax.is_set(left) or syntax.is_set(right):
             return self.children(node)
-        goal = self._site(node, BOUNDARY, text)
-        return _call(name, goal, node, self.visit(left), self.visit(right))
+        goal = self._site(node, BOUNDARY_OUTCOMES, text)
+        return _build_probe_call(name, goal, node, self.visit(left), self.visit(right))
 
     def _visit_call(self, node: ast.Call) -> ast.AST:
         name, arguments = getattr(node.func, "id", ""), node.args
         if node.keywords or any(isinstance(each, ast.Starred) for each in arguments):
             return self.children(node)
         if name in ("min", "max") and len(arguments) == 2:
-            goal = self._site(node, WINNER)
-            return _call("winner", goal, node, node.func, *map(self.visit, arguments))
+            goal = self._site(node, MIN_MAX_OUTCOMES)
+            return _build_probe_call("winner", goal, node, node.func, *map(self.visit, arguments))
         if name in ("any", "all") and arguments and isinstance(arguments[0], ast.GeneratorExp):
             generator = self.children(arguments[0], skip="elt")
             generator.elt = self._condition(generator.elt)
@@ -269,14 +287,14 @@ class _Transformer:
             return node
         if not syntax.may_vary_in_size(node):
             return self.visit(node)
-        return _call("size", self._site(node, SIZES), node, self.visit(node))
+        return _build_probe_call("size", self._site(node, SIZE_OUTCOMES), node, self.visit(node))
 
 
-def _split_chain(node: ast.Compare) -> ast.expr:
+def _split_chained_comparison(node: ast.Compare) -> ast.expr:
     """Rewrite ``a < b < c`` as ``a < b and b < c``."""
     lefts = [node.left, *deepcopy(node.comparators[:-1])]
     links: list[ast.expr] = []
     for left, operator, right in zip(lefts, node.ops, node.comparators, strict=True):
-        links.append(_at(ast.Compare(left, [operator], [right]), node))
+        links.append(_copy_location(ast.Compare(left, [operator], [right]), node))
         vars(links[-1])["from_chain"] = True  # it has no source text of its own
-    return _at(ast.BoolOp(ast.And(), links), node)
+    return _copy_location(ast.BoolOp(ast.And(), links), node)

@@ -2,7 +2,7 @@
 
 ::
 
-    with record_conditions() as probes:
+    with record_condition_coverage() as probes:
         ...
         reached = [probes.goals[number] for number in probes.take()]
 
@@ -22,33 +22,33 @@ from importlib import import_module
 from threading import Lock
 from types import CodeType, FunctionType, ModuleType
 
-from wavetank.core.conditions.compile_cache import CompiledModule, compiled_module
-from wavetank.core.conditions.goals import SIZES, Goal, goals_of
-from wavetank.core.conditions.runtime import HitLog, probe_globals
+from wavetank.core.conditions.compile_cache import CompiledModule, load_instrumented_module
+from wavetank.core.conditions.goals import SIZE_OUTCOMES, CoverageGoal, goals_of
+from wavetank.core.conditions.runtime import GoalHitLog, probe_globals
 
-_COMPONENTS = "controllers scheduler kubelet machines client cluster apiserver"
-_API_HELPERS = (
+_COMPONENT_PACKAGES = "controllers scheduler kubelet machines client cluster apiserver"
+_API_HELPER_MODULES = (
     "affinity batch container_status daemon_set endpoints meta node pod pod_requests pod_resize "
     "policy quota selectors service stateful_set storage volume_binding workloads"
 )
 
 KUBERNETES_PACKAGES = (
-    *(f"wavetank.model.{name}" for name in _COMPONENTS.split()),
-    *(f"wavetank.model.api.{name}" for name in _API_HELPERS.split()),
+    *(f"wavetank.model.{name}" for name in _COMPONENT_PACKAGES.split()),
+    *(f"wavetank.model.api.{name}" for name in _API_HELPER_MODULES.split()),
 )
 """The packages and modules that are instrumented by default."""
 
 _recording = Lock()
 
 
-class Probes:
+class CoverageRecording:
     """The goals of one recording, and those that it has reached.
 
     Goal numbers are equal in both modes and in all processes that instrument the same source.
-    Store ``Goal.key`` instead if the source can change.
+    Store ``CoverageGoal.key`` instead if the source can change.
     """
 
-    def __init__(self, modules: dict[ModuleType, CompiledModule], log: HitLog) -> None:
+    def __init__(self, modules: dict[ModuleType, CompiledModule], log: GoalHitLog) -> None:
         self._modules = modules
         self._log = log
         self._taken: set[int] = set()
@@ -66,11 +66,11 @@ class Probes:
     def inapplicable(self) -> frozenset[int]:
         """Return the size goals of loops that have only received iterators, which have no size."""
         reached = self.reached()
-        loops = (range(first, first + len(SIZES)) for first in self._log.unsized)
+        loops = (range(first, first + len(SIZE_OUTCOMES)) for first in self._log.unsized)
         return frozenset(goal for loop in loops if reached.isdisjoint(loop) for goal in loop)
 
     @cached_property
-    def goals(self) -> Sequence[Goal]:
+    def goals(self) -> Sequence[CoverageGoal]:
         """All goals, by number. They are built on first use."""
         return tuple(
             goal
@@ -100,9 +100,9 @@ class Probes:
 
 
 @contextmanager
-def record_conditions(
+def record_condition_coverage(
     thorough: bool = False, packages: Iterable[str] = KUBERNETES_PACKAGES
-) -> Iterator[Probes]:
+) -> Iterator[CoverageRecording]:
     """Import ``packages``, clear their caches, and record their goals during the block.
 
     With ``thorough``, a condition counts only when it decides its outcome: in ``a and b``, ``a``
@@ -113,15 +113,17 @@ def record_conditions(
         raise RuntimeError("conditions are already being recorded; use the outer block's probes")
     modules: dict[ModuleType, CompiledModule] = {}
     try:
-        log, offset = HitLog(), 0
+        log, offset = GoalHitLog(), 0
         with _gc_paused():
             for module in _import_all(packages):
-                compiled = modules[module] = compiled_module(str(module.__file__), thorough)
+                compiled = modules[module] = load_instrumented_module(
+                    str(module.__file__), thorough
+                )
                 # These names outlive the block, because suspended generators still use them.
                 vars(module).update(probe_globals(log, offset, compiled.goal_count))
                 offset += compiled.goal_count
             _swap_code({module: dict(each.pairs) for module, each in modules.items()})
-        probes = Probes(modules, log)
+        probes = CoverageRecording(modules, log)
         probes.clear_caches()
         yield probes
     finally:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Collection, Iterable, Sequence
 
-from wavetank.core.conditions.goals import ENTERED, Goal
+from wavetank.core.conditions.goals import ENTERED_OUTCOME, CoverageGoal
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.values import frozen
 
@@ -20,10 +20,10 @@ class ComponentCoverage:
 
 
 @frozen
-class Gap:
+class CoverageGap:
     """An expression with unreached goals, or a function that was never entered.
 
-    - ``component``, ``file``, ``line``, ``function``, ``text``: as in ``Goal``.
+    - ``component``, ``file``, ``line``, ``function``, ``text``: as in ``CoverageGoal``.
     - ``missing``: the unreached outcomes; ``("entered",)`` for a whole function.
     - ``goals``: the number of unreached goals that this stands for.
     """
@@ -42,11 +42,11 @@ class ConditionReport:
     """Coverage of ``components`` by name, and ``gaps`` by location. ``attrs.asdict`` gives JSON."""
 
     components: tuple[ComponentCoverage, ...]
-    gaps: tuple[Gap, ...]
+    gaps: tuple[CoverageGap, ...]
 
 
 def condition_report(
-    goals: Sequence[Goal],
+    goals: Sequence[CoverageGoal],
     reached: Collection[int],
     inapplicable: Collection[int] = (),
     only: Collection[str] = (),
@@ -67,7 +67,7 @@ def condition_report(
     missing = Counter(goal.component for goal in unreached)
     rows = (ComponentCoverage(name, n - missing[name], n) for name, n in sorted(total.items()))
     entered = {(goals[number].file, goals[number].function) for number in reached}
-    return ConditionReport(tuple(rows), _gaps(unreached, entered))
+    return ConditionReport(tuple(rows), _group_into_gaps(unreached, entered))
 
 
 def format_components(report: ConditionReport) -> str:
@@ -86,13 +86,13 @@ def format_gaps(report: ConditionReport) -> str:
     """Return one line for each gap."""
     return "\n".join(
         f"{gap.file}:{gap.line}: {gap.function}: never entered ({gap.goals} goals)"
-        if gap.missing == (ENTERED,)
+        if gap.missing == (ENTERED_OUTCOME,)
         else f"{gap.file}:{gap.line}: {gap.text}: missing {', '.join(gap.missing)}"
         for gap in report.gaps
     )
 
 
-def _select_files(goals: Sequence[Goal], only: Collection[str]) -> set[str]:
+def _select_files(goals: Sequence[CoverageGoal], only: Collection[str]) -> set[str]:
     components = {goal.file: goal.component for goal in goals}
     names = sorted(set(components.values()))
     selected = set() if only else set(components)
@@ -110,20 +110,24 @@ def _select_files(goals: Sequence[Goal], only: Collection[str]) -> set[str]:
     return selected
 
 
-def _gaps(unreached: Sequence[Goal], entered: set[tuple[str, str]]) -> tuple[Gap, ...]:
+def _group_into_gaps(
+    unreached: Sequence[CoverageGoal], entered: set[tuple[str, str]]
+) -> tuple[CoverageGap, ...]:
     """Group goals by expression, or by the outermost function that was never entered."""
-    entries = {(g.file, g.function): g for g in unreached if g.outcome == ENTERED}
+    entries = {(g.file, g.function): g for g in unreached if g.outcome == ENTERED_OUTCOME}
     skipped = {place: goal for place, goal in entries.items() if place not in entered}
     groups: dict[tuple[str, str, int, str, str], list[str]] = {}
     for goal in unreached:
-        places = ((goal.file, scope) for scope in _scopes(goal.function))
+        places = ((goal.file, scope) for scope in _enclosing_scopes(goal.function))
         head = next((skipped[place] for place in places if place in skipped), goal)
         where = (head.component, head.file, head.line, head.function, head.text)
         groups.setdefault(where, []).append(head.outcome)
-    gaps = (Gap(*where, tuple(dict.fromkeys(each)), len(each)) for where, each in groups.items())
+    gaps = (
+        CoverageGap(*where, tuple(dict.fromkeys(each)), len(each)) for where, each in groups.items()
+    )
     return tuple(sorted(gaps, key=lambda gap: (gap.file, gap.line)))
 
 
-def _scopes(function: str) -> Iterable[str]:
+def _enclosing_scopes(function: str) -> Iterable[str]:
     parts = function.split(".")
     return (".".join(parts[: end + 1]) for end in range(len(parts)))

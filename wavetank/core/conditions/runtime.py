@@ -7,7 +7,7 @@ from types import FunctionType
 from typing import Any
 
 
-class HitLog:
+class GoalHitLog:
     """The goals that all modules have reached.
 
     - ``pending``: maps each goal reached since the last ``drain`` to its module's table and its
@@ -31,7 +31,7 @@ class HitLog:
         return goals
 
 
-def probe_globals(log: HitLog, offset: int, count: int) -> dict[str, Any]:
+def probe_globals(log: GoalHitLog, offset: int, count: int) -> dict[str, Any]:
     """Return the global names for a module whose ``count`` goals are numbered from ``offset``."""
     seen = [False] * count
     pending = log.pending
@@ -46,7 +46,7 @@ def probe_globals(log: HitLog, offset: int, count: int) -> dict[str, Any]:
         if not log.speculating:
             try:
                 log.speculating = True
-                decides = all(map(_passes, checks))
+                decides = all(map(_is_condition_unmasked, checks))
             finally:
                 log.speculating = False
             if decides:
@@ -110,7 +110,7 @@ def probe_globals(log: HitLog, offset: int, count: int) -> dict[str, Any]:
     return {"_probe_seen": seen} | {f"_probe_{each.__name__}": each for each in functions}
 
 
-def _passes(check: FunctionType) -> bool:
+def _is_condition_unmasked(check: FunctionType) -> bool:
     """Evaluate later operands. If that is unsafe or raises, the condition counts as deciding."""
     only_reads = check.__defaults__ == (True,)
     try:

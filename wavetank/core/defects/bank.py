@@ -20,8 +20,8 @@ from typing import Any
 
 import wavetank.core.defects as room
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.core.defects.source_edit import apply_edits, edited_code
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.defects.source_edit import apply_edits, compile_edited_functions
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.model.interface import Model
 
@@ -68,7 +68,7 @@ def register_defect(defect: Defect, place: str) -> None:
                 f"expected: {', '.join(wanted.parameters)}"
             )
     try:
-        edited_code(defect.edits)
+        compile_edited_functions(defect.edits)
     except (ImportError, LookupError, SyntaxError) as error:
         raise ValueError(str(error)) from None
     _user_defects[defect.id] = defect, place
@@ -102,9 +102,9 @@ def defect_named(name: str) -> Defect:
     return found
 
 
-def is_applicable_to(defect: Defect, layer: Model[Any]) -> bool:
+def is_applicable_to(defect: Defect, model: Model[Any]) -> bool:
     """Return whether a model includes the component that the defect is in."""
-    return defect.layer in {layer.name, *(component.name for component in layer.components)}
+    return defect.model in {model.name, *(component.name for component in model.components)}
 
 
 def _model_modules() -> list[ModuleType]:
@@ -121,19 +121,19 @@ def _modules_in(prefixes: tuple[str, ...]) -> list[ModuleType]:
 
 
 def _clear_caches() -> None:
-    forget_initial_states()
+    clear_initial_state_cache()
     for module in _modules_in(
         ("wavetank.model.", "wavetank.invariants.", "wavetank.search.walks.", "wavetank.stateful.")
     ):
         namespace = vars(module)
-        for name in _cache_names_in(module, len(namespace)):
+        for name in _cached_function_names(module, len(namespace)):
             clear = getattr(namespace.get(name), "cache_clear", None)
             if clear is not None:
                 clear()
 
 
 @cache
-def _cache_names_in(module: ModuleType, _size: int) -> tuple[str, ...]:
+def _cached_function_names(module: ModuleType, _size: int) -> tuple[str, ...]:
     """Return the names of a module's cached functions. ``_size`` invalidates this as it grows."""
     items = vars(module).items()
     return tuple(

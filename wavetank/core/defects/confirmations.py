@@ -53,7 +53,7 @@ def describe_confirmation(defect: Defect) -> str:
     rows = confirmations_of(defect)
     releases = ", ".join(each.release for each in rows if each.verdict == "confirmed")
     others = "; ".join(f"{e.release}: {e.verdict}" for e in rows if e.verdict != "confirmed")
-    program = "etcd" if defect.layer in ("raft", "etcd") else "release"
+    program = "etcd" if defect.model in ("raft", "etcd") else "release"
     text = f"confirmed on {program} {releases}" if releases else "not confirmed on real binaries"
     return f"{text} ({others})" if others else text
 

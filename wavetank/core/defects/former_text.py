@@ -24,17 +24,13 @@ def present_text(old: str, new: str, function: FunctionType, source: str) -> tup
     """
     known = {*function.__globals__, *vars(builtins), *_NAME.findall(source)}
     own = {name for found in _OWN_VARIABLE.findall(new) for name in _NAME.findall(" ".join(found))}
-    renamed = {}
-    for name in {*_NAME.findall(new)} - known - (own - {*_NAME.findall(old)}):
-        present = [each for each in _present_names().get(name, ()) if each in known]
-        local = aliases().get(f"{function.__module__}:{name}", "").rpartition(":")[2]
-        if present:
-            renamed[name] = local if local in present else present[0]
+    unknown = {*_NAME.findall(new)} - known - (own - {*_NAME.findall(old)})
+    renamed = {name: _present_name(name, function) for name in unknown}
     quoted = old
-    if old not in source and len(found := list(re.finditer(_pattern(old), source))) == 1:
+    is_quoted = len(re.findall(rf"(?<!\w(?=\w)){re.escape(old)}(?!(?<=\w)\w)", source)) == 1
+    if not is_quoted and len(found := list(re.finditer(_pattern(old), source))) == 1:
         quoted = found[0][0]
-        words = zip(re.findall(r"\w+", old), re.findall(r"\w+", quoted), strict=True)
-        renamed |= {former: present for former, present in words if former != present}
+        renamed |= zip(re.findall(r"\w+", old), re.findall(r"\w+", quoted), strict=True)
     translated = _NAME.sub(lambda name: renamed.get(name[0], name[0]), new)
     if (quoted, translated) != (old, new):
         edit = f"a SourceEdit of {function.__module__}.{function.__qualname__}"
@@ -44,13 +40,27 @@ def present_text(old: str, new: str, function: FunctionType, source: str) -> tup
 
 
 @cache
-def _present_names() -> dict[str, list[str]]:
-    """Return the present names of everything that once had a name, in any module."""
-    names = {former: [present] for former, present in _VARIABLES.items()}
+def _renames() -> dict[str, list[tuple[str, str]]]:
+    """Return the present module and name of everything that once had a name."""
+    renames = {former: [("", present)] for former, present in _VARIABLES.items()}
     for former, present in aliases().items():
-        if ":" in former:
-            names.setdefault(former.partition(":")[2], []).append(present.partition(":")[2])
-    return names
+        module, _, name = present.partition(":")
+        renames.setdefault(former.partition(":")[2], []).append((module, name))
+    return renames
+
+
+def _present_name(name: str, function: FunctionType) -> str:
+    """Return the variable or global of the function that was once called ``name``, or ``name``."""
+    found: list[str] = []
+    for module, present in _renames().get(name, ()):
+        value = function.__globals__.get(present)
+        if not module and present in function.__code__.co_varnames:
+            found.insert(0, present)
+        elif value is not None and getattr(value, "__module__", module) in (module, "typing"):
+            found.insert(0 if module == function.__module__ else len(found), present)
+        elif value is not None and not callable(value):  # a constant does not know its module
+            found.append(present)
+    return found[0] if found else name
 
 
 def _pattern(text: str) -> str:
@@ -59,7 +69,8 @@ def _pattern(text: str) -> str:
     tokens = re.findall(r"\w+|\S", re.sub(r",(?=\s*[)\]}])", "", body))
     parts = []
     for token in tokens:
-        choices = "|".join(map(re.escape, dict.fromkeys((token, *_present_names().get(token, ())))))
+        names = (token, *(name for _, name in _renames().get(token, ())))
+        choices = "|".join(map(re.escape, dict.fromkeys(names)))
         if token in ")]}":
             parts.append(rf"(?:,\s*)?{choices}")
         else:

@@ -34,14 +34,14 @@ class SourceEdit:
     new: str
 
 
-def edited_code(edits: Iterable[SourceEdit]) -> dict[FunctionType, CodeType]:
+def compile_edited_functions(edits: Iterable[SourceEdit]) -> dict[FunctionType, CodeType]:
     """Return the new code of each edited function.
 
     Raises ``LookupError`` if a function or its old text does not exist.
     """
     sources: dict[FunctionType, str] = {}
     for edit in edits:
-        function = _function_of(edit)
+        function = _resolve_edited_function(edit)
         source = sources.get(function) or inspect.getsource(function)
         old, new = present_text(edit.old, edit.new, function, source)
         if (count := source.count(old)) != 1:
@@ -50,13 +50,13 @@ def edited_code(edits: Iterable[SourceEdit]) -> dict[FunctionType, CodeType]:
                 "defect's SourceEdit to quote text that occurs once"
             )
         sources[function] = source.replace(old, new)
-    return {function: _compile(function, source) for function, source in sources.items()}
+    return {function: _compile_function(function, source) for function, source in sources.items()}
 
 
 @contextmanager
 def apply_edits(edits: Iterable[SourceEdit]) -> Iterator[None]:
     """Apply the edits for the duration of the block."""
-    replacements = edited_code(edits)
+    replacements = compile_edited_functions(edits)
     originals = {function: function.__code__ for function in replacements}
     try:
         for function, code in replacements.items():
@@ -67,14 +67,14 @@ def apply_edits(edits: Iterable[SourceEdit]) -> Iterator[None]:
             function.__code__ = code
 
 
-def _function_of(edit: SourceEdit) -> FunctionType:
+def _resolve_edited_function(edit: SourceEdit) -> FunctionType:
     try:
         outermost, *members = edit.function.split(".")
         found = getattr(import_module(edit.module), outermost)  # which may be a former name
         found = reduce(inspect.getattr_static, members, found)
     except AttributeError:
         found = None
-    function = inspect.unwrap(getattr(found, "fget", found))  # type: ignore[arg-type]
+    function = inspect.unwrap(getattr(found, "fget", found))
     if not isinstance(function, FunctionType):
         raise LookupError(
             f"{edit.module} has no function {edit.function!r}; update the defect's SourceEdit to "
@@ -83,7 +83,7 @@ def _function_of(edit: SourceEdit) -> FunctionType:
     return function
 
 
-def _compile(function: FunctionType, source: str) -> CodeType:
+def _compile_function(function: FunctionType, source: str) -> CodeType:
     """Compile a function's new source at the file and line of the original."""
     original = function.__code__
     header = "if True:\n" if source[0].isspace() else "\n"

@@ -33,19 +33,25 @@ from wavetank.core.extensions.validation import (
     relative_filename,
 )
 from wavetank.core.models import (
-    BUILT_IN_WORLDS,
-    invariants_of,
-    is_extended,
-    layer_named,
-    registrations,
-    world_names,
+    BUILT_IN_MODELS,
+    has_user_extensions,
+    huntable_model_names,
+    invariant_modules_of,
+    model_named,
+    registered_extensions,
 )
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
 from wavetank.core.runs.step_failures import IMPLICIT_INVARIANTS
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.deprecation import FORMER_TOP_LEVEL
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.invariants.invariant import LEVELS, Invariant, Kind, Level, declared_invariants
+from wavetank.invariants.invariant import (
+    LEVELS_BY_SELECTOR,
+    Invariant,
+    Kind,
+    Level,
+    declared_invariants,
+)
 from wavetank.invariants.renamed import present_name
 from wavetank.model.interface import Action, Model
 from wavetank.model.keyword_aliases import keyword_aliases
@@ -129,26 +135,26 @@ def load_extensions(names: Iterable[str] = ()) -> None:
     if extension_names:
         _import_builtin_invariants()
     for name in extension_names:
-        before, registered = set(declared_invariants()), registrations()
-        _import(name)
+        before, registered = set(declared_invariants()), registered_extensions()
+        _import_extension(name)
         declared = [inv for inv in declared_invariants() if inv not in before]
         check_invariants(declared)
         extension = Extension.of(name)
-        if all(_identity_of(extension) != _identity_of(other) for other in _loaded):
+        if all(_extension_key(extension) != _extension_key(other) for other in _loaded):
             declared += [inv for inv in before if inv.check.__module__ == name]  # imported earlier
             components = frozenset(inv.component for inv in declared)
-            models = frozenset(model for model, _ in registrations() - registered)
+            models = frozenset(model for model, _ in registered_extensions() - registered)
             _loaded.append(evolve(extension, components=components, models=models))
 
 
-def why_unused(name: str, layer: Model[Any]) -> str:
+def why_extension_is_unused(name: str, model: Model[Any]) -> str:
     """Return why a loaded extension adds no invariant, rule or controller to a model, or ""."""
-    identity = _identity_of(Extension.of(name))
-    extension = next(each for each in _loaded if _identity_of(each) == identity)
-    components = {each.name for each in layer.components}
-    if layer.name in extension.models or not components.isdisjoint(extension.components):
+    identity = _extension_key(Extension.of(name))
+    extension = next(each for each in _loaded if _extension_key(each) == identity)
+    components = {each.name for each in model.components}
+    if model.name in extension.models or not components.isdisjoint(extension.components):
         return ""
-    others = extension.components | extension.models.intersection(world_names())
+    others = extension.components | extension.models.intersection(huntable_model_names())
     if not others:
         return "it declares no invariant, fault or controller"
     return f"it is for {', '.join(sorted(others))}; select the model with --model"
@@ -157,12 +163,12 @@ def why_unused(name: str, layer: Model[Any]) -> str:
 def _import_builtin_invariants() -> None:
     """Import the built-in invariants first, so that a name clash is reported at the user's line."""
     for module in dict.fromkeys(
-        module for world in BUILT_IN_WORLDS for module in invariants_of(world.name)
+        module for entry in BUILT_IN_MODELS for module in invariant_modules_of(entry.name)
     ):
         importlib.import_module(module)
 
 
-def _identity_of(extension: Extension) -> str:
+def _extension_key(extension: Extension) -> str:
     return extension.given if extension.path is None else str(extension.path)
 
 
@@ -206,13 +212,13 @@ def _is_imported(name: str) -> bool:
 
 
 def extensions_needed_by(
-    layer: str, invariant: Invariant, actions: Iterable[Action]
+    model_name: str, invariant: Invariant, actions: Iterable[Action]
 ) -> tuple[Extension, ...]:
     """Return the extensions that are needed to replay a counterexample."""
     own = (
         not invariant.check.__module__.startswith("wavetank.invariants.")
         or any(not type(action).__module__.startswith("wavetank.model.") for action in actions)
-        or is_extended(layer)
+        or has_user_extensions(model_name)
     )
     if not own:
         return ()
@@ -227,7 +233,7 @@ def extensions_needed_by(
     return (*_loaded, Extension.of(relative_filename(file)))  # imported by a test module
 
 
-def _import(name: str) -> None:
+def _import_extension(name: str) -> None:
     try:
         if Path(name).suffix == ".py":
             _import_file(resolve_bundled(Path(name)))
@@ -305,7 +311,7 @@ def invariants_for(model: Model[Any], anomaly: str | None = "") -> tuple[Invaria
     (``unless=``). None returns all invariants as declared.
     """
     parts = [component.name for component in model.components]
-    for module in invariants_of(model.name):
+    for module in invariant_modules_of(model.name):
         importlib.import_module(module)
     declared = tuple(inv for inv in declared_invariants() if inv.component in parts)
     if anomaly is None:
@@ -315,55 +321,57 @@ def invariants_for(model: Model[Any], anomaly: str | None = "") -> tuple[Invaria
     return tuple(sorted(forms, key=lambda inv: inv.anomaly not in ("", anomaly)))
 
 
-def level_named(layer: Model[Any], name: str | None) -> Level | None:
+def lookup_level(model: Model[Any], name: str | None) -> Level | None:
     """Return the level that ``name`` selects, or None if it is the name of an invariant.
 
     Raises ``BadInput`` if the model has no invariant of that level.
     """
-    level = LEVELS.get(name or "")
-    declared = () if level is None else invariants_for(layer, None)
+    level = LEVELS_BY_SELECTOR.get(name or "")
+    declared = () if level is None else invariants_for(model, None)
     if level is None or any(each.name == name for each in declared):
         return None
     if not any(each.level is level and each.kind is not Kind.SOMETIMES for each in declared):
-        raise BadInput(f"{name!r} selects no invariant of the {layer.name} model")
+        raise BadInput(f"{name!r} selects no invariant of the {model.name} model")
     return level
 
 
-def invariant_named(layer: Model[Any], name: str, defect: str | None = None) -> Invariant:
+def lookup_invariant(model: Model[Any], name: str, defect: str | None = None) -> Invariant:
     """Return the invariant of this name. Raises ``BadInput`` with the closest names.
 
     Its anomaly is not excused, unless ``defect`` ("" for none) names a hunt that excuses it.
     """
-    declared = _declaration_named(layer, name)
+    declared = _lookup_declared_invariant(model, name)
     return declared.in_hunt_for(declared.anomaly if defect is None else defect) or declared
 
 
-def _declaration_named(layer: Model[Any], name: str) -> Invariant:
-    if name in refinement_names(layer):
+def _lookup_declared_invariant(model: Model[Any], name: str) -> Invariant:
+    if name in refinement_names(model):
         return refinement_invariant(name)
-    known = {inv.name: inv for inv in (*invariants_for(layer, None), *IMPLICIT_INVARIANTS)}
+    known = {inv.name: inv for inv in (*invariants_for(model, None), *IMPLICIT_INVARIANTS)}
     if name not in known and present_name(name) in known:
         return known[present_name(name)]
     if name not in known:
         elsewhere = [
-            world for world in world_names() if world != layer.name and has_invariant(world, name)
+            state
+            for state in huntable_model_names()
+            if state != model.name and has_invariant(state, name)
         ]
         if elsewhere:
             *others, last = elsewhere
-            worlds = f"{', '.join(others)} and {last}" if others else last
+            model_names = f"{', '.join(others)} and {last}" if others else last
             raise BadInput(
-                f"invariant {name!r} is not in the {layer.name} model, only in {worlds}; "
+                f"invariant {name!r} is not in the {model.name} model, only in {model_names}; "
                 "select the model with --model (pytest: --tank-model)"
             )
         raise BadInput(
-            f"unknown invariant {truncate_name(name)!r} in the {layer.name} model"
+            f"unknown invariant {truncate_name(name)!r} in the {model.name} model"
             f"{did_you_mean(name, known)}; `wavetank invariants` lists them; load your own with "
             "--with FILE (pytest: --tank-with FILE)"
         )
     return known[name]
 
 
-def has_invariant(world: str, name: str) -> bool:
+def has_invariant(model_name: str, name: str) -> bool:
     """Return whether the model named ``world`` has an invariant of this name."""
-    layer = layer_named(world)
-    return name in (*refinement_names(layer), *(inv.name for inv in invariants_for(layer, None)))
+    model = model_named(model_name)
+    return name in (*refinement_names(model), *(inv.name for inv in invariants_for(model, None)))

@@ -15,13 +15,13 @@ from typing import Any
 import attrs
 
 from wavetank.model.digest import digest
-from wavetank.model.domains import OpenDomain
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action, Model, Observation, Row, Rule, Transition
 
 MAX_ACTIONS_TRIED = 16
 """Maximum number of a new rule's actions that are tried in one state."""
 
-STATES_TRIED = 4
+MAX_STATES_TRIED = 4
 """Number of states in which a new rule is tried: the initial one, then those its actions reach."""
 
 MAX_COMBINATIONS = 1000
@@ -33,7 +33,7 @@ class ContractViolation(Exception):
 
 
 def check_rule_contract(
-    layer: Model[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
+    model: Model[Any], row: Row[Any], tried: Callable[[str, Callable[[], Any]], Any]
 ) -> None:
     """Raise :class:`ContractViolation` for the first contract violation by ``row``.
 
@@ -41,27 +41,27 @@ def check_rule_contract(
     row's functions and reports any exception that it raises.
     """
     _check_weight_and_name(row)
-    world = layer.start(layer.config())
+    state = model.start(model.config())
     before: tuple[Any, ...] = ()
-    for _ in range(STATES_TRIED):
-        domains = tried("domains(state)", partial(_domains, row, world))
+    for _ in range(MAX_STATES_TRIED):
+        domains = tried("domains(state)", partial(_rule_domains, row, state))
         _check_domains(row, domains, before)
-        enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, world))
-        _check_enabled_actions(row, world, domains, enabled, tried)
-        after = world
+        enabled = tried("listing the enabled actions", partial(_first_enabled_actions, row, state))
+        _check_enabled_actions(row, state, domains, enabled, tried)
+        after = state
         for action in enabled:
-            after = _check_step(layer, world, action, tried)
-        if after is world:
+            after = _check_step(model, state, action, tried)
+        if after is state:
             return
-        world, before = after, domains
+        state, before = after, domains
 
 
-def _domains(row: Row[Any], world: Any) -> tuple[Any, ...]:
-    return tuple(row.domains(world))
+def _rule_domains(row: Row[Any], state: Any) -> tuple[Any, ...]:
+    return tuple(row.domains(state))
 
 
-def _first_enabled_actions(row: Row[Any], world: Any) -> list[Any]:
-    return list(islice(row.enabled(world), MAX_ACTIONS_TRIED))
+def _first_enabled_actions(row: Row[Any], state: Any) -> list[Any]:
+    return list(islice(row.enabled(state), MAX_ACTIONS_TRIED))
 
 
 def _frozen_digest(value: Any) -> str:
@@ -99,7 +99,7 @@ def _check_domains(row: Row[Any], domains: tuple[Any, ...], before: tuple[Any, .
 
 def _check_enabled_actions(
     row: Row[Any],
-    world: Any,
+    state: Any,
     domains: tuple[Any, ...],
     enabled: list[Any],
     call_user_code: Callable[[str, Callable[[], Any]], Any],
@@ -118,12 +118,12 @@ def _check_enabled_actions(
             raise ContractViolation(
                 f"{_action_name(row)}.sentence() must return a string, not {action.sentence()!r}"
             )
-    if any(isinstance(values, OpenDomain) for values in domains):
+    if any(isinstance(values, UnboundedDomain) for values in domains):
         return
     possible = []
     for values in islice(product(*domains), MAX_COMBINATIONS):
         action = row.action(*values)
-        reason = call_user_code(f"why_not(state, {action})", partial(row.why_not, world, action))
+        reason = call_user_code(f"why_not(state, {action})", partial(row.why_not, state, action))
         if reason is None:
             possible.append(action)
         elif not isinstance(reason, str):
@@ -141,26 +141,26 @@ def _check_enabled_actions(
 
 
 def _check_step(
-    layer: Model[Any],
-    world: Any,
+    model: Model[Any],
+    state: Any,
     action: Any,
     call_user_code: Callable[[str, Callable[[], Any]], Any],
 ) -> Any:
     """Return the state after ``action``, checking that the step is pure and deterministic."""
     what = f"step(state, {action})"
-    digest_before = call_user_code("hashing the state", partial(_frozen_digest, world))
+    digest_before = call_user_code("hashing the state", partial(_frozen_digest, state))
     digests = []
     for _ in range(2):
-        after = world
-        for transition in _checked_transitions(layer, world, action, call_user_code, what):
-            after = transition.world
-        if type(after) is not type(world):
+        after = state
+        for transition in _checked_transitions(model, state, action, call_user_code, what):
+            after = transition.state
+        if type(after) is not type(state):
             raise ContractViolation(
                 f"{what} returns a state of type {type(after).__name__}; expected "
-                f"{type(world).__name__}"
+                f"{type(state).__name__}"
             )
         digests.append(call_user_code(what, partial(_frozen_digest, after)))
-    if digest(world) != digest_before:
+    if digest(state) != digest_before:
         raise ContractViolation(f"{what} mutates its input state; return a new state instead")
     if digests[0] != digests[1]:
         raise ContractViolation(
@@ -170,18 +170,18 @@ def _check_step(
 
 
 def _checked_transitions(
-    layer: Model[Any],
-    world: Any,
+    model: Model[Any],
+    state: Any,
     action: Any,
     call_user_code: Callable[[str, Callable[[], Any]], Any],
     what: str,
 ) -> Iterator[Transition[Any]]:
-    row = layer.rule_of(action)
+    row = model.rule_of(action)
     if isinstance(row, Rule):
-        transitions = [call_user_code(what, lambda: layer.step(world, action))]
+        transitions = [call_user_code(what, lambda: model.step(state, action))]
     else:
         assert row is not None
-        steps = call_user_code(what, lambda: row.steps(world, action))
+        steps = call_user_code(what, lambda: row.steps(state, action))
         small = (
             call_user_code(what, lambda: next(steps, None))
             if isinstance(steps, Generator)
@@ -193,7 +193,7 @@ def _checked_transitions(
                 f"`state = yield Tick(1)`; found {small!r:.60}"
             )
         transitions = call_user_code(
-            what, lambda: [done for _, done in layer.transitions(world, action)]
+            what, lambda: [done for _, done in model.transitions(state, action)]
         )
     for transition in transitions:
         if not isinstance(transition, Transition):

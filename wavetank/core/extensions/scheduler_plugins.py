@@ -13,12 +13,12 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.program import NoProgram
-from wavetank.model.scheduler.plugin import PROGRAMS, Plugin, Wait
-from wavetank.model.scheduler.profile import CURRENT
+from wavetank.model.scheduler.plugin import EFFECTFUL_EXTENSION_POINTS, Plugin, Wait
+from wavetank.model.scheduler.profile import DEFAULT_PROFILE
 from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.score_formulas import MAX_NODE_SCORE
 
-PARAMETERS_BY_POINT = {
+PARAMETERS_BY_EXTENSION_POINT = {
     "pre_enqueue": ("pod",),
     "pre_filter": ("pod", "snapshot"),
     "score": ("pod", "nodes", "snapshot"),
@@ -29,7 +29,7 @@ PARAMETERS_BY_POINT = {
     **dict.fromkeys(("pre_bind", "bind", "post_bind", "unreserve"), ("view", "pod", "node")),
 }
 
-REJECTING_POINTS = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "bind")
+REJECTING_EXTENSION_POINTS = ("pre_enqueue", "filter", "reserve", "permit", "pre_bind", "bind")
 
 
 def validate_plugin(plugin: Any, place: str) -> Plugin:
@@ -38,13 +38,13 @@ def validate_plugin(plugin: Any, place: str) -> Plugin:
         raise BadInput(
             f'{place}: add_plugin: expected a Plugin, such as Plugin("Name", filter=...)'
         )
-    if not plugin.name or plugin.name in CURRENT.plugins:
+    if not plugin.name or plugin.name in DEFAULT_PROFILE.plugins:
         raise BadInput(
             f"{place}: invalid plugin name {plugin.name!r}: it must be non-empty and differ from "
             "the built-in plugins"
         )
     guarded: dict[str, Any] = {}
-    for point, parameters in PARAMETERS_BY_POINT.items():
+    for point, parameters in PARAMETERS_BY_EXTENSION_POINT.items():
         function, what = getattr(plugin, point), f"{place}: plugin {plugin.name}: {point}"
         if function is None:
             continue
@@ -75,7 +75,7 @@ def _wrap_with_validation(plugin: Plugin, point: str, what: str) -> Callable[...
 
     return (
         as_program
-        if point in PROGRAMS
+        if point in EFFECTFUL_EXTENSION_POINTS
         else lambda *arguments: sound(function(*arguments), arguments)
     )
 
@@ -84,7 +84,7 @@ def _describe_expected_result(
     plugin: Plugin, point: str, result: Any, arguments: tuple[Any, ...]
 ) -> str | None:
     """Return a description of the expected result, or None if ``result`` is valid."""
-    if point in REJECTING_POINTS:
+    if point in REJECTING_EXTENSION_POINTS:
         rejects = isinstance(result, Refusal) and isinstance(result.reasons, tuple)
         waits = point == "permit" and isinstance(result, Wait)
         return None if rejects or waits else 'None, or Refusal(("why",))'

@@ -22,14 +22,19 @@ from typing import Any
 import attrs
 
 from wavetank.core.extensions.rule_contract import ContractViolation, check_rule_contract
-from wavetank.core.models import layer_named, world_names
-from wavetank.core.runs.step_failures import StepHangs, describe_error, hang_watchdog, running_step
+from wavetank.core.models import huntable_model_names, model_named
+from wavetank.core.runs.step_failures import (
+    StepHangs,
+    describe_error,
+    hang_watchdog,
+    running_step,
+)
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.invariants.ghosts import Ghost
 from wavetank.invariants.invariant import Invariant, Kind, declared_invariants
 from wavetank.model.api.kind_names import QueryError
 from wavetank.model.client.controller import Controller
-from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.digest import digest
 from wavetank.model.faults import BUILT_IN_FAULTS, Faults, fault_label, snake_case
 from wavetank.model.interface import Action, Component, Model, Observation, Row, Rule, Schedule
@@ -37,7 +42,7 @@ from wavetank.model.interface import Action, Component, Model, Observation, Row,
 _PACKAGE_DIR = Path(__file__).resolve().parents[2]
 _SOURCE_DIRS = (_PACKAGE_DIR, _PACKAGE_DIR.parent / "model", _PACKAGE_DIR.parent / "invariants")
 
-_STDLIB = sysconfig.get_paths()["stdlib"]
+_STDLIB_DIR = sysconfig.get_paths()["stdlib"]
 
 PARAMETERS_BY_KIND: dict[Kind, tuple[str, ...]] = {
     Kind.ALWAYS: ("part",),
@@ -68,7 +73,7 @@ def error_location(trace: TracebackType | None) -> str | None:
     for frame in reversed(extract_tb(trace)):
         name = frame.filename
         if not (
-            is_wavetank_file(name) or "site-packages" in name or name.startswith(("<", _STDLIB))
+            is_wavetank_file(name) or "site-packages" in name or name.startswith(("<", _STDLIB_DIR))
         ):
             return f"{relative_filename(name)}:{frame.lineno}"
     return None
@@ -82,11 +87,12 @@ def relative_filename(filename: str) -> str:
 
 def check_rule(name: str, rule: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``rule`` is a well-formed rule and the model ``name`` exists."""
-    if name not in world_names():
+    if name not in huntable_model_names():
         raise BadInput(
             f"{place}: add_rule: unknown model "
-            f"{truncate_name(str(name))!r}{did_you_mean(str(name), world_names())}; choose from: "
-            f"{', '.join(world_names())}"
+            f"{truncate_name(str(name))!r}{did_you_mean(str(name), huntable_model_names())}; "
+            f"choose from: "
+            f"{', '.join(huntable_model_names())}"
         )
     if not isinstance(rule, Rule | Schedule):
         raise BadInput(
@@ -101,26 +107,26 @@ def check_rule(name: str, rule: Any, place: str) -> None:
         )
 
 
-def exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
+def exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
     """Exercise the rule on the first few states; raise ``BadInput`` if it violates the contract.
 
     These are states of the default configuration. A cluster's fault may be meant for the user's
     manifests, so the exercise just ends if it looks up a name or label that is not there.
     """
     try:
-        _exercise_rule(layer, rule, place)
+        _exercise_rule(model, rule, place)
     except BadInput as error:
-        is_of_cluster = rule.fault and any(part.name == "kube" for part in layer.components)
+        is_of_cluster = rule.fault and any(part.name == "kube" for part in model.components)
         if not (is_of_cluster and isinstance(error.__context__, KeyError | QueryError)):
             raise
 
 
-def _exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
+def _exercise_rule(model: Model[Any], rule: Row[Any], place: str) -> None:
     what = f"the rule for {rule.action.__name__}"
-    _check_fault(layer, rule, f"{place}: {what}")
-    world = layer.start(layer.config())
+    _check_fault_name(model, rule, f"{place}: {what}")
+    state = model.start(model.config())
     names = [field.name for field in attrs.fields(rule.action)]  # type: ignore[arg-type]
-    domains = _call_user_code(place, f"{what}: domains(state)", lambda: tuple(rule.domains(world)))
+    domains = _call_user_code(place, f"{what}: domains(state)", lambda: tuple(rule.domains(state)))
     if len(domains) != len(names):
         raise BadInput(
             f"{place}: {what} has {len(domains)} domains, but the action has {len(names)} fields "
@@ -129,22 +135,22 @@ def _exercise_rule(layer: Model[Any], rule: Row[Any], place: str) -> None:
         )
     try:
         check_rule_contract(
-            layer, rule, lambda asked, call: _call_user_code(place, f"{what}: {asked}", call)
+            model, rule, lambda asked, call: _call_user_code(place, f"{what}: {asked}", call)
         )
     except ContractViolation as error:
         raise BadInput(f"{place}: {what}: {error}") from None
 
 
-def _check_fault(layer: Model[Any], rule: Row[Any], what: str) -> None:
+def _check_fault_name(model: Model[Any], rule: Row[Any], what: str) -> None:
     """Reject an unknown fault name: its budget would always be exhausted."""
-    faults = getattr(layer.start(layer.config()), "faults", None)
+    faults = getattr(model.start(model.config()), "faults", None)
     if rule.fault is None or not isinstance(faults, Faults):
         return
-    others = {row.fault for row in layer.rules if row.fault and row.action is not rule.action}
+    others = {row.fault for row in model.rules if row.fault and row.action is not rule.action}
     if rule.fault not in {*faults.left, *others}:
         known = sorted({*map(fault_label, (*faults.left, *others))})
         raise BadInput(
-            f"{what}: the {layer.name} model has no fault "
+            f"{what}: the {model.name} model has no fault "
             f"{rule.fault!r}{did_you_mean(rule.fault, known)}; choose from: {', '.join(known)}"
         )
 
@@ -175,38 +181,38 @@ def check_controller(controller: Any, place: str) -> None:
     if not isinstance(controller, Controller):
         raise BadInput(f"{place}: add_controller: expected the result of controller(...)")
     name = controller.name
-    if not isinstance(name, str) or not name or name.startswith(KUBELET):
+    if not isinstance(name, str) or not name or name.startswith(KUBELET_PREFIX):
         raise BadInput(
             f"{place}: invalid controller name {name!r}: expected a non-empty string that does "
-            f"not start with {KUBELET!r}, which is reserved for kubelets"
+            f"not start with {KUBELET_PREFIX!r}, which is reserved for kubelets"
         )
 
 
-def check_layer(layer: Any, place: str) -> None:
+def check_model(model: Any, place: str) -> None:
     """Raise ``BadInput`` unless ``layer`` is a model that the simulator can run."""
-    if not isinstance(layer, Model):
-        raise BadInput(f"{place}: add_model: expected a Model, found {layer!r}")
-    if not isinstance(layer.name, str) or not re.fullmatch(r"[\w-]+", layer.name):
+    if not isinstance(model, Model):
+        raise BadInput(f"{place}: add_model: expected a Model, found {model!r}")
+    if not isinstance(model.name, str) or not re.fullmatch(r"[\w-]+", model.name):
         raise BadInput(
-            f"{place}: invalid model name {layer.name!r}: use only letters, digits, - and _"
+            f"{place}: invalid model name {model.name!r}: use only letters, digits, - and _"
         )
-    what = f"model {layer.name!r}"
-    if not layer.rules:
+    what = f"model {model.name!r}"
+    if not model.rules:
         raise BadInput(f"{place}: {what} has no rules; add at least one")
-    for part in layer.components:
+    for part in model.components:
         if not isinstance(part, Component):
             raise BadInput(
                 f"{place}: {what}: its components must be Component(name, of), not {part!r}"
             )
-    world = _call_user_code(place, f"{what}: start(config())", lambda: layer.start(layer.config()))
+    state = _call_user_code(place, f"{what}: start(config())", lambda: model.start(model.config()))
     _call_user_code(
         place,
         f"{what}: hashing its initial state, which must be immutable,",
-        lambda: (hash(world), digest(world)),
+        lambda: (hash(state), digest(state)),
     )
-    for part in layer.components:
-        _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, world))
-    _call_user_code(place, f"{what}: recovery(state)", lambda: tuple(layer.calm(world)))
+    for part in model.components:
+        _call_user_code(place, f"{what}: component {part.name!r}", partial(part.of, state))
+    _call_user_code(place, f"{what}: recovery(state)", lambda: tuple(model.recovery(state)))
 
 
 def check_scene_and_invariants(scene: Any, invariants: Any, place: str) -> None:
@@ -257,8 +263,8 @@ def _check_component(inv: Invariant) -> None:
 
 def _check_component_exists(place: str, what: str, component: str) -> None:
     components: list[str] = []
-    for name in world_names():
-        parts = [part.name for part in layer_named(name).components]
+    for name in huntable_model_names():
+        parts = [part.name for part in model_named(name).components]
         if component in parts:
             return
         components += parts

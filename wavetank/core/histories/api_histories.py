@@ -13,7 +13,7 @@ from typing import Any
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.histories.jepsen import History
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.replay import defect_of
 from wavetank.core.traces.trace import Trace
@@ -26,21 +26,21 @@ from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
 
-Versions = FrozenMap[str, int]
+VersionsByKey = FrozenMap[str, int]
 
 
 def history_of_trace(trace: Trace, where: str, *, watch_caches: bool = False) -> History:
     """Return a trace's :func:`history_of_run`, with its defect. ``where`` names it in errors."""
     with put_back(defect_of(trace)):
-        layer = layer_named(trace.layer)
+        model = model_named(trace.model)
         try:
-            return history_of_run(layer, trace.config, trace.actions, watch_caches=watch_caches)
+            return history_of_run(model, trace.config, trace.actions, watch_caches=watch_caches)
         except BadInput as error:
             raise BadInput(f"{where}: {error}") from None
 
 
 def history_of_run(
-    layer: Model[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
+    model: Model[Any], config: Any, actions: Iterable[Action], *, watch_caches: bool = False
 ) -> History:
     """Return the history of a run's writes, gets, and lists without a resourceVersion.
 
@@ -49,32 +49,32 @@ def history_of_run(
 
     Raises ``BadInput`` if the model has no API server or a step is not enabled.
     """
-    plane_of = next((each.of for each in layer.components if each.name == "kube"), None)
+    plane_of = next((each.of for each in model.components if each.name == "kube"), None)
     if plane_of is None:
-        raise BadInput(f"the {layer.name} model has no API server; expected kube or full")
-    world, recorder = layer.start(config), _Recorder()
-    start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(world).store.keys.items()})
+        raise BadInput(f"the {model.name} model has no API server; expected kube or full")
+    state, recorder = model.start(config), _HistoryRecorder()
+    start = FrozenMap({key: kv.mod_revision for key, kv in plane_of(state).store.keys.items()})
     operations: list[Operation] = []
     for number, action in enumerate(actions, 1):
-        reason = layer.why_not(world, action)
+        reason = model.why_not(state, action)
         if reason is not None:
             raise BadInput(
                 f"step {number} is not enabled: {reason}; try `wavetank replay --rebase`"
             )
-        transition = layer.step(world, action)
-        world = transition.world
+        transition = model.step(state, action)
+        state = transition.state
         operations.extend(
             each for observation in transition.observed for each in recorder.see(observation)
         )
         if watch_caches:
-            operations.extend(recorder.ask_caches(plane_of(world), transition.observed))
+            operations.extend(recorder.ask_caches(plane_of(state), transition.observed))
     in_order = tuple(sorted(operations, key=lambda each: each.called))
     return History(
         in_order, Specification(start, _apply_request, lambda request: request[0] == "write")
     )
 
 
-def _apply_request(state: Versions, request: Any) -> tuple[Versions, Any]:
+def _apply_request(state: VersionsByKey, request: Any) -> tuple[VersionsByKey, Any]:
     """Sequential specification: write one object (None deletes it), get one, or list a prefix."""
     match request:
         case ("write", key, version):
@@ -84,7 +84,7 @@ def _apply_request(state: Versions, request: Any) -> tuple[Versions, Any]:
     return state, tuple(each for each in state.items() if each[0].startswith(request[1]))
 
 
-class _Recorder:
+class _HistoryRecorder:
     def __init__(self) -> None:
         self.clock = count(1)
         self.open: dict[tuple[str, Get | List], list[int]] = {}

@@ -14,8 +14,8 @@ from typing import Any
 _TOKEN = re.compile(
     r""""[^"\\]*(?:\\.[^"\\]*)*"|#[{_]|[\[\](){}\n"]|;.*|(?:\\.|[^\s,\[\](){}";])[^\s,\[\](){}";]*"""
 )
-_CLOSING = {"[": "]", "(": ")", "{": "}", "#{": "}"}
-_SPECIAL = frozenset('[](){}#;"\n')
+_CLOSING_DELIMITERS = {"[": "]", "(": ")", "{": "}", "#{": "}"}
+_SPECIAL_CHARACTERS = frozenset('[](){}#;"\n')
 _NIL = ("nil", "null")
 
 MAX_DEPTH = 100
@@ -31,7 +31,7 @@ class EdnError(ValueError):
 
 def parse_edn(text: str) -> Iterator[Any]:
     """Yield the top-level values in a text. Raises ``ValueError`` if it is malformed."""
-    return (value for _, value in _parse(text, is_history=False))
+    return (value for _, value in _parse_with_line_numbers(text, is_history=False))
 
 
 def parse_edn_events(text: str) -> Iterator[tuple[int, Any]]:
@@ -39,10 +39,10 @@ def parse_edn_events(text: str) -> Iterator[tuple[int, Any]]:
 
     An event that is a map is yielded as a dict. Brackets around the events are ignored.
     """
-    return _parse(text, is_history=True)
+    return _parse_with_line_numbers(text, is_history=True)
 
 
-def _parse(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
+def _parse_with_line_numbers(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
     outer: list[tuple[str, list[Any], list[str], int]] = []
     items: list[Any] = []
     discards: list[str] = []
@@ -50,7 +50,7 @@ def _parse(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
     value: Any
     for token in _TOKEN.findall(text):
         first_line = line
-        if token[0] not in _SPECIAL:
+        if token[0] not in _SPECIAL_CHARACTERS:
             value = None if token in _NIL else token
         elif token == "\n":
             line += 1
@@ -61,18 +61,18 @@ def _parse(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
             value, line = token, line + token.count("\n")
         elif is_history and not outer and token in "[]()":
             continue
-        elif token in _CLOSING:
+        elif token in _CLOSING_DELIMITERS:
             outer.append((token, items, discards, line))
             items, discards = [], []
             if len(outer) > MAX_DEPTH:
                 raise EdnError(f"brackets are nested more than {MAX_DEPTH} levels deep", line)
             continue
         elif token in "])}":
-            if not outer or _CLOSING[outer[-1][0]] != token:
+            if not outer or _CLOSING_DELIMITERS[outer[-1][0]] != token:
                 raise EdnError(f"unmatched {token}", line)
             inner = items
             opening, items, discards, first_line = outer.pop()
-            value = _collection(opening, inner, first_line, as_dict=is_history and not outer)
+            value = _build_collection(opening, inner, first_line, as_dict=is_history and not outer)
         elif token.startswith("##"):
             value = token
         else:
@@ -86,10 +86,10 @@ def _parse(text: str, *, is_history: bool) -> Iterator[tuple[int, Any]]:
         else:
             yield first_line, value
     if outer:
-        raise EdnError(f"missing closing {_CLOSING[outer[-1][0]]}", outer[-1][3])
+        raise EdnError(f"missing closing {_CLOSING_DELIMITERS[outer[-1][0]]}", outer[-1][3])
 
 
-def _collection(opening: str, items: list[Any], line: int, *, as_dict: bool) -> Any:
+def _build_collection(opening: str, items: list[Any], line: int, *, as_dict: bool) -> Any:
     if opening == "#{":
         return f"#{{{' '.join(sorted(set(map(format_edn, items))))}}}"
     if opening != "{":

@@ -20,7 +20,7 @@ from attrs import frozen
 from wavetank.core.histories.edn import EdnError, format_edn, parse_edn, parse_edn_events
 from wavetank.core.support import input_files
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
+from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.invariants.histories.offline import Operation, Specification
 from wavetank.invariants.histories.specifications import REGISTER_SPEC, STORE_SPEC, TEXT_SPEC
 
@@ -31,11 +31,11 @@ EDN_HISTORY = re.compile(r"(?:[\s,\[(]|;.*|#[\w.]+)*+\{(?:\s|;.*)*+:")
 JSON_OBJECT = re.compile(r'\{\s*"')
 JSON_ARRAY = re.compile(r'\s*\[\s*\{\s*"')
 JSON_START = re.compile(r"[^\s,\[\]]")
-_EXPECTED = (
+_EXPECTED_FORMAT_MESSAGE = (
     "expected a Jepsen log line (INFO jepsen.util - 0 :invoke :read nil), "
     "an EDN map or a JSON object"
 )
-TYPES = ("invoke", "ok", "fail", "info")
+EVENT_TYPES = ("invoke", "ok", "fail", "info")
 
 HISTORY_FORMAT = "wavetank history"
 HISTORY_VERSION = 1
@@ -53,7 +53,7 @@ class History:
     specification: Specification
 
 
-class _Line(NamedTuple):
+class _HistoryEvent(NamedTuple):
     """One event in any format. ``value`` is parsed EDN; ``error`` is set if it reports an error.
 
     ``element`` is its position in a JSON array, counted from 1; otherwise 0.
@@ -87,7 +87,9 @@ def _check_version(text: str, where: str) -> None:
         with suppress(ValueError, RecursionError):  # the parser reports these, with the line
             first, _ = json.JSONDecoder().raw_decode(text, text.index("{"))
             if first.get("format") == HISTORY_FORMAT:
-                check_format_version(first.get("version", UNVERSIONED), HISTORY_VERSION, where)
+                check_format_version(
+                    first.get("version", IMPLICIT_FORMAT_VERSION), HISTORY_VERSION, where
+                )
 
 
 def parse_history(text: str, where: str) -> History:
@@ -103,31 +105,31 @@ def parse_history(text: str, where: str) -> History:
     kinds = {line.f for line in calls}
     if "txn" in kinds:
         return History(tuple(_pair_operations(lines, where, _parse_transaction)), STORE_SPEC)
-    if any(map(_must_be_keyed, calls)):
+    if any(map(_has_independent_key, calls)):
         lines = [_split_key(line, where) for line in lines]
     if kinds & {"get", "put", "append"}:
         return History(tuple(_pair_operations(lines, where, _parse_string_operation)), TEXT_SPEC)
     return History(tuple(_pair_operations(lines, where, _parse_register_operation)), REGISTER_SPEC)
 
 
-def _is_row(value: Any, length: int) -> bool:
+def _is_tuple_of_length(value: Any, length: int) -> bool:
     return isinstance(value, tuple) and len(value) == length
 
 
-def _must_be_keyed(call: _Line) -> bool:
+def _has_independent_key(call: _HistoryEvent) -> bool:
     """Return whether a call has the key of ``jepsen.independent``, as in ``read [k nil]``."""
-    if call.key or not _is_row(call.value, 2):
+    if call.key or not _is_tuple_of_length(call.value, 2):
         return False
     key, value = call.value
     return call.f in ("read", "get") or (
-        call.f == "cas" and _is_row(value, 2) and isinstance(key, str)
+        call.f == "cas" and _is_tuple_of_length(value, 2) and isinstance(key, str)
     )
 
 
-def _split_key(line: _Line, where: str) -> _Line:
+def _split_key(line: _HistoryEvent, where: str) -> _HistoryEvent:
     if line.type in ("info", "fail"):
         return line
-    if not _is_row(line.value, 2):
+    if not _is_tuple_of_length(line.value, 2):
         raise BadInput(
             f"{where}: line {line.number}: {line.f} {truncate_name(format_edn(line.value))}: "
             "expected [key value], as in other lines"
@@ -135,7 +137,7 @@ def _split_key(line: _Line, where: str) -> _Line:
     return line._replace(key=format_edn(line.value[0]), value=line.value[1])
 
 
-def _parse_lines(text: str, where: str) -> Iterable[_Line]:
+def _parse_lines(text: str, where: str) -> Iterable[_HistoryEvent]:
     if JSON_ARRAY.match(text) or JSON_OBJECT.match(text.lstrip()):
         events = _parse_json_events(text, where)
     elif EDN_HISTORY.match(text):
@@ -151,7 +153,7 @@ def _parse_lines(text: str, where: str) -> Iterable[_Line]:
             raise error from None
 
 
-def _parse_edn_events(text: str, where: str) -> Iterator[_Line]:
+def _parse_edn_events(text: str, where: str) -> Iterator[_HistoryEvent]:
     """Parse EDN maps, however they are spread over lines."""
     try:
         for number, fields in parse_edn_events(text):
@@ -161,7 +163,7 @@ def _parse_edn_events(text: str, where: str) -> Iterator[_Line]:
         raise BadInput(f"{where}: line {error.line}: {error}") from None
 
 
-def _parse_json_events(text: str, where: str) -> Iterator[_Line]:
+def _parse_json_events(text: str, where: str) -> Iterator[_HistoryEvent]:
     """Parse JSON objects, alone or in an array, however they are spread over lines."""
     decode, number, counted, at = json.JSONDecoder().raw_decode, 1, 0, 0
     is_array, count = JSON_ARRAY.match(text), 0
@@ -182,18 +184,18 @@ def _parse_json_events(text: str, where: str) -> Iterator[_Line]:
         raise BadInput(f"{where}: line {number}: invalid JSON: missing closing ]")
 
 
-def _parse_each_line(text: str, where: str) -> Iterator[_Line]:
+def _parse_each_line(text: str, where: str) -> Iterator[_HistoryEvent]:
     for number, line in enumerate(text.split("\n"), 1):
         try:
             read = _parse_line(line.strip())
         except (ValueError, RecursionError) as error:
             raise BadInput(f"{where}: line {number}: {error}") from None
         if read is not None:
-            yield _Line(number, *read[1:])
+            yield _HistoryEvent(number, *read[1:])
 
 
 @lru_cache(maxsize=4096)  # logs repeat a few hundred different lines
-def _parse_line(line: str) -> _Line | None:
+def _parse_line(line: str) -> _HistoryEvent | None:
     if line in ("", *"[]()") or line[0] == ";" or ":process :nemesis" in line:
         return None
     if OTHER_LOG_LINE.match(line):
@@ -211,14 +213,14 @@ def _parse_line(line: str) -> _Line | None:
         if process == ":nemesis":  # nemesis events have no fixed format
             return None
         value, _, error = rest.partition("\t")
-        return _Line(0, process, kind, f, "", next(parse_edn(value), None), bool(error))
-    raise ValueError(_EXPECTED)
+        return _HistoryEvent(0, process, kind, f, "", next(parse_edn(value), None), bool(error))
+    raise ValueError(_EXPECTED_FORMAT_MESSAGE)
 
 
-def _from_edn(fields: Any, number: int) -> _Line:
+def _from_edn(fields: Any, number: int) -> _HistoryEvent:
     """Convert an EDN map such as ``{:type :invoke, :f :write, :value 3, :process 0}``."""
     if not isinstance(fields, dict):
-        raise EdnError(_EXPECTED, number)
+        raise EdnError(_EXPECTED_FORMAT_MESSAGE, number)
     try:
         process, kind, f = (
             format_edn(fields[name]).removeprefix(":") for name in (":process", ":type", ":f")
@@ -226,47 +228,57 @@ def _from_edn(fields: Any, number: int) -> _Line:
     except KeyError as error:
         raise EdnError(f"the field {error.args[0]} is missing", number) from None
     key = format_edn(fields.get(":key", ""))
-    return _Line(number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error")))
+    return _HistoryEvent(
+        number, process, kind, f, key, fields.get(":value"), bool(fields.get(":error"))
+    )
 
 
-def _as_edn(value: Any) -> Any:
+def _json_value_to_edn(value: Any) -> Any:
     if isinstance(value, list):
-        return tuple(map(_as_edn, value))
+        return tuple(map(_json_value_to_edn, value))
     if isinstance(value, float) and value.is_integer():
         value = int(value)
     return None if value is None else json.dumps(value, sort_keys=True)
 
 
-def _from_json(event: Any, number: int) -> _Line:
+def _from_json(event: Any, number: int) -> _HistoryEvent:
     """Convert ``{"process": 0, "type": "invoke", "f": "cas", "value": [1, 2], "key": "k"}``."""
     if not isinstance(event, dict):
-        raise ValueError(_EXPECTED)
+        raise ValueError(_EXPECTED_FORMAT_MESSAGE)
     for name in ("process", "type", "f"):
         if not isinstance(event.get(name), str | int):
             raise ValueError(f"{name}: expected a string or a number")
     process, kind, f = (str(event[name]) for name in ("process", "type", "f"))
     key = "" if event.get("key") is None else str(event["key"])
-    return _Line(
-        number, process, kind, f, key, _as_edn(event.get("value")), bool(event.get("error"))
+    return _HistoryEvent(
+        number,
+        process,
+        kind,
+        f,
+        key,
+        _json_value_to_edn(event.get("value")),
+        bool(event.get("error")),
     )
 
 
-def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operation]:
+def _pair_operations(lines: list[_HistoryEvent], where: str, read: Any) -> list[Operation]:
     """Pair each invocation with its completion, by process. Failed reads and writes are dropped.
 
     The time of an event is its line number, or later if events share a line.
     """
     operations: list[Operation | None] = []
-    pending: dict[str, tuple[int, _Line, int, Any]] = {}
+    pending: dict[str, tuple[int, _HistoryEvent, int, Any]] = {}
     time = 0
     for line in lines:
         time = max(time + 1, line.element or line.number)
-        if line.type not in TYPES:
-            raise _error(where, line, f"unknown type :{line.type}; choose from: {', '.join(TYPES)}")
+        if line.type not in EVENT_TYPES:
+            raise _error_at_line(
+                where, line, f"unknown type :{line.type}; choose from: {', '.join(EVENT_TYPES)}"
+            )
         if line.type == "invoke":
             if line.process in pending:
                 problem = "invokes an operation before its previous one has completed"
-                raise _error(where, line, f"process {line.process} {problem}")
+                raise _error_at_line(where, line, f"process {line.process} {problem}")
             pending[line.process] = len(operations), line, time, read(line, where)[0]
             operations.append(None)
             continue
@@ -274,13 +286,13 @@ def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operatio
             if line.type == "info":
                 continue
             problem = "completes an operation that it did not invoke"
-            raise _error(where, line, f"process {line.process} {problem}")
+            raise _error_at_line(where, line, f"process {line.process} {problem}")
         position, call, called, request = pending.pop(line.process)
         returned, result = None, None
         if line.type != "info":
             if line.f != call.f:
                 problem = f"invoked :{call.f} on line {call.number}, but completes :{line.f}"
-                raise _error(where, line, f"process {line.process} {problem}")
+                raise _error_at_line(where, line, f"process {line.process} {problem}")
             if line.type == "fail" and (line.f != "cas" or line.error):
                 continue
             returned, result = time, line.type == "ok" and read(line, where)[1]
@@ -290,11 +302,11 @@ def _pair_operations(lines: list[_Line], where: str, read: Any) -> list[Operatio
     return [operation for operation in operations if operation is not None]
 
 
-def _error(where: str, line: _Line, message: str) -> BadInput:
+def _error_at_line(where: str, line: _HistoryEvent, message: str) -> BadInput:
     return BadInput(f"{where}: line {line.number}: {message}")
 
 
-def _parse_register_operation(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_register_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
     """Return the request and result of a register operation."""
     if line.f == "read":
         return ("read",), line.value
@@ -314,13 +326,13 @@ def _parse_register_operation(line: _Line, where: str) -> tuple[Any, Any]:
     )
 
 
-def _parse_transaction(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_transaction(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
     """Return the request and the values read of ``txn [[:r x nil] [:w y 1]]``."""
     rows = line.value if line.f == "txn" and isinstance(line.value, tuple) else (None,)
     parts = [
         (format_edn(row[0]).strip(':"'), format_edn(row[1]), row[2])
         for row in rows
-        if _is_row(row, 3)
+        if _is_tuple_of_length(row, 3)
     ]
     if len(parts) < len(rows) or any(kind not in ("r", "w", "append") for kind, _, _ in parts):
         raise BadInput(
@@ -331,7 +343,7 @@ def _parse_transaction(line: _Line, where: str) -> tuple[Any, Any]:
     return ("txn", *(part[:2] if part[0] == "r" else part for part in parts)), found or True
 
 
-def _parse_string_operation(line: _Line, where: str) -> tuple[Any, Any]:
+def _parse_string_operation(line: _HistoryEvent, where: str) -> tuple[Any, Any]:
     """Return the request and result of a string operation (get, put or append)."""
     at = f"{where}: line {line.number}"
     if line.f not in ("get", "put", "append"):

@@ -12,7 +12,7 @@ from wavetank.invariants.proofs.language.logic import BOOL, Expr, Sort, forall
 from wavetank.invariants.proofs.language.obligations import Obligation
 from wavetank.invariants.proofs.language.system import Proof, State, Symbol
 
-SHRINK_EFFORT = 2_000_000
+SHRINK_Z3_RLIMIT = 2_000_000
 """z3's resource limit for one attempt to simplify. Unlike a time limit, it is reproducible."""
 
 MAX_SORT_SIZE = 4
@@ -23,7 +23,7 @@ def describe_counterexample(
     proof: Proof, obligation: Obligation, solver: Any, deadline: float
 ) -> tuple[str, ...]:
     """Describe the model of a solver that has just answered ``sat``."""
-    reader = _Reader(proof, _shrink(proof, solver, deadline))
+    reader = _Z3ModelReader(proof, _minimize_z3_model(proof, solver, deadline))
     before = reader.state(proof.state())
     lines = [f"{sort.name} = {{{', '.join(names)}}}" for sort, names in reader.elements.items()]
     lines += ["state:", *(f"  {name} = {value}" for name, value in before.items())]
@@ -36,10 +36,10 @@ def describe_counterexample(
     return tuple(lines)
 
 
-def _shrink(proof: Proof, solver: Any, deadline: float) -> Any:
+def _minimize_z3_model(proof: Proof, solver: Any, deadline: float) -> Any:
     """Return a model with small sorts and as many empty relations as possible."""
     model = solver.model()
-    solver.set(rlimit=SHRINK_EFFORT)
+    solver.set(rlimit=SHRINK_Z3_RLIMIT)
 
     def attempt(constraint: Expr) -> bool:
         nonlocal model
@@ -56,24 +56,24 @@ def _shrink(proof: Proof, solver: Any, deadline: float) -> Any:
     for hint in proof.hints.values():
         attempt(hint.formula(proof.state()))
     for sort in proof.sorts():
-        any(attempt(has_at_most(sort, size)) for size in range(1, MAX_SORT_SIZE + 1))
+        any(attempt(sort_size_at_most(sort, size)) for size in range(1, MAX_SORT_SIZE + 1))
     for symbol in reversed(proof.symbols.values()):
         if symbol.result == BOOL and symbol.arguments:
-            attempt(_is_empty(symbol))
+            attempt(_empty_relation_formula(symbol))
     return model
 
 
-def has_at_most(sort: Sort, size: int) -> Expr:
+def sort_size_at_most(sort: Sort, size: int) -> Expr:
     """Return the formula that the sort has at most ``size`` elements."""
     elements = [sort.fresh() for _ in range(size)]
     return forall([sort], lambda x: z3.Or([x == each for each in elements]))
 
 
-def _is_empty(symbol: Symbol) -> Expr:
+def _empty_relation_formula(symbol: Symbol) -> Expr:
     return forall(symbol.arguments, lambda *arguments: ~symbol(*arguments))
 
 
-class _Reader:
+class _Z3ModelReader:
     """Reads values from a z3 model. Elements are numbered, in their order if they have one."""
 
     def __init__(self, proof: Proof, model: Any) -> None:

@@ -11,13 +11,13 @@ import z3
 from attrs import frozen
 
 from wavetank.core.proofs.catalogue import DEFAULT_TIMEOUT, proof_named
-from wavetank.core.proofs.counterexample import describe_counterexample, has_at_most
+from wavetank.core.proofs.counterexample import describe_counterexample, sort_size_at_most
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.proofs.language.interpreter import Execution, NotAStep
-from wavetank.invariants.proofs.language.obligations import Obligation, obligations
+from wavetank.invariants.proofs.language.obligations import Obligation, proof_obligations
 from wavetank.invariants.proofs.language.system import Proof
 
-FIRST_EFFORT = 2_000_000
+INITIAL_Z3_RLIMIT = 2_000_000
 """z3's resource limit for the first attempts at an obligation; about a second each."""
 
 SMALL_SORT_SIZES = (2, 3, 4)
@@ -61,10 +61,12 @@ def prove(
         lines = prover.explain(proof) if verdict == "refuted" and explain else ()
         if verdict == "proved" and not count:
             verdict, reason = "unknown", "it claims nothing; declare an invariant"
-        if verdict == "proved" and (reason := _vacuity(proof) or prover.surviving_bug(proof)):
+        if verdict == "proved" and (
+            reason := _vacuity_reason(proof) or prover.surviving_bug(proof)
+        ):
             verdict = "unknown"
     except (ValueError, TypeError, LookupError, AttributeError, NameError, z3.Z3Exception) as error:
-        raise BadInput(f"{_location(error)}proof {proof.name}: {error}") from error
+        raise BadInput(f"{_error_location_prefix(error)}proof {proof.name}: {error}") from error
     return ProofResult(proof, verdict, reason, lines, count, time.monotonic() - started)
 
 
@@ -76,7 +78,7 @@ class _Prover:
     def discharge(self, proof: Proof) -> tuple[Verdict, str, int]:
         """Return the verdict on the obligations, its reason, and how many are valid."""
         undecided, valid = "", 0
-        for obligation in obligations(proof):
+        for obligation in proof_obligations(proof):
             if time.monotonic() >= self.deadline:
                 return "unknown", undecided or f"timeout before: {obligation.description}", valid
             answer, solver = self.decide(proof, obligation)
@@ -96,12 +98,12 @@ class _Prover:
         refute: validity is accepted from an unbounded one alone.
         """
         query = [obligation.hypothesis, z3.Not(obligation.goal)]
-        answer, solver = self.solve(query, FIRST_EFFORT)
+        answer, solver = self.solve(query, INITIAL_Z3_RLIMIT)
         if answer != z3.unknown:
             return answer, solver
         for size in SMALL_SORT_SIZES:
-            bounds = [has_at_most(sort, size) for sort in proof.sorts()]
-            answer, solver = self.solve([*query, *bounds], FIRST_EFFORT)
+            bounds = [sort_size_at_most(sort, size) for sort in proof.sorts()]
+            answer, solver = self.solve([*query, *bounds], INITIAL_Z3_RLIMIT)
             if answer == z3.sat:
                 return answer, solver
         return self.solve(query, 0)
@@ -128,7 +130,7 @@ class _Prover:
         return ""
 
 
-def _vacuity(proof: Proof) -> str:
+def _vacuity_reason(proof: Proof) -> str:
     """Return why the proof may be vacuous, or "".
 
     The example is a finite model of the axioms and a run from an initial state. Evaluating the
@@ -141,14 +143,14 @@ def _vacuity(proof: Proof) -> str:
         runs = result if isinstance(result, list) else [result]
         if not runs or not all(isinstance(run, Execution) for run in runs):
             raise TypeError("the example must return an Execution, or a list of them")
-        taken = {action for run in runs for action in _replay(proof, run)}
+        taken = {action for run in runs for action in _replay_example_run(proof, run)}
     except NotAStep as error:
         return f"its example is not a run of the system, so it may be vacuous: {error}"
     missing = [name for name in proof.actions if name not in taken]
     return f"its example never takes {', '.join(missing)}, so it may be vacuous" if missing else ""
 
 
-def _replay(proof: Proof, example: Execution) -> list[str]:
+def _replay_example_run(proof: Proof, example: Execution) -> list[str]:
     """Repeat a run in this system, which may be an altered copy, and return its actions.
 
     Every sort has its final elements from the start, so that the axioms hold for the whole run.
@@ -166,7 +168,7 @@ def _replay(proof: Proof, example: Execution) -> list[str]:
     return [action for action, _ in run.steps]
 
 
-def _location(error: Exception) -> str:
+def _error_location_prefix(error: Exception) -> str:
     """Return ``file:line: `` of the innermost frame that is neither the prover's nor z3's."""
     for frame in reversed(traceback.extract_tb(error.__traceback__)):
         path = Path(frame.filename)

@@ -23,17 +23,17 @@ from wavetank.model.values import frozen
 if TYPE_CHECKING:
     from wavetank.invariants.proofs.refinement.mapping import Refinement
 
-PREFIX = "refines_"
+REFINEMENT_NAME_PREFIX = "refines_"
 
-Tally = Counter[tuple[str, str, str]]
+RefinementCoverage = Counter[tuple[str, str, str]]
 """Counts by unit (``steps`` or ``runs``), proof, and the reason for not being covered or ""."""
 
-_tally: Tally = Counter()
+_tally: RefinementCoverage = Counter()
 """What this process has checked. In the ghost variable, a count would make every state distinct."""
 
 
 @frozen
-class Tracked:
+class RefinementGhostState:
     """The value of a refinement's ghost variable.
 
     - ``state``: the mapping's state; None once the run has failed or left the proof for good.
@@ -48,10 +48,12 @@ class Tracked:
     failure: str = ""
 
 
-def refinement_names(layer: Model[Any]) -> tuple[str, ...]:
+def refinement_names(model: Model[Any]) -> tuple[str, ...]:
     """Return the names of the refinement invariants that apply to a model, importing nothing."""
-    parts = {component.name for component in layer.components}
-    return tuple(PREFIX + name for name, part in REFINED_COMPONENTS.items() if part in parts)
+    parts = {component.name for component in model.components}
+    return tuple(
+        REFINEMENT_NAME_PREFIX + name for name, part in REFINED_COMPONENTS.items() if part in parts
+    )
 
 
 def is_refinement(invariant: Invariant) -> bool:
@@ -71,64 +73,68 @@ def refinement_invariants(model: Model[Any]) -> tuple[Invariant, ...]:
 @cache
 def refinement_invariant(name: str) -> Invariant:
     """Return the invariant with one of the names from :func:`refinement_names`."""
-    proof = name.removeprefix(PREFIX)
+    proof = name.removeprefix(REFINEMENT_NAME_PREFIX)
     component = REFINED_COMPONENTS[proof]
     mapping = import_module(f"wavetank.invariants.proofs.refinement.{proof}").REFINEMENT
 
-    def check(_before: Any, _action: Action, _after: Any, tracked: Tracked) -> Iterator[str]:
+    def check(
+        _before: Any, _action: Action, _after: Any, tracked: RefinementGhostState
+    ) -> Iterator[str]:
         if tracked.failure:
             yield tracked.failure
         else:
             _tally["steps", proof, tracked.gap] += 1
 
     doc = f"Every step is a step of the system of the proof {proof}, or leaves its state unchanged."
-    ghosts = (_ghost(name, component, mapping),)
+    ghosts = (_build_ghost_variable(name, component, mapping),)
     source = f"invariants/proofs/{proof}.py"
     return Invariant(name, component, Kind.TRANSITION, source, check, doc, ghosts=ghosts)
 
 
-def _ghost(name: str, component: str, mapping: Refinement) -> Ghost[Tracked]:
+def _build_ghost_variable(
+    name: str, component: str, mapping: Refinement
+) -> Ghost[RefinementGhostState]:
     from wavetank.invariants.proofs.language.interpreter import NotAStep
     from wavetank.invariants.proofs.refinement.mapping import NotCovered
 
-    def advance(old: Tracked, function: Any, *arguments: Any) -> Tracked:
+    def advance(old: RefinementGhostState, function: Any, *arguments: Any) -> RefinementGhostState:
         try:
             state = function(*arguments)
         except NotCovered as reason:
-            return Tracked(None, str(reason), old.first_gap or str(reason))
+            return RefinementGhostState(None, str(reason), old.first_gap or str(reason))
         except NotAStep as failure:
-            return Tracked(None, failure=str(failure))
+            return RefinementGhostState(None, failure=str(failure))
         if state is old.state:
             return old
         gap = mapping.gap(state)
-        return Tracked(state, gap, old.first_gap or gap)
+        return RefinementGhostState(state, gap, old.first_gap or gap)
 
-    def fold(old: Tracked, before: Any, seen: Any, after: Any) -> Tracked:
+    def fold(old: RefinementGhostState, before: Any, seen: Any, after: Any) -> RefinementGhostState:
         if old.state is None:
             return old
         return advance(old, mapping.step, old.state, before, seen, after)
 
-    def start(part: Any) -> Tracked:
-        return advance(Tracked(None), mapping.start, part)
+    def start(part: Any) -> RefinementGhostState:
+        return advance(RefinementGhostState(None), mapping.start, part)
 
     return Ghost(name, component, "The abstract state of a proof.", start, fold, mapping.sees)
 
 
-def tally_run(ghosts: Mapping[str, Hashable], tally: Tally = _tally) -> None:
+def count_run_coverage(ghosts: Mapping[str, Hashable], tally: RefinementCoverage = _tally) -> None:
     """Count a finished run, given its ghost variables. It is covered only if every step was."""
     for name, value in ghosts.items():
-        if type(value) is Tracked and not value.failure:
-            tally["runs", name.removeprefix(PREFIX), value.first_gap] += 1
+        if type(value) is RefinementGhostState and not value.failure:
+            tally["runs", name.removeprefix(REFINEMENT_NAME_PREFIX), value.first_gap] += 1
 
 
-def take_tally() -> Tally:
+def pop_refinement_coverage() -> RefinementCoverage:
     """Return what this process has checked since the last call."""
     taken = _tally.copy()
     _tally.clear()
     return taken
 
 
-def summarize(tally: Tally) -> dict[str, dict[str, Any]]:
+def summarize_refinement_coverage(tally: RefinementCoverage) -> dict[str, dict[str, Any]]:
     """Return, by proof and unit, the number covered and the numbers not covered by reason."""
     summary: dict[str, dict[str, Any]] = {}
     for (unit, proof, gap), count in sorted(tally.items(), key=lambda item: item[0][::-1]):
@@ -140,9 +146,9 @@ def summarize(tally: Tally) -> dict[str, dict[str, Any]]:
     return dict(sorted(summary.items()))
 
 
-def format_tally(tally: Tally) -> Iterable[str]:
+def format_refinement_coverage(tally: RefinementCoverage) -> Iterable[str]:
     """Yield one line for each proof, and one for each reason why it did not cover everything."""
-    for proof, units in summarize(tally).items():
+    for proof, units in summarize_refinement_coverage(tally).items():
         shares = []
         for unit, counts in sorted(units.items(), reverse=True):
             covered = counts["covered"]

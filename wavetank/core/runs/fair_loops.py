@@ -9,7 +9,11 @@ from __future__ import annotations
 
 from typing import TypeVar
 
-from wavetank.core.runs.recovery import CalmResult, has_equal_ghosts, run_calm_phase
+from wavetank.core.runs.recovery import (
+    RecoveryResult,
+    has_equal_ghost_variables,
+    run_recovery_phase,
+)
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.interface import Action, Model
@@ -17,71 +21,73 @@ from wavetank.model.interface import Action, Model
 W = TypeVar("W")
 
 
-def pending_actions(layer: Model[W], world: W) -> tuple[Action, ...]:
+def pending_actions(model: Model[W], state: W) -> tuple[Action, ...]:
     """Return the pending actions in a state. A schedule counts as taken only as a whole."""
-    due = dict.fromkeys(layer.calm(world))
-    return tuple(action for action in due if layer.why_not(world, action) is None)
+    due = dict.fromkeys(model.recovery(state))
+    return tuple(action for action in due if model.why_not(state, action) is None)
 
 
-def is_fault(layer: Model[W], action: Action) -> bool:
+def is_fault(model: Model[W], action: Action) -> bool:
     """Return whether the action is a fault. A loop may contain any other action."""
-    row = layer.rule_of(action)
+    row = model.rule_of(action)
     return row is not None and row.fault is not None
 
 
 def apply_action(
-    checker: Checker[W], readings: CheckerState, world: W, action: Action
+    checker: Checker[W], readings: CheckerState, state: W, action: Action
 ) -> tuple[CheckerState, W]:
     """Return the readings and the state after all small steps of an enabled action."""
-    for small, transition in checker.layer.transitions(world, action, is_enabled=True):
-        readings, _ = checker.read(readings, world, small, transition)
-        world = transition.world
-    return readings, world
+    for small, transition in checker.model.transitions(state, action, is_enabled=True):
+        readings, _ = checker.read(readings, state, small, transition)
+        state = transition.state
+    return readings, state
 
 
-def check_loop_or_calm(
-    checker: Checker[W], readings: CheckerState, world: W, loop: tuple[Action, ...]
-) -> CalmResult[W]:
+def check_loop_or_recovery(
+    checker: Checker[W], readings: CheckerState, state: W, loop: tuple[Action, ...]
+) -> RecoveryResult[W]:
     """Return a livelock if ``loop`` is a fair cycle in which some invariant does not hold stably.
 
     Otherwise, or if ``loop`` is empty, return the result of the ordinary recovery phase.
     """
-    findings = _find_loop_violations(checker, readings, world, loop) if loop else ()
+    findings = _find_loop_violations(checker, readings, state, loop) if loop else ()
     if not findings:
-        return run_calm_phase(checker, readings, world)
-    return CalmResult("livelock", findings, 1, loop, world, (len(loop),), cycle=1)
+        return run_recovery_phase(checker, readings, state)
+    return RecoveryResult("livelock", findings, 1, loop, state, (len(loop),), cycle=1)
 
 
 def _find_loop_violations(
     checker: Checker[W], readings: CheckerState, start: W, loop: tuple[Action, ...]
 ) -> tuple[Finding, ...]:
-    layer, world, initial_readings = checker.layer, start, readings
-    starved, initial = set(pending_actions(layer, world)), checker.reached(world, readings)
+    model, state, initial_readings = checker.model, start, readings
+    starved, initial = set(pending_actions(model, state)), checker.reached(state, readings)
     found: dict[str, Finding] = {}
     for action in loop:
-        if not _is_enabled(layer, world, action) or is_fault(layer, action):
+        if not _is_enabled(model, state, action) or is_fault(model, action):
             return ()
-        starved &= set(pending_actions(layer, world)) - {action}
-        for first, now in zip(initial, checker.reached(world, readings), strict=True):
+        starved &= set(pending_actions(model, state)) - {action}
+        for first, now in zip(initial, checker.reached(state, readings), strict=True):
             if now.missing or now.value != first.value:
                 evidence = now.missing or (
                     f"the value oscillates between {first.value} and {now.value}",
                 )
                 found.setdefault(now.invariant.name, Finding(now.invariant, evidence))
-        readings, world = apply_action(checker, readings, world, action)
-    if world != start or starved:
+        readings, state = apply_action(checker, readings, state, action)
+    if state != start or starved:
         return ()
     return tuple(
-        f for f in found.values() if has_equal_ghosts((f.invariant,), initial_readings, readings)
+        f
+        for f in found.values()
+        if has_equal_ghost_variables((f.invariant,), initial_readings, readings)
     )
 
 
-def _is_enabled(layer: Model[W], world: W, action: Action) -> bool:
+def _is_enabled(model: Model[W], state: W, action: Action) -> bool:
     """Return whether the action is enabled, without passing it to a guard.
 
     A trace file can name members that do not exist.
     """
-    row = layer.rule_of(action)
-    return action in pending_actions(layer, world) or (
-        row is not None and action in row.enabled(world)
+    row = model.rule_of(action)
+    return action in pending_actions(model, state) or (
+        row is not None and action in row.enabled(state)
     )

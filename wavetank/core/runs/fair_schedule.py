@@ -17,21 +17,34 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.runs.guards import GuardCache
-from wavetank.core.runs.outages import Outages
-from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, only_retried
-from wavetank.invariants.deadlines.repairs import plane_of, repairs_of
-from wavetank.invariants.deadlines.timers import events_in, has_changed, last_poll_in
-from wavetank.model.cluster.clock import PASSING_WITH_LEADERS, PassTime, PassUntilDue, due_in
+from wavetank.core.runs.outages import ActiveOutages
+from wavetank.invariants.deadlines.fair_time import MAX_ELECTION_ROUNDS, is_retry_only_step
+from wavetank.invariants.deadlines.repairs import control_plane_of, control_plane_repairs
+from wavetank.invariants.deadlines.timers import (
+    has_cluster_changed,
+    seconds_until_all_polled,
+    seconds_until_timers,
+)
+from wavetank.model.cluster.clock import (
+    LEADER_ELECTION_TIME_STEPS,
+    PassTime,
+    PassUntilDue,
+    pending_timer_delays,
+)
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
-from wavetank.model.cluster.controller_registry import KUBELET
-from wavetank.model.cluster.leadership import elects
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.leadership import is_leader_election_enabled
 from wavetank.model.cluster.process_actions import CatchUp, Relist
-from wavetank.model.cluster.recovery import action_for_each, calm_round, happenings
+from wavetank.model.cluster.recovery import (
+    action_for_each,
+    recovery_round,
+    spontaneous_container_actions,
+)
 from wavetank.model.interface import Action, Model
 from wavetank.model.semantic_types import ProcessName
 
-MAX_FUTILE_PASSES = 3
+MAX_NO_OP_PASSES = 3
 """Number of successive passes without an effect, after which the processes count as idle.
 
 The model retries a failed reconcile at once, where a real controller would back off.
@@ -40,7 +53,7 @@ The model retries a failed reconcile at once, where a real controller would back
 MAX_PASSES = 200
 """Number of passes, besides one for each pod, after which time passes in a cluster that is busy."""
 
-QUIET_SECONDS = 330
+QUIESCENCE_SECONDS = 330
 """Seconds without a change after which a repeating timer is taken to have no further effect."""
 
 MIN_SECONDS, MAX_TICKS, MAX_CHANGES = 420, 150, 8
@@ -48,14 +61,14 @@ MIN_SECONDS, MAX_TICKS, MAX_CHANGES = 420, 150, 8
 from a lost node, and either that many steps of time or that many moments at which it changed.
 """
 
-FINAL_SECONDS = 3600
+FINAL_TIME_JUMP_SECONDS = 3600
 """The time that passes at once when nothing more can happen, so that deadlines expire."""
 
-_SLOW_STOPS = (BecomeReady, StopContainer, FinishContainer)
+_SLOW_CONTAINER_ACTIONS = (BecomeReady, StopContainer, FinishContainer)
 
 
 @frozen
-class Order:
+class StepOrder:
     """The order in which a fair schedule takes the steps that are possible at one time.
 
     - ``shuffle``: the seed that orders the controllers; 0 for their order of creation.
@@ -69,7 +82,7 @@ class Order:
     containers: str = "start first"
 
 
-USUAL_ORDER = Order()
+DEFAULT_STEP_ORDER = StepOrder()
 
 
 class FairSchedule:
@@ -79,13 +92,13 @@ class FairSchedule:
     """
 
     def __init__(
-        self, layer: Model[Any], current: Callable[[], Any], order: Order = USUAL_ORDER
+        self, model: Model[Any], current: Callable[[], Any], order: StepOrder = DEFAULT_STEP_ORDER
     ) -> None:
-        self.order, self.outages = order, Outages(layer)
-        self._layer, self._current = layer, current
-        self._guards = GuardCache(layer)
+        self.order, self.outages = order, ActiveOutages(model)
+        self._model, self._current = model, current
+        self._guards = GuardCache(model)
         self._turn: Callable[[Any], Action] = next(
-            (row.action for row in layer.rules if row.name == "work_off"), CatchUp
+            (row.action for row in model.rules if row.name == "work_off"), CatchUp
         )
         self._idle: Any = None
         self._seen: ControlPlane | None = None
@@ -101,7 +114,7 @@ class FairSchedule:
         if isinstance(action, PassTime):
             return self.pass_time(action.seconds)
         if isinstance(action, PassUntilDue):
-            return self.pass_time(due_in(self._plane)[action.step])
+            return self.pass_time(pending_timer_delays(self._plane)[action.step])
         return (action,)
 
     def heal(self, repairs: Iterable[Action] | None = None) -> Iterator[Action]:
@@ -126,8 +139,8 @@ class FairSchedule:
             before = self._current()
             yield from self._enabled(self._repairs())
             yield from self._enabled(self._turns())
-            futile = futile + 1 if only_retried(before, self._current()) else 0
-            if self._current() is before or futile >= MAX_FUTILE_PASSES:
+            futile = futile + 1 if is_retry_only_step(before, self._current()) else 0
+            if self._current() is before or futile >= MAX_NO_OP_PASSES:
                 before, futile = self._current(), 0
                 for group in self._when_processes_are_idle(others):
                     yield from self._enabled(group)
@@ -139,7 +152,7 @@ class FairSchedule:
 
     @property
     def _plane(self) -> ControlPlane:
-        return plane_of(self._current())
+        return control_plane_of(self._current())
 
     def _enabled(self, actions: Iterable[Action]) -> Iterator[Action]:
         current, held, enabled = self._current, self.outages.held, self._guards.rule_if_enabled
@@ -150,30 +163,36 @@ class FairSchedule:
     def _repairs(self) -> list[Action]:
         plane, late = self._plane, self.outages.late
         relists = action_for_each(Relist, plane.streams)
-        return [*repairs_of(plane), *(e for e in relists if not (late and e in late))]
+        return [*control_plane_repairs(plane), *(e for e in relists if not (late and e in late))]
 
     def _turns(self) -> Sequence[Action]:
         """Return each process's turn. Kubelets are first, so that heartbeats are on time."""
         names, late = self._plane.names, self.outages.late
         if self.order.last or late:
             names = tuple(n for n in names if n != self.order.last and CatchUp(n) not in late)
-        others = [name for name in names if not name.startswith(KUBELET)]
+        others = [name for name in names if not name.startswith(KUBELET_PREFIX)]
         if self.order.shuffle:
             Random(self.order.shuffle).shuffle(others)
-        return action_for_each(self._turn, (*(n for n in names if n.startswith(KUBELET)), *others))
+        return action_for_each(
+            self._turn, (*(n for n in names if n.startswith(KUBELET_PREFIX)), *others)
+        )
 
     def _when_processes_are_idle(
         self, others: Iterator[Iterable[Action]]
     ) -> Iterator[Iterable[Action]]:
         """Yield groups of actions. The first that has an effect is followed by another pass."""
-        actions = happenings(self._plane)
+        actions = spontaneous_container_actions(self._plane)
         if self.order.containers == "together":
             yield actions
             return
         if self.order.containers == "stop first":
-            yield from ((e,) for kind in _SLOW_STOPS[::-1] for e in actions if type(e) is kind)
+            yield from (
+                (e,) for kind in _SLOW_CONTAINER_ACTIONS[::-1] for e in actions if type(e) is kind
+            )
         else:
-            yield from ([each for each in actions if type(each) is kind] for kind in _SLOW_STOPS)
+            yield from (
+                [each for each in actions if type(each) is kind] for kind in _SLOW_CONTAINER_ACTIONS
+            )
         late, self.outages.late = self.outages.late, {}
         yield [self._turn(each.process) if isinstance(each, CatchUp) else each for each in late]
         if self.order.last in self._plane.processes:
@@ -182,19 +201,22 @@ class FairSchedule:
 
     def _unless_futile(self, turn: Action, state: Any) -> tuple[Action, ...]:
         """Return the turn of the process that works last, unless it would only retry."""
-        if self._layer.why_not(state, turn) is not None:
+        if self._model.why_not(state, turn) is not None:
             return ()
         name = ProcessName(self.order.last)
-        after = self._layer.step(state, turn).world
-        is_retry = plane_of(after).processes[name].queue == plane_of(state).processes[name].queue
-        return () if is_retry and only_retried(state, after) else (turn,)
+        after = self._model.step(state, turn).state
+        is_retry = (
+            control_plane_of(after).processes[name].queue
+            == control_plane_of(state).processes[name].queue
+        )
+        return () if is_retry and is_retry_only_step(state, after) else (turn,)
 
     def _other_rounds(self) -> Iterator[Iterable[Action]]:
         """Yield what a model adds to the control plane's work: etcd's rounds, or clients' calls."""
         for _ in range(MAX_ELECTION_ROUNDS):
             state = self._current()
-            plane = plane_of(state)
-            actions, own = self._layer.calm(state), calm_round(plane)
+            plane = control_plane_of(state)
+            actions, own = self._model.recovery(state), recovery_round(plane)
             yield actions[len(own) :] if plane is state else actions[: -len(own)]
             if plane is state or self._current().leader() is not None:
                 return
@@ -224,11 +246,13 @@ class FairSchedule:
             yield from self.work()
             waits, clock = self._waits(), self._plane.clock
             if clock == self._changed_at:
-                last_due = clock + max((QUIET_SECONDS, *waits, *events_in(self._plane)))
+                last_due = clock + max(
+                    (QUIESCENCE_SECONDS, *waits, *seconds_until_timers(self._plane))
+                )
             is_late = clock >= max(last_due, waits_until())
-            is_quiet = not waits or (is_late and not elects(self._plane))
+            is_quiet = not waits or (is_late and not is_leader_election_enabled(self._plane))
             if is_quiet:
-                yield self._tick(max(FINAL_SECONDS, waits_until() - clock))
+                yield self._tick(max(FINAL_TIME_JUMP_SECONDS, waits_until() - clock))
                 return
             is_restless = ticks >= MAX_TICKS or self._changes - changes > MAX_CHANGES
             if is_restless and clock >= max(began + MIN_SECONDS, waits_until()):
@@ -239,13 +263,24 @@ class FairSchedule:
     def _waits(self) -> tuple[int, ...]:
         """Return the seconds until each timer that matters in an idle cluster, ascending."""
         plane = self._plane
-        if self._seen is None or has_changed(self._seen, plane):
-            self._changed_at, self._polled_at = plane.clock, plane.clock + last_poll_in(plane)
+        if self._seen is None or has_cluster_changed(self._seen, plane):
+            self._changed_at, self._polled_at = (
+                plane.clock,
+                plane.clock + seconds_until_all_polled(plane),
+            )
             self._changes += 1
         self._seen = plane
-        waits = due_in(plane) if plane.clock < self._polled_at else events_in(plane)
+        waits = (
+            pending_timer_delays(plane)
+            if plane.clock < self._polled_at
+            else seconds_until_timers(plane)
+        )
         ends = self.outages.ends_in(plane.clock).values()
         return tuple(sorted((*waits, *ends))) if ends else waits
 
     def _tick(self, seconds: int) -> PassTime:
-        return PassTime(min(seconds, *PASSING_WITH_LEADERS) if elects(self._plane) else seconds)
+        return PassTime(
+            min(seconds, *LEADER_ELECTION_TIME_STEPS)
+            if is_leader_election_enabled(self._plane)
+            else seconds
+        )

@@ -23,7 +23,7 @@ from wavetank.core.runs.shrink_attempts import ShrinkAttempts
 from wavetank.core.runs.step_failures import InvariantRaised
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model
-from wavetank.model.renaming import renamed
+from wavetank.model.renaming import apply_renaming
 from wavetank.model.semantic_types import MemberId
 
 COUNT_FIELDS = {"spares": 0, "learners": 0, "members": 1, "clients": 1, "api_servers": 1}
@@ -39,13 +39,13 @@ MAX_REPLACEMENTS = 6
 """Maximum number of actions of other kinds that are tried in place of one action."""
 
 
-def _fields(value: Any) -> dict[str, Any]:
+def _fields_as_dict(value: Any) -> dict[str, Any]:
     return attrs.asdict(value, recurse=False)
 
 
-def _sort_key(layer: Model[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
+def _sort_key(model: Model[Any], actions: Sequence[Action]) -> list[tuple[int, str]]:
     """Return the sort key for a list of actions: each action's rule index, then its fields."""
-    places = {row.action: place for place, row in enumerate(layer.rules)}
+    places = {row.action: place for place, row in enumerate(model.rules)}
     return [(places[type(action)], repr(action)) for action in actions]
 
 
@@ -55,7 +55,7 @@ def try_smaller_actions(attempts: ShrinkAttempts[Any], actions: Sequence[Action]
     If so, they become the best run.
     """
     best = attempts.best.actions
-    if _sort_key(attempts.layer, actions) >= _sort_key(attempts.layer, best):
+    if _sort_key(attempts.model, actions) >= _sort_key(attempts.model, best):
         return False
     run = attempts.breaks(actions)
     if run is None or (run.actions != actions and len(run.actions) >= len(best)):
@@ -66,10 +66,10 @@ def try_smaller_actions(attempts: ShrinkAttempts[Any], actions: Sequence[Action]
 
 def sort_actions(attempts: ShrinkAttempts[Any]) -> None:
     """Move to each position the first action, in rule order, that can be moved there."""
-    layer, position = attempts.layer, 0
+    model, position = attempts.model, 0
     while position < len(attempts.best.actions) - 1:
-        actions, world = attempts.best.actions, attempts.before(position).world
-        ranks = _sort_key(layer, actions)
+        actions, state = attempts.best.actions, attempts.before(position).state
+        ranks = _sort_key(model, actions)
         for index in sorted(range(position, len(actions)), key=ranks.__getitem__):
             moved = [
                 *actions[:position],
@@ -78,22 +78,22 @@ def sort_actions(attempts: ShrinkAttempts[Any]) -> None:
                 *actions[index + 1 :],
             ]
             if index == position or (
-                why_not_enabled(layer, world, actions[index]) is None
+                why_not_enabled(model, state, actions[index]) is None
                 and try_smaller_actions(attempts, moved)
             ):
                 break
         position += 1
 
 
-def use_simpler_kinds(attempts: ShrinkAttempts[Any]) -> None:
+def try_simpler_action_kinds(attempts: ShrinkAttempts[Any]) -> None:
     """Replace actions with earlier kinds by the same actor, such as writing one key instead of
     all.
     """
-    layer, position = attempts.layer, 0
-    while not attempts.calm and position < len(actions := attempts.best.actions):
-        action, world = actions[position], attempts.before(position).world
-        actor_fields = list(_fields(action).items())[:2]
-        earlier = layer.rules[: _sort_key(layer, [action])[0][0]] if actor_fields else ()
+    model, position = attempts.model, 0
+    while not attempts.recovery and position < len(actions := attempts.best.actions):
+        action, state = actions[position], attempts.before(position).state
+        actor_fields = list(_fields_as_dict(action).items())[:2]
+        earlier = model.rules[: _sort_key(model, [action])[0][0]] if actor_fields else ()
         similar_rules = (
             row
             for row in earlier
@@ -102,8 +102,8 @@ def use_simpler_kinds(attempts: ShrinkAttempts[Any]) -> None:
         candidates = (
             candidate
             for row in similar_rules
-            for candidate in row.enabled(world)
-            if list(_fields(candidate).items())[: len(actor_fields)] == actor_fields
+            for candidate in row.enabled(state)
+            if list(_fields_as_dict(candidate).items())[: len(actor_fields)] == actor_fields
         )
         for candidate in islice(candidates, MAX_REPLACEMENTS):
             if try_smaller_actions(
@@ -122,7 +122,7 @@ def canonicalize_names(attempts: ShrinkAttempts[Any]) -> None:
         try_smaller_actions(attempts, [swap(action) for action in attempts.best.actions])
 
 
-def members_in(action: Action) -> set[int]:
+def raft_members_in_action(action: Action) -> set[int]:
     """Return the Raft members that an action refers to."""
     found: set[int] = set()
 
@@ -130,18 +130,18 @@ def members_in(action: Action) -> set[int]:
         found.add(member)
         return member
 
-    renamed(action, {MemberId: note})
+    apply_renaming(action, {MemberId: note})
     return found
 
 
 def _generate_renamings(run: Run[Any]) -> Iterator[Callable[[Any], Action]]:
-    highest = max((i for action in run.actions for i in members_in(action)), default=0)
+    highest = max((i for action in run.actions for i in raft_members_in_action(action)), default=0)
     for low, high in combinations(range(1, highest + 1), 2):
         yield from map(_member_renaming, ({low: high, high: low}, {high: low}))
     for field in INTERCHANGEABLE_FIELDS:
-        action = next((each for each in run.actions if field in _fields(each)), None)
-        row = action and run.layer.rule_of(action)
-        values = row.domains(run.world)[list(_fields(action)).index(field)] if row else ()
+        action = next((each for each in run.actions if field in _fields_as_dict(each)), None)
+        row = action and run.model.rule_of(action)
+        values = row.domains(run.state)[list(_fields_as_dict(action)).index(field)] if row else ()
         for low, high in combinations(values, 2):
             yield from (
                 _field_renaming(field, mapping) for mapping in ({low: high, high: low}, {high: low})
@@ -159,7 +159,7 @@ def _nodes_of(config: Any) -> tuple[Any, ...]:
 
 
 def _member_renaming(mapping: dict[int, int]) -> Callable[[Any], Action]:
-    return lambda action: renamed(action, {MemberId: lambda i: mapping.get(i, i)})
+    return lambda action: apply_renaming(action, {MemberId: lambda i: mapping.get(i, i)})
 
 
 def _field_renaming(field: str, mapping: dict[Any, Any]) -> Callable[[Any], Action]:
@@ -176,7 +176,7 @@ def _node_renaming(mapping: dict[str, str]) -> Callable[[Any], Action]:
     return lambda action: type(action)(
         *(
             word.sub(lambda found: mapping[found[0]], value) if type(value) is str else value
-            for value in _fields(action).values()
+            for value in _fields_as_dict(action).values()
         )
     )
 
@@ -188,13 +188,13 @@ def minimize_config(attempts: ShrinkAttempts[Any], *, each_needed: bool = False)
     ever converges. ``each_needed`` also checks for each candidate that every action is still
     necessary, which is slower.
     """
-    if attempts.calm and not attempts.best.actions:
+    if attempts.recovery and not attempts.best.actions:
         return
-    rows = map(attempts.layer.rule_of, attempts.best.actions)
+    rows = map(attempts.model.rule_of, attempts.best.actions)
     fault_counts = Counter(row.fault for row in rows if row is not None and row.fault)
     _reduce_config(
         attempts.best.config,
-        attempts.layer.config(),
+        attempts.model.config(),
         fault_counts,
         lambda c: _try_config(attempts, c, each_needed),
     )
@@ -208,13 +208,13 @@ def drop_members(attempts: ShrinkAttempts[Any]) -> None:
     from wavetank.model.raft.group.config import RaftConfig  # slow to import
 
     group = getattr(best.config, "raft", best.config)
-    if attempts.calm or not isinstance(group, RaftConfig) or group.members == 1:
+    if attempts.recovery or not isinstance(group, RaftConfig) or group.members == 1:
         return
     smaller: Any = attrs.evolve(group, members=group.members - 1)
     with suppress(ValueError, LookupError, InvariantRaised):  # invalid configuration or member
         smaller = smaller if group is best.config else attrs.evolve(best.config, raft=smaller)
         run = attempts.breaks_in(smaller, best.actions)
-        if run is not None and run.actions and _is_equivalent(run, best):
+        if run is not None and run.actions and _is_same_failure(run, best):
             attempts.keep(run)
             drop_members(attempts)
 
@@ -225,9 +225,9 @@ def _try_config(attempts: ShrinkAttempts[Any], config: Any, each_needed: bool) -
     """
     best = attempts.best
     run = attempts.breaks_in(config, best.actions)
-    if run is None or run.actions != best.actions or not _is_equivalent(run, best):
+    if run is None or run.actions != best.actions or not _is_same_failure(run, best):
         return False
-    if attempts.calm and attempts.breaks_in(config, ()) is not None:
+    if attempts.recovery and attempts.breaks_in(config, ()) is not None:
         return False
     shorter = (run.actions[:at] + run.actions[at + 1 :] for at in range(len(run.actions)))
     if each_needed and any(attempts.breaks_in(config, actions) for actions in shorter):
@@ -236,22 +236,24 @@ def _try_config(attempts: ShrinkAttempts[Any], config: Any, each_needed: bool) -
     return True
 
 
-def _is_equivalent(run: Run[Any], best: Run[Any]) -> bool:
+def _is_same_failure(run: Run[Any], best: Run[Any]) -> bool:
     """Return whether a run fails as the best one does, and still has each member that it names.
 
     A membership change can be proposed for a member that does not exist.
     """
     return _failure_signature(run) == _failure_signature(best) and not any(
-        members_in(action)
-        and describe_unknown_value(run.layer, run.world, action)
-        and not describe_unknown_value(run.layer, best.world, action)
+        raft_members_in_action(action)
+        and describe_unknown_value(run.model, run.state, action)
+        and not describe_unknown_value(run.model, best.state, action)
         for action in run.actions
     )
 
 
 def _failure_signature(run: Run[Any]) -> tuple[str, str]:
     """Return the verdict and the evidence without numbers, as revisions and UIDs may shift."""
-    return "" if run.calm is None else run.calm.verdict, strip_numbers(run.findings[0].evidence)
+    return "" if run.recovery is None else run.recovery.verdict, strip_numbers(
+        run.findings[0].evidence
+    )
 
 
 def strip_numbers(evidence: Sequence[str]) -> str:
@@ -277,7 +279,7 @@ def _reduce_config(
         config = smaller
         return True
 
-    fields = _fields(config)
+    fields = _fields_as_dict(config)
     for name in dict.fromkeys(
         each for each in (*COUNT_FIELDS, *LIST_FIELDS, *fields) if each in fields
     ):

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from wavetank.invariants.deadlines.repairs import all_repairs, plane_of, uid_of_pod
+from wavetank.invariants.deadlines.repairs import all_repairs, control_plane_of, uid_of_pod
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import BecomeReady, LoseReadiness
 from wavetank.model.cluster.failures import SlowAnswer
@@ -18,7 +18,7 @@ from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.interface import Action, Model
 
 
-class Outages:
+class ActiveOutages:
     """What the faults of one run have taken down.
 
     - ``held``: each repair that is withheld until its fault is healed, with that fault.
@@ -27,8 +27,8 @@ class Outages:
     - ``durations``: the seconds after which a fault heals by itself, by the name of its limit.
     """
 
-    def __init__(self, layer: Model[Any]) -> None:
-        self._layer = layer
+    def __init__(self, model: Model[Any]) -> None:
+        self._model = model
         self.held: dict[Action, Action] = {}
         self.late: dict[Action, None] = {}
         self.durations: Mapping[str, int] = {}
@@ -37,18 +37,18 @@ class Outages:
 
     def note(self, before: Any, action: Action, after: Any) -> bool:
         """Record a step. Return whether it began or ended a fault."""
-        row = self._layer.rule_of(action)
+        row = self._model.rule_of(action)
         if row is not None and row.fault:
             earlier = set(self.held)
             self._begin(before, action, after)
             if (seconds := self.durations.get(row.fault)) is not None:
-                end = plane_of(after).clock + seconds
+                end = control_plane_of(after).clock + seconds
                 self._ends |= {repair: end for repair in self.held if repair not in earlier}
             return True
         if self.late:
             self.late.pop(action, None)
         if self._unready:
-            self._forget_replaced_pods(plane_of(after))
+            self._forget_replaced_pods(control_plane_of(after))
         return bool(self.held) and self.release(action)
 
     def release(self, repair: Action) -> bool:
@@ -63,14 +63,14 @@ class Outages:
 
     def in_order(self, state: Any) -> list[Action]:
         """Return the withheld repairs in an order that works."""
-        ordered = [each for each in all_repairs(self._layer, state) if each in self.held]
+        ordered = [each for each in all_repairs(self._model, state) if each in self.held]
         return list(dict.fromkeys((*ordered, *self.held)))
 
     def _begin(self, before: Any, fault: Action, after: Any) -> None:
-        earlier = set(all_repairs(self._layer, before))
-        repairs = [each for each in all_repairs(self._layer, after) if each not in earlier]
+        earlier = set(all_repairs(self._model, before))
+        repairs = [each for each in all_repairs(self._model, after) if each not in earlier]
         self.held |= dict.fromkeys(repairs, fault)
-        was, plane = plane_of(before), plane_of(after)
+        was, plane = control_plane_of(before), control_plane_of(after)
         if isinstance(fault, LoseReadiness):
             self.held[BecomeReady(fault.pod)] = fault
             self._unready[BecomeReady(fault.pod)] = uid_of_pod(plane, fault.pod)
@@ -80,8 +80,8 @@ class Outages:
             self.late |= dict.fromkeys(
                 relist
                 for relist in map(Relist, plane.streams)
-                if self._layer.why_not(after, relist) is None
-                and (relist.informer not in was.streams or self._layer.why_not(before, relist))
+                if self._model.why_not(after, relist) is None
+                and (relist.informer not in was.streams or self._model.why_not(before, relist))
             )
 
     def _forget_replaced_pods(self, plane: ControlPlane) -> None:

@@ -37,7 +37,7 @@ from wavetank.core.runs.step_failures import (
 from wavetank.invariants.checker import Checker, CheckerState, LivenessStatus
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
-from wavetank.model.canonical import OutlinedForm
+from wavetank.model.canonical import FormWithOutline
 from wavetank.model.interface import Action
 from wavetank.model.values import frozen
 
@@ -45,7 +45,7 @@ W = TypeVar("W")
 
 
 @frozen
-class CalmResult(Generic[W]):
+class RecoveryResult(Generic[W]):
     """The result of a recovery phase.
 
     - ``verdict``: ``reached``, ``livelock``, ``not_reached``, or ``violated`` if another kind of
@@ -61,80 +61,84 @@ class CalmResult(Generic[W]):
     findings: tuple[Finding, ...]
     rounds: int
     actions: tuple[Action, ...]
-    world: W
+    state: W
     round_ends: tuple[int, ...] = ()
     cycle: int = 0
     certain: bool = True
 
 
-def run_calm_phase(
+def run_recovery_phase(
     checker: Checker[W],
     readings: CheckerState,
-    world: W,
+    state: W,
     on_action: Callable[[Action, W], None] | None = None,
     expand: Callable[[Action], Iterable[Action]] | None = None,
-) -> CalmResult[W]:
+) -> RecoveryResult[W]:
     """Run fair rounds until every ``eventually`` invariant holds stably or exceeds its bound.
 
     ``on_action`` is called with each action that violates nothing, and the state after it.
     ``expand`` replaces each action of a round with the steps to take for it.
     """
-    layer, guards = checker.layer, GuardCache(checker.layer)
-    streaks = {inv.name: _Streak(inv) for inv in checker.of_kind(Kind.EVENTUALLY)}
-    bounds = checker.bounds(world)
+    model, guards = checker.model, GuardCache(checker.model)
+    streaks = {inv.name: _StabilityStreak(inv) for inv in checker.of_kind(Kind.EVENTUALLY)}
+    bounds = checker.bounds(state)
     actions: list[Action] = []
     ends: list[int] = []
-    visited: _VisitedShapes[W] = _VisitedShapes(layer.shape)
+    visited: _CycleDetector[W] = _CycleDetector(model.shape)
     rounds = 0
     is_final_check = False
     while streaks:
         settled = bounds.keys() - streaks.keys()
-        missing = _update_streaks(checker, world, readings, streaks)
+        missing = _update_streaks(checker, state, readings, streaks)
         if rounds and not streaks and not is_final_check:
             is_final_check = True
-            missing = _recheck(checker.reached(world, readings, settled), streaks)
+            missing = _recheck_settled_invariants(
+                checker.reached(state, readings, settled), streaks
+            )
             if missing:
-                bounds = {name: rounds + bound for name, bound in checker.bounds(world).items()}
-                visited = _VisitedShapes(layer.shape)
+                bounds = {name: rounds + bound for name, bound in checker.bounds(state).items()}
+                visited = _CycleDetector(model.shape)
         overdue = tuple(f for f in missing if bounds[f.invariant.name] <= rounds)
-        if earlier := visited.visit(rounds, world, readings):
-            first, earlier_world, earlier_readings = earlier
+        if earlier := visited.visit(rounds, state, readings):
+            first, earlier_state, earlier_readings = earlier
             cycle = rounds - first
-            unstable = _find_unstable(streaks, cycle)
+            unstable = _find_unstable_invariants(streaks, cycle)
             waiting = [each.invariant for each in unstable or streaks.values()]
-            is_same = has_equal_ghosts(waiting, earlier_readings, readings)
+            is_same = has_equal_ghost_variables(waiting, earlier_readings, readings)
             if (
                 is_same
                 or overdue
                 or all(bounds[inv.name] + inv.lasting < rounds for inv in waiting)
             ):
-                return CalmResult(
+                return RecoveryResult(
                     "livelock" if unstable else "reached",
                     unstable,
                     rounds,
                     tuple(actions),
-                    world,
+                    state,
                     tuple(ends),
                     cycle,
-                    is_same and layer.alike(earlier_world, world),
+                    is_same and model.alike(earlier_state, state),
                 )
         if overdue:
-            return CalmResult("not_reached", overdue, rounds, tuple(actions), world, tuple(ends))
-        turns = layer.calm(world)
+            return RecoveryResult(
+                "not_reached", overdue, rounds, tuple(actions), state, tuple(ends)
+            )
+        turns = model.recovery(state)
         for action in turns if expand is None else chain.from_iterable(map(expand, turns)):
-            if guards.rule_if_enabled(world, action) is None:
+            if guards.rule_if_enabled(state, action) is None:
                 continue
             actions.append(action)
             begin_step(action)
             findings: tuple[Finding, ...] = ()
             try:
-                for small, transition in layer.transitions(world, action, is_enabled=True):
+                for small, transition in model.transitions(state, action, is_enabled=True):
                     record_progress()
                     try:
-                        readings, findings = checker.read(readings, world, small, transition)
+                        readings, findings = checker.read(readings, state, small, transition)
                     except STEP_ERRORS as error:
                         raise_invariant_error(error)
-                    world = transition.world
+                    state = transition.state
                     if findings:
                         break
             except InvariantRaised:
@@ -145,15 +149,17 @@ def run_calm_phase(
                 end_step()
             if findings:
                 ends.append(len(actions))
-                return CalmResult("violated", findings, rounds, tuple(actions), world, tuple(ends))
+                return RecoveryResult(
+                    "violated", findings, rounds, tuple(actions), state, tuple(ends)
+                )
             if on_action is not None:
-                on_action(action, world)
+                on_action(action, state)
         rounds += 1
         ends.append(len(actions))
-    return CalmResult("reached", (), rounds, tuple(actions), world, tuple(ends))
+    return RecoveryResult("reached", (), rounds, tuple(actions), state, tuple(ends))
 
 
-class _VisitedShapes(Generic[W]):
+class _CycleDetector(Generic[W]):
     """The latest round that began in each shape. A shape is computed only if it may repeat."""
 
     def __init__(self, shape: Callable[[W], Hashable]) -> None:
@@ -162,23 +168,25 @@ class _VisitedShapes(Generic[W]):
         self._deferred: dict[Hashable, tuple[int, W, CheckerState] | None] = {}
 
     def visit(
-        self, rounds: int, world: W, readings: CheckerState
+        self, rounds: int, state: W, readings: CheckerState
     ) -> tuple[int, W, CheckerState] | None:
         """Record the start of a round, and return the previous one with the same shape, if any."""
-        if isinstance(self._shape, OutlinedForm):
-            outline = self._shape.outline(world)
+        if isinstance(self._shape, FormWithOutline):
+            outline = self._shape.outline(state)
             if outline not in self._deferred:
-                self._deferred[outline] = rounds, world, readings
+                self._deferred[outline] = rounds, state, readings
                 return None
             if first := self._deferred[outline]:
                 self._by_shape[self._shape(first[1])], self._deferred[outline] = first, None
-        shape = self._shape(world)
+        shape = self._shape(state)
         earlier = self._by_shape.get(shape)
-        self._by_shape[shape] = rounds, world, readings
+        self._by_shape[shape] = rounds, state, readings
         return earlier
 
 
-def has_equal_ghosts(invariants: Iterable[Invariant], one: CheckerState, two: CheckerState) -> bool:
+def has_equal_ghost_variables(
+    invariants: Iterable[Invariant], one: CheckerState, two: CheckerState
+) -> bool:
     """Return whether the invariants' ghost variables are equal in both readings.
 
     A ghost variable that is still changing may yet satisfy an invariant.
@@ -188,7 +196,7 @@ def has_equal_ghosts(invariants: Iterable[Invariant], one: CheckerState, two: Ch
 
 
 @define
-class _Streak:
+class _StabilityStreak:
     """The number of consecutive ``rounds`` for which an invariant has held with the same ``value``.
 
     ``ended`` is the evidence from when the previous streak ended. ``moved`` is set if it ended
@@ -203,14 +211,14 @@ class _Streak:
 
 
 def _update_streaks(
-    checker: Checker[W], world: W, readings: CheckerState, streaks: dict[str, _Streak]
+    checker: Checker[W], state: W, readings: CheckerState, streaks: dict[str, _StabilityStreak]
 ) -> tuple[Finding, ...]:
     """Update the streaks and return findings for the pending invariants that do not hold.
 
     An invariant that has held for long enough is removed from ``streaks``.
     """
     missing = []
-    for reached in checker.reached(world, readings, streaks):
+    for reached in checker.reached(state, readings, streaks):
         name = reached.invariant.name
         streak = streaks[name]
         if reached.missing:
@@ -227,7 +235,9 @@ def _update_streaks(
     return tuple(missing)
 
 
-def _recheck(settled: Iterable[LivenessStatus], streaks: dict[str, _Streak]) -> tuple[Finding, ...]:
+def _recheck_settled_invariants(
+    settled: Iterable[LivenessStatus], streaks: dict[str, _StabilityStreak]
+) -> tuple[Finding, ...]:
     """Once the last invariant is reached, wait again for those of the earlier ones that now fail.
 
     Many hold at first only because nothing has happened yet. For example, old revisions cannot
@@ -235,7 +245,10 @@ def _recheck(settled: Iterable[LivenessStatus], streaks: dict[str, _Streak]) -> 
     """
     failing = [each for each in settled if each.missing]
     streaks.update(
-        {each.invariant.name: _Streak(each.invariant, ended=each.missing) for each in failing}
+        {
+            each.invariant.name: _StabilityStreak(each.invariant, ended=each.missing)
+            for each in failing
+        }
     )
     return tuple(Finding(each.invariant, each.missing) for each in failing)
 
@@ -244,7 +257,9 @@ def _format_value_change(before: Hashable, now: Hashable) -> str:
     return f"it was reached, then changed from {before} to {now}"
 
 
-def _find_unstable(streaks: dict[str, _Streak], cycle: int) -> tuple[Finding, ...]:
+def _find_unstable_invariants(
+    streaks: dict[str, _StabilityStreak], cycle: int
+) -> tuple[Finding, ...]:
     """Return findings for the invariants that did not hold with one value throughout the cycle.
 
     An invariant that holds now may have failed in the equivalent state at the start of the cycle,

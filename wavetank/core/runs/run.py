@@ -13,8 +13,8 @@ from typing import Any, Generic, TypeVar
 
 from attrs import fields, frozen
 
-from wavetank.core.runs.fair_loops import check_loop_or_calm
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.fair_loops import check_loop_or_recovery
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.step_failures import (
     STEP_ERRORS,
     InvariantRaised,
@@ -28,14 +28,22 @@ from wavetank.core.runs.step_failures import (
 from wavetank.invariants.checker import Checker, CheckerState
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant
-from wavetank.model.digest import digester
+from wavetank.model.digest import make_caching_digest
 from wavetank.model.evolve import evolve
-from wavetank.model.identity_cache import Same, once
-from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Rule, Transition
+from wavetank.model.identity_cache import IdentityKey, memoize_last_call
+from wavetank.model.interface import (
+    Action,
+    Model,
+    NotEnabled,
+    Observation,
+    Row,
+    Rule,
+    Transition,
+)
 
 W = TypeVar("W")
 
-INITIAL_STATES_KEPT = 32
+MAX_CACHED_INITIAL_STATES = 32
 """Number of recently used configurations whose initial state is cached."""
 
 
@@ -44,32 +52,35 @@ class _InitialCheck(Action):
     """Placeholder action for the hang watchdog while the initial state is checked."""
 
 
-def check_initial_state(checker: Checker[W], world: W) -> tuple[CheckerState, tuple[Finding, ...]]:
-    """Check the initial state. Raises :class:`InvariantRaised` if an invariant raises or hangs."""
-    config = getattr(world, "config", None)
+def check_initial_state(checker: Checker[W], state: W) -> tuple[CheckerState, tuple[Finding, ...]]:
+    """Check the initial state.
+
+    Raises :class:`InvariantRaised` if an invariant raises or hangs.
+    """
+    config = getattr(state, "config", None)
     if getattr(getattr(config, "kube", None), "warm_up", 0):
         return _check_warm_up(checker, config)
     try:
         with running_step(_InitialCheck()):
-            return checker.start(world)
+            return checker.start(state)
     except STEP_ERRORS as error:
         raise_invariant_error(error)
 
 
-@once
+@memoize_last_call
 def _check_warm_up(checker: Checker[W], config: Any) -> tuple[CheckerState, tuple[Finding, ...]]:
     """Check the warm-up of a cluster over a replicated etcd, step by step.
 
     The history invariants of Raft and etcd must see everything since the members started.
     """
     late = [inv for inv in checker.invariants if _starts_after_warm_up(inv)]
-    early = Checker.of(checker.layer, (inv for inv in checker.invariants if inv not in late))
+    early = Checker.of(checker.model, (inv for inv in checker.invariants if inv not in late))
     cold = evolve(config, kube=evolve(config.kube, warm_up=0))
-    run = Run(checker.layer, cold, early if late else checker)
+    run = Run(checker.model, cold, early if late else checker)
     for _ in range(config.kube.warm_up):
         if not run.findings:
-            run.follow(checker.layer.calm(run.world))
-    had, (new, findings) = run.readings, Checker.of(checker.layer, late).start(run.world)
+            run.follow(checker.model.recovery(run.state))
+    had, (new, findings) = run.readings, Checker.of(checker.model, late).start(run.state)
     monitors, ghosts = had.monitors.update(new.monitors), new.ghosts.update(had.ghosts)
     readings = CheckerState(monitors, had.unreached + new.unreached, ghosts)
     return readings, run.findings or findings
@@ -81,22 +92,22 @@ def _starts_after_warm_up(invariant: Invariant) -> bool:
     return not is_built_in and invariant.component in ("kube", "full")
 
 
-@lru_cache(INITIAL_STATES_KEPT)
-def _initial_state(layer: Same[Model[W]], config: Same[Any]) -> W:
-    return layer.it.start(config.it)
+@lru_cache(MAX_CACHED_INITIAL_STATES)
+def _cached_initial_state(model: IdentityKey[Model[W]], config: IdentityKey[Any]) -> W:
+    return model.it.start(config.it)
 
 
-@lru_cache(INITIAL_STATES_KEPT)
-def _initial_check(
-    checker: Same[Checker[W]], world: Same[W]
+@lru_cache(MAX_CACHED_INITIAL_STATES)
+def _cached_initial_check(
+    checker: IdentityKey[Checker[W]], state: IdentityKey[W]
 ) -> tuple[CheckerState, tuple[Finding, ...]]:
-    return check_initial_state(checker.it, world.it)
+    return check_initial_state(checker.it, state.it)
 
 
-def forget_initial_states() -> None:
+def clear_initial_state_cache() -> None:
     """Clear the cache of initial states. Call this after changing the model's code at run time."""
-    _initial_state.cache_clear()
-    _initial_check.cache_clear()
+    _cached_initial_state.cache_clear()
+    _cached_initial_check.cache_clear()
     _check_warm_up.cache_clear()  # type: ignore[attr-defined]
 
 
@@ -116,41 +127,43 @@ class Run(Generic[W]):
     __slots__ = (
         "_small_steps",
         "actions",
-        "calm",
         "checker",
         "config",
         "findings",
         "inherited",
-        "layer",
+        "model",
         "observed",
         "readings",
-        "world",
+        "recovery",
+        "state",
     )
 
-    def __init__(self, layer: Model[W], config: Any, checker: Checker[W]) -> None:
-        self.layer = layer
+    def __init__(self, model: Model[W], config: Any, checker: Checker[W]) -> None:
+        self.model = model
         self.config = config
         self.checker = checker
         rounds = 0
         try:
-            self.world: W = _initial_state(Same(layer), Same(config))
+            self.state: W = _cached_initial_state(IdentityKey(model), IdentityKey(config))
         except Exception:
             # An exception during warm-up is a finding, so repeat the warm-up as recorded steps.
             rounds = getattr(config, "warm_up", 0)
             if not rounds:
                 raise
             self.config = evolve(config, warm_up=0)
-            self.world = layer.start(self.config)
+            self.state = model.start(self.config)
         self.actions: list[Action] = []
         self.readings: CheckerState
         self.findings: tuple[Finding, ...]
-        self.readings, self.findings = _initial_check(Same(checker), Same(self.world))
-        self.calm: CalmResult[W] | None = None
+        self.readings, self.findings = _cached_initial_check(
+            IdentityKey(checker), IdentityKey(self.state)
+        )
+        self.recovery: RecoveryResult[W] | None = None
         self.inherited = 0
         self._small_steps: list[tuple[Action, W, CheckerState]] = []
         self.observed: tuple[Observation, ...] = ()
         while rounds and not self.findings:
-            self.follow(layer.calm(self.world))
+            self.follow(model.recovery(self.state))
             rounds -= 1
 
     @classmethod
@@ -160,10 +173,10 @@ class Run(Generic[W]):
         With ``at``, it has the actions of ``other``, and the configuration and state of ``at``.
         """
         run, at = cls.__new__(cls), at or other
-        run.layer, run.config, run.checker = other.layer, at.config, other.checker
-        run.world, run.readings, run.findings = at.world, at.readings, at.findings
+        run.model, run.config, run.checker = other.model, at.config, other.checker
+        run.state, run.readings, run.findings = at.state, at.readings, at.findings
         run.actions = list(other.actions)
-        run.calm, run.observed, run._small_steps = None, (), []
+        run.recovery, run.observed, run._small_steps = None, (), []
         run.inherited = len(run.actions)
         return run
 
@@ -181,25 +194,25 @@ class Run(Generic[W]):
         """From now on, check with ``checker``, whose state is ``readings``."""
         self.checker, self.readings = checker, readings
 
-    def reconfigure(self, config: Any, world: W) -> None:
+    def reconfigure(self, config: Any, state: W) -> None:
         """Continue in ``world``, the state to which the same actions lead under ``config``."""
-        self.config, self.world = config, world
+        self.config, self.state = config, state
 
     def inherit(self, count: int) -> None:
         """Count the first ``count`` actions as copied from another run."""
         self.inherited = min(count, len(self.actions))
 
     def append(
-        self, action: Action, world: W, readings: CheckerState, observed: tuple[Observation, ...]
+        self, action: Action, state: W, readings: CheckerState, observed: tuple[Observation, ...]
     ) -> None:
         """Record a step that has been taken and checked elsewhere, with its results."""
         self.actions.append(action)
-        self.world, self.readings, self.observed = world, readings, observed
+        self.state, self.readings, self.observed = state, readings, observed
 
-    def roll_back(self, world: W, readings: CheckerState, length: int = -1) -> None:
+    def roll_back(self, state: W, readings: CheckerState, length: int = -1) -> None:
         """Return to an earlier state. Keep ``length`` actions, by default all but the last."""
         del self.actions[length:]
-        self.world, self.readings = world, readings
+        self.state, self.readings = state, readings
 
     def prepend(self, actions: Iterable[Action]) -> None:
         """Restore the actions that led to the first of this run's, and were kept elsewhere."""
@@ -210,14 +223,16 @@ class Run(Generic[W]):
         if len(self.actions) > length:
             self.actions[length:] = [compound]
 
-    def set_outcome(self, findings: Iterable[Finding], calm: CalmResult[W] | None = None) -> None:
+    def set_outcome(
+        self, findings: Iterable[Finding], recovery: RecoveryResult[W] | None = None
+    ) -> None:
         """Replace the findings and the result of the recovery phase."""
-        self.findings, self.calm = tuple(findings), calm
+        self.findings, self.recovery = tuple(findings), recovery
 
     def step(self, action: Action) -> tuple[Finding, ...]:
         """Take one step. If it is not enabled, raise ``NotEnabled`` and change nothing."""
-        why = self.layer.why_not(self.world, action)
-        rule = self.layer.rule_of(action)
+        why = self.model.why_not(self.state, action)
+        rule = self.model.rule_of(action)
         if why is not None or rule is None:
             raise NotEnabled(action, why or "no such action")
         return self.take(rule, action)
@@ -232,14 +247,14 @@ class Run(Generic[W]):
         begin_step(action)
         try:
             if isinstance(row, Rule):
-                self._read(action, row.step(self.world, action))
+                self._read(action, row.step(self.state, action))
             else:
-                steps = self.layer.transitions(self.world, action, is_enabled=True)
+                steps = self.model.transitions(self.state, action, is_enabled=True)
                 taken = self._small_steps = []
                 for small, transition in steps:
                     if self._read(small, transition):
                         break
-                    taken.append((small, self.world, self.readings))
+                    taken.append((small, self.state, self.readings))
         except InvariantRaised:
             raise
         except STEP_ERRORS as error:
@@ -250,23 +265,23 @@ class Run(Generic[W]):
 
     def _read(self, action: Action, transition: Transition[W]) -> tuple[Finding, ...]:
         """Check the invariants on one small step, and advance to its state."""
-        before, previous_ghosts = self.world, self.readings.ghosts
+        before, previous_ghosts = self.state, self.readings.ghosts
         record_progress()
         try:
             self.readings, self.findings = self.checker.read(
                 self.readings, before, action, transition
             )
-            self.world, self.observed = transition.world, transition.observed
+            self.state, self.observed = transition.state, transition.observed
             if self.readings.unreached:
                 self.readings = self.checker.reach(
-                    self.readings, self.world, before, previous_ghosts
+                    self.readings, self.state, before, previous_ghosts
                 )
         except STEP_ERRORS as error:
             raise_invariant_error(error)
         return self.findings
 
     def doorsteps(
-        self, world: W, readings: CheckerState
+        self, model_state: W, readings: CheckerState
     ) -> Iterator[tuple[Run[W], tuple[Invariant, ...]]]:
         """Yield each point at which the last action, a schedule, reached new coverage targets.
 
@@ -277,21 +292,21 @@ class Run(Generic[W]):
         action, taken, before = prefix.actions.pop(), self._small_steps, readings.unreached
         if not taken or taken[-1][2] is not self.readings:  # the result came from a cache
             again = Run.resume(prefix)
-            again.world, again.readings = world, readings
+            again.state, again.readings = model_state, readings
             again.step(action)
             taken = again._small_steps
         for small, state, after in taken:
             prefix.actions.append(small)
-            prefix.world, prefix.readings, unreached = state, after, after.unreached
+            prefix.state, prefix.readings, unreached = state, after, after.unreached
             if unreached is not before:
                 yield prefix, tuple(each for each in before if each not in unreached)
                 before = unreached
 
     def try_step(self, action: Action) -> bool:
         """Take the step if it is enabled, and return whether it was."""
-        if why_not_enabled(self.layer, self.world, action) is not None:
+        if why_not_enabled(self.model, self.state, action) is not None:
             return False
-        row = self.layer.rule_of(action)
+        row = self.model.rule_of(action)
         assert row is not None
         self.take(row, action)
         return True
@@ -309,34 +324,34 @@ class Run(Generic[W]):
         If another kind of invariant is violated, the fair steps up to that point are appended to
         the run, which becomes an ordinary counterexample. ``loop`` is a fair loop to try first.
         """
-        calm = check_loop_or_calm(self.checker, self.readings, self.world, loop)
-        self.findings = calm.findings
-        if calm.verdict == "violated":
-            self.actions.extend(calm.actions)
-            self.world = calm.world
+        recovery = check_loop_or_recovery(self.checker, self.readings, self.state, loop)
+        self.findings = recovery.findings
+        if recovery.verdict == "violated":
+            self.actions.extend(recovery.actions)
+            self.state = recovery.state
         else:
-            self.calm = calm
+            self.recovery = recovery
         return self.findings
 
 
-def why_not_enabled(layer: Model[Any], world: Any, action: Action) -> str | None:
+def why_not_enabled(model: Model[Any], state: Any, action: Action) -> str | None:
     """Return the reason why the action is not enabled, or None if it is.
 
     A trace file can name members and objects that never existed, and a shrunk run can name a node
     that it no longer adds.
     """
     try:
-        return layer.why_not(world, action)
+        return model.why_not(state, action)
     except Exception:
-        if (unknown := describe_unknown_value(layer, world, action)) is None:
+        if (unknown := describe_unknown_value(model, state, action)) is None:
             raise
         return unknown
 
 
-def describe_unknown_value(layer: Model[Any], world: Any, action: Action) -> str | None:
-    rule = layer.rule_of(action)
+def describe_unknown_value(model: Model[Any], state: Any, action: Action) -> str | None:
+    rule = model.rule_of(action)
     names = [f.name for f in fields(type(action))]  # type: ignore[arg-type]
-    for name, domain in zip(names, () if rule is None else rule.domains(world), strict=False):
+    for name, domain in zip(names, () if rule is None else rule.domains(state), strict=False):
         value = getattr(action, name)
         if value not in domain:
             known = ", ".join(repr(each) for each in domain)
@@ -344,7 +359,7 @@ def describe_unknown_value(layer: Model[Any], world: Any, action: Action) -> str
     return None
 
 
-def state_after(layer: Model[Any], world: Any, action: Action) -> Any:
+def state_after(model: Model[Any], state: Any, action: Action) -> Any:
     """Return the state after the complete action, even if an invariant is violated partway.
 
     Traces store the digest of this state. A step that raises leaves the state unchanged, and so
@@ -352,18 +367,18 @@ def state_after(layer: Model[Any], world: Any, action: Action) -> Any:
     """
     try:
         with running_step(action):
-            return layer.step(world, action).world
+            return model.step(state, action).state
     except STEP_ERRORS as error:
         if isinstance(error, NotEnabled) and error.action is action:
             raise
-        return world
+        return state
 
 
-def state_digests(layer: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
+def state_digests(model: Model[Any], config: Any, actions: Iterable[Action]) -> tuple[str, ...]:
     """Return the digest of the initial state, and of the state after each action."""
-    world, digest = layer.start(config), digester()
-    digests = [digest(world)]
+    state, digest = model.start(config), make_caching_digest()
+    digests = [digest(state)]
     for action in actions:
-        world = state_after(layer, world, action)
-        digests.append(digest(world))
+        state = state_after(model, state, action)
+        digests.append(digest(state))
     return tuple(digests)

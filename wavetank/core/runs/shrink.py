@@ -23,11 +23,11 @@ import attrs
 from wavetank.core.runs.normal_form import (
     canonicalize_names,
     drop_members,
-    members_in,
     minimize_config,
+    raft_members_in_action,
     sort_actions,
+    try_simpler_action_kinds,
     try_smaller_actions,
-    use_simpler_kinds,
 )
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink_attempts import ShrinkAttempts, ShrinkTimeout
@@ -86,23 +86,23 @@ def shrink(
         replayed = attempts.breaks(run.actions)
         if replayed is not None:
             attempts.keep(replayed)
-            if not attempts.calm:
+            if not attempts.recovery:
                 attempts.shortens(
                     run.actions[-1:]
                 )  # a failing step often fails from the initial state too
-            _repeat_passes(attempts, _delete_chunks, _simplify)
+            _run_passes_to_fixpoint(attempts, _delete_chunks, _simplify_actions)
             if canonical:
-                _repeat_passes(
+                _run_passes_to_fixpoint(
                     attempts,
-                    _use_schedules,
-                    _remove_detours,
+                    _collapse_into_schedules,
+                    _remove_action_groups,
                     _merge_actions,
-                    use_simpler_kinds,
+                    try_simpler_action_kinds,
                     canonicalize_names,
                     sort_actions,
                     drop_members,
                     _delete_chunks,
-                    _simplify,
+                    _simplify_actions,
                 )
                 _minimize_config_safely(attempts)
     except (KeyboardInterrupt, ShrinkTimeout) as end:
@@ -111,7 +111,7 @@ def shrink(
     return ShrinkResult(attempts.best, attempts.count)
 
 
-def _repeat_passes(
+def _run_passes_to_fixpoint(
     attempts: ShrinkAttempts[W], *passes: Callable[[ShrinkAttempts[W]], None]
 ) -> None:
     """Apply the passes in turn until they produce nothing new."""
@@ -150,24 +150,27 @@ def _delete_chunks(attempts: ShrinkAttempts[W]) -> None:
         size //= 2
 
 
-def _remove_detours(attempts: ShrinkAttempts[W]) -> None:
+def _remove_action_groups(attempts: ShrinkAttempts[W]) -> None:
     """Try removing a whole member, a kind of action or repeated actions, and then other orders."""
     actions = attempts.best.actions
-    labels = {action: {type(action).kind(), *map(str, members_in(action))} for action in actions}
+    labels = {
+        action: {type(action).kind(), *map(str, raft_members_in_action(action))}
+        for action in actions
+    }
     for name in ("", *sorted(set[str]().union(*labels.values()))):
         rest = [action for action in attempts.best.actions if name not in labels[action]]
         if not attempts.shortens(list(dict.fromkeys(rest))) and name:
             attempts.shortens(rest)
-    if attempts.calm:
+    if attempts.recovery:
         return
     random = Random(0)
     for _ in range(SHUFFLE_ATTEMPTS):
         actions = attempts.best.actions
         if len(set(actions)) == len(actions) or len(actions) > MAX_SHUFFLED_LENGTH:
             return
-        world = attempts.best.world
+        state = attempts.best.state
         alternatives = [
-            (*_actions_of_earlier_kinds(attempts.layer, world, a)[:1], a)
+            (*_actions_of_earlier_kinds(attempts.model, state, a)[:1], a)
             if _is_fault(attempts, a)
             else (a,)
             for a in actions
@@ -189,18 +192,18 @@ def _remove_detours(attempts: ShrinkAttempts[W]) -> None:
 
 def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
     """Replace several actions on the last action's actor with one, such as a watch disconnect."""
-    layer, actions = attempts.layer, attempts.best.actions
+    model, actions = attempts.model, attempts.best.actions
     actor = attrs.astuple(actions[-1])[:1] if actions else ()  # type: ignore[arg-type]
     if (
-        attempts.calm
+        attempts.recovery
         or len(actions) > MAX_REWRITTEN_LENGTH
         or not actor
         or not isinstance(actor[0], str)
     ):
         return
-    last, *_ = *_actions_of_earlier_kinds(layer, attempts.best.world, actions[-1]), actions[-1]
+    last, *_ = *_actions_of_earlier_kinds(model, attempts.best.state, actions[-1]), actions[-1]
     for start in reversed(range(len(actions))):
-        enabled = layer.enabled(attempts.before(start).world)
+        enabled = model.enabled(attempts.before(start).state)
         for candidate in islice(
             (each for each in enabled if actor[0] in repr(each)), MAX_SIMPLER_ACTIONS
         ):
@@ -214,22 +217,22 @@ def _merge_actions(attempts: ShrinkAttempts[W]) -> None:
 
 
 def _is_fault(attempts: ShrinkAttempts[W], action: Action) -> bool:
-    row = attempts.layer.rule_of(action)
+    row = attempts.model.rule_of(action)
     return row is not None and row.fault is not None
 
 
-def _use_schedules(attempts: ShrinkAttempts[W]) -> None:
+def _collapse_into_schedules(attempts: ShrinkAttempts[W]) -> None:
     """Replace runs of small steps with a schedule that has no fields, such as Raft replication."""
-    layer = attempts.layer
-    for row in layer.rules:
-        if not isinstance(row, Schedule) or row.domains(attempts.best.world):
+    model = attempts.model
+    for row in model.rules:
+        if not isinstance(row, Schedule) or row.domains(attempts.best.state):
             continue
         compound, position = row.action(), 0
         while position < len(actions := attempts.best.actions):
             run = attempts.before(position)
-            world = run.world
+            state = run.state
             if run.try_step(compound) and not run.findings:
-                kinds = {type(small) for small, _ in layer.transitions(world, compound)}
+                kinds = {type(small) for small, _ in model.transitions(state, compound)}
                 end = position
                 while end < len(actions) and type(actions[end]) in kinds:
                     end += 1
@@ -249,7 +252,7 @@ def _substitute_schedule(attempts: ShrinkAttempts[W], compound: Action) -> None:
                 attempts.keep(run)
 
 
-def _simplify(attempts: ShrinkAttempts[W]) -> None:
+def _simplify_actions(attempts: ShrinkAttempts[W]) -> None:
     """Replace actions with earlier ones from their domains if the invariant is still violated."""
     position = 0
     while position < len(actions := attempts.best.actions):
@@ -264,20 +267,20 @@ def _simplify(attempts: ShrinkAttempts[W]) -> None:
 def _simpler_actions(attempts: ShrinkAttempts[W], position: int) -> list[Action]:
     """Return simpler versions of an action: of an earlier kind, or with earlier field values."""
     action = attempts.best.actions[position]
-    rule = attempts.layer.rule_of(action)
+    rule = attempts.model.rule_of(action)
     if rule is None:
         return []
-    world = attempts.before(position).world
-    found = _actions_of_earlier_kinds(attempts.layer, world, action)
-    for values in product(*rule.domains(world)):
+    state = attempts.before(position).state
+    found = _actions_of_earlier_kinds(attempts.model, state, action)
+    for values in product(*rule.domains(state)):
         candidate: Action = rule.action(*values)
         if candidate == action or len(found) == MAX_SIMPLER_ACTIONS:
             break
         found.append(candidate)
-    return [each for each in found if attempts.layer.why_not(world, each) is None]
+    return [each for each in found if attempts.model.why_not(state, each) is None]
 
 
-def _actions_of_earlier_kinds(layer: Model[Any], world: Any, action: Action) -> list[Action]:
+def _actions_of_earlier_kinds(model: Model[Any], state: Any, action: Action) -> list[Action]:
     """Return actions of earlier kinds whose fields this action has (``TimeOut`` for ``Tick``).
 
     One field name can have different meanings (an etcd ``server`` or an API server), so the value
@@ -286,13 +289,13 @@ def _actions_of_earlier_kinds(layer: Model[Any], world: Any, action: Action) -> 
     """
     values: dict[str, Any] = attrs.asdict(action)  # type: ignore[arg-type]
     found: list[Action] = []
-    for rule in layer.rules:
+    for rule in model.rules:
         if rule.action is type(action):
             break
         names = [f.name for f in attrs.fields(rule.action)]  # type: ignore[arg-type]
         if not names or not all(name in values for name in names):
             continue
         chosen = [values[name] for name in names]
-        if all(map(contains, rule.domains(world), chosen)):
+        if all(map(contains, rule.domains(state), chosen)):
             found.append(rule.action(*chosen))
     return found

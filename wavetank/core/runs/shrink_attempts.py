@@ -23,15 +23,15 @@ def _minimal_checker(run: Run[W], invariant: Invariant) -> Checker[W]:
     It checks only ``invariant``, unless that fails only while recovery waits for the other
     ``eventually`` invariants.
     """
-    alone = Checker.of(run.layer, (invariant,))
+    alone = Checker.of(run.model, (invariant,))
     liveness = [each for each in run.checker.invariants if each.kind is Kind.EVENTUALLY]
     if invariant.kind is not Kind.EVENTUALLY or len(liveness) < 2:
         return alone
-    replayed = Run(run.layer, run.config, alone)
+    replayed = Run(run.model, run.config, alone)
     return (
         alone
         if replayed.follow(run.actions) or replayed.settle()
-        else Checker.of(run.layer, liveness)
+        else Checker.of(run.model, liveness)
     )
 
 
@@ -50,12 +50,12 @@ class ShrinkAttempts(Generic[W]):
         on_progress: Callable[[int], None],
         enough: Callable[[], bool],
     ) -> None:
-        self.best, self.layer, self.invariant = run, run.layer, invariant
-        self.calm = invariant.kind is Kind.EVENTUALLY
+        self.best, self.model, self.invariant = run, run.model, invariant
+        self.recovery = invariant.kind is Kind.EVENTUALLY
         self.count = 0
         self._on_progress, self._enough = on_progress, enough
         self._checker = _minimal_checker(run, invariant)
-        self._start = Run(run.layer, run.config, self._checker)
+        self._start = Run(run.model, run.config, self._checker)
         self._along: list[tuple[W, CheckerState]] = []
         self._failed: set[tuple[Action, ...]] = set()
 
@@ -66,12 +66,12 @@ class ShrinkAttempts(Generic[W]):
         run = Run.resume(self._start)
         known = min(position, len(self._along))
         if known:
-            run.world, run.readings = self._along[known - 1]
+            run.state, run.readings = self._along[known - 1]
             run.actions = self.best.actions[:known]
         for action in self.best.actions[known:position]:
             if run.findings or not run.try_step(action) or run.findings:
                 break
-            self._along.append((run.world, run.readings))
+            self._along.append((run.state, run.readings))
         return run
 
     def breaks(self, actions: Sequence[Action]) -> Run[W] | None:
@@ -89,7 +89,7 @@ class ShrinkAttempts(Generic[W]):
         """Run ``actions`` in another configuration; return the run if it violates the invariant."""
         if self._enough():
             raise ShrinkTimeout
-        run = Run(self.layer, config, self._checker)
+        run = Run(self.model, config, self._checker)
         return run if self._ends_broken(run, actions) else None
 
     def shortens(self, actions: Sequence[Action]) -> bool:
@@ -103,7 +103,7 @@ class ShrinkAttempts(Generic[W]):
     def keep(self, run: Run[W]) -> None:
         """Make ``run`` the best run."""
         if run.config is not self.best.config:
-            self._start = Run(self.layer, run.config, self._checker)
+            self._start = Run(self.model, run.config, self._checker)
             self._along.clear()
             self._failed.clear()
         del self._along[self._in_common(run.actions) :]
@@ -118,6 +118,6 @@ class ShrinkAttempts(Generic[W]):
 
     def _ends_broken(self, run: Run[W], actions: Sequence[Action]) -> bool:
         self.count += 1
-        if not run.findings and not run.follow(actions) and self.calm:
+        if not run.findings and not run.follow(actions) and self.recovery:
             run.settle()
         return any(finding.invariant.name == self.invariant.name for finding in run.findings)

@@ -14,7 +14,7 @@ from wavetank.model.interface import Action, Row
 
 T = TypeVar("T")
 
-MAX_ENTRIES = 4000
+MAX_CACHE_ENTRIES = 4000
 """Number of entries above which the cache is cleared. Hypothesis mutates only recent cases."""
 
 
@@ -36,33 +36,33 @@ class StepCache:
 
         The same objects are returned each time, so that the steps after them are found again.
         """
-        whole = id(run.world), id(run.readings), None, key
-        known = self._known.get(whole) or ((run.world, run.readings), make())
+        whole = id(run.state), id(run.readings), None, key
+        known = self._known.get(whole) or ((run.state, run.readings), make())
         if not self.is_frozen:
             self._known[whole] = known
         derived: T = known[1]
         return derived
 
-    def enabled(self, row: Row[Any], world: Any) -> list[Action]:
+    def enabled(self, row: Row[Any], state: Any) -> list[Action]:
         """Return the rule's enabled actions in this state."""
-        key = id(world), id(row)
+        key = id(state), id(row)
         if key not in self._known:
-            self._known[key] = world, list(row.enabled(world))
+            self._known[key] = state, list(row.enabled(state))
         actions: list[Action] = self._known[key][1]
         return actions
 
     def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
         """Take a step like :meth:`Run.take`. A step that violates an invariant is never cached."""
-        before = run.world, run.readings
-        key = id(run.world), id(run.readings), action
+        before = run.state, run.readings
+        key = id(run.state), id(run.readings), action
         if known := self._known.get(key):
             run.append(action, known[1], known[2], known[3])
             return
         self.executed += 1
         if not run.take(row, action) and not self.is_frozen:
-            self._known[key] = before, run.world, run.readings, run.observed
+            self._known[key] = before, run.state, run.readings, run.observed
 
     def make_room(self) -> None:
         """Clear the cache if it is over its limit. Call this between test cases."""
-        if len(self._known) > MAX_ENTRIES:
+        if len(self._known) > MAX_CACHE_ENTRIES:
             self._known.clear()

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import NoReturn
 
 from wavetank.core.support import deadlines
-from wavetank.core.support.deadlines import Usage
+from wavetank.core.support.deadlines import ThreadUsage
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind
@@ -52,7 +52,7 @@ class InvariantRaised(Exception):
 
 
 def raise_invariant_error(error: BaseException) -> NoReturn:
-    """Raise :class:`InvariantRaised` for an error that occurred while checking invariants."""
+    """Raise ``InvariantRaised`` for an error that occurred while checking invariants."""
     if isinstance(error, StepHangs):
         message = f"an invariant does not terminate ({error})"
         error = InvariantHangs(message).with_traceback(error.__traceback__)
@@ -80,11 +80,11 @@ def _implicit_invariant(name: str, doc: str) -> Invariant:
     )
 
 
-EVERY_STEP_ENDS = _implicit_invariant(
+NO_STEP_RAISES = _implicit_invariant(
     "no_step_raises", "An enabled step returns a state and does not raise an exception."
 )
 NO_STEP_HANGS = _implicit_invariant("no_step_hangs", "An enabled step terminates.")
-IMPLICIT_INVARIANTS = (EVERY_STEP_ENDS, NO_STEP_HANGS)
+IMPLICIT_INVARIANTS = (NO_STEP_RAISES, NO_STEP_HANGS)
 """Invariants that are checked in every model, regardless of which others are selected."""
 
 
@@ -106,7 +106,7 @@ class _WatchdogState:
     seen = -1
     computed = 0.0
     blocked_periods = 0
-    usage = Usage()
+    usage = ThreadUsage()
     period = 0.0
     watcher: object = None
 
@@ -187,7 +187,7 @@ def finding_for_error(action: Action, error: BaseException) -> Finding:
             "" if last is None else f" ({Path(last.filename).name}:{last.lineno}, {last.name})"
         )
         message = f"{action.sentence()}: {describe_error(error)}{location}"
-    return Finding(EVERY_STEP_ENDS, (message,))
+    return Finding(NO_STEP_RAISES, (message,))
 
 
 def _format_hang_location(error: StepHangs) -> str:
@@ -221,7 +221,7 @@ def _poll_step() -> None:
         raise StepHangs(f"still running after {_watchdog.period:g} s")
 
 
-def _was_blocked(before: Usage, now: Usage) -> bool:
+def _was_blocked(before: ThreadUsage, now: ThreadUsage) -> bool:
     """Return whether the step spent a period waiting, rather than being held up by the machine."""
     is_late = now.seconds - before.seconds > 1.5 * _watchdog.period  # a paused container, say
     if is_late or now.stalls != before.stalls:

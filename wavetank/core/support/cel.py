@@ -19,13 +19,18 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.quantity import parse_quantity
-from wavetank.model.api.structural.cel_validation import Failed, Formatted, Maybe, Rules
-from wavetank.model.api.structural.formats import is_of_format
+from wavetank.model.api.structural.cel_validation import (
+    CelErrorMessage,
+    CelEvaluator,
+    CelOptional,
+    FormattedString,
+)
+from wavetank.model.api.structural.formats import matches_format
 from wavetank.model.api.structural.patterns import may_match
 
 _STRING_LITERALS = re.compile(r"""r?("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')""")
 _FUNCTION_CALLS = re.compile(r"([A-Za-z_][A-Za-z_0-9]*)\s*\(")
-_BUILT_IN = frozenset(
+_BUILT_IN_FUNCTIONS = frozenset(
     """
     all bool bytes contains double duration dyn endsWith exists exists_one filter getDate
     getDayOfMonth getDayOfWeek getDayOfYear getFullYear getHours getMilliseconds getMinutes
@@ -39,12 +44,12 @@ def _is_sorted(items: list[Any]) -> bool:
     return all(items[place] <= items[place + 1] for place in range(len(items) - 1))
 
 
-def _find(text: str, pattern: str) -> str:
+def _regex_find(text: str, pattern: str) -> str:
     found = re.search(pattern, text) if may_match(pattern, text) else None  # re fails slowly
     return "" if found is None else found.group()
 
 
-def _find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
+def _regex_find_all(text: str, pattern: str, limit: int = -1) -> list[str]:
     found = (
         [each.group() for each in re.finditer(pattern, text)] if may_match(pattern, text) else []
     )
@@ -63,14 +68,14 @@ def _last_index_of(container: Any, item: Any) -> int:
     return len(container) - 1 - container[::-1].index(item) if item in container else -1
 
 
-def _quantity(text: str) -> str:
+def _parse_quantity_nanos(text: str) -> str:
     """Return a quantity in billionths, as a string because CEL's integers are too small."""
     return str(parse_quantity(text, 10**9))
 
 
 def _is_quantity(text: str) -> bool:
     try:
-        _quantity(text)
+        _parse_quantity_nanos(text)
     except ValueError:
         return False
     return True
@@ -98,34 +103,34 @@ def _to_cel_value(value: Any) -> Any:
             return {name: _to_cel_value(item) for name, item in value.items()}
         case list():
             return [*map(_to_cel_value, value)]
-        case Maybe(inside):
+        case CelOptional(inside):
             from cel import OptionalValue
 
             return (
                 OptionalValue.none() if inside is None else OptionalValue.of(_to_cel_value(inside))
             )
-        case Formatted(text, "byte"):
+        case FormattedString(text, "byte"):
             return b64decode(text)
-        case Formatted(text, "duration"):
+        case FormattedString(text, "duration"):
             parts = re.findall(rf"([\d.]+)\s*({'|'.join(_SECONDS_PER_UNIT)})", text)
             seconds = sum(float(count) * _SECONDS_PER_UNIT[unit] for count, unit in parts)
             return timedelta(seconds=-seconds if text.startswith("-") else seconds)
-        case Formatted(text):
+        case FormattedString(text):
             time = datetime.fromisoformat(text)
             return time.replace(tzinfo=time.tzinfo or UTC)
     return value
 
 
 _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
-    "quantity": _quantity,
+    "quantity": _parse_quantity_nanos,
     "isQuantity": _is_quantity,
     "isLessThan": lambda left, right: int(left) < int(right),
     "isGreaterThan": lambda left, right: int(left) > int(right),
     "compareTo": lambda left, right: (int(left) > int(right)) - (int(left) < int(right)),
-    "isIP": lambda text: is_of_format(text, "ipv4") or is_of_format(text, "ipv6"),
-    "isCIDR": lambda text: is_of_format(text, "cidr"),
-    "find": _find,
-    "findAll": _find_all,
+    "isIP": lambda text: matches_format(text, "ipv4") or matches_format(text, "ipv6"),
+    "isCIDR": lambda text: matches_format(text, "cidr"),
+    "find": _regex_find,
+    "findAll": _regex_find_all,
     "indexOf": _index_of,
     "isSorted": _is_sorted,
     "lastIndexOf": _last_index_of,
@@ -133,7 +138,7 @@ _KUBERNETES_FUNCTIONS: Mapping[str, Callable[..., Any]] = {
 
 
 @lru_cache(maxsize=1)
-def _functions() -> Mapping[str, Callable[..., Any]]:
+def _extension_functions() -> Mapping[str, Callable[..., Any]]:
     """Return the CEL functions by name, excluding the built-in ones."""
     from cel.stdlib import EXTENSIONS
 
@@ -148,7 +153,7 @@ def _compile_rule(rule: str) -> Any:
     """Return the compiled rule, or None if it is unsupported."""
     import cel
 
-    known = {name.rpartition(".")[2] for name in _functions()} | _BUILT_IN
+    known = {name.rpartition(".")[2] for name in _extension_functions()} | _BUILT_IN_FUNCTIONS
     if not set(_FUNCTION_CALLS.findall(_STRING_LITERALS.sub("''", rule))) <= known:
         return None
     try:
@@ -169,15 +174,15 @@ class CelRules:
 
         try:
             context = cel.Context(_to_cel_value(dict(variables)))
-            for name, function in _functions().items():
+            for name, function in _extension_functions().items():
                 context.add_function(name, function)
             return _compile_rule(rule).execute(context)
         except KeyError as error:
-            return Failed(f"no such key: {error.args[0]}")
+            return CelErrorMessage(f"no such key: {error.args[0]}")
         except Exception as error:  # the package propagates errors from Python functions
-            return Failed(str(error).partition(". ")[0])
+            return CelErrorMessage(str(error).partition(". ")[0])
 
 
-def cel_rules() -> Rules | None:
+def load_cel_evaluator() -> CelEvaluator | None:
     """Return the CEL evaluator, or None if the package is not installed."""
     return None if find_spec("cel") is None else CelRules()

@@ -25,7 +25,7 @@ _MIN_ALARM_SECONDS = 0.001
 """Shortest alarm, in seconds. ``setitimer`` treats 0 as "never"."""
 
 
-class Usage(NamedTuple):
+class ThreadUsage(NamedTuple):
     """What the calling thread has done so far. Only the difference of two readings has meaning.
 
     - ``seconds``, ``cpu_seconds``: the monotonic time, and the thread's CPU time.
@@ -41,7 +41,7 @@ class Usage(NamedTuple):
     stalls: int = 0
 
 
-class Clock:
+class SystemClock:
     """The operating system's clocks and alarm. Tests replace it with one that they advance."""
 
     def __init__(self) -> None:
@@ -55,13 +55,13 @@ class Clock:
         """Send ``SIGALRM`` after ``delay`` seconds, or never for 0; return the previous setting."""
         return signal.setitimer(signal.ITIMER_REAL, delay, period)
 
-    def usage(self) -> Usage:
+    def usage(self) -> ThreadUsage:
         """Return the calling thread's usage."""
         import resource  # like the alarm, it exists only on Unix
 
         used = resource.getrusage(getattr(resource, "RUSAGE_THREAD", resource.RUSAGE_SELF))
         stalls = used.ru_majflt + used.ru_inblock + self._continuations
-        return Usage(self.now(), time.thread_time(), used.ru_nvcsw, used.ru_nivcsw, stalls)
+        return ThreadUsage(self.now(), time.thread_time(), used.ru_nvcsw, used.ru_nivcsw, stalls)
 
     def count_continuations(self) -> None:
         """From now on count ``SIGCONT`` as a stall, unless the program handles it itself."""
@@ -72,7 +72,7 @@ class Clock:
         self._continuations += 1
 
 
-clock = Clock()
+clock = SystemClock()
 """The clock of all timers, and of the hang detector."""
 
 
@@ -85,7 +85,7 @@ class _Timer:
     fire: Callable[[], object]
 
 
-class _Alarm:
+class _AlarmState:
     """The pending timers, and the handler that was installed before the first one."""
 
     def __init__(self) -> None:
@@ -153,7 +153,7 @@ class _Alarm:
         self.timers = []
 
 
-_alarm = _Alarm()
+_alarm = _AlarmState()
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_alarm.forget_timers)
 

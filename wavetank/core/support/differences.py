@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from typing import Any
 
-Pair = tuple[str, Any, Any]
+Difference = tuple[str, Any, Any]
 """A path such as ``spec.ports[0].name``, and the old and the new value at it."""
 
 
-def split_json(path: str, old: Any, new: Any) -> list[Pair] | None:
+def pair_json_children(path: str, old: Any, new: Any) -> list[Difference] | None:
     """Pair the fields of two objects, or the items of two lists of one length; else return None.
 
     A missing object counts as an empty one.
@@ -22,12 +22,15 @@ def split_json(path: str, old: Any, new: Any) -> list[Pair] | None:
     return None
 
 
-def differences(
-    path: str, old: Any, new: Any, split: Callable[[str, Any, Any], list[Pair] | None] = split_json
-) -> Iterator[Pair]:
+def find_differences(
+    path: str,
+    old: Any,
+    new: Any,
+    split: Callable[[str, Any, Any], list[Difference] | None] = pair_json_children,
+) -> Iterator[Difference]:
     """Yield the smallest parts that differ. ``split`` returns None for values without parts."""
     if old is not new and old != new:
         if (parts := split(path, old, new)) is None:
             yield path, old, new
         for part in parts or ():
-            yield from differences(*part, split)
+            yield from find_differences(*part, split)

@@ -6,9 +6,9 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-from wavetank.invariants.invariant import Invariant, mirrored_module
+from wavetank.invariants.invariant import Invariant, guarantee_module_name
 
-_BUILT_IN = "wavetank.invariants."
+_BUILT_IN_PACKAGE_PREFIX = "wavetank.invariants."
 
 
 @cache
@@ -17,10 +17,10 @@ def invariant_modules(name: str) -> tuple[str, ...]:
 
     Its reference checks follow. Any other name, such as a user's module, is returned alone.
     """
-    if not name.startswith(_BUILT_IN):
+    if not name.startswith(_BUILT_IN_PACKAGE_PREFIX):
         return (name,)
-    checks = modules_below(f"{_BUILT_IN}reference")
-    mirrored = (each for each in checks if f"{mirrored_module(each)}.".startswith(f"{name}."))
+    checks = modules_below(f"{_BUILT_IN_PACKAGE_PREFIX}reference")
+    mirrored = (each for each in checks if f"{guarantee_module_name(each)}.".startswith(f"{name}."))
     return (name, *modules_below(name), *mirrored)
 
 
@@ -38,6 +38,6 @@ def modules_below(name: str) -> tuple[str, ...]:
 
 def subcomponent_of(invariant: Invariant) -> str:
     """Return the subfolder that declares a built-in invariant (``scheduler``), or ""."""
-    module = mirrored_module(invariant.check.__module__)
-    parts = module.removeprefix(_BUILT_IN).split(".")
-    return parts[1] if module.startswith(_BUILT_IN) and len(parts) > 2 else ""
+    module = guarantee_module_name(invariant.check.__module__)
+    parts = module.removeprefix(_BUILT_IN_PACKAGE_PREFIX).split(".")
+    return parts[1] if module.startswith(_BUILT_IN_PACKAGE_PREFIX) and len(parts) > 2 else ""

@@ -13,7 +13,7 @@ from typing import BinaryIO, Generic, TypeVar
 
 from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.core.support.platforms import require_posix
-from wavetank.core.support.watchdog import release, stop_watchdog, watch
+from wavetank.core.support.watchdog import register_cleanup, stop_watchdog, unregister_cleanup
 
 T = TypeVar("T")
 R = TypeVar("R")
@@ -21,7 +21,7 @@ R = TypeVar("R")
 MEMORY_LIMIT_BYTES = 4 << 30
 """Data limit in bytes for a fork with a time limit, because a mutant may grow a list forever."""
 
-CLEAN_UP_S = 10
+CLEANUP_GRACE_S = 10
 """Seconds that a cancelled :class:`ForkedCall` has to stop its own children."""
 
 
@@ -54,9 +54,9 @@ def forked_map(function: Callable[[T], R], items: Sequence[T], jobs: int) -> Ite
     with ExitStack() as stack:
         with defer_interrupts() as interrupts, suppress(OSError):
             for job in range(1, jobs):
-                child, reading = _fork(partial(work, job))
+                child, reading = _start_child(partial(work, job))
                 pipes[job] = stack.enter_context(os.fdopen(reading, "rb"))
-                stack.callback(_stop, child)
+                stack.callback(_kill_child, child)
         if interrupts:
             raise KeyboardInterrupt
         yield map(result_of, range(len(items)))
@@ -75,8 +75,8 @@ class ForkedCall(Generic[R]):
                 stop_watchdog()
             yield result
 
-        self._child, reading = _fork(work)
-        watch(self._child)
+        self._child, reading = _start_child(work)
+        register_cleanup(self._child)
         self._pipe = os.fdopen(reading, "rb")
 
     def fileno(self) -> int:
@@ -96,9 +96,9 @@ class ForkedCall(Generic[R]):
         if not self._pipe.closed:
             with self._pipe:
                 os.kill(self._child, signal.SIGTERM)
-                select.select([self._pipe], [], [], CLEAN_UP_S)
-                _stop(self._child)
-                release(self._child)
+                select.select([self._pipe], [], [], CLEANUP_GRACE_S)
+                _kill_child(self._child)
+                unregister_cleanup(self._child)
 
 
 def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -> Iterator[T]:
@@ -115,7 +115,7 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
             resource.setrlimit(resource.RLIMIT_DATA, (MEMORY_LIMIT_BYTES, MEMORY_LIMIT_BYTES))
         return work()
 
-    child, reading = _fork(limited)
+    child, reading = _start_child(limited)
     try:
         yield from receive_results(reading)
     finally:
@@ -124,7 +124,7 @@ def run_in_fork(work: Callable[[], Iterable[T]], seconds: float | None = None) -
         raise ChildProcessError("the process crashed or timed out")
 
 
-def _fork(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
+def _start_child(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
     """Start a child that sends the items of ``work``. Return its process ID and its pipe."""
     reading, writing = os.pipe()
     try:
@@ -144,7 +144,7 @@ def _fork(work: Callable[[], Iterable[object]]) -> tuple[int, int]:
     return child, reading
 
 
-def _stop(child: int) -> None:
+def _kill_child(child: int) -> None:
     with suppress(ProcessLookupError, ChildProcessError):
         os.kill(child, signal.SIGKILL)
         os.waitpid(child, 0)

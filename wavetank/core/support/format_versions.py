@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.core.support.errors import BadInput, short_repr
 
-UNVERSIONED = 1
+IMPLICIT_FORMAT_VERSION = 1
 """The version of a file that does not state one."""
 
 

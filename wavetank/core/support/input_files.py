@@ -37,7 +37,7 @@ def read_bytes(path: Path, limit: int = MAX_FILE_BYTES) -> bytes:
         with path.open("rb") as file:
             size = os.fstat(file.fileno()).st_size
             if size > limit:
-                raise too_large(str(path), limit)
+                raise too_large_error(str(path), limit)
             return file.read() if size else read_stream(file, str(path), limit)
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
@@ -49,11 +49,11 @@ def read_stream(stream: IO[bytes], name: str, limit: int = MAX_FILE_BYTES) -> by
     while chunk := stream.read(MEBIBYTE):
         content += chunk
         if len(content) > limit:
-            raise too_large(name, limit)
+            raise too_large_error(name, limit)
     return bytes(content)
 
 
-def too_large(name: str, limit: int) -> BadInput:
+def too_large_error(name: str, limit: int) -> BadInput:
     """Return the error for an input of more than ``limit`` bytes."""
     return BadInput(f"{name}: larger than the limit of {limit // MEBIBYTE:,} MiB; split the input")
 

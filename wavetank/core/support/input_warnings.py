@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 
-MAX_SHOWN = 20
+MAX_WARNINGS_SHOWN = 20
 """Number of distinct warnings that a listener receives. The rest are only counted."""
 
 _listeners: list[tuple[Callable[[str], object], set[str]]] = []
@@ -16,12 +16,12 @@ def report_warning(message: str) -> None:
     for listener, seen in _listeners[-1:]:
         if message not in seen:
             seen.add(message)
-            if len(seen) <= MAX_SHOWN:
+            if len(seen) <= MAX_WARNINGS_SHOWN:
                 listener(message)
 
 
 @contextmanager
-def on_warning(listener: Callable[[str], object]) -> Iterator[None]:
+def listen_for_warnings(listener: Callable[[str], object]) -> Iterator[None]:
     """Within the block, call ``listener`` once for each distinct warning."""
     seen: set[str] = set()
     _listeners.append((listener, seen))
@@ -29,5 +29,5 @@ def on_warning(listener: Callable[[str], object]) -> Iterator[None]:
         yield
     finally:
         _listeners.pop()
-        if len(seen) > MAX_SHOWN:
-            listener(f"{len(seen) - MAX_SHOWN:,} more about the input")
+        if len(seen) > MAX_WARNINGS_SHOWN:
+            listener(f"{len(seen) - MAX_WARNINGS_SHOWN:,} more about the input")

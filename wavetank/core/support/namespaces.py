@@ -32,7 +32,7 @@ def check_namespace(name: str | None, origin: str) -> None:
 
 
 @contextmanager
-def default_namespace(name: str | None) -> Iterator[None]:
+def use_default_namespace(name: str | None) -> Iterator[None]:
     """Within the block, read objects without a namespace into ``name``. None changes nothing."""
     check_namespace(name, "--namespace")
     token = _current.set(name or current_namespace())

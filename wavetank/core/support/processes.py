@@ -22,7 +22,7 @@ from typing import IO, Any, Self
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import defer_interrupts
-from wavetank.core.support.watchdog import release, watch
+from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
 
 TAIL_LINES, TAIL_WIDTH = 5, 300
 """Number of output lines in an error message, and the maximum length of each."""
@@ -80,7 +80,7 @@ class Process:
         child = self._child
         if child is None or child.poll() is None:
             return None
-        release(child.pid)
+        unregister_cleanup(child.pid)
         return child.returncode
 
     @property
@@ -107,7 +107,7 @@ class Process:
             except OSError as error:
                 raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
             _running.add(self)
-            watch(self._child.pid)
+            register_cleanup(self._child.pid)
             if self._on_line is not None:
                 arguments = self.stdout, self._on_line
                 self._reader = Thread(target=self._forward_output, args=arguments, daemon=True)
@@ -159,7 +159,7 @@ class Process:
 
     def error(self, problem: str) -> BadInput:
         """Return an error that names the program and the problem, and shows the log's tail."""
-        return _error(self.name, problem, self.log.read_text(errors="replace"))
+        return _error_from_output(self.name, problem, self.log.read_text(errors="replace"))
 
     def send_signal(self, number: int) -> None:
         """Send a signal to the program, if it is running."""
@@ -170,7 +170,7 @@ class Process:
         """Send SIGKILL and wait for the program to exit. Does nothing if it is not started."""
         if child := self._child:
             child.kill()
-            release(child.pid)
+            unregister_cleanup(child.pid)
             # An interrupt inside Popen.poll can leave its lock held, and wait() would then hang.
             with suppress(subprocess.TimeoutExpired):
                 child.wait(KILL_TIMEOUT)
@@ -194,7 +194,7 @@ def kill_all() -> None:
     for process in list(_running):
         if child := process._child:
             child.kill()
-            release(child.pid)
+            unregister_cleanup(child.pid)
 
 
 def run_program(*command: str, check: bool = True, timeout: float | None = None) -> str:
@@ -216,11 +216,11 @@ def run_program(*command: str, check: bool = True, timeout: float | None = None)
     except OSError as error:
         raise BadInput(f"cannot run {command[0]}: {error.strerror}") from None
     if check and done.returncode:
-        raise _error(command[0], f"exited with code {done.returncode}", done.stderr)
+        raise _error_from_output(command[0], f"exited with code {done.returncode}", done.stderr)
     return done.stdout
 
 
-def _error(name: str, problem: str, output: str) -> BadInput:
+def _error_from_output(name: str, problem: str, output: str) -> BadInput:
     lines = output.strip().splitlines()
     panics = [line for line in lines[:-TAIL_LINES] if _GO_PANIC.match(line)]
     if panics:  # the lines after it are a stack trace

@@ -7,7 +7,7 @@ import re
 REDACTED = "redacted"
 """The text that stands for a removed value."""
 
-_PUBLIC = re.compile(
+_PUBLIC_ANNOTATION = re.compile(
     r"kubernetes\.io/service-account\.(name|uid)$|(meta\.)?helm\.sh/|wavetank\b"
     r"|argocd\.argoproj\.io/(hook|sync-)"
 )
@@ -15,4 +15,4 @@ _PUBLIC = re.compile(
 
 def is_public_annotation(name: str) -> bool:
     """Return whether an annotation of a Secret is known to hold no copy of its data."""
-    return _PUBLIC.match(name) is not None
+    return _PUBLIC_ANNOTATION.match(name) is not None

@@ -21,7 +21,7 @@ def write_temporary(text: str, folder: Path) -> Path:
     return path
 
 
-def try_claim_name(path: Path, temporary: Path) -> bool:
+def link_if_absent(path: Path, temporary: Path) -> bool:
     """Give the temporary file the name ``path``. Returns False if that name is taken."""
     try:
         os.link(temporary, path)

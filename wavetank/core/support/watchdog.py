@@ -27,23 +27,26 @@ from pathlib import Path
 _lock = threading.Lock()
 
 
-def watch(target: int | str) -> None:
+def register_cleanup(target: int | str) -> None:
     """Have a process ID killed, or a folder removed, if this process ends before releasing it."""
-    _send(target, is_watched=True)
+    _notify_watchdog(target, is_watched=True)
 
 
-def release(target: int | str) -> None:
-    """Undo :func:`watch`. Call it as soon as a process has ended, since its ID may be reused."""
-    _send(target, is_watched=False)
+def unregister_cleanup(target: int | str) -> None:
+    """Undo :func:`register_cleanup`.
+
+    Call it as soon as a process has ended, since its ID may be reused.
+    """
+    _notify_watchdog(target, is_watched=False)
 
 
 @contextmanager
-def watched_folder(prefix: str) -> Iterator[Path]:
+def guarded_temp_folder(prefix: str) -> Iterator[Path]:
     """Yield a temporary folder that is removed even if this process is killed."""
     with tempfile.TemporaryDirectory(prefix=prefix) as folder:
-        watch(folder)
+        register_cleanup(folder)
         yield Path(folder)
-    release(folder)
+    unregister_cleanup(folder)
 
 
 def stop_watchdog() -> None:
@@ -53,7 +56,7 @@ def stop_watchdog() -> None:
         _start_watchdog.cache_clear()
 
 
-def _send(target: int | str, *, is_watched: bool) -> None:
+def _notify_watchdog(target: int | str, *, is_watched: bool) -> None:
     if not hasattr(signal, "SIGKILL"):
         return
     with _lock, suppress(OSError, ValueError):  # without a watchdog, normal cleanup still works
@@ -81,7 +84,7 @@ def _stop_watchdog(watchdog: subprocess.Popen[bytes]) -> None:
         watchdog.communicate(timeout=2)
 
 
-def _leave_watchdog() -> None:
+def _reset_watchdog_after_fork() -> None:
     """Make a fork start a watchdog of its own, so that neither process waits for the other."""
     global _lock  # another thread may have held it
     _lock = threading.Lock()
@@ -95,10 +98,10 @@ def _leave_watchdog() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_leave_watchdog)
+    os.register_at_fork(after_in_child=_reset_watchdog_after_fork)
 
 
-def _clean_up_after(messages: Iterable[str]) -> None:
+def _clean_up_watched_targets(messages: Iterable[str]) -> None:
     watched = [
         target for target, is_watched in dict(map(json.loads, messages)).items() if is_watched
     ]
@@ -111,4 +114,4 @@ def _clean_up_after(messages: Iterable[str]) -> None:
 
 
 if __name__ == "__main__":
-    _clean_up_after(sys.stdin)
+    _clean_up_watched_targets(sys.stdin)

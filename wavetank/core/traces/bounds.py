@@ -18,21 +18,21 @@ MAX_COUNT = 10_000
 """The maximum for any count in a configuration: members, clients, requests or rounds."""
 
 
-def check_config(layer: Model[Any], config: Any, where: str) -> None:
+def check_config(model: Model[Any], config: Any, where: str) -> None:
     """Raise ``BadInput`` with the file and JSON path of the first value that is out of bounds."""
-    names = {row.fault for row in layer.rules if row.fault is not None}
-    _check_fields(config, layer.config(), names, where, "$.config")
+    names = {row.fault for row in model.rules if row.fault is not None}
+    _check_fields(config, model.config(), names, where, "$.config")
     kube = getattr(config, "kube", config)
     if "database-operator" in (getattr(kube, "controllers", None) or ()):
-        _check_databases(kube.objects, where)
+        _check_database_resources(kube.objects, where)
 
 
-def _check_databases(objects: Any, where: str) -> None:
+def _check_database_resources(objects: Any, where: str) -> None:
     """Check the fields that the example operator computes with. Their kind has no schema."""
-    from wavetank.model.controllers.database_operator import DATABASE
+    from wavetank.model.controllers.database_operator import DATABASE_KIND
 
     for position, obj in enumerate(objects):
-        for name in ("members", "gigabytes") if obj.kind == DATABASE else ():
+        for name in ("members", "gigabytes") if obj.kind == DATABASE_KIND else ():
             path = f"$.config.objects[{position}].spec.{name}"
             value = obj.spec.get(name) if isinstance(obj.spec, FrozenMap) else None
             if type(value) is not int:

@@ -19,17 +19,17 @@ from typing import Any
 import attrs
 
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.model.api.codec import Undecodable, filled
+from wavetank.model.api.codec import Undecodable, with_explicit_defaults
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.kind_table import ROWS
+from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.meta import KubeObject
-from wavetank.model.api.object_codec import decode_object, encode_object, row_of
+from wavetank.model.api.object_codec import decode_object, encode_object, kind_from_type_meta
 from wavetank.model.api.schema import openapi
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import stored_name
-from wavetank.model.type_structure import without_sort
+from wavetank.model.type_structure import unwrap_newtype
 
-_API_CLASSES = frozenset(row.cls for row in ROWS)
+_API_CLASSES = frozenset(row.cls for row in KIND_TABLE)
 _SURROGATE = re.compile(r"[\ud800-\udfff]")
 
 
@@ -98,7 +98,7 @@ def from_json_data(kind: Any, data: Any, where: str, path: str) -> Any:
 
     ``where`` and ``path`` are the file and the JSON path, for error messages.
     """
-    kind = without_sort(kind)
+    kind = unwrap_newtype(kind)
     origin = typing.get_origin(kind)
     if _is_api_class(kind):
         return _build_api_object(kind, data, where, path)
@@ -141,12 +141,16 @@ def _is_api_class(kind: Any) -> bool:
 def _build_api_object(kind: Any, data: Any, where: str, path: str) -> Any:
     """Build an API object with its defaults. ``kind`` is its class, or ``KubeObject`` for any."""
     try:
-        row = row_of(data, undefined=True)
-        struct = openapi.struct_of(data["apiVersion"], row.kind)
-        wrong = None if struct is None else next(openapi.check(data, struct, strict=False), None)
+        row = kind_from_type_meta(data, undefined=True)
+        struct = openapi.struct_name_of(data["apiVersion"], row.kind)
+        wrong = (
+            None
+            if struct is None
+            else next(openapi.validate_against_openapi(data, struct, strict=False), None)
+        )
         if wrong is not None:
             raise BadInput(f"{where}: {path}.{wrong.field}: {wrong.message}")
-        obj = filled(decode_object(data, row=row))
+        obj = with_explicit_defaults(decode_object(data, row=row))
     except Undecodable as error:
         raise BadInput(f"{where}: {f'{path}.{error.path}'.rstrip('.')}: {error.message}") from None
     if kind is not KubeObject and not isinstance(obj, kind):
@@ -155,7 +159,7 @@ def _build_api_object(kind: Any, data: Any, where: str, path: str) -> Any:
 
 
 def _build_key(kind: Any, key: str, where: str, path: str) -> Any:
-    if without_sort(kind) is not int:
+    if unwrap_newtype(kind) is not int:
         return key
     if not key.lstrip("-").isdecimal():
         raise BadInput(f"{where}: {path}: expected whole numbers as keys, found {short_repr(key)}")
@@ -186,20 +190,20 @@ def _build_scalar(kind: Any, data: Any, where: str, path: str) -> Any:
 
 
 def escape_text(text: str) -> str:
-    """Return the text with escapes for the characters that :func:`check_text` rejects."""
+    """Return the text with escapes for the characters that :func:`check_printable_text` rejects."""
     if text.isprintable():
         return text
-    return "".join(repr(each)[1:-1] if _is_unsafe(each) else each for each in text)
+    return "".join(repr(each)[1:-1] if _is_unsafe_character(each) else each for each in text)
 
 
-def _is_unsafe(letter: str) -> bool:
+def _is_unsafe_character(letter: str) -> bool:
     return unicodedata.category(letter) in ("Cc", "Cs") and letter not in "\n\t"
 
 
-def check_text(text: str, where: str, path: str) -> None:
+def check_printable_text(text: str, where: str, path: str) -> None:
     """Reject text that is unsafe to print: control characters and lone surrogates."""
     for letter in text:
-        if _is_unsafe(letter):
+        if _is_unsafe_character(letter):
             raise BadInput(f"{where}: {path}: expected text, found the character {letter!r}")
 
 

@@ -10,7 +10,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from wavetank.core.extensions import loaded_extensions
-from wavetank.core.models import controller_locations, layer_named, without_controllers
+from wavetank.core.models import controller_locations, model_named, without_controllers
 from wavetank.core.traces.drift import DriftDetector
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
@@ -19,15 +19,15 @@ from wavetank.core.traces.trace_file import needed_extensions
 @contextmanager
 def only_needed_controllers(trace: Trace) -> Iterator[None]:
     """Hide the controllers that a trace does not name, unless its initial state has them."""
-    foreign = _foreign_controllers(trace)
+    foreign = _unrelated_controllers(trace)
     if foreign and trace.digests:
-        start = layer_named(trace.layer).start(trace.config)
+        start = model_named(trace.model).start(trace.config)
         foreign = foreign if DriftDetector(trace).differs(0, start) else set()
     with without_controllers(foreign):
         yield
 
 
-def _foreign_controllers(trace: Trace) -> set[str]:
+def _unrelated_controllers(trace: Trace) -> set[str]:
     """Return the controllers that neither act in a trace nor come from one of its files.
 
     A controller from a module that is not an extension may have been imported by one of its files.

@@ -15,7 +15,7 @@ from wavetank.core.extensions import module_name_for
 from wavetank.core.support.deprecation import former_names
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needed_extensions
-from wavetank.model.digest import digester
+from wavetank.model.digest import make_caching_digest
 
 
 class DriftDetector:
@@ -24,7 +24,9 @@ class DriftDetector:
     def __init__(self, trace: Trace) -> None:
         self._trace = trace
         self._saved_names: dict[str, str] = {}
-        self._digest = digester(self._saved_name) if trace.version == 1 else digester()
+        self._digest = (
+            make_caching_digest(self._saved_name) if trace.version == 1 else make_caching_digest()
+        )
 
     def differs(self, step: int, state: Any) -> bool:
         """Return whether ``state`` differs from the saved state after ``step`` (0: the start).
@@ -46,12 +48,12 @@ class DriftDetector:
             candidates[program] = self._possible_names(program)
             return program
 
-        digester(collect)(state)
+        make_caching_digest(collect)(state)
         for choice in product(*candidates.values()):
             names = dict(zip(candidates, choice, strict=True))
-            if digester(names.__getitem__)(state) == self._trace.digests[step]:
+            if make_caching_digest(names.__getitem__)(state) == self._trace.digests[step]:
                 self._saved_names |= names
-                self._digest = digester(self._saved_name)
+                self._digest = make_caching_digest(self._saved_name)
                 return True
         return False
 

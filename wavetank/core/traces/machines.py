@@ -16,7 +16,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 _machines: dict[tuple[str, str], type[Any]] = {}
 
 
-def machine_check(name: str, description: str = "") -> Invariant:
+def placeholder_invariant(name: str, description: str = "") -> Invariant:
     """Return a stand-in for a machine's own invariant or rule, which only the machine can check."""
 
     def check(_: object) -> tuple[()]:

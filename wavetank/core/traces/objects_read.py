@@ -15,10 +15,10 @@ from wavetank.model.api.service import SERVICE_NAME_LABEL
 MAX_OBJECTS_READ = 500
 """Maximum number of names that a trace stores."""
 
-_BY_NAME = ("_resolve", "pods_of")
+_NAMED_LOOKUP_QUERIES = ("_resolve", "pods_of")
 """The queries through which all others look up a named object, or a workload's pods."""
 
-_BROAD = ("objects", "get", "pods_on_node")
+_MODEL_SHARED_QUERIES = ("objects", "get", "pods_on_node")
 """Queries that the model also uses. They count only if the user's code calls them."""
 
 
@@ -44,7 +44,7 @@ def recording_reads(state: Any, function: str) -> Iterator[dict[str, None]]:
                 if frame is not last_call:
                     last_call = frame
                     names.clear()
-                for obj in _with_backends(queried, result, is_lookup=not is_broad):
+                for obj in _objects_with_backend_pods(queried, result, is_lookup=not is_broad):
                     if len(names) < MAX_OBJECTS_READ:
                         names[f"{obj.kind} {key_of(obj)}"] = None
             return result
@@ -53,16 +53,20 @@ def recording_reads(state: Any, function: str) -> Iterator[dict[str, None]]:
 
     with ExitStack() as undo:
         kind = type(state)
-        for name in (*_BY_NAME, *_BROAD) if isinstance(state, Queries) else ():
+        for name in (
+            (*_NAMED_LOOKUP_QUERIES, *_MODEL_SHARED_QUERIES) if isinstance(state, Queries) else ()
+        ):
             if name in vars(kind):
                 undo.callback(setattr, kind, name, vars(kind)[name])
             else:
                 undo.callback(delattr, kind, name)
-            setattr(kind, name, watched(getattr(kind, name), is_broad=name in _BROAD))
+            setattr(
+                kind, name, watched(getattr(kind, name), is_broad=name in _MODEL_SHARED_QUERIES)
+            )
         yield names
 
 
-def _with_backends(state: Any, result: Any, *, is_lookup: bool) -> Iterator[Any]:
+def _objects_with_backend_pods(state: Any, result: Any, *, is_lookup: bool) -> Iterator[Any]:
     """Yield a query's objects. A Service that is asked for its endpoints includes its pods."""
     for obj in result if isinstance(result, tuple) else filter(None, (result,)):
         yield obj

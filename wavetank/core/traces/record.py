@@ -42,11 +42,11 @@ def build_trace(
     unexcused anomaly names that anomaly, or a replay would excuse it.
     """
     finding = run.findings[0]
-    verdict = "violated" if run.calm is None else run.calm.verdict
+    verdict = "violated" if run.recovery is None else run.recovery.verdict
     anomaly = finding.invariant.anomaly if finding.invariant.level is Level.ANOMALY else None
-    needed = extensions_needed_by(run.layer.name, finding.invariant, run.actions)
+    needed = extensions_needed_by(run.model.name, finding.invariant, run.actions)
     trace = Trace(
-        model=run.layer.name,
+        model=run.model.name,
         config=run.config,
         actions=tuple(run.actions),
         invariant=finding.invariant.name,
@@ -59,24 +59,26 @@ def build_trace(
             loaded_extensions() if defect and is_user_defect(defect) else needed
         ),
     )
-    if run.layer.name.startswith("served"):  # only external clients send Secret values
+    if run.model.name.startswith("served"):  # only external clients send Secret values
         from wavetank.core.traces.secrets import redact_trace
 
         trace = redact_trace(trace)
     if not digested:
         return trace
-    digests = state_digests(run.layer, trace.config, trace.actions)
-    return evolve(trace, digests=digests, objects_read=_objects_read(run, finding.invariant))
+    digests = state_digests(run.model, trace.config, trace.actions)
+    return evolve(
+        trace, digests=digests, objects_read=_objects_read_by_invariant(run, finding.invariant)
+    )
 
 
-def _objects_read(run: Run[Any], invariant: Invariant) -> tuple[str, ...]:
+def _objects_read_by_invariant(run: Run[Any], invariant: Invariant) -> tuple[str, ...]:
     """Repeat a run with a user's invariant alone, and return the objects that it read last."""
     check = invariant.check
     if check.__module__.startswith("wavetank.") or cluster_config(run.config) is None:
         return ()
-    plane = getattr(run.world, "plane", run.world)
+    plane = getattr(run.state, "plane", run.state)
     with recording_reads(plane, getattr(check, "__name__", invariant.name)) as names:
-        again = Run(run.layer, run.config, Checker.of(run.layer, (invariant,)))
-        if not again.findings and not again.follow(run.actions) and run.calm is not None:
+        again = Run(run.model, run.config, Checker.of(run.model, (invariant,)))
+        if not again.findings and not again.follow(run.actions) and run.recovery is not None:
             again.settle()
     return tuple(names)

@@ -14,11 +14,11 @@ import attrs
 
 from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.core.defects.defect import Anomaly, Defect
-from wavetank.core.extensions import has_invariant, invariant_named, invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import has_invariant, invariants_for, lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.proofs.refinement import refinement_invariant, refinement_names
-from wavetank.core.runs.fair_loops import check_loop_or_calm
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.fair_loops import check_loop_or_recovery
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.run import Run, check_initial_state, state_after, why_not_enabled
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
@@ -34,11 +34,11 @@ from wavetank.core.runs.step_failures import (
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.drift import DriftDetector
-from wavetank.core.traces.machines import find_machine, machine_check
+from wavetank.core.traces.machines import find_machine, placeholder_invariant
 from wavetank.core.traces.record import build_trace
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import needs_users_code
-from wavetank.invariants.applicability import applicable_to
+from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Invariant, Kind, Level
@@ -88,14 +88,14 @@ def defect_of(trace: Trace) -> Defect | None:
     return None if trace.defect is None else defect_named(trace.defect)
 
 
-def _invariants_to_check(trace: Trace, layer: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
-    if only and trace.invariant in refinement_names(layer):
+def _invariants_to_check(trace: Trace, model: Model[Any], *, only: bool) -> tuple[Invariant, ...]:
+    if only and trace.invariant in refinement_names(model):
         return (refinement_invariant(trace.invariant),)
     is_own_check = trace.machine is not None and trace.machine.is_own_check
-    known = () if is_own_check else invariants_for(layer, trace.defect or "")
+    known = () if is_own_check else invariants_for(model, trace.defect or "")
     if only:
         return tuple(inv for inv in known if inv.name == trace.invariant)
-    return applicable_to(known, trace.config)
+    return applicable_invariants(known, trace.config)
 
 
 def replay(trace: Trace) -> ReplayResult:
@@ -139,7 +139,7 @@ def _watchdog_interval(trace: Trace) -> float:
     return KNOWN_HANG_TIMEOUT if trace.invariant == NO_STEP_HANGS.name else HANG_TIMEOUT
 
 
-def replay_clean(trace: Trace) -> ReplayResult | None:
+def replay_without_defect(trace: Trace) -> ReplayResult | None:
     """Replay a trace without its defect; it should hold. Returns None if it has no defect.
 
     Steps that are not enabled are skipped, because the clean model may never have sent a message.
@@ -152,8 +152,8 @@ def replay_clean(trace: Trace) -> ReplayResult | None:
         if result.findings:
             return ReplayResult("other", result.step, f"it is violated as well: {result.why}")
         return ReplayResult("holds", result.step, "the invariant holds")
-    layer = layer_named(trace.layer)
-    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, layer, only=True))
+    model = model_named(trace.model)
+    run = run_enabled_steps(trace, trace.config, _invariants_to_check(trace, model, only=True))
     if run.findings:
         evidence = "; ".join(run.findings[0].evidence)
         return ReplayResult("other", len(run.actions), f"it is violated as well: {evidence}")
@@ -162,38 +162,38 @@ def replay_clean(trace: Trace) -> ReplayResult | None:
 
 def run_enabled_steps(trace: Trace, config: Any, asked: Sequence[Invariant]) -> Run[Any]:
     """Run a trace's enabled steps and its recovery phase in ``config``, until a violation."""
-    layer = layer_named(trace.layer)
-    run = Run(layer, config, Checker.of(layer, asked))
-    if not run.findings and not run.follow(trace.actions) and _is_liveness(trace, layer):
+    model = model_named(trace.model)
+    run = Run(model, config, Checker.of(model, asked))
+    if not run.findings and not run.follow(trace.actions) and _is_liveness_trace(trace, model):
         run.settle(trace.loop)
     return run
 
 
 def _replay(trace: Trace, *, only: bool) -> ReplayResult:
-    layer = layer_named(trace.layer)
-    run = Run(layer, trace.config, Checker.of(layer, _invariants_to_check(trace, layer, only=only)))
+    model = model_named(trace.model)
+    run = Run(model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=only)))
     detector = DriftDetector(trace)
-    drifted = 0 if detector.differs(0, run.world) else None
+    drifted = 0 if detector.differs(0, run.state) else None
     for number, action in enumerate(trace.actions, start=1):
-        why = why_not_enabled(layer, run.world, action)
+        why = why_not_enabled(model, run.state, action)
         if why is not None:
             return ReplayResult(
                 "not_enabled", number, f"{action.sentence()}: {why}", drifted=drifted
             )
-        before = run.world
+        before = run.state
         run.step(action)
         if drifted is None:
-            whole = state_after(layer, before, action) if run.findings else run.world
+            whole = state_after(model, before, action) if run.findings else run.state
             drifted = number if detector.differs(number, whole) else None
         if run.findings:
             break
-    if not run.findings and _is_liveness(trace, layer):
+    if not run.findings and _is_liveness_trace(trace, model):
         run.settle(trace.loop)
     return _classify_findings(trace, run.findings, len(run.actions), drifted)
 
 
-def _is_liveness(trace: Trace, layer: Model[Any]) -> bool:
-    kinds = {inv.name: inv.kind for inv in invariants_for(layer, None)}
+def _is_liveness_trace(trace: Trace, model: Model[Any]) -> bool:
+    kinds = {inv.name: inv.kind for inv in invariants_for(model, None)}
     return kinds.get(trace.invariant) is Kind.EVENTUALLY
 
 
@@ -211,85 +211,89 @@ def _classify_findings(
     return ReplayResult("holds", step, f"{trace.invariant} holds now", (), drifted)
 
 
-def replay_steps(trace: Trace) -> Iterator[ReplayStep | CalmResult[Any]]:
+def replay_steps(trace: Trace) -> Iterator[ReplayStep | RecoveryResult[Any]]:
     """Yield each step of a trace, then its recovery if it has one. The defect must be injected.
 
     Stops at a step that is not enabled. Only the trace's own invariant is checked.
     """
-    layer = layer_named(trace.layer)
-    checker = Checker.of(layer, _invariants_to_check(trace, layer, only=True))
-    world = layer.start(trace.config)
+    model = model_named(trace.model)
+    checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
+    state = model.start(trace.config)
     with hang_watchdog(_watchdog_interval(trace)):
-        readings, _ = check_initial_state(checker, world)
+        readings, _ = check_initial_state(checker, state)
     findings: tuple[Finding, ...]
     for number, action in enumerate(trace.actions, start=1):
-        if why_not_enabled(layer, world, action) is not None:
+        if why_not_enabled(model, state, action) is not None:
             return
-        before, findings = world, ()
+        before, findings = state, ()
         observed: list[Observation] = []
         done: list[tuple[Action, Transition[Any]]] = []
         try:
             with hang_watchdog(_watchdog_interval(trace)), running_step(action):
-                for small, transition in layer.transitions(world, action):
+                for small, transition in model.transitions(state, action):
                     record_progress()
                     done.append((small, transition))
-                    readings, findings = checker.read(readings, world, small, transition)
-                    world = transition.world
+                    readings, findings = checker.read(readings, state, small, transition)
+                    state = transition.state
                     observed.extend(transition.observed)
                     if findings:
                         break
         except STEP_ERRORS as error:
             findings = (finding_for_error(action, error),)
-        if number == len(trace.actions) and is_checked_elsewhere(trace):
+        if number == len(trace.actions) and is_invariant_external(trace):
             description = trace.machine.description if trace.machine else ""
-            findings = (Finding(machine_check(trace.invariant, description), trace.evidence),)
-        whole = Transition(world, tuple(observed))
+            findings = (
+                Finding(placeholder_invariant(trace.invariant, description), trace.evidence),
+            )
+        whole = Transition(state, tuple(observed))
         yield ReplayStep(number, action, before, whole, findings, tuple(done))
         if findings:
             return
-    if _is_liveness(trace, layer):
-        calm = check_loop_or_calm(checker, readings, world, trace.loop)
-        yield calm if calm.findings else _run_full_calm_phase(trace, layer) or calm
+    if _is_liveness_trace(trace, model):
+        recovery = check_loop_or_recovery(checker, readings, state, trace.loop)
+        yield recovery if recovery.findings else _run_full_recovery_phase(trace, model) or recovery
 
 
-def is_checked_elsewhere(trace: Trace) -> bool:
+def is_invariant_external(trace: Trace) -> bool:
     """Return whether a trace's invariant is a machine's method, or in a file that is not loaded."""
     if trace.machine is not None and trace.machine.is_own_check:
         return True
-    return needs_users_code(trace) and not has_invariant(trace.layer, trace.invariant)
+    return needs_users_code(trace) and not has_invariant(trace.model, trace.invariant)
 
 
-def _checked_form(trace: Trace) -> Invariant | None:
+def _invariant_as_checked(trace: Trace) -> Invariant | None:
     """Return a trace's invariant as it was checked, or None if only the user's code has it."""
-    if is_checked_elsewhere(trace):
+    if is_invariant_external(trace):
         return None
     try:
-        return invariant_named(layer_named(trace.layer), trace.invariant, trace.defect or "")
+        return lookup_invariant(model_named(trace.model), trace.invariant, trace.defect or "")
     except BadInput:
         return None
 
 
-def level_of(trace: Trace) -> Level:
+def invariant_level_of(trace: Trace) -> Level:
     """Return the level of a trace's invariant. One that only the user's code has is custom."""
-    invariant = _checked_form(trace)
+    invariant = _invariant_as_checked(trace)
     return Level.CUSTOM if invariant is None else invariant.level
 
 
-def level_label_of(trace: Trace) -> str:
+def invariant_level_label(trace: Trace) -> str:
     """Return that level as a failure prints it."""
-    invariant = _checked_form(trace)
+    invariant = _invariant_as_checked(trace)
     return Level.CUSTOM.label if invariant is None else invariant.level_label
 
 
-def _run_full_calm_phase(trace: Trace, layer: Model[Any]) -> CalmResult[Any] | None:
+def _run_full_recovery_phase(trace: Trace, model: Model[Any]) -> RecoveryResult[Any] | None:
     """Return the recovery phase that waits for all invariants, if it ends with the trace's
     unsatisfied.
     """
     run = Run(
-        layer, trace.config, Checker.of(layer, _invariants_to_check(trace, layer, only=False))
+        model, trace.config, Checker.of(model, _invariants_to_check(trace, model, only=False))
     )
     findings = run.follow(trace.actions) or run.settle(trace.loop)
-    return run.calm if any(each.invariant.name == trace.invariant for each in findings) else None
+    return (
+        run.recovery if any(each.invariant.name == trace.invariant for each in findings) else None
+    )
 
 
 def reject_machine_trace(trace: Trace, operation: str) -> None:
@@ -310,7 +314,7 @@ def reject_real_trace(trace: Trace, operation: str) -> None:
         )
 
 
-def rebase(trace: Trace) -> Trace | None:
+def rebase_trace(trace: Trace) -> Trace | None:
     """Return a trace that violates the same invariant in the present model, or None.
 
     Steps that are no longer enabled are dropped. The rest is tried with fault-free steps in
@@ -319,20 +323,20 @@ def rebase(trace: Trace) -> Trace | None:
     reject_machine_trace(trace, "rebased")
     reject_real_trace(trace, "rebased")
     defect = defect_of(trace)
-    layer = layer_named(trace.layer)
+    model = model_named(trace.model)
     with put_back(defect):
         for between in (0, 1, 2):
-            checker = Checker.of(layer, _invariants_to_check(trace, layer, only=True))
-            run = Run(layer, trace.config, checker)
+            checker = Checker.of(model, _invariants_to_check(trace, model, only=True))
+            run = Run(model, trace.config, checker)
             for action in trace.actions:
                 attempts = 0
-                while why_not_enabled(layer, run.world, action) is not None and attempts < between:
+                while why_not_enabled(model, run.state, action) is not None and attempts < between:
                     attempts += 1
-                    run.follow(_fault_free_steps(layer, run.world))
-                possible = not run.findings and why_not_enabled(layer, run.world, action) is None
+                    run.follow(_fault_free_steps(model, run.state))
+                possible = not run.findings and why_not_enabled(model, run.state, action) is None
                 if run.findings or (possible and run.step(action)):
                     break
-            if not run.findings and _is_liveness(trace, layer):
+            if not run.findings and _is_liveness_trace(trace, model):
                 run.settle(trace.loop)
             if run.findings and trace.loop:
                 return attrs.evolve(build_trace(run, defect, trace.driver, None), loop=trace.loop)
@@ -346,7 +350,7 @@ def rebase(trace: Trace) -> Trace | None:
     return None
 
 
-def _fault_free_steps(layer: Model[Any], world: Any) -> list[Action]:
+def _fault_free_steps(model: Model[Any], state: Any) -> list[Action]:
     """Return one enabled action of each kind that is not a fault."""
-    first = (next(rule.enabled(world), None) for rule in layer.rules if rule.fault is None)
+    first = (next(rule.enabled(state), None) for rule in model.rules if rule.fault is None)
     return [action for action in first if action is not None]

@@ -20,9 +20,9 @@ from wavetank.core.support.secret_annotations import REDACTED, is_public_annotat
 from wavetank.core.traces.tokens import without_tokens
 from wavetank.core.traces.trace import Trace
 from wavetank.model.api.config import Secret
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.apiserver.admission.recorded_replies import WebhookReply
-from wavetank.model.apiserver.last_applied import ANNOTATION as LAST_APPLIED
+from wavetank.model.apiserver.last_applied import LAST_APPLIED_ANNOTATION as LAST_APPLIED
 from wavetank.model.cluster.clients import Call
 from wavetank.model.frozen_map import FrozenMap
 
@@ -35,16 +35,16 @@ _FREE_TEXT_FIELDS = frozenset(
 )
 """Fields that accept any text, so a copied value can be replaced without making them invalid."""
 
-_LARGE_VALUE = 32 * 1024
+_MIN_LENGTH_PRESERVED = 32 * 1024
 """Length from which a placeholder is as long as its value, so that size limits still apply."""
 
-_SHORT_VALUE = 6
+_MIN_SEARCHED_LENGTH = 6
 """Length below which a value is not searched for in free text, where it would match by chance."""
 
 
 def redact_trace(trace: Trace) -> Trace:
     """Return a session's trace without Secret values. The trace must have no digests."""
-    redactor = Redactor()
+    redactor = SecretRedactor()
     config = redactor.config(trace.config)
     actions = tuple(redactor.call(a) if isinstance(a, Call) else a for a in trace.actions)
     evidence = tuple(map(redactor.free_text, trace.evidence))
@@ -53,10 +53,10 @@ def redact_trace(trace: Trace) -> Trace:
 
 def redact_calls(calls: Iterable[Call]) -> list[Call]:
     """Return requests in a form that is the same whether or not they were redacted before."""
-    return list(map(Redactor().call, calls))
+    return list(map(SecretRedactor().call, calls))
 
 
-class Redactor:
+class SecretRedactor:
     """Assigns placeholders in the order in which values first appear."""
 
     def __init__(self) -> None:
@@ -88,7 +88,7 @@ class Redactor:
         is_of_secrets = bool(_SECRETS_PATH.match(unquote(call.request.path)))
         call = self._body(call, is_of_secrets and call.method != "DELETE")
         body, path = without_tokens(call.body), without_tokens(call.path)
-        if self._placeholders and _EVENTS_PATH.match(path) and (event := json_object(body)):
+        if self._placeholders and _EVENTS_PATH.match(path) and (event := parse_json_object(body)):
             redacted = self._copies(event)  # kopf, for one, posts log messages as Events
             body = body if redacted == event else json.dumps(redacted)
         if (body, path) != (call.body, call.path):
@@ -166,10 +166,10 @@ class Redactor:
         quoted = {
             form: replacement
             for value, placeholder in self._placeholders.items()
-            if len(value) >= _SHORT_VALUE
+            if len(value) >= _MIN_SEARCHED_LENGTH
             for form, replacement in (
                 (value.decode(errors="replace"), placeholder),
-                (b64encode(value).decode(), _encode(placeholder)),
+                (b64encode(value).decode(), _encode_base64(placeholder)),
             )
             if form in text
         }
@@ -223,7 +223,11 @@ class Redactor:
     def _annotation(self, name: str, value: Any) -> Any:
         if is_public_annotation(name) or name == "$patch":
             return value
-        if name == LAST_APPLIED and isinstance(value, str) and (applied := json_object(value)):
+        if (
+            name == LAST_APPLIED
+            and isinstance(value, str)
+            and (applied := parse_json_object(value))
+        ):
             ending = "\n" if value.endswith("\n") else ""
             return json.dumps(self._secret(applied), separators=(",", ":")) + ending
         return self._values(value)
@@ -241,7 +245,9 @@ class Redactor:
         if not is_base64:
             return self._placeholder(value.encode(errors="surrogatepass"))
         try:
-            return _encode(self._placeholder(b64decode("".join(value.split()), validate=True)))
+            return _encode_base64(
+                self._placeholder(b64decode("".join(value.split()), validate=True))
+            )
         except ValueError:
             return self._placeholder(value.encode(errors="surrogatepass")) + "!"  # still no base64
 
@@ -250,11 +256,15 @@ class Redactor:
             return value.decode()
         if value not in self._placeholders:
             number = len(self._placeholders) + 1
-            is_object = json_object(value.decode(errors="replace")) is not None  # .dockerconfigjson
+            is_object = (
+                parse_json_object(value.decode(errors="replace")) is not None
+            )  # .dockerconfigjson
             text = f'{{"{REDACTED}":{number}}}' if is_object else f"{REDACTED}-{number}"
-            self._placeholders[value] = text.ljust(len(value) * (len(value) >= _LARGE_VALUE))
+            self._placeholders[value] = text.ljust(
+                len(value) * (len(value) >= _MIN_LENGTH_PRESERVED)
+            )
         return self._placeholders[value]
 
 
-def _encode(text: str) -> str:
+def _encode_base64(text: str) -> str:
     return b64encode(text.encode()).decode()

@@ -15,25 +15,30 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to
-from wavetank.core.extensions import invariant_named, missing_extensions
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import lookup_invariant, missing_extensions
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_after, why_not_enabled
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large
-from wavetank.core.support.temporary_files import try_claim_name, write_temporary
+from wavetank.core.support.input_files import MAX_FILE_BYTES, read_bytes, too_large_error
+from wavetank.core.support.temporary_files import link_if_absent, write_temporary
 from wavetank.core.traces.bounds import check_config
-from wavetank.core.traces.codec import check_text, escape_text, from_json_data, to_json_data
-from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.codec import (
+    check_printable_text,
+    escape_text,
+    from_json_data,
+    to_json_data,
+)
+from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.trace import TRACE_VERSION, MachineRecord, Trace
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.renamed import released_name
-from wavetank.model.digest import digester
+from wavetank.model.digest import make_caching_digest
 from wavetank.model.interface import Model
 
 T = TypeVar("T")
 
-FORMAT = "wavetank trace"
+TRACE_FORMAT = "wavetank trace"
 
 MAX_ACTIONS = 500_000
 """Maximum length of a trace. A counterexample has up to a few thousand actions."""
@@ -74,16 +79,16 @@ class NeedsExtensions(BadInput):
 
 def dump_trace(trace: Trace) -> str:
     """Return the text of a trace's file. Raises ``BadInput`` if it could not be read again."""
-    _check_length(len(trace.actions) + len(trace.loop), "the trace")
-    layer = layer_named(trace.layer)
+    _check_action_count(len(trace.actions) + len(trace.loop), "the trace")
+    model = model_named(trace.model)
     actions, loop = (
-        [{"do": layer.name_of(a), **to_json_data(a)} for a in each]
+        [{"do": model.name_of(a), **to_json_data(a)} for a in each]
         for each in (trace.actions, trace.loop)
     )
     parts = {
-        "format": FORMAT,
+        "format": TRACE_FORMAT,
         "version": trace.version,
-        "layer": trace.layer,
+        "layer": trace.model,
         "config": to_json_data(trace.config, terse=True),
         "defect": trace.defect,
         "invariant": trace.invariant if trace.is_own_check else released_name(trace.invariant),
@@ -108,11 +113,11 @@ def dump_trace(trace: Trace) -> str:
             lines.append(f"  {json.dumps(name)}: {json.dumps(value)}")
     text = "{\n" + ",\n".join(lines) + "\n}\n"
     if len(text) > MAX_FILE_BYTES:
-        raise too_large("the trace", MAX_FILE_BYTES)
+        raise too_large_error("the trace", MAX_FILE_BYTES)
     return text
 
 
-def _check_length(actions: int, where: str) -> None:
+def _check_action_count(actions: int, where: str) -> None:
     if actions > MAX_ACTIONS:
         raise BadInput(f"{where}: {actions:,} actions are more than the limit of {MAX_ACTIONS:,}")
 
@@ -123,7 +128,7 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
     With ``to_view``, a trace of a user's invariant opens without the user's files, if its recorded
     states can be reached without them.
     """
-    _check_length(text.count('"do"'), where)
+    _check_action_count(text.count('"do"'), where)
     try:
         parts = json.loads(text, object_pairs_hook=lambda pairs: _build_unique_object(pairs, where))
     except json.JSONDecodeError as error:
@@ -135,14 +140,14 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
         raise BadInput(f"{where}: not a trace: nested too deeply") from None
     except ValueError as error:
         raise BadInput(f"{where}: not a trace: {error}") from None
-    if not isinstance(parts, dict) or parts.get("format") != FORMAT:
-        raise BadInput(f'{where}: not a trace: expected an object with "format": "{FORMAT}"')
+    if not isinstance(parts, dict) or parts.get("format") != TRACE_FORMAT:
+        raise BadInput(f'{where}: not a trace: expected an object with "format": "{TRACE_FORMAT}"')
     parts.setdefault("loop", [])
     parts.setdefault("machine", {})
     parts.setdefault("objects_read", [])
     _check_fields(parts, where)
     missing = missing_extensions(needed_extensions(parts["made_by"]))
-    if missing and to_view and (trace := _without_extensions(parts, where)) is not None:
+    if missing and to_view and (trace := _load_without_extensions(parts, where)) is not None:
         return trace
     if missing:
         needs = " ".join(f"--with {name}" for name in missing)
@@ -150,7 +155,7 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
             f"{where}: the trace needs {needs}; add that option (in pytest, list the file under "
             "tank_with in the configuration, or import it in conftest.py)"
         )
-    layer = _look_up(where, "layer", lambda: layer_named(parts["layer"]))
+    model = _look_up_with_location(where, "layer", lambda: model_named(parts["layer"]))
     if parts["version"] == 1:
         from wavetank.core.traces.first_release.recognition import is_from_first_release
 
@@ -158,26 +163,26 @@ def load_trace(text: str, where: str, *, to_view: bool = False) -> Trace:
             from wavetank.core.traces.first_release.migration import migrate_trace
 
             return migrate_trace(
-                parts, lambda migrated: _build_trace(migrated, layer, where), where
+                parts, lambda migrated: _build_trace(migrated, model, where), where
             )
-    return _build_trace(parts, layer, where)
+    return _build_trace(parts, model, where)
 
 
-def _without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
+def _load_without_extensions(parts: dict[str, Any], where: str) -> Trace | None:
     """Return the trace of a user's invariant if the loaded model reaches its last state."""
     if parts["version"] == 1 or parts["verdict"] != "violated" or not parts["digests"]:
         return None
     try:
-        layer = layer_named(parts["layer"])
-        trace = _build_trace(parts, layer, where, is_viewed=True)
-        world = layer.start(trace.config)
+        model = model_named(parts["layer"])
+        trace = _build_trace(parts, model, where, is_viewed=True)
+        state = model.start(trace.config)
         for action in trace.actions:
-            if why_not_enabled(layer, world, action) is not None:
+            if why_not_enabled(model, state, action) is not None:
                 return None
-            world = state_after(layer, world, action)
+            state = state_after(model, state, action)
     except BadInput:
         return None
-    return trace if digester()(world) == trace.digests[-1] else None
+    return trace if make_caching_digest()(state) == trace.digests[-1] else None
 
 
 def needs_users_code(trace: Trace) -> bool:
@@ -204,32 +209,34 @@ def _build_unique_object(pairs: list[tuple[str, Any]], where: str) -> dict[str, 
 
 
 def _build_trace(
-    parts: dict[str, Any], layer: Model[Any], where: str, *, is_viewed: bool = False
+    parts: dict[str, Any], model: Model[Any], where: str, *, is_viewed: bool = False
 ) -> Trace:
     """Build the trace from JSON fields whose presence and types have been checked."""
     machine = _parse_machine(parts, where)
     is_own_check = machine is not None and machine.is_own_check
     if is_own_check or (is_viewed and parts["invariant"].isidentifier()):
-        invariant = machine_check(parts["invariant"])
+        invariant = placeholder_invariant(parts["invariant"])
     else:
-        invariant = _look_up(where, "invariant", lambda: invariant_named(layer, parts["invariant"]))
+        invariant = _look_up_with_location(
+            where, "invariant", lambda: lookup_invariant(model, parts["invariant"])
+        )
     if parts["verdict"] not in ("violated", "held") and invariant.kind is not Kind.EVENTUALLY:
         raise BadInput(
             f"{where}: $.verdict: {parts['verdict']!r} is said of what must happen eventually; "
             f"{invariant.name} is {invariant.kind.value}, so it can only be 'violated'"
         )
     if parts["defect"] is not None:
-        defect = _look_up(where, "defect", lambda: defect_named(parts["defect"]))
-        if not is_applicable_to(defect, layer):
+        defect = _look_up_with_location(where, "defect", lambda: defect_named(parts["defect"]))
+        if not is_applicable_to(defect, model):
             raise BadInput(
-                f"{where}: $.defect: {defect.id} is a defect of {defect.layer}, which the "
-                f"{layer.name} model has no part of"
+                f"{where}: $.defect: {defect.id} is a defect of {defect.model}, which the "
+                f"{model.name} model has no part of"
             )
-    actions, loop = (_parse_actions(parts, name, layer, where) for name in ("actions", "loop"))
-    config = from_json_data(layer.config, parts["config"], where, "$.config")
-    check_config(layer, config, where)
+    actions, loop = (_parse_actions(parts, name, model, where) for name in ("actions", "loop"))
+    config = from_json_data(model.config, parts["config"], where, "$.config")
+    check_config(model, config, where)
     try:
-        layer.start(config)
+        model.start(config)
     except Exception as error:
         raise BadInput(f"{where}: $.config: no state can be built from it: {error}") from None
     return Trace(
@@ -266,10 +273,10 @@ def _parse_machine(parts: dict[str, Any], where: str) -> MachineRecord | None:
 
 
 def _parse_actions(
-    parts: dict[str, Any], name: str, layer: Model[Any], where: str
+    parts: dict[str, Any], name: str, model: Model[Any], where: str
 ) -> tuple[Any, ...]:
     """Parse the actions in the field ``name``."""
-    kinds = {rule.name: rule.action for rule in layer.rules}
+    kinds = {rule.name: rule.action for rule in model.rules}
     actions = []
     for position, item in enumerate(parts[name]):
         path = f"$.{name}[{position}]"
@@ -278,7 +285,7 @@ def _parse_actions(
         kind = kinds.get(item["do"])
         if kind is None:
             raise BadInput(
-                f"{where}: {path}.do: the {layer.name} model has no action "
+                f"{where}: {path}.do: the {model.name} model has no action "
                 f"{item['do']!r}{did_you_mean(item['do'], kinds)}"
             )
         values = {key: value for key, value in item.items() if key != "do"}
@@ -286,7 +293,7 @@ def _parse_actions(
     return tuple(actions)
 
 
-def _look_up(where: str, field: str, find: Callable[[], T]) -> T:
+def _look_up_with_location(where: str, field: str, find: Callable[[], T]) -> T:
     """Return ``find()``, adding the file and field to the error for an unknown name."""
     try:
         return find()
@@ -321,9 +328,9 @@ def _check_fields(parts: dict[str, Any], where: str) -> None:
         if not all(isinstance(item, str) for item in parts[name]):
             raise BadInput(f"{where}: $.{name}: expected a list of strings")
         for position, item in enumerate(parts[name]):
-            check_text(item, where, f"$.{name}[{position}]")
+            check_printable_text(item, where, f"$.{name}[{position}]")
     for name, item in (("driver", parts["driver"]), *parts["made_by"].items()):
-        check_text(item, where, f"$.{name}")
+        check_printable_text(item, where, f"$.{name}")
     if len(parts["digests"]) not in (0, len(parts["actions"]) + 1):
         raise BadInput(
             f"{where}: $.digests: expected one for the start and one for each of the "
@@ -349,14 +356,14 @@ def trace_name(trace: Trace) -> str:
     """
     what = json.dumps(
         [
-            trace.layer,
+            trace.model,
             to_json_data(trace.config, terse=True),
             [[type(a).kind(), to_json_data(a)] for a in trace.actions],
             *([trace.machine.name, [c.text for c in trace.machine.calls]] if trace.machine else []),
         ]
     )
     short = blake2b(what.encode(), digest_size=4).hexdigest()
-    parts = [trace.layer, trace.defect, trace.invariant, short]
+    parts = [trace.model, trace.defect, trace.invariant, short]
     return "-".join(part for part in parts if part)
 
 
@@ -387,14 +394,14 @@ def save_trace(trace: Trace, folder: Path) -> Path:
         for attempt in range(1, 1000):
             name = trace_name(trace) + ("" if attempt == 1 else f"-{attempt}")
             path = folder / f"{name}.json"
-            if try_claim_name(path, temporary) or _is_same_counterexample(path, trace):
+            if link_if_absent(path, temporary) or _is_same_counterexample(path, trace):
                 return path
         raise BadInput(f"{folder}: too many traces of the same name")
     finally:
         temporary.unlink(missing_ok=True)
 
 
-def refresh_trace(trace: Trace, path: Path) -> None:
+def refresh_trace_digests(trace: Trace, path: Path) -> None:
     """Replace a trace's file with the same counterexample and its present digests.
 
     A symbolic link is followed. Raises ``BadInput`` if the file cannot be written.

@@ -55,7 +55,7 @@ def with_metadata(obj: Any, **said: Any) -> Any:
     return evolve(obj, metadata=evolve(obj.metadata, **said))
 
 
-def with_template(owner: Any, notes: Mapping[str, str] = FrozenMap(), **said: Any) -> Any:
+def with_pod_template(owner: Any, notes: Mapping[str, str] = FrozenMap(), **said: Any) -> Any:
     """Return the workload with these pod annotations (``notes``) and pod spec fields."""
     template = with_metadata(owner.spec.template, annotations=FrozenMap(notes))
     return with_spec(owner, template=with_spec(template, **said))

@@ -19,8 +19,8 @@ from wavetank.core.variants.building_blocks import (
     web_replica_set,
     with_metadata,
     with_owners,
+    with_pod_template,
     with_spec,
-    with_template,
 )
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.batch import JobSpec
@@ -28,7 +28,7 @@ from wavetank.model.api.daemon_set import (
     DaemonSet,
     DaemonSetSpec,
     DaemonSetUpdateStrategy,
-    NodeByNode,
+    RollingUpdateDaemonSet,
 )
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
@@ -38,9 +38,9 @@ from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import KubeConfig, batch_job, web_deployment
-from wavetank.model.controllers.autoscaling.metrics import USAGE
-from wavetank.model.controllers.deployment_scaling import Strategy
-from wavetank.model.controllers.new_replica_set import ROLLBACK, new_replica_set
+from wavetank.model.controllers.autoscaling.metrics import USAGE_ANNOTATION_PREFIX
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
+from wavetank.model.controllers.new_replica_set import ROLLBACK_TO_ANNOTATION, new_replica_set
 from wavetank.model.frozen_map import FrozenMap
 
 FAULTS = {
@@ -74,7 +74,7 @@ def revision_history() -> KubeConfig:
         web_pdb(max_unavailable="50%"),
         edits=(
             with_spec(web, revision_history_limit=0, min_ready_seconds=5),
-            with_metadata(web, annotations=FrozenMap({ROLLBACK: "0"})),
+            with_metadata(web, annotations=FrozenMap({ROLLBACK_TO_ANNOTATION: "0"})),
         ),
         images=("web:2", "web:3", "web:1"),
         scales=(1, 3),
@@ -86,10 +86,10 @@ def old_replicasets() -> KubeConfig:
     collision.
     """
     web = web_deployment(2)
-    current = new_replica_set(with_spec(web, replicas=0), [], Strategy(0, 0, 0))
+    current = new_replica_set(with_spec(web, replicas=0), [], ResolvedStrategy(0, 0, 0))
     colliding = with_metadata(current, owner_references=(), labels=FrozenMap())
     older, old = (
-        with_metadata(new_replica_set(version, [], Strategy(0, 0, 0)), owner_references=())
+        with_metadata(new_replica_set(version, [], ResolvedStrategy(0, 0, 0)), owner_references=())
         for version in (_with_revision(web, "a", 8), _with_revision(web, "b", 9))
     )
     return _focused_config(
@@ -158,7 +158,7 @@ def named_ports() -> KubeConfig:
     web = web_deployment(3)
     (container,) = web.spec.template.spec.containers
     old, new = (
-        with_template(
+        with_pod_template(
             web,
             containers=(
                 evolve(container, ports=(ContainerPort(container_port=number, name="http"),)),
@@ -186,7 +186,8 @@ def hpa_metrics() -> KubeConfig:
     """Autoscaling on high, on-target, low and missing metrics, beside a busier unrelated pod."""
     web = web_deployment(2)
     enough, much, little, other = (
-        with_template(web, {f"{USAGE}requests": use}) for use in ("105", "400", "40", "900")
+        with_pod_template(web, {f"{USAGE_ANNOTATION_PREFIX}requests": use})
+        for use in ("105", "400", "40", "900")
     )
     notes = other.spec.template.annotations
     return _focused_config(
@@ -232,9 +233,12 @@ def daemonset_updates() -> KubeConfig:
         ("daemonset-controller", "scheduler", "sets-garbage-collector"),
         log,
         edits=(
-            with_template(log, node_name="n1", node_selector=first, containers=(large,)),
+            with_pod_template(log, node_name="n1", node_selector=first, containers=(large,)),
             with_spec(
-                log, update_strategy=DaemonSetUpdateStrategy(rolling_update=NodeByNode(2, 0))
+                log,
+                update_strategy=DaemonSetUpdateStrategy(
+                    rolling_update=RollingUpdateDaemonSet(2, 0)
+                ),
             ),
         ),
         images=("web:2", "web:bad"),
@@ -247,7 +251,7 @@ def node_pool_changes() -> KubeConfig:
     unready.
     """
     pool = FrozenMap({"pool": "web"})
-    web = with_template(web_deployment(2), node_selector=pool)
+    web = with_pod_template(web_deployment(2), node_selector=pool)
     own = FrozenMap({"app": "log"})
     template = with_metadata(web.spec.template, labels=own)
     slowly = {

@@ -8,7 +8,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.meta import is_deleting, key_of
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
 
@@ -69,15 +69,15 @@ def _unsettled_pods(plane: ControlPlane) -> Iterator[str]:
             yield f"Pod {key_of(pod)} is {'not ready' if pod.spec.node_name else 'not scheduled'}"
 
 
-def rounds_to_converge(layer: Model[Any], config: Any) -> int:
+def rounds_to_converge(model: Model[Any], config: Any) -> int:
     """Return the number of fair rounds after which the initial state has converged.
 
     It must be converged in two rounds in a row, so that endpoints and budgets have caught up.
     Raises ``BadInput`` if it never is.
     """
-    state, recent = layer.start(config), deque[list[str]](maxlen=MAX_IDLE_ROUNDS)
+    state, recent = model.start(config), deque[list[str]](maxlen=MAX_IDLE_ROUNDS)
     for rounds in range(1, MAX_ROUNDS + 1):
-        state = fair_round(layer, state)
+        state = run_fair_round(model, state)
         pending = pending_work(state)
         if recent and not recent[-1] and not pending:
             return rounds

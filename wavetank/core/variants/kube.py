@@ -22,8 +22,8 @@ from wavetank.model.api.autoscaling import (
 )
 from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
-from wavetank.model.api.json_mapping import Rest, freeze
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.json_mapping import UntypedFields, freeze
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec, NodeStatus
 from wavetank.model.api.pod import (
@@ -38,9 +38,9 @@ from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSp
 from wavetank.model.api.quota import PriorityClass, ResourceQuota
 from wavetank.model.api.selectors import LabelSelector, Taint, Toleration
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
+from wavetank.model.api.stateful_set import ClaimRetentionPolicy, StatefulSet, StatefulSetSpec
 from wavetank.model.api.workloads import Deployment, DeploymentStrategy
-from wavetank.model.assembled.kube import STOCK
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS
 from wavetank.model.cluster.config import (
     DEFAULT_FAULTS,
     GIB,
@@ -49,7 +49,7 @@ from wavetank.model.cluster.config import (
     example_node,
     web_deployment,
 )
-from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 
 WEB = FrozenMap({"app": "web"})
@@ -170,7 +170,10 @@ def pod_name_reuse() -> KubeConfig:
     deletes terminated pods and the pods of deleted nodes.
     """
     return KubeConfig(
-        controllers=(*(c.name for c in STOCK if not c.for_kinds), "pod-garbage-collector"),
+        controllers=(
+            *(c.name for c in DEFAULT_CONTROLLERS if not c.for_kinds),
+            "pod-garbage-collector",
+        ),
         nodes=(_small_node("n1", "zone-a", 2000, GIB), _small_node("n2", "zone-b", 600, 4 * GIB)),
         objects=(_pod("db", 200, GIB), _pod("log", 500, GIB // 2), web_deployment(1), _service()),
         edits=(_pod("cache", 200, GIB), _pod("big", 1900, GIB), _pod("cron", 1500, node_name="n1")),
@@ -203,7 +206,7 @@ def statefulset_and_daemonset() -> KubeConfig:
         evolve(template, spec=spreading),
         service_name="web",
         volume_claim_templates=(claim,),
-        persistent_volume_claim_retention_policy=ClaimRetention(when_scaled="Delete"),
+        persistent_volume_claim_retention_policy=ClaimRetentionPolicy(when_scaled="Delete"),
     )
     log = FrozenMap({"app": "log"})
     daemon = pod_template(log, template.spec)
@@ -241,7 +244,7 @@ def jobs() -> KubeConfig:
 def hpa_with_quota() -> KubeConfig:
     """A Deployment that is autoscaled on its load, within a ResourceQuota."""
     web = web_deployment(2)
-    load = FrozenMap({f"{LOAD}cpu": "1100m"})
+    load = FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": "1100m"})
     quota_spec = FrozenMap({"hard": FrozenMap({"pods": "4", "requests.cpu": "2"})})
     return KubeConfig(
         objects=(
@@ -250,7 +253,7 @@ def hpa_with_quota() -> KubeConfig:
                 ObjectMeta("web"),
                 HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),
             ),
-            ResourceQuota(ObjectMeta("all"), Unread(quota_spec)),
+            ResourceQuota(ObjectMeta("all"), UntypedStruct(quota_spec)),
             _service(),
         ),
         max_user_operations=8,
@@ -291,7 +294,7 @@ def deployment_with_priority(
     resources = ResourceRequirements(FrozenMap({"cpu": cpu}))
     spec = PodSpec(
         (Container(name, f"{name}:1", resources),),
-        rest=Rest({"priorityClassName": priority_class}),
+        rest=UntypedFields({"priorityClassName": priority_class}),
     )
     return evolve(
         _with_spec(

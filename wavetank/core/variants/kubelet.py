@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.codec import decode, filled
+from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import DEFAULT_FAULTS, GIB, KubeConfig, example_node
@@ -35,7 +35,7 @@ def build_object(kind: str, name: str, **said: Any) -> Any:
     metadata["ownerReferences"] = said.pop("ownerReferences", [])
     if row.namespaced:
         metadata["namespace"] = "default"
-    return filled(decode(row.cls, {"metadata": metadata, **said}))
+    return with_explicit_defaults(decode(row.cls, {"metadata": metadata, **said}))
 
 
 def _pod(name: str, *containers: Mapping[str, Any], **spec: Any) -> Pod:
@@ -83,14 +83,14 @@ def container_lifecycle() -> KubeConfig:
     leak = {"name": "leak", "image": "leak:1", "resources": limit}
     deaf = {"name": "deaf", "image": "late:1", "livenessProbe": _tcp_probe(9090, periodSeconds=20)}
     waits = {"preStop": {"exec": {"command": ["sh", "-c", "sleep 12"]}}}
-    calm = {"name": "calm", "image": "unknown:1", "lifecycle": waits}
+    graceful = {"name": "calm", "image": "unknown:1", "lifecycle": waits}
     once, fails = {"name": "once", "image": "once:1"}, {"name": "fails", "image": "fails:1"}
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler",),
         objects=(
             _pod("web", web, initContainers=[setup, sidecar, first]),
-            _pod("leak", leak, calm, terminationGracePeriodSeconds=7),
+            _pod("leak", leak, graceful, terminationGracePeriodSeconds=7),
             _pod("late", late, once, restartPolicy="OnFailure"),
             _pod("fails", fails, once, restartPolicy="Never"),
             _pod("stuck", once, initContainers=[fails], restartPolicy="OnFailure"),

@@ -12,7 +12,7 @@ from attrs import evolve
 
 from wavetank.core.variants.renamed import Variants
 from wavetank.model.api.ingress import Ingress
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.pod import Container, ContainerPort, PodSpec, pod_template
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
@@ -153,7 +153,7 @@ def build_ingress(name: str, hosts: Mapping[str, Mapping[str, tuple[str, int | s
         )
         for host, paths in hosts.items()
     )
-    return Ingress(ObjectMeta(name), Unread(FrozenMap({"rules": rules})))
+    return Ingress(ObjectMeta(name), UntypedStruct(FrozenMap({"rules": rules})))
 
 
 def traffic_distribution() -> NetworkConfig:

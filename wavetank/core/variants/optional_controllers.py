@@ -32,9 +32,9 @@ from wavetank.model.api.daemon_set import (
     DaemonSet,
     DaemonSetSpec,
     DaemonSetUpdateStrategy,
-    NodeByNode,
+    RollingUpdateDaemonSet,
 )
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.node import Node, NodeSpec
@@ -42,10 +42,10 @@ from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.selectors import LabelSelector, Taint
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.api.stateful_set import (
-    ClaimRetention,
-    Ordinals,
-    PartitionedUpdate,
+    ClaimRetentionPolicy,
+    RollingUpdateStatefulSetStrategy,
     StatefulSet,
+    StatefulSetOrdinals,
     StatefulSetSpec,
     StatefulSetUpdateStrategy,
 )
@@ -64,10 +64,10 @@ from wavetank.model.cluster.config import (
     example_node,
     web_deployment,
 )
-from wavetank.model.controllers.database_operator import database
+from wavetank.model.controllers.database_operator import new_database
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.container import EXIT_CODES, HANGS
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION, NEVER_EXITS
 from wavetank.model.semantic_types import NodeName
 
 WEB = FrozenMap({"app": "web"})
@@ -83,7 +83,7 @@ def _faults(**more: int) -> FrozenMap[str, int]:
 
 def _claim(name: str, size: int, storage_class: str | None) -> PersistentVolumeClaim:
     resources = ResourceRequirements(FrozenMap({"storage": size}))
-    rest = Rest({"accessModes": READ_WRITE_ONCE})
+    rest = UntypedFields({"accessModes": READ_WRITE_ONCE})
     return PersistentVolumeClaim(
         ObjectMeta(name), PersistentVolumeClaimSpec(resources, storage_class, rest)
     )
@@ -93,7 +93,7 @@ def _persistent_volume(
     name: str, size: int, modes: tuple[str, ...] = READ_WRITE_ONCE
 ) -> PersistentVolume:
     capacity = FrozenMap({"storage": size})
-    rest = Rest({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
+    rest = UntypedFields({"accessModes": modes, "hostPath": FrozenMap({"path": f"/disks/{name}"})})
     return PersistentVolume(ObjectMeta(name, ""), PersistentVolumeSpec(capacity, "", rest))
 
 
@@ -102,14 +102,17 @@ def _storage_class(name: str, mode: str) -> StorageClass:
     return StorageClass(
         ObjectMeta(name, "", annotations=FrozenMap(is_default)),
         "disks.example.com",
-        Rest({} if mode == "Immediate" else {"volumeBindingMode": mode}),  # defaults are implied
+        UntypedFields(
+            {} if mode == "Immediate" else {"volumeBindingMode": mode}
+        ),  # defaults are implied
     )
 
 
 def _pod_with_claim(name: str, claim: str) -> Pod:
     volume_list = freeze([{"name": "data", "persistentVolumeClaim": {"claimName": claim}}])
     return Pod(
-        ObjectMeta(name), PodSpec((Container("db", "db:1"),), rest=Rest({"volumes": volume_list}))
+        ObjectMeta(name),
+        PodSpec((Container("db", "db:1"),), rest=UntypedFields({"volumes": volume_list})),
     )
 
 
@@ -123,7 +126,7 @@ def volumes() -> KubeConfig:
         LabelSelector(WEB),
         web.template,
         volume_claim_templates=(freeze(template),),
-        persistent_volume_claim_retention_policy=ClaimRetention("Delete", "Delete"),
+        persistent_volume_claim_retention_policy=ClaimRetentionPolicy("Delete", "Delete"),
     )
     return KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
@@ -174,7 +177,7 @@ def _job_with_exit_codes(spec: JobSpec, name: str, code: str, **pod: Any) -> Any
     """Return a Job whose containers exit with this code."""
     job = batch_job(spec, name)
     template = job.spec.template
-    metadata = evolve(template.metadata, annotations=FrozenMap({EXIT_CODES: code}))
+    metadata = evolve(template.metadata, annotations=FrozenMap({EXIT_CODES_ANNOTATION: code}))
     template = evolve(template, metadata=metadata, spec=evolve(template.spec, **pod))
     return evolve(job, spec=evolve(job.spec, template=template))
 
@@ -191,7 +194,7 @@ def job_failures() -> KubeConfig:
         objects=(
             _job_with_exit_codes(JobSpec(2, 2, backoff_limit=2), "fails", "1"),
             _job_with_exit_codes(JobSpec(pod_failure_policy=policy), "final", "42"),
-            _job_with_exit_codes(late, "hangs", HANGS),
+            _job_with_exit_codes(late, "hangs", NEVER_EXITS),
             _job_with_exit_codes(JobSpec(1, 2), "again", "1 0", restart_policy="OnFailure"),
         ),
         controllers=JOB_CONTROLLERS,
@@ -259,7 +262,7 @@ def cronjob_time_zones() -> KubeConfig:
 def update_strategies() -> KubeConfig:
     """StatefulSet and DaemonSet with non-default updates: several pods at once, or with a surge."""
     template = web_deployment().spec.template
-    two_at_a_time = StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(1, 2))
+    two_at_a_time = StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(1, 2))
     numbered = StatefulSetSpec(
         3,
         LabelSelector(WEB),
@@ -268,10 +271,10 @@ def update_strategies() -> KubeConfig:
         update_strategy=two_at_a_time,
         min_ready_seconds=15,
         revision_history_limit=1,
-        ordinals=Ordinals(1),
+        ordinals=StatefulSetOrdinals(1),
     )
     log = FrozenMap({"app": "log"})
-    surge = DaemonSetUpdateStrategy(rolling_update=NodeByNode("50%", 0))
+    surge = DaemonSetUpdateStrategy(rolling_update=RollingUpdateDaemonSet("50%", 0))
     daemon = DaemonSetSpec(
         LabelSelector(log),
         pod_template(log, template.spec),
@@ -334,8 +337,8 @@ def database_operator() -> KubeConfig:
     """An operator that manages databases, which are scaled, deleted and recreated."""
     return KubeConfig(
         nodes=(),
-        objects=(database("db", 1, 1),),
-        edits=(database("db", 2, 1), database("db", 1, 2), database("other", 1, 1)),
+        objects=(new_database("db", 1, 1),),
+        edits=(new_database("db", 2, 1), new_database("db", 1, 2), new_database("other", 1, 1)),
         controllers=("database-operator", "persistentvolume-binder"),
         faults=_faults(crash_process=2),
         max_user_operations=8,
@@ -381,8 +384,8 @@ def database_slow_termination() -> KubeConfig:
     return evolve(
         database_operator(),
         nodes=(example_node("n1", "zone-a"),),
-        objects=(database("db", 2, 1), stranger),
-        edits=(database("db", 1, 1),),
+        objects=(new_database("db", 2, 1), stranger),
+        edits=(new_database("db", 1, 1),),
         controllers=("database-operator", "scheduler"),
     )
 
@@ -406,7 +409,7 @@ def namespace_deletion() -> KubeConfig:
         objects=(
             Namespace(ObjectMeta("shop", "")),
             build_object("CustomResourceDefinition", "databases.example.com", spec=definition),
-            with_metadata(database("db", 1, 1), namespace="shop"),
+            with_metadata(new_database("db", 1, 1), namespace="shop"),
             *pods,
         ),
         controllers=("namespace-controller", "reader"),

@@ -13,12 +13,12 @@ from attrs import evolve
 
 from wavetank.core.variants.renamed import Variants
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.config import REPLICATION_ONLY, RaftConfig
-from wavetank.model.raft.node import ReadOnly
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG, RaftConfig
+from wavetank.model.raft.node import ReadOnlyOption
 
 
 def _replication_with(**changes: Any) -> RaftConfig:
-    return evolve(REPLICATION_ONLY, **changes)
+    return evolve(REPLICATION_ONLY_CONFIG, **changes)
 
 
 _PRE_VOTE_AND_CHECK_QUORUM = {"pre_vote": True, "check_quorum": True}
@@ -70,7 +70,7 @@ _CONFIGS = {
     ),
     "reads": _replication_with(reads=10, terms=2, minority_stays_down=True, faults=_LOSSY),
     "lease-reads": _replication_with(
-        reads=6, check_quorum=True, read_only=ReadOnly.LEASE_BASED, clock_skew=1
+        reads=6, check_quorum=True, read_only=ReadOnlyOption.LEASE_BASED, clock_skew=1
     ),
     "pre-votes": _replication_with(
         clock_skew=2, faults=_LOSSY.set("break", 2), **_PRE_VOTE_AND_CHECK_QUORUM
@@ -204,7 +204,7 @@ def random_group_config(random: Random) -> RaftConfig:
         return random.randint(1, most) if random.random() < chance else 0
 
     changes, check_quorum = some(6), bool(some(1, 0.5))
-    faults = {name: some(4, 0.5) for name in REPLICATION_ONLY.faults}
+    faults = {name: some(4, 0.5) for name in REPLICATION_ONLY_CONFIG.faults}
     return RaftConfig(
         members=random.choice((1, 2, 2, 3, 3, 3, 3, 4, 5)),
         learners=some(2, 0.3),
@@ -219,9 +219,9 @@ def random_group_config(random: Random) -> RaftConfig:
         pre_vote=bool(some(1, 0.5)),
         check_quorum=check_quorum,
         entries_max=random.choice((1, 1, 2, 4)),
-        max_inflight=some(3, 0.3) or REPLICATION_ONLY.max_inflight,
+        max_inflight=some(3, 0.3) or REPLICATION_ONLY_CONFIG.max_inflight,
         max_uncommitted_size=some(8, 0.2) or None,
-        read_only=ReadOnly.LEASE_BASED if check_quorum and some(1) else ReadOnly.SAFE,
+        read_only=ReadOnlyOption.LEASE_BASED if check_quorum and some(1) else ReadOnlyOption.SAFE,
         step_down_on_removal=bool(some(1, 0.8)),
         async_storage_writes=bool(some(1, 0.3)),
         clock_skew=some(2, 0.3) or None,

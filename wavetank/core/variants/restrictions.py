@@ -56,26 +56,26 @@ CUSTOM_FAULT_LIMIT = 1
 """How often a user's own fault may happen in a run, unless the faults are listed."""
 
 
-def fault_labels(layer: Model[Any]) -> list[str]:
+def fault_labels(model: Model[Any]) -> list[str]:
     """Return the names of a model's faults, sorted."""
-    return sorted({fault_label(row.fault) for row in layer.rules if row.fault})
+    return sorted({fault_label(row.fault) for row in model.rules if row.fault})
 
 
-def fault_named(layer: Model[Any], name: str) -> str:
+def fault_named(model: Model[Any], name: str) -> str:
     """Return the fault budget that ``name`` means. Raises ``BadInput`` if there is none.
 
     The name of the budget and the name of any action that uses it are accepted.
     """
-    rows = [(row.name, row.fault) for row in layer.rules if row.fault]
+    rows = [(row.name, row.fault) for row in model.rules if row.fault]
     known = {snake_case(action): fault for action, fault in rows}
     known |= {
         label: fault for _, fault in rows for label in (snake_case(fault), fault_label(fault))
     }
     if (fault := known.get(snake_case(str(name)))) is None:
         raise BadInput(
-            f"unknown fault {truncate_name(str(name))!r} in the {layer.name} model"
+            f"unknown fault {truncate_name(str(name))!r} in the {model.name} model"
             f"{did_you_mean(snake_case(str(name)), known)}; "
-            f"choose from: {', '.join(fault_labels(layer)) or 'none'}"
+            f"choose from: {', '.join(fault_labels(model)) or 'none'}"
         )
     return fault
 
@@ -121,11 +121,11 @@ def with_cluster_config(config: Any, **changes: Any) -> Any:
     return evolve(config, kube=evolve(config.kube, **changes))
 
 
-def fault_owner(layer: Model[Any], config: Any, fault: str) -> str:
+def fault_owner(model: Model[Any], config: Any, fault: str) -> str:
     """Return the field of ``config`` that holds a fault's budget; "" for ``config`` itself."""
     if hasattr(config, "faults"):
         return ""
-    of_raft = any(row.fault == fault and row.name.startswith("raft.") for row in layer.rules)
+    of_raft = any(row.fault == fault and row.name.startswith("raft.") for row in model.rules)
     return "kube" if hasattr(config, "kube") and not of_raft else "raft"
 
 
@@ -195,9 +195,9 @@ def _count(name: str, value: Any) -> int:
     return value
 
 
-def _with_custom_faults(layer: Model[Any], config: Any, limit: int) -> Any:
+def _with_custom_faults(model: Model[Any], config: Any, limit: int) -> Any:
     """Give the user's own faults a default limit, unless the configuration has no faults."""
-    names = custom_faults(layer)
+    names = custom_faults(model)
     if not names or not fault_limits(config):
         return config
     part = getattr(config, "kube", config)
@@ -205,14 +205,14 @@ def _with_custom_faults(layer: Model[Any], config: Any, limit: int) -> Any:
     return evolve(config, kube=part) if hasattr(config, "kube") else part
 
 
-def _with_faults(layer: Model[Any], config: Any, limits: Mapping[str, int]) -> Any:
+def _with_faults(model: Model[Any], config: Any, limits: Mapping[str, int]) -> Any:
     if not isinstance(limits, Mapping):
         raise BadInput('faults: expected a maximum for each fault, as in {"crash_node": 1}')
-    wanted = {fault_named(layer, name): _count(name, count) for name, count in limits.items()}
+    wanted = {fault_named(model, name): _count(name, count) for name, count in limits.items()}
 
     def limited(part: Any, field: str) -> Any:
-        own = {f: n for f, n in wanted.items() if fault_owner(layer, config, f) == field}
-        custom = custom_faults(layer) if field != "raft" else ()
+        own = {f: n for f, n in wanted.items() if fault_owner(model, config, f) == field}
+        custom = custom_faults(model) if field != "raft" else ()
         return evolve(part, faults=FrozenMap(dict.fromkeys((*part.faults, *custom), 0) | own))
 
     if hasattr(config, "faults"):

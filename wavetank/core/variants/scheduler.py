@@ -10,16 +10,16 @@ from attrs import evolve
 from wavetank.model.api.affinity import Affinity, PodAffinity, PodAffinityTerm
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, ContainerPort, Pod, TopologySpreadConstraint
-from wavetank.model.api.volume_binding import ZONE
+from wavetank.model.api.volume_binding import ZONE_LABEL
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
-from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 WEB = web_deployment().spec.selector
-ONE_PER_NODE = Affinity(pod_anti_affinity=PodAffinity((PodAffinityTerm(WEB, HOSTNAME),)))
-SPREAD_OVER_ZONES = TopologySpreadConstraint(ZONE, label_selector=WEB)
+ONE_PER_NODE = Affinity(pod_anti_affinity=PodAffinity((PodAffinityTerm(WEB, HOSTNAME_LABEL),)))
+SPREAD_OVER_ZONES = TopologySpreadConstraint(ZONE_LABEL, label_selector=WEB)
 TWO_SCHEDULERS = (SchedulerConfig(), SchedulerConfig((ProfileConfig("batch"),)))
 DEFAULT_CONTROLLERS = ("deployment-controller", "replicaset-controller", "scheduler")
 
@@ -59,7 +59,7 @@ def pod_affinity() -> KubeConfig:
     """Pods with anti-affinity and topology spread, and others with affinity to them and a host
     port.
     """
-    near = Affinity(pod_affinity=PodAffinity((PodAffinityTerm(WEB, ZONE),)))
+    near = Affinity(pod_affinity=PodAffinity((PodAffinityTerm(WEB, ZONE_LABEL),)))
     port = (Container("cache", "cache:1", ports=(ContainerPort(80, host_port=80),)),)
     spec = web_pod("cache", affinity=near, containers=port).spec
     web = web_with_pod_spec(

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.quota import ResourceQuota
 from wavetank.model.api.workloads import Deployment
 from wavetank.model.cluster.config import DEFAULT_FAULTS, KubeConfig, web_deployment
@@ -27,7 +27,7 @@ def _with_progress_deadline(
 def rollouts() -> KubeConfig:
     """Rollouts that progress or stall, and are paused and resumed, under a ResourceQuota."""
     hard = {"pods": "20", "requests.cpu": "10", "services": "5"}
-    quota = ResourceQuota(ObjectMeta("all"), Unread(freeze({"hard": hard})))
+    quota = ResourceQuota(ObjectMeta("all"), UntypedStruct(freeze({"hard": hard})))
     web = web_deployment(2)
     return KubeConfig(
         objects=(_with_progress_deadline(web, 60), quota),

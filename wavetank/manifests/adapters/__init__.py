@@ -19,10 +19,10 @@ from attrs import frozen
 
 from wavetank.manifests.resource import Problem, Resource
 
-SURGE_PODS = "wavetank.dev/surge-pods"
+SURGE_PODS_ANNOTATION = "wavetank.dev/surge-pods"
 """An annotation for a Deployment whose rollout needs this many extra pods at the same time."""
 
-_BUILT_IN = {
+_ADAPTER_MODULE_BY_GROUP = {
     "argoproj.io": "argo_rollouts",
     "keda.sh": "keda",
     "gateway.networking.k8s.io": "gateway_api",
@@ -62,16 +62,16 @@ class Replace:
     manifest: Mapping[str, Any] | None = None
 
 
-Adapted = Iterable[Mapping[str, Any] | Problem | Replace]
-Translate = Callable[[Resource, Inputs], Adapted | None]
-F = TypeVar("F", bound=Translate)
+AdapterOutput = Iterable[Mapping[str, Any] | Problem | Replace]
+TranslateFunction = Callable[[Resource, Inputs], AdapterOutput | None]
+F = TypeVar("F", bound=TranslateFunction)
 
 
 @frozen
 class Adapter:
     """A registered adapter: its function ``translate`` and its ``terms``."""
 
-    translate: Translate
+    translate: TranslateFunction
     terms: tuple[tuple[str, str], ...]
 
 
@@ -105,6 +105,6 @@ def has_user_adapters() -> bool:
 
 def adapter_for(kind: str) -> Adapter | None:
     """Return the adapter of a qualified kind, or None."""
-    if module := _BUILT_IN.get(kind.partition(".")[2]):
+    if module := _ADAPTER_MODULE_BY_GROUP.get(kind.partition(".")[2]):
         import_module(f"{__name__}.{module}")
     return _adapters.get(kind)

@@ -12,24 +12,33 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.core.support.errors import did_you_mean
-from wavetank.manifests.adapters import SURGE_PODS, Adapted, Inputs, Replace, adapter
+from wavetank.manifests.adapters import (
+    SURGE_PODS_ANNOTATION,
+    AdapterOutput,
+    Inputs,
+    Replace,
+    adapter,
+)
 from wavetank.manifests.adapters.argo_strategy import (
     BLUE_GREEN,
     CANARY,
     REQUIRED,
-    ROUTING,
+    TRAFFIC_ROUTING_PATH,
     check_strategy,
-    invalid,
+    invalid_spec_problem,
 )
 from wavetank.manifests.resource import Problem, Resource
 
-MISSING = "argo-rollout-reference-missing"
-ANALYSIS = "AnalysisTemplate.argoproj.io"
+MISSING_REFERENCE_ID = "argo-rollout-reference-missing"
+ANALYSIS_TEMPLATE_KIND = "AnalysisTemplate.argoproj.io"
 HASH_LABEL = "rollouts-pod-template-hash"
-_INGRESSES = (("nginx", "stableIngress", "stableIngresses"), ("alb", "ingress", "ingresses"))
+_INGRESS_ROUTER_FIELDS = (
+    ("nginx", "stableIngress", "stableIngresses"),
+    ("alb", "ingress", "ingresses"),
+)
 """The routers that change Ingresses, with the fields that name one and several."""
 
-_SERVICES = {
+_SERVICE_REFERENCE_FIELDS = {
     f"{CANARY}.stableService": f"{CANARY}.stableMetadata.labels",
     f"{CANARY}.canaryService": f"{CANARY}.canaryMetadata.labels",
     f"{CANARY}.pingPong.pingService": f"{CANARY}.stableMetadata.labels",
@@ -39,20 +48,25 @@ _SERVICES = {
 }
 """The fields that name a Service, each with the labels that its pods get in addition."""
 
-_COPIED = ("replicas", "minReadySeconds", "revisionHistoryLimit", "progressDeadlineSeconds")
+_COPIED_SPEC_FIELDS = (
+    "replicas",
+    "minReadySeconds",
+    "revisionHistoryLimit",
+    "progressDeadlineSeconds",
+)
 
-TERMS = {
+MESSAGE_REPLACEMENTS = {
     "use strategy Recreate": "use strategy.canary with maxSurge: 0 and maxUnavailable: 1",
     "kubectl rollout resume": "kubectl argo rollouts promote",
 }
 
 
-@adapter("Rollout.argoproj.io", terms=TERMS)
-def rollout(resource: Resource, inputs: Inputs) -> Adapted:
+@adapter("Rollout.argoproj.io", terms=MESSAGE_REPLACEMENTS)
+def rollout(resource: Resource, inputs: Inputs) -> AdapterOutput:
     """Yield the Deployment for a Rollout, and the reasons why its controller would reject it."""
     problems = list(check_strategy(resource))
     yield from problems
-    yield from _check_analyses(resource, inputs)
+    yield from _check_analysis_templates(resource, inputs)
     yield from _check_ingress(resource, inputs)
     yield from _check_wrong_target_kind(resource, inputs)
     source = resource
@@ -61,9 +75,11 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
         name = resource.get("spec.workloadRef.name", "")
         found = inputs.get(kind, resource.namespace, name)
         if resource.get("spec.template.spec.containers", []):
-            yield invalid("spec.template", "has both a template and a workloadRef", "remove one")
+            yield invalid_spec_problem(
+                "spec.template", "has both a template and a workloadRef", "remove one"
+            )
         if found is None:
-            yield from _missing(resource, inputs, "spec.workloadRef.name", kind)
+            yield from _report_missing_reference(resource, inputs, "spec.workloadRef.name", kind)
             return
         source = found
         scales_down = resource.get("spec.workloadRef.scaleDown", "never") != "never"
@@ -72,23 +88,29 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
             yield from _check_autoscalers(resource, inputs, found)
     template = source.get("spec.template", {})
     if not template:
-        yield invalid("spec", "has no pod template", "set spec.template or spec.workloadRef")
+        yield invalid_spec_problem(
+            "spec", "has no pod template", "set spec.template or spec.workloadRef"
+        )
         return
     labels = dict(source.get("spec.template.metadata.labels", {}))
     yield from _check_services(resource, inputs, labels)
     labels |= resource.get(f"{CANARY}.stableMetadata.labels", {})
     labels |= resource.get(f"{BLUE_GREEN}.activeMetadata.labels", {})
-    spec = {name: value for name in _COPIED if (value := resource.get(f"spec.{name}")) is not None}
+    spec = {
+        name: value
+        for name in _COPIED_SPEC_FIELDS
+        if (value := resource.get(f"spec.{name}")) is not None
+    }
     spec["selector"] = resource.get("spec.selector", {}) or source.get("spec.selector", {})
     metadata = {**source.get("spec.template.metadata", {}), "labels": labels}
     pod = source.get("spec.template.spec", {})
     if inputs.all("Node"):  # otherwise the number of nodes would be a guess
         pod = _with_anti_affinity(resource, pod, spec["selector"])
     spec["template"] = {**template, "metadata": metadata, "spec": pod}
-    limits, surge = ({}, 0) if problems else _rolling_update(resource)
+    limits, surge = ({}, 0) if problems else _equivalent_rolling_update(resource)
     spec["strategy"] = {"type": "RollingUpdate", "rollingUpdate": limits}
     annotations = resource.get("metadata.annotations", {}) | (
-        {SURGE_PODS: str(surge)} if surge else {}
+        {SURGE_PODS_ANNOTATION: str(surge)} if surge else {}
     )
     yield {
         "apiVersion": "apps/v1",
@@ -98,12 +120,12 @@ def rollout(resource: Resource, inputs: Inputs) -> Adapted:
     }
 
 
-def _rolling_update(resource: Resource) -> tuple[dict[str, Any], int]:
+def _equivalent_rolling_update(resource: Resource) -> tuple[dict[str, Any], int]:
     """Return the equivalent limits, and the extra pods that must all run at once."""
     replicas = resource.get("spec.replicas", 1)
     if resource.get(BLUE_GREEN) is not None:
         return {"maxSurge": "100%", "maxUnavailable": 0}, replicas
-    if resource.get(ROUTING) is not None:
+    if resource.get(TRAFFIC_ROUTING_PATH) is not None:
         is_dynamic = resource.get(f"{CANARY}.dynamicStableScale", False)
         return {"maxSurge": "100%", "maxUnavailable": 0}, 0 if is_dynamic else replicas
     canary = resource.get(CANARY, {})
@@ -129,18 +151,20 @@ def _with_anti_affinity(resource: Resource, pod: dict[str, Any], selector: Any) 
 def _check_services(
     resource: Resource, inputs: Inputs, labels: dict[str, str]
 ) -> Iterator[Problem | Replace]:
-    for path, extra_path in _SERVICES.items():
+    for path, extra_path in _SERVICE_REFERENCE_FIELDS.items():
         if not (name := resource.get(path, "")):
             continue
         service = inputs.get("Service", resource.namespace, name)
         if service is None:
-            yield from _missing(resource, inputs, path, "Service")
+            yield from _report_missing_reference(resource, inputs, path, "Service")
             continue
         selector, extra = service.get("spec.selector", {}), resource.get(extra_path, {})
         own = {k: v for k, v in selector.items() if k != HASH_LABEL and extra.get(k) != v}
         if wrong := [f"{key}={value}" for key, value in own.items() if labels.get(key) != value]:
             why = f"names Service {name}, which selects {wrong[0]}, a label that its pods lack"
-            yield invalid(path, why, "make the Service's selector match the pod template")
+            yield invalid_spec_problem(
+                path, why, "make the Service's selector match the pod template"
+            )
         elif added := [k for k, v in selector.items() if k != HASH_LABEL and labels.get(k) != v]:
             source = extra_path.split(".")[-2]
             why = (
@@ -148,13 +172,13 @@ def _check_services(
                 f"that is in {source} but not in the pod template"
             )
             fix = f"remove {added[0]} from the Service's selector; Argo selects the version itself"
-            yield invalid(path, why, fix)
+            yield invalid_spec_problem(path, why, fix)
         if own != selector:  # the controller moves these labels from one version to the next
             spec = {**service.get("spec", {}), "selector": own or labels}
             yield Replace(service, {**service.data, "spec": spec})
 
 
-def _check_analyses(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+def _check_analysis_templates(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
     analyses = (
         *(f"{step}.analysis" for step in resource.items(f"{CANARY}.steps")),
         f"{CANARY}.analysis",
@@ -166,16 +190,22 @@ def _check_analyses(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
             name = resource.get(f"{path}.templateName", "")
             if resource.get(f"{path}.clusterScope", False):
                 templates += (
-                    each for each in inputs.all(f"Cluster{ANALYSIS}") if each.name == name
+                    each
+                    for each in inputs.all(f"Cluster{ANALYSIS_TEMPLATE_KIND}")
+                    if each.name == name
                 )
-            elif found := inputs.get(ANALYSIS, resource.namespace, name):
+            elif found := inputs.get(ANALYSIS_TEMPLATE_KIND, resource.namespace, name):
                 templates.append(found)
             else:
-                yield from _missing(resource, inputs, f"{path}.templateName", ANALYSIS)
-        yield from _check_analysis(resource, analysis, templates)
+                yield from _report_missing_reference(
+                    resource, inputs, f"{path}.templateName", ANALYSIS_TEMPLATE_KIND
+                )
+        yield from _check_analysis_args(resource, analysis, templates)
 
 
-def _check_analysis(resource: Resource, path: str, templates: list[Resource]) -> Iterator[Problem]:
+def _check_analysis_args(
+    resource: Resource, path: str, templates: list[Resource]
+) -> Iterator[Problem]:
     declared = [(each, arg) for each in templates for arg in each.items("spec.args")]
     given = {resource.get(f"{each}.name") for each in resource.items(f"{path}.args")} | {
         each.get(f"{arg}.name")
@@ -186,19 +216,21 @@ def _check_analysis(resource: Resource, path: str, templates: list[Resource]) ->
         for each, arg in declared:
             if (name := each.get(f"{arg}.name")) not in given:
                 why = f"gives no value to the argument {name} of {each.kind} {each.name}"
-                yield invalid(path, why, f"add {name} to the args of the analysis")
+                yield invalid_spec_problem(path, why, f"add {name} to the args of the analysis")
     if path == f"{CANARY}.analysis":  # a background analysis ends with the update
         return
     for each in templates:
         for metric in each.items("spec.metrics"):
             if each.get(f"{metric}.interval") and each.get(f"{metric}.count") in (None, 0, "0"):
                 why = f"waits for the metric {each.get(f'{metric}.name')}, which never ends"
-                yield invalid(path, why, f"set the metric's count in {each.kind} {each.name}")
+                yield invalid_spec_problem(
+                    path, why, f"set the metric's count in {each.kind} {each.name}"
+                )
 
 
 def _check_ingress(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
-    for router, one, many in _INGRESSES:
-        field = f"{ROUTING}.{router}"
+    for router, one, many in _INGRESS_ROUTER_FIELDS:
+        field = f"{TRAFFIC_ROUTING_PATH}.{router}"
         service = resource.get(f"{field}.rootService", "") or resource.get(
             f"{CANARY}.stableService", ""
         )
@@ -206,14 +238,16 @@ def _check_ingress(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
             if not (service and (name := resource.get(path, ""))):
                 continue
             if (ingress := inputs.get("Ingress", resource.namespace, name)) is None:
-                yield from _missing(resource, inputs, path, "Ingress")
+                yield from _report_missing_reference(resource, inputs, path, "Ingress")
                 continue
             paths = (
                 p for e in ingress.items("spec.rules") for p in ingress.items(f"{e}.http.paths")
             )
             if all(ingress.get(f"{each}.backend.service.name") != service for each in paths):
                 why = f"names Ingress {name}, which has no rule for Service {service}"
-                yield invalid(path, why, f"point a rule of the Ingress at Service {service}")
+                yield invalid_spec_problem(
+                    path, why, f"point a rule of the Ingress at Service {service}"
+                )
 
 
 def _check_autoscalers(
@@ -251,16 +285,22 @@ def _check_wrong_target_kind(resource: Resource, inputs: Inputs) -> Iterator[Pro
                 )
 
 
-def _missing(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
+def _report_missing_reference(
+    resource: Resource, inputs: Inputs, path: str, kind: str
+) -> Iterator[Problem]:
     """Report a missing object. It is a warning unless the input has others of its kind."""
     if resource.get("status.availableReplicas", 0):
         return
     name = resource.get(path, "")
     others = [each.name for each in inputs.all(kind, resource.namespace)]
     kind = kind.partition(".")[0]
-    taken = {resource.get(each, "") for each in _SERVICES} if kind == "Service" else set()
+    taken = (
+        {resource.get(each, "") for each in _SERVICE_REFERENCE_FIELDS}
+        if kind == "Service"
+        else set()
+    )
     yield Problem(
-        MISSING,
+        MISSING_REFERENCE_ID,
         path,
         f"is Degraded (InvalidSpec) without {kind} {name}, which is not in the manifests"
         + did_you_mean(name, set(others) - taken),

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from wavetank.core.support.errors import did_you_mean
-from wavetank.manifests.adapters import Adapted, Inputs, adapter
+from wavetank.manifests.adapters import AdapterOutput, Inputs, adapter
 from wavetank.manifests.adapters.gateway_listeners import (
     GATEWAY,
     LISTENER_SET,
@@ -17,36 +17,38 @@ from wavetank.manifests.adapters.gateway_listeners import (
     check_listeners,
     listeners_of,
     namespace_labels,
-    referent,
+    ref_namespace_and_name,
 )
 from wavetank.manifests.resource import Problem, Resource, is_placeholder
 from wavetank.model.services.gateway import (
-    GROUP,
+    GATEWAY_API_GROUP,
     NO_MATCHING_HOSTNAME,
     NO_MATCHING_PARENT,
-    Attachment,
-    Grant,
+    ReferenceGrantEntry,
+    RouteParentRef,
     allows_kind,
-    is_permitted,
+    is_reference_permitted,
     why_not_accepted,
 )
 
 NOT_ACCEPTED, NO_BACKEND = "route-not-accepted", "route-backend-missing"
 NO_GRANT, NO_CERTIFICATE = "reference-grant-missing", "gateway-certificate-missing"
 
-REFERENCE_GRANT = f"ReferenceGrant.{GROUP}"
-ROUTES = tuple(f"{each}Route.{GROUP}" for each in ("HTTP", "GRPC", "TCP", "TLS", "UDP"))
+REFERENCE_GRANT = f"ReferenceGrant.{GATEWAY_API_GROUP}"
+ROUTE_KINDS = tuple(
+    f"{each}Route.{GATEWAY_API_GROUP}" for each in ("HTTP", "GRPC", "TCP", "TLS", "UDP")
+)
 _ISSUER_ANNOTATIONS = ("cert-manager.io/issuer", "cert-manager.io/cluster-issuer")
 """With one of these, cert-manager creates the Secrets that the listeners name."""
 
 
-@adapter(REFERENCE_GRANT, f"GatewayClass.{GROUP}")
+@adapter(REFERENCE_GRANT, f"GatewayClass.{GATEWAY_API_GROUP}")
 def setting(resource: Resource, inputs: Inputs) -> None:
     """These kinds matter only through the Gateways and routes that use them."""
 
 
 @adapter(GATEWAY, LISTENER_SET)
-def gateway(resource: Resource, inputs: Inputs) -> Adapted:
+def gateway(resource: Resource, inputs: Inputs) -> AdapterOutput:
     """Yield the problems of the listeners of a Gateway or ListenerSet."""
     yield from check_listeners(resource)
     if resource.qualified_kind == LISTENER_SET:
@@ -54,9 +56,11 @@ def gateway(resource: Resource, inputs: Inputs) -> Adapted:
     for path in resource.items("spec.listeners"):
         effect = f"listener {resource.get(f'{path}.name', '')} serves no traffic"
         for reference in resource.items(f"{path}.tls.certificateRefs"):
-            yield from _check_kind(resource, reference, "Secret", NO_CERTIFICATE, effect)
-            if _is_core(resource, reference, "Secret"):
-                problems = list(_check_grant(resource, inputs, reference, "Secret", effect))
+            yield from _check_reference_kind(resource, reference, "Secret", NO_CERTIFICATE, effect)
+            if _is_core_kind_reference(resource, reference, "Secret"):
+                problems = list(
+                    _check_reference_grant(resource, inputs, reference, "Secret", effect)
+                )
                 yield from problems or _check_certificate(resource, inputs, reference, effect)
 
 
@@ -67,7 +71,7 @@ def _check_certificate(
 
     Certificates are rarely kept beside the manifests.
     """
-    namespace, name = referent(resource, path)
+    namespace, name = ref_namespace_and_name(resource, path)
     lead = f"refers to Secret {namespace}/{name}"
     if (secret := inputs.get("Secret", namespace, name)) is not None:
         keys = {*secret.get("data", {}), *secret.get("stringData", {})}
@@ -85,7 +89,7 @@ def _check_certificate(
         ),
     ]
     used = {
-        referent(owner, reference)[1]
+        ref_namespace_and_name(owner, reference)[1]
         for owner in (*inputs.all(GATEWAY), *inputs.all(LISTENER_SET))
         for listener in owner.items("spec.listeners")
         for reference in owner.items(f"{listener}.tls.certificateRefs")
@@ -100,7 +104,7 @@ def _check_certificate(
         )
 
 
-def _check_kind(
+def _check_reference_kind(
     resource: Resource, path: str, kind: str, problem_id: str, effect: str
 ) -> Iterator[Problem]:
     """Report a reference that no implementation resolves. One may support any custom kind."""
@@ -109,29 +113,34 @@ def _check_kind(
         why = f"refers to the kind {found!r} (InvalidKind): {effect}"
         fix = f"set kind: {kind}, or set the group of {found}"
         yield Problem(problem_id, f"{path}.kind", why, fix)
-    elif group in ("v1", "apps", GROUP) and found == kind:
+    elif group in ("v1", "apps", GATEWAY_API_GROUP) and found == kind:
         why = f"refers to a {kind} of the group {group!r} (InvalidKind): {effect}"
         yield Problem(problem_id, f"{path}.group", why, "remove the group")
 
 
-@adapter(*ROUTES)
-def route(resource: Resource, inputs: Inputs) -> Adapted:
+@adapter(*ROUTE_KINDS)
+def route(resource: Resource, inputs: Inputs) -> AdapterOutput:
     """Yield the problems of a route's parents and backends."""
     for path in resource.items("spec.parentRefs"):
-        kind = f"{resource.get(f'{path}.kind', 'Gateway')}.{resource.get(f'{path}.group', GROUP)}"
+        group = resource.get(f"{path}.group", GATEWAY_API_GROUP)
+        kind = f"{resource.get(f'{path}.kind', 'Gateway')}.{group}"
         if kind in (GATEWAY, LISTENER_SET):
-            yield from _check_parent(resource, inputs, path, kind)
-    for path in _backends(resource):
-        yield from _check_kind(resource, path, "Service", NO_BACKEND, _failure(resource))
+            yield from _check_parent_ref(resource, inputs, path, kind)
+    for path in _backend_ref_paths(resource):
+        yield from _check_reference_kind(
+            resource, path, "Service", NO_BACKEND, _describe_route_failure(resource)
+        )
     is_mesh = any(resource.get(f"{p}.kind") == "Service" for p in resource.items("spec.parentRefs"))
-    for path in service_backends(resource):
+    for path in service_backend_paths(resource):
         problems = list(_check_backend(resource, inputs, path))
         if not problems and not is_mesh:  # a mesh route needs no grant
-            problems += _check_grant(resource, inputs, path, "Service", _failure(resource))
+            problems += _check_reference_grant(
+                resource, inputs, path, "Service", _describe_route_failure(resource)
+            )
         yield from problems
 
 
-def _backends(resource: Resource) -> list[str]:
+def _backend_ref_paths(resource: Resource) -> list[str]:
     return [
         path
         for rule in resource.items("spec.rules")
@@ -140,22 +149,28 @@ def _backends(resource: Resource) -> list[str]:
     ]
 
 
-def service_backends(resource: Resource) -> list[str]:
+def service_backend_paths(resource: Resource) -> list[str]:
     """Return the paths of a route's backends that are Services and get requests."""
-    return [path for path in _backends(resource) if _is_core(resource, path, "Service")]
+    return [
+        path
+        for path in _backend_ref_paths(resource)
+        if _is_core_kind_reference(resource, path, "Service")
+    ]
 
 
-def _is_core(resource: Resource, path: str, kind: str) -> bool:
+def _is_core_kind_reference(resource: Resource, path: str, kind: str) -> bool:
     return resource.get(f"{path}.kind", kind) == kind and not resource.get(f"{path}.group", "")
 
 
-def _failure(resource: Resource) -> str:
+def _describe_route_failure(resource: Resource) -> str:
     failures = {"HTTPRoute": "requests get HTTP 500", "GRPCRoute": "calls fail with UNAVAILABLE"}
     return failures.get(resource.kind, "connections are rejected")
 
 
-def _check_parent(resource: Resource, inputs: Inputs, path: str, kind: str) -> Iterator[Problem]:
-    parent = inputs.get(kind, *referent(resource, path))
+def _check_parent_ref(
+    resource: Resource, inputs: Inputs, path: str, kind: str
+) -> Iterator[Problem]:
+    parent = inputs.get(kind, *ref_namespace_and_name(resource, path))
     if parent is None:
         yield from _check_missing_parent(resource, inputs, path, kind)
         return
@@ -163,7 +178,7 @@ def _check_parent(resource: Resource, inputs: Inputs, path: str, kind: str) -> I
     hostnames = tuple(resource.get(each, "") for each in resource.items("spec.hostnames"))
     section, port = resource.get(f"{path}.sectionName", ""), resource.get(f"{path}.port", 0)
     reason, concerned = why_not_accepted(
-        Attachment(resource.kind, resource.namespace, hostnames, section, port),
+        RouteParentRef(resource.kind, resource.namespace, hostnames, section, port),
         listeners,
         namespace_labels(inputs, resource.namespace, (each.selector for each in listeners)),
     )
@@ -199,7 +214,7 @@ def _check_missing_parent(
     resource: Resource, inputs: Inputs, path: str, kind: str
 ) -> Iterator[Problem]:
     """Report a missing parent only if the input has one that was probably meant."""
-    namespace, name = referent(resource, path)
+    namespace, name = ref_namespace_and_name(resource, path)
     elsewhere = [each.namespace for each in inputs.all(kind) if each.name == name]
     beside = [each.name for each in inputs.all(kind, namespace)]
     title = f"{kind.partition('.')[0]} {namespace}/{name}"
@@ -216,7 +231,7 @@ def _check_missing_parent(
 
 
 def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Problem]:
-    namespace, name = referent(resource, path)
+    namespace, name = ref_namespace_and_name(resource, path)
     service, port = inputs.get("Service", namespace, name), resource.get(f"{path}.port", 0)
     lead = f"sends traffic to Service {namespace}/{name}"
     if service is None:
@@ -227,7 +242,7 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
             yield Problem(
                 NO_BACKEND,
                 f"{path}.name",
-                f"{lead}, which is not in the manifests: {_failure(resource)}{hint}",
+                f"{lead}, which is not in the manifests: {_describe_route_failure(resource)}{hint}",
                 "set name and namespace in backendRefs to those of an existing Service",
                 "error" if hint else "warning",
                 f"Service {namespace}/{name}",
@@ -239,17 +254,17 @@ def _check_backend(resource: Resource, inputs: Inputs, path: str) -> Iterator[Pr
         yield Problem(
             NO_BACKEND,
             f"{path}.port",
-            f"{lead}{why}: {_failure(resource)}",
+            f"{lead}{why}: {_describe_route_failure(resource)}",
             f"set port in backendRefs to a port of the Service ({', '.join(map(str, ports))}), "
             "not to its targetPort",
         )
 
 
-def _grants(inputs: Inputs, namespace: str) -> Iterator[Grant]:
+def _reference_grants(inputs: Inputs, namespace: str) -> Iterator[ReferenceGrantEntry]:
     for each in inputs.all(REFERENCE_GRANT, namespace):
         for source in each.items("spec.from"):
             for to in each.items("spec.to"):
-                yield Grant(
+                yield ReferenceGrantEntry(
                     from_group=each.get(f"{source}.group", ""),
                     from_kind=each.get(f"{source}.kind", ""),
                     from_namespace=each.get(f"{source}.namespace", ""),
@@ -260,13 +275,13 @@ def _grants(inputs: Inputs, namespace: str) -> Iterator[Grant]:
                 )
 
 
-def _check_grant(
+def _check_reference_grant(
     resource: Resource, inputs: Inputs, path: str, kind: str, effect: str
 ) -> Iterator[Problem]:
     """Report a missing grant. It is a warning if the input has nothing of that namespace."""
-    namespace, name = referent(resource, path)
-    grants = list(_grants(inputs, namespace))
-    if is_permitted(grants, (resource.kind, resource.namespace), (kind, namespace, name)):
+    namespace, name = ref_namespace_and_name(resource, path)
+    grants = list(_reference_grants(inputs, namespace))
+    if is_reference_permitted(grants, (resource.kind, resource.namespace), (kind, namespace, name)):
         return
     is_certain = (
         grants or inputs.get(kind, namespace, name) or inputs.get("Namespace", "", namespace)
@@ -278,7 +293,8 @@ def _check_grant(
         path,
         f"refers to {kind} {namespace}/{name}, but no ReferenceGrant in namespace {namespace} "
         f"permits that (RefNotPermitted): {effect}",
-        f"add a ReferenceGrant to namespace {namespace}, with from: [{{group: {GROUP}, kind: "
+        f"add a ReferenceGrant to namespace {namespace}, "
+        f"with from: [{{group: {GATEWAY_API_GROUP}, kind: "
         f"{resource.kind}, namespace: {resource.namespace}}}] and to: "
         f"[{{group: '', kind: {kind}}}]",
         "error" if is_certain else "warning",

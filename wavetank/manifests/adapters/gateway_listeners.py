@@ -14,25 +14,25 @@ from wavetank.manifests.resource import Problem, Resource
 from wavetank.model.api.codec import Undecodable, decode
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.services.gateway import (
-    GROUP,
-    ROUTE_KINDS,
+    GATEWAY_API_GROUP,
+    ROUTE_KINDS_BY_PROTOCOL,
     Listener,
     admits_namespace,
     listeners_conflict,
 )
 
-BAD_LISTENER = "gateway-listener-invalid"
-GATEWAY, LISTENER_SET = f"Gateway.{GROUP}", f"ListenerSet.{GROUP}"
-NAME_LABEL = "kubernetes.io/metadata.name"
+INVALID_LISTENER_ID = "gateway-listener-invalid"
+GATEWAY, LISTENER_SET = f"Gateway.{GATEWAY_API_GROUP}", f"ListenerSet.{GATEWAY_API_GROUP}"
+NAMESPACE_NAME_LABEL = "kubernetes.io/metadata.name"
 
 
-def referent(resource: Resource, path: str) -> tuple[str, str]:
+def ref_namespace_and_name(resource: Resource, path: str) -> tuple[str, str]:
     """Return the namespace and name in a reference."""
     namespace = resource.get(f"{path}.namespace", "") or resource.namespace
     return namespace, resource.get(f"{path}.name", "")
 
 
-def _selector(resource: Resource, path: str) -> LabelSelector:
+def _decode_label_selector(resource: Resource, path: str) -> LabelSelector:
     try:
         return decode(LabelSelector, resource.get(path, {}))
     except Undecodable as error:
@@ -50,7 +50,7 @@ def listeners_of(resource: Resource) -> Iterator[Listener]:
             resource.get(f"{path}.protocol", ""),
             resource.get(f"{path}.hostname", ""),
             resource.get(f"{allowed}.namespaces.from", "Same"),
-            _selector(resource, f"{allowed}.namespaces.selector"),
+            _decode_label_selector(resource, f"{allowed}.namespaces.selector"),
             tuple(resource.get(f"{each}.kind", "") for each in resource.items(f"{allowed}.kinds")),
         )
 
@@ -61,18 +61,18 @@ def namespace_labels(
     """Return the namespace's labels, or None if a selector needs some that the input lacks."""
     found = inputs.get("Namespace", "", namespace)
     if found is not None:
-        return {**found.get("metadata.labels", {}), NAME_LABEL: namespace}
+        return {**found.get("metadata.labels", {}), NAMESPACE_NAME_LABEL: namespace}
     keys = {
         key
         for each in filter(None, selectors)
         for key in (*each.match_labels, *(term.key for term in each.match_expressions))
     }
-    return {NAME_LABEL: namespace} if keys <= {NAME_LABEL} else None
+    return {NAMESPACE_NAME_LABEL: namespace} if keys <= {NAMESPACE_NAME_LABEL} else None
 
 
-def _is_attached(listener_set: Resource, gateway: Resource, inputs: Inputs) -> bool:
+def _is_listener_set_attached(listener_set: Resource, gateway: Resource, inputs: Inputs) -> bool:
     allowed = "spec.allowedListeners.namespaces"
-    selector = _selector(gateway, f"{allowed}.selector")
+    selector = _decode_label_selector(gateway, f"{allowed}.selector")
     return admits_namespace(
         gateway.get(f"{allowed}.from", "None"),
         selector,
@@ -83,13 +83,13 @@ def _is_attached(listener_set: Resource, gateway: Resource, inputs: Inputs) -> b
 
 def check_listener_set(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
     """Yield why the Gateway does not attach a ListenerSet, or which listeners take precedence."""
-    parent = referent(resource, "spec.parentRef")
+    parent = ref_namespace_and_name(resource, "spec.parentRef")
     if (gateway := inputs.get(GATEWAY, *parent)) is None:
         return
-    if not _is_attached(resource, gateway, inputs):
+    if not _is_listener_set_attached(resource, gateway, inputs):
         scope = "Same" if resource.namespace == gateway.namespace else "All or Selector"
         yield Problem(
-            BAD_LISTENER,
+            INVALID_LISTENER_ID,
             "spec.parentRef",
             f"is not attached to {gateway.title} (NotAllowed), so its routes get no traffic",
             f"set the Gateway's allowedListeners.namespaces.from to {scope}",
@@ -100,8 +100,8 @@ def check_listener_set(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
         each
         for each in inputs.all(LISTENER_SET)
         if each.title < resource.title
-        and referent(each, "spec.parentRef") == parent
-        and _is_attached(each, gateway, inputs)
+        and ref_namespace_and_name(each, "spec.parentRef") == parent
+        and _is_listener_set_attached(each, gateway, inputs)
     ]
     taken = [(owner, each) for owner in (gateway, *earlier) for each in listeners_of(owner)]
     for path, listener in zip(
@@ -110,7 +110,7 @@ def check_listener_set(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
         for owner, other in taken:
             if listeners_conflict(other, listener):
                 yield Problem(
-                    BAD_LISTENER,
+                    INVALID_LISTENER_ID,
                     path,
                     f"has listener {listener.name}, which conflicts on port {listener.port} with "
                     f"listener {other.name} of {owner.title}, so one serves no traffic",
@@ -128,25 +128,25 @@ def check_listeners(resource: Resource) -> Iterator[Problem]:
         rivals = (e for e in seen if e.name == listener.name or listeners_conflict(e, listener))
         if other := next(rivals, None):
             yield Problem(
-                BAD_LISTENER,
+                INVALID_LISTENER_ID,
                 path,
                 f"has listeners {other.name} and {listener.name} that conflict on port "
                 f"{listener.port}, so they serve no traffic",
                 "give each listener its own name, and its own port or hostname",
             )
         seen.append(listener)
-        for field, why, fix in _listener_faults(resource, path, listener):
+        for field, why, fix in _listener_errors(resource, path, listener):
             message = f"has listener {listener.name} ({listener.protocol}), which {why}"
-            yield Problem(BAD_LISTENER, f"{path}.{field}", message, fix)
+            yield Problem(INVALID_LISTENER_ID, f"{path}.{field}", message, fix)
 
 
-def _listener_faults(
+def _listener_errors(
     resource: Resource, path: str, listener: Listener
 ) -> Iterator[tuple[str, str, str]]:
     """Yield the field, the fault and the fix."""
     protocol, tls = listener.protocol, resource.get(f"{path}.tls")
     rejected = "so the API server rejects it"
-    if protocol not in ROUTE_KINDS and protocol.upper() in ROUTE_KINDS:
+    if protocol not in ROUTE_KINDS_BY_PROTOCOL and protocol.upper() in ROUTE_KINDS_BY_PROTOCOL:
         yield "protocol", "serves no traffic (UnsupportedProtocol)", f"write {protocol.upper()}"
     if protocol in ("TCP", "UDP") and listener.hostname:
         yield "hostname", f"has a hostname, {rejected}", "remove the hostname"
@@ -160,9 +160,12 @@ def _listener_faults(
         yield "tls.mode", f"does not terminate TLS, {rejected}", "use the protocol TLS"
     elif terminates and not (tls.get("certificateRefs") or tls.get("options")):
         yield "tls", f"terminates TLS without a certificate, {rejected}", "set tls.certificateRefs"
-    carried = ROUTE_KINDS.get(protocol, listener.kinds)
+    carried = ROUTE_KINDS_BY_PROTOCOL.get(protocol, listener.kinds)
     for each in resource.items(f"{path}.allowedRoutes.kinds"):
         kind = resource.get(f"{each}.kind", "")
-        if resource.get(f"{each}.group", GROUP) == GROUP and kind not in carried:
+        if (
+            resource.get(f"{each}.group", GATEWAY_API_GROUP) == GATEWAY_API_GROUP
+            and kind not in carried
+        ):
             why = f"cannot carry {kind} (InvalidRouteKinds){did_you_mean(kind, carried)}"
             yield "allowedRoutes.kinds", why, f"allow only {' or '.join(carried)}"

@@ -10,20 +10,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from wavetank.manifests.adapters import Adapted, Inputs, Replace, adapter
+from wavetank.manifests.adapters import AdapterOutput, Inputs, Replace, adapter
 from wavetank.manifests.resource import Problem, Resource
 
 SCALED_OBJECT, HPA = "ScaledObject.keda.sh", "HorizontalPodAutoscaler"
 REJECTED, SCALES_TO_ZERO = "scaled-object-rejected", "scales-to-zero"
-PAUSED_REPLICAS = "autoscaling.keda.sh/paused-replicas"
-TRANSFER = "scaledobject.keda.sh/transfer-hpa-ownership"
+PAUSED_REPLICAS_ANNOTATION = "autoscaling.keda.sh/paused-replicas"
+TRANSFER_HPA_ANNOTATION = "scaledobject.keda.sh/transfer-hpa-ownership"
 DEFAULT_MAX_REPLICAS = 100
 MAX_NAME_LENGTH = 63
-HPA_NAME = "spec.advanced.horizontalPodAutoscalerConfig.name"
-MODIFIERS = "spec.advanced.scalingModifiers"
-RESOURCES = ("cpu", "memory")
+HPA_NAME_PATH = "spec.advanced.horizontalPodAutoscalerConfig.name"
+SCALING_MODIFIERS_PATH = "spec.advanced.scalingModifiers"
+RESOURCE_TRIGGER_TYPES = ("cpu", "memory")
 
-_MINIMA = {
+_FIELD_MINIMUMS = {
     "pollingInterval": 1,
     "initialCooldownPeriod": 0,
     "cooldownPeriod": 0,
@@ -34,7 +34,7 @@ _MINIMA = {
     "fallback.replicas": 0,
 }
 
-TERMS = {
+MESSAGE_REPLACEMENTS = {
     "minReplicas": "minReplicaCount",
     "maxReplicas": "maxReplicaCount",
     "its HorizontalPodAutoscaler": "its ScaledObject",
@@ -42,34 +42,34 @@ TERMS = {
 }
 
 
-@adapter(SCALED_OBJECT, terms=TERMS)
-def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
+@adapter(SCALED_OBJECT, terms=MESSAGE_REPLACEMENTS)
+def scaled_object(resource: Resource, inputs: Inputs) -> AdapterOutput:
     """Yield the autoscaler that KEDA creates, or the reasons why it rejects the ScaledObject."""
     problems = [
         *_check_names(resource, inputs),
         *_check_bounds(resource),
         *_check_triggers(resource),
         *_check_resource_triggers(resource),
-        *_check_modifiers(resource),
-        *_check_rivals(resource, inputs),
+        *_check_scaling_modifiers(resource),
+        *_check_conflicting_scalers(resource, inputs),
     ]
     yield from problems
     if problems:
         return
-    for each in _rival_autoscalers(resource, inputs):
+    for each in _conflicting_hpas(resource, inputs):
         yield Replace(each)
-    kind, name = _target_of(resource)
+    kind, name = _scale_target_of(resource)
     least = resource.get("spec.minReplicaCount", 0)
-    paused_at = str(resource.get("metadata.annotations", {}).get(PAUSED_REPLICAS, ""))
+    paused_at = str(resource.get("metadata.annotations", {}).get(PAUSED_REPLICAS_ANNOTATION, ""))
     if paused_at == "0":
         yield Problem(
             SCALES_TO_ZERO,
             "metadata.annotations",
             f"is paused at 0 replicas, so {kind} {name} has no pods",
-            f"remove the annotation {PAUSED_REPLICAS}",
+            f"remove the annotation {PAUSED_REPLICAS_ANNOTATION}",
             "warning",
         )
-    elif idles_at_zero(resource):
+    elif scales_to_zero(resource):
         yield from _check_idle_services(resource, inputs)
     yield {
         "apiVersion": "autoscaling/v2",
@@ -78,25 +78,27 @@ def scaled_object(resource: Resource, inputs: Inputs) -> Adapted:
             "scaleTargetRef": {"apiVersion": "apps/v1", "kind": kind, "name": name},
             "minReplicas": max(least, 1),
             "maxReplicas": max(resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS), 1),
-            "metrics": [_metric(resource, path) for path in resource.items("spec.triggers")],
+            "metrics": [
+                _metric_for_trigger(resource, path) for path in resource.items("spec.triggers")
+            ],
             "behavior": resource.get("spec.advanced.horizontalPodAutoscalerConfig.behavior"),
         },
     }
 
 
-def idles_at_zero(resource: Resource) -> bool:
+def scales_to_zero(resource: Resource) -> bool:
     """Return whether a ScaledObject removes all pods while no trigger is active."""
     return not resource.get("spec.minReplicaCount", 0) or resource.get("spec.idleReplicaCount") == 0
 
 
-def _target_of(resource: Resource) -> tuple[str, str]:
+def _scale_target_of(resource: Resource) -> tuple[str, str]:
     kind = resource.get("spec.scaleTargetRef.kind", "") or "Deployment"
     return kind, resource.get("spec.scaleTargetRef.name", "")
 
 
-def _metric(resource: Resource, trigger: str) -> dict[str, Any]:
+def _metric_for_trigger(resource: Resource, trigger: str) -> dict[str, Any]:
     name, settings = resource.get(f"{trigger}.type", ""), resource.get(f"{trigger}.metadata", {})
-    if name not in RESOURCES:
+    if name not in RESOURCE_TRIGGER_TYPES:
         target = {"type": "AverageValue", "averageValue": "1"}
         return {"type": "External", "external": {"metric": {"name": "keda"}, "target": target}}
     value = str(settings.get("value", ""))
@@ -114,118 +116,139 @@ def _metric(resource: Resource, trigger: str) -> dict[str, Any]:
     return {"type": "Resource", "resource": source}
 
 
-def _rejected(path: str, why: str, fix: str) -> Problem:
+def _rejection_problem(path: str, why: str, fix: str) -> Problem:
     return Problem(REJECTED, path, f"is rejected by KEDA: {why}", fix)
 
 
 def _autoscaler_name(resource: Resource) -> str:
-    return str(resource.get(HPA_NAME, "") or f"keda-hpa-{resource.name}")
+    return str(resource.get(HPA_NAME_PATH, "") or f"keda-hpa-{resource.name}")
 
 
 def _check_names(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
     name, limit = _autoscaler_name(resource), f"at most {MAX_NAME_LENGTH} characters"
-    fix = f"set another name in {HPA_NAME.removeprefix('spec.')}"
+    fix = f"set another name in {HPA_NAME_PATH.removeprefix('spec.')}"
     if len(resource.name) > MAX_NAME_LENGTH:
         why = f"its name becomes a label value, which has {limit}"
-        yield _rejected("metadata.name", why, "shorten the name")
+        yield _rejection_problem("metadata.name", why, "shorten the name")
     elif len(name) > MAX_NAME_LENGTH:
         why = (
             f"the name of its autoscaler, {name}, has {len(name)} characters, but may have {limit}"
         )
-        yield _rejected("metadata.name", why, f"shorten the name, or {fix}")
+        yield _rejection_problem("metadata.name", why, f"shorten the name, or {fix}")
     for each in inputs.all(SCALED_OBJECT, resource.namespace):
         if each.name < resource.name and _autoscaler_name(each) == name:
-            yield _rejected(HPA_NAME, f"ScaledObject {each.name} has the autoscaler {name}", fix)
+            yield _rejection_problem(
+                HPA_NAME_PATH, f"ScaledObject {each.name} has the autoscaler {name}", fix
+            )
 
 
 def _check_triggers(resource: Resource) -> Iterator[Problem]:
     """Yield the faults of triggers that a ScaledObject and a ScaledJob have in common."""
     if not resource.items("spec.triggers"):
-        yield _rejected("spec.triggers", "it has no triggers", "add a trigger")
+        yield _rejection_problem("spec.triggers", "it has no triggers", "add a trigger")
     names: set[str] = set()
     for path in resource.items("spec.triggers"):
         kind, name = resource.get(f"{path}.type", ""), resource.get(f"{path}.name", "")
-        if resource.get(f"{path}.useCachedMetrics", False) and kind in (*RESOURCES, "cron"):
+        if resource.get(f"{path}.useCachedMetrics", False) and kind in (
+            *RESOURCE_TRIGGER_TYPES,
+            "cron",
+        ):
             why = f"a {kind} trigger does not support useCachedMetrics"
-            yield _rejected(f"{path}.useCachedMetrics", why, "remove useCachedMetrics")
+            yield _rejection_problem(f"{path}.useCachedMetrics", why, "remove useCachedMetrics")
         if name and name in names:
-            yield _rejected(f"{path}.name", f"two triggers are named {name}", "rename one")
+            yield _rejection_problem(f"{path}.name", f"two triggers are named {name}", "rename one")
         names.add(name)
 
 
 def _check_resource_triggers(resource: Resource) -> Iterator[Problem]:
     triggers = resource.items("spec.triggers")
-    of_resources = [each for each in triggers if resource.get(f"{each}.type") in RESOURCES]
+    of_resources = [
+        each for each in triggers if resource.get(f"{each}.type") in RESOURCE_TRIGGER_TYPES
+    ]
     for path in of_resources:
         if former := resource.get(f"{path}.metadata.type"):
             why = "metadata.type of cpu and memory triggers was removed in KEDA 2.18"
-            yield _rejected(f"{path}.metadata.type", why, f"replace it with metricType: {former}")
+            yield _rejection_problem(
+                f"{path}.metadata.type", why, f"replace it with metricType: {former}"
+            )
         elif resource.get(f"{path}.metricType") not in ("Utilization", "AverageValue"):
             why = "a cpu or memory trigger needs the metricType Utilization or AverageValue"
-            yield _rejected(f"{path}.metricType", why, "set metricType: Utilization")
+            yield _rejection_problem(f"{path}.metricType", why, "set metricType: Utilization")
     if not triggers or of_resources != triggers:
         return
-    is_checked = _target_of(resource)[0] in ("Deployment", "StatefulSet")
+    is_checked = _scale_target_of(resource)[0] in ("Deployment", "StatefulSet")
     if is_checked and not resource.get("spec.minReplicaCount", 0):
-        yield _rejected(
+        yield _rejection_problem(
             "spec.minReplicaCount",
             "minReplicaCount is 0, but cpu and memory triggers cannot scale up from zero",
             "set minReplicaCount to at least 1, or add a trigger of another type",
         )
-    if resource.get("spec.fallback") is not None and not _uses_modifiers(resource):
+    if resource.get("spec.fallback") is not None and not _uses_scaling_modifiers(resource):
         why = "a fallback needs a trigger other than cpu and memory"
-        yield _rejected("spec.fallback", why, "remove the fallback")
+        yield _rejection_problem("spec.fallback", why, "remove the fallback")
 
 
-def _uses_modifiers(resource: Resource) -> bool:
-    return any(resource.get(MODIFIERS, {}).values())
+def _uses_scaling_modifiers(resource: Resource) -> bool:
+    return any(resource.get(SCALING_MODIFIERS_PATH, {}).values())
 
 
-def _check_modifiers(resource: Resource) -> Iterator[Problem]:
+def _check_scaling_modifiers(resource: Resource) -> Iterator[Problem]:
     if (
-        not _uses_modifiers(resource)
+        not _uses_scaling_modifiers(resource)
         and resource.get("spec.fallback.behavior") != "scalingModifiers"
     ):
         return
-    if not resource.get(f"{MODIFIERS}.formula"):
-        yield _rejected(MODIFIERS, "scalingModifiers has no formula", "set a formula and a target")
+    if not resource.get(f"{SCALING_MODIFIERS_PATH}.formula"):
+        yield _rejection_problem(
+            SCALING_MODIFIERS_PATH, "scalingModifiers has no formula", "set a formula and a target"
+        )
         return
     try:
-        is_positive = float(resource.get(f"{MODIFIERS}.target", "")) > 0
+        is_positive = float(resource.get(f"{SCALING_MODIFIERS_PATH}.target", "")) > 0
     except ValueError:
         is_positive = False
     if not is_positive:
         why = "the target of scalingModifiers is not a positive number"
-        yield _rejected(f"{MODIFIERS}.target", why, "set a target such as '10'")
-    if resource.get(f"{MODIFIERS}.metricType", "") not in ("", "AverageValue", "Value"):
+        yield _rejection_problem(
+            f"{SCALING_MODIFIERS_PATH}.target", why, "set a target such as '10'"
+        )
+    if resource.get(f"{SCALING_MODIFIERS_PATH}.metricType", "") not in (
+        "",
+        "AverageValue",
+        "Value",
+    ):
         why = "the metricType of scalingModifiers is neither AverageValue nor Value"
-        yield _rejected(f"{MODIFIERS}.metricType", why, "remove the metricType")
+        yield _rejection_problem(
+            f"{SCALING_MODIFIERS_PATH}.metricType", why, "remove the metricType"
+        )
 
 
 def _check_bounds(resource: Resource) -> Iterator[Problem]:
-    for name, minimum in _MINIMA.items():
+    for name, minimum in _FIELD_MINIMUMS.items():
         if (value := resource.get(f"spec.{name}", minimum)) < minimum:
-            yield _rejected(f"spec.{name}", f"{name} is {value}", f"use at least {minimum}")
+            yield _rejection_problem(
+                f"spec.{name}", f"{name} is {value}", f"use at least {minimum}"
+            )
     least = resource.get("spec.minReplicaCount", 0)
     most = resource.get("spec.maxReplicaCount", DEFAULT_MAX_REPLICAS)
     if least > most:
         why = f"minReplicaCount {least} is above maxReplicaCount {most}"
-        yield _rejected("spec.minReplicaCount", why, "raise maxReplicaCount")
+        yield _rejection_problem("spec.minReplicaCount", why, "raise maxReplicaCount")
     if (idle := resource.get("spec.idleReplicaCount", -1)) >= max(least, 0) + (
         not least and resource.get("spec.minReplicaCount") is not None
     ):
         why = f"idleReplicaCount {idle} is not below minReplicaCount {least}"
-        yield _rejected(
+        yield _rejection_problem(
             "spec.idleReplicaCount", why, "raise minReplicaCount, or remove idleReplicaCount"
         )
 
 
-def _rival_autoscalers(resource: Resource, inputs: Inputs) -> list[Resource]:
+def _conflicting_hpas(resource: Resource, inputs: Inputs) -> list[Resource]:
     """Return the HorizontalPodAutoscalers of the same target that KEDA did not create for it."""
     return [
         each
         for each in inputs.all(HPA, resource.namespace)
-        if _target_of(each) == _target_of(resource)
+        if _scale_target_of(each) == _scale_target_of(resource)
         and not any(
             (owner.get("kind"), owner.get("name")) == (resource.kind, resource.name)
             for owner in each.get("metadata.ownerReferences", [])
@@ -234,28 +257,28 @@ def _rival_autoscalers(resource: Resource, inputs: Inputs) -> list[Resource]:
     ]
 
 
-def rivals_of(resource: Resource, inputs: Inputs) -> list[Resource]:
+def conflicting_scalers(resource: Resource, inputs: Inputs) -> list[Resource]:
     """Return the other scalers of a ScaledObject's target, which make the webhook reject it."""
-    transfers = resource.get("metadata.annotations", {}).get(TRANSFER) == "true"
-    adopted = transfers and resource.get(HPA_NAME)
+    transfers = resource.get("metadata.annotations", {}).get(TRANSFER_HPA_ANNOTATION) == "true"
+    adopted = transfers and resource.get(HPA_NAME_PATH)
     return [
         each
         for each in inputs.all(SCALED_OBJECT, resource.namespace)
-        if each.name != resource.name and _target_of(each) == _target_of(resource)
-    ] + [each for each in _rival_autoscalers(resource, inputs) if each.name != adopted]
+        if each.name != resource.name and _scale_target_of(each) == _scale_target_of(resource)
+    ] + [each for each in _conflicting_hpas(resource, inputs) if each.name != adopted]
 
 
-def _check_rivals(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
-    target = " ".join(_target_of(resource))
-    for each in rivals_of(resource, inputs):
+def _check_conflicting_scalers(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
+    target = " ".join(_scale_target_of(resource))
+    for each in conflicting_scalers(resource, inputs):
         if each.kind == HPA:
-            yield _rejected(
+            yield _rejection_problem(
                 "spec.scaleTargetRef",
                 f"{target} is already scaled by {HPA} {each.name}",
                 f"remove the {HPA}, and move its metrics to the ScaledObject's triggers",
             )
         elif each.name < resource.name:
-            yield _rejected(
+            yield _rejection_problem(
                 "spec.scaleTargetRef",
                 f"{target} is already scaled by ScaledObject {each.name}",
                 "use one ScaledObject with all the triggers",
@@ -264,7 +287,7 @@ def _check_rivals(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
 
 def _check_idle_services(resource: Resource, inputs: Inputs) -> Iterator[Problem]:
     """Note the Services that have no endpoints while the target is idle."""
-    kind, name = _target_of(resource)
+    kind, name = _scale_target_of(resource)
     kind = "Rollout.argoproj.io" if kind == "Rollout" else kind
     target = inputs.get(kind, resource.namespace, name)
     labels = {} if target is None else target.get("spec.template.metadata.labels", {})
@@ -280,12 +303,12 @@ def _check_idle_services(resource: Resource, inputs: Inputs) -> Iterator[Problem
                 f"scales {name} to 0 replicas when idle; Service {service.name} then has no "
                 "endpoints, and a request to it starts no pod",
                 "set minReplicaCount to at least 1, and no idleReplicaCount, if clients call it",
-                "warning" if _is_exposed(service, inputs) and not is_planned else "note",
+                "warning" if _is_service_exposed(service, inputs) and not is_planned else "note",
             )
             return
 
 
-def _is_exposed(service: Resource, inputs: Inputs) -> bool:
+def _is_service_exposed(service: Resource, inputs: Inputs) -> bool:
     """Return whether the Service evidently gets requests: from outside, an Ingress or a route."""
     kinds = ("Ingress", "HTTPRoute.gateway.networking.k8s.io")
     routes = (each for kind in kinds for each in inputs.all(kind, service.namespace))
@@ -295,7 +318,7 @@ def _is_exposed(service: Resource, inputs: Inputs) -> bool:
 
 
 @adapter("ScaledJob.keda.sh")
-def scaled_job(resource: Resource, _inputs: Inputs) -> Adapted:
+def scaled_job(resource: Resource, _inputs: Inputs) -> AdapterOutput:
     """Yield one of the Jobs that KEDA creates. Its restart policy defaults to OnFailure."""
     yield from _check_triggers(resource)
     spec = resource.get("spec.jobTargetRef", {})

@@ -10,19 +10,19 @@ from attrs import evolve
 from wavetank.core.extensions.validation import error_location
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.adapters import Adapter, Inputs, Replace, adapter_for
-from wavetank.manifests.documents import relocate
+from wavetank.manifests.documents import copy_line_numbers
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.read import Manifests, read_built_in
-from wavetank.manifests.resource import Problem, Resource, StandIn
+from wavetank.manifests.read import Manifests, read_built_in_object
+from wavetank.manifests.resource import AdaptedObject, Problem, Resource
 from wavetank.model.api.object_codec import encode_object
 
-_Key = tuple[str, str, str]
-_Entry = tuple[Any, SourceLocation]
+_ObjectKey = tuple[str, str, str]
+_ObjectWithLocation = tuple[Any, SourceLocation]
 
 _SCALABLE_KINDS = ("Deployment", "StatefulSet", "ReplicaSet")
 
 
-def with_stand_ins(manifests: Manifests) -> Manifests:
+def with_adapted_objects(manifests: Manifests) -> Manifests:
     """Return the manifests with each adapted resource's objects and problems.
 
     A resource gets no stand-ins if the input has objects that it owns, as a dump does. An
@@ -36,7 +36,7 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
     ]
     if not adapted or manifests.stand_ins or manifests.problems:
         return manifests
-    entries: dict[_Key, _Entry] = {
+    entries: dict[_ObjectKey, _ObjectWithLocation] = {
         _key_of(obj, number): (obj, place)
         for number, (obj, place) in enumerate(zip(manifests.objects, manifests.places, strict=True))
     }
@@ -45,8 +45,10 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
         for obj in manifests.objects
         for owner in obj.metadata.owner_references
     }
-    inputs = inputs_of(manifests)
-    results = [(each, by, result) for each, by in adapted for result in _run(by, each, inputs)]
+    inputs = adapter_inputs_of(manifests)
+    results = [
+        (each, by, result) for each, by in adapted for result in _run_adapter(by, each, inputs)
+    ]
     results = [e for e in results if isinstance(e[2], Problem) or e[0].title not in owners]
     replaced: dict[Resource, tuple[str, ...]] = {}
     for resource, _, result in results:
@@ -55,18 +57,20 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
             replaced[resource] = (*replaced.get(resource, ()), old.title)
             entries.pop((old.kind, old.namespace, old.name), None)
             if result.manifest is not None:
-                entry = _read(result.manifest, old)
+                entry = _read_adapter_manifest(result.manifest, old)
                 entries[_key_of(entry[0])] = entry
     stand_ins, sized = [], set(manifests.sized)
     for resource, by, result in results:
         if isinstance(result, Mapping):
-            obj, place = _read(result, resource)
+            obj, place = _read_adapter_manifest(result, resource)
             while _key_of(obj) in entries:
                 name = f"{obj.metadata.name}-{resource.kind.lower()}"
                 obj = evolve(obj, metadata=evolve(obj.metadata, name=name))
             entries[_key_of(obj)] = obj, place
             stand_ins.append(
-                StandIn(obj.kind, obj.metadata.name, resource, by.terms, replaced.get(resource, ()))
+                AdaptedObject(
+                    obj.kind, obj.metadata.name, resource, by.terms, replaced.get(resource, ())
+                )
             )
             sized.discard(stand_ins[-1].title)
             if "replicas" in result.get("spec", ()) and not resource.get("metadata.uid"):
@@ -74,7 +78,7 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
     scaled = {each.resource.title: each for each in stand_ins if each.kind in _SCALABLE_KINDS}
     return evolve(
         manifests,
-        objects=tuple(_retargeted(obj, scaled) for obj, _ in entries.values()),
+        objects=tuple(_with_adapted_scale_target(obj, scaled) for obj, _ in entries.values()),
         places=tuple(place for _, place in entries.values()),
         skipped={kind: n for kind, n in manifests.skipped.items() if adapter_for(kind) is None},
         sized=frozenset(sized),
@@ -83,7 +87,7 @@ def with_stand_ins(manifests: Manifests) -> Manifests:
     )
 
 
-def inputs_of(manifests: Manifests) -> Inputs:
+def adapter_inputs_of(manifests: Manifests) -> Inputs:
     """Return the manifests as plain data. Each kind is converted when it is first asked for."""
 
     def load(kind: str) -> Iterator[Resource]:
@@ -98,11 +102,11 @@ def inputs_of(manifests: Manifests) -> Inputs:
     return Inputs(load)
 
 
-def _key_of(obj: Any, number: int = 0) -> _Key:
+def _key_of(obj: Any, number: int = 0) -> _ObjectKey:
     return obj.kind, obj.metadata.namespace, obj.metadata.name or f"#{number}"
 
 
-def _run(by: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
+def _run_adapter(by: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
     name = f"the adapter {getattr(by.translate, '__name__', by.translate)}"
     try:
         results = list(by.translate(resource, inputs) or ())
@@ -120,14 +124,16 @@ def _run(by: Adapter, resource: Resource, inputs: Inputs) -> list[Any]:
     return results
 
 
-def _read(manifest: Mapping[str, Any], origin: Resource) -> _Entry:
+def _read_adapter_manifest(manifest: Mapping[str, Any], origin: Resource) -> _ObjectWithLocation:
     """Read a yielded manifest. Its name and namespace default to those of its origin."""
     given = manifest.get("metadata") or {}
     data = {**manifest, "metadata": {"name": origin.name, "namespace": origin.namespace, **given}}
-    return read_built_in(relocate(data, origin.place.tree, origin.place.line), origin.place)
+    return read_built_in_object(
+        copy_line_numbers(data, origin.place.tree, origin.place.line), origin.place
+    )
 
 
-def _retargeted(obj: Any, scaled: Mapping[str, StandIn]) -> Any:
+def _with_adapted_scale_target(obj: Any, scaled: Mapping[str, AdaptedObject]) -> Any:
     if obj.kind != "HorizontalPodAutoscaler":
         return obj
     target = obj.spec.scale_target_ref

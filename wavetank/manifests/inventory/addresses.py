@@ -62,8 +62,8 @@ CLIENT_PORTS = {
 LOOKUP_TOOLS = ("nslookup", "dig", "host", "getent", "ping")
 SOCKET_TOOLS = ("nc", "ncat", "netcat", "telnet")
 
-_LABEL = r"[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
-_HOST = rf"(?=[a-zA-Z]){_LABEL}(?:\.{_LABEL}){{0,9}}\.?"
+_DNS_LABEL = r"[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?"
+_HOST = rf"(?=[a-zA-Z]){_DNS_LABEL}(?:\.{_DNS_LABEL}){{0,9}}\.?"
 _START, _END = r"(?<![\w.$%*{})/:<>\\-])", r"(?![\w.$%*{(:@<\\-])"
 _URL = re.compile(
     rf"\b([a-z][a-z0-9]{{1,15}})(?:\+\w{{1,20}})?:///?(?:[^\s/@]{{0,200}}@)?({_HOST})"
@@ -72,29 +72,33 @@ _URL = re.compile(
 _USER_INFO = re.compile(r"(?<=://)[^\s@]{0,200}@")
 _PACKAGE_MANAGERS = ("apt", "apt-get", "apk", "yum", "dnf", "microdnf", "tdnf", "zypper", "brew")
 _HOST_PORT = re.compile(rf"{_START}({_HOST}):(\d{{2,5}}){_END}")
-_QUALIFIED = re.compile(rf"{_START}((?:{_LABEL}\.){{2,3}}svc(?:\.{_LABEL}){{0,5}}\.?){_END}")
+_QUALIFIED_SERVICE_NAME = re.compile(
+    rf"{_START}((?:{_DNS_LABEL}\.){{2,3}}svc(?:\.{_DNS_LABEL}){{0,5}}\.?){_END}"
+)
 _DEV_TCP = re.compile(rf"/dev/tcp/({_HOST})/(\d{{1,5}})\b")
-_HEADER = re.compile(r"""\s(-H|--header)[ =]?("[\w-]+: [^"\n]*"|'[\w-]+: [^'\n]*')""")
-_TAKES_VALUE = re.compile(
+_HTTP_HEADER_OPTION = re.compile(r"""\s(-H|--header)[ =]?("[\w-]+: [^"\n]*"|'[\w-]+: [^'\n]*')""")
+_OPTION_WITH_VALUE = re.compile(
     r"-[a-zA-Z]*[oOXHduw]|--(output\S*|request|header|data\S*|user|cacert)|\d?>+|.*:"
 )
 _WHOLE_HOST = re.compile(_HOST)
 
 _HOST_SETTING = re.compile(r"(?i)(.*?)(HOST(?:NAME)?|ADDR(?:ESS)?|SERVER|ENDPOINT|UR[LI])S?")
-_NOT_CALLED = re.compile(
+_UNCALLED_ADDRESS_SETTING = re.compile(
     r"(?i)advertis|announce|public|external|origin|cors|allow|trust|no_proxy|listen|bind|issuer"
     r"|audience|redirect|callback|root.?url|server.?name|dns.?names|(?<![a-z])(sans?|sni)(?![a-z])"
 )
 """Matches the names of settings whose value is an address that the program does not call."""
 
-_NO_ADDRESS = re.compile(
+_NON_ADDRESS_SETTING = re.compile(
     r"(?i)image|version|label|cert|passw|secret|token|user|tag|domain|cred|auth"
 )
-_ADDRESS = re.compile(r"(?i)(host|addr|address|server|endpoint|ur[li]|service|svc|api)s?$")
+_ADDRESS_SETTING_SUFFIX = re.compile(
+    r"(?i)(host|addr|address|server|endpoint|ur[li]|service|svc|api)s?$"
+)
 """Match the names of settings whose value only looks like an address, unless they end like one."""
 
 
-def in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
+def addresses_in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
     """Yield the URLs and qualified Service names in a text and, if ``bare``, each host:port."""
     text = _USER_INFO.sub("", text)
     for scheme, host, port in _URL.findall(text):
@@ -104,15 +108,17 @@ def in_text(text: str, *, bare: bool = True) -> Iterator[Address]:
     for host, port in _HOST_PORT.findall(text):
         if ".svc" in host or (bare and 53 <= int(port) <= 65535):
             yield Address(host, int(port))
-    yield from map(Address, _QUALIFIED.findall(text))
+    yield from map(Address, _QUALIFIED_SERVICE_NAME.findall(text))
 
 
-def in_setting(name: str, settings: Mapping[str, str]) -> Iterator[Address]:
+def addresses_in_setting(name: str, settings: Mapping[str, str]) -> Iterator[Address]:
     """Yield the addresses in one setting. ``DB_HOST`` takes its port from ``DB_PORT``."""
-    if _NOT_CALLED.search(name) or (_NO_ADDRESS.search(name) and not _ADDRESS.search(name)):
+    if _UNCALLED_ADDRESS_SETTING.search(name) or (
+        _NON_ADDRESS_SETTING.search(name) and not _ADDRESS_SETTING_SUFFIX.search(name)
+    ):
         return
     value, named = settings[name].strip(), _HOST_SETTING.fullmatch(name)
-    found = list(in_text(value))
+    found = list(addresses_in_text(value))
     if named and not found and _WHOLE_HOST.fullmatch(value):
         found = [Address(value)]
     ports = [f"{named[1]}{end}".lower() for end in ("port", "port_number")] if named else []
@@ -121,7 +127,7 @@ def in_setting(name: str, settings: Mapping[str, str]) -> Iterator[Address]:
         if port is None or (each.port and not each.is_implied):
             yield each
         elif named and named[1].strip("-") and not each.port:
-            yield Address(each.host, _number(port))
+            yield Address(each.host, _parse_port(port))
         else:  # a bare PORT is usually the program's own, and a URL may or may not be completed
             yield Address(each.host)
 
@@ -130,7 +136,7 @@ def split_commands(script: str) -> Iterator[list[str]]:
     """Yield the words of each simple command, without comments, keywords and printed text."""
     script = re.sub(r"(?m)(^|\s)#.*", "", script.replace("\\\n", " "))
     script = re.sub(r"""\b(echo|printf|log|info)\s+(-\w+\s+)?("[^"$]*"|'[^']*')""", "echo", script)
-    script = _HEADER.sub(" ", script)
+    script = _HTTP_HEADER_OPTION.sub(" ", script)
     for command in re.split(r"[;|&\n`]|\$\((?=\w+ )", script):
         words = [word for each in command.split() if (word := re.sub(r"""["']""", "", each))]
         while words and words[0] in ("until", "while", "do", "if", "then", "!", "[", "exec", "("):
@@ -139,24 +145,24 @@ def split_commands(script: str) -> Iterator[list[str]]:
             yield [each if "$(" in each else each.strip("()") for each in words]
 
 
-def in_command(words: Sequence[str]) -> Iterator[Address]:
+def addresses_in_command(words: Sequence[str]) -> Iterator[Address]:
     """Yield the addresses in one command: operands of known tools, options, and other words."""
     for at, word in enumerate(words):
         tool = word.rpartition("/")[2].removesuffix(".sh")
         if tool in _PACKAGE_MANAGERS and {"install", "add"} & {*words[at:]}:
             break  # the names of tools that follow are packages
-        if found := list(_of_tool(tool, words[at + 1 :], at)):
+        if found := list(_addresses_in_tool_args(tool, words[at + 1 :], at)):
             yield from found
             return
-    options, others = _options(words)
+    options, others = _split_options(words)
     for name in options:
-        yield from in_setting(name, options)
+        yield from addresses_in_setting(name, options)
     for word in others:
         yield from (Address(host, int(port)) for host, port in _DEV_TCP.findall(word))
-        yield from in_text(word)
+        yield from addresses_in_text(word)
 
 
-def _options(words: Sequence[str]) -> tuple[dict[str, str], list[str]]:
+def _split_options(words: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     """Split words into settings (``--name=value``, ``--name value``) and the others."""
     options: dict[str, str] = {}
     others, name = [], ""
@@ -175,12 +181,12 @@ def _options(words: Sequence[str]) -> tuple[dict[str, str], list[str]]:
     return options, others
 
 
-def _of_tool(tool: str, words: Sequence[str], position: int) -> Iterator[Address]:
+def _addresses_in_tool_args(tool: str, words: Sequence[str], position: int) -> Iterator[Address]:
     operands = [each for each in words if not re.match(r"[-+@]|\d?[<>]", each)]
     hosts = [each for each in operands if _WHOLE_HOST.fullmatch(each) and each != "hosts"]
     if tool in SOCKET_TOOLS and hosts and not any(re.fullmatch(r"-\w*l\w*", w) for w in words):
         after = operands[operands.index(hosts[0]) + 1 :]
-        yield Address(hosts[0], _number(after[0]) if after else 0)
+        yield Address(hosts[0], _parse_port(after[0]) if after else 0)
     elif tool in LOOKUP_TOOLS and hosts and (position == 0 or tool == "nslookup"):
         if "$" not in operands[0]:
             yield Address(hosts[0], is_lookup=True)
@@ -190,12 +196,12 @@ def _of_tool(tool: str, words: Sequence[str], position: int) -> Iterator[Address
         short = "-P" if tool.startswith(("mysql", "maria")) else "-p"
         port = re.search(rf" (?:{short} ?|--port[= ])(\S+) ", text)
         if host:
-            yield Address(host[1], _number(port[1]) if port else CLIENT_PORTS[tool], not port)
+            yield Address(host[1], _parse_port(port[1]) if port else CLIENT_PORTS[tool], not port)
     elif tool in ("curl", "wget") and not any("://" in each or "$" in each for each in words):
-        values = {word for before, word in pairwise(words) if _TAKES_VALUE.fullmatch(before)}
+        values = {word for before, word in pairwise(words) if _OPTION_WITH_VALUE.fullmatch(before)}
         for each in [word for word in operands if word not in values][-1:]:
-            yield from in_text(f"http://{each}")
+            yield from addresses_in_text(f"http://{each}")
 
 
-def _number(text: str) -> int:
+def _parse_port(text: str) -> int:
     return int(text) if re.fullmatch(r"[0-9]{1,5}", text) else 0

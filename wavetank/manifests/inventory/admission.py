@@ -20,31 +20,31 @@ from typing import Any, NamedTuple
 from wavetank.core.support.deprecation import warn_deprecated
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.invariants.statements import (
-    Reason,
-    state,
-    state_rejection,
+    FailureReason,
+    attach_facts,
+    attach_rejection_facts,
 )
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import namespace_labels, resolve_namespace_selectors
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kinds import store_key_of
 from wavetank.model.api.label_keys import affinity_with_label_keys
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.untyped_fields import items_of, text_of, within
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
 from wavetank.model.apiserver.admission import chain, config
-from wavetank.model.apiserver.admission.attributes import CREATE, About
-from wavetank.model.apiserver.admission.lifecycle import is_terminating
-from wavetank.model.apiserver.admission.limit_ranger import amounts_in
-from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, standard_of
-from wavetank.model.apiserver.admission.priority import class_of
-from wavetank.model.apiserver.admission.webhook_requests import is_for
-from wavetank.model.apiserver.effects import FromCache, Part, SomeFromCache
-from wavetank.model.apiserver.handler_options import Terms
+from wavetank.model.apiserver.admission.attributes import CREATE, AdmissionAttributes
+from wavetank.model.apiserver.admission.lifecycle import is_namespace_terminating
+from wavetank.model.apiserver.admission.limit_ranger import parse_resource_list
+from wavetank.model.apiserver.admission.pod_security import PRIVILEGED, level_from_labels
+from wavetank.model.apiserver.admission.priority import find_priority_class
+from wavetank.model.apiserver.admission.webhook_requests import should_call_webhook
+from wavetank.model.apiserver.effects import GetFromCache, ListFromCache, Subroutine
+from wavetank.model.apiserver.handler_options import HandlerOptions
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.strict_validation import causes_of_sent
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.apiserver.strict_validation import validate_new_object
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.etcd.requests import KeyValue, RangeReply
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
@@ -53,17 +53,17 @@ POLICY_KINDS = ("LimitRange", "ResourceQuota", "PriorityClass", "RuntimeClass")
 """Kinds whose objects change or reject pods."""
 
 NAMESPACE_PLUGINS = (
-    config.LIFECYCLE,
-    config.LIMIT_RANGER,
-    config.POD_SECURITY,
-    config.STORAGE_CLASS,
+    config.NAMESPACE_LIFECYCLE_PLUGIN,
+    config.LIMIT_RANGER_PLUGIN,
+    config.POD_SECURITY_PLUGIN,
+    config.DEFAULT_STORAGE_CLASS_PLUGIN,
 )
 
-_SPEC_FIELDS = ("resources", "overhead", "priority", "node_selector", "tolerations")
-_REST_FIELDS = ("priorityClassName", "preemptionPolicy", "priority")
+_MUTATED_SPEC_FIELDS = ("resources", "overhead", "priority", "node_selector", "tolerations")
+_MUTATED_UNTYPED_FIELDS = ("priorityClassName", "preemptionPolicy", "priority")
 """The fields of a pod spec that admission can change, apart from container resources."""
 
-SHAPE_FIELDS = (
+ADMISSION_INPUT_FIELDS = (
     *("containers", "init_containers", "resources", "overhead"),
     *("node_selector", "tolerations", "affinity", "rest"),
 )
@@ -71,7 +71,7 @@ SHAPE_FIELDS = (
 
 _SECURITY_ANNOTATION = re.compile(r"\.security\.(alpha|beta)\.kubernetes\.io/")
 
-_SHARED_PARTS = attrgetter(*SHAPE_FIELDS)
+_GET_ADMISSION_INPUTS = attrgetter(*ADMISSION_INPUT_FIELDS)
 
 
 class AdmissionReview(NamedTuple):
@@ -85,7 +85,7 @@ class AdmissionReview(NamedTuple):
     rejection: str = ""
 
 
-class Admission:
+class AdmissionPolicy:
     """The admission policy of a set of manifests.
 
     - ``manifests``: the input.
@@ -95,7 +95,7 @@ class Admission:
     - ``has_policy``: whether anything in the input can reject a pod.
     - ``priorities``, ``runtimes``: the PriorityClasses, and the RuntimeClasses by name.
     - ``missing``: by kind, the names of the classes that pods refer to and the input lacks.
-    - ``selects_namespaces``: whether a pod seen so far has a ``namespaceSelector``.
+    - ``uses_namespace_selector``: whether a pod seen so far has a ``namespaceSelector``.
     """
 
     def __init__(self, manifests: Manifests) -> None:
@@ -112,9 +112,11 @@ class Admission:
         self.priorities = tuple(self._by_namespace["PriorityClass", ""])
         self.runtimes = {obj.metadata.name: obj for obj in self._by_namespace["RuntimeClass", ""]}
         self.restricted = {obj.metadata.namespace for obj in policies if obj.kind == "LimitRange"}
-        self.restricted.update(map(key_of, filter(is_terminating, self._all("Namespace"))))
+        self.restricted.update(
+            map(key_of, filter(is_namespace_terminating, self._all("Namespace")))
+        )
         standards = {
-            key_of(obj): standard_of(obj.metadata.labels) for obj in self._all("Namespace")
+            key_of(obj): level_from_labels(obj.metadata.labels) for obj in self._all("Namespace")
         }
         self.secured = {name: each for name, each in standards.items() if each.level != PRIVILEGED}
         self.restricted.update(self.secured)
@@ -130,9 +132,9 @@ class Admission:
         found: dict[str, list[dict[str, int]]] = defaultdict(list)
         for each in self.manifests.of_kind("LimitRange"):
             found[each.metadata.namespace] += [
-                amounts_in(within(item, "defaultRequest"))
-                for _, item in items_of(each.spec.rest, "limits")
-                if text_of(item, "type") == "Container"
+                parse_resource_list(nested_object(item, "defaultRequest"))
+                for _, item in enumerate_list_field(each.spec.rest, "limits")
+                if string_field(item, "type") == "Container"
             ]
         return found
 
@@ -144,16 +146,16 @@ class Admission:
         spec, namespace = pod.spec, pod.metadata.namespace
         standard = self.secured.get(namespace)
         annotations = standard and security_annotations(pod)
-        identity = (namespace, spec.priority, annotations, *map(id, _SHARED_PARTS(spec)))
+        identity = (namespace, spec.priority, annotations, *map(id, _GET_ADMISSION_INPUTS(spec)))
         known = self._shape_by_identity.get(identity)
         if known is None:
             shape = (
-                (namespace, spec.affinity, *(getattr(spec, name) for name in _SPEC_FIELDS)),
+                (namespace, spec.affinity, *(getattr(spec, name) for name in _MUTATED_SPEC_FIELDS)),
                 tuple((each.name, each.resources) for each in spec.containers),
                 tuple((c.name, c.resources, c.restart_policy) for c in spec.init_containers),
-                tuple(map(spec.rest.get, (*_REST_FIELDS, "runtimeClassName"))),
+                tuple(map(spec.rest.get, (*_MUTATED_UNTYPED_FIELDS, "runtimeClassName"))),
                 spec.rest.get("activeDeadlineSeconds"),
-                standard and standard.violations(_as_new(pod)),
+                standard and standard.violations(_as_new_pod(pod)),
             )
             number = self._shapes.setdefault(shape, len(self._shapes))
             known = self._shape_by_identity[identity] = number, spec  # keeps the ids in use
@@ -173,33 +175,33 @@ class Admission:
         return AdmissionReview(with_admitted_fields(pod.spec, admitted), rejection)
 
     def _review(self, pod: Pod, is_copy: bool) -> AdmissionReview:
-        sent = _as_new(pod)
+        sent = _as_new_pod(pod)
         containers = (*sent.spec.containers, *sent.spec.init_containers)
         if sent.spec.resources or any(c.requests != c.resources.requests for c in containers):
-            sent = as_stored(sent)  # requests default to limits
+            sent = prepare_for_storage(sent)  # requests default to limits
         by_class = () if is_copy else tuple(self._class_plugins(sent.spec))
         if not by_class and pod.metadata.namespace not in self.restricted:
             return AdmissionReview(sent.spec)
         admitted, rejection = self.create(sent, (*NAMESPACE_PLUGINS, *by_class))
         if admitted is None:  # pods that exist already still get what the other plugins add
             admitted = sent
-            for plugin in (config.LIMIT_RANGER, *by_class):
+            for plugin in (config.LIMIT_RANGER_PLUGIN, *by_class):
                 admitted = self.create(admitted, (plugin,))[0] or admitted
         return AdmissionReview(admitted.spec, rejection if self.has_policy else "")
 
     def _class_plugins(self, spec: PodSpec) -> Iterator[str]:
         """Yield the class plugins that apply to the pod, and record missing classes."""
-        name = text_of(spec.rest, "priorityClassName")
-        if class_of(name, self.priorities) is None:
+        name = string_field(spec.rest, "priorityClassName")
+        if find_priority_class(name, self.priorities) is None:
             if not spec.priority:
                 self.missing["PriorityClass"].add(name)
         elif name or self.priorities or (self.has_policy and spec.priority):
-            yield config.PRIORITY
-        name = text_of(spec.rest, "runtimeClassName")
+            yield config.PRIORITY_PLUGIN
+        name = string_field(spec.rest, "runtimeClassName")
         if name and name not in self.runtimes:
             self.missing["RuntimeClass"].add(name)
         elif name or (self.has_policy and spec.overhead):
-            yield config.RUNTIME
+            yield config.RUNTIME_CLASS_PLUGIN
 
     def create(
         self, obj: Any, plugins: Collection[str] = NAMESPACE_PLUGINS, quotas: Sequence[Any] = ()
@@ -209,34 +211,40 @@ class Admission:
         Return the mutated object (None if a mutating plugin rejects it) and the reason for
         rejecting it ("" if it is admitted). ``quotas``: the ResourceQuotas in etcd, with status.
         """
-        terms = Terms(dry_run=True, admission=config.Admission(tuple(plugins)))
-        admitted = self._run(chain.admitted(About(CREATE, obj), terms))
+        terms = HandlerOptions(dry_run=True, admission=config.Admission(tuple(plugins)))
+        admitted = self._run(chain.run_mutating_admission(AdmissionAttributes(CREATE, obj), terms))
         if isinstance(admitted, Response):
-            return None, state_rejection(admitted)
+            return None, attach_rejection_facts(admitted)
         if admitted.metadata.annotations != obj.metadata.annotations:  # LimitRanger added defaults
-            before = set(causes_of_sent(obj, ""))
-            for cause in causes_of_sent(admitted, ""):  # such as a request above the default limit
+            before = set(validate_new_object(obj, ""))
+            for cause in validate_new_object(
+                admitted, ""
+            ):  # such as a request above the default limit
                 if cause not in before and ".resources." in cause.field:
                     text = f"{cause.field}: {cause.message}"
-                    return admitted, state(text, Reason.REJECTED, Reason.LIMITS)
-        response = self._run(chain.refused(About(CREATE, admitted), terms), quotas)
-        return admitted, "" if response is None else state_rejection(response)
+                    return admitted, attach_facts(
+                        text, FailureReason.REJECTED, FailureReason.LIMITS
+                    )
+        response = self._run(
+            chain.run_validating_admission(AdmissionAttributes(CREATE, admitted), terms), quotas
+        )
+        return admitted, "" if response is None else attach_rejection_facts(response)
 
-    def calls(self, webhook: Rest, request: About) -> bool:
+    def calls(self, webhook: UntypedFields, request: AdmissionAttributes) -> bool:
         """Return whether the API server sends the request to a webhook of a configuration."""
-        return bool(self._run(is_for(webhook, request, Terms())))
+        return bool(self._run(should_call_webhook(webhook, request, HandlerOptions())))
 
-    def _run(self, handler: Part, stored: Iterable[Any] = ()) -> Any:
+    def _run(self, handler: Subroutine, stored: Iterable[Any] = ()) -> Any:
         """Run part of an API server handler, serving its reads from the input and ``stored``."""
         reply: Any = None
         try:
             while True:
                 match handler.send(reply):
-                    case SomeFromCache(kind, namespace):
+                    case ListFromCache(kind, namespace):
                         reply = self._all(kind, namespace)
-                    case FromCache(kind, key):
+                    case GetFromCache(kind, key):
                         obj = self._by_key.get((kind, key))
-                        reply = None if obj is None else Cached(obj, 1)
+                        reply = None if obj is None else CachedObject(obj, 1)
                     case _:
                         keys = (KeyValue(store_key_of(obj), obj, 1, 1, 1) for obj in stored)
                         reply = RangeReply(1, tuple(keys))
@@ -265,7 +273,7 @@ def security_annotations(pod: Pod) -> FrozenMap[str, str]:
     return FrozenMap({key: value for key, value in annotations if _SECURITY_ANNOTATION.search(key)})
 
 
-def _as_new(pod: Pod) -> Pod:
+def _as_new_pod(pod: Pod) -> Pod:
     """Return what admission reads of a new pod like this one. It has no ephemeral containers."""
     meta = ObjectMeta("pod", pod.metadata.namespace, annotations=security_annotations(pod))
     return Pod(meta, evolve(pod.spec, rest=pod.spec.rest.discard("ephemeralContainers")))
@@ -273,12 +281,12 @@ def _as_new(pod: Pod) -> Pod:
 
 def with_admitted_fields(spec: PodSpec, admitted: PodSpec) -> PodSpec:
     """Copy what admission added to a pod of the same shape. Unchanged parts stay shared."""
-    changes = {name: getattr(admitted, name) for name in _SPEC_FIELDS}
+    changes = {name: getattr(admitted, name) for name in _MUTATED_SPEC_FIELDS}
     for name in ("containers", "init_containers"):
         changes[name] = with_resources(
             getattr(spec, name), [each.resources for each in getattr(admitted, name)]
         )
-    rest = {name: admitted.rest[name] for name in _REST_FIELDS if name in admitted.rest}
+    rest = {name: admitted.rest[name] for name in _MUTATED_UNTYPED_FIELDS if name in admitted.rest}
     changes["rest"] = spec.rest.update(rest) if rest else spec.rest
     changes = {name: value for name, value in changes.items() if value != getattr(spec, name)}
     return evolve(spec, **changes) if changes else spec

@@ -8,18 +8,18 @@ from typing import Any
 from wavetank.invariants.feasibility.problem import (
     affinity_of,
     anti_affinity_of,
-    node_terms_of,
-    spreads_of,
+    hard_spread_constraints,
+    node_affinity_terms,
 )
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 
 RESIZE_CONDITIONS = ("PodResizePending", "PodResizeInProgress")
 
 ASSUME_TERMINATED = "terminating pods finish terminating in time"
-ASSUME_UNMANAGED_MOVE = "pods without a controller must be rescheduled too"
+ASSUME_BARE_PODS_RESCHEDULED = "pods without a controller must be rescheduled too"
 ASSUME_STAYS_UNREADY = "unready pods and their replacements stay unready"
 
 
@@ -28,11 +28,11 @@ def is_more_demanding(template: PodSpec, spec: PodSpec) -> bool:
 
     Admission only adds to a pod, so the template has changed since the pod was created.
     """
-    has, rules = requests_of(spec), (affinity_of, anti_affinity_of, spreads_of)
+    has, rules = effective_requests(spec), (affinity_of, anti_affinity_of, hard_spread_constraints)
     return (
-        any(amount > has.get(name, 0) for name, amount in requests_of(template).items())
+        any(amount > has.get(name, 0) for name, amount in effective_requests(template).items())
         or not template.node_selector.items() <= spec.node_selector.items()
-        or node_terms_of(template) not in (None, node_terms_of(spec))
+        or node_affinity_terms(template) not in (None, node_affinity_terms(spec))
         or any(len(of(template)) > len(of(spec)) for of in rules)
     )
 
@@ -55,7 +55,7 @@ def find_assumptions(nodes: Sequence[Node], pods: Sequence[Pod]) -> Iterator[tup
         if lacking and any(name in each.requests for pod in pods for each in pod.spec.containers):
             for node in lacking:
                 yield f"a node without {name} in status.allocatable has none", node.metadata.name
-    if not any(requests_of(pod.spec).keys() - {"pods"} for pod in pods):
+    if not any(effective_requests(pod.spec).keys() - {"pods"} for pod in pods):
         for pod in pods:
             yield "pods have no resource requests, because none has a resources field", key_of(pod)
     for pod in pods:

@@ -12,11 +12,15 @@ from attrs import evolve
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.placeholders import PLACEHOLDER_PROVISIONER
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.api.untyped_fields import text_of, within
-from wavetank.model.api.volume_attachment import NOT_ATTACHED, is_attachable
-from wavetank.model.api.volume_binding import BY_HAND, DEFAULT_CLASS, class_name
+from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.api.volume_attachment import NO_ATTACH_ANNOTATION, is_attachable
+from wavetank.model.api.volume_binding import (
+    DEFAULT_CLASS_ANNOTATION,
+    NO_PROVISIONER,
+    storage_class_name_of,
+)
 
 UNATTACHED_STORAGE = re.compile(
     r"^(?!.*(iscsi|nvmeof|longhorn|rbd|profile))"
@@ -29,54 +33,60 @@ _BLOCK_STORAGE = re.compile(r"longhorn|rbd|block|iscsi|\bebs|\b(gp|io)\d|rwo|man
 
 def is_storage_known(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the input has the claim's volume or class, or the class's name tells."""
-    sources, releases = _sources(manifests, claim), releases_of(manifests)
-    if class_name(claim) is None:  # a default class counts only in the claim's own cluster
+    sources, releases = _claim_volumes_or_classes(manifests, claim), release_index_of(manifests)
+    if (
+        storage_class_name_of(claim) is None
+    ):  # a default class counts only in the claim's own cluster
         sources = [each for each in sources if not releases.may_be_alternatives(each, claim)]
-    return bool(sources or _BLOCK_STORAGE.search(class_name(claim) or ""))
+    return bool(sources or _BLOCK_STORAGE.search(storage_class_name_of(claim) or ""))
 
 
-def _attaches(manifests: Manifests, driver: str) -> bool:
+def _driver_requires_attach(manifests: Manifests, driver: str) -> bool:
     for each in manifests.of_kind("CSIDriver"):
         if each.metadata.name == driver:
             return each.spec.rest.get("attachRequired") is not False
     return not UNATTACHED_STORAGE.search(driver)
 
 
-def _is_attached(manifests: Manifests, obj: Any) -> bool:
+def _volume_requires_attach(manifests: Manifests, obj: Any) -> bool:
     """Return whether a volume, or the volumes of a class, have to be attached."""
     if obj.kind == "StorageClass":
-        is_unknown = obj.provisioner in (PLACEHOLDER_PROVISIONER, BY_HAND)
-        return _attaches(manifests, obj.metadata.name if is_unknown else obj.provisioner)
-    driver = text_of(within(obj.spec.rest, "csi"), "driver")
-    return is_attachable(obj) and _attaches(manifests, driver)
+        is_unknown = obj.provisioner in (PLACEHOLDER_PROVISIONER, NO_PROVISIONER)
+        return _driver_requires_attach(
+            manifests, obj.metadata.name if is_unknown else obj.provisioner
+        )
+    driver = string_field(nested_object(obj.spec.rest, "csi"), "driver")
+    return is_attachable(obj) and _driver_requires_attach(manifests, driver)
 
 
-def _sources(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
-    wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
+def _claim_volumes_or_classes(manifests: Manifests, claim: PersistentVolumeClaim) -> list[Any]:
+    wanted, bound = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
     return [
         each
         for each in manifests.of_kind("PersistentVolume")
-        if (each.metadata.name == bound if bound else wanted == (class_name(each) or ""))
+        if (each.metadata.name == bound if bound else wanted == (storage_class_name_of(each) or ""))
     ] or [
         each
         for each in manifests.of_kind("StorageClass")
         if each.metadata.name == wanted
-        or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS) == "true")
+        or (wanted is None and each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true")
     ]
 
 
 def needs_attachment(manifests: Manifests, claim: PersistentVolumeClaim) -> bool:
     """Return whether the claim's volume may have to be attached to one node at a time."""
-    wanted, bound = class_name(claim), claim.spec.rest.get("volumeName")
-    sources = _sources(manifests, claim)
+    wanted, bound = storage_class_name_of(claim), claim.spec.rest.get("volumeName")
+    sources = _claim_volumes_or_classes(manifests, claim)
     if not sources:  # nothing is known of an absent volume without a class
-        return bool(wanted or not bound) and _attaches(manifests, wanted or "")
-    return any(_is_attached(manifests, each) for each in sources)
+        return bool(wanted or not bound) and _driver_requires_attach(manifests, wanted or "")
+    return any(_volume_requires_attach(manifests, each) for each in sources)
 
 
 def mark_if_unattached(manifests: Manifests, obj: Any) -> Any:
     """Annotate a StorageClass or a volume that needs no attachment, for the model."""
-    if obj.kind not in ("StorageClass", "PersistentVolume") or _is_attached(manifests, obj):
+    if obj.kind not in ("StorageClass", "PersistentVolume") or _volume_requires_attach(
+        manifests, obj
+    ):
         return obj
-    annotations = obj.metadata.annotations.set(NOT_ATTACHED, "true")
+    annotations = obj.metadata.annotations.set(NO_ATTACH_ANNOTATION, "true")
     return evolve(obj, metadata=evolve(obj.metadata, annotations=annotations))

@@ -17,7 +17,7 @@ from wavetank.manifests.inventory.demand import PodDemand
 from wavetank.model.api.meta import controller_of
 from wavetank.model.api.pod import READY, Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
-from wavetank.model.apiserver.eviction import may_go_unready
+from wavetank.model.apiserver.eviction import can_evict_unready_pod
 from wavetank.model.controllers import pdb_status as arithmetic
 
 KINDS_WITHOUT_SCALE = ("DaemonSet", "Node", "Job")
@@ -52,8 +52,8 @@ def compute_budget_status(
         expected = budget.status.expected_pods or expected
         conditions = budget.status.rest.get("conditions") or ()
         has_scale &= all(each.get("reason") != "SyncFailed" for each in conditions)
-    counts = arithmetic.expected_and_desired(
-        arithmetic.Budget(budget.spec.min_available, budget.spec.max_unavailable),
+    counts = arithmetic.expected_and_desired_healthy(
+        arithmetic.PdbSpec(budget.spec.min_available, budget.spec.max_unavailable),
         sum(each.pods for each in owned),
         expected if has_scale else None,
     )
@@ -70,13 +70,13 @@ def blocks_drains(budget: PodDisruptionBudget, owned: Sequence[OwnedPods]) -> bo
     )
 
 
-def operator_of(budget: PodDisruptionBudget) -> str:
+def owning_custom_resource(budget: PodDisruptionBudget) -> str:
     """Return the custom resource that owns the budget, such as ``Cluster db``, or ""."""
     owners = budget.metadata.owner_references
     return next((f"{each.kind} {each.name}" for each in owners if "." in each.api_version), "")
 
 
-def limits_of(budget: PodDisruptionBudget) -> dict[str, int | str]:
+def disruption_limit_fields(budget: PodDisruptionBudget) -> dict[str, int | str]:
     """Return the field that limits the budget's disruptions, if it has one, with its value."""
     spec = budget.spec
     fields = {"maxUnavailable": spec.max_unavailable, "minAvailable": spec.min_available}
@@ -85,7 +85,9 @@ def limits_of(budget: PodDisruptionBudget) -> dict[str, int | str]:
 
 def describe_limit(budget: PodDisruptionBudget, separator: str = " ") -> str:
     """Return the budget's limit for messages, such as ``maxUnavailable 1``."""
-    limits = (f"{name}{separator}{value}" for name, value in limits_of(budget).items())
+    limits = (
+        f"{name}{separator}{value}" for name, value in disruption_limit_fields(budget).items()
+    )
     return next(limits, "neither minAvailable nor maxUnavailable")
 
 
@@ -106,12 +108,12 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
         )
         pods = wanted.selected(meta.namespace, selector)
         owned = _group_by_owner(wanted, budget, pods)
-        if operator_of(each) and blocks_drains(each, owned):
+        if owning_custom_resource(each) and blocks_drains(each, owned):
             continue
         status = compute_budget_status(each, owned) or PodDisruptionBudgetStatus()
         unready = [pod for pod in pods if pod.spec.node_name and is_unready(pod)]
         healthy = sum(own.pods for own in owned) - len(unready)
-        may_evict_unready = may_go_unready(
+        may_evict_unready = can_evict_unready_pod(
             evolve(each, status=evolve(status, current_healthy=healthy))
         )
         unstarted = frozenset(pod.metadata.name for pod in unready if pod.status.phase == "Pending")
@@ -128,7 +130,7 @@ def build_disruption_budgets(wanted: PodDemand) -> Iterator[DisruptionBudget]:
         )
 
 
-def list_operated_pods(wanted: PodDemand, nodes: Sequence[str]) -> Iterator[str]:
+def list_operator_protected_pods(wanted: PodDemand, nodes: Sequence[str]) -> Iterator[str]:
     """Yield the pods on these nodes whose budget is left out, as only its operator lifts it."""
     evaluated = {each.name for each in build_disruption_budgets(wanted)} if nodes else set()
     for each in wanted.manifests.of_kind(PodDisruptionBudget.kind) if nodes else ():

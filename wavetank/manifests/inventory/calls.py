@@ -17,33 +17,37 @@ from typing import Any, NamedTuple
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.addresses import (
     Address,
-    in_command,
-    in_setting,
-    in_text,
+    addresses_in_command,
+    addresses_in_setting,
+    addresses_in_text,
     split_commands,
 )
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod
-from wavetank.model.identity_cache import once
-from wavetank.model.kubelet.references import in_volumes
-from wavetank.model.services.resolver import DOMAIN, is_host_alias
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.kubelet.references import volume_references
+from wavetank.model.services.resolver import CLUSTER_DOMAIN, is_host_alias
 
-MAX_TEXT = 100_000
+MAX_SEARCHED_CHARACTERS = 100_000
 """The characters of one value or script that are searched."""
 
-_VARIABLE = re.compile(r"\$\((\w+)\)|\$\{(\w+)(?::?-([^{}$]{0,200}))?\}|\$(\w+)")
+_VARIABLE_REFERENCE = re.compile(r"\$\((\w+)\)|\$\{(\w+)(?::?-([^{}$]{0,200}))?\}|\$(\w+)")
 _ASSIGNMENT = re.compile(r"""(?m)(?:^|[;\s])(\w+)=["']?([^\s;"']*)""")
-_OWN_NAMESPACE = re.compile(r"\$\(\s*(?:cat|<)\s*[\w/.]+/serviceaccount/namespace\s*\)")
-_WAITS = re.compile(r"\b(until|while)\s|wait[-_]?(for|4x)|dockerize|kubectl.{0,80}\s(wait|rollout)")
-_ONLY_WRITES = re.compile(r"^(echo|printf|sed|yq|jq) |\bcert(s|gen|ificates?)?\b|openssl|cfssl")
+_NAMESPACE_FILE_READ = re.compile(r"\$\(\s*(?:cat|<)\s*[\w/.]+/serviceaccount/namespace\s*\)")
+_WAIT_LOOP_PATTERN = re.compile(
+    r"\b(until|while)\s|wait[-_]?(for|4x)|dockerize|kubectl.{0,80}\s(wait|rollout)"
+)
+_WRITE_ONLY_COMMAND = re.compile(
+    r"^(echo|printf|sed|yq|jq) |\bcert(s|gen|ificates?)?\b|openssl|cfssl"
+)
 """Matches a program that puts an address into a file or a certificate, and does not call it."""
-_GIVES_UP = re.compile(r"\|\|\s*(true|:|echo)|\bexit 0|\s-l[te]\s")
-_LOCAL = re.compile(r"localhost|kubernetes(\.default(\.svc.*)?)?|true|false|none|null")
+_IGNORED_FAILURE_PATTERN = re.compile(r"\|\|\s*(true|:|echo)|\bexit 0|\s-l[te]\s")
+_LOCAL_HOST_PATTERN = re.compile(r"localhost|kubernetes(\.default(\.svc.*)?)?|true|false|none|null")
 
 
-class Call(NamedTuple):
+class NetworkCall(NamedTuple):
     """An address that a workload is configured to call.
 
     - ``caller``, ``container``: the workload, and the container that has the address.
@@ -70,7 +74,7 @@ class Call(NamedTuple):
         return self.in_file or ".envFrom[" in self.field_path
 
 
-def template_pod(workload: Workload) -> Pod:
+def pod_from_template(workload: Workload) -> Pod:
     """Return a pod with the workload's name, labels and spec."""
     labels = workload.labels
     if workload.kind == "Job":
@@ -87,36 +91,38 @@ def pod_spec_path(workload: Workload) -> str:
     return paths.get(workload.kind, "spec.template.spec")
 
 
-@once
-def all_calls(manifests: Manifests) -> tuple[Call, ...]:
+@memoize_last_call
+def all_calls(manifests: Manifests) -> tuple[NetworkCall, ...]:
     """Return the calls of all workloads, one for each caller and address."""
-    found: dict[tuple[str, str], Call] = {}
+    found: dict[tuple[str, str], NetworkCall] = {}
     for workload in all_pod_sources(manifests):
-        pod = template_pod(workload)
+        pod = pod_from_template(workload)
         is_idle = not workload.replicas and workload.kind != "DaemonSet"
-        for call in () if is_idle else _calls_of(manifests, workload):
-            host = re.sub(r"\.svc\.(?!$).*[^.]", f".svc.{DOMAIN}", call.address.host.lower())
+        for call in () if is_idle else _workload_calls(manifests, workload):
+            host = re.sub(
+                r"\.svc\.(?!$).*[^.]", f".svc.{CLUSTER_DOMAIN}", call.address.host.lower()
+            )
             call = call._replace(address=call.address._replace(host=host))
             key = workload.title, str(call.address)
-            if _LOCAL.fullmatch(host) or is_host_alias(pod, host):
+            if _LOCAL_HOST_PATTERN.fullmatch(host) or is_host_alias(pod, host):
                 continue
             if key not in found or call.blocks > found[key].blocks:
                 found[key] = call
     return tuple(found.values())
 
 
-def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
+def _workload_calls(manifests: Manifests, workload: Workload) -> Iterator[NetworkCall]:
     spec = workload.spec
     for field, group in (("containers", spec.containers), ("initContainers", spec.init_containers)):
         for number, container in enumerate(group):
             path = f"{pod_spec_path(workload)}.{field}[{number}]"
             is_init = field == "initContainers" and container.restart_policy != "Always"
-            yield from _in_container(manifests, workload, container, path, is_init)
+            yield from _calls_in_container(manifests, workload, container, path, is_init)
     for name, config_map, text in mounted_files(manifests, workload):
         where, path = f"{name} of {config_map}", f"{pod_spec_path(workload)}.volumes"
-        for address in _in_file(text):
+        for address in _addresses_in_file(text):
             address = Address(address.host) if address.is_implied else address
-            yield Call(
+            yield NetworkCall(
                 workload,
                 spec.containers[0],
                 address,
@@ -128,11 +134,11 @@ def _calls_of(manifests: Manifests, workload: Workload) -> Iterator[Call]:
 
 
 @lru_cache(maxsize=256)
-def _in_file(text: str) -> tuple[Address, ...]:
-    return tuple(in_text(text, bare=False))
+def _addresses_in_file(text: str) -> tuple[Address, ...]:
+    return tuple(addresses_in_text(text, bare=False))
 
 
-def texts_of(secret: Secret) -> dict[str, str]:
+def decoded_secret_values(secret: Secret) -> dict[str, str]:
     """Return the decoded values of a Secret."""
     found = {}
     for key, value in secret.data.items():
@@ -141,54 +147,60 @@ def texts_of(secret: Secret) -> dict[str, str]:
     return found
 
 
-def calls_in_secrets(manifests: Manifests) -> Iterator[Call]:
+def calls_in_secrets(manifests: Manifests) -> Iterator[NetworkCall]:
     """Yield the addresses in mounted Secrets. They must not be printed."""
-    secrets = {f"Secret {key_of(e)}": texts_of(e) for e in manifests.of_kind("Secret")}
+    secrets = {f"Secret {key_of(e)}": decoded_secret_values(e) for e in manifests.of_kind("Secret")}
     for workload in all_pod_sources(manifests):
         container, path = workload.spec.containers[0], f"{pod_spec_path(workload)}.volumes"
-        for each in dict.fromkeys(in_volumes(template_pod(workload))):
+        for each in dict.fromkeys(volume_references(pod_from_template(workload))):
             files = secrets.get(each.name) or {}
             for name in each.entries or files:
-                for address in in_text((files.get(name) or "")[:MAX_TEXT], bare=False):
-                    yield Call(
+                for address in addresses_in_text(
+                    (files.get(name) or "")[:MAX_SEARCHED_CHARACTERS], bare=False
+                ):
+                    yield NetworkCall(
                         workload, container, address, f"{name} of {each.name}", path, in_file=True
                     )
 
 
 def mounted_files(manifests: Manifests, workload: Workload) -> Iterator[tuple[str, str, str]]:
     """Yield (key, ConfigMap, text without comments) for each mounted file, except JSON data."""
-    for reference in dict.fromkeys(in_volumes(template_pod(workload))):
+    for reference in dict.fromkeys(volume_references(pod_from_template(workload))):
         files = _config_maps(manifests).get(reference.key, {})
         for name in (reference.entries or files) if reference.kind == "ConfigMap" else ():
-            text = files.get(name, "")[:MAX_TEXT] if not name.endswith(".json") else ""
+            text = (
+                files.get(name, "")[:MAX_SEARCHED_CHARACTERS] if not name.endswith(".json") else ""
+            )
             yield name, reference.name, re.sub(r"(?m)(^|\s)(#|//|;).*", "", text)
 
 
-def _in_container(
+def _calls_in_container(
     manifests: Manifests, workload: Workload, container: Container, path: str, is_init: bool
-) -> Iterator[Call]:
-    variables, fields = _environment(manifests, workload, container)
+) -> Iterator[NetworkCall]:
+    variables, fields = _container_environment(manifests, workload, container)
     for name in variables:
         blocks = is_init and name.startswith("WAIT_")
-        for address in in_setting(name, variables):
+        for address in addresses_in_setting(name, variables):
             at = f"{path}.{fields[name]}"
-            call = Call(workload, container, address, f"variable {name}", at, blocks, names=(name,))
+            call = NetworkCall(
+                workload, container, address, f"variable {name}", at, blocks, names=(name,)
+            )
             if port := _port_variable(name, address, variables):
                 where = f"variables {name} and {port}"
                 call = call._replace(port_source=(where, f"{path}.{fields[port]}"))
             yield call
-    script = script_of(manifests, workload, container)
+    script = expanded_command_line(manifests, workload, container)
     commands = list(split_commands(script))
-    is_client = len(commands) == 1 and not _ONLY_WRITES.search(
+    is_client = len(commands) == 1 and not _WRITE_ONLY_COMMAND.search(
         f"{' '.join(commands[0][:1])} {container.name} {container.image}"
     )
-    blocks = is_init and (is_client or waits(container, script))
+    blocks = is_init and (is_client or is_blocking_wait_script(container, script))
     where = f"{'init ' * is_init}container {container.name}"
     path += ".args" if container.rest.get("args") else ".command"
     for words in commands:
         yield from (
-            Call(workload, container, a, where, path, blocks, names=(container.name,))
-            for a in in_command(words)
+            NetworkCall(workload, container, a, where, path, blocks, names=(container.name,))
+            for a in addresses_in_command(words)
         )
 
 
@@ -200,42 +212,44 @@ def _port_variable(name: str, address: Address, variables: Mapping[str, str]) ->
     return max(ports, key=lambda each: SequenceMatcher(None, each, name).ratio(), default="")
 
 
-def waits(container: Container, script: str) -> bool:
+def is_blocking_wait_script(container: Container, script: str) -> bool:
     """Return whether a container's script waits for something, and never succeeds without it."""
-    return bool(_WAITS.search(f"{container.image} {script}")) and not _GIVES_UP.search(script)
+    return bool(
+        _WAIT_LOOP_PATTERN.search(f"{container.image} {script}")
+    ) and not _IGNORED_FAILURE_PATTERN.search(script)
 
 
-def script_of(manifests: Manifests, workload: Workload, container: Container) -> str:
+def expanded_command_line(manifests: Manifests, workload: Workload, container: Container) -> str:
     """Return a container's command and arguments as one text, with known variables expanded."""
     words: Any = (*(container.rest.get("command") or ()), *(container.rest.get("args") or ()))
     is_shell = len(words) > 2 and words[0].endswith("sh") and re.fullmatch(r"-\w*c\w*", words[1])
-    script = " ".join(words[2:] if is_shell else words)[:MAX_TEXT]
+    script = " ".join(words[2:] if is_shell else words)[:MAX_SEARCHED_CHARACTERS]
     if "$" not in script:
         return script
-    script = _OWN_NAMESPACE.sub(workload.namespace, script)
-    variables = _environment(manifests, workload, container)[0]
+    script = _NAMESPACE_FILE_READ.sub(workload.namespace, script)
+    variables = _container_environment(manifests, workload, container)[0]
     assigned = _ASSIGNMENT.findall(script)
     times = Counter(name for name, _ in assigned)
     for name, value in assigned:
         is_constant = value and times[name] == 1
-        variables[name] = _expand(value, variables) if is_constant else "$?"
-    return _expand(script, variables)
+        variables[name] = _expand_variables(value, variables) if is_constant else "$?"
+    return _expand_variables(script, variables)
 
 
-def _expand(text: str, variables: Mapping[str, str]) -> str:
+def _expand_variables(text: str, variables: Mapping[str, str]) -> str:
     def value(found: re.Match[str]) -> str:
         known = variables.get(found[1] or found[2] or found[4], found[3] or found[0])
         return known if len(known) < 1_000 else "$?"
 
-    return _VARIABLE.sub(value, text)[:MAX_TEXT]
+    return _VARIABLE_REFERENCE.sub(value, text)[:MAX_SEARCHED_CHARACTERS]
 
 
-@once
+@memoize_last_call
 def _config_maps(manifests: Manifests) -> dict[str, Mapping[str, str]]:
     return {key_of(each): each.data for each in manifests.of_kind("ConfigMap")}
 
 
-def _environment(
+def _container_environment(
     manifests: Manifests, workload: Workload, container: Container
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Return a container's variables, and the field that sets each. ``$?`` is an unknown value."""
@@ -248,13 +262,13 @@ def _environment(
     for number, source in enumerate(given.get("envFrom") or ()):
         for key, value in data(source.get("configMapRef") or {}).items():
             name = f"{source.get('prefix') or ''}{key}"
-            values[name], fields[name] = value[:MAX_TEXT], f"envFrom[{number}]"
+            values[name], fields[name] = value[:MAX_SEARCHED_CHARACTERS], f"envFrom[{number}]"
     for number, variable in enumerate(given.get("env") or ()):
         source, value = variable.get("valueFrom") or {}, "$?"
         if not source:
-            value = _expand(variable.get("value") or "", values)
+            value = _expand_variables(variable.get("value") or "", values)
         elif reference := source.get("configMapKeyRef"):
-            value = data(reference).get(reference.get("key"), value)[:MAX_TEXT]
+            value = data(reference).get(reference.get("key"), value)[:MAX_SEARCHED_CHARACTERS]
         elif (source.get("fieldRef") or {}).get("fieldPath") == "metadata.namespace":
             value = workload.namespace
         values[variable["name"]], fields[variable["name"]] = value, f"env[{number}]"

@@ -6,8 +6,8 @@ import re
 from itertools import groupby
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
-from wavetank.model.identity_cache import once
+from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
+from wavetank.model.identity_cache import memoize_last_call
 
 _SINGLE_NODE = re.compile(
     r"(?i)\b(single|one|1)[- ]node\W+(\w+\W+){0,2}(cluster|k[038]s|kube|talos)"
@@ -30,20 +30,23 @@ _WORKER = re.compile(r"(?i)\b(worker|agent)")
 _WORKER_CELL = re.compile(r"(?i)\|[ *`]*(worker|agent)( node)?[ *`]*\|")
 _CONTROL_PLANE = re.compile(r"(?i)control[- ]?plane|\bmasters?\b")
 _QUANTITY = re.compile(r"(?i)\b(count|qty|quantity|num|number|amount|nodes|replicas)\b|#")
-_SEVERAL = re.compile(r"[,{\u00d7]|\d(-|\.\.|\u2013)\d|\b(\d+ ?x|x ?\d)\b")
+_LIST_OR_RANGE_PATTERN = re.compile(r"[,{\u00d7]|\d(-|\.\.|\u2013)\d|\b(\d+ ?x|x ?\d)\b")
 _RUNS_ON_CONTROL_PLANE = re.compile(r"(?i)allowSchedulingOn\w+\W+true|\b(untainted|schedulable)\b")
 
 
-@once
+@memoize_last_call
 def may_have_one_node(manifests: Manifests) -> bool:
     """Return whether the README describes one node or one worker, and no Nodes say otherwise."""
-    texts = (text for path, text in manifests.other_texts.items() if INSTRUCTIONS.search(path))
+    texts = (
+        text for path, text in manifests.other_texts.items() if DOCUMENTATION_FILE.search(path)
+    )
     return not manifests.of_kind("Node") and any(
-        _SINGLE_NODE.search(text) or _has_one_worker(text) or _is_only_local(text) for text in texts
+        _SINGLE_NODE.search(text) or _has_one_worker(text) or _targets_only_local_cluster(text)
+        for text in texts
     )
 
 
-def _is_only_local(text: str) -> bool:
+def _targets_only_local_cluster(text: str) -> bool:
     """Return whether its only target is a development cluster, which has one node by default."""
     is_larger = _LARGER_CLUSTER.search(text) or _WORKER_COUNT.search(text)
     return bool(_LOCAL_CLUSTER.search(text)) and not is_larger
@@ -58,6 +61,8 @@ def _has_one_worker(text: str) -> bool:
     for is_table, (header, *rows) in groupby(lines, lambda line: line.startswith("|")):
         if is_table and any(map(_WORKER_CELL.search, rows)) and _CONTROL_PLANE.search(str(rows)):
             workers = list(filter(_WORKER.search, rows))
-            is_pool = _QUANTITY.search(header) or _SEVERAL.search(workers[0].split("|")[1])
+            is_pool = _QUANTITY.search(header) or _LIST_OR_RANGE_PATTERN.search(
+                workers[0].split("|")[1]
+            )
             counts.add("unknown" if is_pool else str(len(workers)))
     return bool(counts) and counts <= {"1", "one", "single"}

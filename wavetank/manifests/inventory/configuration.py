@@ -8,12 +8,12 @@ from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.attachments import mark_if_unattached
-from wavetank.manifests.inventory.devices import device_objects
+from wavetank.manifests.inventory.devices import simulation_dra_objects
 from wavetank.manifests.inventory.failing_containers import failing_images
 from wavetank.manifests.inventory.initial_objects import (
     as_initial_object,
-    as_installed,
     is_initial_object,
+    without_finished_and_hooks,
 )
 from wavetank.manifests.inventory.kinds import (
     SIMULATED_KINDS,
@@ -29,14 +29,18 @@ from wavetank.manifests.inventory.placeholders import (
     find_external_dependencies,
     generate_pod_classes,
     generate_storage_classes,
-    next_image,
+    next_rollout_image,
 )
-from wavetank.manifests.inventory.workloads import all_pod_sources, kind_and_key_of, workloads_of
+from wavetank.manifests.inventory.workloads import (
+    all_pod_sources,
+    kind_and_key_of,
+    top_level_workloads,
+)
 from wavetank.manifests.repository.one_cluster import read_rendered
-from wavetank.manifests.spec_changes import generate_versions
-from wavetank.model.api.devices import DEVICE_KINDS
+from wavetank.manifests.spec_changes import generate_spec_variants
+from wavetank.model.api.devices import DRA_KINDS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.values import frozen
 
 MAX_SIMULATED_PODS = 3_000
@@ -46,13 +50,15 @@ MAX_SIMULATED_PODS = 3_000
 def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
     """Return the configuration for the manifests, and whether its nodes are generated."""
     nodes = get_or_generate_nodes(manifests)
-    scaled = {kind_and_key_of(each.template_of): each.as_scaled for each in workloads_of(manifests)}
+    scaled = {
+        kind_and_key_of(each.template_of): each.as_scaled for each in top_level_workloads(manifests)
+    }
     objects = [
         as_initial_object(scaled.get(kind_and_key_of(o), o))
         for o in filter(is_initial_object, manifests.objects)
-        if o.kind not in DEVICE_KINDS
+        if o.kind not in DRA_KINDS
     ]
-    objects += map(as_initial_object, device_objects(manifests, nodes))
+    objects += map(as_initial_object, simulation_dra_objects(manifests, nodes))
     objects.sort(key=lambda obj: (obj.kind == "Pod", obj.kind == "ReplicaSet"))
     objects = [*generate_pod_classes(manifests), *objects, *generate_storage_classes(manifests)]
     images = sorted(
@@ -63,22 +69,24 @@ def build_kube_config(manifests: Manifests) -> tuple[KubeConfig, bool]:
             for container in workload.spec.template.spec.containers
         }
     )
-    new = tuple(map(next_image, images))
+    new = tuple(map(next_rollout_image, images))
     bad = tuple(f"{image}-bad" for image in images)
     config = KubeConfig(
         schedulers=build_scheduler_configs(manifests),
         nodes=nodes,
         objects=tuple(mark_if_unattached(manifests, each) for each in objects),
-        edits=tuple(generate_versions(manifests.objects)),
+        edits=tuple(generate_spec_variants(manifests.objects)),
         images=(*new, *bad, *images),
         bad_images=(*bad, *sorted(failing_images(manifests))),
-        extra_controllers=(CORDON_TAINT.name,) if _honours_taints(manifests) else (),
+        extra_controllers=(CORDON_TAINT_CONTROLLER.name,)
+        if _spread_honours_taints(manifests)
+        else (),
         granted=find_external_dependencies(manifests.objects),
     )
     return config, not manifests.of_kind("Node")
 
 
-def _honours_taints(manifests: Manifests) -> bool:
+def _spread_honours_taints(manifests: Manifests) -> bool:
     """Return whether a topology spread honours taints. No other rule needs the cordon taint."""
     return any(
         spread.node_taints_policy == "Honor"
@@ -106,7 +114,7 @@ def load_manifest_model(
 
     Raises ``BadInput`` for invalid manifests, and for more pods than can be simulated.
     """
-    manifests = as_installed(read_rendered(paths)) if read is None else read(paths)
+    manifests = without_finished_and_hooks(read_rendered(paths)) if read is None else read(paths)
     config, made_up = build_kube_config(manifests)
     why = describe_excess_pods(manifests)
     if why:
@@ -125,9 +133,6 @@ def load_manifest_model(
     )
 
 
-load_manifest_world = load_manifest_model
-
-
 def describe_unsimulated_kinds(unseen: Sequence[str]) -> str:
     """Return the message for workload kinds that the model has no controller for."""
     return f"not simulated (the model has no controller for these kinds): {', '.join(unseen)}"
@@ -139,7 +144,9 @@ def _describe_unknown_kinds(unknown: Sequence[str]) -> str:
 
 def describe_excess_pods(manifests: Manifests) -> str:
     """Return a message if the manifests want more pods than are simulated, else ""."""
-    pods = sum(each.replicas for each in workloads_of(manifests) if each.kind in SIMULATED_KINDS)
+    pods = sum(
+        each.replicas for each in top_level_workloads(manifests) if each.kind in SIMULATED_KINDS
+    )
     if pods > MAX_SIMULATED_PODS:
         return (
             f"not simulated: the manifests need {format_count(pods, 'pod')}, and the limit is "

@@ -10,7 +10,7 @@ from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Container
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 _DATABASE_IMAGES = re.compile(
     r"(redis|valkey|keydb|postgres(ql)?|timescaledb|postgis|mysql|mariadb|percona|mongo(db)?|etcd"
@@ -80,6 +80,6 @@ def environment_of(manifests: Manifests, namespace: str, container: Container) -
     return found
 
 
-@once
+@memoize_last_call
 def _config_maps(manifests: Manifests) -> dict[str, Any]:
     return {key_of(each): each.data for each in manifests.of_kind("ConfigMap")}

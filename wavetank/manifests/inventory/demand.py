@@ -15,7 +15,7 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.invariants.feasibility import PlacementStep, PodGroup, StorageIndex, build_problem
-from wavetank.invariants.feasibility.grouping import is_tied_to_node, with_claims
+from wavetank.invariants.feasibility.grouping import is_tied_to_node, with_volume_requirements
 from wavetank.invariants.feasibility.messages import format_names
 from wavetank.invariants.feasibility.placement_checker import PlacementChecker
 from wavetank.invariants.feasibility.problem import (
@@ -24,17 +24,17 @@ from wavetank.invariants.feasibility.problem import (
     affinity_of,
     find_blocking_taint,
     format_object_name,
-    index_labels,
-    node_terms_of,
-    selector_allows,
-    spreads_of,
+    hard_spread_constraints,
+    matches_node_selection,
+    node_affinity_terms,
+    selector_index_labels,
 )
 from wavetank.invariants.feasibility.transforms import apply_steps
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.admission import SHAPE_FIELDS, Admission
+from wavetank.manifests.inventory.admission import ADMISSION_INPUT_FIELDS, AdmissionPolicy
 from wavetank.manifests.inventory.devices import DeviceResources
 from wavetank.manifests.inventory.placeholders import generate_storage_classes
-from wavetank.manifests.inventory.pod_creation import Creation, PodCreator, is_unapplied
+from wavetank.manifests.inventory.pod_creation import PodCreationResult, PodCreator, is_unapplied
 from wavetank.manifests.inventory.workloads import (
     REPLICATED_KINDS,
     Workload,
@@ -45,10 +45,10 @@ from wavetank.model.api.json_mapping import freeze, thaw
 from wavetank.model.api.meta import Condition, ObjectMeta, controller_of, is_deleting
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import READY, Pod, PodStatus, is_active, is_terminal
-from wavetank.model.api.resize_resources import at_counted_size
+from wavetank.model.api.resize_resources import with_effective_resources
 from wavetank.model.api.selectors import LabelSelector, matches
-from wavetank.model.cluster.cluster_import import is_silent
-from wavetank.model.controllers.daemon_set.nodes import STOOD
+from wavetank.model.cluster.cluster_import import is_node_unreachable
+from wavetank.model.controllers.daemon_set.nodes import DAEMON_POD_TOLERATIONS
 from wavetank.model.frozen_map import FrozenMap
 
 REVISION_LABELS = {
@@ -58,11 +58,13 @@ REVISION_LABELS = {
 }
 """The label that distinguishes the pods of successive templates, by workload kind."""
 
-MAX_MEMBERS = 150_000
+MAX_STATEFUL_SET_REPLICAS = 150_000
 """The number of a StatefulSet's members up to which their claims are admitted."""
 
 _OWNER_AND_SPEC = attrgetter(
-    "metadata.owner_references", "spec.priority", *(f"spec.{name}" for name in SHAPE_FIELDS)
+    "metadata.owner_references",
+    "spec.priority",
+    *(f"spec.{name}" for name in ADMISSION_INPUT_FIELDS),
 )
 """Equal for the pods of one template. Comparing is cheap, since a large dump shares these parts."""
 
@@ -85,7 +87,7 @@ class PodDemand:
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
         self.manifests, self.devices = manifests, DeviceResources(manifests, nodes)
         self.nodes = [self.devices.with_capacity(_with_hostname(each)) for each in nodes]
-        self.admission = Admission(manifests)
+        self.admission = AdmissionPolicy(manifests)
         self.storage = StorageIndex((*manifests.objects, *generate_storage_classes(manifests)))
         self.workloads = tuple(
             each for each in all_workloads(manifests) if each.kind in REPLICATED_KINDS
@@ -117,7 +119,7 @@ class PodDemand:
         if self.daemon_steps:
             self._place_daemons()
         self._alike: dict[Hashable, list[Pod]] = defaultdict(list)
-        self.rejected: dict[str, Creation] = {}
+        self.rejected: dict[str, PodCreationResult] = {}
         if self.admission.has_policy:
             created = self._create_pods(alike.values())
             self.rejected = {title: each for title, each in created if each.rejections}
@@ -125,7 +127,9 @@ class PodDemand:
     def _admit(self, group: PodGroup, is_new: bool) -> PodGroup:
         return self.devices.with_requests(self.admission.admit(group, is_new))
 
-    def _create_pods(self, by_labels: Iterable[list[Pod]]) -> Iterator[tuple[str, Creation]]:
+    def _create_pods(
+        self, by_labels: Iterable[list[Pod]]
+    ) -> Iterator[tuple[str, PodCreationResult]]:
         """Charge the existing pods and create the others. Yield the result by workload or pod.
 
         ``by_labels``: the active pods, grouped by namespace and labels.
@@ -159,14 +163,16 @@ class PodDemand:
             elif workload.kind == "Deployment":
                 creator.create_replica_set(workload.template_of, workload.replicas > 0)
 
-    def create_pods(self, creator: PodCreator, workload: Workload, count: int) -> Creation:
+    def create_pods(self, creator: PodCreator, workload: Workload, count: int) -> PodCreationResult:
         """Create ``count`` more pods of the workload from its template, charging ``creator``."""
         obj, existing = workload.template_of, self.pods_of(workload)
         pod, rejection = self.new_pod(workload)
         ordinals: list[int] = []
         if workload.kind == "StatefulSet":
             names = {each.metadata.name for each in existing}
-            every = range(obj.spec.start, obj.spec.start + min(workload.replicas, MAX_MEMBERS))
+            every = range(
+                obj.spec.start, obj.spec.start + min(workload.replicas, MAX_STATEFUL_SET_REPLICAS)
+            )
             ordinals = [n for n in every if f"{workload.name}-{n}" not in names]
         return creator.create_pods(
             obj, pod, rejection, count, existing=len(existing), ordinals=ordinals
@@ -214,8 +220,8 @@ class PodDemand:
 
     def _pods(self) -> Iterator[Pod]:
         names = {"", *(node.metadata.name for node in self.nodes)}
-        silent = {node.metadata.name for node in self.nodes if is_silent(node)}
-        for pod in map(at_counted_size, self.manifests.of_kind("Pod")):
+        silent = {node.metadata.name for node in self.nodes if is_node_unreachable(node)}
+        for pod in map(with_effective_resources, self.manifests.of_kind("Pod")):
             owner, meta = controller_of(pod) if is_deleting(pod) else None, pod.metadata
             if owner is not None and owner.kind == "StatefulSet":
                 # Its replacement has the same name, so the two never exist together.
@@ -233,7 +239,11 @@ class PodDemand:
 
     def selected(self, namespace: str, selector: LabelSelector | None) -> list[Pod]:
         """Return the active pods of the input that the selector matches."""
-        alike = (pods for label in index_labels(selector) for pods in self._with[namespace, label])
+        alike = (
+            pods
+            for label in selector_index_labels(selector)
+            for pods in self._with[namespace, label]
+        )
         return [pod for pods in alike if matches(selector, pods[0].metadata.labels) for pod in pods]
 
     def pods_of(self, workload: Workload) -> list[Pod]:
@@ -263,7 +273,7 @@ class PodDemand:
     def template(self, workload: Workload, count: int, revision: str) -> PodGroup:
         """Return a group of ``count`` new pods of the workload, as the scheduler sees them."""
         group = self._admit(self._written(workload, count, revision), True)
-        return with_claims(group, self.storage)
+        return with_volume_requirements(group, self.storage)
 
     def _written(self, workload: Workload, count: int, revision: str, pod: str = "") -> PodGroup:
         """Return new pods before admission. A StatefulSet's use the claims of the member
@@ -274,7 +284,7 @@ class PodDemand:
         if revision and workload.kind in REVISION_LABELS:
             labels = labels.set(REVISION_LABELS[workload.kind], revision)
         if is_daemon:
-            spec = evolve(spec, tolerations=(*spec.tolerations, *STOOD))
+            spec = evolve(spec, tolerations=(*spec.tolerations, *DAEMON_POD_TOLERATIONS))
         if templates := _claim_templates(workload):
             volumes = [v for v in spec.rest.get("volumes") or () if v.get("name") not in templates]
             for name, template in templates.items():
@@ -313,13 +323,13 @@ class PodDemand:
         group, served = self.template(workload, 1, "current"), set()
         for pod in self.pods_of(workload):
             served.add(pod.spec.node_name)
-            for term in node_terms_of(pod.spec) or ():
+            for term in node_affinity_terms(pod.spec) or ():
                 served.update(name for each in term.match_fields for name in each.values)
         for node in self.nodes:
             name = node.metadata.name
             if (
                 name not in served
-                and selector_allows(group, node)
+                and matches_node_selection(group, node)
                 and not find_blocking_taint(group, node)
             ):
                 yield PlacementStep(group, name)
@@ -338,7 +348,11 @@ class PodDemand:
             group, error = step.group, placing.take((step,))
             if error is None:
                 placed.append(step)
-            elif group.spec.priority > lowest or affinity_of(group.spec) or spreads_of(group.spec):
+            elif (
+                group.spec.priority > lowest
+                or affinity_of(group.spec)
+                or hard_spread_constraints(group.spec)
+            ):
                 waiting.append(evolve(group, spec=evolve(group.spec, node_name=step.node)))
             else:
                 refused[group.name].append((step.node, error))

@@ -14,9 +14,9 @@ from attrs import evolve
 
 from wavetank.invariants.feasibility import PodGroup
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import all_pod_sources, pod_of
+from wavetank.manifests.inventory.workloads import all_pod_sources, representative_pod
 from wavetank.model.api.devices import (
-    DEVICE_KINDS,
+    DRA_KINDS,
     DeviceClass,
     ResourceClaim,
     ResourceClaimTemplate,
@@ -24,24 +24,29 @@ from wavetank.model.api.devices import (
     claim_references,
 )
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, Unread, controller_of
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct, controller_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import is_terminal
-from wavetank.model.identity_cache import once
-from wavetank.model.scheduler.devices import Devices, Reference, devices_of, references_of
+from wavetank.model.identity_cache import memoize_last_call
+from wavetank.model.scheduler.devices import (
+    ClaimReference,
+    DraIndex,
+    index_dra_objects,
+    pod_claim_references,
+)
 
 MAX_GENERATED_DEVICES = 128
 """The most devices of one class on a generated node, which is the limit of one ResourceSlice."""
 
-UNLIMITED = 1_000_000
+UNLIMITED_DEVICE_COUNT = 1_000_000
 
 
-@once
-def claimed(manifests: Manifests) -> tuple[Reference, ...]:
+@memoize_last_call
+def device_claim_references(manifests: Manifests) -> tuple[ClaimReference, ...]:
     """Return the claims and templates that the input's pods refer to."""
-    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
     having = (pod for pod in pods if pod.spec.rest.get("resourceClaims"))
-    return tuple(sorted({each for pod in having for each in references_of(pod)}))
+    return tuple(sorted({each for pod in having for each in pod_claim_references(pod)}))
 
 
 def has_known_devices(manifests: Manifests) -> bool:
@@ -49,55 +54,61 @@ def has_known_devices(manifests: Manifests) -> bool:
     return bool(manifests.of_kind(ResourceSlice.kind) and manifests.of_kind(Node.kind))
 
 
-@once
-def given_devices(manifests: Manifests) -> Devices:
+@memoize_last_call
+def input_dra_objects(manifests: Manifests) -> DraIndex:
     """Return the DRA objects of the input."""
-    return devices_of(obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind))
+    return index_dra_objects(obj for kind in DRA_KINDS for obj in manifests.of_kind(kind))
 
 
-def classes_of(devices: Devices, reference: Reference) -> list[Any]:
+def requested_device_classes(devices: DraIndex, reference: ClaimReference) -> list[Any]:
     """Return the names of the classes that a claim or template requests."""
     return [each["deviceClassName"] for ways in devices.requests(reference) for each in ways]
 
 
-def device_objects(manifests: Manifests, nodes: Sequence[Node]) -> list[Any]:
+def simulation_dra_objects(manifests: Manifests, nodes: Sequence[Node]) -> list[Any]:
     """Return the DRA objects for a simulation, or none if no pod claims a device.
 
     A missing claim requests nothing, and a missing class selects every device. If the input does
     not say which devices exist, every node gets enough of each class.
     """
-    references = claimed(manifests)
+    references = device_claim_references(manifests)
     if not references:
-        return [obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind)]
-    devices = given_devices(manifests)
-    classes = sorted({name for each in references for name in classes_of(devices, each)})
+        return [obj for kind in DRA_KINDS for obj in manifests.of_kind(kind)]
+    devices = input_dra_objects(manifests)
+    classes = sorted(
+        {name for each in references for name in requested_device_classes(devices, each)}
+    )
     names = {each.metadata.name for each in nodes}
     if not has_known_devices(manifests) and names.isdisjoint(devices.by_node):
-        return list(_generate(manifests, nodes, classes))
-    given = (obj for kind in DEVICE_KINDS for obj in manifests.of_kind(kind))
+        return list(_generate_dra_objects(manifests, nodes, classes))
+    given = (obj for kind in DRA_KINDS for obj in manifests.of_kind(kind))
     return [
         *(obj for obj in given if not (obj.kind == ResourceClaim.kind and controller_of(obj))),
-        *(_claim(each, []) for each in references if each not in devices.claims),
+        *(_build_claim_or_template(each, []) for each in references if each not in devices.claims),
         *(DeviceClass(ObjectMeta(name, "")) for name in classes if name not in devices.classes),
     ]
 
 
-def _claim(reference: Reference, requests: list[dict[str, Any]]) -> Any:
+def _build_claim_or_template(reference: ClaimReference, requests: list[dict[str, Any]]) -> Any:
     namespace, _, name = reference[1].partition("/")
     named = [{"name": f"r{at}", "exactly": each} for at, each in enumerate(requests)]
     spec = {"devices": {"requests": named}}
     if reference[0] == ResourceClaim.kind:
-        return ResourceClaim(ObjectMeta(name, namespace), Unread(freeze(spec)))
-    return ResourceClaimTemplate(ObjectMeta(name, namespace), Unread(freeze({"spec": spec})))
+        return ResourceClaim(ObjectMeta(name, namespace), UntypedStruct(freeze(spec)))
+    return ResourceClaimTemplate(ObjectMeta(name, namespace), UntypedStruct(freeze({"spec": spec})))
 
 
-def _generate(manifests: Manifests, nodes: Sequence[Node], classes: list[str]) -> Iterator[Any]:
+def _generate_dra_objects(
+    manifests: Manifests, nodes: Sequence[Node], classes: list[str]
+) -> Iterator[Any]:
     """Yield the claims reduced to a class and a count, and one driver's devices for each class."""
-    devices, wanted = given_devices(manifests), Counter[str]()
-    for reference in claimed(manifests):
+    devices, wanted = input_dra_objects(manifests), Counter[str]()
+    for reference in device_claim_references(manifests):
         firsts: list[Any] = [ways[0] for ways in devices.requests(reference)]
         counts = [(each["deviceClassName"], each.get("count") or 1) for each in firsts]
-        yield _claim(reference, [{"deviceClassName": name, "count": n} for name, n in counts])
+        yield _build_claim_or_template(
+            reference, [{"deviceClassName": name, "count": n} for name, n in counts]
+        )
         for workload in all_pod_sources(manifests):
             uses = list(claim_references(workload.namespace, workload.spec)).count(reference)
             for name, count in counts:
@@ -105,7 +116,7 @@ def _generate(manifests: Manifests, nodes: Sequence[Node], classes: list[str]) -
     for number, name in enumerate(classes):
         driver = f"driver-{number}.example.com"
         selector = {"cel": {"expression": f'device.driver == "{driver}"'}}
-        yield DeviceClass(ObjectMeta(name, ""), Unread(freeze({"selectors": [selector]})))
+        yield DeviceClass(ObjectMeta(name, ""), UntypedStruct(freeze({"selectors": [selector]})))
         count = min(max(wanted[name], 1), MAX_GENERATED_DEVICES)
         for node in (each.metadata.name for each in nodes):
             spec = {
@@ -114,26 +125,26 @@ def _generate(manifests: Manifests, nodes: Sequence[Node], classes: list[str]) -
                 "pool": {"name": node, "generation": 1, "resourceSliceCount": 1},
                 "devices": [{"name": f"device-{at}"} for at in range(count)],
             }
-            yield ResourceSlice(ObjectMeta(f"{node}-{number}", ""), Unread(freeze(spec)))
+            yield ResourceSlice(ObjectMeta(f"{node}-{number}", ""), UntypedStruct(freeze(spec)))
 
 
-def list_unknown(manifests: Manifests, namespace: str, spec: Any) -> Iterator[str]:
+def list_missing_dra_inputs(manifests: Manifests, namespace: str, spec: Any) -> Iterator[str]:
     """Yield what the input lacks for counting a pod's devices. Generated nodes have them all."""
-    devices = given_devices(manifests)
+    devices = input_dra_objects(manifests)
     for reference in claim_references(namespace, spec) if manifests.of_kind(Node.kind) else ():
         if not has_known_devices(manifests):
             yield "resource claims (devices), because the input has no ResourceSlices"
         elif reference not in devices.claims:
             yield f"resource claims (devices) whose {reference[0]} is missing from the input"
-        elif not devices.classes.keys() >= {*classes_of(devices, reference)}:
+        elif not devices.classes.keys() >= {*requested_device_classes(devices, reference)}:
             yield "resource claims (devices) whose DeviceClass is missing from the input"
 
 
 def list_device_assumptions(manifests: Manifests) -> Iterator[tuple[str, str]]:
     """Yield each assumption about devices, with the claim or template that it concerns."""
-    for reference in claimed(manifests):
+    for reference in device_claim_references(manifests):
         if has_known_devices(manifests):
-            assumed = sorted(set(given_devices(manifests).assumptions(reference)))
+            assumed = sorted(set(input_dra_objects(manifests).assumptions(reference)))
         else:
             assumed = ["generated nodes have the claimed devices"] * (not manifests.of_kind("Node"))
         yield from ((each, " ".join(reference)) for each in assumed)
@@ -150,17 +161,17 @@ class DeviceResources:
     """
 
     def __init__(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
-        self.inexact: dict[Reference, str] = {}
-        self._requests: dict[Reference, Counter[str]] = {}
+        self.inexact: dict[ClaimReference, str] = {}
+        self._requests: dict[ClaimReference, Counter[str]] = {}
         self._capacity: dict[str, Counter[str]] = {each.metadata.name: Counter() for each in nodes}
         if has_known_devices(manifests):
             self._translate(manifests, nodes)
 
     def _translate(self, manifests: Manifests, nodes: Sequence[Node]) -> None:
-        devices = given_devices(manifests)
+        devices = input_dra_objects(manifests)
         present = {each.metadata.name: devices.on(each) for each in nodes}
-        needs: list[tuple[Reference, frozenset[tuple[str, int]], int]] = []
-        for reference in claimed(manifests):
+        needs: list[tuple[ClaimReference, frozenset[tuple[str, int]], int]] = []
+        for reference in device_claim_references(manifests):
             for ways in devices.requests(reference):
                 first: Any = ways[0]
                 suitable = frozenset(
@@ -178,7 +189,7 @@ class DeviceResources:
             (reference, pod.spec.node_name)
             for pod in manifests.of_kind("Pod")
             if not is_terminal(pod)
-            for reference in references_of(pod)
+            for reference in pod_claim_references(pod)
         }
         for own in dict.fromkeys(suitable for _, suitable, _ in needs):
             name = f"devices ({', '.join(sorted({' '.join(r) for r, s, _ in needs if s == own}))})"
@@ -187,7 +198,7 @@ class DeviceResources:
             for node, capacity in self._capacity.items():
                 capacity[name] = 0
                 for at in (at for on, at in own if on == node):
-                    capacity[name] += 1 if present[node][at].is_counted else UNLIMITED
+                    capacity[name] += 1 if present[node][at].is_counted else UNLIMITED_DEVICE_COUNT
             for reference, suitable, count in needs:
                 if suitable == own or (suitable and suitable < own):
                     self._charge(reference, name, count, holders)
@@ -199,10 +210,10 @@ class DeviceResources:
                 self._requests.setdefault(reference, Counter())[name] = 1
                 self.inexact[reference] = "shared ResourceClaims (use whatif or check)"
                 for node, capacity in self._capacity.items():
-                    has = UNLIMITED * (sizes[node] >= count)
+                    has = UNLIMITED_DEVICE_COUNT * (sizes[node] >= count)
                     capacity[name] = min(capacity.get(name, has), has)
 
-    def _charge(self, reference: Reference, name: str, count: int, holders: set[Any]) -> None:
+    def _charge(self, reference: ClaimReference, name: str, count: int, holders: set[Any]) -> None:
         """Charge a template to each pod, and a shared claim once to the node that holds it."""
         if reference[0] != ResourceClaim.kind:
             self._requests.setdefault(reference, Counter())[name] += count

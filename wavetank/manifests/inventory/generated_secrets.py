@@ -14,7 +14,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import all_pod_sources
 from wavetank.manifests.resource import Resource
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 
 class GeneratedSecret(NamedTuple):
@@ -25,7 +25,7 @@ class GeneratedSecret(NamedTuple):
     keys: frozenset[str] | None
 
 
-def _external_secret(source: Resource) -> Iterator[GeneratedSecret]:
+def _from_external_secret(source: Resource) -> Iterator[GeneratedSecret]:
     policy, template = source.get("spec.target.creationPolicy"), "spec.target.template"
     keys = set(source.get(f"{template}.data", {}))
     is_open = policy == "Merge" or source.get(f"{template}.templateFrom")
@@ -38,12 +38,12 @@ def _external_secret(source: Resource) -> Iterator[GeneratedSecret]:
         yield GeneratedSecret(source, name, None if is_open else frozenset(map(str, keys)))
 
 
-def _sealed_secret(source: Resource) -> Iterator[GeneratedSecret]:
+def _from_sealed_secret(source: Resource) -> Iterator[GeneratedSecret]:
     keys = {*source.get("spec.encryptedData", {}), *source.get("spec.template.data", {})}
     yield GeneratedSecret(source, source.name, frozenset(map(str, keys)) or None)
 
 
-def _certificate(source: Resource) -> Iterator[GeneratedSecret]:
+def _from_certificate(source: Resource) -> Iterator[GeneratedSecret]:
     keys = {"tls.crt", "tls.key", "ca.crt"}  # whether ca.crt is written depends on the issuer
     for store, ending in (("jks", "jks"), ("pkcs12", "p12")):
         if source.get(f"spec.keystores.{store}.create"):
@@ -53,13 +53,13 @@ def _certificate(source: Resource) -> Iterator[GeneratedSecret]:
     yield GeneratedSecret(source, source.get("spec.secretName", ""), frozenset(keys))
 
 
-def _provider_class(source: Resource) -> Iterator[GeneratedSecret]:
+def _from_secret_provider_class(source: Resource) -> Iterator[GeneratedSecret]:
     for each in source.items("spec.secretObjects"):
         keys = frozenset(source.get(f"{item}.key", "") for item in source.items(f"{each}.data"))
         yield GeneratedSecret(source, source.get(f"{each}.secretName", ""), keys)
 
 
-def is_unmounted(source: Resource, manifests: Manifests) -> bool:
+def is_unmounted_provider_class(source: Resource, manifests: Manifests) -> bool:
     """Return whether it is a SecretProviderClass that writes nothing, since no pod mounts it."""
     return source.kind == "SecretProviderClass" and not any(
         mount.get("name") == volume.get("name")
@@ -73,14 +73,14 @@ def is_unmounted(source: Resource, manifests: Manifests) -> bool:
 
 
 SECRET_SOURCES: dict[str, Callable[[Resource], Iterator[GeneratedSecret]]] = {
-    "ExternalSecret.external-secrets.io": _external_secret,
-    "SealedSecret.bitnami.com": _sealed_secret,
-    "Certificate.cert-manager.io": _certificate,
-    "SecretProviderClass.secrets-store.csi.x-k8s.io": _provider_class,
+    "ExternalSecret.external-secrets.io": _from_external_secret,
+    "SealedSecret.bitnami.com": _from_sealed_secret,
+    "Certificate.cert-manager.io": _from_certificate,
+    "SecretProviderClass.secrets-store.csi.x-k8s.io": _from_secret_provider_class,
 }
 
 
-@once
+@memoize_last_call
 def generated_secrets(manifests: Manifests) -> dict[str, list[GeneratedSecret]]:
     """Return the declarations of each Secret, by a name such as ``Secret shop/db``.
 
@@ -89,7 +89,7 @@ def generated_secrets(manifests: Manifests) -> dict[str, list[GeneratedSecret]]:
     found: dict[str, list[GeneratedSecret]] = {}
     for source in sorted(manifests.resources, key=lambda each: each.title):
         read = SECRET_SOURCES.get(source.qualified_kind)
-        if read and not is_unmounted(source, manifests):
+        if read and not is_unmounted_provider_class(source, manifests):
             with suppress(BadInput):
                 for each in read(source):
                     found.setdefault(f"Secret {source.namespace}/{each.name}", []).append(each)

@@ -13,13 +13,17 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.secret_annotations import REDACTED, is_public_annotation
-from wavetank.invariants.statements import state
+from wavetank.invariants.statements import attach_facts
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.placeholders import config_references
-from wavetank.manifests.inventory.runtime_objects import is_filled_later
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of, with_pod_spec
-from wavetank.manifests.located_yaml import Defect, LocatedError
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.inventory.runtime_objects import is_filled_at_runtime
+from wavetank.manifests.inventory.workloads import (
+    kind_and_key_of,
+    representative_pod,
+    with_pod_spec,
+)
+from wavetank.manifests.located_yaml import InputErrorType, LocatedError
+from wavetank.manifests.releases import release_index_of
 from wavetank.model.api.batch import Job
 from wavetank.model.api.config import Secret
 from wavetank.model.api.meta import controller_of
@@ -27,7 +31,7 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod, is_terminal
 from wavetank.model.api.storage import PersistentVolume
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 CLUSTER_MANAGED_KINDS = (
     "Node",
@@ -42,7 +46,7 @@ HELM_HOOK = "helm.sh/hook"
 JOB_UID_LABELS = ("controller-uid", "batch.kubernetes.io/controller-uid")
 
 
-def as_installed(manifests: Manifests) -> Manifests:
+def without_finished_and_hooks(manifests: Manifests) -> Manifests:
     """Drop finished Jobs and pods, and the Helm hooks for tests, rollback and deletion.
 
     An operator's workloads lose their owner, because no operator runs here. Raises ``BadInput`` for
@@ -54,7 +58,7 @@ def as_installed(manifests: Manifests) -> Manifests:
     objects: list[Any] = []
     places, passed_over = [], list(manifests.passed_over)
     for obj, place in zip(manifests.objects, manifests.places, strict=True):
-        if remark := _describe_idle_hook(obj):
+        if remark := _describe_non_install_hook(obj):
             passed_over.append(remark)
         elif not _is_finished(obj):
             owner = controller_of(obj)
@@ -64,20 +68,22 @@ def as_installed(manifests: Manifests) -> Manifests:
                 and f"{owner.kind} {obj.metadata.namespace}/{owner.name}" in present
             )
             obj = _adapt_to_new_cluster(obj, present, len(objects))
-            obj = _with_written_keys(manifests, obj)
-            objects.append(obj if is_recreated or pod_of(obj) is None else _without_owners(obj))
+            obj = _with_runtime_filled_keys(manifests, obj)
+            objects.append(
+                obj if is_recreated or representative_pod(obj) is None else _without_owners(obj)
+            )
             places.append(place)
     return evolve(
         manifests, objects=tuple(objects), places=tuple(places), passed_over=tuple(passed_over)
     )
 
 
-def without_idle_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]]:
+def without_non_install_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]]:
     """Drop the unapplied Helm hooks that no installation or upgrade creates, and describe them."""
     remarks = {
         id(obj): remark
         for obj in manifests.objects
-        if not obj.metadata.uid and (remark := _describe_idle_hook(obj))
+        if not obj.metadata.uid and (remark := _describe_non_install_hook(obj))
     }
     if not remarks:
         return manifests, ()
@@ -87,12 +93,12 @@ def without_idle_hooks(manifests: Manifests) -> tuple[Manifests, tuple[str, ...]
     return evolve(manifests, objects=objects, places=places), tuple(remarks.values())
 
 
-def _describe_idle_hook(obj: Any) -> str:
+def _describe_non_install_hook(obj: Any) -> str:
     """Return a remark if the object is a Helm hook for tests, rollback or deletion, else ""."""
     hook = obj.metadata.annotations.get(HELM_HOOK)
     if hook and "install" not in hook and "upgrade" not in hook:
         name = kind_and_key_of(obj)
-        return state(f"{name}: Helm creates it only for the hook {hook}", about=name)
+        return attach_facts(f"{name}: Helm creates it only for the hook {hook}", about=name)
     return ""
 
 
@@ -108,21 +114,21 @@ def _adapt_to_new_cluster(obj: Any, present: set[str], number: int) -> Any:
     return obj
 
 
-def _with_written_keys(manifests: Manifests, obj: Any) -> Any:
+def _with_runtime_filled_keys(manifests: Manifests, obj: Any) -> Any:
     """Add the keys that pods need to a Secret or ConfigMap that a program fills in."""
     if obj.kind not in ("Secret", "ConfigMap"):
         return obj
     wanted = _required_keys(manifests).get(kind_and_key_of(obj), set())
     lacking = wanted - {*obj.data, *(obj.rest.get("binaryData") or ())}
-    if not lacking or not is_filled_later(manifests, obj):
+    if not lacking or not is_filled_at_runtime(manifests, obj):
         return obj
     return evolve(obj, data=obj.data.update(dict.fromkeys(sorted(lacking), "")))
 
 
-@once
+@memoize_last_call
 def _required_keys(manifests: Manifests) -> dict[str, set[str]]:
     found: dict[str, set[str]] = {}
-    for pod in filter(None, map(pod_of, manifests.objects)):
+    for pod in filter(None, map(representative_pod, manifests.objects)):
         for each in config_references(pod):
             found.setdefault(each.name, set()).update(() if each.optional else each.entries)
     return found
@@ -139,8 +145,10 @@ def node_port_conflicts(manifests: Manifests) -> Iterator[tuple[Any, BadInput]]:
                     f"nodePort {number} is already allocated to {kind_and_key_of(taken[number])}; "
                     "choose a free port"
                 )
-                first = releases_of(manifests).place_of(taken[number]) or place
-                defect = Defect.OTHER if first.file == place.file else Defect.CONFLICT
+                first = release_index_of(manifests).place_of(taken[number]) or place
+                defect = (
+                    InputErrorType.OTHER if first.file == place.file else InputErrorType.CONFLICT
+                )
                 yield obj, LocatedError(evolve(place, path="spec.ports"), why, defect)
                 break
 
@@ -201,7 +209,7 @@ def as_initial_object(obj: Any) -> Any:
         )
     if isinstance(obj, Pod):
         obj = evolve(obj, spec=evolve(obj.spec, node_name=""))
-    pod = pod_of(obj)
+    pod = representative_pod(obj)
     if pod is None or SCHEDULING_GATES not in pod.spec.rest:
         return obj
     return with_pod_spec(obj, evolve(pod.spec, rest=pod.spec.rest.discard(SCHEDULING_GATES)))

@@ -6,19 +6,19 @@ import re
 from pathlib import Path
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.similar_names import is_variant
+from wavetank.manifests.inventory.similar_names import is_templated_name_variant
 from wavetank.manifests.inventory.suppliers import (
     declared_names,
-    has_outside_secrets,
+    has_externally_managed_secrets,
     is_misspelling,
 )
-from wavetank.manifests.inventory.workloads import all_pod_sources, split_title
-from wavetank.manifests.releases import releases_of
+from wavetank.manifests.inventory.workloads import all_pod_sources, split_kind_and_key
+from wavetank.manifests.releases import release_index_of
 
-_PER_USER_KINDS = ("Secret", "ConfigMap", "PersistentVolumeClaim", "PersistentVolume")
+_PER_WORKLOAD_KINDS = ("Secret", "ConfigMap", "PersistentVolumeClaim", "PersistentVolume")
 """Kinds of which a namespace has many with similar names, so that a prefix means nothing."""
 
-_OWN_PARTS = {
+_KINDS_SHIPPED_WITH_REFERRER = {
     "RoleBinding": ("Role",),
     "HorizontalPodAutoscaler": ("Deployment", "StatefulSet"),
     "PodDisruptionBudget": ("Pod",),
@@ -27,26 +27,28 @@ _OWN_PARTS = {
 }
 """By the kind that refers to them, the kinds that a release ships itself."""
 
-_KEPT_IN_GIT = ("ConfigMap", "PersistentVolumeClaim", "ServiceAccount")
+_KINDS_STORED_IN_GIT = ("ConfigMap", "PersistentVolumeClaim", "ServiceAccount")
 """What a repository that Flux or Argo CD deploys declares too, unlike Secrets and classes."""
 
 
-def namesakes_of(manifests: Manifests, title: str) -> list[str]:
+def same_name_in_other_namespaces(manifests: Manifests, title: str) -> list[str]:
     """Return the objects of this kind and name in other namespaces."""
-    wanted = split_title(title)[::2]
-    return sorted(e for e in declared_names(manifests) - {title} if split_title(e)[::2] == wanted)
+    wanted = split_kind_and_key(title)[::2]
+    return sorted(
+        e for e in declared_names(manifests) - {title} if split_kind_and_key(e)[::2] == wanted
+    )
 
 
-def find_counterpart(manifests: Manifests, title: str, user: str) -> str:
+def find_intended_object(manifests: Manifests, title: str, user: str) -> str:
     """Return the object that ``user`` evidently means by this absent one, or ""."""
-    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
+    (kind, namespace, name), releases = split_kind_and_key(title), release_index_of(manifests)
     for each in sorted(declared_names(manifests)) if name else ():
-        its_kind, its_namespace, its_name = split_title(each)
+        its_kind, its_namespace, its_name = split_kind_and_key(each)
         if (its_kind, its_namespace) != (kind, namespace):
             continue
-        is_comparable = kind not in _PER_USER_KINDS and releases.are_together(user, each)
+        is_comparable = kind not in _PER_WORKLOAD_KINDS and releases.are_together(user, each)
         if is_misspelling(manifests, name, its_name) or (
-            is_comparable and is_variant(name, its_name)
+            is_comparable and is_templated_name_variant(name, its_name)
         ):
             return each
     return ""
@@ -57,7 +59,7 @@ def find_unlisted_file(manifests: Manifests, title: str, user: str) -> str:
 
     That is no evidence for Secrets and samples, which are left out in order to be applied by hand.
     """
-    wanted, place = split_title(title)[::2], releases_of(manifests).place_of(user)
+    wanted, place = split_kind_and_key(title)[::2], release_index_of(manifests).place_of(user)
     if place is None or wanted[0] == "Secret":
         return ""
     files = (
@@ -67,22 +69,26 @@ def find_unlisted_file(manifests: Manifests, title: str, user: str) -> str:
     return next((str(e) for e in beside if not re.search("ample|template", e.name)), "")
 
 
-def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
+def is_expected_in_release(manifests: Manifests, title: str, user: str) -> bool:
     """Return whether the user's release should contain the absent object."""
-    (kind, namespace, _), releases = split_title(title), releases_of(manifests)
+    (kind, namespace, _), releases = split_kind_and_key(title), release_index_of(manifests)
     is_deployed = releases.is_deployed(user)
     if kind != "Secret" and any(
         releases.are_together(user, each) or (is_deployed and kind == "Gateway")
-        for each in namesakes_of(manifests, title)
+        for each in same_name_in_other_namespaces(manifests, title)
     ):
         return True
     if is_deployed and any(
-        _is_kept_for(manifests, each, user) for each in namesakes_of(manifests, title)
+        _implies_stored_in_git(manifests, each, user)
+        for each in same_name_in_other_namespaces(manifests, title)
     ):
         return True
-    if kind == "ConfigMap" and has_outside_secrets(manifests):
+    if kind == "ConfigMap" and has_externally_managed_secrets(manifests):
         return False  # configuration with credentials is kept out of Git too
-    kinds = _OWN_PARTS.get(split_title(user)[0], ()) + _KEPT_IN_GIT * is_deployed
+    kinds = (
+        _KINDS_SHIPPED_WITH_REFERRER.get(split_kind_and_key(user)[0], ())
+        + _KINDS_STORED_IN_GIT * is_deployed
+    )
     if kind == "Service" and user.startswith("StatefulSet "):  # only peers need its pods' names
         return any(e.kind_and_key == user and e.replicas > 1 for e in all_pod_sources(manifests))
     return (
@@ -95,12 +101,12 @@ def is_own_part(manifests: Manifests, title: str, user: str) -> bool:
     )
 
 
-def _is_kept_for(manifests: Manifests, namesake: str, user: str) -> bool:
+def _implies_stored_in_git(manifests: Manifests, namesake: str, user: str) -> bool:
     """Return whether an object in another namespace shows that Git should hold the user's too.
 
     It does if it is below the user's directory, or is a Secret that is deployed with the user.
     """
-    releases = releases_of(manifests)
+    releases = release_index_of(manifests)
     if namesake.startswith("Secret "):
         return releases.are_together(user, namesake)
     its, own = releases.place_of(namesake), releases.place_of(user)

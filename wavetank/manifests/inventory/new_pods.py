@@ -6,7 +6,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import count, islice
 
 from wavetank.core.support.errors import BadInput
-from wavetank.invariants.feasibility.problem import node_terms_of
+from wavetank.invariants.feasibility.problem import node_affinity_terms
 from wavetank.manifests.inventory.admission import AdmissionReview
 from wavetank.manifests.inventory.assumptions import has_stricter_replacement, is_more_demanding
 from wavetank.manifests.inventory.pod_index import Owner, PodIndex
@@ -14,7 +14,10 @@ from wavetank.model.api import defaults
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod, PodSpec
-from wavetank.model.controllers.daemon_set.nodes import should_run, stood_by
+from wavetank.model.controllers.daemon_set.nodes import (
+    node_should_run_daemon_pod,
+    with_daemon_tolerations,
+)
 from wavetank.model.controllers.stateful_set import claims, members
 from wavetank.model.evolve import evolve
 from wavetank.model.semantic_types import Uid
@@ -25,12 +28,14 @@ MAX_NEW_PODS = 150_000
 
 def admitted_spec_of(facts: PodIndex, pod: Pod) -> PodSpec:
     """Return the spec of a new pod after defaulting and mutating admission."""
-    return facts.admission.review(defaults.pod(pod)).spec
+    return facts.admission.review(defaults.set_pod_defaults(pod)).spec
 
 
-def _review_template(facts: PodIndex, owner: Owner) -> AdmissionReview:
+def _admit_template(facts: PodIndex, owner: Owner) -> AdmissionReview:
     template = facts.workloads[owner].spec.template.spec
-    return facts.admission.review(defaults.pod(Pod(_template_metadata(facts, owner), template)))
+    return facts.admission.review(
+        defaults.set_pod_defaults(Pod(_template_metadata(facts, owner), template))
+    )
 
 
 def create_replicas(facts: PodIndex, owner: Owner, number: int) -> list[Pod]:
@@ -51,16 +56,20 @@ def create_replicas(facts: PodIndex, owner: Owner, number: int) -> list[Pod]:
         return []
     is_stateful = owner.kind == "StatefulSet"
     candidates, rejection = (
-        _generate_members(facts, owner) if is_stateful else _generate_replicas(facts, owner)
+        _generate_stateful_set_pods(facts, owner)
+        if is_stateful
+        else _generate_replicas(facts, owner)
     )
-    pods = _create_admitted(facts, owner, list(islice(candidates, number)), rejection)
+    pods = _create_admitted_pods(facts, owner, list(islice(candidates, number)), rejection)
     for pod in pods if is_stateful else ():
-        new_claims = claims.claims_of(facts.workloads[owner], members.ordinal_of(pod))
+        new_claims = claims.build_pod_claims(facts.workloads[owner], members.ordinal_of(pod))
         facts.objects["PersistentVolumeClaim"][:0] = new_claims
     return pods
 
 
-def _create_admitted(facts: PodIndex, owner: Owner, pods: list[Pod], rejection: str) -> list[Pod]:
+def _create_admitted_pods(
+    facts: PodIndex, owner: Owner, pods: list[Pod], rejection: str
+) -> list[Pod]:
     """Pass equal pods through the API server. Enrol and return those that it admits."""
     if pods and facts.admission.has_policy:
         creation = facts.creator.create_pods(
@@ -84,7 +93,7 @@ def _generate_replicas(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], st
     """Return an endless supply of new pods, and the reason for rejecting them ("" for none)."""
     workload = facts.workloads.get(owner)
     spec, rejection = (
-        AdmissionReview(PodSpec(())) if workload is None else _review_template(facts, owner)
+        AdmissionReview(PodSpec(())) if workload is None else _admit_template(facts, owner)
     )
     current = [facts.pods[key] for key in facts.members.get(owner, ())]
     if workload is not None:
@@ -121,13 +130,13 @@ def _template_metadata(facts: PodIndex, owner: Owner) -> ObjectMeta:
     )
 
 
-def _generate_members(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str]:
+def _generate_stateful_set_pods(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str]:
     """Return the missing members of a StatefulSet by ordinal, and the reason for rejecting them."""
     if owner not in facts.workloads:
         raise BadInput(
             f"{owner}: the dump has its pods but not the StatefulSet; add statefulsets to the dump"
         )
-    workload, (spec, rejection) = facts.workloads[owner], _review_template(facts, owner)
+    workload, (spec, rejection) = facts.workloads[owner], _admit_template(facts, owner)
     template = evolve(workload.spec.template, spec=spec)
     pods = (members.new_pod(workload, template, owner.name, n) for n in count(workload.spec.start))
     return (pod for pod in pods if key_of(pod) not in facts.pods), rejection
@@ -135,27 +144,31 @@ def _generate_members(facts: PodIndex, owner: Owner) -> tuple[Iterator[Pod], str
 
 def create_daemon_pods(facts: PodIndex, owner: Owner, nodes: Sequence[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for these nodes. Enrol and return those that are admitted."""
-    meta, (spec, rejection) = _template_metadata(facts, owner), _review_template(facts, owner)
-    spec = evolve(spec, tolerations=stood_by(spec))
-    names = (node.metadata.name for node in nodes if should_run(facts.workloads[owner], node)[0])
+    meta, (spec, rejection) = _template_metadata(facts, owner), _admit_template(facts, owner)
+    spec = evolve(spec, tolerations=with_daemon_tolerations(spec))
+    names = (
+        node.metadata.name
+        for node in nodes
+        if node_should_run_daemon_pod(facts.workloads[owner], node)[0]
+    )
     pods = [Pod(evolve(meta, name=f"{owner.name}-{n}"), evolve(spec, node_name=n)) for n in names]
-    return _create_admitted(facts, owner, pods, rejection)
+    return _create_admitted_pods(facts, owner, pods, rejection)
 
 
 def create_missing_daemon_pods(facts: PodIndex, owner: Owner, nodes: Iterable[Node]) -> list[Pod]:
     """Create a DaemonSet's pods for those of the nodes that have none."""
-    served = {node_of_daemon(facts.pods[key]) for key in facts.members.get(owner, ())}
+    served = {daemon_pod_node(facts.pods[key]) for key in facts.members.get(owner, ())}
     return create_daemon_pods(
         facts, owner, [node for node in nodes if node.metadata.name not in served]
     )
 
 
 def replacement_spec_of(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> PodSpec:
-    """Return the spec of the pod's replacement. See :func:`review_replacement`."""
-    return review_replacement(facts, pod, is_made=is_made).spec
+    """Return the spec of the pod's replacement. See :func:`admit_replacement_pod`."""
+    return admit_replacement_pod(facts, pod, is_made=is_made).spec
 
 
-def review_replacement(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> AdmissionReview:
+def admit_replacement_pod(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> AdmissionReview:
     """Admit the pod's replacement, ignoring quotas. It is a copy unless the template has changed.
 
     ``is_made``: the replacement is really created, so a changed template is noted as an assumption.
@@ -173,12 +186,12 @@ def review_replacement(facts: PodIndex, pod: Pod, *, is_made: bool = True) -> Ad
             "replacement pods use the current template, which differs from the running pods",
             str(owner),
         )
-    spec, rejection = _review_template(facts, owner)
+    spec, rejection = _admit_template(facts, owner)
     return AdmissionReview(evolve(spec, rest=pod.spec.rest), rejection)
 
 
-def node_of_daemon(pod: Pod) -> str:
+def daemon_pod_node(pod: Pod) -> str:
     """Return the node that a DaemonSet's pod runs on or is pending for."""
-    terms = node_terms_of(pod.spec) or ()
+    terms = node_affinity_terms(pod.spec) or ()
     names = (name for term in terms for each in term.match_fields for name in each.values)
     return pod.spec.node_name or next(names, "")

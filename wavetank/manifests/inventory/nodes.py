@@ -10,18 +10,18 @@ from attrs import evolve
 from wavetank.invariants.feasibility.problem import (
     HOSTNAME_LABEL,
     anti_affinity_of,
-    node_terms_of,
-    requests_of,
-    spreads_of,
+    effective_requests,
+    hard_spread_constraints,
+    node_affinity_terms,
 )
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, pod_of
-from wavetank.model.api.label_validation import key_is_good
+from wavetank.manifests.inventory.workloads import Workload, all_pod_sources, representative_pod
+from wavetank.model.api.label_validation import validate_label_key
 from wavetank.model.api.node import Node
 from wavetank.model.api.pod import PodSpec
-from wavetank.model.api.quantity import format_amount
+from wavetank.model.api.quantity import format_resource_quantity
 from wavetank.model.api.selectors import NodeSelectorTerm, matches, node_affinity_matches
-from wavetank.model.api.volume_binding import can_be_on, node_terms
+from wavetank.model.api.volume_binding import volume_affinity_matches, volume_affinity_terms
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import DEFAULT_SCHEDULER, ProfileConfig, SchedulerConfig
@@ -62,9 +62,13 @@ def get_or_generate_nodes(manifests: Manifests) -> tuple[Node, ...]:
     nodes: tuple[Node, ...] = manifests.of_kind("Node")
     if nodes:
         return nodes
-    number, room = _size_pool(all_pod_sources(manifests))
-    keys = {each.topology_key for w in all_pod_sources(manifests) for each in spreads_of(w.spec)}
-    if invalid := {key for key in keys if any(key_is_good(key, ""))}:
+    number, room = _compute_pool_size(all_pod_sources(manifests))
+    keys = {
+        each.topology_key
+        for w in all_pod_sources(manifests)
+        for each in hard_spread_constraints(w.spec)
+    }
+    if invalid := {key for key in keys if any(validate_label_key(key, ""))}:
         _reject_required_spreads(manifests, invalid)
         keys -= invalid
     domains: PoolLabels = dict.fromkeys(
@@ -87,17 +91,17 @@ def _with_named_nodes(
     workloads = all_pod_sources(manifests)
     hosts: dict[str, PoolLabels] = {}
     for spec in (each.spec for each in workloads):
-        terms = node_terms_of(spec) or ()
+        terms = node_affinity_terms(spec) or ()
         given = spec.node_name or spec.node_selector.get(HOSTNAME_LABEL)
-        for name in (given,) if given else named_hosts(terms):
+        for name in (given,) if given else node_names_in_affinity(terms):
             hosts.setdefault(name, {}).update(_required_labels(terms, spec.node_selector))
     shared = _choose_pools(workloads)[0]
     for volume in manifests.of_kind("PersistentVolume"):
-        if not any(can_be_on(volume, each) for each in nodes):
-            terms = node_terms(volume) or ()
+        if not any(volume_affinity_matches(volume, each) for each in nodes):
+            terms = volume_affinity_terms(volume) or ()
             labels = _required_labels(terms, {})
             spare = () if labels in hosts.values() else (f"n{len(nodes) + len(hosts) + 1}",)
-            for name in named_hosts(terms) or spare:
+            for name in node_names_in_affinity(terms) or spare:
                 hosts.setdefault(name, {}).update(labels)
     room = {
         name: amount * (len(nodes) if name != "pods" else 1)
@@ -109,13 +113,13 @@ def _with_named_nodes(
     return nodes
 
 
-def is_pinned(spec: PodSpec) -> bool:
+def is_pinned_to_node(spec: PodSpec) -> bool:
     """Return whether the pod names the only node on which it can run."""
-    hosts = named_hosts(node_terms_of(spec) or ())
+    hosts = node_names_in_affinity(node_affinity_terms(spec) or ())
     return bool(spec.node_name) or HOSTNAME_LABEL in spec.node_selector or len(hosts) == 1
 
 
-def named_hosts(terms: Sequence[NodeSelectorTerm]) -> list[str]:
+def node_names_in_affinity(terms: Sequence[NodeSelectorTerm]) -> list[str]:
     """Return the nodes that a node affinity lists by name."""
     return [
         name
@@ -129,8 +133,8 @@ def named_hosts(terms: Sequence[NodeSelectorTerm]) -> list[str]:
 def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
     """Raise ``BadInput`` if a pod must spread over one of ``keys``, which are not label names."""
     for obj, place in zip(manifests.objects, manifests.places, strict=False):
-        pod = pod_of(obj)
-        for each in () if pod is None else spreads_of(pod.spec):
+        pod = representative_pod(obj)
+        for each in () if pod is None else hard_spread_constraints(pod.spec):
             if each.topology_key in keys and each.when_unsatisfiable == "DoNotSchedule":
                 raise place.error(
                     f"topologyKey {each.topology_key!r} is not a valid label name, so no node can "
@@ -138,7 +142,7 @@ def _reject_required_spreads(manifests: Manifests, keys: set[str]) -> None:
                 )
 
 
-def why_one_per_node(workload: Workload) -> str:
+def one_pod_per_node_reason(workload: Workload) -> str:
     """Return the field that keeps the workload's pods on separate nodes, or "" if none does."""
     spec = workload.spec
     ports = [port for each in spec.containers for port in each.ports]
@@ -152,9 +156,9 @@ def why_one_per_node(workload: Workload) -> str:
     return "its podAntiAffinity" if is_apart else ""
 
 
-def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
+def _compute_pool_size(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
     """Return the number of nodes in a pool, and the allocatable resources of each."""
-    demands = [(each, requests_of(each.spec)) for each in workloads]
+    demands = [(each, effective_requests(each.spec)) for each in workloads]
 
     def share(name: str, nodes: int) -> int:
         amounts = [(each, requests.get(name, 0)) for each, requests in demands]
@@ -168,7 +172,9 @@ def _size_pool(workloads: Sequence[Workload]) -> tuple[int, dict[str, int]]:
         for size in NODE_SIZE_FACTORS
     ]
     apart = (
-        each.replicas + (each.kind == "Deployment") for each in workloads if why_one_per_node(each)
+        each.replicas + (each.kind == "Deployment")
+        for each in workloads
+        if one_pod_per_node_reason(each)
     )
     least = min(max(apart, default=0), POOL_SIZES[-1])
     enough = (
@@ -190,8 +196,10 @@ PoolLabels = dict[str, tuple[str, ...]]
 def _choose_pools(workloads: Sequence[Workload]) -> list[PoolLabels]:
     """Return the labels of as few pools as suit all workloads. A required hostname gets no pool."""
     pools: list[tuple[PoolLabels, list[PodSpec]]] = [({}, [])]
-    for spec in {(w.spec.node_selector, node_terms_of(w.spec)): w.spec for w in workloads}.values():
-        wanted = _required_labels(node_terms_of(spec) or (), spec.node_selector)
+    for spec in {
+        (w.spec.node_selector, node_affinity_terms(w.spec)): w.spec for w in workloads
+    }.values():
+        wanted = _required_labels(node_affinity_terms(spec) or (), spec.node_selector)
         for labels, members in pools:
             more = {} if _matches_pool(labels, spec) else wanted
             if all(_matches_pool(labels | more, each) for each in (*members, spec)):
@@ -217,7 +225,7 @@ def _required_labels(terms: Sequence[NodeSelectorTerm], selector: Mapping[str, s
 
 def _matches_pool(labels: PoolLabels, spec: PodSpec) -> bool:
     nodes = (_generate_node(nth, labels, {}).metadata for nth in range(len(ZONES)))
-    terms = node_terms_of(spec)
+    terms = node_affinity_terms(spec)
     return any(node_affinity_matches(spec.node_selector, terms, n.labels, n.name) for n in nodes)
 
 
@@ -234,7 +242,7 @@ def _generate_node(nth: int, labels: PoolLabels, capacity: dict[str, int], name:
 def describe_generated_nodes(nodes: Sequence[Node]) -> str:
     """Return the message that the nodes are generated, with their size and special labels."""
     room, last = nodes[0].status.allocatable, nodes[-1].metadata.name
-    cpu, memory, disk = (format_amount(name, room[name]) for name in SMALLEST_NODE)
+    cpu, memory, disk = (format_resource_quantity(name, room[name]) for name in SMALLEST_NODE)
     size = f"{cpu} cpu, {memory} memory, {disk} ephemeral storage, {PODS_PER_NODE} pods"
     special = {name for name in room if name not in (*SMALLEST_NODE, "pods")} | {
         f"{key}={value}"

@@ -8,26 +8,30 @@ from __future__ import annotations
 import re
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import split_title
-from wavetank.manifests.releases import releases_of
-from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
+from wavetank.manifests.inventory.workloads import split_kind_and_key
+from wavetank.manifests.releases import release_index_of
+from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
 
-MAX_DISTANCE = 200
+MAX_KIND_TO_NAME_CHARS = 200
 """The characters between a kind and a name that still belong together."""
 
 _MUTATING_KIND = re.compile(r"(Mutating|Generating)\w*Policy|\.mutations\.gatekeeper\.sh$")
-_ONLY_READS = re.compile(r"\bkubectl\b.*\b(get|describe|logs|wait|port-forward|delete)\b")
+_READ_ONLY_KUBECTL = re.compile(r"\bkubectl\b.*\b(get|describe|logs|wait|port-forward|delete)\b")
 
 
-def is_named_by_tool(manifests: Manifests, title: str) -> bool:
+def is_named_in_script_or_template(manifests: Manifests, title: str) -> bool:
     """Return whether a script or an unrendered template has the object's name near its kind."""
-    kind, _, name = split_title(title)
+    kind, _, name = split_kind_and_key(title)
     for path, text in manifests.other_texts.items() if name else ():
-        if name not in text or INSTRUCTIONS.search(path):
+        if name not in text or DOCUMENTATION_FILE.search(path):
             continue
-        text = "\n".join(e for e in text.splitlines() if not _ONLY_READS.search(e[:MAX_DISTANCE]))
+        text = "\n".join(
+            e
+            for e in text.splitlines()
+            if not _READ_ONLY_KUBECTL.search(e[:MAX_KIND_TO_NAME_CHARS])
+        )
         for found in re.finditer(rf"(?<![\w./-]){re.escape(name)}(?![\w./-])", text):
-            before = text[max(found.start() - MAX_DISTANCE, 0) : found.start()]
+            before = text[max(found.start() - MAX_KIND_TO_NAME_CHARS, 0) : found.start()]
             if kind.lower() in re.sub("[-_]", "", before.lower()):
                 return True
     return False
@@ -49,9 +53,9 @@ def may_be_added_at_admission(manifests: Manifests, word: str) -> bool:
     return False
 
 
-def has_unread_values(manifests: Manifests, title: str) -> bool:
+def has_unread_helmfile_values(manifests: Manifests, title: str) -> bool:
     """Return whether the object is from a chart that a Helmfile names."""
-    tool, _, rest = releases_of(manifests).of(title).partition(" ")
+    tool, _, rest = release_index_of(manifests).of(title).partition(" ")
     name = re.escape(rest.partition(" with ")[0].rpartition("/")[2])
     texts = (text for path, text in manifests.other_texts.items() if "helmfile" in path)
     return tool == "chart" and any(re.search(rf"chart: \S*/{name}(?![\w-])", e) for e in texts)

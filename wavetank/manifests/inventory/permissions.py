@@ -14,12 +14,12 @@ from attrs import evolve
 
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.workloads import Workload
-from wavetank.model.api.kind_table import ROWS
+from wavetank.model.api.kind_table import KIND_TABLE
 from wavetank.model.api.pod import Container
 from wavetank.model.api.rbac import User, service_account_user
-from wavetank.model.api.untyped_fields import items_of, text_of, within
-from wavetank.model.apiserver.rbac import RBAC_KINDS, Access, Policy, allows
-from wavetank.model.identity_cache import once
+from wavetank.model.api.untyped_fields import enumerate_list_field, nested_object, string_field
+from wavetank.model.apiserver.rbac import RBAC_KINDS, AccessAttributes, RbacPolicy, rule_allows
+from wavetank.model.identity_cache import memoize_last_call
 
 ANY_NAME = "*"
 """The name in an access to one object whose name is unknown."""
@@ -27,10 +27,10 @@ ANY_NAME = "*"
 ANY_RESOURCE = "any resource"
 """The resource in an access that a rule for any one resource satisfies."""
 
-LEASES = ("coordination.k8s.io", "leases")
+LEASE_GROUP_RESOURCE = ("coordination.k8s.io", "leases")
 
 
-class Need(NamedTuple):
+class RequiredAccess(NamedTuple):
     """What a container must be allowed: all ``accesses``, in any one of the ``namespaces``.
 
     ``purpose`` says what for, and ``evidence`` is the flag or command that shows it.
@@ -39,31 +39,35 @@ class Need(NamedTuple):
     purpose: str
     evidence: str
     namespaces: tuple[str, ...]
-    accesses: tuple[Access, ...]
+    accesses: tuple[AccessAttributes, ...]
 
 
-@once
-def policy_of(manifests: Manifests) -> Policy:
+@memoize_last_call
+def rbac_policy_of(manifests: Manifests) -> RbacPolicy:
     """Return the input's RBAC policy. A dumped aggregated role keeps the rules that it has."""
     objects = (obj for kind in RBAC_KINDS for obj in manifests.of_kind(kind))
-    return Policy(
+    return RbacPolicy(
         evolve(obj, rest=obj.rest.discard("aggregationRule")) if obj.metadata.uid else obj
         for obj in objects
     )
 
 
-def account_name_of(workload: Workload) -> str:
+def service_account_name_of(workload: Workload) -> str:
     """Return the name of the ServiceAccount that the workload's pods run as."""
     fields = workload.spec.rest
-    return text_of(fields, "serviceAccountName") or text_of(fields, "serviceAccount") or "default"
+    return (
+        string_field(fields, "serviceAccountName")
+        or string_field(fields, "serviceAccount")
+        or "default"
+    )
 
 
-def user_of(workload: Workload) -> User:
+def service_account_user_of(workload: Workload) -> User:
     """Return the user that the workload's pods authenticate as."""
-    return service_account_user(workload.namespace, account_name_of(workload))
+    return service_account_user(workload.namespace, service_account_name_of(workload))
 
 
-def is_allowed(policy: Policy, user: User, access: Access) -> bool:
+def is_allowed(policy: RbacPolicy, user: User, access: AccessAttributes) -> bool:
     """Return whether the user may do this. For :data:`ANY_NAME`, a rule for any name counts."""
     if access.name != ANY_NAME:
         return policy.authorize(user, access).allowed
@@ -72,63 +76,68 @@ def is_allowed(policy: Policy, user: User, access: Access) -> bool:
         return any(
             rule.get("resources") and {"*", access.verb} & {*rule["verbs"]} for rule in rules
         )
-    return any(allows(rule.discard("resourceNames"), access) for rule in rules)
+    return any(rule_allows(rule.discard("resourceNames"), access) for rule in rules)
 
 
-def needs_of(manifests: Manifests, workload: Workload) -> Iterator[Need]:
+def required_accesses_of(manifests: Manifests, workload: Workload) -> Iterator[RequiredAccess]:
     """Yield what the workload's containers evidently need from the cluster's own API server."""
     in_namespace = (
         m for m in manifests.of_kind("ConfigMap") if m.metadata.namespace == workload.namespace
     )
     maps = {each.metadata.name: each.data for each in in_namespace}
     mounted = (
-        within(v, "configMap").get("name") for _, v in items_of(workload.spec.rest, "volumes")
+        nested_object(v, "configMap").get("name")
+        for _, v in enumerate_list_field(workload.spec.rest, "volumes")
     )
     files = "\n".join(text for name in mounted for text in maps.get(name, {}).values())
     for container in (*workload.spec.init_containers, *workload.spec.containers):
-        env = _environment(container, workload.namespace, maps)
+        env = _container_environment(container, workload.namespace, maps)
         words = [*(container.rest.get("command") or ()), *(container.rest.get("args") or ())]
-        text = _expand(" ".join(words), env)
-        settings = _settings(text, env)
+        text = _expand_variables(" ".join(words), env)
+        settings = _parse_flags_and_env(text, env)
         if any(name.startswith("config") for name in settings):
             settings = _election_settings(files) | settings
         if not any("kubeconfig" in name for name in settings):
-            yield from _watched_namespaces(settings)
-            yield from _leader_election(settings, workload.namespace)
-            yield from _kubectl_commands(text, workload.namespace)
+            yield from _watch_namespace_accesses(settings)
+            yield from _leader_election_accesses(settings, workload.namespace)
+            yield from _kubectl_accesses(text, workload.namespace)
 
 
-_VARIABLE = re.compile(r"\$(?:\((\w+)\)|\{(\w+)\}|(\w+))")
-_FLAG = re.compile(r"(?<!\S)--?([a-zA-Z][\w.-]*)(?:=(\S*)| +(?!-)(\S+))?")
-_NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
+_VARIABLE_REFERENCE = re.compile(r"\$(?:\((\w+)\)|\{(\w+)\}|(\w+))")
+_COMMAND_LINE_FLAG = re.compile(r"(?<!\S)--?([a-zA-Z][\w.-]*)(?:=(\S*)| +(?!-)(\S+))?")
+_OBJECT_NAME = re.compile(r"[a-z0-9][a-z0-9.-]*")
 
 
-def _environment(
+def _container_environment(
     container: Container, namespace: str, maps: Mapping[str, Mapping[str, str]]
 ) -> dict[str, str]:
     """Return the container's variables. A value that is only known at run time is ``$NAME``."""
     found = {
-        text_of(source, "prefix") + key: value
-        for _, source in items_of(container.rest, "envFrom")
-        for key, value in maps.get(text_of(within(source, "configMapRef"), "name"), {}).items()
+        string_field(source, "prefix") + key: value
+        for _, source in enumerate_list_field(container.rest, "envFrom")
+        for key, value in maps.get(
+            string_field(nested_object(source, "configMapRef"), "name"), {}
+        ).items()
     }
-    for _, each in items_of(container.rest, "env"):
-        name, source = text_of(each, "name"), within(each, "valueFrom")
-        is_namespace = within(source, "fieldRef").get("fieldPath") == "metadata.namespace"
+    for _, each in enumerate_list_field(container.rest, "env"):
+        name, source = string_field(each, "name"), nested_object(each, "valueFrom")
+        is_namespace = nested_object(source, "fieldRef").get("fieldPath") == "metadata.namespace"
         found[name] = (
-            namespace if is_namespace else f"${name}" if source else text_of(each, "value")
+            namespace if is_namespace else f"${name}" if source else string_field(each, "value")
         )
     return found
 
 
-def _expand(text: str, env: Mapping[str, str]) -> str:
-    return _VARIABLE.sub(lambda found: env.get(found[1] or found[2] or found[3]) or found[0], text)
+def _expand_variables(text: str, env: Mapping[str, str]) -> str:
+    return _VARIABLE_REFERENCE.sub(
+        lambda found: env.get(found[1] or found[2] or found[3]) or found[0], text
+    )
 
 
-def _settings(text: str, env: Mapping[str, str]) -> dict[str, tuple[str, str]]:
+def _parse_flags_and_env(text: str, env: Mapping[str, str]) -> dict[str, tuple[str, str]]:
     """Return (value, as written) for each flag and variable, by its name in lower-case letters."""
     found = {name: (value, f"{name}={value}") for name, value in env.items() if value}
-    for flag in _FLAG.finditer(text):
+    for flag in _COMMAND_LINE_FLAG.finditer(text):
         value = (flag[2] or flag[3] or "true").strip("\"'")
         found[flag[1]] = value, flag[0] if flag[2] else f"--{flag[1]}"
     return {re.sub("[^a-z]", "", name.lower()): each for name, each in found.items()}
@@ -152,59 +161,76 @@ def _election_settings(files: str) -> dict[str, tuple[str, str]]:
     }
 
 
-def _watched_namespaces(settings: Mapping[str, tuple[str, str]]) -> Iterator[Need]:
+def _watch_namespace_accesses(settings: Mapping[str, tuple[str, str]]) -> Iterator[RequiredAccess]:
     value, evidence = settings.get("watchnamespace") or settings.get("watchnamespaces", ("", ""))
-    for namespace in filter(_NAME.fullmatch, value.split(",") if "=" in evidence else ()):
-        access = Access("list", resource=ANY_RESOURCE, name=ANY_NAME)
+    for namespace in filter(_OBJECT_NAME.fullmatch, value.split(",") if "=" in evidence else ()):
+        access = AccessAttributes("list", resource=ANY_RESOURCE, name=ANY_NAME)
         if namespace not in ("true", "false", "all"):
-            yield Need("watches objects", evidence, (namespace,), (access,))
+            yield RequiredAccess("watches objects", evidence, (namespace,), (access,))
 
 
-_ELECTION = r"leaderelect(?:ion)?"
-_ENABLES = re.compile(rf"(?!.*(?:disable|no|skip)leader).*{_ELECTION}(?:enabled?)?")
-_DISABLES = re.compile(rf".*(?:disable|no|skip){_ELECTION}|.*{_ELECTION}disabled?")
+_LEADER_ELECT_PATTERN = r"leaderelect(?:ion)?"
+_ENABLE_ELECTION_SETTING = re.compile(
+    rf"(?!.*(?:disable|no|skip)leader).*{_LEADER_ELECT_PATTERN}(?:enabled?)?"
+)
+_DISABLE_ELECTION_SETTING = re.compile(
+    rf".*(?:disable|no|skip){_LEADER_ELECT_PATTERN}|.*{_LEADER_ELECT_PATTERN}disabled?"
+)
 _LEASE_NAMESPACE = re.compile(
-    rf".*(?:{_ELECTION}(?:resource|lease|lock)?|(?<!re)lease(?:lock)?)namespace"
+    rf".*(?:{_LEADER_ELECT_PATTERN}(?:resource|lease|lock)?|(?<!re)lease(?:lock)?)namespace"
 )
 _LEASE_NAME = re.compile(
-    rf"{_ELECTION}(?:id|(?:resource|lease|lock)name)|electionid|lease(?:lock)?name"
+    rf"{_LEADER_ELECT_PATTERN}(?:id|(?:resource|lease|lock)name)|electionid|lease(?:lock)?name"
 )
-_LOCK = re.compile(rf".*{_ELECTION}(?:resourcelock|type)")
-_FALSE = ("false", "0", "no", "off")
+_RESOURCE_LOCK_SETTING = re.compile(rf".*{_LEADER_ELECT_PATTERN}(?:resourcelock|type)")
+_FALSE_STRINGS = ("false", "0", "no", "off")
 
 
-def _leader_election(settings: Mapping[str, tuple[str, str]], own: str) -> Iterator[Need]:
+def _leader_election_accesses(
+    settings: Mapping[str, tuple[str, str]], own: str
+) -> Iterator[RequiredAccess]:
     def find(pattern: re.Pattern[str]) -> tuple[str, str]:
         return next((each for name, each in settings.items() if pattern.fullmatch(name)), ("", ""))
 
-    switch, namespace, name = find(_ENABLES), find(_LEASE_NAMESPACE), find(_LEASE_NAME)
+    switch, namespace, name = (
+        find(_ENABLE_ELECTION_SETTING),
+        find(_LEASE_NAMESPACE),
+        find(_LEASE_NAME),
+    )
     evidence = namespace[1] or switch[1] or name[1]
-    is_off = switch[0].lower() in _FALSE or find(_DISABLES)[0].lower() not in ("", *_FALSE)
+    is_off = switch[0].lower() in _FALSE_STRINGS or find(_DISABLE_ELECTION_SETTING)[
+        0
+    ].lower() not in ("", *_FALSE_STRINGS)
     is_unknown = "$" in switch[0] + namespace[0]
-    if not evidence or is_off or is_unknown or "leases" not in (find(_LOCK)[0] or "leases"):
+    if (
+        not evidence
+        or is_off
+        or is_unknown
+        or "leases" not in (find(_RESOURCE_LOCK_SETTING)[0] or "leases")
+    ):
         return
     # Without a setting, programs use their own namespace, kube-system, or that of --namespace.
     usual = (own, "kube-system", settings.get("namespace", (own,))[0])
-    lease = name[0] if _NAME.fullmatch(name[0]) else ANY_NAME
-    yield Need(
+    lease = name[0] if _OBJECT_NAME.fullmatch(name[0]) else ANY_NAME
+    yield RequiredAccess(
         "elects a leader with " + ("a Lease" if lease == ANY_NAME else f"the Lease {lease}"),
         evidence,
         (namespace[0],) if namespace[0] else usual,
         tuple(
-            Access(verb, *LEASES, name="" if verb == "create" else lease)
+            AccessAttributes(verb, *LEASE_GROUP_RESOURCE, name="" if verb == "create" else lease)
             for verb in ("get", "create", "update")
         ),
     )
 
 
-_KUBECTL = re.compile(
+_KUBECTL_INVOCATION = re.compile(
     r"(?:^|[;&|(`!]|(?<!\S)(?:-[a-z]*c|if|until|while|do|then|else|exec) )[ \t]*(?:/[\w/]*/)?"
     r"kubectl +([^\n;&|<>)`#]+)",
     re.MULTILINE,
 )
 """Matches kubectl where a shell takes it as a command, and captures its arguments."""
 
-_COMMANDS = {
+_VERB_BY_KUBECTL_COMMAND = {
     **dict.fromkeys(("get", "describe", "wait", "rollout status"), "get"),
     **dict.fromkeys(("patch", "label", "annotate", "rollout restart", "scale"), "patch"),
     "create": "create",
@@ -212,28 +238,34 @@ _COMMANDS = {
 }
 """The verb that each kubectl command needs, apart from any reads before it."""
 
-_OPTION = re.compile(
+_KUBECTL_OPTION = re.compile(
     r" (?:(?:-[nlopc]|--(?:namespace|selector|output|type|for|timeout|replicas)) +\S+|-\S+)"
 )
 _NAMESPACE_OPTION = re.compile(r" (?:-n[ =]?|--namespace[ =]) *(\S+)")
-_NOT_A_PLAIN_REQUEST = re.compile(
+_UNANALYZABLE_KUBECTL_OPTION = re.compile(
     r" (-f|-k|-s|--filename|--dry-run|--local|--raw|--as|--context|--server"
     r"|--token|--subresource)\b"
 )
 
 
-def _kubectl_commands(script: str, own: str) -> Iterator[Need]:
-    for command in _KUBECTL.finditer(script.replace("\\\n", " ")):
+def _kubectl_accesses(script: str, own: str) -> Iterator[RequiredAccess]:
+    for command in _KUBECTL_INVOCATION.finditer(script.replace("\\\n", " ")):
         line = " " + re.sub("[\"']", "", command[1]).strip()
-        words = _OPTION.sub("", line).replace("rollout ", "rollout-").split()
+        words = _KUBECTL_OPTION.sub("", line).replace("rollout ", "rollout-").split()
         stated = _NAMESPACE_OPTION.search(line)
         namespace = stated[1] if stated else own
-        verb = _COMMANDS.get(words[0].replace("-", " ")) if len(words) > 1 else None
-        if verb is None or _NOT_A_PLAIN_REQUEST.search(line) or not _NAME.fullmatch(namespace):
+        verb = _VERB_BY_KUBECTL_COMMAND.get(words[0].replace("-", " ")) if len(words) > 1 else None
+        if (
+            verb is None
+            or _UNANALYZABLE_KUBECTL_OPTION.search(line)
+            or not _OBJECT_NAME.fullmatch(namespace)
+        ):
             continue
         kind, _, name = words[1].lower().partition("/")
         name = name or "".join(words[2:3])
-        row = next((r for r in ROWS if kind in (r.plural, r.kind.lower(), *r.short_names)), None)
+        row = next(
+            (r for r in KIND_TABLE if kind in (r.plural, r.kind.lower(), *r.short_names)), None
+        )
         if row is None:
             continue
         if verb == "create" or not name:
@@ -241,13 +273,13 @@ def _kubectl_commands(script: str, own: str) -> Iterator[Need]:
                 "list" if verb == "get" else verb,
                 "" if verb in ("get", "create") else ANY_NAME,
             )
-        elif not _NAME.fullmatch(name):
+        elif not _OBJECT_NAME.fullmatch(name):
             name = ANY_NAME
         resource = f"{row.plural}/scale" if words[0] == "scale" else row.plural
         is_everywhere = not row.namespaced or re.search(r" (-A|--all-namespaces)\b", line)
-        yield Need(
+        yield RequiredAccess(
             "runs kubectl",
             f"kubectl {' '.join(words[:2]).replace('rollout-', 'rollout ')}",
             ("" if is_everywhere else namespace,),
-            (Access(verb, row.group, resource, name=name),),
+            (AccessAttributes(verb, row.group, resource, name=name),),
         )

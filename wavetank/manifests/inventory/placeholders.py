@@ -6,22 +6,28 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.workloads import kind_and_key_of, pod_of
+from wavetank.manifests.inventory.workloads import kind_and_key_of, representative_pod
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.quota import PriorityClass
 from wavetank.model.api.runtime_class import RuntimeClass
 from wavetank.model.api.storage import StorageClass
-from wavetank.model.api.volume_binding import CLASS, DEFAULT_CLASS, class_name
+from wavetank.model.api.volume_binding import (
+    BETA_STORAGE_CLASS_ANNOTATION,
+    DEFAULT_CLASS_ANNOTATION,
+    storage_class_name_of,
+)
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.kubelet.references import Reference, in_environment, in_volumes
-from wavetank.model.kubelet.status_manager import gates_of
+from wavetank.model.kubelet.references import ConfigReference, env_references, volume_references
+from wavetank.model.kubelet.status_manager import readiness_gate_types
 
 PLACEHOLDER_PROVISIONER = "disks.example.com"
 """The provisioner of generated StorageClasses."""
 
 DEFAULT_STORAGE_CLASS = StorageClass(
-    ObjectMeta("default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS: "true"})),
+    ObjectMeta(
+        "default-of-the-cluster", "", annotations=FrozenMap({DEFAULT_CLASS_ANNOTATION: "true"})
+    ),
     PLACEHOLDER_PROVISIONER,
 )
 """The generated default StorageClass, for claims that name none."""
@@ -39,13 +45,21 @@ def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     if manifests.of_kind("Node") or not (volumes or classes):
         return ()
     claims = manifests.of_kind("PersistentVolumeClaim")
-    wanted = {class_name(each) for each in claims if not each.spec.rest.get("volumeName")}
+    wanted = {
+        storage_class_name_of(each) for each in claims if not each.spec.rest.get("volumeName")
+    }
     for owner in manifests.of_kind("StatefulSet"):
         for claim in owner.spec.volume_claim_templates:
             annotations = (claim.get("metadata") or {}).get("annotations") or {}
-            wanted.add(annotations.get(CLASS, (claim.get("spec") or {}).get("storageClassName")))
-    has_default = any(each.metadata.annotations.get(DEFAULT_CLASS) == "true" for each in classes)
-    manual = {class_name(each) for each in volumes if "csi" not in each.spec.rest}
+            wanted.add(
+                annotations.get(
+                    BETA_STORAGE_CLASS_ANNOTATION, (claim.get("spec") or {}).get("storageClassName")
+                )
+            )
+    has_default = any(
+        each.metadata.annotations.get(DEFAULT_CLASS_ANNOTATION) == "true" for each in classes
+    )
+    manual = {storage_class_name_of(each) for each in volumes if "csi" not in each.spec.rest}
     present = manual | {each.metadata.name for each in classes}
     named = sorted(name for name in wanted if name and name not in present)
     generated = [StorageClass(ObjectMeta(name, ""), PLACEHOLDER_PROVISIONER) for name in named]
@@ -54,7 +68,10 @@ def generate_storage_classes(manifests: Manifests) -> tuple[StorageClass, ...]:
     return tuple(generated)
 
 
-CLASS_FIELDS = {"priorityClassName": PriorityClass.kind, "runtimeClassName": RuntimeClass.kind}
+KIND_BY_CLASS_NAME_FIELD = {
+    "priorityClassName": PriorityClass.kind,
+    "runtimeClassName": RuntimeClass.kind,
+}
 """The pod fields that name a cluster-scoped object, with its kind."""
 
 
@@ -65,15 +82,15 @@ def find_external_dependencies(objects: Sequence[Any]) -> tuple[str, ...]:
     The result is for ``KubeConfig.granted``: in a simulation pods find these objects, and the gates
     are open, as a controller of the real cluster would open them.
     """
-    pods = [pod for pod in map(pod_of, objects) if pod is not None]
+    pods = [pod for pod in map(representative_pod, objects) if pod is not None]
     needed = {each.name for pod in pods for each in config_references(pod)}
-    needed |= {f"ReadinessGate {each}" for pod in pods for each in gates_of(pod)}
+    needed |= {f"ReadinessGate {each}" for pod in pods for each in readiness_gate_types(pod)}
     return tuple(sorted(needed - set(map(kind_and_key_of, objects))))
 
 
 def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     """Generate the PriorityClasses and RuntimeClasses that pods name and the input lacks."""
-    pods = (pod for pod in map(pod_of, manifests.objects) if pod is not None)
+    pods = (pod for pod in map(representative_pod, manifests.objects) if pod is not None)
     present = set(map(kind_and_key_of, manifests.objects))
     return tuple(
         PriorityClass(ObjectMeta(each.key, ""))
@@ -84,21 +101,21 @@ def generate_pod_classes(manifests: Manifests) -> tuple[Any, ...]:
     )
 
 
-def config_references(pod: Pod) -> Iterator[Reference]:
+def config_references(pod: Pod) -> Iterator[ConfigReference]:
     """Yield the pod's references to ConfigMaps and Secrets."""
-    yield from in_volumes(pod)
+    yield from volume_references(pod)
     for container in (*pod.spec.init_containers, *pod.spec.containers):
-        yield from in_environment(pod, container)
+        yield from env_references(pod, container)
 
 
-def class_references(pod: Pod) -> Iterator[Reference]:
+def class_references(pod: Pod) -> Iterator[ConfigReference]:
     """Yield the pod's references to a PriorityClass or RuntimeClass, except built-in ones."""
-    for name, kind in CLASS_FIELDS.items():
+    for name, kind in KIND_BY_CLASS_NAME_FIELD.items():
         named = pod.spec.rest.get(name)
         if named and not named.startswith("system-"):
-            yield Reference(kind, named)
+            yield ConfigReference(kind, named)
 
 
-def next_image(image: str) -> str:
+def next_rollout_image(image: str) -> str:
     """Return the image that a simulated rollout changes this one to."""
     return f"{image.partition('@')[0]}-next"

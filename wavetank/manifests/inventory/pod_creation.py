@@ -17,24 +17,28 @@ from typing import Any, NamedTuple, Self
 
 from attrs import evolve
 
-from wavetank.manifests.inventory.admission import Admission, AdmissionReview, with_admitted_fields
-from wavetank.manifests.inventory.quotas import QuotaLedger, Rejection
+from wavetank.manifests.inventory.admission import (
+    AdmissionPolicy,
+    AdmissionReview,
+    with_admitted_fields,
+)
+from wavetank.manifests.inventory.quotas import AdmissionRejection, QuotaLedger
 from wavetank.manifests.inventory.workloads import Workload
 from wavetank.model.api.meta import ObjectMeta, controller_of, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
-from wavetank.model.controllers.stateful_set.claims import claims_of
+from wavetank.model.controllers.stateful_set.claims import build_pod_claims
 from wavetank.model.controllers.stateful_set.members import ordinal_of
 
 
-class Creation(NamedTuple):
+class PodCreationResult(NamedTuple):
     """The result of creating ``wanted`` pods.
 
     ``rejections``: why some are not admitted, the most restrictive reason first.
     """
 
     wanted: int
-    rejections: tuple[Rejection, ...] = ()
+    rejections: tuple[AdmissionRejection, ...] = ()
 
     @property
     def admitted(self) -> int:
@@ -51,7 +55,7 @@ def is_unapplied(pod: Pod) -> bool:
 class PodCreator:
     """Creates pods under the ``admission`` policy of the input, and charges them to ``quotas``."""
 
-    def __init__(self, admission: Admission) -> None:
+    def __init__(self, admission: AdmissionPolicy) -> None:
         self.admission, self.quotas = admission, QuotaLedger(admission)
         self._claims: set[str] = set()
         self._with_replica_set: set[str] = set()
@@ -83,7 +87,7 @@ class PodCreator:
             for pod in pods if sets else ():  # a member has its claims even if the input lacks them
                 owner = sets.get(key_of(pod).rpartition("-")[0])
                 if owner is not None and ordinal_of(pod) >= 0:
-                    for claim in claims_of(owner, ordinal_of(pod)):
+                    for claim in build_pod_claims(owner, ordinal_of(pod)):
                         claims.setdefault(key_of(claim), claim)
             self.quotas.charge(
                 claim if claim.metadata.uid else self.admission.create(claim)[0] or claim
@@ -99,10 +103,10 @@ class PodCreator:
         in_input_order = filter(None, map(by_id.get, map(id, self.admission.manifests.objects)))
         return sorted(in_input_order, key=lambda each: not each.template_of.metadata.uid)
 
-    def create_pod(self, pod: Pod) -> Creation:
+    def create_pod(self, pod: Pod) -> PodCreationResult:
         """Create a pod that has no controller."""
         spec, rejection = self.admission.review(pod)
-        return Creation(1, self._create([Pod(pod.metadata, spec)], rejection, 1))
+        return PodCreationResult(1, self._create([Pod(pod.metadata, spec)], rejection, 1))
 
     def create_pods(
         self,
@@ -113,7 +117,7 @@ class PodCreator:
         *,
         existing: int = 0,
         ordinals: Sequence[int] = (),
-    ) -> Creation:
+    ) -> PodCreationResult:
         """Create ``count`` pods like ``pod`` for a workload, and charge those that are admitted.
 
         - ``owner``: the workload object, or None if the input lacks it.
@@ -126,10 +130,10 @@ class PodCreator:
         """
         done = 0 if existing or owner is None else min(count, _pods_in_status(owner))
         if not (rejection or self.is_governed(pod.metadata.namespace)):
-            return Creation(count)
+            return PodCreationResult(count)
         is_deployment = owner is not None and owner.kind == "Deployment"
         if is_deployment and (rejections := self.create_replica_set(owner, bool(existing or done))):
-            return Creation(count, rejections if count else ())
+            return PodCreationResult(count, rejections if count else ())
         self.quotas.charge((pod,), done)
         if ordinals and self._restricts_claims_of(owner):
             for ordinal in ordinals[:done]:
@@ -138,19 +142,23 @@ class PodCreator:
             for _, alike in groupby(missing, key=lambda claims: [claim.spec for claim in claims]):
                 members = list(alike)
                 if rejections := self._create_members(members, pod, rejection):
-                    return Creation(count, _shifted(rejections, done))
+                    return PodCreationResult(count, _offset_rejections(rejections, done))
                 done += len(members)
-        return Creation(count, _shifted(self._create([pod], rejection, count - done), done))
+        return PodCreationResult(
+            count, _offset_rejections(self._create([pod], rejection, count - done), done)
+        )
 
-    def _create(self, objects: Sequence[Any], rejection: str, count: int) -> tuple[Rejection, ...]:
+    def _create(
+        self, objects: Sequence[Any], rejection: str, count: int
+    ) -> tuple[AdmissionRejection, ...]:
         """Charge as many copies of the objects as are admitted, and return what stops the rest."""
         if rejection and count > 0:
-            return (Rejection(0, rejection),)
+            return (AdmissionRejection(0, rejection),)
         rejections = tuple(self.quotas.find_rejections(objects, count))
-        self.quotas.charge(objects, Creation(count, rejections).admitted)
+        self.quotas.charge(objects, PodCreationResult(count, rejections).admitted)
         return rejections
 
-    def create_replica_set(self, deployment: Any, exists: bool) -> tuple[Rejection, ...]:
+    def create_replica_set(self, deployment: Any, exists: bool) -> tuple[AdmissionRejection, ...]:
         """Charge the Deployment's first ReplicaSet, which is never rejected if it ``exists``."""
         key = key_of(deployment)
         if key in self._with_replica_set or not self.quotas.counts_any_of("ReplicaSet"):
@@ -170,16 +178,18 @@ class PodCreator:
         )
 
     def _missing_claims(self, owner: Any, ordinal: int) -> list[Any]:
-        return [claim for claim in claims_of(owner, ordinal) if key_of(claim) not in self._claims]
+        return [
+            claim for claim in build_pod_claims(owner, ordinal) if key_of(claim) not in self._claims
+        ]
 
     def _create_members(
         self, members: Sequence[Sequence[Any]], pod: Pod, rejection: str
-    ) -> tuple[Rejection, ...]:
+    ) -> tuple[AdmissionRejection, ...]:
         """Create StatefulSet members that lack equal claims. ``members`` has the claims of each."""
         reviews = [self.admission.create(claim) for claim in members[0]]
         rejection = next(filter(None, (*(reason for _, reason in reviews), rejection)), "")
         rejections = self._create([*(claim for claim, _ in reviews), pod], rejection, len(members))
-        admitted = Creation(len(members), rejections).admitted
+        admitted = PodCreationResult(len(members), rejections).admitted
         self._claims.update(key_of(claim) for claims in members[:admitted] for claim in claims)
         if rejections:  # claims are created before their pod, and stay if it is rejected
             self._create_claims(members[admitted])
@@ -268,5 +278,7 @@ def _pods_in_status(owner: Any) -> int:
     return int(getattr(owner.status, field))
 
 
-def _shifted(rejections: Iterable[Rejection], earlier: int) -> tuple[Rejection, ...]:
+def _offset_rejections(
+    rejections: Iterable[AdmissionRejection], earlier: int
+) -> tuple[AdmissionRejection, ...]:
     return tuple(evolve(each, admitted=each.admitted + earlier) for each in rejections)

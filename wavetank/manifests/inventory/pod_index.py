@@ -9,14 +9,14 @@ from typing import Any, NamedTuple
 from attrs import define, evolve, field
 
 from wavetank.core.support.deprecation import warn_deprecated
-from wavetank.manifests.inventory.admission import Admission
+from wavetank.manifests.inventory.admission import AdmissionPolicy
 from wavetank.manifests.inventory.budgets import (
     KINDS_WITHOUT_SCALE,
     OwnedPods,
     compute_budget_status,
-    operator_of,
+    owning_custom_resource,
 )
-from wavetank.manifests.inventory.pod_creation import Creation, PodCreator
+from wavetank.manifests.inventory.pod_creation import PodCreationResult, PodCreator
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetStatus
@@ -71,7 +71,7 @@ class PodIndex:
     config: SchedulerConfig
     profiles: Mapping[str, Profile]
     objects: dict[str, list[Any]]
-    admission: Admission
+    admission: AdmissionPolicy
     pods: dict[str, Pod] = field(factory=dict)
     owners: dict[str, Owner] = field(factory=dict)
     members: dict[Owner, list[str]] = field(factory=dict)
@@ -87,7 +87,7 @@ class PodIndex:
     written_off: set[str] = field(factory=set)
     _excess: dict[str, list[tuple[Any, str, int]]] = field(factory=dict, repr=False)
     creator: PodCreator = field(kw_only=True)
-    rejected: dict[Owner, Creation] = field(factory=dict, kw_only=True)
+    rejected: dict[Owner, PodCreationResult] = field(factory=dict, kw_only=True)
     operated: dict[str, str] = field(factory=dict, kw_only=True)
 
     @creator.default
@@ -135,8 +135,12 @@ class PodIndex:
             groups, selector = alike[budget.metadata.namespace].items(), budget.spec.selector
             keys = [key for labels, some in groups if matches(selector, labels) for key in some]
             status = self._needs(budget, keys)
-            if keys and operator_of(budget) and status.desired_healthy >= status.expected_pods:
-                self.operated |= dict.fromkeys(keys, operator_of(budget))
+            if (
+                keys
+                and owning_custom_resource(budget)
+                and status.desired_healthy >= status.expected_pods
+            ):
+                self.operated |= dict.fromkeys(keys, owning_custom_resource(budget))
                 self.objects[PodDisruptionBudget.kind].remove(budget)
                 continue
             self.budgets[key_of(budget)] = evolve(budget, status=status)

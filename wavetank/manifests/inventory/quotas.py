@@ -1,9 +1,9 @@
 """Running totals of ResourceQuota usage, checked by the model's ResourceQuota plugin.
 
 The model decides what an object uses, which scopes it is in and whether it fits
-(``model/apiserver/admission/quota_usage.py`` and ``quota.py``). This module only sums usage, as the quota
-controller does, and finds by bisection how many equal objects fit. A quota's ``status`` in the
-input is ignored.
+(``model/apiserver/admission/quota_usage.py`` and ``quota.py``). This module only sums usage, as the
+quota controller does, and finds by bisection how many equal objects fit. A quota's ``status`` in
+the input is ignored.
 """
 
 from __future__ import annotations
@@ -17,17 +17,16 @@ from typing import Any, Self, TypeAlias
 from attrs import frozen
 
 from wavetank.invariants.statements import (
-    Reason,
+    FailureReason,
     facts_of,
 )
-from wavetank.manifests.inventory.admission import Admission
-from wavetank.model.api.kinds import kind_named
+from wavetank.manifests.inventory.admission import AdmissionPolicy
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.meta import key_of
 from wavetank.model.api.pod import Pod, is_terminal
-from wavetank.model.api.quantity import format_amount
-from wavetank.model.api.untyped_fields import within
-from wavetank.model.apiserver.admission import config
-from wavetank.model.apiserver.admission import quota_usage as usage
+from wavetank.model.api.quantity import format_resource_quantity
+from wavetank.model.api.untyped_fields import nested_object
+from wavetank.model.apiserver.admission import config, quota_usage
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
@@ -38,7 +37,7 @@ NO_USAGE: QuotaUsage = FrozenMap()
 
 
 @frozen
-class Rejection:
+class AdmissionRejection:
     """The API server's rejection of some of a number of equal objects.
 
     - ``admitted``: how many are admitted before the first is rejected.
@@ -64,7 +63,7 @@ class QuotaLedger:
     have no entry.
     """
 
-    def __init__(self, admission: Admission, quotas: Iterable[Any] | None = None) -> None:
+    def __init__(self, admission: AdmissionPolicy, quotas: Iterable[Any] | None = None) -> None:
         self._admission = admission
         by_namespace: dict[str, list[Any]] = defaultdict(list)
         self._hard: dict[str, dict[str, int]] = {}
@@ -72,7 +71,9 @@ class QuotaLedger:
             quotas = admission.manifests.of_kind("ResourceQuota") if admission.has_policy else ()
         for quota in quotas:
             by_namespace[quota.metadata.namespace].append(quota)
-            self._hard[key_of(quota)] = usage.amounts_in_quota(within(quota.spec.rest, "hard"))
+            self._hard[key_of(quota)] = quota_usage.parse_quota_entries(
+                nested_object(quota.spec.rest, "hard")
+            )
         self.by_namespace = dict(by_namespace)
         self._names = {name for hard in self._hard.values() for name in hard}
         self._used: Counter[tuple[str, str]] = Counter()
@@ -87,7 +88,11 @@ class QuotaLedger:
 
     def counts_any_of(self, *kinds: str) -> bool:
         """Return whether any quota has a resource that objects of these kinds use."""
-        return any(usage.counts(name, kind_named(kind)) for name in self._names for kind in kinds)
+        return any(
+            quota_usage.entry_applies_to_kind(name, kind_by_name(kind))
+            for name in self._names
+            for kind in kinds
+        )
 
     def hard(self, quota: Any) -> Mapping[str, int]:
         """Return the quota's limits by resource name."""
@@ -118,11 +123,11 @@ class QuotaLedger:
         return self._usage_by_shape[key]
 
     def _usage_of(self, obj: Any) -> QuotaUsage:
-        amounts = usage.usage_of(obj, kind_named(obj.kind))
+        amounts = quota_usage.quota_usage_of(obj, kind_by_name(obj.kind))
         return {
             (key_of(quota), name): amounts[name]
             for quota in self.by_namespace[obj.metadata.namespace]
-            if usage.is_about(quota, obj)
+            if quota_usage.matches_quota_scopes(quota, obj)
             for name in self._hard[key_of(quota)]
             if amounts.get(name)
         }
@@ -145,7 +150,7 @@ class QuotaLedger:
 
     def find_rejections(
         self, objects: Sequence[Any], count: int = 1, change: QuotaUsage = NO_USAGE
-    ) -> list[Rejection]:
+    ) -> list[AdmissionRejection]:
         """Return one rejection for each quota that stops short of ``count`` copies of ``objects``.
 
         The objects share a namespace and are created in order, like the claims and the pod of a
@@ -158,7 +163,7 @@ class QuotaLedger:
 
     def _find_rejection(
         self, quota: Any, objects: Sequence[Any], count: int, change: QuotaUsage
-    ) -> Rejection | None:
+    ) -> AdmissionRejection | None:
         def reason_after(copies: int) -> str:
             pending = Counter(change)
             if copies:
@@ -174,23 +179,28 @@ class QuotaLedger:
         admitted = bisect_left(range(count - 1), True, key=lambda n: bool(reason_after(n)))
         message = reason_after(admitted)
         facts = facts_of(message)
-        exceeded = facts.names if Reason.QUOTA_EXCEEDED in facts.reasons else ()
-        unspecified = facts.names if Reason.QUOTA_UNSPECIFIED in facts.reasons else ()
-        return Rejection(admitted, message, quota, exceeded, unspecified, self.total_of(objects))
+        exceeded = facts.names if FailureReason.QUOTA_EXCEEDED in facts.reasons else ()
+        unspecified = facts.names if FailureReason.QUOTA_UNSPECIFIED in facts.reasons else ()
+        return AdmissionRejection(
+            admitted, message, quota, exceeded, unspecified, self.total_of(objects)
+        )
 
     def _evaluate(self, quota: Any, obj: Any, change: QuotaUsage) -> str:
         """Return the model's reason for rejecting the object, given the quota's present usage."""
         key = key_of(quota)
         used = {n: self._used[key, n] + change.get((key, n), 0) for n in self._hard[key]}
-        status = {"hard": within(quota.spec.rest, "hard"), "used": usage.said_in_quota(used)}
+        status = {
+            "hard": nested_object(quota.spec.rest, "hard"),
+            "used": quota_usage.format_quota_entries(used),
+        }
         stored = evolve(quota, status=evolve(quota.status, rest=FrozenMap(status)))
-        return self._admission.create(obj, (config.QUOTA,), (stored,))[1]
+        return self._admission.create(obj, (config.RESOURCE_QUOTA_PLUGIN,), (stored,))[1]
 
     def requires_more_of(self, pod: Pod) -> bool:
         """Return whether a quota requires a request or limit that the pod does not specify."""
         return any(rejection.unspecified for rejection in self.find_rejections((pod,)))
 
-    def find_replacement_rejection(self, pod: Pod, change: QuotaUsage) -> Rejection | None:
+    def find_replacement_rejection(self, pod: Pod, change: QuotaUsage) -> AdmissionRejection | None:
         """Return the rejection of a replacement pod, or None if every quota admits it.
 
         ``change`` is the change of usage since the charges, including the release of the old pod.
@@ -210,4 +220,4 @@ class QuotaLedger:
 
 def format_quota_amount(name: str, amount: int) -> str:
     """Format an amount of a quota's resource, such as ``500m`` for ``limits.cpu``."""
-    return format_amount(usage.resource_of(name), amount)
+    return format_resource_quantity(quota_usage.base_resource_name(name), amount)

@@ -17,21 +17,27 @@ from wavetank.manifests.inventory.container_settings import (
     environment_of,
 )
 from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES
-from wavetank.manifests.inventory.permissions import account_name_of, policy_of, user_of
+from wavetank.manifests.inventory.permissions import (
+    rbac_policy_of,
+    service_account_name_of,
+    service_account_user_of,
+)
 from wavetank.manifests.inventory.workloads import Workload, all_pod_sources
-from wavetank.manifests.releases import releases_of
-from wavetank.model.apiserver.rbac import Access, allows
-from wavetank.model.identity_cache import once
+from wavetank.manifests.releases import release_index_of
+from wavetank.model.apiserver.rbac import AccessAttributes, rule_allows
+from wavetank.model.identity_cache import memoize_last_call
 
 WORKLOAD_RESOURCES = ("pods", "deployments", "statefulsets", "daemonsets")
 
 SERVING_CERT_ANNOTATION = "serving-cert-secret-name"
 """The suffix of the annotations that make OpenShift create a Secret for a Service."""
 
-_FILLED_LATER = re.compile("secret-generator|replicate-from|/reflects|inject-|avp.kubernetes.io")
+_KEY_INJECTION_ANNOTATION = re.compile(
+    "secret-generator|replicate-from|/reflects|inject-|avp.kubernetes.io"
+)
 """Matches the annotations that ask a controller or a plugin to add keys."""
 
-_CREATED_NAME = re.compile(
+_CREATED_OBJECT_NAME = re.compile(
     r"(?:secret|configmap)(?:[-_]?name)?[= ]+"
     r"(?:generic |tls |docker-registry )?[\"']?([a-z0-9.-]+)",
     re.IGNORECASE,
@@ -39,7 +45,7 @@ _CREATED_NAME = re.compile(
 """Matches ``--secret-name=x``, ``kubectl create secret generic x`` and ``SECRET_NAME=x``."""
 
 
-def _rules(manifests: Manifests) -> Iterator[Any]:
+def _role_rules(manifests: Manifests) -> Iterator[Any]:
     """Yield the rules of the roles in the manifests. A dump's roles say nothing about one app."""
     for role in (*manifests.of_kind("Role"), *manifests.of_kind("ClusterRole")):
         yield from () if role.metadata.uid else role.rest.get("rules") or ()
@@ -49,30 +55,34 @@ def _rules(manifests: Manifests) -> Iterator[Any]:
             yield {"verbs": ("*",), "resources": ("*",)}
 
 
-def grants(manifests: Manifests, verbs: tuple[str, ...], resources: tuple[str, ...]) -> bool:
+def any_role_allows(
+    manifests: Manifests, verbs: tuple[str, ...], resources: tuple[str, ...]
+) -> bool:
     """Return whether a role of the manifests allows one of the verbs on one of the resources."""
     return any(
         {*verbs, "*"}.intersection(rule.get("verbs") or ())
         and {*resources, "*"}.intersection(rule.get("resources") or ())
-        for rule in _rules(manifests)
+        for rule in _role_rules(manifests)
     )
 
 
 def has_operator(manifests: Manifests) -> bool:
     """Return whether pods may appear that no workload of the manifests describes."""
-    return manifests.may_make_more_pods or grants(manifests, ("create",), WORKLOAD_RESOURCES)
+    return manifests.may_make_more_pods or any_role_allows(
+        manifests, ("create",), WORKLOAD_RESOURCES
+    )
 
 
-def sets_labels(manifests: Manifests, workload: Workload, keys: Sequence[str]) -> bool:
+def sets_pod_labels(manifests: Manifests, workload: Workload, keys: Sequence[str]) -> bool:
     """Return whether a command or a mounted script of the workload puts these labels on pods."""
     files = (text for _, _, text in mounted_files(manifests, workload))
     return any(
         re.search(r"\bkubectl\b.{0,200} label ", text) and all(f"{key}=" in text for key in keys)
-        for text in (_settings(manifests, workload), *files)
+        for text in (_command_and_env_text(manifests, workload), *files)
     )
 
 
-def has_named_creator(manifests: Manifests, title: str) -> bool:
+def has_configured_creator(manifests: Manifests, title: str) -> bool:
     """Return whether something is configured to create an object such as ``Secret shop/db``.
 
     Either its creation is requested, or a role allows it and a program's settings name the object.
@@ -81,58 +91,66 @@ def has_named_creator(manifests: Manifests, title: str) -> bool:
     kind, _, key = title.partition(" ")
     name = key.partition("/")[2]
     if kind == "PersistentVolumeClaim":
-        return key.rstrip("0123456789") in _claim_prefixes(manifests)
+        return key.rstrip("0123456789") in _stateful_set_claim_prefixes(manifests)
     if kind not in ("Secret", "ConfigMap"):
         return False
-    if name in _requested_names(manifests) or creating_jobs(manifests, title):
+    if name in _requested_object_names(manifests) or jobs_that_may_create(manifests, title):
         return True
-    return name in _mentioned_names(manifests) and grants(manifests, ("create",), (_plural(kind),))
+    return name in _mentioned_names(manifests) and any_role_allows(
+        manifests, ("create",), (_plural(kind),)
+    )
 
 
 def _plural(kind: str) -> str:
     return f"{kind.lower()}s"
 
 
-def _claim_prefixes(manifests: Manifests) -> Iterator[str]:
+def _stateful_set_claim_prefixes(manifests: Manifests) -> Iterator[str]:
     for owner in manifests.of_kind("StatefulSet"):
         for each in owner.spec.volume_claim_templates:
             name = (each.get("metadata") or {}).get("name")
             yield f"{owner.metadata.namespace}/{name}-{owner.metadata.name}-"
 
 
-@once
-def _creators(manifests: Manifests) -> dict[tuple[str, str], list[Workload]]:
+@memoize_last_call
+def _creators_by_kind_and_namespace(manifests: Manifests) -> dict[tuple[str, str], list[Workload]]:
     found: dict[tuple[str, str], list[Workload]] = {}
     for each in sorted(all_pod_sources(manifests), key=lambda each: "Job" not in each.kind):
-        rules = list(policy_of(manifests).rules_for(user_of(each), each.namespace))
-        if releases_of(manifests).is_undeployed(f"ServiceAccount default/{account_name_of(each)}"):
-            rules += policy_of(manifests).rules_for(
-                user_of(evolve(each, namespace="default")), "default"
+        rules = list(
+            rbac_policy_of(manifests).rules_for(service_account_user_of(each), each.namespace)
+        )
+        if release_index_of(manifests).is_undeployed(
+            f"ServiceAccount default/{service_account_name_of(each)}"
+        ):
+            rules += rbac_policy_of(manifests).rules_for(
+                service_account_user_of(evolve(each, namespace="default")), "default"
             )
         for kind in ("Secret", "ConfigMap", "Service", "ServiceAccount"):
-            access = Access("create", "", _plural(kind), each.namespace)
-            if any(allows(rule, access) for rule in rules):
+            access = AccessAttributes("create", "", _plural(kind), each.namespace)
+            if any(rule_allows(rule, access) for rule in rules):
                 found.setdefault((kind, each.namespace), []).append(each)
     return found
 
 
-def creators_of(manifests: Manifests, kind: str, namespace: str) -> list[Workload]:
+def workloads_allowed_to_create(manifests: Manifests, kind: str, namespace: str) -> list[Workload]:
     """Return the workloads of a namespace, Jobs first, that may create this kind in it."""
-    return _creators(manifests).get((kind, namespace), [])
+    return _creators_by_kind_and_namespace(manifests).get((kind, namespace), [])
 
 
-def creating_jobs(manifests: Manifests, title: str) -> list[Workload]:
+def jobs_that_may_create(manifests: Manifests, title: str) -> list[Workload]:
     """Return the Jobs and CronJobs that may create the object, and whose setup names it."""
     return _jobs_by_created_object(manifests).get(title, [])
 
 
-@once
+@memoize_last_call
 def _jobs_by_created_object(manifests: Manifests) -> dict[str, list[Workload]]:
     found: dict[str, list[Workload]] = {}
-    for (kind, namespace), creators in _creators(manifests).items():
+    for (kind, namespace), creators in _creators_by_kind_and_namespace(manifests).items():
         for job in (each for each in creators if "Job" in each.kind):
-            names = set(_CREATED_NAME.findall(_settings(manifests, job)))
-            for rule in policy_of(manifests).rules_for(user_of(job), namespace):
+            names = set(_CREATED_OBJECT_NAME.findall(_command_and_env_text(manifests, job)))
+            for rule in rbac_policy_of(manifests).rules_for(
+                service_account_user_of(job), namespace
+            ):
                 if _plural(kind) in (rule.get("resources") or ()):
                     names.update(rule.get("resourceNames") or ())
             for name in names:
@@ -140,26 +158,32 @@ def _jobs_by_created_object(manifests: Manifests) -> dict[str, list[Workload]]:
     return found
 
 
-def is_filled_later(manifests: Manifests, obj: Any) -> bool:
+def is_filled_at_runtime(manifests: Manifests, obj: Any) -> bool:
     """Return whether a controller, or a Job that names it and may write it, adds keys to it."""
     meta = obj.metadata
     marks = (*meta.annotations, *meta.labels)
-    if "kubernetes.io/service-account.name" in marks or any(map(_FILLED_LATER.search, marks)):
+    if "kubernetes.io/service-account.name" in marks or any(
+        map(_KEY_INJECTION_ANNOTATION.search, marks)
+    ):
         return True
     return any(
-        allows(rule, Access(verb, "", _plural(obj.kind), meta.namespace, name=meta.name))
+        rule_allows(
+            rule, AccessAttributes(verb, "", _plural(obj.kind), meta.namespace, name=meta.name)
+        )
         and (
             rule.get("resourceNames")
-            or meta.name in _CREATED_NAME.findall(_settings(manifests, job))
+            or meta.name in _CREATED_OBJECT_NAME.findall(_command_and_env_text(manifests, job))
         )
         for job in all_pod_sources(manifests)
         if "Job" in job.kind
-        for rule in policy_of(manifests).rules_for(user_of(job), meta.namespace)
+        for rule in rbac_policy_of(manifests).rules_for(
+            service_account_user_of(job), meta.namespace
+        )
         for verb in ("update", "patch")
     )
 
 
-def _settings(manifests: Manifests, workload: Workload) -> str:
+def _command_and_env_text(manifests: Manifests, workload: Workload) -> str:
     """Return the command lines and the variables of all containers."""
     return "\n".join(
         " ".join((command_line_of(container), *map("=".join, variables.items())))
@@ -168,15 +192,15 @@ def _settings(manifests: Manifests, workload: Workload) -> str:
     )
 
 
-@once
-def _requested_names(manifests: Manifests) -> set[str]:
+@memoize_last_call
+def _requested_object_names(manifests: Manifests) -> set[str]:
     found = {"kube-root-ca.crt"}
     for resource in manifests.resources:
         if resource.qualified_kind not in SECRET_SOURCES and resource.place.tree is not None:
             found.update(generated_secret_names(resource.place.tree))
     for workload in all_pod_sources(manifests):
         if "Job" in workload.kind:
-            found.update(_CREATED_NAME.findall(_settings(manifests, workload)))
+            found.update(_CREATED_OBJECT_NAME.findall(_command_and_env_text(manifests, workload)))
     for service in manifests.of_kind("Service"):
         annotations = service.metadata.annotations.items()
         found.update(value for key, value in annotations if key.endswith(SERVING_CERT_ANNOTATION))
@@ -186,12 +210,12 @@ def _requested_names(manifests: Manifests) -> set[str]:
     return found
 
 
-@once
+@memoize_last_call
 def _mentioned_names(manifests: Manifests) -> set[str]:
-    texts = [_settings(manifests, each) for each in all_pod_sources(manifests)]
+    texts = [_command_and_env_text(manifests, each) for each in all_pod_sources(manifests)]
     texts += (text for each in manifests.of_kind("ConfigMap") for text in each.data.values())
     found = {word for text in texts for word in re.findall(r"[a-z0-9][a-z0-9.-]*", text)}
-    for rule in _rules(manifests):
+    for rule in _role_rules(manifests):
         if {"update", "patch", "*"}.intersection(rule.get("verbs") or ()):
             found.update(rule.get("resourceNames") or ())
     return found

@@ -22,12 +22,12 @@ def is_typo(one: str, other: str) -> bool:
     return size == 2 and (length >= 8 or (length >= 3 and sorted(a) == sorted(b)))
 
 
-def stem_of(name: str) -> str:
+def normalize_service_name(name: str) -> str:
     """Return a name without its hyphens, and without a word for Service."""
     return re.sub(r"-?(svc|service)$|^svc-|-", "", name)
 
 
-def has_inner_words(one: str, other: str) -> bool:
+def differs_by_inserted_words(one: str, other: str) -> bool:
     """Return whether one name is the other with words inserted: ``a-b-db`` and ``a-db``."""
     short, long = sorted((one.split("-"), other.split("-")), key=len)
     return len(short) < len(long) and any(
@@ -35,10 +35,10 @@ def has_inner_words(one: str, other: str) -> bool:
     )
 
 
-def is_variant(name: str, declared: str) -> bool:
+def is_templated_name_variant(name: str, declared: str) -> bool:
     """Return whether a name is the declared one, but for what templates add to names.
 
     A further suffix or prefix is no variant: it usually names another component or installation.
     """
-    is_same = stem_of(name) == stem_of(declared)
-    return is_same or declared.endswith(f"-{name}") or has_inner_words(name, declared)
+    is_same = normalize_service_name(name) == normalize_service_name(declared)
+    return is_same or declared.endswith(f"-{name}") or differs_by_inserted_words(name, declared)

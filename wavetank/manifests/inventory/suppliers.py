@@ -13,30 +13,33 @@ from typing import Any
 from wavetank.manifests import Manifests
 from wavetank.manifests.inventory.generated_secrets import SECRET_SOURCES, generated_secrets
 from wavetank.manifests.inventory.kinds import KINDS_WITH_PODS
-from wavetank.manifests.inventory.permissions import account_name_of
+from wavetank.manifests.inventory.permissions import service_account_name_of
 from wavetank.manifests.inventory.placeholders import config_references
-from wavetank.manifests.inventory.runtime_objects import creators_of, has_named_creator
+from wavetank.manifests.inventory.runtime_objects import (
+    has_configured_creator,
+    workloads_allowed_to_create,
+)
 from wavetank.manifests.inventory.similar_names import is_typo
 from wavetank.manifests.inventory.workloads import (
     all_pod_sources,
     kind_and_key_of,
-    pod_of,
-    split_title,
+    representative_pod,
+    split_kind_and_key,
 )
-from wavetank.manifests.releases import releases_of
-from wavetank.manifests.repository.setup_steps import HELM_RELEASE
+from wavetank.manifests.releases import release_index_of
+from wavetank.manifests.repository.setup_steps import HELM_RELEASE_PSEUDO_KIND
 from wavetank.manifests.resource import Resource, is_placeholder
-from wavetank.manifests.unmodelled_kinds import is_delivery_kind, may_create_pods
+from wavetank.manifests.unmodelled_kinds import is_gitops_kind, may_create_pods
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
-THE_CLUSTER = "the cluster"
+CLUSTER_SUPPLIER = "the cluster"
 
-MIN_OUTSIDE_SECRETS = 3
+EXTERNAL_SECRETS_THRESHOLD = 3
 """Releases that lack this many Secrets evidently get their Secrets from outside the input."""
 
-_CLUSTER_OBJECT = re.compile(
+_CLUSTER_PROVIDED_OBJECT = re.compile(
     r"Service (default/kubernetes|kube-system/(kube-dns|coredns|metrics-server|kubelet))"
     r"|(ServiceAccount|ConfigMap) kube-system/(coredns|kube-proxy)"
     r"|\w+ (openshift|gke|gmp)-[\w-]+/.*"
@@ -44,16 +47,16 @@ _CLUSTER_OBJECT = re.compile(
 )
 _CLASS_KINDS = ("PriorityClass", "RuntimeClass", "StorageClass", "DeviceClass", "PersistentVolume")
 
-_COPY_MARK = re.compile(r"reflect(or|ion)|replicat(or|e)|kubed\.|synator|/sync$")
+_NAMESPACE_REPLICATION_KEY = re.compile(r"reflect(or|ion)|replicat(or|e)|kubed\.|synator|/sync$")
 """Matches the annotations and labels by which controllers copy an object to other namespaces."""
 
-_SECRET_WRITER = re.compile(
+_SECRET_WRITER_KIND = re.compile(
     r"(?<!Push)Secret(?!Store)|Password|Certificate|Binding|Bundle|Policy\..*kyverno"
 )
 """Matches the kinds without pods that can write Secrets or ConfigMaps."""
 
 
-@once
+@memoize_last_call
 def declared_names(manifests: Manifests) -> frozenset[str]:
     """Return the objects of the input, and the Secrets that its custom resources declare."""
     resources = (each.title for each in manifests.resources)
@@ -69,12 +72,12 @@ def find_supplier(
     A name that is a misspelling of another in the input has no supplier. ``by_name`` leaves out
     the suppliers for which nothing speaks but that they could supply any object.
     """
-    kind, namespace, name = split_title(title)
-    if found := find_declaration(manifests, title, user):
+    kind, namespace, name = split_kind_and_key(title)
+    if found := find_unchecked_declaration(manifests, title, user):
         return found
-    found = next(_suppliers(manifests, title, user, by_name), "")
-    if not (found or by_name) and _is_left_to_cluster(manifests, kind, namespace):
-        found = THE_CLUSTER
+    found = next(_candidate_suppliers(manifests, title, user, by_name), "")
+    if not (found or by_name) and _is_unmanaged_by_releases(manifests, kind, namespace):
+        found = CLUSTER_SUPPLIER
     prefix = title.removesuffix(name)
     beside = (e.removeprefix(prefix) for e in declared_names(manifests) if e.startswith(prefix))
     return "" if found and any(is_misspelling(manifests, name, each) for each in beside) else found
@@ -88,29 +91,31 @@ def is_misspelling(manifests: Manifests, name: str, other: str) -> bool:
     return not {*name.split("-")} ^ {*other.split("-")} <= words
 
 
-def find_declaration(manifests: Manifests, title: str, user: str) -> str:
+def find_unchecked_declaration(manifests: Manifests, title: str, user: str) -> str:
     """Return the input that declares this very object, but is not checked with these."""
-    kind, namespace, name = split_title(title)
+    kind, namespace, name = split_kind_and_key(title)
     if kind == "Pod":
-        return next(_selected_elsewhere(manifests, user), "")
+        return next(_unchecked_selector_matches(manifests, user), "")
     for each in (e for e in manifests.resources if e.title == title):
         return f"the {each.data['apiVersion']} object in {each.place.file}"
     if place := manifests.elsewhere.get(title):
         return place.release or f"file {place.file}"
-    named = (each for each in manifests.unread if name and split_title(each.title)[2] == name)
+    named = (
+        each for each in manifests.unread if name and split_kind_and_key(each.title)[2] == name
+    )
     return next((each.title for each in named if each.may_supply(kind, namespace, name)), "")
 
 
-def find_unread_part(manifests: Manifests, title: str, user: str) -> str:
+def find_partly_read_release(manifests: Manifests, title: str, user: str) -> str:
     """Return the user's own release if a part was not read, such as a plugin that adds Secrets."""
-    (kind, namespace, name), own = split_title(title), releases_of(manifests).of(user)
+    (kind, namespace, name), own = split_kind_and_key(title), release_index_of(manifests).of(user)
     parts = (each for each in manifests.unread if each.title == own or each.kinds)
     found = next((each.title for each in parts if each.may_supply(kind, namespace, name)), "")
     return found if name and found and find_supplier(manifests, title, user) else ""
 
 
-def _selected_elsewhere(manifests: Manifests, user: str) -> Iterator[str]:
-    kind, namespace, _ = split_title(user)
+def _unchecked_selector_matches(manifests: Manifests, user: str) -> Iterator[str]:
+    kind, namespace, _ = split_kind_and_key(user)
     invalid = {each.title for each in manifests.unread}
     for obj in manifests.of_kind(kind) if kind in ("Service", "PodDisruptionBudget") else ():
         if kind_and_key_of(obj) != user:
@@ -125,29 +130,31 @@ def _selected_elsewhere(manifests: Manifests, user: str) -> Iterator[str]:
                 yield each.title if each.title in invalid else where
 
 
-def _suppliers(manifests: Manifests, title: str, user: str, by_name: bool = False) -> Iterator[str]:
+def _candidate_suppliers(
+    manifests: Manifests, title: str, user: str, by_name: bool = False
+) -> Iterator[str]:
     """Yield the possible suppliers, the most specific first."""
-    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
-    if _CLUSTER_OBJECT.fullmatch(title) or is_placeholder(title):
-        yield THE_CLUSTER
+    (kind, namespace, name), releases = split_kind_and_key(title), release_index_of(manifests)
+    if _CLUSTER_PROVIDED_OBJECT.fullmatch(title) or is_placeholder(title):
+        yield CLUSTER_SUPPLIER
     if kind in ("Secret", "ConfigMap"):
-        yield from (f"a copy of {each}" for each in _copied_objects(manifests, kind, name))
-    for resource, words in _operated_resources(manifests):
-        if _may_generate(resource, words, kind, namespace, name):
+        yield from (f"a copy of {each}" for each in _replication_sources(manifests, kind, name))
+    for resource, words in _operator_managed_resources(manifests):
+        if _operator_may_create(resource, words, kind, namespace, name):
             yield f"the operator of {resource.title}"
-    yield from _namesakes(manifests, title, user)
+    yield from _releases_with_same_name(manifests, title, user)
     # A release can install outside its own namespace.
     for each in sorted(manifests.unread, key=lambda e: (e.namespace != namespace, -len(e.title))):
-        if not each.is_invalid and _contains(name, split_title(each.title)[2]):
+        if not each.is_invalid and _contains_name_segment(name, split_kind_and_key(each.title)[2]):
             yield each.title
     if by_name:
         return
-    for creator in creators_of(manifests, kind, namespace):
+    for creator in workloads_allowed_to_create(manifests, kind, namespace):
         if creator.kind_and_key == user and kind != "Service":
             continue  # it does not start without the object
-        is_related = name.partition("-")[0] in f"{creator.name}-{account_name_of(creator)}".split(
-            "-"
-        )
+        is_related = name.partition("-")[
+            0
+        ] in f"{creator.name}-{service_account_name_of(creator)}".split("-")
         if is_related or not releases.are_separate(user, creator.template_of):
             yield creator.title
     for wanted in (*KINDS_WITH_PODS, kind) if kind == "Pod" else (kind,):
@@ -160,9 +167,9 @@ def _suppliers(manifests: Manifests, title: str, user: str, by_name: bool = Fals
                 yield unread.title
 
 
-def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
+def _releases_with_same_name(manifests: Manifests, title: str, user: str) -> Iterator[str]:
     """Yield the releases with such an object, which may be installed into the right namespace."""
-    (kind, namespace, name), releases = split_title(title), releases_of(manifests)
+    (kind, namespace, name), releases = split_kind_and_key(title), release_index_of(manifests)
     is_movable = namespace == "default" and releases.is_undeployed(user)
     is_chart = releases.of(user).startswith("chart ")
     for obj in manifests.of_kind(kind):
@@ -177,89 +184,94 @@ def _namesakes(manifests: Manifests, title: str, user: str) -> Iterator[str]:
             yield f"depending on the install namespace, {releases.of(obj)}"
     has_no_pods = all(each.namespace != namespace for each in all_pod_sources(manifests))
     for other, place in manifests.elsewhere.items():
-        its_kind, its_namespace, its_name = split_title(other)
+        its_kind, its_namespace, its_name = split_kind_and_key(other)
         is_same = its_name == name and (its_kind == kind or (kind == "Secret" and kind in its_kind))
         has_pods = kind == "Pod" and has_no_pods and its_kind in KINDS_WITH_PODS
-        is_same |= its_kind == HELM_RELEASE and f"{name}-".startswith(f"{its_name}-")
+        is_same |= its_kind == HELM_RELEASE_PSEUDO_KIND and f"{name}-".startswith(f"{its_name}-")
         may_meet = is_movable or its_namespace in (namespace, "default")
         if (is_same or has_pods) and may_meet:
             yield (place.release or f"file {place.file}") if is_same else "another release"
 
 
-def _is_left_to_cluster(manifests: Manifests, kind: str, namespace: str) -> bool:
+def _is_unmanaged_by_releases(manifests: Manifests, kind: str, namespace: str) -> bool:
     """Return whether several releases, taken together, do not manage such objects."""
-    if not manifests.unread and releases_of(manifests).count <= 1:
+    if not manifests.unread and release_index_of(manifests).count <= 1:
         return False
     if kind != "Secret":
         return kind in _CLASS_KINDS and not manifests.of_kind("Node")
     has_some = any(each.startswith(f"Secret {namespace}/") for each in declared_names(manifests))
-    return not has_some or has_outside_secrets(manifests)
+    return not has_some or has_externally_managed_secrets(manifests)
 
 
-@once
-def has_outside_secrets(manifests: Manifests) -> bool:
+@memoize_last_call
+def has_externally_managed_secrets(manifests: Manifests) -> bool:
     """Return whether credentials are evidently created outside the input."""
     users = {
         each.name: kind_and_key_of(obj)
         for obj in manifests.objects
-        if (pod := pod_of(obj)) is not None
+        if (pod := representative_pod(obj)) is not None
         for each in config_references(pod)
         if each.kind == "Secret" and not each.optional
     }
     unsupplied = sum(
-        not has_named_creator(manifests, title) and not any(_suppliers(manifests, title, user))
+        not has_configured_creator(manifests, title)
+        and not any(_candidate_suppliers(manifests, title, user))
         for title, user in users.items()
         if title not in declared_names(manifests)
     )
-    return unsupplied >= MIN_OUTSIDE_SECRETS
+    return unsupplied >= EXTERNAL_SECRETS_THRESHOLD
 
 
-def _contains(name: str, part: str) -> bool:
+def _contains_name_segment(name: str, part: str) -> bool:
     return bool(part) and f"-{part}-" in f"-{name}-".replace(".", "-")
 
 
-def _copied_objects(manifests: Manifests, kind: str, name: str) -> Iterator[str]:
+def _replication_sources(manifests: Manifests, kind: str, name: str) -> Iterator[str]:
     for obj in manifests.of_kind(kind):
         meta = obj.metadata
-        if meta.name == name and any(map(_COPY_MARK.search, (*meta.annotations, *meta.labels))):
+        if meta.name == name and any(
+            map(_NAMESPACE_REPLICATION_KEY.search, (*meta.annotations, *meta.labels))
+        ):
             yield kind_and_key_of(obj)
     for title, sources in generated_secrets(manifests).items() if kind == "Secret" else ():
-        if sources[0].name == name and any(map(_COPY_MARK.search, _words(sources[0].source.data))):
+        if sources[0].name == name and any(
+            map(_NAMESPACE_REPLICATION_KEY.search, _keys_and_strings(sources[0].source.data))
+        ):
             yield title
 
 
-@once
-def names_in_resources(manifests: Manifests) -> frozenset[str]:
+@memoize_last_call
+def names_in_custom_resources(manifests: Manifests) -> frozenset[str]:
     """Return the strings in custom resources, such as a HelmRelease, that may refer to objects."""
     users = (each for each in manifests.resources if each.qualified_kind not in SECRET_SOURCES)
-    return frozenset(word for each in users for word in _words(each.data.get("spec")))
+    return frozenset(word for each in users for word in _keys_and_strings(each.data.get("spec")))
 
 
-def _words(value: Any) -> Iterator[str]:
+def _keys_and_strings(value: Any) -> Iterator[str]:
     """Yield all keys and strings."""
     if isinstance(value, str):
         yield value
     elif isinstance(value, dict | list):
         for each in (*value, *value.values()) if isinstance(value, dict) else value:
-            yield from _words(each)
+            yield from _keys_and_strings(each)
 
 
-@once
-def _operated_resources(manifests: Manifests) -> list[tuple[Resource, frozenset[str]]]:
+@memoize_last_call
+def _operator_managed_resources(manifests: Manifests) -> list[tuple[Resource, frozenset[str]]]:
     """Return the resources whose operators may create objects, with the strings in their specs."""
     return [
-        (each, frozenset(_words(each.data.get("spec"))))
+        (each, frozenset(_keys_and_strings(each.data.get("spec"))))
         for each in sorted(manifests.resources, key=lambda each: each.title)
-        if (kind := each.qualified_kind) not in SECRET_SOURCES and not is_delivery_kind(kind)
-        if may_create_pods(kind) or _SECRET_WRITER.search(kind) or each.kind == "Gateway"
+        if (kind := each.qualified_kind) not in SECRET_SOURCES and not is_gitops_kind(kind)
+        if may_create_pods(kind) or _SECRET_WRITER_KIND.search(kind) or each.kind == "Gateway"
     ]
 
 
-def _may_generate(
+def _operator_may_create(
     resource: Resource, words: frozenset[str], kind: str, namespace: str, name: str
 ) -> bool:
     """Operators name an object as a resource says, or after the resource, its kind or its group."""
-    is_named = _contains(name, resource.name)
+    is_named = _contains_name_segment(name, resource.name)
     if resource.kind == "Gateway":
         return is_named and kind in ("Service", "Deployment", "ServiceAccount")
     if not may_create_pods(resource.qualified_kind):
@@ -270,4 +282,4 @@ def _may_generate(
     if namespace not in ("", resource.namespace, resource.name, *words):
         return is_unscoped and (is_named or name in words)
     families = resource.qualified_kind.lower().split(".")[:-1]
-    return is_named or name in words or any(_contains(name, each) for each in families)
+    return is_named or name in words or any(_contains_name_segment(name, each) for each in families)

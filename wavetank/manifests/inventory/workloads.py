@@ -14,7 +14,7 @@ from attrs import evolve
 from wavetank.invariants.feasibility.problem import format_object_name
 from wavetank.invariants.operations.rollouts_and_drains import PER_POD_LABELS
 from wavetank.manifests import Manifests
-from wavetank.manifests.adapters.keda import SCALED_OBJECT, idles_at_zero
+from wavetank.manifests.adapters.keda import SCALED_OBJECT, scales_to_zero
 from wavetank.model.api.affinity import PodAffinityTerm
 from wavetank.model.api.autoscaling import HorizontalPodAutoscaler
 from wavetank.model.api.codec import decode
@@ -24,7 +24,7 @@ from wavetank.model.api.pod import Pod, PodSpec, PodTemplate
 from wavetank.model.api.selectors import LabelSelector, matches
 from wavetank.model.api.service import Service
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.values import frozen
 
 REPLICATED_KINDS = ("Deployment", "ReplicaSet", "StatefulSet", "Job")
@@ -89,7 +89,7 @@ class Workload:
         return self.namespace == namespace and matches(selector, self.labels)
 
 
-@once
+@memoize_last_call
 def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
     """Return every object that makes a controller create pods. All other lists derive from this.
 
@@ -133,8 +133,8 @@ def all_workloads(manifests: Manifests) -> tuple[Workload, ...]:
     return tuple(found)
 
 
-@once
-def workloads_of(manifests: Manifests) -> tuple[Workload, ...]:
+@memoize_last_call
+def top_level_workloads(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the workloads that have no controller, except DaemonSets (see
     :func:`daemon_sets_of`).
     """
@@ -150,13 +150,13 @@ def _job_parallelism(spec: Any) -> int:
     return parallelism if spec.completions is None else min(parallelism, spec.completions)
 
 
-@once
+@memoize_last_call
 def daemon_sets_of(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the DaemonSets. Their ``replicas`` is 0, because the nodes determine the count."""
     return tuple(each for each in all_workloads(manifests) if each.kind == "DaemonSet")
 
 
-@once
+@memoize_last_call
 def all_pod_sources(manifests: Manifests) -> tuple[Workload, ...]:
     """Return the workloads and DaemonSets, plus CronJobs and unmanaged Pods with one replica
     each.
@@ -164,13 +164,13 @@ def all_pod_sources(manifests: Manifests) -> tuple[Workload, ...]:
     others = [
         Workload(obj.kind, meta.namespace, meta.name, 1, meta.labels, pod.spec, None, obj)
         for obj in (*manifests.of_kind("CronJob"), *manifests.of_kind("Pod"))
-        if controller_of(obj) is None and (pod := pod_of(obj)) is not None
+        if controller_of(obj) is None and (pod := representative_pod(obj)) is not None
         for meta in (pod.metadata,)
     ]
-    return (*workloads_of(manifests), *daemon_sets_of(manifests), *others)
+    return (*top_level_workloads(manifests), *daemon_sets_of(manifests), *others)
 
 
-def pod_of(obj: Any) -> Pod | None:
+def representative_pod(obj: Any) -> Pod | None:
     """Return a pod of the object's template with the object's name, or None if it has no
     template.
     """
@@ -201,7 +201,7 @@ _JOB_NAME_LABELS = ("job-name", "batch.kubernetes.io/job-name")
 """The labels that are added to the pods of a Job."""
 
 
-@once
+@memoize_last_call
 def _index_by_label(manifests: Manifests) -> dict[tuple[str, ...], list[tuple[Workload, Any]]]:
     """Index (workload, labels of one of its pods) by namespace, and by namespace and label."""
     found: dict[tuple[str, ...], list[tuple[Workload, Any]]] = {}
@@ -236,13 +236,13 @@ def selected_workloads(manifests: Manifests, obj: Any) -> tuple[Workload, ...]:
     )
 
 
-def scaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAutoscaler:
+def autoscaler_of(manifests: Manifests, workload: Workload) -> HorizontalPodAutoscaler:
     """Return the HorizontalPodAutoscaler of a workload that has one."""
     scalers: tuple[HorizontalPodAutoscaler, ...] = manifests.of_kind("HorizontalPodAutoscaler")
     return next(s for s in scalers if key_of(s) == f"{workload.namespace}/{workload.scaled_by}")
 
 
-def with_replicas_at_most(obj: Any, replicas: int) -> Any:
+def with_capped_replicas(obj: Any, replicas: int) -> Any:
     """Return the object with its replicas capped, if it has that field."""
     if getattr(getattr(obj, "spec", None), "replicas", 0) <= replicas:
         return obj
@@ -252,7 +252,7 @@ def with_replicas_at_most(obj: Any, replicas: int) -> Any:
 # -- namespace selectors ----------------------------------------------------------------------
 
 
-@once
+@memoize_last_call
 def namespace_labels(manifests: Manifests) -> dict[str, FrozenMap[str, str]]:
     """Return the labels of each namespace that is in the input or contains an object of it."""
     found = dict.fromkeys((o.metadata.namespace for o in manifests.objects), FrozenMap[str, str]())
@@ -272,7 +272,7 @@ def resolve_namespace_selectors(spec: PodSpec, spaces: dict[str, FrozenMap[str, 
     """
 
     def put(terms: tuple[PodAffinityTerm, ...]) -> tuple[PodAffinityTerm, ...]:
-        return tuple(_resolve_term(term, spaces) for term in terms)
+        return tuple(_resolve_affinity_term(term, spaces) for term in terms)
 
     affinity = spec.affinity
     if affinity is None:
@@ -290,7 +290,9 @@ def resolve_namespace_selectors(spec: PodSpec, spaces: dict[str, FrozenMap[str, 
     )
 
 
-def _resolve_term(term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]]) -> PodAffinityTerm:
+def _resolve_affinity_term(
+    term: PodAffinityTerm, spaces: dict[str, FrozenMap[str, str]]
+) -> PodAffinityTerm:
     wanted = term.rest.get("namespaceSelector")
     if wanted is None:
         return term
@@ -309,7 +311,7 @@ def kind_and_key_of(obj: Any) -> str:
     return f"{obj.kind} {key_of(obj)}"
 
 
-def split_title(title: str) -> tuple[str, str, str]:
+def split_kind_and_key(title: str) -> tuple[str, str, str]:
     """Return the kind, namespace and name in ``Secret shop/db`` or ``ClusterRole view``."""
     kind, _, key = title.partition(" ")
     namespace, _, name = key.rpartition("/")
@@ -319,4 +321,4 @@ def split_title(title: str) -> tuple[str, str, str]:
 def scales_from_zero(manifests: Manifests, scaler: Any) -> bool:
     """Return whether the autoscaler stands for a ScaledObject that stops and starts all pods."""
     source = manifests.resource_for(kind_and_key_of(scaler))
-    return source is not None and source.qualified_kind == SCALED_OBJECT and idles_at_zero(source)
+    return source is not None and source.qualified_kind == SCALED_OBJECT and scales_to_zero(source)

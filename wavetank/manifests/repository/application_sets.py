@@ -18,33 +18,39 @@ from attrs import frozen
 
 from wavetank.manifests.documents import Document
 from wavetank.manifests.located_yaml import parse_documents
-from wavetank.manifests.repository.argo_cd import IN_CLUSTER, as_text
-from wavetank.manifests.repository.helm import as_file
+from wavetank.manifests.repository.argo_cd import IN_CLUSTER_DESTINATION, format_parameter_value
+from wavetank.manifests.repository.helm import to_yaml_bytes
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.repository.sources import KnownObjects, checkout_of, data_of
+from wavetank.manifests.repository.sources import (
+    KnownObjects,
+    config_or_secret_data,
+    resolve_git_checkout,
+)
 from wavetank.manifests.repository.workspace import (
-    Draft,
+    ReleaseDraft,
     matches_glob,
     merge_values,
     parse_mapping,
 )
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.unread import UnreadReason
 
 _Parameters = dict[str, Any]
-_TAG = re.compile(r"\{\{\s*([^{}]*?)\s*}}")
-_REMOTE = ("pullRequest", "scmProvider", "clusterDecisionResource", "plugin")
-_FIX = "save the output of `argocd appset generate -o yaml`, and --exclude the ApplicationSet"
+_TEMPLATE_PLACEHOLDER = re.compile(r"\{\{\s*([^{}]*?)\s*}}")
+_REMOTE_GENERATORS = ("pullRequest", "scmProvider", "clusterDecisionResource", "plugin")
+_APPSET_FIX_HINT = (
+    "save the output of `argocd appset generate -o yaml`, and --exclude the ApplicationSet"
+)
 
 
-def render_application_set(draft: Draft, owner: Document, known: KnownObjects) -> None:
+def render_application_set(draft: ReleaseDraft, owner: Document, known: KnownObjects) -> None:
     """Add an Application for each set of parameters."""
     draft.require_included(owner.place.file)
     if not owner.each("spec.generators"):
         raise NotRendered("it has no generators")
-    generators = _Generators(draft, known, owner.get("spec.goTemplate", False))
+    generators = _GeneratorEvaluator(draft, known, owner.get("spec.goTemplate", False))
     template, patch = owner.part("spec.template"), owner.get("spec.templatePatch")
     for generator in owner.each("spec.generators"):
-        own = generator.get(f"{_type_of(generator)}.template", {})
+        own = generator.get(f"{_generator_type(generator)}.template", {})
         merged = merge_values(template.item.plain(), _without_empty(own))
         with draft.attempt():
             for parameters in generators.generate(generator):
@@ -55,13 +61,13 @@ def render_application_set(draft: Draft, owner: Document, known: KnownObjects) -
 
 
 @frozen
-class _Generators:
-    draft: Draft
+class _GeneratorEvaluator:
+    draft: ReleaseDraft
     known: KnownObjects
     is_go: bool
 
     def generate(self, generator: Document) -> list[_Parameters]:
-        name = _type_of(generator)
+        name = _generator_type(generator)
         spec = generator.part(name)
         methods = {
             "list": self._list,
@@ -73,11 +79,19 @@ class _Generators:
         if name not in methods:
             reason = f"its {name} generator needs a running system"
             remote = self.draft.space.renderer.remote("").obstacle
-            raise NotRendered(reason, _FIX, remote if name in _REMOTE else Obstacle.UNAVAILABLE)
+            raise NotRendered(
+                reason,
+                _APPSET_FIX_HINT,
+                remote if name in _REMOTE_GENERATORS else UnreadReason.UNAVAILABLE,
+            )
         found = list(methods[name](spec))
         if values := spec.get("values", {}):
             found = [each | {"values": self.fill(values, each)} for each in found]
-        return [each for each in found if _selects(generator.part("selector"), _flatten(each))]
+        return [
+            each
+            for each in found
+            if _selector_matches(generator.part("selector"), _flatten_parameters(each))
+        ]
 
     def _list(self, spec: Document) -> Iterator[_Parameters]:
         yield from (each.item.plain() for each in spec.each("elements"))
@@ -87,7 +101,7 @@ class _Generators:
         space, wants_files = self.draft.space, not spec.each("directories")
         entries = spec.each("files" if wants_files else "directories")
         start = os.path.dirname(re.split(r"[*?[{]", entries[0].get("path"))[0]) if entries else ""
-        root = checkout_of(self.draft, spec.get("repoURL"), spec.get("revision"), start)
+        root = resolve_git_checkout(self.draft, spec.get("repoURL"), spec.get("revision"), start)
         paths = {path[len(root) + 1 :] for path, _ in space.tree.walk(root)}
         if not wants_files:
             paths = {path[: slash.start()] for path in paths for slash in re.finditer("/", path)}
@@ -109,36 +123,38 @@ class _Generators:
 
     def _path_parameters(self, folder: str, file: str) -> _Parameters:
         names = {"basename": os.path.basename(folder)} | ({"filename": file} if file else {})
-        names |= {f"{key}Normalized": _normalize(value) for key, value in names.items()}
+        names |= {f"{key}Normalized": _normalize_dns_name(value) for key, value in names.items()}
         if self.is_go:
             return {"path": {"path": folder, "segments": folder.split("/"), **names}}
         segments = {f"path[{n}]": each for n, each in enumerate(folder.split("/"))}
-        return {"path": folder, **segments, **_flatten({"path": names})}
+        return {"path": folder, **segments, **_flatten_parameters({"path": names})}
 
     def _clusters(self, spec: Document) -> Iterator[_Parameters]:
         selector = spec.part("selector")
         secrets = [each for each in self.known.objects.values() if each.kind == "Secret"]
         found: dict[str | None, _Parameters] = {}
         if not any(selector.item.plain().values()):
-            found[IN_CLUSTER["server"]] = IN_CLUSTER
+            found[IN_CLUSTER_DESTINATION["server"]] = IN_CLUSTER_DESTINATION
         for each in (*self.known.written("Secret"), *secrets):
-            labels, data = each.get("metadata.labels", {}), data_of(each)
+            labels, data = each.get("metadata.labels", {}), config_or_secret_data(each)
             is_cluster = labels.get("argocd.argoproj.io/secret-type") == "cluster"
-            if is_cluster and _selects(selector, labels):
-                own = {key: data.get(key) or each.name for key in IN_CLUSTER}
+            if is_cluster and _selector_matches(selector, labels):
+                own = {key: data.get(key) or each.name for key in IN_CLUSTER_DESTINATION}
                 found[own["server"]] = {**own, "metadata": each.get("metadata", {})}
-        if all(each is IN_CLUSTER for each in found.values()):
+        if all(each is IN_CLUSTER_DESTINATION for each in found.values()):
             reason = "the clusters that it selects are not in the repository"
             self.draft.skip(
-                NotRendered(reason, _FIX, self.draft.space.renderer.remote("").obstacle)
+                NotRendered(reason, _APPSET_FIX_HINT, self.draft.space.renderer.remote("").obstacle)
             )
-        return (each | {"nameNormalized": _normalize(each["name"])} for each in found.values())
+        return (
+            each | {"nameNormalized": _normalize_dns_name(each["name"])} for each in found.values()
+        )
 
     def _matrix(self, spec: Document) -> Iterator[_Parameters]:
         if len(children := spec.each("generators")) != 2:
             raise NotRendered("a matrix generator needs exactly two generators")
         for first in self.generate(children[0]):
-            data, name = children[1].item.plain(), _type_of(children[1])
+            data, name = children[1].item.plain(), _generator_type(children[1])
             values = children[1].get(f"{name}.values", {})  # they may use its own parameters
             data = self.fill(merge_values(data, {name: {"values": None}}), first)
             for second in self.generate(Document.of(data, spec.place)):
@@ -147,7 +163,9 @@ class _Generators:
 
     def _merge(self, spec: Document) -> Iterator[_Parameters]:
         def key_of(parameters: _Parameters) -> list[str | None]:
-            return [_flatten(parameters).get(str(key)) for key in spec.get("mergeKeys", [])]
+            return [
+                _flatten_parameters(parameters).get(str(key)) for key in spec.get("mergeKeys", [])
+            ]
 
         generated = [self.generate(each) for each in spec.each("generators")]
         for base in generated[0] if generated else ():
@@ -157,10 +175,13 @@ class _Generators:
 
     def fill(self, template: Any, parameters: _Parameters) -> Any:
         """Evaluate the templates in all strings of a value."""
-        flat = _flatten(parameters, "." if self.is_go else "")
+        flat = _flatten_parameters(parameters, "." if self.is_go else "")
         texts: list[str] = []
         _map_strings(template, lambda text: texts.append(text) if "{{" in text else None)
-        results = {text: _TAG.sub(lambda tag: flat.get(tag[1], tag[0]), text) for text in texts}
+        results = {
+            text: _TEMPLATE_PLACEHOLDER.sub(lambda tag: flat.get(tag[1], tag[0]), text)
+            for text in texts
+        }
         if self.is_go and any("{{" in each for each in results.values()):
             results = dict(zip(texts, self._evaluate(texts, parameters), strict=True))
         return _map_strings(template, lambda text: results.get(text, text))
@@ -170,8 +191,10 @@ class _Generators:
         defined = "".join(f'{{{{define "{n}"}}}}{text}{{{{end}}}}' for n, text in enumerate(texts))
         calls = " ".join(f'(include "{n}" .Values.given)' for n in range(len(texts)))
         files = {
-            "Chart.yaml": as_file({"apiVersion": "v2", "name": "template", "version": "0.0.0"}),
-            "values.yaml": as_file({"given": parameters}),
+            "Chart.yaml": to_yaml_bytes(
+                {"apiVersion": "v2", "name": "template", "version": "0.0.0"}
+            ),
+            "values.yaml": to_yaml_bytes({"given": parameters}),
             "templates/_texts.tpl": re.sub(r"\|\s*normalize\b", normalize, defined).encode(),
             "templates/texts.yaml": f"texts: {{{{ list {calls} | toJson }}}}".encode(),
         }
@@ -179,11 +202,13 @@ class _Generators:
             output = self.draft.space.renderer.render(files, ("helm", "template", "."))
         except NotRendered as why:
             reason = f"its Go template was not evaluated: {why.reason}"
-            raise NotRendered(reason, why.fix or _FIX, Obstacle.UNAVAILABLE) from None
+            raise NotRendered(
+                reason, why.fix or _APPSET_FIX_HINT, UnreadReason.UNAVAILABLE
+            ) from None
         return list(json.loads(output.partition("\ntexts: ")[2]))
 
 
-def _type_of(generator: Document) -> str:
+def _generator_type(generator: Document) -> str:
     return next((str(key) for key in generator.item.value if key != "selector"), "empty")
 
 
@@ -193,15 +218,17 @@ def _parse_parameters(text: str, name: str) -> Iterator[_Parameters]:
         yield from (e for e in (data if isinstance(data, list) else [data]) if isinstance(e, dict))
 
 
-def _normalize(name: str) -> str:
+def _normalize_dns_name(name: str) -> str:
     return re.sub(r"[^-a-z0-9.]", "-", name.lower()).strip("-.")
 
 
-def _flatten(value: Any, prefix: str = "") -> dict[str, str]:
+def _flatten_parameters(value: Any, prefix: str = "") -> dict[str, str]:
     if not isinstance(value, dict | list):
-        return {prefix[:-1]: as_text(value)}
+        return {prefix[:-1]: format_parameter_value(value)}
     items = value.items() if isinstance(value, dict) else enumerate(value)
-    return {k: v for key, each in items for k, v in _flatten(each, f"{prefix}{key}.").items()}
+    return {
+        k: v for key, each in items for k, v in _flatten_parameters(each, f"{prefix}{key}.").items()
+    }
 
 
 def _without_empty(value: Any) -> Any:
@@ -216,10 +243,13 @@ def _map_strings(value: Any, change: Callable[[str], Any]) -> Any:
     return change(value) if isinstance(value, str) else value
 
 
-def _selects(selector: Document, labels: dict[str, str]) -> bool:
+def _selector_matches(selector: Document, labels: dict[str, str]) -> bool:
     for each in selector.each("matchExpressions"):
         value, operator = labels.get(each.get("key")), each.get("operator")
         holds = value in each.get("values", []) if operator.endswith("In") else value is not None
         if holds == ("Not" in operator):
             return False
-    return all(labels.get(k) == as_text(v) for k, v in selector.get("matchLabels", {}).items())
+    return all(
+        labels.get(k) == format_parameter_value(v)
+        for k, v in selector.get("matchLabels", {}).items()
+    )

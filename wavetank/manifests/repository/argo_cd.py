@@ -12,33 +12,50 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document
-from wavetank.manifests.file_tree import SUFFIXES
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.repository.contents import RENDER_FIX
-from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
-from wavetank.manifests.repository.kustomize import FILE_NAMES, Build, kustomization_in
+from wavetank.manifests.repository.contents import RENDER_FIX_HINT
+from wavetank.manifests.repository.helm import pull_chart, render_chart, to_yaml_bytes
+from wavetank.manifests.repository.kustomize import (
+    KUSTOMIZATION_FILE_NAMES,
+    KustomizeBuild,
+    find_kustomization_file,
+)
 from wavetank.manifests.repository.plain_files import parse_text, read_file
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.repository.sources import KnownObjects, checkout_of, directory_in
-from wavetank.manifests.repository.workspace import Draft, expand_braces, matches_glob, merge_values
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.repository.sources import (
+    KnownObjects,
+    require_checkout_directory,
+    resolve_git_checkout,
+)
+from wavetank.manifests.repository.workspace import (
+    ReleaseDraft,
+    expand_braces,
+    matches_glob,
+    merge_values,
+)
+from wavetank.manifests.unread import UnreadReason
 
-IN_CLUSTER = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
+IN_CLUSTER_DESTINATION = {"name": "in-cluster", "server": "https://kubernetes.default.svc"}
 
-_TOOLS = ("kustomize", "helm", "directory")
+_SOURCE_TYPES = ("kustomize", "helm", "directory")
 _GLOB = re.compile(r"[*?[]")
-_PLUGIN_INPUT = (".cue", ".k", ".pkl", ".nix", ".gotmpl")
+_PLUGIN_FILE_SUFFIXES = (".cue", ".k", ".pkl", ".nix", ".gotmpl")
 
 _KUSTOMIZE_BUILD = re.compile(
     r"((/bin/)?(ba)?sh -c )?kustomize build( \.| --enable-helm| --load-restrictor[= ]\w+)*"
 )
 
 
-def render_application(draft: Draft, owner: Document, _known: KnownObjects) -> None:
+def render_application(draft: ReleaseDraft, owner: Document, _known: KnownObjects) -> None:
     """Render each source. If several define an object, the last one counts."""
     draft.tool, draft.namespace = "argocd", owner.get("spec.destination.namespace")
     cluster = owner.get("spec.destination.name") or owner.get("spec.destination.server")
-    if cluster and cluster != IN_CLUSTER["name"] and not cluster.startswith(IN_CLUSTER["server"]):
+    if (
+        cluster
+        and cluster != IN_CLUSTER_DESTINATION["name"]
+        and not cluster.startswith(IN_CLUSTER_DESTINATION["server"])
+    ):
         draft.cluster = cluster
     single = "spec.sourceHydrator.drySource" if owner.get("spec.sourceHydrator", {}) else ""
     for source in owner.each("spec.sources") or [owner.part(single or "spec.source")]:
@@ -49,47 +66,51 @@ def render_application(draft: Draft, owner: Document, _known: KnownObjects) -> N
     draft.documents = [each for each in draft.documents if last.get(each.key, each) is each]
 
 
-def _checkout(draft: Draft, source: Document, path: str) -> str:
+def _source_checkout_dir(draft: ReleaseDraft, source: Document, path: str) -> str:
     if not source.get("repoURL"):
         raise NotRendered("its source has no repoURL")
-    return checkout_of(draft, source.get("repoURL"), source.get("targetRevision"), path)
+    return resolve_git_checkout(draft, source.get("repoURL"), source.get("targetRevision"), path)
 
 
-def _render_source(draft: Draft, owner: Document, source: Document) -> list[Document]:
+def _render_source(draft: ReleaseDraft, owner: Document, source: Document) -> list[Document]:
     space, url, chart = draft.space, source.get("repoURL"), source.get("chart")
     if url.startswith("oci://") and not chart:
         url, _, chart = url.rpartition("/")
     if chart:
-        _value_files(draft, owner, source, "", "")  # a change to them changes what is skipped
+        _read_value_files(draft, owner, source, "", "")  # a change to them changes what is skipped
         root = folder = pull_chart(draft, url, chart, source.get("targetRevision"))
     else:
-        root = _checkout(draft, source, source.get("path"))
-        folder = directory_in(draft, root, source.get("path"))
+        root = _source_checkout_dir(draft, source, source.get("path"))
+        folder = require_checkout_directory(draft, root, source.get("path"))
     for name in (".argocd-source.yaml", f".argocd-source-{owner.name}.yaml"):
         if space.tree.is_file(path := f"{folder}/{name}"):
             merged = merge_values(source.item.plain(), space.settings(path).item.plain())
             source = Document.of(merged, source.place)
-    if source.item.plain().get("plugin") is not None and not _is_kustomize(draft, source, folder):
+    if source.item.plain().get("plugin") is not None and not _is_kustomize_plugin(
+        draft, source, folder
+    ):
         for path in space.files_below(folder):
             draft.take(path)
         draft.require_included(folder)
-        raise NotRendered("it needs an Argo CD plugin", RENDER_FIX, Obstacle.UNAVAILABLE)
+        raise NotRendered("it needs an Argo CD plugin", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
     # Argo CD drops options that are all empty or false, and then goes by the files.
-    tool = next((each for each in _TOOLS if any(source.get(each, {}).values())), "")
-    if tool == "kustomize" or (not tool and kustomization_in(space, folder)):
-        if not kustomization_in(space, folder):
+    tool = next((each for each in _SOURCE_TYPES if any(source.get(each, {}).values())), "")
+    if tool == "kustomize" or (not tool and find_kustomization_file(space, folder)):
+        if not find_kustomization_file(space, folder):
             raise NotRendered(f"{space.shown(folder)} has no kustomization.yaml")
-        edits = _kustomize_edits(source.part("kustomize"), partial(_expand, owner, source))
+        edits = _kustomize_edits(
+            source.part("kustomize"), partial(_expand_build_env, owner, source)
+        )
         if source.get("kustomize.ignoreMissingComponents", False):
             is_dir = space.tree.is_dir
             edits["components"] = [c for c in edits["components"] if is_dir(f"{folder}/{c}")]
-        return Build(draft, folder, edits).run()
+        return KustomizeBuild(draft, folder, edits).run()
     if tool == "helm" or (not tool and space.tree.is_file(f"{folder}/Chart.yaml")):
         return _render_helm(draft, owner, source, root, folder)
     return list(_read_directory(draft, folder, source.part("directory")))
 
 
-def _expand(owner: Document, source: Document, text: object) -> str:
+def _expand_build_env(owner: Document, source: Document, text: object) -> str:
     """Replace the variables of Argo CD's build environment. All others are empty."""
     known = {
         "NAME": owner.name,
@@ -101,30 +122,34 @@ def _expand(owner: Document, source: Document, text: object) -> str:
         **dict.fromkeys(("REVISION", "REVISION_SHORT", "REVISION_SHORT_8"), "unknown"),
     }
     values = {f"ARGOCD_APP_{name}": value for name, value in known.items()} | {"$": "$"}
-    return re.sub(r"\$(\$|\w+|\{\w+})", lambda m: values.get(m[1].strip("{}"), ""), as_text(text))
+    return re.sub(
+        r"\$(\$|\w+|\{\w+})",
+        lambda m: values.get(m[1].strip("{}"), ""),
+        format_parameter_value(text),
+    )
 
 
-def _resolve(
-    draft: Draft, owner: Document, source: Document, root: str, folder: str, name: str
+def _resolve_helm_file_path(
+    draft: ReleaseDraft, owner: Document, source: Document, root: str, folder: str, name: str
 ) -> str:
     """Return the path of a file for Helm. Without a ``folder``, "" unless another source has it."""
     first, _, rest = name.partition("/")
     for each in owner.each("spec.sources"):
         if first == f"${each.get('ref')}":
-            rest = _expand(owner, source, rest)
+            rest = _expand_build_env(owner, source, rest)
             start = os.path.dirname(_GLOB.split(rest)[0])
-            return draft.space.within(_checkout(draft, each, start), rest)
+            return draft.space.within(_source_checkout_dir(draft, each, start), rest)
     if folder and "://" in name:
         reason = f"its values {name} need a download or a plugin"
-        raise NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE)
-    name = _expand(owner, source, name).lstrip("/")
+        raise NotRendered(reason, RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
+    name = _expand_build_env(owner, source, name).lstrip("/")
     return folder and draft.space.within(folder if first else root, name)
 
 
-def _is_kustomize(draft: Draft, source: Document, folder: str) -> bool:
+def _is_kustomize_plugin(draft: ReleaseDraft, source: Document, folder: str) -> bool:
     """Return whether the input defines the source's plugin as a mere ``kustomize build``."""
     space, name = draft.space, source.get("plugin.name")
-    if not (name and kustomization_in(space, folder)):
+    if not (name and find_kustomization_file(space, folder)):
         return False
     found: list[str] = []
     for path in space.files:
@@ -150,12 +175,16 @@ def _plugin_commands(data: Any, name: str, key: object = "") -> Iterator[str]:
                 yield from _plugin_commands(value, name, part.name if field == "spec" else field)
 
 
-def _value_files(
-    draft: Draft, owner: Document, source: Document, root: str, folder: str
+def _read_value_files(
+    draft: ReleaseDraft, owner: Document, source: Document, root: str, folder: str
 ) -> list[bytes]:
     """Return the content of ``valueFiles``. A pattern leaves out the files that are named too."""
     space, names = draft.space, map(str, source.get("helm.valueFiles", []))
-    named = list(filter(None, (_resolve(draft, owner, source, root, folder, n) for n in names)))
+    named = list(
+        filter(
+            None, (_resolve_helm_file_path(draft, owner, source, root, folder, n) for n in names)
+        )
+    )
     paths: list[str] = []
     for path in named:
         start = os.path.dirname(_GLOB.split(path)[0])
@@ -170,23 +199,23 @@ def _value_files(
 
 
 def _render_helm(
-    draft: Draft, owner: Document, source: Document, root: str, folder: str
+    draft: ReleaseDraft, owner: Document, source: Document, root: str, folder: str
 ) -> list[Document]:
     helm = source.part("helm")
     draft.take(f"{folder}/Chart.yaml")
-    values = _value_files(draft, owner, source, root, folder)
+    values = _read_value_files(draft, owner, source, root, folder)
     inline = helm.get("valuesObject", {})
-    values.append(as_file(inline) if inline else helm.get("values").encode())
+    values.append(to_yaml_bytes(inline) if inline else helm.get("values").encode())
     flags = [f"--api-versions={each}" for each in helm.get("apiVersions", [])]
     overrides = {"--namespace": helm.get("namespace"), "--kube-version": helm.get("kubeVersion")}
     flags += [f"{flag}={value}" for flag, value in overrides.items() if value]
     for each in helm.each("parameters"):
-        value = _expand(owner, source, each.item.plain().get("value"))
+        value = _expand_build_env(owner, source, each.item.plain().get("value"))
         value = value if re.fullmatch(r"\{.*}", value) else re.sub(r"(?<!\\),", r"\\,", value)
         flag = "--set-string" if each.get("forceString", False) else "--set"
         flags.append(f"{flag}={each.get('name')}={value}")
     for each in helm.each("fileParameters"):
-        path = _resolve(draft, owner, source, root, folder, each.get("path"))
+        path = _resolve_helm_file_path(draft, owner, source, root, folder, each.get("path"))
         text = draft.take(path).decode(errors="replace")
         flags.append(f"--set-literal={each.get('name')}={text}")
     if helm.get("skipCrds", False):
@@ -196,20 +225,22 @@ def _render_helm(
     return render_chart(draft, folder, helm.get("releaseName") or owner.name, values, flags)
 
 
-def as_text(value: Any) -> str:
+def format_parameter_value(value: Any) -> str:
     """Return a parameter's value as Go prints it."""
-    return "" if value is None else value if isinstance(value, str) else as_file(value).decode()
+    return (
+        "" if value is None else value if isinstance(value, str) else to_yaml_bytes(value).decode()
+    )
 
 
 def _kustomize_edits(options: Document, expand: Callable[[object], str]) -> dict[str, Any]:
     edits = {name: options.get(name) for name in ("namePrefix", "nameSuffix", "namespace")}
     edits |= {name: options.get(name, []) for name in ("patches", "components")}
     edits["commonAnnotations"] = options.get("commonAnnotations", {})
-    edits["images"] = [_image(expand(each)) for each in options.get("images", [])]
+    edits["images"] = [_parse_image_override(expand(each)) for each in options.get("images", [])]
     edits["replicas"] = [
         {"name": each.get("name"), "count": int(count) if count.isdecimal() else count}
         for each in options.each("replicas")
-        for count in (as_text(each.item.plain().get("count")),)
+        for count in (format_parameter_value(each.item.plain().get("count")),)
     ]
     if labels := {key: expand(value) for key, value in options.get("commonLabels", {}).items()}:
         selectors = not options.get("labelWithoutSelector", False)
@@ -220,7 +251,7 @@ def _kustomize_edits(options: Document, expand: Callable[[object], str]) -> dict
     return edits
 
 
-def _image(override: str) -> dict[str, str]:
+def _parse_image_override(override: str) -> dict[str, str]:
     """Convert ``[old=]name[:tag][@digest]`` to an entry of a kustomization's ``images``."""
     old, _, new = override.rpartition("=")
     new, _, digest = new.partition("@")
@@ -228,7 +259,7 @@ def _image(override: str) -> dict[str, str]:
     return {"name": old or name, "newName": name, "newTag": tag, "digest": digest}
 
 
-def _read_directory(draft: Draft, folder: str, options: Document) -> Iterator[Document]:
+def _read_directory(draft: ReleaseDraft, folder: str, options: Document) -> Iterator[Document]:
     space, recurse = draft.space, options.get("recurse", False)
 
     def matches(path: str, pattern: str) -> bool:
@@ -239,18 +270,22 @@ def _read_directory(draft: Draft, folder: str, options: Document) -> Iterator[Do
     for path, problem in space.tree.walk(folder, lambda each: recurse or each == folder):
         if problem:
             raise NotRendered(f"{space.shown(path)}: cannot be read: {problem}")
-        has_code |= path.endswith(_PLUGIN_INPUT) and bool(draft.take(path))
-        if not path.endswith((*SUFFIXES, ".jsonnet")) or matches(path, options.get("exclude")):
+        has_code |= path.endswith(_PLUGIN_FILE_SUFFIXES) and bool(draft.take(path))
+        if not path.endswith((*MANIFEST_SUFFIXES, ".jsonnet")) or matches(
+            path, options.get("exclude")
+        ):
             continue
         if not matches(path, options.get("include") or "*") or space.excludes(path):
             continue
-        is_marker = os.path.basename(path) in (*FILE_NAMES, "Chart.yaml")
+        is_marker = os.path.basename(path) in (*KUSTOMIZATION_FILE_NAMES, "Chart.yaml")
         if is_marker and not read_file(space, space.shown(path)).documents:
             continue  # it is not built here, so it stays a release of its own
         if b"+argocd:skip-file-rendering" in draft.take(path):
             continue
         if path.endswith(".jsonnet"):
-            draft.skip(NotRendered("Jsonnet is not rendered", RENDER_FIX, Obstacle.UNAVAILABLE))
+            draft.skip(
+                NotRendered("Jsonnet is not rendered", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
+            )
             continue
         file = read_file(space, space.shown(path))
         draft.unread += file.unread
@@ -258,5 +293,5 @@ def _read_directory(draft: Draft, folder: str, options: Document) -> Iterator[Do
         found += file.documents
     draft.require_included(folder)
     if has_code and not found:  # plugins can discover their directories
-        raise NotRendered("it needs an Argo CD plugin", RENDER_FIX, Obstacle.UNAVAILABLE)
+        raise NotRendered("it needs an Argo CD plugin", RENDER_FIX_HINT, UnreadReason.UNAVAILABLE)
     yield from found

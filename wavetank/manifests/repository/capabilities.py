@@ -17,14 +17,16 @@ from wavetank.model.api.kind_table import KINDS
 SERVED_KINDS = ",".join(sorted(f"{row.api_version}/{row.kind}" for row in KINDS.values()))
 """The value for ``--api-versions``."""
 
-_REMOVED = {version.encode() for row in KINDS.values() for version in row.gone}
-_API_TEST = re.compile(rb"""(APIVersions\.Has\s+["`])([\w./]+)(?=["`])""")
+_REMOVED_API_VERSIONS = {version.encode() for row in KINDS.values() for version in row.gone}
+_API_VERSIONS_HAS_CALL = re.compile(rb"""(APIVersions\.Has\s+["`])([\w./]+)(?=["`])""")
 
 
 def without_removed_apis(name: str, content: bytes) -> bytes:
     """Return a chart's file, or a packaged chart, in which each test for a removed API fails."""
     if not name.endswith(".tgz"):  # no length changes, so a tar archive stays valid
-        return _API_TEST.sub(lambda m: m[1] + m[2].upper() if m[2] in _REMOVED else m[0], content)
+        return _API_VERSIONS_HAS_CALL.sub(
+            lambda m: m[1] + m[2].upper() if m[2] in _REMOVED_API_VERSIONS else m[0], content
+        )
     with suppress(OSError, EOFError, zlib.error), gzip.open(io.BytesIO(content)) as packed:
         archive = packed.read(MAX_FILE_BYTES)
         if (edited := without_removed_apis("", archive)) != archive:

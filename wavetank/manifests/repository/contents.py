@@ -12,13 +12,18 @@ from attrs import evolve, field, frozen
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.approximations import generated_secret_names
-from wavetank.manifests.documents import ENCRYPTED, Document, digest_of, string_of
-from wavetank.manifests.file_tree import SUFFIXES
+from wavetank.manifests.documents import SOPS_ENCRYPTED_PREFIX, Document, digest_of, string_or_empty
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES
 from wavetank.manifests.kind_lookup import is_misspelt_kind
-from wavetank.manifests.located_yaml import Defect, Located, ReaderWarning, SourceLocation
+from wavetank.manifests.located_yaml import (
+    InputErrorType,
+    LocatedValue,
+    ReaderWarning,
+    SourceLocation,
+)
 from wavetank.manifests.read import Manifests, read_documents
-from wavetank.manifests.repository.setup_steps import INSTRUCTIONS
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.repository.setup_steps import DOCUMENTATION_FILE
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 PLACEHOLDER = re.compile(
     r"\$[{(]?[A-Za-z_]|\{\{|#\{|<[\w #:/.-]+>|__[A-Z]\w*__|%\w+%|ENC\[|[.-]invalid\b"
@@ -31,16 +36,16 @@ PLACEHOLDER = re.compile(
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet", "DaemonSet", "CronJob", "Rollout.argoproj.io")
 
-VALUES_FIX = "if the chart needs values, pass --values CHART=FILE"
-RENDER_FIX = "render it into a file, and --exclude its source"
+VALUES_FIX_HINT = "if the chart needs values, pass --values CHART=FILE"
+RENDER_FIX_HINT = "render it into a file, and --exclude its source"
 
-PARTIAL_FIX = "correct it, or --exclude it if it is a patch or an example"
+PARTIAL_MANIFEST_FIX_HINT = "correct it, or --exclude it if it is a patch or an example"
 
-_MAX_CRON_JOB_NAME = 52
+_MAX_CRON_JOB_NAME_LENGTH = 52
 """The lowest limit on the length of a name."""
 
-_MERGED = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
-_LACKS_A_PART = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
+_SERVER_SIDE_MERGE_MARKER = re.compile(r'(?i)fluxcd\.io/ssa": "merge|ServerSideApply=true')
+_INCOMPLETE_VALUE = re.compile(r"^$|^[-./:]|[-./:]$|\.\.|<nil>|<no value>")
 
 
 @frozen(eq=False)
@@ -61,7 +66,7 @@ class Release:
 
     name: str
     documents: tuple[Document, ...] = ()
-    unread: tuple[Unread, ...] = ()
+    unread: tuple[UnreadInput, ...] = ()
     warnings: tuple[ReaderWarning, ...] = ()
     tool: str = ""
     cluster: str = ""
@@ -69,7 +74,7 @@ class Release:
     may_lack_values: bool = False
     owner: Document | None = None
     may_be_partial: bool = False
-    pinned: tuple[Unread, ...] = ()
+    pinned: tuple[UnreadInput, ...] = ()
     is_unapplied: bool = False
 
     @cached_property
@@ -78,11 +83,11 @@ class Release:
         skipped = sorted(each.digest for each in self.unread)
         return digest_of(*sorted(each.text for each in self.documents), *skipped)
 
-    def judge(self, invalid: Unread) -> Unread:
+    def judge(self, invalid: UnreadInput) -> UnreadInput:
         """Return an invalid document as skipped, if the invalid value is not the final one."""
         place = invalid.place
         keys = re.findall(r"\$\{\w+}|\$[A-Z]\w+|__\w+__|<[^<>]+>", place.path)
-        if invalid.defect is Defect.UNKNOWN_FIELD and not (self.may_be_partial or keys):
+        if invalid.defect is InputErrorType.UNKNOWN_FIELD and not (self.may_be_partial or keys):
             return invalid
         node, rest = place.tree.find(place.path) if place.tree else (None, "")
         value = "" if rest or node is None or node.value is None else node.value
@@ -98,18 +103,18 @@ class Release:
             fix = "substitute the placeholder first; for ${NAME}, pass --variable NAME=VALUE"
             if self.is_literal:
                 return evolve(invalid, fix=fix, message=f"{invalid.message}; {fix}")
-            return evolve(invalid, obstacle=Obstacle.UNAVAILABLE, fix=fix)
-        if self.may_lack_values and node and any(map(_LACKS_A_PART.search, values)):
-            return evolve(invalid, obstacle=Obstacle.FAILED, fix=VALUES_FIX)
+            return evolve(invalid, obstacle=UnreadReason.UNAVAILABLE, fix=fix)
+        if self.may_lack_values and node and any(map(_INCOMPLETE_VALUE.search, values)):
+            return evolve(invalid, obstacle=UnreadReason.FAILED, fix=VALUES_FIX_HINT)
         if self.may_be_partial:
-            return evolve(invalid, obstacle=Obstacle.FAILED, fix=PARTIAL_FIX)
+            return evolve(invalid, obstacle=UnreadReason.FAILED, fix=PARTIAL_MANIFEST_FIX_HINT)
         return invalid
 
     def as_partial(self) -> Release:
         """Return it as patches, examples or test data, which need not even parse."""
         unread = (
-            evolve(each, obstacle=Obstacle.FAILED, fix=PARTIAL_FIX)
-            if each.obstacle is Obstacle.INVALID
+            evolve(each, obstacle=UnreadReason.FAILED, fix=PARTIAL_MANIFEST_FIX_HINT)
+            if each.obstacle is UnreadReason.INVALID
             else each
             for each in self.unread
         )
@@ -159,38 +164,46 @@ class Environment:
     def _owners(self) -> dict[str, Release]:
         return {document.title: each for each in self.releases for document in each.documents}
 
-    def judge(self, invalid: Unread) -> Unread:
+    def judge(self, invalid: UnreadInput) -> UnreadInput:
         """Return an invalid document as skipped, if it is invalid only under an assumption."""
         if (owner := self._owners.get(invalid.title)) is None:
             return invalid
         invalid = owner.judge(invalid)
-        if invalid.obstacle is Obstacle.INVALID and (owner.tool or self.is_discovered):
+        if invalid.obstacle is UnreadReason.INVALID and (owner.tool or self.is_discovered):
             for fix in self._doubts(invalid, owner):
-                return evolve(invalid, obstacle=Obstacle.FAILED, fix=fix)
+                return evolve(invalid, obstacle=UnreadReason.FAILED, fix=fix)
         return invalid
 
-    def _doubts(self, invalid: Unread, owner: Release) -> Iterator[str]:
+    def _doubts(self, invalid: UnreadInput, owner: Release) -> Iterator[str]:
         """Yield a next step for each way in which the document may work after all."""
         document = next(each for each in owner.documents if each.title == invalid.title)
-        if invalid.defect is Defect.FEATURE_GATE:
+        if invalid.defect is InputErrorType.FEATURE_GATE:
             yield "if your cluster has the gate on, pass --feature-gates NAME=true"
-        is_incomplete = invalid.defect is Defect.INCOMPLETE
-        is_patch = owner.owner and _MERGED.search(owner.owner.text) and _is_fragment(document)
-        if is_incomplete and (is_patch or _MERGED.search(document.text)):
+        is_incomplete = invalid.defect is InputErrorType.INCOMPLETE
+        is_patch = (
+            owner.owner
+            and _SERVER_SIDE_MERGE_MARKER.search(owner.owner.text)
+            and _is_partial_manifest(document)
+        )
+        if is_incomplete and (is_patch or _SERVER_SIDE_MERGE_MARKER.search(document.text)):
             yield "correct it, or --exclude it if it is merged into an existing object"
         if owner.owner or owner.is_literal or not self.is_discovered:
             return
         if is_incomplete and owner.may_lack_values:
-            yield VALUES_FIX
+            yield VALUES_FIX_HINT
         if document.kind == "Secret" and invalid.place.path.startswith("data"):
             yield "encode the value, or --exclude the file if it is to be filled in"
         path = invalid.place.path
         node, rest = document.item.find(path)
-        if invalid.defect is not Defect.UNKNOWN_FIELD and not rest and _is_blank(node, path):
+        if (
+            invalid.defect is not InputErrorType.UNKNOWN_FIELD
+            and not rest
+            and _is_unfilled_field(node, path)
+        ):
             yield "correct it, or substitute the value first if it is a placeholder"
         if owner.tool == "helm":
-            chart, value = document.place.template.partition("/")[0], string_of(node)
-            if len(value) > _MAX_CRON_JOB_NAME and value.startswith(f"{chart}-{chart}"):
+            chart, value = document.place.template.partition("/")[0], string_or_empty(node)
+            if len(value) > _MAX_CRON_JOB_NAME_LENGTH and value.startswith(f"{chart}-{chart}"):
                 yield "it fits with a shorter release name; set fullnameOverride with --values"
             return
         if is_incomplete and path.startswith("subjects") and path.endswith(".namespace"):
@@ -198,17 +211,17 @@ class Environment:
         if document.place.release:
             lacks_volume = re.search(r"volumeMounts\[\d+]\.name$", path)
             is_base = re.search(r"[ /]bases?(/|$)", owner.name)
-            if (is_incomplete and _is_fragment(document)) or (
+            if (is_incomplete and _is_partial_manifest(document)) or (
                 is_base and (is_incomplete or lacks_volume)
             ):
                 yield "correct it, or --exclude it if it is a base that an overlay completes"
             return
-        if invalid.defect is Defect.CONFLICT:
+        if invalid.defect is InputErrorType.CONFLICT:
             yield "correct it, or --exclude one of the files if they are alternatives"
         if not document.is_built_in and not is_misspelt_kind(document.kind):
             yield "correct it, or --exclude it if it is for another tool or CRD version"
-        if is_incomplete and _is_fragment(document):
-            yield PARTIAL_FIX
+        if is_incomplete and _is_partial_manifest(document):
+            yield PARTIAL_MANIFEST_FIX_HINT
 
     @property
     def documents(self) -> list[Document]:
@@ -224,16 +237,20 @@ class Environment:
     def manifests(self) -> Manifests:
         """Decode its objects. Invalid ones are listed in ``unread``."""
         documents = self.documents
-        locked = {each: _as_encrypted(each) for each in documents if ENCRYPTED in each.title}
+        locked = {
+            each: _encrypted_object_record(each)
+            for each in documents
+            if SOPS_ENCRYPTED_PREFIX in each.title
+        }
         found = read_documents([e for e in documents if e not in locked], keep_going=True)
         invalid = (*map(self.judge, found.unread), *locked.values())
         titles = {each.title for each in found.unread}
         rejected = [each for each in documents if each.title in titles]
         near = [document for each in self.neighbours for document in each.documents]
-        elsewhere = {title: each.place for each in near for title in _supplied_by(each)}
+        elsewhere = {title: each.place for each in near for title in _supplied_object_keys(each)}
         declared = {(each.kind, each.name) for each in documents}
         for (kind, name), place in sorted(self.created.items()):
-            if (kind, name) in declared and INSTRUCTIONS.search(place.file):
+            if (kind, name) in declared and DOCUMENTATION_FILE.search(place.file):
                 continue  # they describe the manifest, or how it was made
             for namespace in ("*", current_namespace()):
                 elsewhere[f"{kind} {namespace}/{name}"] = place
@@ -245,7 +262,7 @@ class Environment:
             found,
             files=len({each.place.file for each in documents}),
             warnings=(*written, *found.warnings),
-            unread=(*_unread_of(self.releases), *invalid),
+            unread=(*_unread_inputs_of(self.releases), *invalid),
             sized=found.sized
             - {
                 d.title
@@ -261,16 +278,16 @@ class Environment:
         )
 
 
-def _as_encrypted(document: Document) -> Unread:
+def _encrypted_object_record(document: Document) -> UnreadInput:
     """Return the record of an object of which SOPS has encrypted even the kind or the name."""
     place, kind = document.place, document.get("kind")
-    return Unread(
+    return UnreadInput(
         f"file {place.file}",
         "it is encrypted with SOPS",
         place,
         "decrypt it, or --exclude it",
         digest=digest_of(document.text),
-        kinds=("Secret", "ConfigMap") if ENCRYPTED in kind else (kind,),
+        kinds=("Secret", "ConfigMap") if SOPS_ENCRYPTED_PREFIX in kind else (kind,),
     )
 
 
@@ -282,9 +299,9 @@ class Repository:
     passed_over: tuple[str, ...] = ()
 
     @property
-    def unread(self) -> tuple[Unread, ...]:
+    def unread(self) -> tuple[UnreadInput, ...]:
         """All that was not rendered or parsed."""
-        return _unread_of(release for each in self.environments for release in each.releases)
+        return _unread_inputs_of(release for each in self.environments for release in each.releases)
 
     def require_manifests(self, paths: Sequence[str]) -> None:
         """Raise ``BadInput`` if the input holds no manifest, not even an unread one."""
@@ -292,7 +309,9 @@ class Repository:
             return
         names = ", ".join("standard input" if path == "-" else path for path in paths)
         if not self.passed_over and all(map(os.path.isdir, paths)):
-            raise BadInput(f"{names}: no manifests in this directory ({', '.join(SUFFIXES)})")
+            raise BadInput(
+                f"{names}: no manifests in this directory ({', '.join(MANIFEST_SUFFIXES)})"
+            )
         reason = next(iter(self.passed_over), "the input contains only comments or whitespace")
         raise BadInput(f"{names}: no manifests: {reason}")
 
@@ -306,16 +325,16 @@ class Repository:
             )
 
 
-def _is_blank(node: Located, path: str) -> bool:
+def _is_unfilled_field(node: LocatedValue, path: str) -> bool:
     """Return whether a field is left to be filled in: empty, ``{name}``, or a word in capitals."""
     if isinstance(node.value, dict):
         return [(each.value, each.line) for each in node.value.values()] == [(None, node.line)]
     is_choice = path.endswith(("protocol", "type", "Policy", "apiVersion", "kind"))
-    has_capitals = re.search(r"^[A-Z]+$|(?<![^\W_])[A-Z]{4,}(?![a-z])", string_of(node))
+    has_capitals = re.search(r"^[A-Z]+$|(?<![^\W_])[A-Z]{4,}(?![a-z])", string_or_empty(node))
     return not is_choice and (node.value in (None, "") or bool(has_capitals))
 
 
-def _is_fragment(document: Document) -> bool:
+def _is_partial_manifest(document: Document) -> bool:
     """Return whether it lacks what every whole object of its kind has, as a patch does."""
     core = '"image"' if document.kind in (*WORKLOAD_KINDS, "Job", "Pod") else '"ports"'
     is_unlabelled = document.kind in ("Deployment", "StatefulSet") and not document.pod_labels
@@ -323,12 +342,12 @@ def _is_fragment(document: Document) -> bool:
     return is_unlabelled or not document.name or (has_core and core not in document.text)
 
 
-def _supplied_by(document: Document) -> Iterator[str]:
+def _supplied_object_keys(document: Document) -> Iterator[str]:
     """Yield the keys for ``Manifests.elsewhere`` of an object, and of the Secrets it creates."""
     yield from (document.title, f"{document.get('kind')} */{document.name}")
     for name in () if document.is_built_in else generated_secret_names(document.item):
         yield from (f"Secret {document.namespace}/{name}", f"Secret */{name}")
 
 
-def _unread_of(releases: Iterable[Release]) -> tuple[Unread, ...]:
+def _unread_inputs_of(releases: Iterable[Release]) -> tuple[UnreadInput, ...]:
     return tuple(dict.fromkeys(each for release in releases for each in release.unread))

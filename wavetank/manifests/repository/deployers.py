@@ -11,36 +11,38 @@ from wavetank.manifests.adapters import adapter_for
 from wavetank.manifests.documents import Document
 from wavetank.manifests.repository.application_sets import render_application_set
 from wavetank.manifests.repository.argo_cd import render_application
-from wavetank.manifests.repository.contents import RENDER_FIX, Release
+from wavetank.manifests.repository.contents import RENDER_FIX_HINT, Release
 from wavetank.manifests.repository.flux import render_helm_release, render_kustomization
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import KnownObjects, NotYetKnown
-from wavetank.manifests.repository.workspace import Draft, Workspace
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
-MAX_DEPTH = 12
+MAX_RELEASE_DEPTH = 12
 """Releases that deploy releases end here, since a chart can generate ever new Applications."""
 
 
-def _unsupported(draft: Draft, owner: Document, _known: KnownObjects) -> None:
+def _reject_unsupported_deployer(
+    draft: ReleaseDraft, owner: Document, _known: KnownObjects
+) -> None:
     obstacle = draft.space.renderer.remote("").obstacle
-    raise NotRendered(f"what a {owner.kind} installs is not rendered", RENDER_FIX, obstacle)
+    raise NotRendered(f"what a {owner.kind} installs is not rendered", RENDER_FIX_HINT, obstacle)
 
 
-DEPLOYERS: dict[str, Callable[[Draft, Document, KnownObjects], None]] = {
+RENDERERS_BY_DEPLOYER_KIND: dict[str, Callable[[ReleaseDraft, Document, KnownObjects], None]] = {
     "Kustomization.kustomize.toolkit.fluxcd.io": render_kustomization,
     "HelmRelease.helm.toolkit.fluxcd.io": render_helm_release,
     "Application.argoproj.io": render_application,
     "ApplicationSet.argoproj.io": render_application_set,
-    "App.kappctrl.k14s.io": _unsupported,
-    "GitRepo.fleet.cattle.io": _unsupported,
-    "HelmChart.helm.cattle.io": _unsupported,
-    "HelmRelease.helm.fluxcd.io": _unsupported,
-    "Release.helm.crossplane.io": _unsupported,
-    "ResourceSet.fluxcd.controlplane.io": _unsupported,
-    "Subscription.operators.coreos.com": _unsupported,
-    "Template": _unsupported,  # OpenShift's, in its old group
-    "Template.template.openshift.io": _unsupported,
+    "App.kappctrl.k14s.io": _reject_unsupported_deployer,
+    "GitRepo.fleet.cattle.io": _reject_unsupported_deployer,
+    "HelmChart.helm.cattle.io": _reject_unsupported_deployer,
+    "HelmRelease.helm.fluxcd.io": _reject_unsupported_deployer,
+    "Release.helm.crossplane.io": _reject_unsupported_deployer,
+    "ResourceSet.fluxcd.controlplane.io": _reject_unsupported_deployer,
+    "Subscription.operators.coreos.com": _reject_unsupported_deployer,
+    "Template": _reject_unsupported_deployer,  # OpenShift's, in its old group
+    "Template.template.openshift.io": _reject_unsupported_deployer,
 }
 
 
@@ -48,11 +50,13 @@ def is_deployer(document: Document) -> bool:
     """Return whether an object stands for a release. In a cluster dump, that is already there."""
     kind = document.kind
     is_dumped = document.get("metadata.uid") and document.get("metadata.resourceVersion")
-    installs = kind in DEPLOYERS or kind.startswith("HelmRelease.")  # its group may be misspelt
+    installs = kind in RENDERERS_BY_DEPLOYER_KIND or kind.startswith(
+        "HelmRelease."
+    )  # its group may be misspelt
     return installs and not is_dumped and adapter_for(kind) is None
 
 
-def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
+def collect_deployed_releases(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
     """Return a release and all that it deploys, and the real paths of the files that those use."""
     clusters: dict[str, KnownObjects] = {}
     releases: list[Release] = []
@@ -67,7 +71,7 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
             if (key := (release.cluster, each.key, each.part("spec").text)) not in seen:
                 seen.add(key)
                 queue.append((each, release, depth + 1))
-        releases.append(_with_objects_to_check(space, release))
+        releases.append(_without_deployers_or_excluded(space, release))
 
     add(root, 0)
     waiting = 0
@@ -75,20 +79,26 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
         owner, parent, depth = entry = queue.popleft()
         known = clusters[parent.cluster]
         known.can_wait = waiting <= len(queue)
-        draft = Draft(space, owner.title, owner.place, cluster=parent.cluster, inputs=[owner.text])
+        draft = ReleaseDraft(
+            space, owner.title, owner.place, cluster=parent.cluster, inputs=[owner.text]
+        )
         draft.may_lack_values = parent.may_lack_values
         space.renderer.on_progress(f"rendering {owner.title}")
         try:
             with draft.attempt():
-                if depth > MAX_DEPTH:
-                    raise NotRendered(f"releases are nested more than {MAX_DEPTH} levels deep")
-                DEPLOYERS.get(owner.kind, _unsupported)(draft, owner, known)
+                if depth > MAX_RELEASE_DEPTH:
+                    raise NotRendered(
+                        f"releases are nested more than {MAX_RELEASE_DEPTH} levels deep"
+                    )
+                RENDERERS_BY_DEPLOYER_KIND.get(owner.kind, _reject_unsupported_deployer)(
+                    draft, owner, known
+                )
         except NotYetKnown:
             queue.append(entry)
             waiting += 1
             continue
         if space.excludes_title(owner.title) or space.excludes(owner.place.file):
-            draft.unread = [evolve(each, obstacle=Obstacle.EXCLUDED) for each in draft.unread]
+            draft.unread = [evolve(each, obstacle=UnreadReason.EXCLUDED) for each in draft.unread]
         if any(d.kind in ("ConfigMap", "Secret") or "fluxcd" in d.kind for d in draft.documents):
             waiting = 0
         used |= draft.used
@@ -96,25 +106,25 @@ def follow(space: Workspace, root: Release) -> tuple[list[Release], set[str]]:
     return releases, used
 
 
-def _with_objects_to_check(space: Workspace, release: Release) -> Release:
+def _without_deployers_or_excluded(space: Workspace, release: Release) -> Release:
     """Remove the objects that stand for releases, and those that the user has excluded."""
     kept = []
     unread = [
-        evolve(each, obstacle=Obstacle.EXCLUDED) if space.excludes_title(each.title) else each
+        evolve(each, obstacle=UnreadReason.EXCLUDED) if space.excludes_title(each.title) else each
         for each in release.unread
     ]
     for each in release.documents:
         if is_deployer(each):
             continue
-        if why := _why_left_out(space, release, each):
-            found = Unread(each.title, why, each.place, "", each.namespace, True)
-            unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
+        if why := _exclusion_reason(space, release, each):
+            found = UnreadInput(each.title, why, each.place, "", each.namespace, True)
+            unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
         else:
             kept.append(each)
     return evolve(release, documents=tuple(kept), unread=tuple(unread))
 
 
-def _why_left_out(space: Workspace, release: Release, document: Document) -> str:
+def _exclusion_reason(space: Workspace, release: Release, document: Document) -> str:
     if space.excludes_title(document.title) or space.excludes(document.place.file):
         return "it is excluded"
     if release.owner and document.kind == "Node" and not document.get("status", {}):

@@ -14,59 +14,70 @@ from attrs import evolve, frozen
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document
-from wavetank.manifests.file_tree import SUFFIXES, FileTree
-from wavetank.manifests.files import read_texts
+from wavetank.manifests.file_tree import MANIFEST_SUFFIXES, FileTree
+from wavetank.manifests.files import read_manifest_texts
 from wavetank.manifests.located_yaml import SourceLocation
 from wavetank.manifests.repository.archives_and_submodules import (
     empty_submodules,
     packaged_chart_name,
 )
-from wavetank.manifests.repository.contents import VALUES_FIX, WORKLOAD_KINDS, Release, Repository
-from wavetank.manifests.repository.deployers import follow, is_deployer
+from wavetank.manifests.repository.contents import (
+    VALUES_FIX_HINT,
+    WORKLOAD_KINDS,
+    Release,
+    Repository,
+)
+from wavetank.manifests.repository.deployers import collect_deployed_releases, is_deployer
 from wavetank.manifests.repository.grouping import (
-    Root,
+    RootRelease,
     group_roots,
-    join_files,
-    separate_alternatives,
+    group_without_conflicts,
+    merge_into_release,
 )
 from wavetank.manifests.repository.helm import (
-    holds_object,
+    is_manifest_file,
     is_part_of_chart,
     local_dependencies,
     render_chart,
-    with_whole_images,
+    with_complete_image_refs,
 )
-from wavetank.manifests.repository.kustomize import FILE_NAMES, Build
-from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered
+from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES, KustomizeBuild
+from wavetank.manifests.repository.plain_files import parse_text, read_file, unrendered_file_release
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
 from wavetank.manifests.repository.setup_steps import (
-    INSTRUCTIONS,
+    DOCUMENTATION_FILE,
     SETUP_FILE,
-    created_objects,
     embedded_objects,
+    objects_created_by_script,
 )
-from wavetank.manifests.repository.substitution import substitute_known
-from wavetank.manifests.repository.workspace import Draft, Workspace
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.repository.substitution import substitute_known_variables
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
-DEPLOYS = re.compile(rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)")
-_UNAPPLIED = re.compile(
+DEPLOYER_API_PATTERN = re.compile(
+    rb"kustomize\.toolkit\.fluxcd\.io/v|kind\W+(Application|HelmRelease)"
+)
+_UNAPPLIED_PATH = re.compile(
     r"(^|/)(tests|testdata|e2e|fixtures|[._]templates?"
     r"|[._]?(archived?|obsolete|deprecated|old|unused|retired|attic|graveyard))(/|$)"
 )
-_ASIDE = re.compile(rf"(^|/)(examples|samples|docs?|hack|\.github)(/|$)|{_UNAPPLIED.pattern}")
-_TEST_DATA = re.compile(
+_EXAMPLE_OR_DOCS_PATH = re.compile(
+    rf"(^|/)(examples|samples|docs?|hack|\.github)(/|$)|{_UNAPPLIED_PATH.pattern}"
+)
+_TEST_DATA_PATH = re.compile(
     r"(^|/)(_*test[-_]?(data|cases|files|assets|resources)|[\w-]*fixtures_*|__tests__|golden"
     r"|src/test/resources|(invalid|broken|malformed)[\w-]*)(/|$)"
     r"|(^|/)((unit)?test|ci|lint(er)?)[-._]values\.|values[-._](ci|lint|unittest)\."
 )
 _VENDOR_MARKERS = ("modules.txt", "autoload.php", "../Gopkg.lock", "../jsonnetfile.json")
-_PATCH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
-_JAVA_FRAGMENTS = re.compile(r"(^|/)src/main/(kubernetes|jkube|fabric8)$")
+_PATCH_FILE_PATH = re.compile(r"(^|/)patch(es)?/[^/]*$|(?<![a-z])patch\b[^/]*$")
+_JAVA_FRAGMENT_PATH = re.compile(r"(^|/)src/main/(kubernetes|jkube|fabric8)$")
 """Where Quarkus and JKube find the fragments that they merge into generated manifests."""
-_VALUES = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
-_OTHER_TOOL = re.compile(r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$")
-_SETTINGS = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
+_VALUES_FILE_PATH = re.compile(r"(values[-._/][^/]+|[^/]+[-._]values)\.ya?ml")
+_OTHER_TOOL_FILE_PATH = re.compile(
+    r"(\.jsonnet|/helmfile(\.d/.*|/[^/]*)?\.ya?ml(\.gotmpl)?|/fleet\.yaml)$"
+)
+_SETTINGS_FILE_PATH = re.compile(r"values|\benv(ironment)?s?\b|\.gotmpl$")
 _TEMPLATE_FILE = re.compile(
     r"\.(j2|jinja2?|(tf)?tpl|(go|c)?tmpl|template|erb|envsubst|mustache|hbs|ejs)$|\.ya?ml\.(in|sed)$"
 )
@@ -86,17 +97,19 @@ def read_repository(
     """
     given = tuple(p if p == "-" else str(resolve_bundled(Path(p))) for p in paths)
     space = Workspace(given, tree or FileTree(), renderer or Renderer())
-    survey = _Survey(space)
+    survey = _FilesByRole(space)
     for name, path in zip(paths, given, strict=True):
         if only_given and path != "-":
-            markers = (os.path.join(path, each) for each in (*FILE_NAMES, "Chart.yaml"))
+            markers = (
+                os.path.join(path, each) for each in (*KUSTOMIZATION_FILE_NAMES, "Chart.yaml")
+            )
             path = next(filter(space.tree.is_file, markers), path)
         if path != "-" and space.tree.is_dir(path):
             survey.add_directory(path)
         elif space.tree.is_file(path) and survey.add_marker(path):
             survey.tops.append(os.path.dirname(path) or ".")
         elif tree is None:
-            survey.texts += read_texts(name)
+            survey.texts += read_manifest_texts(name)
         elif tree.is_file(path):
             survey.texts.append((name, space.text(path)))
     created, texts = survey.created_outside(), survey.other_texts()
@@ -119,7 +132,7 @@ def read_repository(
 
 
 @frozen
-class _Candidate:
+class _RootCandidate:
     """A possible root, which is none if another root deploys all its ``markers``.
 
     ``render`` gets the markers that are left.
@@ -127,11 +140,11 @@ class _Candidate:
 
     path: str
     markers: tuple[str, ...]
-    render: Callable[[Sequence[str]], list[Root]]
+    render: Callable[[Sequence[str]], list[RootRelease]]
     may_deploy: bool
 
 
-class _Survey:
+class _FilesByRole:
     """The files of the input by their role. Charts and kustomizations are their marker files."""
 
     def __init__(self, space: Workspace) -> None:
@@ -142,7 +155,7 @@ class _Survey:
         self.kustomizations: list[str] = []
         self.foreign: list[str] = []
         self.setup_files: list[str] = []
-        self.unread: list[Unread] = []
+        self.unread: list[UnreadInput] = []
         self.unlisted: list[Document] = []
         self.in_builds: set[str] = set()
         self.seen: set[str] = set()
@@ -154,12 +167,12 @@ class _Survey:
         name = os.path.basename(path)
         if name == "Chart.yaml":
             self.charts.append(path)
-        elif name in FILE_NAMES:
+        elif name in KUSTOMIZATION_FILE_NAMES:
             with suppress(BadInput):
                 if is_deployer(self.space.settings(path)):
                     return False
             self.kustomizations.append(path)
-        return name == "Chart.yaml" or name in FILE_NAMES
+        return name == "Chart.yaml" or name in KUSTOMIZATION_FILE_NAMES
 
     def add_directory(self, top: str) -> None:
         """Add the files below a directory."""
@@ -170,28 +183,36 @@ class _Survey:
         for path, problem in sorted(found):
             if any(path.startswith(c) and is_part_of_chart(self.space, c, path) for c in charts):
                 continue
-            is_foreign = _OTHER_TOOL.search(f"/{path}") or _TEMPLATE_FILE.search(path)
+            is_foreign = _OTHER_TOOL_FILE_PATH.search(f"/{path}") or _TEMPLATE_FILE.search(path)
             if path.endswith(".tgz") and self._includes(path):
                 self._add_archive(path, charts)
-            is_input = problem or is_foreign or path.endswith((*SUFFIXES, *FILE_NAMES))
-            if not is_input and path.lower().endswith(SUFFIXES):
+            is_input = (
+                problem
+                or is_foreign
+                or path.endswith((*MANIFEST_SUFFIXES, *KUSTOMIZATION_FILE_NAMES))
+            )
+            if not is_input and path.lower().endswith(MANIFEST_SUFFIXES):
                 self._leave_out(path, "kubectl reads only lower-case file extensions")
             if not is_input or os.path.abspath(path) in self.seen or not self._includes(path):
                 continue
             self.seen.add(os.path.abspath(path))
             if problem:
                 error = BadInput(f"{path}: cannot be read: {problem}")
-                unread = Unread.of_error(path, error)
-                if self.is_project and not (path.endswith(SUFFIXES) or os.path.exists(path)):
+                unread = UnreadInput.of_error(path, error)
+                if self.is_project and not (
+                    path.endswith(MANIFEST_SUFFIXES) or os.path.exists(path)
+                ):
                     fix = "create the link's target, or --exclude it"  # such as a build's output
-                    unread = evolve(unread, obstacle=Obstacle.FAILED, fix=fix)
+                    unread = evolve(unread, obstacle=UnreadReason.FAILED, fix=fix)
                 self.unread.append(unread)
             elif not self.add_marker(path):
                 (self.foreign if is_foreign else self.space.files).append(path)
         for path in filter(self._includes, empty_submodules(self.space, top)):
             fix = "run `git submodule update --init`, or --exclude it"
             place = SourceLocation(path, 1, 1)
-            self.unread.append(Unread(f"submodule {path}", "it is not checked out", place, fix))
+            self.unread.append(
+                UnreadInput(f"submodule {path}", "it is not checked out", place, fix)
+            )
 
     def _add_archive(self, path: str, charts: Sequence[str]) -> None:
         name = packaged_chart_name(self._content(path))
@@ -199,7 +220,7 @@ class _Survey:
             self._leave_out(path, "it is a package of a chart whose source is checked")
         elif name:
             place, fix = SourceLocation(path, 1, 1), "unpack it, or --exclude it"
-            self.unread.append(Unread(f"chart {path}", "it is packaged", place, fix))
+            self.unread.append(UnreadInput(f"chart {path}", "it is packaged", place, fix))
 
     def created_outside(self) -> dict[tuple[str, str], SourceLocation]:
         """Return the script or the instructions that create an object, by its kind and name."""
@@ -209,9 +230,11 @@ class _Survey:
                 charts.add(self.space.settings(marker).get("name"))
         return {
             key: SourceLocation(path, 1, 1)
-            for path in sorted(self.setup_files, key=lambda each: not INSTRUCTIONS.search(each))
+            for path in sorted(
+                self.setup_files, key=lambda each: not DOCUMENTATION_FILE.search(each)
+            )
             for text in (self._content(path).decode(errors="replace"),)
-            for key in (*created_objects(text, charts), *embedded_objects(path, text))
+            for key in (*objects_created_by_script(text, charts), *embedded_objects(path, text))
         }
 
     def other_texts(self) -> dict[str, str]:
@@ -219,7 +242,7 @@ class _Survey:
         return {
             path: self._content(path).decode(errors="replace")
             for path in (*self.setup_files, *self.foreign)
-            if not INSTRUCTIONS.search(path)
+            if not DOCUMENTATION_FILE.search(path)
             or ("readme" in path.lower() and self._is_top(os.path.dirname(path) or "."))
         }
 
@@ -233,15 +256,15 @@ class _Survey:
         return not is_excluded
 
     def _leave_out(self, path: str, reason: str, noun: str = "unused file") -> None:
-        found = Unread(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
-        self.unread.append(evolve(found, obstacle=Obstacle.EXCLUDED))
+        found = UnreadInput(f"{noun} {path}", reason, SourceLocation(path, 1, 1), is_invalid=True)
+        self.unread.append(evolve(found, obstacle=UnreadReason.EXCLUDED))
 
     @property
     def is_project(self) -> bool:
         """Whether the user gave the root of a repository."""
         return any(os.path.exists(f"{top}/.git") for top in self.tops)
 
-    def is_nested(self, root: Root) -> bool:
+    def is_nested(self, root: RootRelease) -> bool:
         """Return whether it was found inside a repository, and not named by the user."""
         is_values = self.space.tree.is_file(root.path)
         folder = (os.path.dirname(root.path) or ".") if is_values else root.path
@@ -254,7 +277,7 @@ class _Survey:
         """A tree of plain manifests is one input, as for kubectl, unless it is a whole project."""
         if not (self.is_project or self.charts or self.kustomizations):
             return False
-        return self._is_in(_ASIDE, folder) or self._is_test_data(folder)
+        return self._is_in(_EXAMPLE_OR_DOCS_PATH, folder) or self._is_test_data(folder)
 
     def _is_in(self, pattern: re.Pattern[str], folder: str) -> bool:
         return all(pattern.search(os.path.relpath(folder, top)) for top in self.tops)
@@ -263,12 +286,14 @@ class _Survey:
         """Return whether it may be wrong on purpose. Beside code, ``test`` is no environment."""
         has_code = any(self.space.tree.is_file(f"{top}/go.mod") for top in self.tops)
         is_test = has_code and self._is_in(re.compile(r"(^|/)test(ing)?(/|$)"), folder)
-        return self.is_project and (is_test or self._is_in(_TEST_DATA, folder))
+        return self.is_project and (is_test or self._is_in(_TEST_DATA_PATH, folder))
 
     def _is_unapplied(self, folder: str) -> bool:
-        return self._is_test_data(folder) or (self.is_project and self._is_in(_UNAPPLIED, folder))
+        return self._is_test_data(folder) or (
+            self.is_project and self._is_in(_UNAPPLIED_PATH, folder)
+        )
 
-    def _finish(self, draft: Draft, path: str) -> tuple[Release]:
+    def _finish(self, draft: ReleaseDraft, path: str) -> tuple[Release]:
         release = evolve(draft.finish(), is_unapplied=self._is_unapplied(path))
         return (release.as_partial() if release.is_unapplied else release,)
 
@@ -278,21 +303,26 @@ class _Survey:
         except BadInput:  # it is reported when its release is rendered
             return b""
 
-    def roots(self) -> list[Root]:
+    def roots(self) -> list[RootRelease]:
         """Render all roots. Those that may deploy others come first, to save rendering those."""
         candidates = [*self._kustomizations(), *self._charts(), *self._directories()]
         candidates.sort(key=lambda c: (not c.may_deploy, not self._is_entry(c), c.path.count("/")))
-        candidates.sort(key=lambda c: _is_below(self.real(c.path), list(self.dependencies)))
-        done: dict[_Candidate, tuple[list[str], list[Root], set[str]]] = {}
+        candidates.sort(
+            key=lambda c: _is_below_marker_dir(self.real(c.path), list(self.dependencies))
+        )
+        done: dict[_RootCandidate, tuple[list[str], list[RootRelease], set[str]]] = {}
 
-        def render(each: _Candidate) -> None:
+        def render(each: _RootCandidate) -> None:
             others = [used for other, (_, _, used) in done.items() if other is not each]
             left = [m for m in each.markers if not any(self.real(m) in used for used in others)]
             if each.markers and not left:
                 done.pop(each, None)
             elif each not in done or left != done[each][0]:
                 self.space.renderer.on_progress(f"rendering {each.path}")
-                followed = [(r, *follow(self.space, r.releases[0])) for r in each.render(left)]
+                followed = [
+                    (r, *collect_deployed_releases(self.space, r.releases[0]))
+                    for r in each.render(left)
+                ]
                 roots = [evolve(root, releases=tuple(releases)) for root, releases, _ in followed]
                 done[each] = left, roots, {path for _, _, used in followed for path in used}
 
@@ -301,16 +331,16 @@ class _Survey:
         found = sorted((r for _, roots, _ in done.values() for r in roots), key=lambda r: r.path)
         found = self._without_copies(found)
         used = self.in_builds.union(*(used for _, _, used in done.values()))
-        rest = join_files("other files", list(self._foreign_files(used)))
+        rest = merge_into_release("other files", list(self._foreign_files(used)))
         unused = (e for e in self.unread if e.message or self.real(e.place.file) not in used)
         # Nothing says where these would be installed, so they excuse no missing object.
         unread = tuple(evolve(e, is_invalid=True) for e in dict.fromkeys((*unused, *rest.unread)))
         if not found:
-            return [Root(self.space.paths[0], (evolve(rest, unread=unread),))]
+            return [RootRelease(self.space.paths[0], (evolve(rest, unread=unread),))]
         extra = (evolve(rest, unread=unread),) if unread else ()
         return [evolve(found[0], releases=(*found[0].releases, *extra)), *found[1:]]
 
-    def _without_copies(self, roots: list[Root]) -> list[Root]:
+    def _without_copies(self, roots: list[RootRelease]) -> list[RootRelease]:
         """Read a directory once if its chart and its kustomization render the same objects."""
         both = {*map(os.path.dirname, self.charts)} & {*map(os.path.dirname, self.kustomizations)}
         twins = [each for each in roots if each.path in {folder or "." for folder in both}]
@@ -323,37 +353,41 @@ class _Survey:
                 roots = [each for each in roots if each is not root]
         return roots
 
-    def _is_entry(self, candidate: _Candidate) -> bool:
+    def _is_entry(self, candidate: _RootCandidate) -> bool:
         return bool(re.search(r"flux|cluster|bootstrap|root", candidate.path))
 
     def _foreign_files(self, used: set[str]) -> Iterator[Release]:
         for path in (each for each in self.foreign if self.real(each) not in used):
             content = self._content(path)
-            if _OTHER_TOOL.search(f"/{path}"):
+            if _OTHER_TOOL_FILE_PATH.search(f"/{path}"):
                 inputs = content, *map(self._content, self._inputs_of(path, content))
-                yield unrendered(path, "Jsonnet, Helmfile and Fleet are not rendered", inputs)
+                yield unrendered_file_release(
+                    path, "Jsonnet, Helmfile and Fleet are not rendered", inputs
+                )
             elif re.search(rb"(?m)^apiVersion: *(v1\s|\S+/)", content):
-                yield unrendered(path, "an unrendered template, not a manifest", content)
+                yield unrendered_file_release(
+                    path, "an unrendered template, not a manifest", content
+                )
 
     def _inputs_of(self, path: str, content: bytes) -> Iterator[str]:
         """Yield the files that another tool may read with this one, such as its values."""
         folder = os.path.dirname(path).removesuffix("helmfile.d")
         named = set(map(os.fsdecode, re.findall(rb"[\w.-]+", content)))
         for each in (*self.space.files, *self.foreign):
-            is_near = each.startswith(folder) and _SETTINGS.search(each[len(folder) :])
+            is_near = each.startswith(folder) and _SETTINGS_FILE_PATH.search(each[len(folder) :])
             if is_near or os.path.basename(each) in named:
                 yield each
 
-    def _draft(self, kind: str, marker: str) -> Draft:
+    def _draft(self, kind: str, marker: str) -> ReleaseDraft:
         name = f"{kind} {os.path.dirname(marker) or '.'}"
-        return Draft(self.space, name, SourceLocation(marker, 1, 1))
+        return ReleaseDraft(self.space, name, SourceLocation(marker, 1, 1))
 
-    def _kustomizations(self) -> Iterator[_Candidate]:
+    def _kustomizations(self) -> Iterator[_RootCandidate]:
         drafts = {marker: self._draft("kustomization", marker) for marker in self.kustomizations}
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
             with draft.attempt():
-                Build(draft, folder)
+                KustomizeBuild(draft, folder)
             self.in_builds |= draft.used - {self.real(marker)}
         for marker, draft in drafts.items():
             folder = os.path.dirname(marker) or "."
@@ -366,19 +400,23 @@ class _Survey:
             if not draft.unread and self.space.settings(marker).get("kind") == "Component":
                 self._leave_out(marker, "no kustomization uses this component")
             elif not is_base or self._is_top(folder):
-                deploys = any(DEPLOYS.search(e) for e in draft.inputs if isinstance(e, bytes))
-                yield _Candidate(folder, (marker,), partial(self._build, folder), deploys)
+                deploys = any(
+                    DEPLOYER_API_PATTERN.search(e) for e in draft.inputs if isinstance(e, bytes)
+                )
+                yield _RootCandidate(folder, (marker,), partial(self._build, folder), deploys)
 
-    def _build(self, folder: str, markers: Sequence[str]) -> list[Root]:
+    def _build(self, folder: str, markers: Sequence[str]) -> list[RootRelease]:
         draft = self._draft("kustomization", markers[0])
         with draft.attempt():
             draft.namespace = self.space.settings(markers[0]).get("namespace")
-            draft.add(Build(draft, folder).run())
+            draft.add(KustomizeBuild(draft, folder).run())
         is_placed = any(each.get("metadata.namespace") for each in draft.documents)
         is_separate = self._is_aside(folder) or not (is_placed or self._is_top(folder))
-        return [Root(folder, self._finish(draft, folder), is_separate, not self._is_top(folder))]
+        return [
+            RootRelease(folder, self._finish(draft, folder), is_separate, not self._is_top(folder))
+        ]
 
-    def _charts(self) -> Iterator[_Candidate]:
+    def _charts(self) -> Iterator[_RootCandidate]:
         space, parts = self.space, self.dependencies
         for marker in self.charts:
             with suppress(BadInput, NotRendered):  # it is reported when the chart is rendered
@@ -393,27 +431,29 @@ class _Survey:
                 continue
             files = [path for path, _ in space.tree.walk(folder)]
             templates = b"".join(self._content(p) for p in files if "/templates/" in p)
-            deploys = bool(DEPLOYS.search(templates))
+            deploys = bool(DEPLOYER_API_PATTERN.search(templates))
             options = space.renderer.options.values
             given = [f for c, f in options if not c or self.real(c) == self.real(folder)]
             variants = [
                 os.path.normpath(path)
                 for path in files
                 if not given and os.path.abspath(marker) in self.seen
-                if _VALUES.fullmatch(path[len(folder) + 1 :])
+                if _VALUES_FILE_PATH.fullmatch(path[len(folder) + 1 :])
                 if not re.search("schema|secret|sops", os.path.basename(path))
                 if os.fsencode(f'{os.path.basename(path)}"') not in templates  # as in Files.Get
                 if self._includes(path)
             ]
-            variants = [each for each in variants if not holds_object(space, each)]
+            variants = [each for each in variants if not is_manifest_file(space, each)]
             for each in variants:
-                yield _Candidate(each, (each,), partial(self._install, marker, [each]), deploys)
+                yield _RootCandidate(each, (each,), partial(self._install, marker, [each]), deploys)
             # With values for production, the defaults are only a base.
             own = (each for each in variants if self.real(each) not in self.in_builds)
             if not any(re.search("prod|prd", os.path.basename(each)) for each in own):
-                yield _Candidate(folder, (marker,), partial(self._install, marker, given), deploys)
+                yield _RootCandidate(
+                    folder, (marker,), partial(self._install, marker, given), deploys
+                )
 
-    def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[Root]:
+    def _install(self, marker: str, values: list[str], markers: Sequence[str]) -> list[RootRelease]:
         folder = path = os.path.dirname(marker) or "."
         own = self.real(folder) + "/templates/"
         if not self._is_top(folder) and any(each.startswith(own) for each in self.templates):
@@ -427,22 +467,28 @@ class _Survey:
             name = re.sub(r"[^a-z0-9]+", "-", self.space.settings(marker).get("name").lower())
             name = name[:53].strip("-") or "release"
             found = render_chart(draft, folder, name, list(map(draft.take, values)))
-            draft.add(with_whole_images(draft, each) for each in found)
+            draft.add(with_complete_image_refs(draft, each) for each in found)
             files = (self.real(each.place.file) for each in found)
             self.templates.update(each for each in files if not each.startswith(own))
             if not (draft.documents or draft.unread):
-                raise NotRendered("it renders no objects", VALUES_FIX, Obstacle.UNAVAILABLE)
-        return [Root(path, self._finish(draft, path), not self._is_top(folder))]
+                raise NotRendered(
+                    "it renders no objects", VALUES_FIX_HINT, UnreadReason.UNAVAILABLE
+                )
+        return [RootRelease(path, self._finish(draft, path), not self._is_top(folder))]
 
-    def _directories(self) -> Iterator[_Candidate]:
+    def _directories(self) -> Iterator[_RootCandidate]:
         folders: dict[str, list[str]] = {}
         built = {self.real(os.path.dirname(each) or ".") for each in self.kustomizations}
         for path in self.space.files:
             folder = os.path.dirname(path) or "."
             if self.real(path) in self.in_builds:
                 continue
-            is_patch = _PATCH.search(path) and _is_below(folder, self.kustomizations)
-            if (is_patch or self.real(folder) in built) and not DEPLOYS.search(self._content(path)):
+            is_patch = _PATCH_FILE_PATH.search(path) and _is_below_marker_dir(
+                folder, self.kustomizations
+            )
+            if (is_patch or self.real(folder) in built) and not DEPLOYER_API_PATTERN.search(
+                self._content(path)
+            ):
                 found = read_file(self.space, path)
                 if found.documents or found.unread:
                     self._leave_out(path, "no kustomization lists it")
@@ -451,14 +497,16 @@ class _Survey:
                 folders.setdefault("" if self._is_top(folder) else folder, []).append(path)
         named = folders.pop("", [])
         if self.texts:  # what the user names is always read
-            yield _Candidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
+            yield _RootCandidate(self.space.paths[0], (), lambda _: self._read_named(named), True)
         elif len(self.tops) == 1 and self._has_bundles(named):
             folders[self.tops[0]] = named
         elif named:
-            yield _Candidate(self.tops[0], tuple(named), self._read_named, True)
+            yield _RootCandidate(self.tops[0], tuple(named), self._read_named, True)
         for folder, files in folders.items():
-            deploys = any(DEPLOYS.search(self._content(path)) for path in files)
-            yield _Candidate(folder, tuple(files), partial(self._read_directory, folder), deploys)
+            deploys = any(DEPLOYER_API_PATTERN.search(self._content(path)) for path in files)
+            yield _RootCandidate(
+                folder, tuple(files), partial(self._read_directory, folder), deploys
+            )
 
     def _has_bundles(self, files: Sequence[str]) -> bool:
         """Return whether files repeat workloads several times, as other ways to install do."""
@@ -473,27 +521,34 @@ class _Survey:
             seen |= own
         return False
 
-    def _read_named(self, files: Sequence[str]) -> list[Root]:
+    def _read_named(self, files: Sequence[str]) -> list[RootRelease]:
         """Read the files that the user gave, which are one input: a duplicate is an error."""
         path, variables = self.space.paths[0], self.space.renderer.options.variables
-        parts = [parse_text(name, substitute_known(text, variables)) for name, text in self.texts]
+        parts = [
+            parse_text(name, substitute_known_variables(text, variables))
+            for name, text in self.texts
+        ]
         parts += [read_file(self.space, each) for each in files]
-        release = evolve(join_files(f"directory {path}", parts), is_literal=not files)
-        return [Root(path, (release,))] if release.documents or release.unread else []
+        release = evolve(merge_into_release(f"directory {path}", parts), is_literal=not files)
+        return [RootRelease(path, (release,))] if release.documents or release.unread else []
 
-    def _read_directory(self, folder: str, files: Sequence[str]) -> list[Root]:
+    def _read_directory(self, folder: str, files: Sequence[str]) -> list[RootRelease]:
         """Read a directory. Files that define the same objects are alternatives."""
         read = (read_file(self.space, each) for each in files)
-        parts = [Root(each.name, (each,)) for each in read if each.documents or each.unread]
+        parts = [RootRelease(each.name, (each,)) for each in read if each.documents or each.unread]
         common = [a for a in parts if not any(a is not b and a.conflicts_with(b) for b in parts)]
-        groups = separate_alternatives([each for each in parts if each not in common])
-        is_aside = self._is_aside(folder) or _is_below(folder, self.charts)
-        is_patch = _is_below(folder, self.kustomizations) or any(map(_PATCH.search, files))
-        is_patch |= bool(_JAVA_FRAGMENTS.search(folder))
+        groups = group_without_conflicts([each for each in parts if each not in common])
+        is_aside = self._is_aside(folder) or _is_below_marker_dir(folder, self.charts)
+        is_patch = _is_below_marker_dir(folder, self.kustomizations) or any(
+            map(_PATCH_FILE_PATH.search, files)
+        )
+        is_patch |= bool(_JAVA_FRAGMENT_PATH.search(folder))
         roots = []
         for group in groups or ([[]] if parts else []):
             path = group[0].path if group else folder
-            release = join_files(f"directory {path}", [r.releases[0] for r in (*group, *common)])
+            release = merge_into_release(
+                f"directory {path}", [r.releases[0] for r in (*group, *common)]
+            )
             last = {each.key: each.place.file for each in release.documents}
             once = (
                 d
@@ -503,14 +558,14 @@ class _Survey:
             release = evolve(release, documents=tuple(once))  # files may repeat what they share
             release = release.as_partial() if is_aside else evolve(release, may_be_partial=is_patch)
             release = evolve(release, is_unapplied=self._is_unapplied(folder))
-            roots.append(Root(path, (release,), is_aside, project=self._project_of(folder)))
+            roots.append(RootRelease(path, (release,), is_aside, project=self._project_of(folder)))
         return roots
 
     def _project_of(self, folder: str) -> str:
         readmes = (p for p in self.setup_files if os.path.basename(p).lower().startswith("readme"))
-        above = (os.path.dirname(each) for each in readmes if _is_below(folder, (each,)))
+        above = (os.path.dirname(each) for each in readmes if _is_below_marker_dir(folder, (each,)))
         return max((each for each in above if not self._is_top(each or ".")), key=len, default="")
 
 
-def _is_below(folder: str, markers: Sequence[str]) -> bool:
+def _is_below_marker_dir(folder: str, markers: Sequence[str]) -> bool:
     return any(f"{folder}/".startswith(each[: each.rfind("/") + 1]) for each in markers)

@@ -9,57 +9,67 @@ from hashlib import sha256
 from typing import Any
 
 from wavetank.manifests.documents import Document, digest_of
-from wavetank.manifests.repository.contents import RENDER_FIX
-from wavetank.manifests.repository.helm import as_file, pull_chart, render_chart
+from wavetank.manifests.repository.contents import RENDER_FIX_HINT
+from wavetank.manifests.repository.helm import pull_chart, render_chart, to_yaml_bytes
 from wavetank.manifests.repository.kustomize import (
-    Build,
-    flux_edits,
-    kustomization_in,
+    KustomizeBuild,
+    find_kustomization_file,
+    flux_kustomization_fields,
     patch_documents,
 )
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
 from wavetank.manifests.repository.sources import (
     KnownObjects,
-    checkout_of,
-    data_of,
-    directory_in,
-    own_root,
+    config_or_secret_data,
+    defining_repository_root,
+    require_checkout_directory,
+    resolve_git_checkout,
 )
-from wavetank.manifests.repository.substitution import malformed_variable, substitute
-from wavetank.manifests.repository.workspace import Draft, merge_values, parse_mapping
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.repository.substitution import find_malformed_variable, substitute_variables
+from wavetank.manifests.repository.workspace import ReleaseDraft, merge_values, parse_mapping
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
-MAX_RELEASE_NAME = 53
+MAX_RELEASE_NAME_LENGTH = 53
 
-_NO_SUBSTITUTION = re.compile(r"(?m)^    kustomize\.toolkit\.fluxcd\.io/substitute: disabled$")
+_SUBSTITUTE_DISABLED_MARKER = re.compile(
+    r"(?m)^    kustomize\.toolkit\.fluxcd\.io/substitute: disabled$"
+)
 
 
-def render_kustomization(draft: Draft, owner: Document, known: KnownObjects) -> None:
+def render_kustomization(draft: ReleaseDraft, owner: Document, known: KnownObjects) -> None:
     """Build the path of a Flux Kustomization, and substitute its variables."""
     draft.tool, draft.namespace = "flux", owner.get("spec.targetNamespace")
     draft.cluster = owner.get("spec.kubeConfig.secretRef.name") or draft.cluster
-    rewrite = _substitution(draft, owner, known)
+    rewrite = _post_build_substitution(draft, owner, known)
     path = owner.get("spec.path")
-    root, path = _locate(draft, owner.part("spec.sourceRef"), owner.namespace, path, known)
-    folder = directory_in(draft, root, path)
-    edits = flux_edits(owner.part("spec")) | {"components": owner.get("spec.components", [])}
+    root, path = _resolve_source_ref(
+        draft, owner.part("spec.sourceRef"), owner.namespace, path, known
+    )
+    folder = require_checkout_directory(draft, root, path)
+    edits = flux_kustomization_fields(owner.part("spec")) | {
+        "components": owner.get("spec.components", [])
+    }
     edits |= {name: owner.get(f"spec.{name}") for name in ("namePrefix", "nameSuffix")}
     edits["namespace"] = draft.namespace
     if owner.get("spec.ignoreMissingComponents", False):
         is_dir = draft.space.tree.is_dir
         edits["components"] = [each for each in edits["components"] if is_dir(f"{folder}/{each}")]
-    if not kustomization_in(draft.space, folder):
-        edits["resources"] = [f"./{os.path.relpath(each, folder)}" for each in _scan(draft, folder)]
-    draft.add(_with_common_metadata(d, owner) for d in Build(draft, folder, edits).run(rewrite))
+    if not find_kustomization_file(draft.space, folder):
+        edits["resources"] = [
+            f"./{os.path.relpath(each, folder)}" for each in _scan_manifest_paths(draft, folder)
+        ]
+    draft.add(
+        _with_common_metadata(d, owner) for d in KustomizeBuild(draft, folder, edits).run(rewrite)
+    )
 
 
-def _scan(draft: Draft, top: str) -> Iterator[str]:
+def _scan_manifest_paths(draft: ReleaseDraft, top: str) -> Iterator[str]:
     """Yield the resources of the kustomization that Flux generates for a directory without one."""
     space, nested = draft.space, []
 
     def enter(folder: str) -> bool:
-        if kustomization_in(space, folder):
+        if find_kustomization_file(space, folder):
             nested.append(folder)
         return folder not in nested and not space.tree.is_file(f"{folder}/Chart.yaml")
 
@@ -82,15 +92,15 @@ def _with_common_metadata(document: Document, owner: Document) -> Document:
     return document
 
 
-def _substitution(
-    draft: Draft, owner: Document, known: KnownObjects
+def _post_build_substitution(
+    draft: ReleaseDraft, owner: Document, known: KnownObjects
 ) -> Callable[[str], str] | None:
     """Return the ``postBuild`` step. An unknown value becomes a host name, and is reported."""
     values: dict[str, str | None] = {}
     is_complete = True
     for each in owner.each("spec.postBuild.substituteFrom"):
         found = known.find(draft, each.get("kind"), owner.namespace, each.get("name"))
-        values |= data_of(found) if found else {}
+        values |= config_or_secret_data(found) if found else {}
         is_complete &= found is not None
     values |= {k: str(v) for k, v in owner.get("spec.postBuild.substitute", {}).items()}
     is_certain = values or owner.get("spec.postBuild.substituteStrategy") == "Always"
@@ -106,53 +116,55 @@ def _substitution(
         reason = "its value is encrypted or not in the repository, so a placeholder was used"
         fix = "pass --variable NAME=VALUE with any realistic value"
         title = f"variable {name}"
-        draft.unread.append(Unread(title, reason, owner.place, fix, "", True, digest_of(name)))
+        draft.unread.append(UnreadInput(title, reason, owner.place, fix, "", True, digest_of(name)))
         return f"{name.lower().replace('_', '-').strip('-')}.invalid"
 
     def rewrite(text: str) -> str:
-        if _NO_SUBSTITUTION.search(text):
+        if _SUBSTITUTE_DISABLED_MARKER.search(text):
             return text
-        if is_certain and (start := malformed_variable(text)):
+        if is_certain and (start := find_malformed_variable(text)):
             fix = "write $${ for a literal ${, or disable substitution for that object"
             draft.skip(NotRendered(f"Flux cannot substitute {start}...}}", fix))
-        return substitute(text, lookup)
+        return substitute_variables(text, lookup)
 
     return rewrite
 
 
-def _source(draft: Draft, ref: Document, namespace: str, known: KnownObjects) -> Document | None:
+def _find_source_object(
+    draft: ReleaseDraft, ref: Document, namespace: str, known: KnownObjects
+) -> Document | None:
     return known.find(draft, ref.get("kind"), ref.get("namespace") or namespace, ref.get("name"))
 
 
-def _locate(
-    draft: Draft, ref: Document, namespace: str, path: str, known: KnownObjects
+def _resolve_source_ref(
+    draft: ReleaseDraft, ref: Document, namespace: str, path: str, known: KnownObjects
 ) -> tuple[str, str]:
     """Return the checkout behind a ``sourceRef``, and where ``path`` is in it."""
     kind, name = ref.get("kind"), ref.get("name")
     if kind == "ExternalArtifact":
         for source, original in _artifact_origins(name, path, known):
-            with_source = _locate(draft, source, namespace, original, known)
+            with_source = _resolve_source_ref(draft, source, namespace, original, known)
             if draft.space.tree.is_dir(os.path.join(*with_source)):
                 return with_source
-    root = own_root(draft, path)
+    root = defining_repository_root(draft, path)
     exists = draft.space.tree.is_dir(f"{root}/{path}")
     if name == "flux-system" and (exists or kind == "GitRepository"):  # made by the bootstrap
         return root, path
-    found = _source(draft, ref, namespace, known)
+    found = _find_source_object(draft, ref, namespace, known)
     if found is None and exists and path.strip("./"):
         return root, path
     if found is None:
-        raise _absent_source(draft, ref)
+        raise _missing_source_error(draft, ref)
     url = found.get("spec.url")
     if kind == "GitRepository" or url in draft.space.renderer.options.sources:
         refs = (found.get(f"spec.ref.{each}") for each in ("commit", "name", "tag", "branch"))
-        return checkout_of(draft, url, next(filter(None, refs), ""), path), path
+        return resolve_git_checkout(draft, url, next(filter(None, refs), ""), path), path
     why = draft.space.renderer.remote(f"{kind} {url or name}")
     fix = "pass --source URL=DIRECTORY with its content, or --skip-remote"
     raise NotRendered(why.reason, fix, why.obstacle)
 
 
-def _absent_source(draft: Draft, ref: Document) -> NotRendered:
+def _missing_source_error(draft: ReleaseDraft, ref: Document) -> NotRendered:
     words = "its source", ref.get("kind"), ref.get("name"), "is not in the input"
     fix = "add the file that defines the source, or pass --skip-remote to check only what is local"
     return NotRendered(" ".join(filter(None, words)), fix, draft.space.renderer.remote("").obstacle)
@@ -172,7 +184,7 @@ def _artifact_origins(name: str, path: str, known: KnownObjects) -> Iterator[tup
                 yield source, os.path.join(start, rest)
 
 
-def render_helm_release(draft: Draft, owner: Document, known: KnownObjects) -> None:
+def render_helm_release(draft: ReleaseDraft, owner: Document, known: KnownObjects) -> None:
     """Render the chart of a HelmRelease with its values, and apply its post-renderers."""
     target = owner.get("spec.targetNamespace")
     draft.tool, draft.namespace = "helm", target or owner.namespace
@@ -181,41 +193,45 @@ def render_helm_release(draft: Draft, owner: Document, known: KnownObjects) -> N
         (each, known.find(draft, each.get("kind"), owner.namespace, each.get("name")))
         for each in owner.each("spec.valuesFrom")
     ]
-    folder, defaults = _chart(draft, owner, known)
-    values, flags = _referenced_values(draft, references)
+    folder, defaults = _resolve_release_chart(draft, owner, known)
+    values, flags = _merge_values_from(draft, references)
     values = merge_values(values, owner.get("spec.values", {}))
     name = owner.get("spec.releaseName") or "-".join(filter(None, (target, owner.name)))
-    if len(name) > MAX_RELEASE_NAME:
+    if len(name) > MAX_RELEASE_NAME_LENGTH:
         name = f"{name[:40]}-{sha256(name.encode()).hexdigest()[:12]}"
-    documents = render_chart(draft, folder, name, [as_file(values)], flags, defaults)
+    documents = render_chart(draft, folder, name, [to_yaml_bytes(values)], flags, defaults)
     for each in owner.each("spec.postRenderers") if documents else ():
         documents = patch_documents(draft, documents, each.part("kustomize"))
     draft.add(_with_common_metadata(each, owner) for each in documents)
 
 
-def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, bytes]:
+def _resolve_release_chart(
+    draft: ReleaseDraft, owner: Document, known: KnownObjects
+) -> tuple[str, bytes]:
     """Return the directory of a HelmRelease's chart, and its merged ``valuesFiles``."""
     space, namespace = draft.space, owner.namespace
     spec, ref = owner.part("spec.chart.spec"), owner.part("spec.chartRef")
     if ref.get("kind") == "ExternalArtifact":
-        return directory_in(draft, *_locate(draft, ref, namespace, "", known)), b""
+        return require_checkout_directory(
+            draft, *_resolve_source_ref(draft, ref, namespace, "", known)
+        ), b""
     if ref.get("kind"):
-        if (source := _source(draft, ref, namespace, known)) is None:
-            raise _absent_source(draft, ref)
+        if (source := _find_source_object(draft, ref, namespace, known)) is None:
+            raise _missing_source_error(draft, ref)
         spec, namespace = source.part("spec"), source.namespace
         if ref.get("kind") == "OCIRepository":
             url, _, name = spec.get("url").rpartition("/")
             return pull_chart(draft, url, name, spec.get("ref.semver") or spec.get("ref.tag")), b""
     ref, name = spec.part("sourceRef"), spec.get("chart")
     if ref.get("kind") == "HelmRepository":
-        source = _source(draft, ref, namespace, known)
+        source = _find_source_object(draft, ref, namespace, known)
         if source is None and space.renderer.options.download:
-            raise _absent_source(draft, ref)
+            raise _missing_source_error(draft, ref)
         url = source.get("spec.url") if source else ""
         root = folder = pull_chart(draft, url, name, spec.get("version"))
     else:
-        root, path = _locate(draft, ref, namespace, name, known)
-        folder = directory_in(draft, root, path)
+        root, path = _resolve_source_ref(draft, ref, namespace, name, known)
+        folder = require_checkout_directory(draft, root, path)
     paths = [space.within(root, str(each)) for each in spec.get("valuesFiles", [])]
     if spec.get("ignoreMissingValuesFiles", False):
         paths = list(filter(space.tree.is_file, paths))
@@ -223,18 +239,21 @@ def _chart(draft: Draft, owner: Document, known: KnownObjects) -> tuple[str, byt
     for path in paths:
         draft.take(path)
         defaults = merge_values(defaults, space.settings(path).item.plain())
-    return folder, as_file(defaults) if paths else b""
+    return folder, to_yaml_bytes(defaults) if paths else b""
 
 
-def _referenced_values(
-    draft: Draft, references: list[tuple[Document, Document | None]]
+def _merge_values_from(
+    draft: ReleaseDraft, references: list[tuple[Document, Document | None]]
 ) -> tuple[dict[str, Any], list[str]]:
     """Return the merged ``valuesFrom``, and the flags for those that have a ``targetPath``."""
     values: dict[str, Any] = {}
     flags = []
     for ref, found in references:
         title, path = f"{ref.get('kind')} {ref.get('name')}", ref.get("targetPath")
-        key, data = ref.get("valuesKey") or "values.yaml", data_of(found) if found else {}
+        key, data = (
+            ref.get("valuesKey") or "values.yaml",
+            config_or_secret_data(found) if found else {},
+        )
         if key not in data and ref.get("optional", False):
             continue
         text = data.get(key)
@@ -247,7 +266,7 @@ def _referenced_values(
             flags.append(f"--set={path}={text if is_setting else 'secret.invalid'}")
         elif text is None:
             reason = f"its values in {title} are encrypted or not in the repository"
-            draft.skip(NotRendered(reason, RENDER_FIX, Obstacle.UNAVAILABLE))
+            draft.skip(NotRendered(reason, RENDER_FIX_HINT, UnreadReason.UNAVAILABLE))
             draft.may_lack_values = True
         elif path and ref.get("literal", False):
             flags.append(f"--set-literal={path}={text}")

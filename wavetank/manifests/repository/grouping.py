@@ -21,7 +21,7 @@ _SHARED_KINDS = ("Namespace", "CustomResourceDefinition")
 
 
 @frozen(eq=False)
-class Root:
+class RootRelease:
     """A release that nothing else deploys, followed by all that it deploys.
 
     ``is_separate``: it is checked alone, as an example is, or a chart whose namespace is unknown.
@@ -53,12 +53,12 @@ class Root:
         deployed = (each.name for each in self.releases[1:] if each.tool)
         return {*deployed, *((each.place.file, each.kind, each.name) for each in own)}
 
-    def is_replaced_by(self, other: Root) -> bool:
+    def is_replaced_by(self, other: RootRelease) -> bool:
         """Return whether a conflicting root is an alternative to it, and not just an add-on."""
         shared = len(self.objects.keys() & other.objects.keys())
         return bool(self.origins & other.origins) or 3 * shared >= len(self.objects)
 
-    def conflicts_with(self, other: Root) -> bool:
+    def conflicts_with(self, other: RootRelease) -> bool:
         """Return whether both define one workload or release, or another object differently."""
         return bool(self.origins & other.origins) or any(
             key[0] in WORKLOAD_KINDS or self.objects[key].text != other.objects[key].text
@@ -66,9 +66,9 @@ class Root:
         )
 
 
-def separate_alternatives(roots: Sequence[Root]) -> list[list[Root]]:
+def group_without_conflicts(roots: Sequence[RootRelease]) -> list[list[RootRelease]]:
     """Put each root into a group without conflicts, if possible with those of a similar path."""
-    groups: list[list[Root]] = []
+    groups: list[list[RootRelease]] = []
     for root in roots:
         names = set(root.path.split("/"))
         open_to = [group for group in groups if not any(map(root.conflicts_with, group))]
@@ -80,7 +80,7 @@ def separate_alternatives(roots: Sequence[Root]) -> list[list[Root]]:
     return groups
 
 
-def _by_cluster(root: Root) -> Iterator[Root]:
+def _split_root_by_cluster(root: RootRelease) -> Iterator[RootRelease]:
     """Split a root by destination, and where its releases define one workload differently."""
     for cluster in dict.fromkeys(each.cluster for each in root.releases):
         groups: list[tuple[dict[object, str], list[Release]]] = []
@@ -99,9 +99,11 @@ def _by_cluster(root: Root) -> Iterator[Root]:
             yield evolve(root, path=path, releases=tuple(releases))
 
 
-def _pools(
-    roots: Sequence[Root], rivals: Mapping[Root, set[Root]], nodes: Sequence[Root]
-) -> Iterator[list[Root]]:
+def _partition_roots(
+    roots: Sequence[RootRelease],
+    rivals: Mapping[RootRelease, set[RootRelease]],
+    nodes: Sequence[RootRelease],
+) -> Iterator[list[RootRelease]]:
     """Split roots by cluster. If projects conflict, as samples do, each stands alone."""
     is_collection = any(
         a.project and b.project not in ("", a.project)
@@ -109,17 +111,17 @@ def _pools(
         for b in rivals[a]
         if b in roots
     )
-    pools: dict[tuple[str, str], list[Root]] = {}
+    pools: dict[tuple[str, str], list[RootRelease]] = {}
     for each in roots:
         pools.setdefault((each.releases[0].cluster, each.project * is_collection), []).append(each)
     for (cluster, _), pool in pools.items():
         yield pool + [r for r in nodes if r not in pool and r.releases[0].cluster == cluster]
 
 
-def _homes_of(root: Root, groups: list[list[Root]]) -> list[list[Root]]:
+def _nearest_groups(root: RootRelease, groups: list[list[RootRelease]]) -> list[list[RootRelease]]:
     """Return the alternatives that a root without rivals joins: the nearest in the file tree."""
 
-    def depth(other: Root) -> int:
+    def depth(other: RootRelease) -> int:
         pairs = zip(root.path.split("/"), other.path.split("/"), strict=False)
         return len(list(takewhile(lambda pair: pair[0] == pair[1], pairs)))
 
@@ -129,9 +131,9 @@ def _homes_of(root: Root, groups: list[list[Root]]) -> list[list[Root]]:
     return [first, *(g for g in others if not spaces or any(spaces & r.namespaces for r in g))]
 
 
-def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
+def group_roots(found: Sequence[RootRelease]) -> tuple[Environment, ...]:
     """Return the environments. Each root is in at least one."""
-    roots = [each for root in found for each in _by_cluster(root)]
+    roots = [each for root in found for each in _split_root_by_cluster(root)]
     rivals = {a: {b for b in roots if a is not b and a.conflicts_with(b)} for a in roots}
     overlays = {
         each for each in roots if each.is_overlay and not any(r.tool for r in each.releases)
@@ -141,10 +143,10 @@ def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
         separate |= overlays
     groups = []
     nodes = [r for r in roots if r not in separate and {key[0] for key in r.objects} == {"Node"}]
-    for pool in _pools([each for each in roots if each not in separate], rivals, nodes):
+    for pool in _partition_roots([each for each in roots if each not in separate], rivals, nodes):
         common = [each for each in pool if rivals[each].isdisjoint(pool)]
-        alternatives = separate_alternatives([r for r in pool if r not in common]) or [[]]
-        homes = {each: _homes_of(each, alternatives) for each in common}
+        alternatives = group_without_conflicts([r for r in pool if r not in common]) or [[]]
+        homes = {each: _nearest_groups(each, alternatives) for each in common}
         groups += [group + [r for r in common if group in homes[r]] for group in alternatives]
     groups += [[each, *nodes] for each in roots if each in separate]
     environments = []
@@ -158,7 +160,7 @@ def group_roots(found: Sequence[Root]) -> tuple[Environment, ...]:
     return tuple(environments)
 
 
-def join_files(name: str, files: Sequence[Release]) -> Release:
+def merge_into_release(name: str, files: Sequence[Release]) -> Release:
     """Return several files as one release."""
     return evolve(
         Release(name),

@@ -20,31 +20,31 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests.documents import Document
-from wavetank.manifests.located_yaml import Located, SourceLocation
+from wavetank.manifests.located_yaml import LocatedValue, SourceLocation
 from wavetank.manifests.repository.capabilities import SERVED_KINDS, without_removed_apis
-from wavetank.manifests.repository.contents import VALUES_FIX
+from wavetank.manifests.repository.contents import VALUES_FIX_HINT
 from wavetank.manifests.repository.plain_files import parse_text
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
 from wavetank.model.api.schema.tables import RELEASE
 
 KUBE_VERSION = f"{RELEASE}.0"
-MAX_NESTING = 10
+MAX_SUBCHART_DEPTH = 10
 
 _STUB_KIND = "MissingDependency"
-_REMOTE_REFERENCE = re.compile(
+_REMOTE_SCHEMA_REF = re.compile(
     rb'"\$(\w*[rR]ef|schema)"\s*:\s*"(?!#|https?://json-schema\.org/)|\\u00[2-7]\w*"\s*:'
 )
 _PARTIAL_IMAGE = re.compile(r'"image": "([:/][^"\\]*|[^"\\]*[:/])"')
-_KEY = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
+_YAML_KEY_LINE = re.compile(r"""([ -]*)["']?([\w./-]+)["']?:(?!\S)""")
 
 
-def as_file(data: Any) -> bytes:
+def to_yaml_bytes(data: Any) -> bytes:
     """Return data as the content of a YAML file."""
     return json.dumps(data, ensure_ascii=False, default=str).encode(errors="replace")
 
 
-def pull_chart(draft: Draft, url: str, name: str, version: str) -> str:
+def pull_chart(draft: ReleaseDraft, url: str, name: str, version: str) -> str:
     """Download a chart, if that is allowed, and return its directory."""
     space = draft.space
     draft.require_included(draft.place.file)
@@ -56,10 +56,10 @@ def pull_chart(draft: Draft, url: str, name: str, version: str) -> str:
         source = ["--", f"oci://{url.removeprefix('oci://').rstrip('/')}/{name}"]
     command = ("helm", "pull", "--untar", "--untardir=chart", f"--version={version}", *source)
     folder = os.path.join(space.renderer.download(f"chart {name}", command), "chart")
-    return os.path.dirname(min(_chart_markers(space, folder), key=len, default=f"{folder}/"))
+    return os.path.dirname(min(_chart_yaml_paths(space, folder), key=len, default=f"{folder}/"))
 
 
-def _chart_markers(space: Workspace, folder: str) -> Iterator[str]:
+def _chart_yaml_paths(space: Workspace, folder: str) -> Iterator[str]:
     return (each for each in space.files_below(folder) if each.endswith("/Chart.yaml"))
 
 
@@ -84,10 +84,10 @@ def is_part_of_chart(space: Workspace, prefix: str, path: str) -> bool:
     own = ("templates", "charts", "crds", "ci", "files", "tests", "unittests")
     if relative.partition("/")[0] in own:
         return True
-    return "values" in relative and not holds_object(space, path)
+    return "values" in relative and not is_manifest_file(space, path)
 
 
-def holds_object(space: Workspace, path: str) -> bool:
+def is_manifest_file(space: Workspace, path: str) -> bool:
     """Return whether a file that is named like a chart's values is a manifest."""
     with suppress(BadInput):
         keys = re.findall(rb"(?m)^(apiVersion|kind|metadata):", space.tree.read(path))
@@ -96,11 +96,11 @@ def holds_object(space: Workspace, path: str) -> bool:
 
 
 def chart_files(
-    draft: Draft, folder: str, stubs: list[str] | None, depth: int = 0
+    draft: ReleaseDraft, folder: str, stubs: list[str] | None, depth: int = 0
 ) -> dict[str, bytes]:
     """Return a chart's files with its dependencies. ``stubs`` collects the remote ones."""
     space = draft.space
-    if depth > MAX_NESTING:
+    if depth > MAX_SUBCHART_DEPTH:
         raise NotRendered(f"the dependencies of {space.shown(folder)} form a cycle")
     if not space.tree.is_file(f"{folder}/Chart.yaml"):
         raise NotRendered(f"{space.shown(folder)} has no Chart.yaml")
@@ -136,10 +136,12 @@ def chart_files(
             entries[-1]["version"] = "0.0.0"
             chart = {"apiVersion": "v2", "name": name, "version": "0.0.0"}
             stub = f"apiVersion: v1\nkind: {_STUB_KIND}\nmetadata: {json.dumps({'name': name})}\n"
-            files[f"charts/{name}/Chart.yaml"] = as_file(chart)
+            files[f"charts/{name}/Chart.yaml"] = to_yaml_bytes(chart)
             files[f"charts/{name}/templates/stub.yaml"] = stub.encode()
     if entries != settings.get("dependencies", []):
-        files[os.path.basename(listed)] = as_file(settings.item.plain() | {"dependencies": entries})
+        files[os.path.basename(listed)] = to_yaml_bytes(
+            settings.item.plain() | {"dependencies": entries}
+        )
     for target, source in subcharts.items():
         found = chart_files(draft, source, stubs, depth + 1)
         files |= {f"{target}/{name}": content for name, content in found.items()}
@@ -153,8 +155,8 @@ def _locked_version(files: dict[str, bytes], name: str) -> str:
 
 def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
     """Return whether a file is, or packs, a values schema for which Helm may download another."""
-    if not name.endswith(".tgz") or depth > MAX_NESTING:
-        return name.endswith("values.schema.json") and bool(_REMOTE_REFERENCE.search(content))
+    if not name.endswith(".tgz") or depth > MAX_SUBCHART_DEPTH:
+        return name.endswith("values.schema.json") and bool(_REMOTE_SCHEMA_REF.search(content))
     with suppress(tarfile.TarError, EOFError), tarfile.open(fileobj=io.BytesIO(content)) as packed:
         for each in packed:
             file = packed.extractfile(each) if each.isfile() else None
@@ -164,7 +166,7 @@ def has_remote_schema(name: str, content: bytes, depth: int = 0) -> bool:
 
 
 def render_chart(
-    draft: Draft,
+    draft: ReleaseDraft,
     folder: str,
     release: str,
     values: Sequence[bytes],
@@ -196,7 +198,7 @@ def render_chart(
     except NotRendered as why:
         if stubs and re.search(r"no template|not defined|nil pointer|of nil|untyped nil", str(why)):
             raise renderer.remote(f"its dependency {', '.join(dict.fromkeys(stubs))}") from None
-        fix = why.fix or (VALUES_FIX if draft.may_lack_values else "")
+        fix = why.fix or (VALUES_FIX_HINT if draft.may_lack_values else "")
         raise NotRendered(why.reason, fix, why.obstacle) from None
     parsed = renderer.once(("output", output), lambda: parse_text("helm", output))
     for error in parsed.unread:
@@ -207,7 +209,7 @@ def render_chart(
             draft.skip(renderer.remote(f"its dependency {each.name}"))
             draft.may_lack_values = True
             continue
-        found.append(_locate(space, folder, each))
+        found.append(_with_template_location(space, folder, each))
         for warning in (w for w in parsed.warnings if w.place.document == each.place.document):
             # The user never sees the rendered lines, and a helper repeats its fault in each object.
             message = warning.without_lines or warning.message
@@ -233,16 +235,18 @@ def _without_repeated_hooks(documents: Sequence[Document]) -> Iterator[Document]
             yield each
 
 
-def with_whole_images(draft: Draft, document: Document) -> Document:
+def with_complete_image_refs(draft: ReleaseDraft, document: Document) -> Document:
     """Report and replace the images that lack a name or a tag, which a pipeline usually sets."""
     if not document.is_built_in or not (found := _PARTIAL_IMAGE.search(document.text)):
         return document
-    draft.skip(NotRendered(f"the image {found[1]!r} of {document.title} is incomplete", VALUES_FIX))
+    draft.skip(
+        NotRendered(f"the image {found[1]!r} of {document.title} is incomplete", VALUES_FIX_HINT)
+    )
     data = json.loads(_PARTIAL_IMAGE.sub('"image": "unknown"', document.text))
     return Document.of(data, document.place).moved_to(document.place, document.item)
 
 
-def _locate(space: Workspace, folder: str, document: Document) -> Document:
+def _with_template_location(space: Workspace, folder: str, document: Document) -> Document:
     """Move an object to its template, or to Chart.yaml if the template is in an archive."""
     inside = document.place.template.partition("/")[2]
     if found := re.fullmatch(r"charts/([^/]+)/(.*)", inside):
@@ -253,30 +257,30 @@ def _locate(space: Workspace, folder: str, document: Document) -> Document:
         chart = space.shown(f"{folder}/Chart.yaml")
         return document.moved_to(SourceLocation(chart, 1, 1, template=document.place.template))
     text = space.text(path)
-    outlines = space.renderer.once(("outline", text), lambda: _outline(text))
+    outlines = space.renderer.once(("outline", text), lambda: _template_key_outline(text))
     alike = [each for each in outlines if each.get("kind") == document.get("kind")] or outlines
     like = next((each for each in alike if each.name == document.name), alike[0]).item
     place = SourceLocation(space.shown(path), 1, like.line, template=document.place.template)
     return document.moved_to(place, like)
 
 
-def _outline(template: str) -> list[Document]:
+def _template_key_outline(template: str) -> list[Document]:
     """Return the literal keys of each document in a template, with their lines.
 
     It stops at lists, because loops and conditions decide which line an item comes from.
     """
-    roots: list[Located] = []
-    parents: list[tuple[int, dict[str, Located]]] = []
+    roots: list[LocatedValue] = []
+    parents: list[tuple[int, dict[str, LocatedValue]]] = []
     for line, text in enumerate(template.split("\n"), 1):
         if text.startswith("---"):
             parents = []
-        elif found := _KEY.match(text):
+        elif found := _YAML_KEY_LINE.match(text):
             if not parents:
-                roots.append(Located({}, line))
+                roots.append(LocatedValue({}, line))
                 parents = [(-1, roots[-1].value)]
             while parents[-1][0] >= len(found[1]):
                 parents.pop()
-            node = Located(text[found.end() :].strip() or {}, line)
+            node = LocatedValue(text[found.end() :].strip() or {}, line)
             node = parents[-1][1].setdefault(found[2], node)
             parents.append((len(found[1]), node.value if isinstance(node.value, dict) else {}))
-    return [Document(each, SourceLocation("", 1, 1)) for each in roots or [Located({}, 1)]]
+    return [Document(each, SourceLocation("", 1, 1)) for each in roots or [LocatedValue({}, 1)]]

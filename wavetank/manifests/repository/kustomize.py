@@ -20,21 +20,30 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import Document, split_documents
 from wavetank.manifests.located_yaml import SourceLocation
-from wavetank.manifests.repository.helm import as_file, chart_files, has_remote_schema
-from wavetank.manifests.repository.plain_files import find_locked, parse_text, read_file, split_text
+from wavetank.manifests.repository.helm import chart_files, has_remote_schema, to_yaml_bytes
+from wavetank.manifests.repository.plain_files import (
+    detect_encrypted_or_lfs,
+    parse_text,
+    read_file,
+    split_yaml_documents,
+)
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.repository.substitution import substitute_known
-from wavetank.manifests.repository.workspace import Draft, Workspace, parse_mapping
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.repository.substitution import substitute_known_variables
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, parse_mapping
+from wavetank.manifests.unread import UnreadReason
 
-FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+KUSTOMIZATION_FILE_NAMES = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 
-_ORIGIN = "config.kubernetes.io/origin"
-_ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN}: \|\n      path: (.*)\n(?!      )")
-_REMOTE = re.compile(r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])")
+_ORIGIN_ANNOTATION = "config.kubernetes.io/origin"
+_ORIGIN_PATH = re.compile(rf"(?m)^    {_ORIGIN_ANNOTATION}: \|\n      path: (.*)\n(?!      )")
+_REMOTE_RESOURCE_URL = re.compile(
+    r"(?i)(git::)?([a-z][a-z0-9+]*://|[\w.-]+@[\w.-]+[:/]|github\.com[:/])"
+)
 _RESOURCE_FIELDS = ("resources", "bases", "components")
 _PLUGIN_FIELDS = ("generators", "transformers", "validators")
-_EDITS_ANY_FIELD = re.compile(r"(?i)patches|replacements|transformers|vars|configurations|helm")
+_ARBITRARY_EDIT_FIELDS = re.compile(
+    r"(?i)patches|replacements|transformers|vars|configurations|helm"
+)
 _FILE_FIELDS = re.compile(
     r"(?i)crds|configurations|patches|patchesStrategicMerge|paths?|files|envs?|targetFilePath"
     r"|valuesFile|additionalValuesFiles"
@@ -44,18 +53,22 @@ _PARENT_FIELDS = re.compile(
 )
 
 
-def kustomization_in(space: Workspace, folder: str) -> str:
+def find_kustomization_file(space: Workspace, folder: str) -> str:
     """Return the path of a directory's kustomization file, or ""."""
-    return next(filter(space.tree.is_file, (os.path.join(folder, n) for n in FILE_NAMES)), "")
+    return next(
+        filter(space.tree.is_file, (os.path.join(folder, n) for n in KUSTOMIZATION_FILE_NAMES)), ""
+    )
 
 
-class Build:
+class KustomizeBuild:
     """The copy of a kustomization: its ``files`` by absolute path, and what was ``left_out``.
 
     ``edits`` are the fields that Flux or Argo CD add to it. With them, the file need not exist.
     """
 
-    def __init__(self, draft: Draft, folder: str, edits: Mapping[str, Any] | None = None) -> None:
+    def __init__(
+        self, draft: ReleaseDraft, folder: str, edits: Mapping[str, Any] | None = None
+    ) -> None:
         self.draft, self.space = draft, draft.space
         self.options = self.space.renderer.options
         self.folder = self.space.tree.resolve(folder)
@@ -75,16 +88,16 @@ class Build:
             return
         self._seen[folder, is_plugin], before = [], len(self.left_out)
         data: dict[str, Any] = {}
-        if file := kustomization_in(self.space, folder):
+        if file := find_kustomization_file(self.space, folder):
             self.draft.take(self.space.within(folder, os.path.basename(file)))
             data = self.space.settings(file).item.plain()
         elif not edits:
             raise NotRendered(f"{self.space.shown(folder)} has no kustomization.yaml")
-        _edit(data, edits)
+        _apply_kustomization_edits(data, edits)
         _require_distinct_keys(data)
-        if is_plugin and not self.options.plugins and any(map(_EDITS_ANY_FIELD.match, data)):
+        if is_plugin and not self.options.plugins and any(map(_ARBITRARY_EDIT_FIELDS.match, data)):
             reason = f"{self.space.shown(folder)} patches the settings of a plugin"
-            raise NotRendered(reason, "pass --enable-plugins to run it", Obstacle.UNAVAILABLE)
+            raise NotRendered(reason, "pass --enable-plugins to run it", UnreadReason.UNAVAILABLE)
         for key, entries in list(data.items()):
             name = key.casefold()  # kustomize ignores the case of field names
             if isinstance(entries, list) and name in (*_RESOURCE_FIELDS, *_PLUGIN_FIELDS):
@@ -95,7 +108,9 @@ class Build:
                 data[key] = [each for each in entries if self._has_secret_files(folder, each)]
             elif entries and name == "helmchartinflationgenerator":
                 fix = "replace it with helmCharts"  # it can name a program and its arguments
-                self.left_out.append(NotRendered(f"{key} is not run", fix, Obstacle.UNAVAILABLE))
+                self.left_out.append(
+                    NotRendered(f"{key} is not run", fix, UnreadReason.UNAVAILABLE)
+                )
                 del data[key]
             elif isinstance(entries, list) and name == "helmcharts":
                 settings = Document.of(data, self.draft.place)
@@ -113,7 +128,7 @@ class Build:
             data.pop("patchesStrategicMerge", None)
         if not any(data[key] for key in data.keys() - {"apiVersion", "kind"}):
             data["resources"] = []  # kustomize refuses an empty file
-        self.files[os.path.join(folder, FILE_NAMES[0])] = as_file(data)
+        self.files[os.path.join(folder, KUSTOMIZATION_FILE_NAMES[0])] = to_yaml_bytes(data)
 
     def _targeted_patches(self, folder: str, data: dict[str, Any]) -> Iterator[Any]:
         """Give each patch a target. Only then may it match nothing, as its object is left out."""
@@ -140,13 +155,13 @@ class Build:
 
     def _resource(self, folder: str, entry: str, is_plugin: bool) -> str:
         """Copy an entry of a list such as ``resources``. Return its replacement, or ""."""
-        if _REMOTE.match(entry):
+        if _REMOTE_RESOURCE_URL.match(entry):
             if self.options.download:
                 return entry
             self.left_out.append(self.space.renderer.remote(entry))
             return ""
         text = entry
-        if not (is_plugin and _is_inline(entry)):
+        if not (is_plugin and _is_inline_yaml(entry)):
             path = self.space.within(folder, entry)
             if self.space.tree.is_dir(path):
                 real = self.space.tree.resolve(path)
@@ -163,29 +178,33 @@ class Build:
             if not self.options.plugins:
                 fix = "pass --enable-plugins to run it, or --exclude its file"
                 is_excluded = self.space.excludes(os.path.join(folder, entry))
-                obstacle = Obstacle.EXCLUDED if is_excluded else Obstacle.UNAVAILABLE
+                obstacle = UnreadReason.EXCLUDED if is_excluded else UnreadReason.UNAVAILABLE
                 reason = f"it needs the plugin {plugin.get('kind')}"
                 self.left_out.append(NotRendered(reason, fix, obstacle))
                 return ""
             for path in self.space.files_below(folder):  # a plugin may read any of them
-                if os.path.basename(path) not in FILE_NAMES:
+                if os.path.basename(path) not in KUSTOMIZATION_FILE_NAMES:
                     self.files[path] = self.space.tree.read(path)
         return entry
 
     def _is_locked(self, path: str) -> bool:
         """Leave out a file that is encrypted, so that the rest can still be built."""
         name = self.space.shown(path)
-        if locked := find_locked(name, self.files[path]):
-            obstacle = Obstacle.EXCLUDED if self.space.excludes(path) else locked.obstacle
+        if locked := detect_encrypted_or_lfs(name, self.files[path]):
+            obstacle = UnreadReason.EXCLUDED if self.space.excludes(path) else locked.obstacle
             self.left_out.append(NotRendered(f"{name}: {locked.reason}", locked.fix, obstacle))
         return bool(locked)
 
     def _has_secret_files(self, folder: str, generator: Any) -> bool:
         """The files of a generated Secret are often not committed. The rest can still be built."""
         for each in _file_references(generator):
-            if not (_REMOTE.match(each) or self.space.tree.is_file(f"{folder}/{each}")):
+            if not (
+                _REMOTE_RESOURCE_URL.match(each) or self.space.tree.is_file(f"{folder}/{each}")
+            ):
                 path = self.space.shown(f"{folder}/{each}")
-                obstacle = Obstacle.EXCLUDED if self.space.excludes(path) else Obstacle.FAILED
+                obstacle = (
+                    UnreadReason.EXCLUDED if self.space.excludes(path) else UnreadReason.FAILED
+                )
                 fix = "create the file with placeholder values, or --exclude it"
                 self.left_out.append(NotRendered(f"{path} does not exist", fix, obstacle))
                 return False
@@ -196,7 +215,7 @@ class Build:
             self._try(self._file, folder, reference)
 
     def _file(self, folder: str, reference: str) -> None:
-        if not _REMOTE.match(reference):
+        if not _REMOTE_RESOURCE_URL.match(reference):
             path = self.space.within(folder, reference)
             if not self.space.tree.is_file(path):
                 raise NotRendered(f"{self.space.shown(path)} does not exist")
@@ -244,9 +263,9 @@ class Build:
             ):
                 return []  # it refers to what was left out
             raise
-        rewrite = rewrite or (lambda text: substitute_known(text, self.options.variables))
+        rewrite = rewrite or (lambda text: substitute_known_variables(text, self.options.variables))
         found = []
-        for text in split_text(output):
+        for text in split_yaml_documents(output):
             with self.draft.attempt():
                 found += self._objects(rewrite(str(text)))
         return found
@@ -266,7 +285,7 @@ class Build:
             raise NotRendered(f"an object does not parse once built: {error.reason}")
         for document in parsed.documents:
             notes = document.get("metadata.annotations", {})
-            origin = parse_mapping(str(notes.pop(_ORIGIN, "")), self.draft.place.file)
+            origin = parse_mapping(str(notes.pop(_ORIGIN_ANNOTATION, "")), self.draft.place.file)
             yield self._locate(document.with_metadata("annotations", notes), origin)
 
     def _locate(self, document: Document, origin: Document) -> Document:
@@ -296,7 +315,7 @@ def run_kustomize(space: Workspace, files: Mapping[str, bytes], folder: str, *fl
     return space.renderer.render(files, (*command, f".{folder}", *flags))
 
 
-def flux_edits(settings: Document) -> dict[str, Any]:
+def flux_kustomization_fields(settings: Document) -> dict[str, Any]:
     """Return the patches and images of a Flux object as the fields of a kustomization."""
     patches = [
         {
@@ -314,11 +333,15 @@ def flux_edits(settings: Document) -> dict[str, Any]:
     }
 
 
-def patch_documents(draft: Draft, documents: list[Document], settings: Document) -> list[Document]:
+def patch_documents(
+    draft: ReleaseDraft, documents: list[Document], settings: Document
+) -> list[Document]:
     """Apply the inline ``patches`` and the ``images`` of a Flux post-renderer."""
-    files = {f"{n}.yaml": as_file(each.item.plain()) for n, each in enumerate(documents)}
-    data = {"resources": list(files), **flux_edits(settings)}
-    output = run_kustomize(draft.space, files | {FILE_NAMES[0]: as_file(data)}, "/")
+    files = {f"{n}.yaml": to_yaml_bytes(each.item.plain()) for n, each in enumerate(documents)}
+    data = {"resources": list(files), **flux_kustomization_fields(settings)}
+    output = run_kustomize(
+        draft.space, files | {KUSTOMIZATION_FILE_NAMES[0]: to_yaml_bytes(data)}, "/"
+    )
     before = {each.key: each for each in documents}
     return [
         each.moved_to(old.place, old.item)
@@ -328,7 +351,7 @@ def patch_documents(draft: Draft, documents: list[Document], settings: Document)
     ]
 
 
-def _edit(data: dict[str, Any], edits: Mapping[str, Any]) -> None:
+def _apply_kustomization_edits(data: dict[str, Any], edits: Mapping[str, Any]) -> None:
     """Extend lists and mappings, merge list entries of the same name, and replace the rest."""
     for key, value in edits.items():
         old = data.get(key)
@@ -351,11 +374,11 @@ def _file_references(data: Any) -> Iterator[str]:
                 yield from _file_references(each)
             elif isinstance(each, str) and _FILE_FIELDS.fullmatch(key):
                 path = each.split("=", 1)[-1] if key.casefold() == "files" else each
-                if _REMOTE.match(path) or (path and not _is_inline(path)):
+                if _REMOTE_RESOURCE_URL.match(path) or (path and not _is_inline_yaml(path)):
                     yield path
 
 
-def _is_inline(text: str) -> bool:
+def _is_inline_yaml(text: str) -> bool:
     """Return whether an entry is YAML. kustomize may also try it as a path, within the copy."""
     return bool(re.search(r"\n|^\{", text)) and not os.path.normpath(text).startswith(("..", "/"))
 

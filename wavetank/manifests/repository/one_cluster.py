@@ -11,9 +11,9 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_warnings import report_warning
 from wavetank.manifests.documents import Document
 from wavetank.manifests.read import ErrorFilter, Manifests, read_manifests
-from wavetank.manifests.repository.discovery import DEPLOYS, read_repository
-from wavetank.manifests.repository.kustomize import FILE_NAMES
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.repository.discovery import DEPLOYER_API_PATTERN, read_repository
+from wavetank.manifests.repository.kustomize import KUSTOMIZATION_FILE_NAMES
+from wavetank.manifests.unread import UnreadReason
 
 MAX_DEFINITION_BYTES = 1 << 20
 """A directory with a larger file is taken for a cluster dump, which needs no rendering."""
@@ -31,7 +31,9 @@ def read_rendered(
     """
     folders = [each for each in paths if is_buildable(Path(each))]
     documents = render_folders(folders) if folders else []
-    if deploying := [each for each in paths if each not in folders and _deploys(Path(each))]:
+    if deploying := [
+        each for each in paths if each not in folders and _contains_deployer(Path(each))
+    ]:
         try:
             documents += render_folders(deploying)
             folders += deploying
@@ -44,17 +46,17 @@ def read_rendered(
 def is_buildable(folder: Path) -> bool:
     """Without a tool to build it, the files of a kustomization are read as they are."""
     with suppress(OSError):
-        if any((folder / name).is_file() for name in FILE_NAMES):
+        if any((folder / name).is_file() for name in KUSTOMIZATION_FILE_NAMES):
             return any(map(shutil.which, ("kustomize", "kubectl")))
         return (folder / "Chart.yaml").is_file()
     return False
 
 
-def _deploys(folder: Path) -> bool:
+def _contains_deployer(folder: Path) -> bool:
     with suppress(OSError):
         files = list(filter(Path.is_file, folder.glob("*.y*ml")))
         if all(each.stat().st_size < MAX_DEFINITION_BYTES for each in files):
-            return any(DEPLOYS.search(each.read_bytes()) for each in files)
+            return any(DEPLOYER_API_PATTERN.search(each.read_bytes()) for each in files)
     return False
 
 
@@ -64,8 +66,8 @@ def render_folders(folders: Sequence[str]) -> list[Document]:
     repository.require_manifests(folders)
     repository.require_one_environment(folders, "its rendered output")
     for each in repository.unread:
-        if each.obstacle is Obstacle.INVALID:
+        if each.obstacle is UnreadReason.INVALID:
             raise BadInput(each.message)
-        if each.obstacle is not Obstacle.EXCLUDED:
+        if each.obstacle is not UnreadReason.EXCLUDED:
             raise BadInput(f"{each.describe()}; render it yourself, and pass the output")
     return repository.environments[0].documents

@@ -17,10 +17,10 @@ from attrs import field, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.manifests.documents import digest_of
-from wavetank.manifests.unread import Obstacle
+from wavetank.manifests.unread import UnreadReason
 
-TOOL_SECONDS = 300
-MAX_REASON = 300
+TOOL_TIMEOUT_SECONDS = 300
+MAX_REASON_LENGTH = 300
 
 _CREDENTIALS = re.compile(
     r"(?<=://)[^/\s]+(?=@)|(?<=token=)[^&\s]+|(?<=literal sources ).*(?=, expected key=value)"
@@ -54,7 +54,9 @@ class ReadOptions:
 class NotRendered(Exception):
     """A release, or a part of it, cannot be rendered."""
 
-    def __init__(self, reason: str, fix: str = "", obstacle: Obstacle = Obstacle.FAILED) -> None:
+    def __init__(
+        self, reason: str, fix: str = "", obstacle: UnreadReason = UnreadReason.FAILED
+    ) -> None:
         reason = _CREDENTIALS.sub("***", reason)
         super().__init__(reason)
         self.reason, self.fix, self.obstacle = reason, fix, obstacle
@@ -91,7 +93,7 @@ class Renderer:
 
     def remote(self, what: str) -> NotRendered:
         """Return the reason for skipping something that needs a download."""
-        obstacle = Obstacle.EXCLUDED if self.options.skip_remote else Obstacle.UNAVAILABLE
+        obstacle = UnreadReason.EXCLUDED if self.options.skip_remote else UnreadReason.UNAVAILABLE
         fix = "pass --download to fetch it, or --skip-remote to check only what is local"
         return NotRendered(f"{what} is remote", fix, obstacle)
 
@@ -131,7 +133,7 @@ class Renderer:
             except NotRendered as error:
                 fix = error.fix or "check its address and your login, or --exclude the release"
                 reason = f"{what} was not downloaded: {error.reason}"
-                raise NotRendered(reason, fix, Obstacle.UNAVAILABLE) from None
+                raise NotRendered(reason, fix, UnreadReason.UNAVAILABLE) from None
             return folder
 
         return self.once(commands, fetch)
@@ -140,7 +142,9 @@ class Renderer:
         """Run a tool without a cluster, and return its output. Raises ``NotRendered``."""
         tool = command[0]
         if (program := shutil.which(tool)) is None:
-            raise NotRendered(f"{tool} is not on the PATH", f"install {tool}", Obstacle.UNAVAILABLE)
+            raise NotRendered(
+                f"{tool} is not on the PATH", f"install {tool}", UnreadReason.UNAVAILABLE
+            )
         env = {"GOGC": "400", **os.environ, "KUBECONFIG": os.devnull, "GIT_TERMINAL_PROMPT": "0"}
         for name in ("GIT_DIR", "GIT_INDEX_FILE", "GIT_WORK_TREE"):  # set in a Git hook
             env.pop(name, None)
@@ -155,21 +159,27 @@ class Renderer:
                 env=env,
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
-                timeout=TOOL_SECONDS,
+                timeout=TOOL_TIMEOUT_SECONDS,
                 check=False,
             )
         except subprocess.TimeoutExpired:
-            raise NotRendered(f"{tool} did not finish within {TOOL_SECONDS} seconds") from None
+            raise NotRendered(
+                f"{tool} did not finish within {TOOL_TIMEOUT_SECONDS} seconds"
+            ) from None
         except (OSError, ValueError) as error:
             raise NotRendered(f"{tool} cannot be run: {error}") from None
         if done.returncode:
-            raise NotRendered(f"{tool} failed: {_shorten(done.stderr, folder)}")
+            raise NotRendered(f"{tool} failed: {_summarize_stderr(done.stderr, folder)}")
         return done.stdout.decode(errors="replace")
 
 
-def _shorten(stderr: bytes, stage: str) -> str:
+def _summarize_stderr(stderr: bytes, stage: str) -> str:
     """Return a tool's error on one line. Both tools put the cause last."""
     text = stderr.decode(errors="replace").replace(stage, "").replace(os.getcwd() + "/", "")
     text = text.split("Error: ", 1)[-1].partition("Use --debug flag")[0]
     text = _CREDENTIALS.sub("***", " ".join(text.split()))
-    return text if len(text) <= MAX_REASON else f"{text[:100]} ... {text[100 - MAX_REASON :]}"
+    return (
+        text
+        if len(text) <= MAX_REASON_LENGTH
+        else f"{text[:100]} ... {text[100 - MAX_REASON_LENGTH :]}"
+    )

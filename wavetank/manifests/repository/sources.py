@@ -11,11 +11,11 @@ from pathlib import Path
 from attrs import define, field
 
 from wavetank.core.support.errors import BadInput
-from wavetank.manifests.documents import ENCRYPTED, Document
+from wavetank.manifests.documents import SOPS_ENCRYPTED_PREFIX, Document
 from wavetank.manifests.repository.plain_files import read_file
 from wavetank.manifests.repository.renderer import NotRendered
-from wavetank.manifests.repository.workspace import Draft, Workspace, git_root
-from wavetank.manifests.unread import Unread
+from wavetank.manifests.repository.workspace import ReleaseDraft, Workspace, git_root
+from wavetank.manifests.unread import UnreadInput
 
 
 class NotYetKnown(Exception):
@@ -34,7 +34,7 @@ class KnownObjects:
     can_wait: bool = True
     _written: dict[str, list[Document]] = field(factory=dict)
 
-    def find(self, draft: Draft, kind: str, namespace: str, name: str) -> Document | None:
+    def find(self, draft: ReleaseDraft, kind: str, namespace: str, name: str) -> Document | None:
         """Return an object of the cluster, or else the only such object in the repository."""
         found = self.objects.get(f"{kind} {namespace}/{name}")
         if found is None and self.can_wait:
@@ -58,7 +58,7 @@ class KnownObjects:
         return [d for d in self._written[kind] if d.get("kind") == kind and name in ("", d.name)]
 
 
-def data_of(document: Document) -> dict[str, str | None]:
+def config_or_secret_data(document: Document) -> dict[str, str | None]:
     """Return the data of a ConfigMap or Secret, with None for each encrypted value."""
     data = {key: str(value) for key, value in document.get("data", {}).items()}
     is_secret = document.kind == "Secret"
@@ -66,12 +66,15 @@ def data_of(document: Document) -> dict[str, str | None]:
         try:
             data[key] = b64decode(value).decode()
         except ValueError:
-            data[key] = ENCRYPTED
+            data[key] = SOPS_ENCRYPTED_PREFIX
     data |= {key: str(value) for key, value in document.get("stringData", {}).items()}
-    return {k: None if ENCRYPTED in v or (is_secret and v == "{}") else v for k, v in data.items()}
+    return {
+        k: None if SOPS_ENCRYPTED_PREFIX in v or (is_secret and v == "{}") else v
+        for k, v in data.items()
+    }
 
 
-def own_root(draft: Draft, path: str) -> str:
+def defining_repository_root(draft: ReleaseDraft, path: str) -> str:
     """Return the root of the repository that defines a release.
 
     Without Git, that is the nearest directory above the definition in which ``path`` exists.
@@ -85,17 +88,17 @@ def own_root(draft: Draft, path: str) -> str:
     return next((each for each in candidates if tree.is_dir(f"{each}/{path}")), candidates[0])
 
 
-def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
+def resolve_git_checkout(draft: ReleaseDraft, url: str, revision: str, path: str) -> str:
     """Return the directory that holds a Git repository, in which ``path`` is wanted.
 
     The user's own repository is recognised by its remotes. A fork has the same name and the path.
     """
-    space, address = draft.space, _address(url)
+    space, address = draft.space, _normalize_git_url(url)
     for known, folder in space.renderer.options.sources.items():
-        if _address(known) == address:
+        if _normalize_git_url(known) == address:
             return space.tree.resolve(folder)
-    root = own_root(draft, path)
-    remotes = space.renderer.once(("remotes", root), lambda: _remotes(space, root))
+    root = defining_repository_root(draft, path)
+    remotes = space.renderer.once(("remotes", root), lambda: _git_remotes(space, root))
     is_namesake = os.path.basename(address) in map(os.path.basename, (*remotes, root.lower()))
     is_likely = is_namesake or (not remotes and path.strip("./"))
     if address in remotes or (is_likely and space.tree.is_dir(f"{root}/{path}")):
@@ -103,7 +106,9 @@ def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
             reason = f"it now deploys the revision {revision}, but only the work tree was read"
             fix = "check that revision separately, and pass --skip-remote"
             obstacle = space.renderer.remote(url).obstacle
-            pin = Unread(draft.name, reason, draft.place, fix, digest=revision, obstacle=obstacle)
+            pin = UnreadInput(
+                draft.name, reason, draft.place, fix, digest=revision, obstacle=obstacle
+            )
             draft.pinned.append(pin)
         return root
     draft.require_included(draft.place.file)
@@ -116,7 +121,7 @@ def checkout_of(draft: Draft, url: str, revision: str, path: str) -> str:
         raise NotRendered(why.reason, fix, why.obstacle) from None
 
 
-def directory_in(draft: Draft, root: str, path: str) -> str:
+def require_checkout_directory(draft: ReleaseDraft, root: str, path: str) -> str:
     """Return a directory of a checkout. Raises ``NotRendered`` if it does not exist."""
     folder = draft.space.within(root, path.lstrip("/"))
     if not draft.space.tree.is_dir(folder):
@@ -125,16 +130,16 @@ def directory_in(draft: Draft, root: str, path: str) -> str:
     return folder
 
 
-def _address(url: str) -> str:
+def _normalize_git_url(url: str) -> str:
     """Return ``host/owner/name``, without scheme, credentials and port."""
     bare = re.sub(r"^([\w+]+://)?([^/@]*@)?", "", url.lower())
     return re.sub(r":(\d+/)?", "/", bare).rstrip("/").removesuffix(".git")
 
 
-def _remotes(space: Workspace, root: str) -> list[str]:
+def _git_remotes(space: Workspace, root: str) -> list[str]:
     command = ("git", "config", "--local", "--get-regexp", r"^remote\..*\.url$")
     try:
         urls = [line.partition(" ")[2] for line in space.renderer.run(command, root).splitlines()]
     except NotRendered:
         return []
-    return [_address(url) for url in urls if ":" in url and not url.startswith("file:")]
+    return [_normalize_git_url(url) for url in urls if ":" in url and not url.startswith("file:")]

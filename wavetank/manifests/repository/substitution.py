@@ -6,9 +6,9 @@ import re
 from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 
-_VARIABLE = re.compile(r"\$\$|\$\{(#?)(\w+)((?:\$\{[^{}]*}|[^}\n])*+)}")
-_MALFORMED = re.compile(r"\$\$|(\$\{(?![#\w])|\$\{\w++(?![:=,^/#%}]))")
-_CASES: dict[str, Callable[[str], str]] = {
+_VARIABLE_EXPRESSION = re.compile(r"\$\$|\$\{(#?)(\w+)((?:\$\{[^{}]*}|[^}\n])*+)}")
+_MALFORMED_EXPRESSION = re.compile(r"\$\$|(\$\{(?![#\w])|\$\{\w++(?![:=,^/#%}]))")
+_CASE_CONVERSIONS: dict[str, Callable[[str], str]] = {
     "": lambda value: value,
     "^^": str.upper,
     ",,": str.lower,
@@ -17,40 +17,40 @@ _CASES: dict[str, Callable[[str], str]] = {
 }
 
 
-def substitute(text: str, lookup: Callable[[str, bool], str]) -> str:
+def substitute_variables(text: str, lookup: Callable[[str, bool], str]) -> str:
     """Replace all variables. ``lookup`` gets a name, and whether the expression has a default."""
 
     def replace(found: re.Match[str]) -> str:
         if found[0] == "$$":
             return "$"
         if default := re.match(r":[-=?+]|=", found[3]):
-            return lookup(found[2], True) or substitute(found[3][default.end() :], lookup)
+            return lookup(found[2], True) or substitute_variables(found[3][default.end() :], lookup)
         value = lookup(found[2], False)
-        result = str(len(value)) if found[1] else _apply(value, found[3])
+        result = str(len(value)) if found[1] else _apply_string_function(value, found[3])
         return found[0] if result is None else result
 
-    return _VARIABLE.sub(replace, text)
+    return _VARIABLE_EXPRESSION.sub(replace, text)
 
 
-def malformed_variable(text: str) -> str:
+def find_malformed_variable(text: str) -> str:
     """Return the start of the first expression that Flux rejects, such as ``${a.b}``, or ""."""
-    return next((found[1] for found in _MALFORMED.finditer(text) if found[1]), "")
+    return next((found[1] for found in _MALFORMED_EXPRESSION.finditer(text) if found[1]), "")
 
 
-def substitute_known(text: str, variables: Mapping[str, str]) -> str:
+def substitute_known_variables(text: str, variables: Mapping[str, str]) -> str:
     """Replace these variables, and leave all others as they are."""
 
     def replace(found: re.Match[str]) -> str:
         if found[2] not in variables:
             return found[0]
-        return substitute(found[0], lambda name, _: variables.get(name, ""))
+        return substitute_variables(found[0], lambda name, _: variables.get(name, ""))
 
-    return _VARIABLE.sub(replace, text) if variables else text
+    return _VARIABLE_EXPRESSION.sub(replace, text) if variables else text
 
 
-def _apply(value: str, function: str) -> str | None:
-    if function in _CASES:
-        return _CASES[function](value)
+def _apply_string_function(value: str, function: str) -> str | None:
+    if function in _CASE_CONVERSIONS:
+        return _CASE_CONVERSIONS[function](value)
     if found := re.fullmatch(r":(\d{1,9})(?::(\d{1,9}))?", function):
         return value[int(found[1]) :][: int(found[2] or len(value))]
     if found := re.fullmatch(r"/([/#%]?)([^/]+)/?(.*)", function):

@@ -16,10 +16,15 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.input_files import decode_text
 from wavetank.manifests.documents import Document, digest_of
 from wavetank.manifests.file_tree import FileTree
-from wavetank.manifests.located_yaml import Located, ReaderWarning, SourceLocation, parse_documents
+from wavetank.manifests.located_yaml import (
+    LocatedValue,
+    ReaderWarning,
+    SourceLocation,
+    parse_documents,
+)
 from wavetank.manifests.repository.contents import Release
 from wavetank.manifests.repository.renderer import NotRendered, Renderer
-from wavetank.manifests.unread import Obstacle, Unread
+from wavetank.manifests.unread import UnreadInput, UnreadReason
 
 
 @define
@@ -103,7 +108,7 @@ class Workspace:
 
 
 @define
-class Draft:
+class ReleaseDraft:
     """A release while it is rendered.
 
     - ``place``: where it is defined.
@@ -122,9 +127,9 @@ class Draft:
     inputs: list[object] = field(factory=list)
     used: set[str] = field(factory=set)
     documents: list[Document] = field(factory=list)
-    unread: list[Unread] = field(factory=list)
+    unread: list[UnreadInput] = field(factory=list)
     warnings: list[ReaderWarning] = field(factory=list)
-    pinned: list[Unread] = field(factory=list)
+    pinned: list[UnreadInput] = field(factory=list)
 
     def take(self, path: str) -> bytes:
         """Return a file's content, and record that this release uses it."""
@@ -146,7 +151,9 @@ class Draft:
         """Record that the release, or a part of it, is not rendered."""
         fix = why.fix or "correct it, or --exclude it"
         place = evolve(self.place, release=self.name)
-        found = Unread(self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle)
+        found = UnreadInput(
+            self.name, why.reason, place, fix, self.namespace, obstacle=why.obstacle
+        )
         self.unread.append(found)
 
     @contextmanager
@@ -163,7 +170,7 @@ class Draft:
         """Raise ``NotRendered`` if the user has excluded this release, or its path."""
         paths = path, self.place.file
         if self.space.excludes_title(self.name) or any(map(self.space.excludes, paths)):
-            raise NotRendered("it is excluded", obstacle=Obstacle.EXCLUDED)
+            raise NotRendered("it is excluded", obstacle=UnreadReason.EXCLUDED)
 
     def finish(self) -> Release:
         """Return the release."""
@@ -184,7 +191,7 @@ class Draft:
 def parse_mapping(text: str, name: str) -> Document:
     """Return the first document of a text, which must be a mapping or empty."""
     place = SourceLocation(name, 1, 1)
-    _, item = next(parse_documents(text, name, is_stream=False), (1, Located({}, 1)))
+    _, item = next(parse_documents(text, name, is_stream=False), (1, LocatedValue({}, 1)))
     if not isinstance(item.value, dict):
         raise place.error("expected a mapping")
     return Document(item, place)

@@ -29,10 +29,10 @@ from wavetank.model.etcd.requests import Reply
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 
-_PERMISSIONS = ("read", "write", "readwrite")
-_ALARMS = ("", NOSPACE, CORRUPT)
+_PERMISSION_TYPES = ("read", "write", "readwrite")
+_ALARM_TYPES = ("", NOSPACE, CORRUPT)
 
-_RENAMED = {
+_PROTO_FIELD_NAMES = {
     "id": "ID",
     "peer_urls": "peerURLs",
     "target": "targetID",
@@ -48,7 +48,7 @@ def encode_admin_request(request: Any) -> Any:
     match request:
         case RoleGrantPermission(name, Permission(kind, key, end)):
             permission = auth_pb.Permission(
-                permType=_PERMISSIONS.index(kind), key=key.encode(), range_end=end.encode()
+                permType=_PERMISSION_TYPES.index(kind), key=key.encode(), range_end=end.encode()
             )
             return pb.AuthRoleGrantPermissionRequest(name=name, perm=permission)
         case RoleRevokePermission(name, key, end):
@@ -59,13 +59,16 @@ def encode_admin_request(request: Any) -> Any:
             return pb.MemberAddRequest(peerURLs=peer.peer_urls, isLearner=peer.is_learner)
         case Alarm(action, kind, member):
             return pb.AlarmRequest(
-                action=action.upper(), memberID=member, alarm=_ALARMS.index(kind)
+                action=action.upper(), memberID=member, alarm=_ALARM_TYPES.index(kind)
             )
     kind = stored_name(type(request))
     message = getattr(pb, f"{kind}Request", None) or getattr(pb, f"Auth{kind}Request")
     fields = asdict(request).items()
     return message(
-        **{_RENAMED.get(f"{kind}.{n}", _RENAMED.get(n, n)): value for n, value in fields}
+        **{
+            _PROTO_FIELD_NAMES.get(f"{kind}.{n}", _PROTO_FIELD_NAMES.get(n, n)): value
+            for n, value in fields
+        }
     )
 
 
@@ -77,7 +80,7 @@ def decode_admin_reply(message: Any) -> Reply:
             return HashKVReply(revision, message.hash, message.compact_revision)
         case pb.AlarmResponse():
             return AlarmReply(
-                revision, tuple((a.memberID, _ALARMS[a.alarm]) for a in message.alarms)
+                revision, tuple((a.memberID, _ALARM_TYPES[a.alarm]) for a in message.alarms)
             )
         case pb.StatusResponse():
             pairs = re.findall(r"memberID:(\d+)\s+alarm:(\w+)", " ".join(message.errors))
@@ -96,7 +99,7 @@ def decode_admin_reply(message: Any) -> Reply:
         return MembersReply(tuple(peers), revision)
     names = getattr(message, "roles", ()) or getattr(message, "users", ())
     permissions = [
-        Permission(_PERMISSIONS[each.permType], each.key.decode(), each.range_end.decode())
+        Permission(_PERMISSION_TYPES[each.permType], each.key.decode(), each.range_end.decode())
         for each in getattr(message, "perm", ())
     ]
     return AuthReply(revision, tuple(names), tuple(permissions))

@@ -35,7 +35,7 @@ from wavetank.programs.etcd.wire import (
     encode_watch_request,
 )
 
-_OPTIONS = [
+_GRPC_CHANNEL_OPTIONS = [
     ("grpc.enable_http_proxy", 0),
     ("grpc.initial_reconnect_backoff_ms", 100),
     ("grpc.max_reconnect_backoff_ms", 300),
@@ -85,7 +85,7 @@ class EtcdClient:
 
     def __init__(self, address: str, timeout: float = TIMEOUT) -> None:
         self._address, self.timeout = address, timeout
-        self.channel = grpc.insecure_channel(address, options=_OPTIONS)
+        self.channel = grpc.insecure_channel(address, options=_GRPC_CHANNEL_OPTIONS)
         self.token = ""
         services = (
             stubs.KVStub,

@@ -64,7 +64,7 @@ def find_binary(given: str | None = None) -> Path:
     return Path(found)
 
 
-def version_of(binary: Path) -> str:
+def etcd_binary_version(binary: Path) -> str:
     """Return the version that the binary reports, such as ``3.5.1``."""
     for line in run_program(_make_executable(binary), "--version", check=False).splitlines():
         name, _, version = line.partition(":")
@@ -125,7 +125,7 @@ def run_etcd(
     To join a cluster that has added it, ``joins`` gives its member number and the peer URLs of all
     members by number.
     """
-    version = version_of(binary)
+    version = etcd_binary_version(binary)
     with tempfile.TemporaryDirectory(prefix="wavetank-etcd-") as folder:
         client, peer = free_ports(2)
         number, urls = joins or (1, {1: local_url(peer)})

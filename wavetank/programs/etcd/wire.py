@@ -24,8 +24,8 @@ from wavetank.model.etcd.lease_requests import (
     LeaseTimeToLiveReply,
 )
 from wavetank.model.etcd.requests import (
-    ORDERS,
-    SORTED_BY,
+    SORT_ORDERS,
+    SORT_TARGETS,
     Compact,
     CompactReply,
     Compare,
@@ -52,8 +52,14 @@ from wavetank.model.etcd.watch_stream import (
 )
 from wavetank.programs.etcd.admin_wire import decode_admin_reply, encode_admin_request
 
-_RELATIONS = {"=": 0, ">": 1, "<": 2, "!=": 3}
-_TARGETS = {"version": 0, "create_revision": 1, "mod_revision": 2, "value": 3, "lease": 4}
+_COMPARE_RESULT_CODES = {"=": 0, ">": 1, "<": 2, "!=": 3}
+_COMPARE_TARGET_CODES = {
+    "version": 0,
+    "create_revision": 1,
+    "mod_revision": 2,
+    "value": 3,
+    "lease": 4,
+}
 
 
 def encode_request(request: Request) -> Any:
@@ -65,8 +71,8 @@ def encode_request(request: Request) -> Any:
                 range_end=request.range_end.encode(),
                 limit=request.limit,
                 revision=request.revision,
-                sort_order=ORDERS.index(request.order),
-                sort_target=SORTED_BY.index(request.sorted_by),
+                sort_order=SORT_ORDERS.index(request.order),
+                sort_target=SORT_TARGETS.index(request.sorted_by),
                 serializable=request.serializable,
                 keys_only=request.keys_only,
                 count_only=request.count_only,
@@ -116,13 +122,13 @@ def _encode_compare(compare: Compare) -> Any:
     return pb.Compare(
         key=compare.key.encode(),
         range_end=compare.range_end.encode(),
-        result=_RELATIONS[compare.relation],
-        target=_TARGETS[compare.target],
+        result=_COMPARE_RESULT_CODES[compare.relation],
+        target=_COMPARE_TARGET_CODES[compare.target],
         **{compare.target: value},
     )
 
 
-_OPERATIONS: Mapping[type[Operation], str] = {
+_REQUEST_OP_FIELDS: Mapping[type[Operation], str] = {
     Range: "request_range",
     Put: "request_put",
     DeleteRange: "request_delete_range",
@@ -131,7 +137,7 @@ _OPERATIONS: Mapping[type[Operation], str] = {
 
 
 def _encode_operation(operation: Operation) -> Any:
-    return pb.RequestOp(**{_OPERATIONS[type(operation)]: encode_request(operation)})
+    return pb.RequestOp(**{_REQUEST_OP_FIELDS[type(operation)]: encode_request(operation)})
 
 
 def decode_reply(message: Any) -> Reply:
@@ -168,8 +174,8 @@ def decode_reply(message: Any) -> Reply:
     return decode_admin_reply(message)
 
 
-_FILTERS = {"put": 0, "delete": 1}
-_KINDS = ("put", "delete")
+_WATCH_FILTER_CODES = {"put": 0, "delete": 1}
+_EVENT_TYPES = ("put", "delete")
 
 
 def encode_watch_request(request: WatchRequest) -> Any:
@@ -182,7 +188,7 @@ def encode_watch_request(request: WatchRequest) -> Any:
                     range_end=request.range_end.encode(),
                     start_revision=request.start_revision,
                     prev_kv=request.prev_kv,
-                    filters=[_FILTERS[kind] for kind in request.filters],
+                    filters=[_WATCH_FILTER_CODES[kind] for kind in request.filters],
                     watch_id=request.watch_id,
                     progress_notify=request.progress_notify,
                     fragment=request.fragment,
@@ -200,7 +206,9 @@ def decode_watch_response(message: Any) -> WatchResponse:
     """
     events = tuple(
         [
-            WatchedEvent(_KINDS[event.type], decode_key_value(event.kv), _decode_prev_kv(event))
+            WatchedEvent(
+                _EVENT_TYPES[event.type], decode_key_value(event.kv), _decode_prev_kv(event)
+            )
             for event in message.events
         ]
     )

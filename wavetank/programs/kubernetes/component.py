@@ -13,32 +13,32 @@ from time import monotonic
 
 from attrs import evolve
 
-from wavetank.model.apiserver.forwarding import as_http
-from wavetank.model.apiserver.rendering import failure
+from wavetank.model.apiserver.forwarding import to_http_response
+from wavetank.model.apiserver.rendering import failure_response
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.semantic_types import ProcessName
-from wavetank.programs.kubernetes.discovery import kinds_of_process, limited_to
-from wavetank.programs.kubernetes.informers import Informers, Responder, is_from_informer
-from wavetank.programs.kubernetes.metrics import CUSTOM_METRICS, METRICS_PATH, serve_metrics
+from wavetank.programs.kubernetes.discovery import kinds_of_process, restrict_discovery_to_kinds
+from wavetank.programs.kubernetes.informers import ListWatchServer, RequestBackend, is_from_informer
+from wavetank.programs.kubernetes.metrics import CUSTOM_METRICS_CRD, METRICS_PATH, serve_metrics
 from wavetank.programs.kubernetes.programs import (
     ATTACH_DETACH,
     AUTOSCALER,
     BINDER,
-    GO_VARIABLES,
+    GO_RUNTIME_ENV,
     PROGRAMS,
     command_for,
 )
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.volumes import in_tree_storage, shown_to_attach_detach
-from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.volumes import convert_for_attach_detach, describe_in_tree_storage
+from wavetank.programs.operators.process.listener import HttpListener
 from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, handle_request
 
-Exchange = tuple[ServerConnection, IncomingRequest]
+PendingRequest = tuple[ServerConnection, IncomingRequest]
 
 START_SECONDS, START_STEP = 0.6, 0.1
 """A program starts this long before its time, because it polls for its caches to sync."""
@@ -49,11 +49,13 @@ FIRST_POLL, LONGEST_POLL = 0.0007, 0.03
 WATCHED_AFTER_SECONDS, HANG_CPU_SECONDS = 1, 10
 """A program that is still working after the real time hangs if it then uses up the CPU time."""
 
-PATIENCE_SECONDS = 300
+HANG_TIMEOUT_SECONDS = 300
 """The real time after which a program that is not idle, and does not compute, cannot be judged."""
 
-_PANIC = re.compile(r'^(?:panic|fatal error): (.*)|Observed a panic\W+(?:panic=")?([^"\n]*)', re.M)
-_EVENTS = re.compile(r"/api(/v1|s/events\.k8s\.io/v1)/namespaces/[^/]+/events\b")
+_PANIC_LOG_PATTERN = re.compile(
+    r'^(?:panic|fatal error): (.*)|Observed a panic\W+(?:panic=")?([^"\n]*)', re.M
+)
+_EVENTS_API_PATH = re.compile(r"/api(/v1|s/events\.k8s\.io/v1)/namespaces/[^/]+/events\b")
 
 _documents: dict[tuple[str, str, frozenset[str] | None, bool], ServerResponse] = {}
 """The discovery documents of clusters without CRDs, by path, format, kinds and added APIs."""
@@ -81,20 +83,24 @@ class RealComponent:
     """
 
     def __init__(
-        self, name: ProcessName, release: Release, home: Path, current: Callable[[], ControlPlane]
+        self,
+        name: ProcessName,
+        release: KubernetesRelease,
+        home: Path,
+        current: Callable[[], ControlPlane],
     ) -> None:
-        self.name, self.program = name, PROGRAMS[component_of(name)]
-        self.arrived: list[Exchange] = []
-        self.pending: dict[int, Exchange] = {}
-        self.informers = Informers(name)
+        self.name, self.program = name, PROGRAMS[component_name_of(name)]
+        self.arrived: list[PendingRequest] = []
+        self.pending: dict[int, PendingRequest] = {}
+        self.informers = ListWatchServer(name)
         self.is_stirred = self.is_paused = False
         self.next_timer = 0.0
         self._current = current
         home.mkdir()
-        command = command_for(component_of(name), release, current().config, home)
-        self._listener = Listener(self._accept)
+        command = command_for(component_name_of(name), release, current().config, home)
+        self._listener = HttpListener(self._accept)
         self.process = ProcessGroup(
-            Path(command[0]).name, command, home, self._listener.url, variables=GO_VARIABLES
+            Path(command[0]).name, command, home, self._listener.url, variables=GO_RUNTIME_ENV
         )
 
     @property
@@ -115,7 +121,7 @@ class RealComponent:
         """Kill the program, and drop its connections."""
         self.process.kill()
         self._listener.disconnect()
-        self.arrived, self.pending, self.informers = [], {}, Informers(self.name)
+        self.arrived, self.pending, self.informers = [], {}, ListWatchServer(self.name)
         self.is_paused = False
 
     def close(self) -> None:
@@ -159,10 +165,12 @@ class RealComponent:
     def respond(self, number: int, response: Response) -> None:
         """Send the response to a pending request, and wait for the program's reaction."""
         talk, request = self.pending.pop(number)
-        http = as_http(response)
-        if http.body and component_of(self.name) == ATTACH_DETACH:
-            http = evolve(http, body=shown_to_attach_detach(http.body.get("kind", ""), http.body))
-        answer = handle_request(Responder(self._current(), lambda call: http), request)
+        http = to_http_response(response)
+        if http.body and component_name_of(self.name) == ATTACH_DETACH:
+            http = evolve(
+                http, body=convert_for_attach_detach(http.body.get("kind", ""), http.body)
+            )
+        answer = handle_request(RequestBackend(self._current(), lambda call: http), request)
         assert isinstance(answer, ServerResponse)
         talk.answer(evolve(answer, headers=()))  # with Retry-After, client-go would hide a failure
         self.is_stirred = True
@@ -185,19 +193,19 @@ class RealComponent:
                 cpu_seconds = cpu_seconds or self.process.cpu_seconds
                 if self.process.cpu_seconds - cpu_seconds > HANG_CPU_SECONDS:
                     raise ProgramFailed(f"hangs: it computes for {HANG_CPU_SECONDS} s without rest")
-                if waited > PATIENCE_SECONDS:
-                    raise CannotJudge(f"{self.name} was not idle after {PATIENCE_SECONDS} s")
+                if waited > HANG_TIMEOUT_SECONDS:
+                    raise CannotJudge(f"{self.name} was not idle after {HANG_TIMEOUT_SECONDS} s")
 
     def _refuse_in_tree_storage(self) -> None:
-        if component_of(self.name) == BINDER:
+        if component_name_of(self.name) == BINDER:
             plane = self._current()
             objects = (*plane.objects("StorageClass"), *plane.objects("PersistentVolume"))
-            if why := in_tree_storage(objects):
+            if why := describe_in_tree_storage(objects):
                 raise CannotJudge(f"the real {self.name} could act outside the cluster: {why}")
 
     def _describe_exit(self) -> str:
         log = self.process.log.read_text(errors="replace")
-        if panics := _PANIC.findall(log):
+        if panics := _PANIC_LOG_PATTERN.findall(log):
             return f"crashes: {''.join(panics[-1])[:200]}"
         if not self.informers.has_listed or (self.process.exit_code or 0) < 0:
             raise CannotJudge(str(self.process.error(f"exited with code {self.process.exit_code}")))
@@ -206,21 +214,21 @@ class RealComponent:
 
     def _accept(self, talk: ServerConnection, request: IncomingRequest) -> None:
         path = request.target.partition("?")[0]
-        if take_apart(path) is None:
+        if parse_api_path(path) is None:
             talk.answer(self._document(path, request))
         elif METRICS_PATH.match(path):
             talk.answer(serve_metrics(self._current(), request.target))
         elif is_from_informer(request):
             self.informers.accept(self._current(), talk, request)
-        elif request.method in ("POST", "PATCH") and _EVENTS.match(path):
+        elif request.method in ("POST", "PATCH") and _EVENTS_API_PATH.match(path):
             talk.answer(ServerResponse(201, b"{}"))  # no controller reads Events
         else:
             self.arrived.append((talk, request))
 
     def _document(self, path: str, request: IncomingRequest) -> ServerResponse:
         plane = self._current()
-        aggregated = (CUSTOM_METRICS,) if self.name.startswith(AUTOSCALER) else ()
-        backend = Responder(plane, lambda call: failure(404, "not found"), aggregated)
+        aggregated = (CUSTOM_METRICS_CRD,) if self.name.startswith(AUTOSCALER) else ()
+        backend = RequestBackend(plane, lambda call: failure_response(404, "not found"), aggregated)
         kinds = kinds_of_process(plane, self.name) if self.program.discovers else None
         key = path, request.headers.get("accept", ""), kinds, bool(aggregated)
         documents = {} if plane.objects("CustomResourceDefinition") else _documents
@@ -228,5 +236,7 @@ class RealComponent:
             answer = handle_request(backend, request)
             assert isinstance(answer, ServerResponse)
             is_limited = kinds is not None and path.startswith("/api")
-            documents[key] = limited_to(kinds, answer) if kinds and is_limited else answer
+            documents[key] = (
+                restrict_discovery_to_kinds(kinds, answer) if kinds and is_limited else answer
+            )
         return documents[key]

@@ -18,42 +18,42 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.controllers import only_needed_controllers
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.applicability import subjects_of
+from wavetank.invariants.applicability import components_checked_by
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.invariants.served.final_state import (
-    Entries,
+    StateEntries,
     cluster_outcome,
     describe_final_differences,
 )
 from wavetank.model.cluster.real_components import CompareReleases, IssueRequest
 from wavetank.programs.kubernetes import DEFAULT_REPEATS
-from wavetank.programs.kubernetes.cluster import completed_config
+from wavetank.programs.kubernetes.cluster import config_with_real_components
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.machine_turns import enact_on_machine
-from wavetank.programs.kubernetes.recovery import recover
+from wavetank.programs.kubernetes.machine_turns import replay_on_machine
+from wavetank.programs.kubernetes.recovery import run_recovery_phase
 from wavetank.programs.kubernetes.reenactment import (
-    Control,
-    Reenactment,
-    Schedule,
+    ControlRunMode,
+    RealComponentReplay,
+    ReplaySchedule,
     schedules_for,
-    seconds_of,
+    step_duration_seconds,
     with_max_unavailable,
 )
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.replay_plan import Claim, claim_of
-from wavetank.programs.kubernetes.trials import Trial, play
-from wavetank.programs.kubernetes.turns import TurnRun
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.replay_plan import RealReplayPlan, plan_real_replay
+from wavetank.programs.kubernetes.trials import Trial, run_trial
+from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 
 TIE_BREAK_PASSES = 4
 """How often a repeat tries the schedules with a real scheduler, which breaks ties at random."""
 
-OUTCOME_SECONDS = 60
+OUTCOME_SETTLE_SECONDS = 60
 """The fair time after a trace's last step, at the end of which outcomes are compared."""
 
 
-class Verdict(Enum):
+class ConfirmationVerdict(Enum):
     """What a re-enactment shows. None of them says that the invariant holds."""
 
     CONFIRMED = "confirmed"
@@ -71,7 +71,7 @@ class Confirmation:
     - ``evidence``: what the invariant said of a run with real components.
     """
 
-    verdict: Verdict
+    verdict: ConfirmationVerdict
     reason: str
     release: str
     components: tuple[str, ...] = ()
@@ -91,17 +91,17 @@ class Confirmation:
 
 
 @frozen
-class _Result:
+class _ReplayOutcome:
     """One run: the ``evidence`` of its violation, its ``outcome``, and the programs' requests."""
 
     evidence: tuple[str, ...]
-    outcome: Entries
+    outcome: StateEntries
     requests: int
 
 
 def confirm(
     trace: Trace,
-    release: Release,
+    release: KubernetesRelease,
     *,
     components: Sequence[str] = (),
     repeats: int = DEFAULT_REPEATS,
@@ -113,31 +113,31 @@ def confirm(
     claim = None
     try:
         with only_needed_controllers(trace):
-            claim = claim_of(trace, components)
-            return _Judge(claim, release).judge(repeats)
+            claim = plan_real_replay(trace, components)
+            return _ConfirmationRunner(claim, release).judge(repeats)
     except CannotJudge as error:
         real = claim.components if claim else ()
-        return Confirmation(Verdict.CANNOT_BE_JUDGED, str(error), release.version, real)
+        return Confirmation(ConfirmationVerdict.CANNOT_BE_JUDGED, str(error), release.version, real)
 
 
-class _Judge:
+class _ConfirmationRunner:
     """The runs of one claim on one release."""
 
-    def __init__(self, claim: Claim, release: Release) -> None:
+    def __init__(self, claim: RealReplayPlan, release: KubernetesRelease) -> None:
         self._claim, self._release = claim, release
         self._checker = Checker.of(claim.model, (claim.invariant,) if claim.invariant else ())
-        self._trial = _trial_of(claim)
+        self._trial = _recorded_trial(claim)
         self._schedules = schedules_for(claim.steps, claim.components, bool(claim.warm_up))
         config = claim.trace.config
         if "statefulset-controller" in claim.components and with_max_unavailable(config) != config:
             self._schedules += [evolve(each, has_gate=True) for each in self._schedules]
-        self._expected: Entries = []
+        self._expected: StateEntries = []
         self._requests = 0
         if self._trial:
-            self._schedules = [Schedule(self._trial.in_bursts)]
+            self._schedules = [ReplaySchedule(self._trial.in_bursts)]
 
     def judge(self, repeats: int) -> Confirmation:
-        control, shown, claim = self._find_control(), list[_Result](), self._claim
+        control, shown, claim = self._find_control(), list[_ReplayOutcome](), self._claim
         has_ties = "scheduler" in claim.components and len(claim.trace.config.nodes) > 1
         for _ in range(repeats):
             passes = range(TIE_BREAK_PASSES if has_ties else 1)
@@ -149,7 +149,7 @@ class _Judge:
         version, real = self._release.version, self._claim.components
         return Confirmation(verdict, reason, version, real, len(shown), repeats, evidence)
 
-    def _try_schedules(self, control: Control | None) -> _Result | None:
+    def _try_schedules(self, control: ControlRunMode | None) -> _ReplayOutcome | None:
         """Make a control run, and return the run of the first schedule that shows the claim."""
         self._require_clean(control, checked := self._schedules[0])
         for schedule in self._schedules:
@@ -162,44 +162,46 @@ class _Judge:
                 return result
         return None
 
-    def _conclude(self, control: Control | None, is_shown: bool) -> tuple[Verdict, str]:
+    def _conclude(
+        self, control: ControlRunMode | None, is_shown: bool
+    ) -> tuple[ConfirmationVerdict, str]:
         claim, invariant = self._claim, self._claim.invariant
         if not is_shown:
             missing = f"violated {invariant.name}" if invariant else "ended as the model's does"
             uninjected = f" without the injected bug {claim.bug.id}" if claim.bug else ""
-            return Verdict.NOT_REPRODUCED, (
+            return ConfirmationVerdict.NOT_REPRODUCED, (
                 f"no run{uninjected} {missing} (tried: {'; '.join(map(str, self._schedules))}). "
                 "This does not refute the trace: a real program cannot be told when to reconcile"
             )
         if invariant is None:
-            return Verdict.SAME_OUTCOME, (
+            return ConfirmationVerdict.SAME_OUTCOME, (
                 f"{claim.trace.invariant} cannot judge a real program, but the cluster ends as in "
                 f"the model, and otherwise without {control and control.value}"
             )
         if control is None:
-            return Verdict.SAME_OUTCOME, (
+            return ConfirmationVerdict.SAME_OUTCOME, (
                 f"{invariant.name} is violated as in the trace, but also without any fault, lag or "
                 "user operation, so no control run can rule out the simulated cluster as the cause"
             )
-        return Verdict.CONFIRMED, (
+        return ConfirmationVerdict.CONFIRMED, (
             f"{invariant.name} is violated ({self._schedules[0]}), but not in a control run "
             f"without {control.value}"
         )
 
-    def _shows(self, result: _Result) -> bool:
+    def _shows(self, result: _ReplayOutcome) -> bool:
         if self._claim.invariant:
             return bool(result.evidence)
         return not any(describe_final_differences(self._expected, result.outcome))
 
-    def _find_control(self) -> Control | None:
+    def _find_control(self) -> ControlRunMode | None:
         """Return the least that must be left out for the violation to go; None if nothing does."""
-        claim, plain = self._claim, Schedule()
+        claim, plain = self._claim, ReplaySchedule()
         if claim.trace.config.real_components:  # the model may not have this bug at all
-            return next((e for e in Control if not self._shows(self._run(plain, e))), None)
+            return next((e for e in ControlRunMode if not self._shows(self._run(plain, e))), None)
         with put_back(claim.bug):
             if claim.invariant is None:
                 self._expected = self._run(plain, is_real=False).outcome
-            results = ((each, self._run(plain, each, is_real=False)) for each in Control)
+            results = ((each, self._run(plain, each, is_real=False)) for each in ControlRunMode)
             control = next((each for each, result in results if not self._shows(result)), None)
         if claim.invariant is None and (
             control is None or (claim.bug and self._shows(self._run(plain, is_real=False)))
@@ -211,7 +213,7 @@ class _Judge:
             )
         return control
 
-    def _require_clean(self, control: Control | None, schedule: Schedule) -> None:
+    def _require_clean(self, control: ControlRunMode | None, schedule: ReplaySchedule) -> None:
         if control and self._shows(result := self._run(schedule.for_control, control)):
             raise CannotJudge(
                 f"a control run without {control.value} shows the same, so the simulated cluster "
@@ -219,56 +221,68 @@ class _Judge:
             )
 
     def _run(
-        self, schedule: Schedule, control: Control | None = None, *, is_real: bool = True
-    ) -> _Result:
+        self,
+        schedule: ReplaySchedule,
+        control: ControlRunMode | None = None,
+        *,
+        is_real: bool = True,
+    ) -> _ReplayOutcome:
         claim = self._claim
         if self._trial and control is None:
             return self._play_trial(self._trial)
         config = (
             with_max_unavailable(claim.trace.config) if schedule.has_gate else claim.trace.config
         )
-        config = completed_config(config, claim.components if is_real else ())
-        run = TurnRun(claim.model, config, self._release, in_bursts=schedule.in_bursts)
+        config = config_with_real_components(config, claim.components if is_real else ())
+        run = TurnBasedRealRun(claim.model, config, self._release, in_bursts=schedule.in_bursts)
         if schedule.starts_late:
-            run.not_started.update(filter(run.world.is_real, run.world.names))
+            run.not_started.update(filter(run.state.is_real, run.state.names))
         is_liveness = claim.invariant is not None and claim.invariant.kind is Kind.EVENTUALLY
-        needs_time = is_liveness or not claim.invariant or any(map(seconds_of, claim.steps))
+        needs_time = (
+            is_liveness or not claim.invariant or any(map(step_duration_seconds, claim.steps))
+        )
         with run:
             run.warm_up(claim.warm_up, self._checker)
             began, is_early = len(run.actions), bool(run.findings)
-            actor = Reenactment(run, claim.last, schedule, control)
+            actor = RealComponentReplay(run, claim.last, schedule, control)
             if claim.trace.is_own_check:
-                evidence = enact_on_machine(claim.trace, claim.steps, run, actor, control)
+                evidence = replay_on_machine(claim.trace, claim.steps, run, actor, control)
             else:
                 evidence = self._enact(run, actor, is_liveness)
         if run.why_real_time and needs_time:
             raise CannotJudge(
                 f"it needs timers, and there is no controlled clock: {run.why_real_time}"
             )
-        if claim.invariant and set(subjects_of(claim.invariant)[:1]) & set(claim.components):
+        if claim.invariant and set(components_checked_by(claim.invariant)[:1]) & set(
+            claim.components
+        ):
             began = 0  # its fault may be to leave what it wrote in the warm-up
-        requests = 0 if is_early else _requests_in(run.actions[began:])
-        return _Result(evidence, [] if claim.invariant else cluster_outcome(run.world), requests)
+        requests = 0 if is_early else _count_requests(run.actions[began:])
+        return _ReplayOutcome(
+            evidence, [] if claim.invariant else cluster_outcome(run.state), requests
+        )
 
-    def _enact(self, run: TurnRun, actor: Reenactment, is_liveness: bool) -> tuple[str, ...]:
+    def _enact(
+        self, run: TurnBasedRealRun, actor: RealComponentReplay, is_liveness: bool
+    ) -> tuple[str, ...]:
         for step in self._claim.steps:
             actor.take(step)
         run.not_started.clear()
         run.start_programs()
         if self._claim.invariant is None:
-            actor.pass_time(OUTCOME_SECONDS, is_fair=True)
+            actor.pass_time(OUTCOME_SETTLE_SECONDS, is_fair=True)
         if is_liveness and not run.findings:
-            recover(run)
+            run_recovery_phase(run)
         elif not run.findings:
             run.work()
         return self._evidence_in(run)
 
-    def _play_trial(self, trial: Trial) -> _Result:
-        run = play(trial, self._checker, self._release)
+    def _play_trial(self, trial: Trial) -> _ReplayOutcome:
+        run = run_trial(trial, self._checker, self._release)
         for action in self._claim.trace.actions[-1:]:
             if isinstance(action, CompareReleases):
                 run.attempt(action)
-        return _Result(self._evidence_in(run), [], run.requests)
+        return _ReplayOutcome(self._evidence_in(run), [], run.requests)
 
     def _evidence_in(self, run: Any) -> tuple[str, ...]:
         for finding in run.findings:
@@ -278,11 +292,11 @@ class _Judge:
         return ()
 
 
-def _requests_in(actions: Sequence[Any]) -> int:
+def _count_requests(actions: Sequence[Any]) -> int:
     return sum(isinstance(each, IssueRequest) for each in actions)
 
 
-def _trial_of(claim: Claim) -> Trial | None:
+def _recorded_trial(claim: RealReplayPlan) -> Trial | None:
     """Return the trial that a hunt of real binaries has recorded in the trace, if any."""
     if "trial" not in claim.trace.made_by or claim.invariant is None:
         return None

@@ -11,7 +11,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.serve.handler import ServerResponse
@@ -23,14 +23,14 @@ def kinds_of_process(plane: ControlPlane, name: ProcessName) -> frozenset[str]:
     """Return the kinds on which a process may act."""
     if name.startswith(NAMESPACE_CONTROLLER):
         objects = (*(each.value for each in plane.store.keys.values()), *plane.config.edits)
-        present = {each.kind for each in objects if each.metadata.namespace != NODE_LEASES}
+        present = {each.kind for each in objects if each.metadata.namespace != NODE_LEASE_NAMESPACE}
         kinds = {"Pod", *plane.informers} - {"Lease"} | present
     else:
         kinds = {stream for stream, informers in plane.informers.items() if name in informers}
     return frozenset(kind.partition(".")[0] for kind in kinds)
 
 
-def limited_to(kinds: frozenset[str], document: ServerResponse) -> ServerResponse:
+def restrict_discovery_to_kinds(kinds: frozenset[str], document: ServerResponse) -> ServerResponse:
     """Return a discovery document in which the other kinds support only ``get``."""
 
     def limited(entry: dict[str, Any]) -> dict[str, Any]:

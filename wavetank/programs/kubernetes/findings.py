@@ -13,34 +13,34 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.served.final_state import (
     cluster_outcome,
     describe_final_differences,
-    generalize,
+    widen_expectation,
 )
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.real_components import CompareReleases
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.invariants import known_bug_of
-from wavetank.programs.kubernetes.recovery import recorded_run
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.run import PHASE, RealRun
-from wavetank.programs.kubernetes.trials import Trial, play
+from wavetank.programs.kubernetes.recovery import to_replayable_model_run
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.run import INITIAL_CLOCK_OFFSET_S, RealRun
+from wavetank.programs.kubernetes.trials import Trial, run_trial
 from wavetank.search.scenarios.shrink import simpler_scenarios
 
 REPEATS, MIN_REPEATS = 5, 2
 """A trial with an alarm is played this often in all, and the alarm must occur in so many plays."""
 
-MAX_SHRINK_PLAYS = 40
+MAX_SHRINK_RUNS = 40
 
-REFERENCE_PLAYS = 4
+REFERENCE_RELEASE_RUNS = 4
 """Plays on the other release, from which a comparison learns what varies by chance."""
 
-DRIVER = "hunt --real"
+DRIVER_NAME = "hunt --real"
 
-_PARTICULARS = re.compile(r"(?<=Pod )\S+|(?<=pod )\S+|\S*[\d/]\S*|s\b")
+_NAMES_AND_NUMBERS = re.compile(r"(?<=Pod )\S+|(?<=pod )\S+|\S*[\d/]\S*|s\b")
 
 
 @frozen
-class Cause:
+class FindingSignature:
     """What the alarms of one finding have in common.
 
     - ``release``, ``invariant``: what is violated, and where.
@@ -55,12 +55,12 @@ class Cause:
     symptom: str = ""
 
     @classmethod
-    def of(cls, run: RealRun) -> Cause:
+    def of(cls, run: RealRun) -> FindingSignature:
         """Return the cause of a run's violation."""
         finding, version = run.findings[0], run.release.version
         if bug := known_bug_of(run):
             return cls(version, finding.invariant.name, bug)
-        symptom = " ".join(_PARTICULARS.sub("", finding.evidence[0]).split())
+        symptom = " ".join(_NAMES_AND_NUMBERS.sub("", finding.evidence[0]).split())
         return cls(version, finding.invariant.name, "", run.config.real_components[0], symptom)
 
 
@@ -73,7 +73,7 @@ class RealFinding:
     - ``elsewhere``: that number for each other release.
     """
 
-    cause: Cause
+    cause: FindingSignature
     trial: Trial
     trace: Trace
     repeats: int
@@ -81,31 +81,31 @@ class RealFinding:
 
 
 @frozen
-class Judge:
+class TrialRunner:
     """Plays trials on one release, or on two, whose final states it also compares."""
 
     checker: Checker[ControlPlane]
-    releases: tuple[Release, ...]
+    releases: tuple[KubernetesRelease, ...]
 
     def runs(self, trial: Trial) -> list[RealRun]:
         """Play a trial on each release. Raises :class:`CannotJudge`."""
-        runs = [play(trial, self.checker, each) for each in self.releases]
+        runs = [run_trial(trial, self.checker, each) for each in self.releases]
         if len(runs) == 2 and not any(each.findings for each in runs):
             runs[1] = self._compared(trial, *runs)
         return runs
 
     def _compared(self, trial: Trial, first: RealRun, second: RealRun) -> RealRun:
         """Return a run on the second release, with a violation if the first never ends so."""
-        expected, end = cluster_outcome(first.world), max(first.world.clock, second.world.clock)
-        for attempt in range(REFERENCE_PLAYS):
-            if not any(describe_final_differences(expected, cluster_outcome(second.world))):
+        expected, end = cluster_outcome(first.state), max(first.state.clock, second.state.clock)
+        for attempt in range(REFERENCE_RELEASE_RUNS):
+            if not any(describe_final_differences(expected, cluster_outcome(second.state))):
                 return second
-            if second.world.clock < end:
-                second = play(trial, self.checker, second.release, until=end)
+            if second.state.clock < end:
+                second = run_trial(trial, self.checker, second.release, until=end)
             # The first play may have ended earlier, so the second one replaces it.
-            again = cluster_outcome(play(trial, self.checker, first.release, until=end).world)
-            expected = generalize(expected, again) if attempt else again
-        second.attempt(CompareReleases(first.release.version, json_text(expected)))
+            again = cluster_outcome(run_trial(trial, self.checker, first.release, until=end).state)
+            expected = widen_expectation(expected, again) if attempt else again
+        second.attempt(CompareReleases(first.release.version, to_canonical_json(expected)))
         return second
 
     def finding(self, trial: Trial, run: RealRun, enough: Callable[[], bool]) -> RealFinding | None:
@@ -113,7 +113,7 @@ class Judge:
 
         ``enough`` ends the shrinking early.
         """
-        cause = Cause.of(run)
+        cause = FindingSignature.of(run)
         runs = [run, *self._recurrences(trial, cause, run.release, REPEATS - 1)]
         if len(runs) < MIN_REPEATS:
             return None
@@ -128,10 +128,12 @@ class Judge:
             if each != run.release
         )
         shortest = min(runs, key=lambda each: len(each.actions))
-        return RealFinding(cause, trial, trace_of(trial, shortest), len(runs), elsewhere)
+        return RealFinding(
+            cause, trial, build_violation_trace(trial, shortest), len(runs), elsewhere
+        )
 
     def _recurrences(
-        self, trial: Trial, cause: Cause, release: Release, plays: int
+        self, trial: Trial, cause: FindingSignature, release: KubernetesRelease, plays: int
     ) -> list[RealRun]:
         """Return those of some plays on a release that have an alarm of this kind."""
         is_comparison = cause.invariant.startswith("releases_")
@@ -142,17 +144,21 @@ class Judge:
                 run = judge.runs(trial)[-1]
             except (CannotJudge, ValueError):  # or the API server rejects the simpler cluster
                 continue
-            if run.findings and Cause.of(run) == wanted:
+            if run.findings and FindingSignature.of(run) == wanted:
                 found.append(run)
         return found
 
     def _shrunk(
-        self, trial: Trial, cause: Cause, release: Release, enough: Callable[[], bool]
+        self,
+        trial: Trial,
+        cause: FindingSignature,
+        release: KubernetesRelease,
+        enough: Callable[[], bool],
     ) -> Trial:
         tried: set[str] = set()
         while True:
             for candidate, change in _simpler_trials(trial):
-                if len(tried) >= MAX_SHRINK_PLAYS or enough():
+                if len(tried) >= MAX_SHRINK_RUNS or enough():
                     return trial
                 if change not in tried:
                     tried.add(change)
@@ -166,19 +172,19 @@ class Judge:
 def _simpler_trials(trial: Trial) -> Iterator[tuple[Trial, str]]:
     """Yield each trial with one thing less, and a name for that change."""
     for name in trial.components[1:]:
-        yield evolve(trial, components=_without(name, trial.components)), f"real {name}"
-    if trial.in_bursts or trial.phase != PHASE:
-        yield evolve(trial, in_bursts=False, phase=PHASE), "timing"
+        yield evolve(trial, components=_without_name(name, trial.components)), f"real {name}"
+    if trial.in_bursts or trial.phase != INITIAL_CLOCK_OFFSET_S:
+        yield evolve(trial, in_bursts=False, phase=INITIAL_CLOCK_OFFSET_S), "timing"
     for scenario, change in simpler_scenarios(trial.scenario):
         yield evolve(trial, scenario=scenario), change
 
 
-def _without(name: str, names: Sequence[str]) -> tuple[str, ...]:
+def _without_name(name: str, names: Sequence[str]) -> tuple[str, ...]:
     return tuple(each for each in names if each != name)
 
 
-def trace_of(trial: Trial, run: RealRun) -> Trace:
+def build_violation_trace(trial: Trial, run: RealRun) -> Trace:
     """Return the trace of a violation. It replays without the programs, and names its trial."""
-    trace = build_trace(recorded_run(run), None, DRIVER, None)
+    trace = build_trace(to_replayable_model_run(run), None, DRIVER_NAME, None)
     origin = {"kubernetes": run.release.version, "trial": trial.to_json()}
     return evolve(trace, made_by={**trace.made_by, **origin})

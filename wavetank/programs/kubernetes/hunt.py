@@ -23,15 +23,20 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.kubernetes.cluster import replaceable_components
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.findings import Cause, Judge, RealFinding, trace_of
-from wavetank.programs.kubernetes.invariants import is_always_checked, real_checker
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.findings import (
+    FindingSignature,
+    RealFinding,
+    TrialRunner,
+    build_violation_trace,
+)
+from wavetank.programs.kubernetes.invariants import is_always_checked, real_component_checker
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.trials import (
     Trial,
-    new_trial,
-    new_trial_in,
-    seeds_by_subject,
-    trial_of,
+    new_trial_from_seeds,
+    new_trial_in_cluster,
+    seeds_round_robin_by_subject,
+    trial_from_scenario,
 )
 from wavetank.search.hunts.hunt import HuntProgress
 from wavetank.search.hunts.parallel import (
@@ -49,14 +54,14 @@ SEEDS_PER_NEW_TRIAL, MIN_NEW_TRIALS = 4, 60
 BATCH_SIZE = 20
 """Trials in one task. A Dask worker starts a new process for each task."""
 
-MAX_FUTILE_TRIALS = 40
+MAX_INCONCLUSIVE_TRIALS = 40
 """A hunt ends after this many trials if none of them could be judged."""
 
 MIN_SHRINK_SECONDS = 10
 
 
 @frozen
-class RealHunt:
+class RealHuntRequest:
     """What to hunt. It is plain data, so that workers can be given it.
 
     - ``releases``: one release, or two to compare.
@@ -66,7 +71,7 @@ class RealHunt:
     - ``seconds``, ``runs``, ``findings``: the limits, or None.
     """
 
-    releases: tuple[Release, ...]
+    releases: tuple[KubernetesRelease, ...]
     words: dict[str, Any]
     extensions: tuple[str, ...] = ()
     components: tuple[str, ...] = ()
@@ -76,17 +81,20 @@ class RealHunt:
 
     def checker(self, request: HuntRequest) -> Checker[ControlPlane]:
         """Return the checker, which always looks for crashes and for differences of releases."""
-        checker, asked = real_checker(request.layer), {each.name for each in request.asked}
+        checker, asked = (
+            real_component_checker(request.model),
+            {each.name for each in request.asked},
+        )
         if request.invariant is None:
             return checker
         kept = (e for e in checker.invariants if e.name in asked or is_always_checked(e))
-        return Checker.of(request.layer, kept)
+        return Checker.of(request.model, kept)
 
     def trial_numbers(self) -> Iterator[int]:
         """Yield the trials in order: a seed's place from 0 up, or a new trial's from -1 down."""
         is_open = self.seconds is not None or self.runs is not None
         has_manifests = bool(self.words["manifests"])
-        seeds = 0 if has_manifests else len(seeds_by_subject(*self.components))
+        seeds = 0 if has_manifests else len(seeds_round_robin_by_subject(*self.components))
         default = max(seeds // SEEDS_PER_NEW_TRIAL, MIN_NEW_TRIALS)
         new = islice(count(-1, -1), None if is_open else default)
         for place in range(seeds):
@@ -96,16 +104,20 @@ class RealHunt:
 
     def trial(self, request: HuntRequest, number: int) -> Trial | None:
         """Return the trial of a number, or None if nothing in it can be real."""
-        model, random = request.layer, Random(f"{request.seed}/{number}")
+        model, random = request.model, Random(f"{request.seed}/{number}")
         if request.manifests:
             names = self.components or replaceable_components(model, request.config)
-            return new_trial_in(model, random, request.config, names)
-        seeds = seeds_by_subject(*self.components)
-        return trial_of(model, seeds[number]) if number >= 0 else new_trial(model, random, seeds)
+            return new_trial_in_cluster(model, random, request.config, names)
+        seeds = seeds_round_robin_by_subject(*self.components)
+        return (
+            trial_from_scenario(model, seeds[number])
+            if number >= 0
+            else new_trial_from_seeds(model, random, seeds)
+        )
 
 
 @define
-class Tally:
+class TrialStats:
     """What some trials covered, and what they found.
 
     - ``seeds``, ``new``: the trials that were judged, from the seed corpus and generated.
@@ -123,9 +135,9 @@ class Tally:
     silent: int = 0
     runs: Counter[str] = field(factory=Counter)
     requests: Counter[str] = field(factory=Counter)
-    alarms: Counter[Cause] = field(factory=Counter)
+    alarms: Counter[FindingSignature] = field(factory=Counter)
     undecided: Counter[str] = field(factory=Counter)
-    findings: dict[Cause, RealFinding] = field(factory=dict)
+    findings: dict[FindingSignature, RealFinding] = field(factory=dict)
     why_real_time: str = ""
     is_interrupted: bool = False
 
@@ -135,11 +147,11 @@ class Tally:
         return self.seeds + self.new
 
     @property
-    def unrepeated(self) -> dict[Cause, int]:
+    def unrepeated(self) -> dict[FindingSignature, int]:
         """The alarms that did not become findings."""
         return {cause: n for cause, n in self.alarms.items() if cause not in self.findings}
 
-    def add(self, other: Tally) -> None:
+    def add(self, other: TrialStats) -> None:
         """Add another tally. Of two findings with one cause, the first is kept."""
         self.seeds, self.new = self.seeds + other.seeds, self.new + other.new
         self.passed_over += other.passed_over
@@ -157,16 +169,16 @@ class TrialBatch:
     """A task: the trials with these ``numbers``. Alarms of a ``known`` cause are only counted."""
 
     number: int
-    hunt: RealHunt
+    hunt: RealHuntRequest
     numbers: tuple[int, ...]
-    known: frozenset[Cause]
+    known: frozenset[FindingSignature]
     until: float | None
 
-    def run(self, on_progress: Callable[[HuntProgress], None]) -> Tally:
+    def run(self, on_progress: Callable[[HuntProgress], None]) -> TrialStats:
         """Play the trials. An interrupt returns the tally so far."""
         load_extensions_once(self.hunt.extensions)
-        request, tally = HuntRequest.of(**self.hunt.words), Tally()
-        judge = Judge(self.hunt.checker(request), self.hunt.releases)
+        request, tally = HuntRequest.of(**self.hunt.words), TrialStats()
+        judge = TrialRunner(self.hunt.checker(request), self.hunt.releases)
         try:
             for number in self.numbers:
                 if time.time() >= (self.until or inf):
@@ -185,10 +197,10 @@ class TrialBatch:
 
     def _play(
         self,
-        judge: Judge,
+        judge: TrialRunner,
         trial: Trial,
         number: int,
-        tally: Tally,
+        tally: TrialStats,
         on_progress: Callable[[HuntProgress], None],
     ) -> None:
         runs = judge.runs(trial)
@@ -201,9 +213,11 @@ class TrialBatch:
         tally.runs.update(requests.keys())
         tally.requests += requests
         for run in (each for each in runs if each.findings):
-            tally.alarms[cause := Cause.of(run)] += 1
+            tally.alarms[cause := FindingSignature.of(run)] += 1
             if cause not in self.known and cause not in tally.findings:
-                on_progress(HuntProgress(0, 0, 0.0, found=trace_of(trial, run), is_raw=True))
+                on_progress(
+                    HuntProgress(0, 0, 0.0, found=build_violation_trace(trial, run), is_raw=True)
+                )
                 until = max(self.until or inf, time.time() + MIN_SHRINK_SECONDS)
                 if finding := judge.finding(trial, run, lambda: time.time() > until):  # noqa: B023
                     tally.findings[cause] = finding
@@ -211,25 +225,27 @@ class TrialBatch:
 
 
 def run_real_hunt(
-    hunt: RealHunt,
+    hunt: RealHuntRequest,
     pool: TaskPool | None,
     width: int,
-    on_tally: Callable[[Tally], None],
+    on_tally: Callable[[TrialStats], None],
     on_trace: Callable[[Trace], None],
-) -> Tally:
+) -> TrialStats:
     """Run a hunt on a pool that takes ``width`` tasks at once, or in this process.
 
     ``on_tally`` gets the total after each batch. ``on_trace`` gets traces as soon as they exist,
     also those of alarms that may not repeat, so that they survive if the hunt is killed.
     """
-    total, numbers, busy = Tally(), hunt.trial_numbers(), 0
+    total, numbers, busy = TrialStats(), hunt.trial_numbers(), 0
     until = None if hunt.seconds is None else time.time() + hunt.seconds
     batches = count()
 
     def next_batch() -> TrialBatch | None:
         left = BATCH_SIZE if hunt.runs is None else hunt.runs - total.judged - busy * BATCH_SIZE
         is_done = len(total.findings) >= (hunt.findings or inf) or time.time() >= (until or inf)
-        is_futile = not total.judged and total.silent + total.undecided.total() >= MAX_FUTILE_TRIALS
+        is_futile = (
+            not total.judged and total.silent + total.undecided.total() >= MAX_INCONCLUSIVE_TRIALS
+        )
         chosen = (
             () if is_done or is_futile else tuple(islice(numbers, min(max(left, 0), BATCH_SIZE)))
         )
@@ -240,7 +256,7 @@ def run_real_hunt(
         if now.found is not None:
             on_trace(now.found)
 
-    def take(news: Tally | TaskFinding | None) -> None:
+    def take(news: TrialStats | TaskFinding | None) -> None:
         if isinstance(news, TaskFinding):
             on_trace(load_trace(news.trace, TRACE_SOURCE))
         elif news is not None:
@@ -260,7 +276,7 @@ def run_real_hunt(
                 if not busy:
                     break
                 take(news := pool.wait(POLL_SECONDS))
-                busy -= isinstance(news, Tally)
+                busy -= isinstance(news, TrialStats)
         except KeyboardInterrupt:
             total.is_interrupted = True
             for news in () if pool is None else pool.stop():

@@ -16,22 +16,22 @@ from attrs import define, evolve, field
 
 from wavetank.model.api.codec import encode
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import Json, freeze, thaw
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.admission.tolerations import missing_tolerations
-from wavetank.model.apiserver.atomic_runner import Handled, to_the_end
+from wavetank.model.apiserver.atomic_runner import HandlerProgress, run_to_completion
 from wavetank.model.apiserver.forwarding import built_in_route
-from wavetank.model.apiserver.http import is_watch, serve
-from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.apiserver.http import is_watch, serve_http
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
 from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane, Informer
-from wavetank.model.program import begin
+from wavetank.model.program import start_program
 from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import ATTACH_DETACH, NODE_LIFECYCLE
-from wavetank.programs.kubernetes.volumes import shown_to_attach_detach
+from wavetank.programs.kubernetes.volumes import convert_for_attach_detach
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.serve.handler import (
     IncomingRequest,
@@ -40,20 +40,22 @@ from wavetank.programs.serve.handler import (
     handle_request,
 )
 
-_OF_A_REFLECTOR = re.compile(r"[?&](watch=|resourceVersion=|limit=500)")
-_EXPIRED = WatchEvent("ERROR", failure(410, "too old resource version").body)
+_REFLECTOR_QUERY = re.compile(r"[?&](watch=|resourceVersion=|limit=500)")
+_RESOURCE_EXPIRED_EVENT = WatchEvent(
+    "ERROR", failure_response(410, "too old resource version").body
+)
 
 
 def is_from_informer(request: IncomingRequest) -> bool:
     """Return whether client-go's reflector sent the request, and not a worker."""
-    if request.method != "GET" or not _OF_A_REFLECTOR.search(request.target):
+    if request.method != "GET" or not _REFLECTOR_QUERY.search(request.target):
         return False
     route = built_in_route(request.target.partition("?")[0])
     return route is None or not route.name
 
 
 @define
-class Responder:
+class RequestBackend:
     """The backend of the HTTP handler for one request: a state, and how to answer a call.
 
     ``aggregated``: APIs of other servers, which are only listed in discovery.
@@ -87,7 +89,7 @@ class _OpenWatch:
     events: deque[WatchEvent] = field(factory=deque)
 
 
-class Informers:
+class ListWatchServer:
     """The lists and watches of the real program that runs as the process ``name``.
 
     ``has_listed``: whether the program has got far enough to send one.
@@ -108,7 +110,7 @@ class Informers:
         if plane.cache_for(self._name) is None or (informer and not informer.connected):
             self._waiting.append((talk, request))
             return False
-        answer = handle_request(Responder(plane, partial(self._read, plane)), request)
+        answer = handle_request(RequestBackend(plane, partial(self._read, plane)), request)
         if isinstance(answer, WatchStream):
             assert self._opened is not None
             talk.begin()
@@ -129,7 +131,7 @@ class Informers:
         """End the watches of a kind so that the program relists. Return whether it had any."""
         ended = self._watches_of(kind)
         for each in ended:
-            self._tell(plane, each, (_EXPIRED,))
+            self._tell(plane, each, (_RESOURCE_EXPIRED_EVENT,))
             each.talk.finish()
         return bool(ended)
 
@@ -152,8 +154,8 @@ class Informers:
                 return opened
             self._opened = opened
             return request.path
-        handled = Handled(begin(serve, request, plane.clock), plane.mint)
-        listed: HttpResponse = to_the_end(plane.store, cache, handled)[2]
+        handled = HandlerProgress(start_program(serve_http, request, plane.clock), plane.mint)
+        listed: HttpResponse = run_to_completion(plane.store, cache, handled)[2]
         kind = listed.body.get("kind", "").removesuffix("List")
         items = tuple(self._shown(kind, each) for each in listed.body.get("items", ()))
         return evolve(listed, body=listed.body.set("items", items)) if items else listed
@@ -169,7 +171,9 @@ class Informers:
             opened.events += events
         due = []
         while opened.events and (
-            informer is None or watch.begins or _version_of(opened.events[0]) <= informer.position
+            informer is None
+            or watch.begins
+            or _event_resource_version(opened.events[0]) <= informer.position
         ):
             due.append(opened.events.popleft())
         if due:
@@ -185,15 +189,15 @@ class Informers:
             else each
             for each in events
         )
-        backend = Responder(plane, partial(self._read, plane))
+        backend = RequestBackend(plane, partial(self._read, plane))
         opened.talk.tell(encode_watch_events(backend, opened.stream, shown, first=False))
 
-    def _shown(self, kind: str, obj: Json) -> Json:
+    def _shown(self, kind: str, obj: FrozenJson) -> FrozenJson:
         if self._name.startswith(ATTACH_DETACH):
-            return shown_to_attach_detach(kind, obj)
+            return convert_for_attach_detach(kind, obj)
         return self._shown_pod(obj) if kind == Pod.kind else obj
 
-    def _shown_pod(self, pod: Json) -> Json:
+    def _shown_pod(self, pod: FrozenJson) -> FrozenJson:
         """Show taint-based eviction the default tolerations, which the model leaves implicit."""
         if not self._name.startswith(NODE_LIFECYCLE):
             return pod
@@ -202,5 +206,5 @@ class Informers:
         return pod.set("spec", pod["spec"].set("tolerations", tolerations))
 
 
-def _version_of(event: WatchEvent) -> int:
+def _event_resource_version(event: WatchEvent) -> int:
     return int(event.object.get("metadata", {}).get("resourceVersion") or 0)

@@ -11,13 +11,13 @@ from pathlib import Path
 
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.support.processes import Process, run_program
-from wavetank.core.support.watchdog import watched_folder
-from wavetank.programs.kubernetes.releases import OLDEST_MINOR, Release, find_release
+from wavetank.core.support.watchdog import guarded_temp_folder
+from wavetank.programs.kubernetes.releases import OLDEST_MINOR, KubernetesRelease, find_release
 
 INSTALLERS = ("micromamba", "mamba", "conda")
-PACKAGE = "kubernetes-server"
-_CHANNEL = ("--override-channels", "--channel", "conda-forge")
-_OTHER_FOLDER = "choose another folder with --into"
+CONDA_PACKAGE = "kubernetes-server"
+_CHANNEL_ARGS = ("--override-channels", "--channel", "conda-forge")
+_OTHER_FOLDER_HINT = "choose another folder with --into"
 
 
 def find_installer() -> str:
@@ -46,10 +46,10 @@ def choose_version(installer: str, wanted: str | None) -> str:
 
 
 def _available_versions(installer: str) -> list[str]:
-    command = installer, "search", *_CHANNEL, "--json", PACKAGE
+    command = installer, "search", *_CHANNEL_ARGS, "--json", CONDA_PACKAGE
     try:
         answer = json.loads(run_program(*command, check=False))
-        packages = answer.get(PACKAGE) or answer["result"]["pkgs"]  # conda's form, or mamba's
+        packages = answer.get(CONDA_PACKAGE) or answer["result"]["pkgs"]  # conda's form, or mamba's
         found = {each["version"] for each in packages}
     except (ValueError, LookupError, TypeError, AttributeError):
         found = set()
@@ -59,26 +59,28 @@ def _available_versions(installer: str) -> list[str]:
         return versions
     raise BadInput(
         "found no Kubernetes release for this platform on conda-forge; check the network, and "
-        f"run `{Path(installer).name} search {' '.join(_CHANNEL)} {PACKAGE}` to see why"
+        f"run `{Path(installer).name} search {' '.join(_CHANNEL_ARGS)} {CONDA_PACKAGE}` to see why"
     )
 
 
-def _installed_release(folder: Path) -> Release | None:
+def _installed_release(folder: Path) -> KubernetesRelease | None:
     """Return the release in a folder, or None if it is absent or empty. Reject other content."""
     try:
         if not os.path.lexists(folder) or not any(folder.iterdir()):
             return None
         return find_release(folder)
     except (OSError, BadInput):
-        raise BadInput(f"{folder} exists and holds no usable release; {_OTHER_FOLDER}") from None
+        raise BadInput(
+            f"{folder} exists and holds no usable release; {_OTHER_FOLDER_HINT}"
+        ) from None
 
 
-def install(installer: str, version: str, folder: Path) -> Release:
+def install_release(installer: str, version: str, folder: Path) -> KubernetesRelease:
     """Install a version into a folder, unless it is there already. Never replace other content."""
     if release := _installed_release(folder):
         if release.version != version:
             raise BadInput(
-                f"{folder} holds Kubernetes {release.version}, not {version}; {_OTHER_FOLDER}"
+                f"{folder} holds Kubernetes {release.version}, not {version}; {_OTHER_FOLDER_HINT}"
             )
         return release
     existed, prefix = folder.exists(), folder.absolute()
@@ -87,12 +89,14 @@ def install(installer: str, version: str, folder: Path) -> Release:
         (prefix / "conda-meta").mkdir(parents=True)
         (prefix / "conda-meta" / "history").touch()
     except OSError as error:
-        raise BadInput(f"cannot write to {folder}: {error.strerror}; {_OTHER_FOLDER}") from None
-    command = [installer, "install", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL]
+        raise BadInput(
+            f"cannot write to {folder}: {error.strerror}; {_OTHER_FOLDER_HINT}"
+        ) from None
+    command = [installer, "install", "--yes", "--quiet", "--prefix", str(prefix), *_CHANNEL_ARGS]
     try:
-        with watched_folder("wavetank-install-") as logs:
+        with guarded_temp_folder("wavetank-install-") as logs:
             name = Path(installer).name
-            with Process(name, [*command, f"{PACKAGE}=={version}"], logs / "log") as process:
+            with Process(name, [*command, f"{CONDA_PACKAGE}=={version}"], logs / "log") as process:
                 process.wait()
         return find_release(folder)
     except BaseException:  # a partial installation would block the next one

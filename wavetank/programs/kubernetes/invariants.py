@@ -6,7 +6,7 @@ from wavetank.core.defects.bank import defect_named
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
-from wavetank.invariants.applicability import judges_real_components
+from wavetank.invariants.applicability import can_check_real_components
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.kube.controllers import real_components
@@ -14,16 +14,16 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Model
 
 
-def real_checker(model: Model[ControlPlane]) -> Checker[ControlPlane]:
+def real_component_checker(model: Model[ControlPlane]) -> Checker[ControlPlane]:
     """Return the checker of a hunt: the guarantees, and the user's invariants.
 
     Accepted anomalies are excused, as in any hunt. Those that are bugs are not.
     """
     forms = (
-        each.unexcused if _is_about_a_bug(each) else each.in_hunt_for("")
+        each.unexcused if _targets_known_bug(each) else each.in_hunt_for("")
         for each in invariants_for(model, None)
     )
-    checked = filter(judges_real_components, filter(None, forms))
+    checked = filter(can_check_real_components, filter(None, forms))
     return Checker.of(model, sorted(checked, key=lambda each: bool(each.anomaly)))
 
 
@@ -35,18 +35,18 @@ def is_always_checked(invariant: Invariant) -> bool:
 def known_bug_of(run: Run[ControlPlane]) -> str:
     """Return the ID of the catalogued bug whose cause explains a run's violation, or ""."""
     name = run.findings[0].invariant.name
-    declared = next(each for each in invariants_for(run.layer, None) if each.name == name)
-    if not _is_about_a_bug(declared):
+    declared = next(each for each in invariants_for(run.model, None) if each.name == name)
+    if not _targets_known_bug(declared):
         return ""
     if (excused := declared.in_hunt_for("")) is None:
         return declared.anomaly
-    again = Run(run.layer, run.config, Checker.of(run.layer, (excused,)))
+    again = Run(run.model, run.config, Checker.of(run.model, (excused,)))
     is_violated = bool(again.follow(run.actions))
     if excused.kind is Kind.EVENTUALLY:
-        is_violated = any(e.missing for e in again.checker.reached(again.world, again.readings))
+        is_violated = any(e.missing for e in again.checker.reached(again.state, again.readings))
     return "" if is_violated else declared.anomaly
 
 
-def _is_about_a_bug(invariant: Invariant) -> bool:
+def _targets_known_bug(invariant: Invariant) -> bool:
     anomaly = defect_named(invariant.anomaly) if invariant.anomaly else None
     return isinstance(anomaly, Anomaly) and anomaly.is_bug

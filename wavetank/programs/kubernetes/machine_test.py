@@ -22,78 +22,86 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.interface import Action, Row
-from wavetank.programs.kubernetes.cluster import completed_config, replaceable_components
+from wavetank.programs.kubernetes.cluster import config_with_real_components, replaceable_components
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.findings import REPEATS
-from wavetank.programs.kubernetes.machine_turns import LiveTurns
-from wavetank.programs.kubernetes.recovery import recorded_run
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.turns import TurnRun
-from wavetank.search.timelines.disturbances import disturbing_rules, possible_disturbances
-from wavetank.search.timelines.timeline import Disturbance, Point, Timeline
-from wavetank.stateful.machine_traces import attach_trace, evidence_of, in_hypothesis_test
+from wavetank.programs.kubernetes.machine_turns import RealComponentTurns
+from wavetank.programs.kubernetes.recovery import to_replayable_model_run
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.turns import TurnBasedRealRun
+from wavetank.search.timelines.disturbances import disturbance_rules, possible_disturbances
+from wavetank.search.timelines.timeline import Disturbance, SchedulePoint, Timeline
+from wavetank.stateful.machine_traces import attach_trace, failure_evidence, run_in_hypothesis_test
 from wavetank.stateful.machines import KubeMachine
 from wavetank.stateful.real_steps import (
-    checker_for_real,
-    instance_with,
+    checker_for_real_programs,
     manifests_digest,
+    new_machine_instance,
     play_plan,
-    replay_recorded,
+    replay_real_trace,
 )
-from wavetank.stateful.scripts import Failure, InvalidScript
+from wavetank.stateful.scripts import InvalidScript, MachineFailure
 from wavetank.stateful.statistics import NothingTested, count_timeline, totals_of
-from wavetank.stateful.timelines import MachineSubject
+from wavetank.stateful.timelines import MachineTimelineTarget
 
-DRIVER = "pytest --tank-real"
+DRIVER_NAME = "pytest --tank-real"
 
 MAX_SMALL_STEPS = 60
 """Most small steps that are taken until a fault or rule becomes possible."""
 
 MAX_SHRINK_RUNS, MAX_WARM_UP_ROUNDS = 6, 30
 
-_OPERATIONS = {action: name for name, action in USER_OPERATIONS.items()}
+_OPERATION_NAME_BY_ACTION = {action: name for name, action in USER_OPERATIONS.items()}
 
-Plan = Callable[[MachineSubject], Iterable[Disturbance]]
+DisturbancePlan = Callable[[MachineTimelineTarget], Iterable[Disturbance]]
 
 
 @frozen
-class _Played:
+class _FailedRun:
     """A failed run: the entries of its ``plan``, and the lengths of its ``turns``."""
 
-    failure: Failure
+    failure: MachineFailure
     plan: tuple[Disturbance, ...]
     turns: list[int]
-    real: TurnRun
+    real: TurnBasedRealRun
 
 
-def run_machine(machine: type[KubeMachine], release: Release, seed: int, runs: int) -> None:
-    """Raise the machine's failure, or ``NothingTested``. ``runs`` is the number of random runs."""
+def run_machine(
+    machine: type[KubeMachine], release: KubernetesRelease, seed: int, runs: int
+) -> None:
+    """Raise the machine's failure, or ``NothingTested``.
+
+    ``runs`` is the number of random runs.
+    """
     with machine._whole_test():
         try:
-            in_hypothesis_test(lambda: _Test(machine, release, seed).run(runs))
+            run_in_hypothesis_test(lambda: _RealMachineTest(machine, release, seed).run(runs))
         except (CannotJudge, InvalidScript) as error:
             raise NothingTested(
                 f"{machine.__name__} cannot be judged on Kubernetes {release.version}: {error}"
             ) from None
 
 
-def _label(row: Row[Any]) -> str:
-    return fault_label(row.fault) if row.fault else _OPERATIONS[row.name]
+def _fault_or_operation_label(row: Row[Any]) -> str:
+    return fault_label(row.fault) if row.fault else _OPERATION_NAME_BY_ACTION[row.name]
 
 
-class _Test:
+class _RealMachineTest:
     """The runs of one machine class on one release."""
 
-    def __init__(self, machine: type[KubeMachine], release: Release, seed: int) -> None:
+    def __init__(self, machine: type[KubeMachine], release: KubernetesRelease, seed: int) -> None:
         self._machine, self._release, self._seed = machine, release, seed
         self._setup, self._random = machine._new_setup(), Random(seed)
-        self._model, self._config = self._setup.start.layer, self._setup.start.config
+        self._model, self._config = self._setup.start.model, self._setup.start.config
         self._components = replaceable_components(self._model, self._config)
         self._requests, self._tried = Counter[str](), set[str]()
 
     def run(self, random_runs: int) -> None:
-        own, rows = self._machine._definitions, disturbing_rules(self._setup.start)
-        goals = [*(e for e in own.rules if e not in own.initializers), *map(_label, rows)]
+        own, rows = self._machine._definitions, disturbance_rules(self._setup.start)
+        goals = [
+            *(e for e in own.rules if e not in own.initializers),
+            *map(_fault_or_operation_label, rows),
+        ]
         goals = list(dict.fromkeys(goals))
         mixes = (self._random.choices(goals, k=3) for _ in range(random_runs if goals else 0))
         for wanted in (*([[each] for each in goals] or [[]]), *mixes):
@@ -119,50 +127,52 @@ class _Test:
 
     # Choosing.
 
-    def _choose(self, wanted: Sequence[str], subject: MachineSubject) -> Iterator[Disturbance]:
+    def _choose(
+        self, wanted: Sequence[str], subject: MachineTimelineTarget
+    ) -> Iterator[Disturbance]:
         """Yield each goal, after whatever makes it possible. Later ones interrupt the work."""
         for number, goal in enumerate(wanted):
             for _ in range(self._random.randrange(MAX_SMALL_STEPS // 2) if number else 0):
-                yield _small_step(subject)
-            used = {goal, *(_label(row) for row in subject.rules if row.fault)}
+                yield _next_small_step(subject)
+            used = {goal, *(_fault_or_operation_label(row) for row in subject.rules if row.fault)}
             for _ in range(MAX_SMALL_STEPS):
                 options = self._options(subject)
                 if goal in options:
                     self._tried.add(goal)
                     yield self._random.choice(options[goal])
                     break
-                if enabling := _enabling(goal, subject, options):
+                if enabling := _find_enabling_action(goal, subject, options):
                     yield enabling
                     continue
                 # Another rule may fill a bundle, and one user operation gives the programs work.
                 if cause := next((each for each in options if each not in used), None):
-                    used |= {cause, *map(_label, subject.rules)}
-                yield self._random.choice(options[cause]) if cause else _small_step(subject)
+                    used |= {cause, *map(_fault_or_operation_label, subject.rules)}
+                yield self._random.choice(options[cause]) if cause else _next_small_step(subject)
 
-    def _options(self, subject: MachineSubject) -> dict[str, Sequence[Disturbance]]:
+    def _options(self, subject: MachineTimelineTarget) -> dict[str, Sequence[Disturbance]]:
         """Return what is possible now, by name. Faults hit real processes if they can."""
-        plane = subject.run.world
+        plane = subject.run.state
         options: dict[str, Sequence[Disturbance]] = {e.rule: [e] for e in subject.rule_choices()}
         for row in subject.rules:
             if actions := possible_disturbances((row,), plane):
                 real = [e for e in actions if (p := getattr(e, "process", "")) and plane.is_real(p)]
-                options[_label(row)] = real or actions
+                options[_fault_or_operation_label(row)] = real or actions
         return options
 
     # Playing.
 
-    def _play(self, plan: Plan, *, is_counted: bool = False) -> _Played | None:
+    def _play(self, plan: DisturbancePlan, *, is_counted: bool = False) -> _FailedRun | None:
         taken: list[Disturbance] = []
 
-        def recorded(subject: MachineSubject) -> Iterator[Disturbance]:
+        def recorded(subject: MachineTimelineTarget) -> Iterator[Disturbance]:
             for each in plan(subject):
                 taken.append(each)
                 yield each
 
-        config = completed_config(self._config, self._components)
-        with TurnRun(self._model, config, self._release) as real:
+        config = config_with_real_components(self._config, self._components)
+        with TurnBasedRealRun(self._model, config, self._release) as real:
             self._warm_up(real)
-            machine = instance_with(self._machine, turns := LiveTurns(real))
+            machine = new_machine_instance(self._machine, turns := RealComponentTurns(real))
             failure = play_plan(machine, turns, recorded)
         if failure and isinstance(failure.error, CannotJudge):
             raise failure.error
@@ -172,21 +182,21 @@ class _Test:
             count_timeline(machine)
             totals_of(self._machine, machine._setup).runs += 1
             self._requests += real.requests_by_component()
-        return None if failure is None else _Played(failure, tuple(taken), turns.lengths, real)
+        return None if failure is None else _FailedRun(failure, tuple(taken), turns.lengths, real)
 
-    def _warm_up(self, real: TurnRun) -> None:
+    def _warm_up(self, real: TurnBasedRealRun) -> None:
         real.warm_up(self._config.warm_up, real.checker)
         for _ in range(MAX_WARM_UP_ROUNDS):
-            if real.findings or not self._machine.start_converged or not pending_work(real.world):
-                return real.warm_up(0, checker_for_real(self._setup))
-            real.follow(self._model.calm(real.world))
-        raise CannotJudge(f"the cluster does not converge: {'; '.join(pending_work(real.world))}")
+            if real.findings or not self._machine.start_converged or not pending_work(real.state):
+                return real.warm_up(0, checker_for_real_programs(self._setup))
+            real.follow(self._model.recovery(real.state))
+        raise CannotJudge(f"the cluster does not converge: {'; '.join(pending_work(real.state))}")
 
-    def _again(self, found: _Played, plan: Sequence[Disturbance]) -> _Played | None:
+    def _again(self, found: _FailedRun, plan: Sequence[Disturbance]) -> _FailedRun | None:
         played = self._play(lambda _: plan)
         return played if played and played.failure.is_like(found.failure) else None
 
-    def _report(self, found: _Played) -> None:
+    def _report(self, found: _FailedRun) -> None:
         """Shrink a failure, and raise it with its trace. It must occur a second time."""
         best, tried = found, [found.plan]
         causes = [
@@ -198,48 +208,51 @@ class _Test:
                 tried.append(plan)
                 best = self._again(found, plan) or best
         repeats = (self._again(found, found.plan) for _ in range(REPEATS - 1))
-        name, evidence = found.failure.name, "; ".join(evidence_of(found.failure))
+        name, evidence = found.failure.name, "; ".join(failure_evidence(found.failure))
         self._add_notes(())
         if best is found and not any(repeats):
             raise CannotJudge(f"{name} failed in only one of {REPEATS} equal runs: {evidence}")
         self._attach_trace(best)
         raise best.failure.error.with_traceback(best.failure.traceback)
 
-    def _attach_trace(self, played: _Played) -> None:
+    def _attach_trace(self, played: _FailedRun) -> None:
         failure, origin = played.failure, {"kubernetes": self._release.version}
         if failure.is_built_in and failure.run.findings[0].invariant.kind is Kind.EVENTUALLY:
-            trace = build_trace(recorded_run(played.real), None, DRIVER, self._seed)
+            trace = build_trace(to_replayable_model_run(played.real), None, DRIVER_NAME, self._seed)
         else:
             attach_trace(failure, None)
             if (saved := vars(failure.error).get("wavetank_trace")) is None:
                 return
-            timeline = Timeline((), tuple((Point(), each) for each in played.plan))
-            trace = evolve(saved, driver=DRIVER, seed=self._seed, objects_read=())
+            timeline = Timeline((), tuple((SchedulePoint(), each) for each in played.plan))
+            trace = evolve(saved, driver=DRIVER_NAME, seed=self._seed, objects_read=())
             origin |= {
                 "objects": manifests_digest(self._setup),
                 "timeline": timeline.to_json(self._model),
                 "turns": " ".join(map(str, played.turns)),
             }
         trace = evolve(trace, made_by={**trace.made_by, **origin})
-        if trace.machine and (result := replay_recorded(self._machine, trace)).outcome != "same":
+        if trace.machine and (result := replay_real_trace(self._machine, trace)).outcome != "same":
             raise CannotJudge(f"{failure.name} fails, but its trace does not replay: {result.why}")
         vars(failure.error)["wavetank_trace"] = trace
 
 
-def _enabling(
-    goal: str, subject: MachineSubject, options: Mapping[str, Sequence[Disturbance]]
+def _find_enabling_action(
+    goal: str, subject: MachineTimelineTarget, options: Mapping[str, Sequence[Disturbance]]
 ) -> Action | None:
     """Return a step that makes a goal possible at once, as a cordon does for an uncordon."""
-    rows, run = [row for row in subject.rules if _label(row) == goal], subject.run
+    rows, run = (
+        [row for row in subject.rules if _fault_or_operation_label(row) == goal],
+        subject.run,
+    )
     for first, *_ in options.values() if rows else ():
-        after = run.layer.step(run.world, first).world if isinstance(first, Action) else run.world
+        after = run.model.step(run.state, first).state if isinstance(first, Action) else run.state
         if isinstance(first, Action) and possible_disturbances(rows, after):
             return first
     return None
 
 
-def _small_step(subject: MachineSubject) -> Action:
+def _next_small_step(subject: MachineTimelineTarget) -> Action:
     """Return the next step of the fair schedule, or the first part of it if it is a turn."""
     action, run = next(subject.schedule.pass_time(10)), subject.run
-    parts = run.layer.transitions(run.world, action) if isinstance(action, CatchUp) else ()
+    parts = run.model.transitions(run.state, action) if isinstance(action, CatchUp) else ()
     return next((small for small, _ in parts), action)

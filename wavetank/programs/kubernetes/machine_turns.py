@@ -12,63 +12,73 @@ from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action, Row
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.recovery import recover
-from wavetank.programs.kubernetes.reenactment import Control, Reenactment
-from wavetank.programs.kubernetes.turns import TurnRun
-from wavetank.stateful.machine_traces import evidence_of, in_hypothesis_test, script_of
-from wavetank.stateful.real_steps import Turns, failure_in, finish, instance_with, turns_of
-from wavetank.stateful.script_replay import repeat_call
-from wavetank.stateful.scripts import Call, InvalidScript
-from wavetank.stateful.setup import Setup
+from wavetank.programs.kubernetes.recovery import run_recovery_phase
+from wavetank.programs.kubernetes.reenactment import ControlRunMode, RealComponentReplay
+from wavetank.programs.kubernetes.turns import TurnBasedRealRun
+from wavetank.stateful.machine_traces import (
+    failure_evidence,
+    run_in_hypothesis_test,
+    script_from_trace,
+)
+from wavetank.stateful.real_steps import (
+    UncachedStepRunner,
+    new_machine_instance,
+    recover_and_tear_down,
+    run_and_capture_failure,
+    turn_lengths,
+)
+from wavetank.stateful.script_replay import repeat_call_if_enabled
+from wavetank.stateful.scripts import InvalidScript, RuleInvocation
+from wavetank.stateful.setup import MachineSetup
 
 
-class LiveTurns(Turns):
+class RealComponentTurns(UncachedStepRunner):
     """Takes each step in ``real``, and copies the result to the machine's run, which may be forked.
 
     ``lengths`` are those of the turns so far. A ``control`` leaves out the steps that it names.
     """
 
-    def __init__(self, real: TurnRun, control: Control | None = None) -> None:
+    def __init__(self, real: TurnBasedRealRun, control: ControlRunMode | None = None) -> None:
         super().__init__()
         self._real, self._control, self.lengths = real, control, [len(real.actions)]
 
-    def begin(self, setup: Setup) -> Run[Any]:
+    def begin(self, setup: MachineSetup) -> Run[Any]:
         """Return a copy of the real run."""
         return Run.resume(self._real)
 
     def take(self, run: Run[Any], row: Row[Any], action: Action) -> None:
         """Take a step, and those with which the programs react."""
-        control, model = self._control, run.layer
+        control, model = self._control, run.model
         if not control or not is_disturbance(model, action) or control.keeps(model, action):
             self._take_turn(run, lambda: self._real.take(row, action))
 
     def recover(self, run: Run[Any]) -> None:
         """Take the recovery phase as one turn."""
-        self._take_turn(run, lambda: recover(self._real))
+        self._take_turn(run, lambda: run_recovery_phase(self._real))
 
     def update(self, run: Run[Any]) -> None:
         """Bring the machine's run up to date."""
         real = self._real
         for action in real.actions[len(run.actions) :]:
-            run.append(action, real.world, real.readings, real.observed)
+            run.append(action, real.state, real.readings, real.observed)
         run.set_outcome(real.findings)
 
     def _take_turn(self, run: Run[Any], work: Callable[[], object]) -> None:
         real, start = self._real, len(run.actions)
         if start != len(real.actions):
             raise CannotJudge("kubectl.apply of a new object changes what the programs have done")
-        real.reconfigure(run.config, run.world)  # the machine may have raised a limit
+        real.reconfigure(run.config, run.state)  # the machine may have raised a limit
         work()
         self.update(run)
         self.lengths.append(len(run.actions) - start)
 
 
-def enact_on_machine(
+def replay_on_machine(
     trace: Trace,
     steps: Sequence[ReplayStep],
-    run: TurnRun,
-    actor: Reenactment,
-    control: Control | None,
+    run: TurnBasedRealRun,
+    actor: RealComponentReplay,
+    control: ControlRunMode | None,
 ) -> tuple[str, ...]:
     """Re-enact a trace of a machine's own method, and return the evidence of its failure.
 
@@ -79,17 +89,21 @@ def enact_on_machine(
     assert record is not None
 
     def enact() -> tuple[str, ...]:
-        calls = [e for e in script_of(trace, record, machine_class).entries if isinstance(e, Call)]
+        calls = [
+            e
+            for e in script_from_trace(trace, record, machine_class).entries
+            if isinstance(e, RuleInvocation)
+        ]
         if len(calls) < len(record.calls):
             raise InvalidScript("one of its rules is gone, or its arguments could not be saved")
-        for step in steps[: sum(turns_of(trace)[:1])]:
+        for step in steps[: sum(turn_lengths(trace)[:1])]:
             actor.take(step)
-        machine = instance_with(machine_class, turns := LiveTurns(run, control))
+        machine = new_machine_instance(machine_class, turns := RealComponentTurns(run, control))
         needed = {trace.invariant, *machine._definitions.initializers}
 
         def check(before: ControlPlane, action: Action) -> None:
             if not machine._in_call and not machine._has_torn_down:
-                turns.update(machine.tank)
+                turns.update(machine.current_run)
                 machine._note_step(before, action)
                 machine._is_checked = False
                 machine._check_own_invariants()
@@ -104,33 +118,33 @@ def enact_on_machine(
                 if control:
                     run.work()
                 if span.stop > span.start + 1:  # the rule may wait for the programs
-                    _start_all(run)
-                turns.update(machine.tank)
-                if control is not Control.OPERATIONS or call.rule in needed:
-                    repeat_call(machine, call, bundles)
+                    _start_all_programs(run)
+                turns.update(machine.current_run)
+                if control is not ControlRunMode.OPERATIONS or call.rule in needed:
+                    repeat_call_if_enabled(machine, call, bundles)
                 position = span.stop
             for step in steps[position : record.stop]:
                 actor.take(step)
-            _start_all(run)
+            _start_all_programs(run)
             run.work()
             if trace.invariant == "teardown":
-                turns.update(machine.tank)
-                finish(machine, turns)
+                turns.update(machine.current_run)
+                recover_and_tear_down(machine, turns)
 
-        if (failure := failure_in(machine, work)) is None:
+        if (failure := run_and_capture_failure(machine, work)) is None:
             return ()
         if isinstance(failure.error, CannotJudge):
             raise failure.error
         if failure.name != trace.invariant:
-            raise CannotJudge(f"{failure.name} fails first: {'; '.join(evidence_of(failure))}")
-        return evidence_of(failure)
+            raise CannotJudge(f"{failure.name} fails first: {'; '.join(failure_evidence(failure))}")
+        return failure_evidence(failure)
 
     try:
-        return in_hypothesis_test(enact)
+        return run_in_hypothesis_test(enact)
     except InvalidScript as error:
         raise CannotJudge(f"{record.name} cannot repeat the trace: {error}") from None
 
 
-def _start_all(run: TurnRun) -> None:
+def _start_all_programs(run: TurnBasedRealRun) -> None:
     run.not_started.clear()
     run.start_programs()

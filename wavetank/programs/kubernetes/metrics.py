@@ -20,16 +20,20 @@ from wavetank.model.api.custom_resources import (
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
-from wavetank.model.api.selectors import matches, satisfies
+from wavetank.model.api.selectors import matches, matches_requirement
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.options import query_of
-from wavetank.model.apiserver.query_selectors import parse_labels
+from wavetank.model.apiserver.options import parse_query
+from wavetank.model.apiserver.query_selectors import parse_label_selector
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.controllers.autoscaling.metrics import LOAD, declared, usage_of
-from wavetank.model.controllers.autoscaling.replicas import WINDOW
+from wavetank.model.controllers.autoscaling.metrics import (
+    LOAD_ANNOTATION_PREFIX,
+    annotated_metric_value,
+    usage_by_pod,
+)
+from wavetank.model.controllers.autoscaling.replicas import CPU_SAMPLE_WINDOW
 from wavetank.programs.serve.handler import ServerResponse, error_response
 
-CUSTOM_METRICS = CustomResourceDefinition(
+CUSTOM_METRICS_CRD = CustomResourceDefinition(
     ObjectMeta("metricvalues.custom.metrics.k8s.io", ""),
     CustomResourceDefinitionSpec(
         "custom.metrics.k8s.io",
@@ -54,9 +58,11 @@ def serve_metrics(plane: ControlPlane, target: str) -> ServerResponse:
 
     def usage(metric: str) -> dict[str, int]:
         """Return the usage of the selected pods, which share the load of their scale target."""
-        selector = parse_labels(query_of(query).get("labelSelector", ""))
+        selector = parse_label_selector(parse_query(query).get("labelSelector", ""))
         pods = [
-            p for p in nearby(Pod.kind) if all(satisfies(e, p.metadata.labels) for e in selector)
+            p
+            for p in nearby(Pod.kind)
+            if all(matches_requirement(e, p.metadata.labels) for e in selector)
         ]
         references = (each.spec.scale_target_ref for each in nearby(HorizontalPodAutoscaler.kind))
         targets = (
@@ -68,10 +74,13 @@ def serve_metrics(plane: ControlPlane, target: str) -> ServerResponse:
             and matches(getattr(each.spec, "selector", None), pods[0].metadata.labels)
         )
         carrier = next(targets, None) or next(iter(pods), None)
-        return dict(usage_of(carrier, pods, metric)) if carrier else {}
+        return dict(usage_by_pod(carrier, pods, metric)) if carrier else {}
 
     def loads(objects: list[Any], metric: str) -> dict[str, int]:
-        found = {each.metadata.name: declared(each, LOAD, metric) for each in objects}
+        found = {
+            each.metadata.name: annotated_metric_value(each, LOAD_ANNOTATION_PREFIX, metric)
+            for each in objects
+        }
         return {name: amount for name, amount in found.items() if amount is not None}
 
     items: list[dict[str, Any]]
@@ -80,7 +89,7 @@ def serve_metrics(plane: ControlPlane, target: str) -> ServerResponse:
         items = [
             {
                 "metadata": {"name": name},
-                "window": f"{WINDOW}s",
+                "window": f"{CPU_SAMPLE_WINDOW}s",
                 "containers": [{"name": pod.spec.containers[0].name, "usage": amounts}],
             }
             for pod in nearby(Pod.kind)

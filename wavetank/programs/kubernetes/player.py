@@ -5,21 +5,21 @@ from __future__ import annotations
 from fnmatch import fnmatchcase
 
 from wavetank.model.apiserver.requests import Patch
-from wavetank.model.cluster.process_actions import ASKING, CatchUp, Send
+from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, CatchUp, Send
 from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun
-from wavetank.search.generation.clusters import Cluster
-from wavetank.search.scenarios.player import MAX_WORK_STEPS, Player
+from wavetank.search.generation.clusters import GeneratedCluster
+from wavetank.search.scenarios.player import MAX_WORK_STEPS, ScenarioPlayer
 
 STEPS_PER_COMPONENT = 300
 """Further steps of work for each real component, whose requests take two steps each."""
 
 
-class RealPlayer(Player):
+class RealScenarioPlayer(ScenarioPlayer):
     """A player whose run has real components. It cannot be forked."""
 
     run: RealRun
 
-    def __init__(self, run: RealRun, cluster: Cluster) -> None:
+    def __init__(self, run: RealRun, cluster: GeneratedCluster) -> None:
         super().__init__(run, cluster)
 
     def _settle(self) -> None:
@@ -39,8 +39,12 @@ class RealPlayer(Player):
 
     def _site_of(self, send: Send) -> str:
         """Take a patch for an update, if that is awaited. The model often updates instead."""
-        site, plane = super()._site_of(send), self.run.world
-        request = plane.processes[send.process].running[ASKING.number(plane, send) or 0].request
+        site, plane = super()._site_of(send), self.run.state
+        request = (
+            plane.processes[send.process]
+            .running[PROGRAMS_WITH_REQUEST.number(plane, send) or 0]
+            .request
+        )
         if isinstance(request, Patch) and self._awaited and plane.is_real(send.process):
             verb = "UpdateStatus" if request.subresource == "status" else "Update"
             if fnmatchcase(other := site.replace(":Patch:", f":{verb}:"), self._awaited[0]):

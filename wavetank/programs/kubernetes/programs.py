@@ -8,17 +8,23 @@ from pathlib import Path
 
 from attrs import frozen
 
-from wavetank.model.client.flags import MODEL_FLAGS
+from wavetank.model.client.flags import MODEL_ONLY_FLAGS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.initial_state import binds_claims
+from wavetank.model.cluster.initial_state import is_pvc_binding_enabled
 from wavetank.model.controllers.root_ca import PLACEHOLDER_CERTIFICATE, ROOT_CA_PUBLISHER
 from wavetank.model.scheduler.config import SchedulerConfig
-from wavetank.model.scheduler.scheduler import NAMES as SCHEDULERS
+from wavetank.model.scheduler.scheduler import SCHEDULER_PROCESS_NAMES as SCHEDULERS
 from wavetank.programs.kubernetes.features import gates_to_enable
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.scheduler_file import scheduler_file, without_volume_plugins
-from wavetank.programs.operators.process.clock import GO_VARIABLES as GO_VARIABLES
-from wavetank.programs.operators.process.process_group import KUBECONFIG_PLACEHOLDER, kubeconfig_in
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.scheduler_file import (
+    scheduler_config_json,
+    without_volume_plugins,
+)
+from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV as GO_RUNTIME_ENV
+from wavetank.programs.operators.process.process_group import (
+    KUBECONFIG_PLACEHOLDER,
+    kubeconfig_path,
+)
 
 SCHEDULER = "scheduler"
 AUTOSCALER = "horizontal-pod-autoscaler"
@@ -27,7 +33,7 @@ BINDER, ATTACH_DETACH = "persistentvolume-binder-controller", "attachdetach-cont
 
 
 @frozen
-class Program:
+class ComponentProgram:
     """How a component runs.
 
     - ``controller``: its name in ``--controllers``; "" for kube-scheduler.
@@ -45,56 +51,62 @@ class Program:
     discovers: bool = False
 
 
-_COLLECTOR = Program("garbagecollector", "gc", discovers=True)
+_GARBAGE_COLLECTOR = ComponentProgram("garbagecollector", "gc", discovers=True)
 
-PROGRAMS: Mapping[str, Program] = {
-    **dict.fromkeys(SCHEDULERS, Program("", short_timers=2.01)),
-    ATTACH_DETACH: Program("attachdetach", short_timers=1.01),
-    "batch-garbage-collector": _COLLECTOR,
-    "clusterrole-aggregation-controller": Program("clusterrole-aggregation"),
-    "config-garbage-collector": _COLLECTOR,
-    "cronjob-controller": Program("cronjob", "cron-job", 28),
-    "daemonset-controller": Program("daemonset", "daemonset", 32),
-    "deployment-controller": Program("deployment", "deployment"),
-    "disruption-controller": Program("disruption"),
-    "endpoint-controller": Program("endpoint", "endpoint"),
-    "endpointslice-controller": Program("endpointslice", "service-endpoint", short_timers=1.01),
-    "endpointslice-mirroring-controller": Program("endpointslicemirroring"),
-    "ephemeral-volume-controller": Program("ephemeral-volume", "ephemeralvolume"),
-    "garbage-collector": _COLLECTOR,
-    AUTOSCALER: Program("horizontalpodautoscaling", "horizontal-pod-autoscaler", 26),
-    "job-controller": Program("job", "job", 28, short_timers=1.01),
-    "namespace-controller": Program("namespace", "namespace", short_timers=5.01, discovers=True),
-    NODE_LIFECYCLE: Program("nodelifecycle"),
-    BINDER: Program("persistentvolume-binder"),
-    "persistentvolume-protection-controller": Program("pv-protection"),
-    "persistentvolumeclaim-protection-controller": Program("pvc-protection"),
-    "pod-garbage-collector": Program("podgc"),
-    "replicaset-controller": Program("replicaset", "replicaset"),
-    "replication-controller": Program("replicationcontroller"),
-    "resourceclaim-controller": Program("resource-claim-controller"),
-    "resourcequota-controller": Program("resourcequota", "resource-quota", discovers=True),
-    ROOT_CA_PUBLISHER.name: Program("root-ca-cert-publisher"),
-    "serviceaccount-controller": Program("serviceaccount"),
-    "sets-garbage-collector": _COLLECTOR,
-    "statefulset-controller": Program("statefulset", "statefulset"),
-    "ttl-after-finished-controller": Program("ttl-after-finished", "ttl-after-finished"),
+PROGRAMS: Mapping[str, ComponentProgram] = {
+    **dict.fromkeys(SCHEDULERS, ComponentProgram("", short_timers=2.01)),
+    ATTACH_DETACH: ComponentProgram("attachdetach", short_timers=1.01),
+    "batch-garbage-collector": _GARBAGE_COLLECTOR,
+    "clusterrole-aggregation-controller": ComponentProgram("clusterrole-aggregation"),
+    "config-garbage-collector": _GARBAGE_COLLECTOR,
+    "cronjob-controller": ComponentProgram("cronjob", "cron-job", 28),
+    "daemonset-controller": ComponentProgram("daemonset", "daemonset", 32),
+    "deployment-controller": ComponentProgram("deployment", "deployment"),
+    "disruption-controller": ComponentProgram("disruption"),
+    "endpoint-controller": ComponentProgram("endpoint", "endpoint"),
+    "endpointslice-controller": ComponentProgram(
+        "endpointslice", "service-endpoint", short_timers=1.01
+    ),
+    "endpointslice-mirroring-controller": ComponentProgram("endpointslicemirroring"),
+    "ephemeral-volume-controller": ComponentProgram("ephemeral-volume", "ephemeralvolume"),
+    "garbage-collector": _GARBAGE_COLLECTOR,
+    AUTOSCALER: ComponentProgram("horizontalpodautoscaling", "horizontal-pod-autoscaler", 26),
+    "job-controller": ComponentProgram("job", "job", 28, short_timers=1.01),
+    "namespace-controller": ComponentProgram(
+        "namespace", "namespace", short_timers=5.01, discovers=True
+    ),
+    NODE_LIFECYCLE: ComponentProgram("nodelifecycle"),
+    BINDER: ComponentProgram("persistentvolume-binder"),
+    "persistentvolume-protection-controller": ComponentProgram("pv-protection"),
+    "persistentvolumeclaim-protection-controller": ComponentProgram("pvc-protection"),
+    "pod-garbage-collector": ComponentProgram("podgc"),
+    "replicaset-controller": ComponentProgram("replicaset", "replicaset"),
+    "replication-controller": ComponentProgram("replicationcontroller"),
+    "resourceclaim-controller": ComponentProgram("resource-claim-controller"),
+    "resourcequota-controller": ComponentProgram("resourcequota", "resource-quota", discovers=True),
+    ROOT_CA_PUBLISHER.name: ComponentProgram("root-ca-cert-publisher"),
+    "serviceaccount-controller": ComponentProgram("serviceaccount"),
+    "sets-garbage-collector": _GARBAGE_COLLECTOR,
+    "statefulset-controller": ComponentProgram("statefulset", "statefulset"),
+    "ttl-after-finished-controller": ComponentProgram("ttl-after-finished", "ttl-after-finished"),
 }
 """The components that can be real, by their names in the model."""
 
 _COMMON_FLAGS = ("--secure-port=0", "--bind-address=127.0.0.1")  # it listens on no port
-_MANAGER_FLAGS = (
+_CONTROLLER_MANAGER_FLAGS = (
     f"--kubeconfig={KUBECONFIG_PLACEHOLDER}",
     "--leader-elect=false",  # the model holds the elections, and starts the winner
     "--kube-api-content-type=application/json",
     "--kube-api-qps=-1",
     "--kube-api-burst=9999",
 )
-_SEPARATE_TAINT_EVICTION = 29
+_TAINT_EVICTION_SPLIT_MINOR = 29
 """The minor release since which taint-based eviction is a controller of its own."""
 
 
-def command_for(component: str, release: Release, config: KubeConfig, home: Path) -> list[str]:
+def command_for(
+    component: str, release: KubernetesRelease, config: KubeConfig, home: Path
+) -> list[str]:
     """Return the command that runs one component, with one worker. Its files go in ``home``."""
     program = PROGRAMS[component]
     gates = gates_to_enable(component, release.minor, config)
@@ -102,15 +114,15 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
     if not program.controller:
         settings = (config.schedulers or (SchedulerConfig(),))[SCHEDULERS.index(component)]
         file = home / "scheduler.json"
-        settings = settings if binds_claims(config) else without_volume_plugins(settings)
-        data = scheduler_file(settings, release.minor, str(kubeconfig_in(home)))
+        settings = settings if is_pvc_binding_enabled(config) else without_volume_plugins(settings)
+        data = scheduler_config_json(settings, release.minor, str(kubeconfig_path(home)))
         file.write_text(json.dumps(data), encoding="utf-8")
         return [str(release.scheduler), *flags, f"--config={file}"]
     controllers = program.controller
-    if component == NODE_LIFECYCLE and release.minor >= _SEPARATE_TAINT_EVICTION:
+    if component == NODE_LIFECYCLE and release.minor >= _TAINT_EVICTION_SPLIT_MINOR:
         controllers += ",taint-eviction-controller"
     flags += [
-        *_MANAGER_FLAGS,
+        *_CONTROLLER_MANAGER_FLAGS,
         f"--controllers={controllers}",
         f"--flex-volume-plugin-dir={home}/flex",
     ]
@@ -120,6 +132,6 @@ def command_for(component: str, release: Release, config: KubeConfig, home: Path
     if program.workers and release.minor >= program.workers_since:
         flags.append(f"--concurrent-{program.workers}-syncs=1")
     for flag, value in config.flags.items():
-        if flag not in MODEL_FLAGS:
+        if flag not in MODEL_ONLY_FLAGS:
             flags.append(f"--{flag}={value}{'s' * flag.endswith('period')}")
     return [str(release.controller_manager), *flags]

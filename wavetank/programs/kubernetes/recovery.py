@@ -15,7 +15,7 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.leadership import elects
+from wavetank.model.cluster.leadership import is_leader_election_enabled
 from wavetank.model.cluster.real_components import IssueRequest
 from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.run import RealRun
@@ -27,7 +27,7 @@ EXTRA_SECONDS, EXTRA_STEP = 1200, 40
 """The time beyond an invariant's bound, which covers a work queue's longest back-off (1,000 s)."""
 
 
-def recover(run: RealRun) -> tuple[Finding, ...]:
+def run_recovery_phase(run: RealRun) -> tuple[Finding, ...]:
     """Heal all faults and run fairly until the liveness invariants hold, or have had their time.
 
     Raises :class:`CannotJudge` if the verdict needs time that the programs did not see.
@@ -36,26 +36,26 @@ def recover(run: RealRun) -> tuple[Finding, ...]:
     run.not_started.clear()
     run.start_programs()
     run.work()
-    began, bounds, stable = run.world.clock, run.checker.bounds(run.world), 0
+    began, bounds, stable = run.state.clock, run.checker.bounds(run.state), 0
     while bounds and not run.findings:
-        reached = run.checker.reached(run.world, run.readings)
+        reached = run.checker.reached(run.state, run.readings)
         unmet = {each.invariant.name: each for each in reached if each.missing}
         stable = 0 if unmet else stable + 1
         if stable >= STABLE_ROUNDS:
             break
-        waited = run.world.clock - began
+        waited = run.state.clock - began
         late = {name: waited - bounds[name] * SECONDS_PER_ROUND for name in unmet}
         if overdue := [unmet[name] for name in late if late[name] >= EXTRA_SECONDS]:
             note = f"this is still so after {waited} s without faults"
             run.set_outcome(Finding(each.invariant, (*each.missing, note)) for each in overdue)
             break
-        is_slow = unmet and min(late.values()) >= 0 and not elects(run.world)
+        is_slow = unmet and min(late.values()) >= 0 and not is_leader_election_enabled(run.state)
         run.attempt(PassTime(EXTRA_STEP if is_slow else SECONDS_PER_ROUND))
         run.work()
     return run.findings
 
 
-def require_decided(run: RealRun) -> None:
+def require_conclusive(run: RealRun) -> None:
     """Raise :class:`CannotJudge` if the run's outcome depends on timers that could not fire."""
     if run.findings and run.has_skipped_time:
         raise CannotJudge(
@@ -63,7 +63,7 @@ def require_decided(run: RealRun) -> None:
         )
 
 
-def recorded_run(run: RealRun) -> Run[ControlPlane]:
+def to_replayable_model_run(run: RealRun) -> Run[ControlPlane]:
     """Return a run of the model alone that replays a violation, from which to build its trace.
 
     For a liveness invariant, the rounds after the programs' last request are left to the replay.
@@ -71,17 +71,19 @@ def recorded_run(run: RealRun) -> Run[ControlPlane]:
     """
     finding, actions = run.findings[0], run.actions
     is_liveness = finding.invariant.kind is Kind.EVENTUALLY
-    for length in (_without_idle_rounds(run), len(actions)) if is_liveness else (len(actions),):
-        again = Run(run.layer, run.config, Checker.of(run.layer, (finding.invariant,)))
+    for length in (
+        (_length_without_idle_rounds(run), len(actions)) if is_liveness else (len(actions),)
+    ):
+        again = Run(run.model, run.config, Checker.of(run.model, (finding.invariant,)))
         if not again.follow(actions[:length]) and is_liveness and again.settle():
-            calm = again.calm and evolve(again.calm, verdict="not_reached", cycle=0)
-            again.set_outcome((finding,), calm)
+            recovery = again.recovery and evolve(again.recovery, verdict="not_reached", cycle=0)
+            again.set_outcome((finding,), recovery)
         if again.findings:
             return again
     raise CannotJudge(f"the violation of {finding.invariant.name} does not replay")
 
 
-def _without_idle_rounds(run: RealRun) -> int:
+def _length_without_idle_rounds(run: RealRun) -> int:
     """Return the number of actions up to the first passing of time after the last real request."""
     actions = run.actions
     requests = (at for at, each in enumerate(actions) if isinstance(each, IssueRequest))

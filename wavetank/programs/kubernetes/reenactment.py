@@ -1,7 +1,7 @@
 """Takes the steps of a counterexample again, with other components in place of the model's.
 
 A real program cannot be told when to reconcile. The steps decide when it gets events and responses,
-and a :class:`Schedule` decides what they leave open.
+and a :class:`ReplaySchedule` decides what they leave open.
 """
 
 from __future__ import annotations
@@ -17,24 +17,24 @@ from wavetank.core.traces.disturbances import is_disturbance
 from wavetank.core.traces.replay import ReplayStep
 from wavetank.invariants.kube.oracle.convergence import SECONDS_PER_ROUND
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.stateful_set import PartitionedUpdate
+from wavetank.model.api.stateful_set import RollingUpdateStatefulSetStrategy
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import OfPod
-from wavetank.model.cluster.controller_registry import KUBELET
-from wavetank.model.cluster.leadership import elects
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.leadership import is_leader_election_enabled
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
 from wavetank.model.interface import Action, Model
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.programs import NODE_LIFECYCLE
-from wavetank.programs.kubernetes.turns import TurnRun
+from wavetank.programs.kubernetes.turns import TurnBasedRealRun
 
 MAX_FAIR_TICKS = 30
 """The number of steps in which a control run passes a long time, if no heartbeat matters."""
@@ -42,7 +42,7 @@ MAX_FAIR_TICKS = 30
 _GENERATED_KINDS = ("Pod", "ReplicaSet", "Job", "EndpointSlice", "ControllerRevision")
 
 
-class Control(Enum):
+class ControlRunMode(Enum):
     """What a control run leaves out. It gives every component its turn before time passes."""
 
     FAULTS = "faults and lags"
@@ -50,13 +50,13 @@ class Control(Enum):
 
     def keeps(self, model: Model[Any], action: Action) -> bool:
         """Return whether the control run takes this step of a trace."""
-        if is_work(model, action) or getattr(model.rule_of(action), "fault", False):
+        if is_fair_schedule_step(model, action) or getattr(model.rule_of(action), "fault", False):
             return False
-        return self is Control.FAULTS or not is_disturbance(model, action)
+        return self is ControlRunMode.FAULTS or not is_disturbance(model, action)
 
 
 @frozen
-class Schedule:
+class ReplaySchedule:
     """The choices that a trace leaves open.
 
     - ``in_bursts``: a program gets its pending events at once, and not one by one.
@@ -77,9 +77,9 @@ class Schedule:
         return events + timing + ", feature gate MaxUnavailableStatefulSet=true" * self.has_gate
 
     @property
-    def for_control(self) -> Schedule:
+    def for_control(self) -> ReplaySchedule:
         """The choices that also apply to a control run."""
-        return Schedule(self.in_bursts, has_gate=self.has_gate)
+        return ReplaySchedule(self.in_bursts, has_gate=self.has_gate)
 
 
 def with_max_unavailable(config: KubeConfig) -> KubeConfig:
@@ -89,7 +89,7 @@ def with_max_unavailable(config: KubeConfig) -> KubeConfig:
         if obj.kind != "StatefulSet" or obj.spec.pod_management_policy != "Parallel":
             return obj
         strategy = obj.spec.update_strategy
-        update = strategy.rolling_update or PartitionedUpdate()
+        update = strategy.rolling_update or RollingUpdateStatefulSetStrategy()
         if strategy.type != "RollingUpdate" or update.max_unavailable is not None:
             return obj
         strategy = evolve(strategy, rolling_update=evolve(update, max_unavailable=1))
@@ -100,34 +100,36 @@ def with_max_unavailable(config: KubeConfig) -> KubeConfig:
 
 def schedules_for(
     steps: Sequence[ReplayStep], components: Sequence[str], is_warm: bool
-) -> list[Schedule]:
+) -> list[ReplaySchedule]:
     """Return the schedules that can differ for these steps, the plainest first."""
     has_jumps = NODE_LIFECYCLE in components and any(
-        seconds_of(e) > SECONDS_PER_ROUND for e in steps
+        step_duration_seconds(e) > SECONDS_PER_ROUND for e in steps
     )
     choices = product(range(1 + has_jumps), range(1 + (not is_warm)), range(2))
-    return [Schedule(bool(bursts), bool(late), bool(split)) for split, late, bursts in choices]
+    return [
+        ReplaySchedule(bool(bursts), bool(late), bool(split)) for split, late, bursts in choices
+    ]
 
 
-def seconds_of(step: ReplayStep) -> int:
+def step_duration_seconds(step: ReplayStep) -> int:
     """Return the time that passes in a step."""
-    return int(step.transition.world.clock - step.before.clock)
+    return int(step.transition.state.clock - step.before.clock)
 
 
 def process_of(action: Action) -> ProcessName | None:
     """Return the process that an action is about, if any."""
     informer = getattr(action, "informer", None)
-    return process_and_stream(informer)[0] if informer else getattr(action, "process", None)
+    return split_informer_name(informer)[0] if informer else getattr(action, "process", None)
 
 
-def _as_node_lifecycle(action: Any) -> Any:
+def _remap_to_node_lifecycle(action: Any) -> Any:
     """Give a step of the cordon taint controller to the real controller that does its work."""
     field = "informer" if hasattr(action, "informer") else "process"
-    name = getattr(action, field).replace(CORDON_TAINT.name, NODE_LIFECYCLE)
+    name = getattr(action, field).replace(CORDON_TAINT_CONTROLLER.name, NODE_LIFECYCLE)
     return evolve(action, **{field: name})
 
 
-def is_work(model: Model[Any], action: Action) -> bool:
+def is_fair_schedule_step(model: Model[Any], action: Action) -> bool:
     """Return whether the fair schedule takes such steps by itself."""
     is_built_in = type(action).__module__.startswith("wavetank.model.cluster.")
     return is_built_in and not is_disturbance(model, action)
@@ -135,13 +137,13 @@ def is_work(model: Model[Any], action: Action) -> bool:
 
 def _delivers_last_event(step: ReplayStep) -> bool:
     """Return whether the step leaves an API server or an informer with no pending event."""
-    action, plane = step.action, step.transition.world
+    action, plane = step.action, step.transition.state
     if isinstance(action, Receive):
-        return plane.next_change(*process_and_stream(action.informer)) is None
+        return plane.next_change(*split_informer_name(action.informer)) is None
     return isinstance(action, ServerReceives) and not plane.is_behind(action.server)
 
 
-class _Names:
+class _GeneratedNameIndex:
     """The objects with generated names that a run has had, by kind and workload, oldest first."""
 
     def __init__(self) -> None:
@@ -165,19 +167,23 @@ class _Names:
                 group.append(key_of(obj))
 
 
-class Reenactment:
+class RealComponentReplay:
     """Takes a trace's steps in ``run``. Generated names correspond by their order of creation.
 
     ``last`` is the trace's last state. With a ``control``, the steps that it names are left out.
     """
 
     def __init__(
-        self, run: TurnRun, last: ControlPlane, schedule: Schedule, control: Control | None
+        self,
+        run: TurnBasedRealRun,
+        last: ControlPlane,
+        schedule: ReplaySchedule,
+        control: ControlRunMode | None,
     ) -> None:
         self._run, self._schedule, self._control = run, schedule, control
-        self._theirs, self._ours = _Names(), _Names()
+        self._theirs, self._ours = _GeneratedNameIndex(), _GeneratedNameIndex()
         self._healthy = [
-            kubelet_of(node.metadata.name)
+            kubelet_process_name(node.metadata.name)
             for node in last.objects("Node")
             if not any(taint.key.endswith("/unreachable") for taint in node.spec.taints)
         ]
@@ -186,14 +192,14 @@ class Reenactment:
         """Take what corresponds to one step. Nothing happens if that is not possible."""
         run, action = self._run, step.action
         self._theirs.note(step.before)
-        self._ours.note(run.world)
+        self._ours.note(run.state)
         if isinstance(action, PassTime | PassUntilDue):
-            self.pass_time(seconds_of(step))
+            self.pass_time(step_duration_seconds(step))
         elif self._control is None:
             self._take(step)
-        elif self._control.keeps(run.layer, action):
+        elif self._control.keeps(run.model, action):
             run.work()
-            self._ours.note(run.world)
+            self._ours.note(run.state)
             run.attempt(self._renamed(action))
 
     def pass_time(self, seconds: int, *, is_fair: bool = False) -> None:
@@ -201,7 +207,7 @@ class Reenactment:
         run, is_fair = self._run, is_fair or self._control is not None
         monitors = [name for name in run.components if name.startswith(NODE_LIFECYCLE)]
         tick = SECONDS_PER_ROUND if is_fair or self._schedule.splits_jumps else seconds
-        if is_fair and not monitors and not elects(run.world):
+        if is_fair and not monitors and not is_leader_election_enabled(run.state):
             tick = max(tick, seconds // MAX_FAIR_TICKS)
         for passed in range(0, seconds, tick or 1):
             if is_fair:
@@ -213,8 +219,8 @@ class Reenactment:
 
     def _take(self, step: ReplayStep) -> None:
         run, action = self._run, self._renamed(step.action)
-        if NODE_LIFECYCLE in run.components and process_of(action) == CORDON_TAINT.name:
-            action = _as_node_lifecycle(action)
+        if NODE_LIFECYCLE in run.components and process_of(action) == CORDON_TAINT_CONTROLLER.name:
+            action = _remap_to_node_lifecycle(action)
         name = process_of(action)
         is_real = name in run.components
         if isinstance(action, IssueRequest | FailByItself):  # what another program did
@@ -225,20 +231,24 @@ class Reenactment:
             for each in (action.process, *self._other_kubelets(step)):
                 self._give_turn(each)
         elif is_real and isinstance(action, Reconcile | OfProgram):
-            if not run.world.processes[action.process].running:
+            if not run.state.processes[action.process].running:
                 run.run_short_timers(action.process.__eq__)
             run.attempt(evolve(action, key=""))
         elif _delivers_last_event(step):
             while run.attempt(action):  # real programs make other numbers of writes
                 pass
-        elif not run.attempt(action) and isinstance(action, OfPod) and is_work(run.layer, action):
+        elif (
+            not run.attempt(action)
+            and isinstance(action, OfPod)
+            and is_fair_schedule_step(run.model, action)
+        ):
             # A real controller may have deleted another of several equal pods.
             siblings = next((e for e in self._ours.groups.values() if action.pod in e), ())
             any(run.attempt(evolve(action, pod=each)) for each in siblings)
 
     def _start(self, name: ProcessName) -> None:
         run = self._run
-        while run.attempt(ServerReceives(run.world.connections[name])):
+        while run.attempt(ServerReceives(run.state.connections[name])):
             pass
         run.not_started.remove(name)
         run.start_programs()
@@ -246,21 +256,23 @@ class Reenactment:
     def _give_turn(self, name: ProcessName) -> None:
         run, turn = self._run, CatchUp(name)
         if name in run.components and not run.findings:  # it may have work that no state shows
-            row = run.layer.rule_of(turn)
+            row = run.model.rule_of(turn)
             assert row is not None
             run.take(row, turn)
-        elif name in run.world.processes:
+        elif name in run.state.processes:
             run.attempt(turn)
 
     def _other_kubelets(self, step: ReplayStep) -> Iterator[ProcessName]:
         """Yield the other kubelets on which the pods of a kubelet's turn were placed."""
         name = process_of(step.action) or ""
         events = (each for each in step.transition.observed if isinstance(each, ApiEvent))
-        keys = {each.key for each in events if each.kind == "Pod" and name.startswith(KUBELET)}
+        keys = {
+            each.key for each in events if each.kind == "Pod" and name.startswith(KUBELET_PREFIX)
+        }
         for key in sorted(keys):
-            pod = self._run.world.object("Pod", self._names().get(key, key))
-            if pod and pod.spec.node_name and kubelet_of(pod.spec.node_name) != name:
-                yield kubelet_of(pod.spec.node_name)
+            pod = self._run.state.object("Pod", self._names().get(key, key))
+            if pod and pod.spec.node_name and kubelet_process_name(pod.spec.node_name) != name:
+                yield kubelet_process_name(pod.spec.node_name)
 
     def _names(self) -> dict[str, str]:
         return {

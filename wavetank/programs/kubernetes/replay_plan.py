@@ -8,20 +8,20 @@ from attrs import frozen
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Anomaly, Defect
-from wavetank.core.extensions import invariant_named, invariants_for
+from wavetank.core.extensions import invariants_for, lookup_invariant
 from wavetank.core.models import model_named
-from wavetank.core.runs.recovery import CalmResult
+from wavetank.core.runs.recovery import RecoveryResult
 from wavetank.core.runs.run import Run
 from wavetank.core.support.errors import BadInput, did_you_mean
-from wavetank.core.traces.machines import machine_check
+from wavetank.core.traces.machines import placeholder_invariant
 from wavetank.core.traces.replay import ReplayStep, defect_of, machine_of, replay_steps
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.applicability import judges_real_components, subjects_of
+from wavetank.invariants.applicability import can_check_real_components, components_checked_by
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Level
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Model
 from wavetank.model.semantic_types import ProcessName
@@ -30,18 +30,20 @@ from wavetank.programs.kubernetes.component import CannotJudge
 from wavetank.programs.kubernetes.programs import PROGRAMS
 from wavetank.programs.kubernetes.reenactment import process_of
 
-_WHY_NOT_MODEL = {
+_UNSUPPORTED_MODEL_REASONS = {
     "full": "real components need the store of the kube model, not a replicated etcd",
     "network": "real components run only in the kube model",
     "raft": "it has no Kubernetes components; `wavetank live` tests a real etcd",
     "etcd": "it has no Kubernetes components; `wavetank live` tests a real etcd",
     "served": "its requests came from an external client",
 }
-_REPLACEABLE_CODE = tuple(f"wavetank.model.{e}." for e in ("controllers", "scheduler", "client"))
+_REPLACEABLE_MODULE_PREFIXES = tuple(
+    f"wavetank.model.{e}." for e in ("controllers", "scheduler", "client")
+)
 
 
 @frozen
-class Claim:
+class RealReplayPlan:
     """A counterexample, prepared for its re-enactment.
 
     - ``steps``: its steps on the model, after ``warm_up`` rounds.
@@ -62,15 +64,20 @@ class Claim:
     def last(self) -> ControlPlane:
         """The state after its steps."""
         return (
-            self.steps[-1].transition.world if self.steps else self.model.start(self.trace.config)
+            self.steps[-1].transition.state if self.steps else self.model.start(self.trace.config)
         )
 
 
-def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
-    """Return a trace's claim. Raises ``CannotJudge``, or ``BadInput`` for wrong ``components``."""
+def plan_real_replay(trace: Trace, components: Sequence[str] = ()) -> RealReplayPlan:
+    """Return a trace's claim.
+
+    Raises ``CannotJudge``, or ``BadInput`` for wrong ``components``.
+    """
     model, defect = model_named(trace.model), defect_of(trace)
     if model.config is not KubeConfig or trace.model.startswith("served"):
-        why = _WHY_NOT_MODEL.get(trace.model.partition("-")[0], "it is not a Kubernetes model")
+        why = _UNSUPPORTED_MODEL_REASONS.get(
+            trace.model.partition("-")[0], "it is not a Kubernetes model"
+        )
         raise CannotJudge(f"it is a trace of the {trace.model} model: {why}")
     if trace.verdict == "held":
         raise CannotJudge("the trace has no violation")
@@ -78,7 +85,7 @@ def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
         raise CannotJudge(f"its machine has no invariant or rule {trace.invariant!r} any more")
     bug = None if isinstance(defect, Anomaly) else defect
     modules = [e.module for e in bug.replaces] + [e.module for e in bug.edits] if bug else []
-    if bug and not any(each.startswith(_REPLACEABLE_CODE) for each in modules):
+    if bug and not any(each.startswith(_REPLACEABLE_MODULE_PREFIXES) for each in modules):
         raise CannotJudge(f"the injected bug {bug.id} is in no controller or scheduler")
     with put_back(defect):
         moments = list(replay_steps(trace))
@@ -88,19 +95,19 @@ def claim_of(trace: Trace, components: Sequence[str] = ()) -> Claim:
         if not moments or not moments[-1].findings:
             raise CannotJudge("the trace no longer replays; try `wavetank replay --rebase`")
         if trace.is_own_check:
-            own, is_public = machine_check(trace.invariant), True
+            own, is_public = placeholder_invariant(trace.invariant), True
         else:
-            own = invariant_named(model, trace.invariant, trace.defect)
-            is_public = own.is_public and judges_real_components(own)
+            own = lookup_invariant(model, trace.invariant, trace.defect)
+            is_public = own.is_public and can_check_real_components(own)
         decides = own if is_public else _violated_guarantee(trace, model)
         chosen = _choose_components(trace, model, decides or own, moments, components)
-    return Claim(trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen)
+    return RealReplayPlan(trace, model, tuple(steps), trace.config.warm_up, bug, decides, chosen)
 
 
 def _violated_guarantee(trace: Trace, model: Model[ControlPlane]) -> Invariant | None:
     """Return a guarantee that the same steps violate in the model. Any other is unrelated."""
     known = invariants_for(model, "")
-    public = (e for e in known if e.level is Level.GUARANTEE and judges_real_components(e))
+    public = (e for e in known if e.level is Level.GUARANTEE and can_check_real_components(e))
     run = Run(model, trace.config, Checker.of(model, public))
     findings = run.findings or run.follow(trace.actions) or run.settle(trace.loop)
     return next((e.invariant for e in findings if e.invariant in run.checker.invariants), None)
@@ -110,7 +117,7 @@ def _choose_components(
     trace: Trace,
     model: Model[ControlPlane],
     invariant: Invariant,
-    moments: Sequence[ReplayStep | CalmResult[ControlPlane]],
+    moments: Sequence[ReplayStep | RecoveryResult[ControlPlane]],
     wanted: Sequence[str],
 ) -> tuple[str, ...]:
     """Return the components that the invariant is about, and those that act in the trace."""
@@ -123,18 +130,20 @@ def _choose_components(
             )
     if wanted or trace.config.real_components:
         return tuple(dict.fromkeys(wanted or trace.config.real_components))
-    subjects = subjects_of(invariant)
+    subjects = components_checked_by(invariant)
     if subjects and subjects[0] not in PROGRAMS:
         raise CannotJudge(f"it is about the {subjects[0]}, for which no real program can stand in")
-    acting = {component_of(ProcessName(e)) for e in _actors(model, moments, not subjects)}
+    acting = {
+        component_name_of(ProcessName(e)) for e in _active_processes(model, moments, not subjects)
+    }
     if chosen := tuple(name for name in present if name in acting or name in subjects[:1]):
         return chosen
     raise CannotJudge("no component that can be real has a part in it")
 
 
-def _actors(
+def _active_processes(
     model: Model[ControlPlane],
-    moments: Sequence[ReplayStep | CalmResult[ControlPlane]],
+    moments: Sequence[ReplayStep | RecoveryResult[ControlPlane]],
     with_recovery: bool,
 ) -> Iterator[str]:
     """Yield the processes that write anything but a Lease, meet a fault or take the last step."""
@@ -142,12 +151,12 @@ def _actors(
     for moment in moments:
         if isinstance(moment, ReplayStep):
             observed += moment.transition.observed
-            state = moment.transition.world
+            state = moment.transition.state
             if getattr(model.rule_of(moment.action), "fault", "") or moment.findings:
                 yield process_of(moment.action) or ""
         elif with_recovery:
-            state = state or model.start(moment.world.config)
+            state = state or model.start(moment.state.config)
             for action in moment.actions:
                 done = model.step(state, action)
-                state, observed = done.world, [*observed, *done.observed]
+                state, observed = done.state, [*observed, *done.observed]
     yield from (e.by for e in observed if isinstance(e, ApiEvent) and e.kind != "Lease")

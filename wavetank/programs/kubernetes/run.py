@@ -14,16 +14,16 @@ from contextlib import ExitStack, contextmanager
 from time import monotonic
 from typing import Any, Self
 
-from wavetank.core.runs.fair_schedule import FairSchedule, Order
+from wavetank.core.runs.fair_schedule import FairSchedule, StepOrder
 from wavetank.core.runs.run import Run
-from wavetank.core.support.watchdog import watched_folder
+from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import component_of
+from wavetank.model.cluster.controller_registry import component_name_of
 from wavetank.model.cluster.leadership import Campaign
 from wavetank.model.cluster.process_actions import CatchUp, Receive, ReceiveAnswer, Relist, Send
 from wavetank.model.cluster.real_components import FailByItself, IssueRequest
@@ -39,22 +39,22 @@ from wavetank.programs.kubernetes.component import (
 )
 from wavetank.programs.kubernetes.features import missing_features
 from wavetank.programs.kubernetes.programs import NODE_LIFECYCLE
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.volumes import with_model_volume_names
 
-Attempt = Callable[[Action], bool]
+TryAction = Callable[[Action], bool]
 """Takes a step if it is enabled and nothing holds it back, and returns whether it did."""
 
-PHASE = 0.2
+INITIAL_CLOCK_OFFSET_S = 0.2
 """The fraction of a second by which the programs' clocks are ahead of the model's at first."""
 
-MAX_PHASE = 0.95
+MAX_CLOCK_OFFSET_S = 0.95
 """A later phase becomes the next second, which a program might reach anyway while it works."""
 
 MAX_REQUESTS = 1500
 """The number of requests after which a run cannot be judged."""
 
-MAX_TURN_REQUESTS = 60
+MAX_REQUESTS_PER_TURN = 60
 """The number of requests after which the other processes get a turn."""
 
 MAX_TIMER_ROUNDS = 25
@@ -63,7 +63,7 @@ MAX_TIMER_ROUNDS = 25
 RELIST_STEP, RELIST_SECONDS = 0.4, 70
 """How time passes, and for how long at most, while a reflector backs off before it relists."""
 
-MAX_REAL_WAIT = 3
+MAX_MODEL_CLOCK_LEAD_S = 3
 """Without a controlled clock, the seconds by which the model's clock may get ahead of real time."""
 
 
@@ -84,27 +84,27 @@ class RealRun(Run[ControlPlane]):
         self,
         checker: Checker[ControlPlane],
         config: KubeConfig,
-        release: Release,
+        release: KubernetesRelease,
         *,
-        phase: float = PHASE,
+        phase: float = INITIAL_CLOCK_OFFSET_S,
         in_bursts: bool = False,
     ) -> None:
         if missing := missing_features(release.minor, config):
             raise LacksFeature(f"Kubernetes {release.version} lacks {missing[0]}")
         self.components: dict[ProcessName, RealComponent] = {}
-        super().__init__(checker.layer, config_for_release(config, release.minor), checker)
+        super().__init__(checker.model, config_for_release(config, release.minor), checker)
         self.release, self.phase, self.in_bursts = release, phase, in_bursts
         self.not_started: set[ProcessName] = set()
         self.requests, self.recovery_began, self.why_real_time = 0, 0, ""
-        self._began = self.world.clock - monotonic()
+        self._began = self.state.clock - monotonic()
         self._stack = ExitStack()
-        self._mirrored = self.world
+        self._mirrored = self.state
 
     def __enter__(self) -> Self:
         with ExitStack() as stack:
-            folder = stack.enter_context(watched_folder("wavetank-real-"))
-            for name in filter(self.world.is_real, self.world.names):
-                component = RealComponent(name, self.release, folder / name, lambda: self.world)
+            folder = stack.enter_context(guarded_temp_folder("wavetank-real-"))
+            for name in filter(self.state.is_real, self.state.names):
+                component = RealComponent(name, self.release, folder / name, lambda: self.state)
                 stack.callback(component.close)
                 self.components[name] = component
             self.start_programs()
@@ -117,12 +117,14 @@ class RealRun(Run[ControlPlane]):
     @property
     def has_skipped_time(self) -> bool:
         """Whether simulated time has passed that programs on the real clock did not see."""
-        ahead = self.world.clock - monotonic() - self._began
-        return bool(self.why_real_time) and ahead > MAX_REAL_WAIT
+        ahead = self.state.clock - monotonic() - self._began
+        return bool(self.why_real_time) and ahead > MAX_MODEL_CLOCK_LEAD_S
 
     def requests_by_component(self) -> Counter[str]:
         """Return the number of requests that each component has sent."""
-        return Counter(component_of(e.process) for e in self.actions if isinstance(e, IssueRequest))
+        return Counter(
+            component_name_of(e.process) for e in self.actions if isinstance(e, IssueRequest)
+        )
 
     # Steps.
 
@@ -143,10 +145,10 @@ class RealRun(Run[ControlPlane]):
         if not any(isinstance(e, IssueRequest | FailByItself) for e in self.actions[length:]):
             super().fold(length, compound)
 
-    def give_turn(self, name: ProcessName, attempt: Attempt, *, with_events: bool = True) -> None:
+    def give_turn(self, name: ProcessName, attempt: TryAction, *, with_events: bool = True) -> None:
         """Let a real process catch up. Its requests are answered before it gets the next event."""
-        component, limit = self.components[name], self.requests + MAX_TURN_REQUESTS
-        following = ServerReceives(self.world.connections[name])
+        component, limit = self.components[name], self.requests + MAX_REQUESTS_PER_TURN
+        following = ServerReceives(self.state.connections[name])
         while self.requests < limit and not self.findings:
             while with_events and attempt(following):
                 pass
@@ -166,7 +168,7 @@ class RealRun(Run[ControlPlane]):
 
     def _streams(self, name: ProcessName) -> list[str]:
         """Return the streams in which the process has an event to receive, the oldest first."""
-        plane = self.world
+        plane = self.state
         due = (
             (change.resource_version, stream)
             for stream, informers in plane.informers.items()
@@ -174,10 +176,10 @@ class RealRun(Run[ControlPlane]):
         )
         return [stream for _, stream in sorted(due)]
 
-    def _receive_all(self, component: RealComponent, attempt: Attempt, streams: Any) -> bool:
+    def _receive_all(self, component: RealComponent, attempt: TryAction, streams: Any) -> bool:
         """Deliver the pending events of some streams at once. Return whether there were any."""
-        due = [each for each in streams if self.world.next_change(component.name, each)]
-        before = self.world
+        due = [each for each in streams if self.state.next_change(component.name, each)]
+        before = self.state
         if due and component.is_running:
             component.pause()
         for stream in due:
@@ -185,17 +187,17 @@ class RealRun(Run[ControlPlane]):
                 pass
         with self._watching(component):
             component.resume()
-        return self.world is not before
+        return self.state is not before
 
-    def _answer_one(self, name: ProcessName, attempt: Attempt) -> bool:
-        keys = [each.name for each in self.world.processes[name].running.values()]
+    def _answer_one(self, name: ProcessName, attempt: TryAction) -> bool:
+        keys = [each.name for each in self.state.processes[name].running.values()]
         return any(attempt(ReceiveAnswer(name, key)) or attempt(Send(name, key)) for key in keys)
 
     # Fair work.
 
     def work(self) -> None:
         """Let everything work until the cluster is idle. Only short timers let time pass."""
-        schedule = FairSchedule(self.layer, lambda: self.world, Order(containers="together"))
+        schedule = FairSchedule(self.model, lambda: self.state, StepOrder(containers="together"))
         for _ in range(MAX_TIMER_ROUNDS):
             if self.follow(schedule.work()) or not self.run_short_timers():
                 return
@@ -229,7 +231,7 @@ class RealRun(Run[ControlPlane]):
     def start_programs(self) -> None:
         """Start the programs whose processes are up and lead, and stop the others."""
         for name, component in self.components.items():
-            process = self.world.processes[name]
+            process = self.state.processes[name]
             may_run = process.up and (process.candidacy is None or process.candidacy.leads)
             if component.is_running and not may_run:
                 component.stop()
@@ -239,7 +241,7 @@ class RealRun(Run[ControlPlane]):
                     self.why_real_time = component.process.clock.why_not
 
     def _mirror(self, action: Action) -> None:
-        before, plane, observed = self._mirrored, self.world, self.observed
+        before, plane, observed = self._mirrored, self.state, self.observed
         self._mirrored = plane
         if plane.processes is not before.processes:
             self.start_programs()
@@ -250,8 +252,8 @@ class RealRun(Run[ControlPlane]):
             with self._watching(component):
                 if not name.startswith(NODE_LIFECYCLE) or plane.clock > before.clock + 1:
                     self._catch_up_clock(component, before)
-                if isinstance(action, Relist) and process_and_stream(action.informer)[0] == name:
-                    self._relist(component, process_and_stream(action.informer)[1])
+                if isinstance(action, Relist) and split_informer_name(action.informer)[0] == name:
+                    self._relist(component, split_informer_name(action.informer)[1])
                 for seen in observed if component.pending else ():
                     if isinstance(seen, Answered) and seen.process == name:
                         (number,) = component.pending.keys() - plane.processes[name].running.keys()
@@ -270,11 +272,11 @@ class RealRun(Run[ControlPlane]):
             component.move_clock(self._time_of(component.name, before if is_early else None))
 
     def _time_of(self, name: ProcessName, plane: ControlPlane | None = None) -> float:
-        plane = plane or self.world
+        plane = plane or self.state
         return plane.now(plane.processes[name]) + self.phase
 
     def _relist(self, component: RealComponent, kind: str) -> None:
-        if component.informers.expire(self.world, kind):
+        if component.informers.expire(self.state, kind):
             component.is_stirred = True
             component.wait_until_idle()
             for _ in range(round(RELIST_SECONDS / RELIST_STEP)):
@@ -285,7 +287,7 @@ class RealRun(Run[ControlPlane]):
     def _pass(self, component: RealComponent, seconds: float) -> None:
         """Let a short time pass for a program. Whole seconds are steps of the model."""
         whole, self.phase = divmod(self.phase + seconds, 1)
-        if self.phase > MAX_PHASE:
+        if self.phase > MAX_CLOCK_OFFSET_S:
             whole, self.phase = whole + 1, 0.0
         if self.why_real_time:
             component.sleep(seconds)
@@ -314,8 +316,8 @@ class RealRun(Run[ControlPlane]):
         media_type = request.headers.get("content-type", "application/json")
         body = with_model_volume_names(request.body.decode())
         issue = IssueRequest(name, request.method, request.target, media_type, body)
-        row, waiting = self.layer.rule_of(issue), self.world.processes[name].running
+        row, waiting = self.model.rule_of(issue), self.state.processes[name].running
         assert row is not None
         super().take(row, issue)
-        for number in self.world.processes[name].running.keys() - waiting.keys():
+        for number in self.state.processes[name].running.keys() - waiting.keys():
             component.pending[number] = exchange

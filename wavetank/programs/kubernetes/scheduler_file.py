@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from typing import Any
 
-from wavetank.manifests.scheduler_config import KIND
+from wavetank.manifests.scheduler_config import SCHEDULER_CONFIG_KIND
 from wavetank.model.api.codec import encode
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 
-_STABLE_SINCE = 25
+_FIRST_V1_CONFIG_MINOR = 25
 """The first minor release with version v1 of the configuration."""
 
 _VOLUME_PLUGINS = ("NodeVolumeLimits", "VolumeBinding", "VolumeRestrictions", "VolumeZone")
@@ -25,12 +25,12 @@ def without_volume_plugins(config: SchedulerConfig) -> SchedulerConfig:
     return evolve(config, profiles=tuple(profiles))
 
 
-def scheduler_file(config: SchedulerConfig, minor: int, kubeconfig: str) -> dict[str, Any]:
+def scheduler_config_json(config: SchedulerConfig, minor: int, kubeconfig: str) -> dict[str, Any]:
     """Return the file as JSON data. With it, kube-scheduler ignores the flags for its client."""
-    version = "v1" if minor >= _STABLE_SINCE else "v1beta3"
+    version = "v1" if minor >= _FIRST_V1_CONFIG_MINOR else "v1beta3"
     return {
         "apiVersion": f"kubescheduler.config.k8s.io/{version}",
-        "kind": KIND,
+        "kind": SCHEDULER_CONFIG_KIND,
         "clientConnection": {
             "kubeconfig": kubeconfig,
             "contentType": "application/json",
@@ -41,21 +41,23 @@ def scheduler_file(config: SchedulerConfig, minor: int, kubeconfig: str) -> dict
         "parallelism": 1,
         "podInitialBackoffSeconds": config.pod_initial_backoff_seconds,
         "podMaxBackoffSeconds": config.pod_max_backoff_seconds,
-        "profiles": list(map(_profile, config.profiles)),
+        "profiles": list(map(_encode_profile, config.profiles)),
     }
 
 
-def _profile(profile: ProfileConfig) -> dict[str, Any]:
+def _encode_profile(profile: ProfileConfig) -> dict[str, Any]:
     data = {
         "schedulerName": profile.scheduler_name,
-        "plugins": _plugins(profile),
-        "pluginConfig": [{"name": name, "args": args} for name, args in _args(profile).items()],
+        "plugins": _encode_plugins(profile),
+        "pluginConfig": [
+            {"name": name, "args": args} for name, args in _non_default_plugin_args(profile).items()
+        ],
     }
     percentage = profile.percentage_of_nodes_to_score
     return data | ({"percentageOfNodesToScore": percentage} if percentage else {})
 
 
-def _plugins(profile: ProfileConfig) -> dict[str, Any]:
+def _encode_plugins(profile: ProfileConfig) -> dict[str, Any]:
     plugins: dict[str, Any] = {}
     for entry in profile.disabled:
         point, _, name = entry.rpartition("/")
@@ -71,13 +73,15 @@ def _plugins(profile: ProfileConfig) -> dict[str, Any]:
     return plugins
 
 
-def _args(profile: ProfileConfig) -> dict[str, Any]:
+def _non_default_plugin_args(profile: ProfileConfig) -> dict[str, Any]:
     """Return the arguments of the plugins for which they are not the defaults."""
-    defaults = _all_args(ProfileConfig())
-    return {name: args for name, args in _all_args(profile).items() if args != defaults[name]}
+    defaults = _all_plugin_args(ProfileConfig())
+    return {
+        name: args for name, args in _all_plugin_args(profile).items() if args != defaults[name]
+    }
 
 
-def _all_args(profile: ProfileConfig) -> dict[str, Any]:
+def _all_plugin_args(profile: ProfileConfig) -> dict[str, Any]:
     resources = [{"name": name, "weight": weight} for name, weight in profile.resources.items()]
     strategy: dict[str, Any] = {"type": profile.scoring_strategy, "resources": resources}
     if profile.shape:

@@ -12,7 +12,7 @@ _REQUEST_FAULTS = (("refuse_write",), ("lose_answer",), ("send", "crash"))
 _REQUEST_DELAYS = ("delay", "slow_answer")
 
 
-def with_disturbance(
+def with_component_fault(
     script: Sequence[str], process: str, streams: Sequence[str], random: Random
 ) -> tuple[str, ...]:
     """Return the script with one more fault of a process, whose informers watch ``streams``.
@@ -25,11 +25,11 @@ def with_disturbance(
     first = random.choice(places[:-1] or places)
     last = random.choice([at for at in places if at >= first][:4])
     before, during, after = script[:first], script[first : last + 1], script[last + 1 :]
-    begin, end = random.choice(_faults(process, streams, random))
+    begin, end = random.choice(_fault_commands(process, streams, random))
     return (*before, *begin, *during, *end, *after)
 
 
-def _faults(
+def _fault_commands(
     process: str, streams: Sequence[str], random: Random
 ) -> list[tuple[Sequence[str], Sequence[str]]]:
     """Return the commands that begin and end one fault of each kind."""

@@ -14,29 +14,29 @@ from attrs import evolve, frozen
 from wavetank.core.runs.run import Run
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.invariants.checker import Checker
-from wavetank.model.cluster.clock import due_in
+from wavetank.model.cluster.clock import pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import component_of
-from wavetank.model.controllers.resource_claims import RESOURCE_CLAIMS
+from wavetank.model.cluster.controller_registry import component_name_of
+from wavetank.model.controllers.resource_claims import RESOURCE_CLAIM_CONTROLLER
 from wavetank.model.interface import Model
-from wavetank.programs.kubernetes.cluster import completed_config, replaceable_components
-from wavetank.programs.kubernetes.player import RealPlayer
+from wavetank.programs.kubernetes.cluster import config_with_real_components, replaceable_components
+from wavetank.programs.kubernetes.player import RealScenarioPlayer
 from wavetank.programs.kubernetes.programs import PROGRAMS
-from wavetank.programs.kubernetes.recovery import recover, require_decided
-from wavetank.programs.kubernetes.releases import Release
-from wavetank.programs.kubernetes.run import PHASE, RealRun
-from wavetank.programs.kubernetes.script_faults import with_disturbance
+from wavetank.programs.kubernetes.recovery import require_conclusive, run_recovery_phase
+from wavetank.programs.kubernetes.releases import KubernetesRelease
+from wavetank.programs.kubernetes.run import INITIAL_CLOCK_OFFSET_S, RealRun
+from wavetank.programs.kubernetes.script_faults import with_component_fault
 from wavetank.search.generation.clusters import (
-    Cluster,
+    GeneratedCluster,
     build_cluster,
     mutate_cluster,
     random_cluster,
 )
-from wavetank.search.scenarios.command_sequences import PhraseWriter
-from wavetank.search.scenarios.player import Player
-from wavetank.search.scenarios.search import OPENINGS
-from wavetank.search.scenarios.seed_corpus import Scenario, real_seeds
+from wavetank.search.scenarios.command_sequences import CommandSequenceGenerator
+from wavetank.search.scenarios.player import ScenarioPlayer
+from wavetank.search.scenarios.search import SCRIPT_PREFIXES
+from wavetank.search.scenarios.seed_corpus import Scenario, seeds_for_real_components
 
 COMPONENT_OF_SUBJECT = {
     "deployment|two_deployments|stalled_rollout": "deployment-controller",
@@ -67,13 +67,13 @@ COMPONENT_OF_SUBJECT = {
 }
 """The start of the names of a subject's components, by a pattern for the subject's start."""
 
-CLAIM_SITES = (
+DEVICE_CLAIM_FAULT_SITES = (
     *(f"scheduler:{each}" for each in ("Bind:Pod", "Update:ResourceClaim", "UpdateStatus:Res*")),
     *(f"resourceclaim-controller:{each}" for each in ("Create:*", "Patch:Pod", "Update*", "*")),
 )
 """Where new trials disturb the allocation of devices. The model sends only the first of these."""
 
-PHRASES_AND_FAULTS = ((0, 1), (0, 2), (1, 1), (1, 2), (2, 1), (2, 0), (3, 0))
+PHRASE_AND_FAULT_COUNTS = ((0, 1), (0, 2), (1, 1), (1, 2), (2, 1), (2, 0), (3, 0))
 """How many of the model's phrases a new trial adds, and how many faults of a real component."""
 
 
@@ -86,14 +86,16 @@ class Trial:
 
     scenario: Scenario
     components: tuple[str, ...]
-    phase: float = PHASE
+    phase: float = INITIAL_CLOCK_OFFSET_S
     in_bursts: bool = False
     config: KubeConfig | None = None
 
-    def cluster(self) -> Cluster:
+    def cluster(self) -> GeneratedCluster:
         """Return the cluster, as the model alone would run it."""
         return (
-            build_cluster(self.scenario.recipe) if self.config is None else Cluster(self.config, {})
+            build_cluster(self.scenario.recipe)
+            if self.config is None
+            else GeneratedCluster(self.config, {})
         )
 
     @property
@@ -124,7 +126,7 @@ def subject_of(scenario: Scenario) -> str:
     return str(recipe.get("subject") or recipe.get("variant") or recipe.get("template") or "")
 
 
-def components_about(scenario: Scenario) -> list[str]:
+def components_under_test(scenario: Scenario) -> list[str]:
     """Return the component of a scenario's subject, and any whose requests its script disturbs."""
     subject = subject_of(scenario)
     starts = [name for pattern, name in COMPONENT_OF_SUBJECT.items() if re.match(pattern, subject)]
@@ -133,20 +135,20 @@ def components_about(scenario: Scenario) -> list[str]:
     return [*str(scenario.recipe.get("about", "")).split(), *about, *sites]
 
 
-def trial_of(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
+def trial_from_scenario(model: Model[ControlPlane], scenario: Scenario) -> Trial | None:
     """Return the trial of a scenario, or None if it is about nothing that can be real."""
     try:
         present = replaceable_components(model, build_cluster(scenario.recipe).config)
     except ValueError:  # the API server rejects one of the objects
         return None
-    names = [name for name in components_about(scenario) if name in present]
+    names = [name for name in components_under_test(scenario) if name in present]
     if not names and "subject" not in scenario.recipe:
         names = [name for name in present if name.endswith("-controller")][:1] or [*present[:1]]
-    phase = 0.0 if scenario.on_the_second else PHASE
+    phase = 0.0 if scenario.on_the_second else INITIAL_CLOCK_OFFSET_S
     return Trial(scenario, tuple(dict.fromkeys(names)), phase) if names else None
 
 
-def new_trial(
+def new_trial_from_seeds(
     model: Model[ControlPlane], random: Random, seeds: Sequence[Scenario]
 ) -> Trial | None:
     """Return a new trial that derives from one of ``seeds``. None means: try again.
@@ -156,7 +158,7 @@ def new_trial(
     parent, draw = random.choice([*random.choice(seeds).expanded()]), random.random()
     cluster, prefix = build_cluster(parent.recipe), parent.script
     if draw < 0.35 and "subject" in parent.recipe:
-        cluster, prefix = random_cluster(random, subject_of(parent)), random.choice(OPENINGS)
+        cluster, prefix = random_cluster(random, subject_of(parent)), random.choice(SCRIPT_PREFIXES)
     elif draw < 0.6:
         cluster = mutate_cluster(cluster, random)
     cut = random.choice((len(prefix), random.randint(0, len(prefix))))
@@ -166,47 +168,50 @@ def new_trial(
         return None
     for command in prefix[:cut]:
         author.play(command)
-    writer = PhraseWriter(author, random, Counter())
-    phrases, faults = random.choice(PHRASES_AND_FAULTS)
+    writer = CommandSequenceGenerator(author, random, Counter())
+    phrases, faults = random.choice(PHRASE_AND_FAULT_COUNTS)
     for _ in range(phrases if prefix is parent.script else max(phrases, 2)):
         writer.play_phrase()
     written = author.script[cut:]
-    if RESOURCE_CLAIMS.name in cluster.config.extra_controllers:
+    if RESOURCE_CLAIM_CONTROLLER.name in cluster.config.extra_controllers:
         written = tuple(
-            f"at {random.choice(CLAIM_SITES)}" if e[:3] == "at " else e for e in written
+            f"at {random.choice(DEVICE_CLAIM_FAULT_SITES)}" if e[:3] == "at " else e
+            for e in written
         )
     script = (*author.script[:cut], *written, *prefix[cut:])
-    trial = trial_of(model, Scenario(cluster.recipe, script))
+    trial = trial_from_scenario(model, Scenario(cluster.recipe, script))
     if trial is None:
         return None
     for _ in range(faults):
-        script = _disturbed(script, author.run.world, trial.components[:2], random)
+        script = _with_random_component_fault(
+            script, author.run.state, trial.components[:2], random
+        )
     others = random.sample(replaceable_components(model, cluster.config), 1)
     return evolve(
         trial,
         scenario=Scenario(cluster.recipe, script),
         components=tuple(dict.fromkeys((*trial.components, *others[: random.random() < 0.3]))),
-        phase=random.choice((PHASE, PHASE, 0.0, 0.9)),
+        phase=random.choice((INITIAL_CLOCK_OFFSET_S, INITIAL_CLOCK_OFFSET_S, 0.0, 0.9)),
         # In a burst, a scheduler may rightly decide before it has read the other's binding.
         in_bursts=random.random() < 0.4 and len(cluster.config.schedulers) < 2,
     )
 
 
-def _disturbed(
+def _with_random_component_fault(
     script: Sequence[str], plane: ControlPlane, components: Sequence[str], random: Random
 ) -> tuple[str, ...]:
-    process = random.choice([each for each in plane.names if component_of(each) in components])
+    process = random.choice([each for each in plane.names if component_name_of(each) in components])
     streams = sorted(name for name, informers in plane.informers.items() if process in informers)
-    return with_disturbance(script, process, streams, random)
+    return with_component_fault(script, process, streams, random)
 
 
-def new_trial_in(
+def new_trial_in_cluster(
     model: Model[ControlPlane], random: Random, config: KubeConfig, components: Sequence[str]
 ) -> Trial:
     """Return a new trial in a user's cluster."""
-    author = _model_player(model, Cluster(config, {}))
+    author = _model_player(model, GeneratedCluster(config, {}))
     author.play("settle")
-    writer = PhraseWriter(author, random, Counter())
+    writer = CommandSequenceGenerator(author, random, Counter())
     for _ in range(random.randint(1, 4)):
         writer.play_phrase()
     scenario = Scenario({}, author.script)
@@ -214,7 +219,7 @@ def new_trial_in(
 
 
 @cache
-def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
+def seeds_round_robin_by_subject(*components: str) -> tuple[Scenario, ...]:
     """Return the seed corpus so that the subjects take turns, each with its best seeds first.
 
     The varied forms follow the plain ones, which an old release may need: it lacks some features.
@@ -226,38 +231,44 @@ def seeds_by_subject(*components: str) -> tuple[Scenario, ...]:
         ranks[subject_of(seed)] += 1
         return ranks[subject_of(seed)]
 
-    chosen = (e for e in real_seeds() if not components or {*components} & {*components_about(e)})
+    chosen = (
+        e
+        for e in seeds_for_real_components()
+        if not components or {*components} & {*components_under_test(e)}
+    )
     plain = sorted(chosen, key=rank)
     return (*plain, *(each.varied() for each in plain if each.vary))
 
 
-def play(trial: Trial, checker: Checker[ControlPlane], release: Release, until: int = 0) -> RealRun:
+def run_trial(
+    trial: Trial, checker: Checker[ControlPlane], release: KubernetesRelease, until: int = 0
+) -> RealRun:
     """Play a trial to the end of its recovery. Raises ``CannotJudge`` if it has no verdict.
 
     The run goes on at least ``until`` that time.
     """
     cluster = trial.cluster()
-    script = _without_model_timers(checker.layer, cluster, trial.scenario.script)
-    config = completed_config(cluster.config, trial.components)
+    script = _replace_timer_steps(checker.model, cluster, trial.scenario.script)
+    config = config_with_real_components(cluster.config, trial.components)
     with RealRun(checker, config, release, phase=trial.phase, in_bursts=trial.in_bursts) as run:
-        player = RealPlayer(run, evolve(cluster, config=config))
+        player = RealScenarioPlayer(run, evolve(cluster, config=config))
         for command in (*("wait 1",) * cluster.config.warm_up, *script, "release", "settle"):
             player.play(command)
         if not run.findings:
-            recover(run)
-        while not run.findings and (left := until - run.world.clock) > 0:
+            run_recovery_phase(run)
+        while not run.findings and (left := until - run.state.clock) > 0:
             player.play(f"jump {min(left, 10)}")
-    require_decided(run)
+    require_conclusive(run)
     return run
 
 
-def _model_player(model: Model[ControlPlane], cluster: Cluster) -> Player:
-    config = evolve(completed_config(cluster.config, ()), warm_up=cluster.config.warm_up)
-    return Player(Run(model, config, Checker.of(model, ())), evolve(cluster, config=config))
+def _model_player(model: Model[ControlPlane], cluster: GeneratedCluster) -> ScenarioPlayer:
+    config = evolve(config_with_real_components(cluster.config, ()), warm_up=cluster.config.warm_up)
+    return ScenarioPlayer(Run(model, config, Checker.of(model, ())), evolve(cluster, config=config))
 
 
-def _without_model_timers(
-    model: Model[ControlPlane], cluster: Cluster, script: tuple[str, ...]
+def _replace_timer_steps(
+    model: Model[ControlPlane], cluster: GeneratedCluster, script: tuple[str, ...]
 ) -> tuple[str, ...]:
     """Replace each step to the next timer by the time that it takes in the model.
 
@@ -269,7 +280,7 @@ def _without_model_timers(
     for command in script:
         name, *words = command.split()
         for each in ["timer 1"] * int(words[0] if words else 1) if name == "timer" else [command]:
-            waits = due_in(player.run.world)[:1]
+            waits = pending_timer_delays(player.run.state)[:1]
             commands += [f"jump {seconds}" for seconds in waits] if name == "timer" else [each]
             player.play(each)
     return tuple(commands)

@@ -13,14 +13,14 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action, Model, Row
 from wavetank.model.semantic_types import ProcessName
 from wavetank.programs.kubernetes.component import CannotJudge
-from wavetank.programs.kubernetes.releases import Release
+from wavetank.programs.kubernetes.releases import KubernetesRelease
 from wavetank.programs.kubernetes.run import MAX_TIMER_ROUNDS, RealRun
 
-WRITES_PER_OBJECT = 100
+MAX_WRITES_PER_OBJECT = 100
 """The writes at one instant, for each initial object, after which a cluster is never idle."""
 
 
-class TurnRun(RealRun):
+class TurnBasedRealRun(RealRun):
     """A run in which a program's turn includes its short timers, as the model's turn would.
 
     With ``in_bursts``, a turn also leaves the events of its own writes for the next one. It checks
@@ -31,33 +31,33 @@ class TurnRun(RealRun):
         self,
         model: Model[ControlPlane],
         config: KubeConfig,
-        release: Release,
+        release: KubernetesRelease,
         *,
         in_bursts: bool = False,
     ) -> None:
         super().__init__(Checker.of(model, ()), config, release, in_bursts=in_bursts)
-        self._instant = self.world.clock, self.world.store.revision
+        self._instant = self.state.clock, self.state.store.revision
         self.after_step: Callable[[ControlPlane, Action], None] = lambda before, action: None
 
     def warm_up(self, rounds: int, checker: Checker[ControlPlane]) -> None:
         """Take the model's warm-up rounds, and then begin to check with ``checker``."""
         for _ in range(rounds):
-            self.follow(self.layer.calm(self.world))
-        readings, findings = checker.start(self.world)
+            self.follow(self.model.recovery(self.state))
+        readings, findings = checker.start(self.state)
         self.use_checker(checker, readings)
         self.set_outcome(findings)
 
     def take(self, row: Row[ControlPlane], action: Action) -> tuple[Finding, ...]:
         """Take a step. The turn of a real process need not be enabled."""
-        if self.world.clock != self._instant[0]:
-            self._instant = self.world.clock, self.world.store.revision
-        limit = WRITES_PER_OBJECT * (1 + len(self.config.objects))
-        if self.world.store.revision - self._instant[1] > limit:
+        if self.state.clock != self._instant[0]:
+            self._instant = self.state.clock, self.state.store.revision
+        limit = MAX_WRITES_PER_OBJECT * (1 + len(self.config.objects))
+        if self.state.store.revision - self._instant[1] > limit:
             raise CannotJudge(f"the cluster is still busy after {limit} writes at one instant")
         if isinstance(action, CatchUp) and action.process in self.components:
             self._take_turn(action.process)
         else:
-            before = self.world
+            before = self.state
             super().take(row, action)
             self.after_step(before, action)
         return self.findings

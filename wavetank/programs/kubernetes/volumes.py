@@ -9,30 +9,30 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.model.api.json_mapping import Json, freeze, thaw
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
 from wavetank.model.api.storage import PersistentVolume, StorageClass
-from wavetank.model.api.volume_binding import BY_HAND
+from wavetank.model.api.volume_binding import NO_PROVISIONER
 from wavetank.model.cluster.edits import ObjectPatch
 
-_DRIVER = "volumes.wavetank.dev"
-_UNIQUE_NAME_PREFIX = f"kubernetes.io/csi/{_DRIVER}^"
-_POLICY = "persistentVolumeReclaimPolicy"
-_MANAGED = "volumes.kubernetes.io/controller-managed-attach-detach"
+_CSI_DRIVER = "volumes.wavetank.dev"
+_UNIQUE_NAME_PREFIX = f"kubernetes.io/csi/{_CSI_DRIVER}^"
+_RECLAIM_POLICY_FIELD = "persistentVolumeReclaimPolicy"
+_MANAGED_ATTACH_ANNOTATION = "volumes.kubernetes.io/controller-managed-attach-detach"
 
 
-def in_tree_storage(objects: Iterable[Any], patches: Iterable[ObjectPatch] = ()) -> str:
+def describe_in_tree_storage(objects: Iterable[Any], patches: Iterable[ObjectPatch] = ()) -> str:
     """Describe an object for which the real binder would run an in-tree plugin, or return "".
 
     Those plugins act outside the cluster: the one for hostPath deletes a folder of this machine.
     """
-    may_change = any(_POLICY in str(each.body) for each in patches)
+    may_change = any(_RECLAIM_POLICY_FIELD in str(each.body) for each in patches)
     for each in objects:
         if isinstance(each, StorageClass):
             is_in_tree = each.provisioner.startswith("kubernetes.io/")
-            if is_in_tree and each.provisioner != BY_HAND:
+            if is_in_tree and each.provisioner != NO_PROVISIONER:
                 return f"StorageClass {each.metadata.name} has an in-tree provisioner"
         elif isinstance(each, PersistentVolume):
-            policy = each.spec.rest.get(_POLICY)
+            policy = each.spec.rest.get(_RECLAIM_POLICY_FIELD)
             if policy in ("Delete", "Recycle") and "csi" not in each.spec.rest:
                 return f"in-tree PersistentVolume {each.metadata.name} has the policy {policy}"
             if may_change and "csi" not in each.spec.rest:
@@ -40,17 +40,17 @@ def in_tree_storage(objects: Iterable[Any], patches: Iterable[ObjectPatch] = ())
     return ""
 
 
-def shown_to_attach_detach(kind: str, obj: Json) -> Json:
+def convert_for_attach_detach(kind: str, obj: FrozenJson) -> FrozenJson:
     """Return an object as the real attach/detach controller sees it."""
     data = thaw(obj)
     metadata, spec, status = (data.setdefault(part, {}) for part in ("metadata", "spec", "status"))
     if kind == PersistentVolume.kind:
         kept = {k: spec[k] for k in ("accessModes", "capacity", "claimRef") if k in spec}
-        data["spec"] = kept | {"csi": {"driver": _DRIVER, "volumeHandle": metadata["name"]}}
+        data["spec"] = kept | {"csi": {"driver": _CSI_DRIVER, "volumeHandle": metadata["name"]}}
     elif kind == "Pod":
         spec["volumes"] = [e for e in spec.get("volumes") or () if "persistentVolumeClaim" in e]
     elif kind == "Node":
-        metadata.setdefault("annotations", {})[_MANAGED] = "true"
+        metadata.setdefault("annotations", {})[_MANAGED_ATTACH_ANNOTATION] = "true"
         status["volumesInUse"] = [_UNIQUE_NAME_PREFIX + e for e in status.get("volumesInUse", ())]
         for each in status.get("volumesAttached", ()):
             each["name"] = _UNIQUE_NAME_PREFIX + each["name"]

@@ -18,7 +18,7 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.served.final_state import (
     IGNORED_KINDS,
-    Entries,
+    StateEntries,
     final_state,
 )
 from wavetank.invariants.served.operators import (
@@ -27,32 +27,37 @@ from wavetank.invariants.served.operators import (
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.failures import HealNode
-from wavetank.model.cluster.operators import OPERATOR, USER, LeaveAlone
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME, USER_CLIENT_NAME, LeaveAlone
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.servers import RestartServer
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.programs.operators.mock_calls import MockCalls
-from wavetank.programs.operators.permissions import Permissions
+from wavetank.programs.operators.permissions import OperatorPermissions
 from wavetank.programs.operators.records import RunRecords
 from wavetank.programs.operators.request_text import (
     describe_error,
-    describe_missing,
+    describe_not_found,
     describe_target,
-    describe_unanswered,
+    describe_unsupported_request,
 )
 from wavetank.programs.operators.user_operations import MERGE_PATCH, UserOperation
-from wavetank.programs.serve.cluster import with_faults
+from wavetank.programs.serve.cluster import with_unlimited_faults
 from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.fault_schedule import (
-    HISTORY,
-    READS,
-    WRITES,
+    HISTORY_CATEGORY,
+    READ_CATEGORY,
+    WRITE_CATEGORY,
     EventCounts,
     FaultSchedule,
     InjectedFault,
     inapplicable_faults,
 )
-from wavetank.programs.serve.faults import apply_fault, lagging_server, request_shape, touch_object
+from wavetank.programs.serve.faults import (
+    apply_fault,
+    lagging_server,
+    request_pattern,
+    touch_object,
+)
 from wavetank.programs.serve.handler import (
     IncomingRequest,
     ServerResponse,
@@ -65,12 +70,12 @@ from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session
 BUILTIN_INVARIANTS_PREFIX = "wavetank.invariants."
 """Module prefix of the built-in invariants."""
 
-REJECTED_REQUEST = "operator_requests_eventually_succeed"
-UP_TO_DATE = "operator_keeps_children_up_to_date"
+REJECTED_REQUEST_INVARIANT = "operator_requests_eventually_succeed"
+UP_TO_DATE_INVARIANT = "operator_keeps_children_up_to_date"
 
-WRONG_END = (
-    REJECTED_REQUEST,
-    UP_TO_DATE,
+BAD_REFERENCE_RUN_INVARIANTS = (
+    REJECTED_REQUEST_INVARIANT,
+    UP_TO_DATE_INVARIANT,
     "operator_recreates_deleted_children",
     "operator_eventually_removes_its_finalizer",
 )
@@ -80,9 +85,9 @@ _FROZEN_SERVER = lagging_server(SPARE_SERVER_LAGS[-1])
 
 
 @lru_cache(maxsize=8)
-def _with_spare_servers(config: Same[Any]) -> Any:
+def _with_spare_servers(config: IdentityKey[Any]) -> Any:
     """Return the same object for each run, so that the initial state is built only once."""
-    return with_faults(config.it, spare=len(SPARE_SERVER_LAGS))
+    return with_unlimited_faults(config.it, spare=len(SPARE_SERVER_LAGS))
 
 
 class OperatorCluster(RunRecords):
@@ -99,14 +104,16 @@ class OperatorCluster(RunRecords):
     def __init__(
         self, config: Any, fate: FaultSchedule, clock: Callable[[], float], quiet_period: float
     ) -> None:
-        super().__init__(Session(_with_spare_servers(Same(config))), config, clock, quiet_period)
+        super().__init__(
+            Session(_with_spare_servers(IdentityKey(config))), config, clock, quiet_period
+        )
         self.session.alter = lambda call: self.admit(self._altered(call))
-        self.fate, self.permissions = fate, Permissions(config)
+        self.fate, self.permissions = fate, OperatorPermissions(config)
         self.mocks = MockCalls(self)
         self.fresh, self.is_old = "", False
         self.counts_at_upgrade: EventCounts = {}
         self.is_cut_short = False
-        self.state_before_rest: Entries = []
+        self.state_before_rest: StateEntries = []
         self.selected: Collection[str] | None = None
         self._odd: InjectedFault | None = None
         self._server = self._cache_server = ""
@@ -128,11 +135,11 @@ class OperatorCluster(RunRecords):
             return mocked
         path = request.target.partition("?")[0]
         is_resource_path = path.count("/") > (2 if path.startswith("/api/") else 3)
-        request = evolve(request, headers={**request.headers, "user-agent": OPERATOR})
+        request = evolve(request, headers={**request.headers, "user-agent": OPERATOR_CLIENT_NAME})
         request = evolve(request, user=None if self.is_old else self.permissions.user)
-        shape, fault = request_shape(request.method, request.target), None
+        shape, fault = request_pattern(request.method, request.target), None
         if is_resource_path and self._may_fail(request):
-            sort = READS if request.method in ("GET", "HEAD") else WRITES
+            sort = READ_CATEGORY if request.method in ("GET", "HEAD") else WRITE_CATEGORY
             fault = self.fate.of(sort, shape, tuple(inapplicable_faults(shape)))
         self._odd = fault
         self._notice_changes()
@@ -151,7 +158,7 @@ class OperatorCluster(RunRecords):
         writes = len(self.writes)
         self._note(request, answer, fault, self._record_writes())
         if len(self.writes) > writes:
-            self.crash_points.append((shape, self.fate.counts[WRITES, shape]))
+            self.crash_points.append((shape, self.fate.counts[WRITE_CATEGORY, shape]))
         target = describe_target(request, self._rows())
         if is_resource_path and fault is None:
             self.failures.note_response(
@@ -164,10 +171,10 @@ class OperatorCluster(RunRecords):
                 self._deleted |= {shape: target} if request.method == "DELETE" else {}
         code = answer.code if isinstance(answer, ServerResponse) else 200
         is_needed = code == 404 and is_resource_path and request.method != "DELETE"
-        if is_needed and (name := describe_missing(request, self._rows())):
+        if is_needed and (name := describe_not_found(request, self._rows())):
             self._not_found[name], self._needs[name] = self.clock(), target
         if code == 501:  # exec, logs, port forwarding
-            self.note_refusal(describe_unanswered(path))
+            self.note_refusal(describe_unsupported_request(path))
         if fault is not None and fault.what == "elsewhere":
             self._server = lagging_server(fault.seconds)
         return answer, fault
@@ -181,9 +188,9 @@ class OperatorCluster(RunRecords):
 
     def _altered(self, call: Call) -> Call:
         """Apply the current fault and the choice of API server to a request from the operator."""
-        if call.client != OPERATOR:
+        if call.client != OPERATOR_CLIENT_NAME:
             return call
-        is_cached = request_shape(call.method, call.path).endswith("?resourceVersion=0")
+        is_cached = request_pattern(call.method, call.path).endswith("?resourceVersion=0")
         server = self._cache_server if is_cached and self._cache_server else self._server
         return apply_fault(evolve(call, server=server), self._odd)
 
@@ -208,7 +215,9 @@ class OperatorCluster(RunRecords):
 
     def _may_freeze(self, event: str, revision: int) -> None:
         """Stop the cache of a spare API server at ``revision``, if the schedule says so."""
-        fault = self.fate.of(HISTORY, event, ("elsewhere", "stale") if self._frozen_by else ())
+        fault = self.fate.of(
+            HISTORY_CATEGORY, event, ("elsewhere", "stale") if self._frozen_by else ()
+        )
         if fault is not None:
             self._frozen_by, self.session.frozen[_FROZEN_SERVER] = fault, revision
             self.tell("  ! the cache of a second API server stops just before this")
@@ -238,7 +247,13 @@ class OperatorCluster(RunRecords):
         revision = self.session.plane.store.revision
         kind = MERGE_PATCH if operation.method == "PATCH" else "application/json"
         answer = self.session.call(
-            Call(USER, operation.method, operation.path, content_type=kind, body=operation.body)
+            Call(
+                USER_CLIENT_NAME,
+                operation.method,
+                operation.path,
+                content_type=kind,
+                body=operation.body,
+            )
         )
         self.log.append(f"{self.clock():.3f} the user {operation.words}")
         code = answer.code if isinstance(answer, HttpResponse) else 200
@@ -280,7 +295,7 @@ class OperatorCluster(RunRecords):
     def _is_disturbed(self) -> bool:
         return bool(self.fate.struck)
 
-    def final_state(self, also: Collection[str] | None = None) -> Entries:
+    def final_state(self, also: Collection[str] | None = None) -> StateEntries:
         """Return the custom resources, the operator's objects, and those named in ``also``.
 
         By default these are the objects that the operator has updated.
@@ -311,11 +326,11 @@ class OperatorCluster(RunRecords):
         run.step(evolve(end, expired=self._expired_certificates()))
         unmet = tuple(
             Finding(each.invariant, each.missing)
-            for each in run.checker.reached(run.world, run.readings)
+            for each in run.checker.reached(run.state, run.readings)
             if each.missing
             and not each.invariant.check.__module__.startswith(BUILTIN_INVARIANTS_PREFIX)
         )
-        run.set_outcome(run.findings + unmet, run.calm)
+        run.set_outcome(run.findings + unmet, run.recovery)
 
     def _expired_certificates(self) -> tuple[str, ...]:
         return ()
@@ -323,18 +338,25 @@ class OperatorCluster(RunRecords):
     def keep_findings(self, names: Collection[str]) -> None:
         """Drop the findings about the final state, except those of the named invariants."""
         run = self.session.run
-        run.set_outcome((each for each in run.findings if each.invariant.name in names), run.calm)
+        run.set_outcome(
+            (each for each in run.findings if each.invariant.name in names), run.recovery
+        )
 
     @property
     def is_wrong(self) -> bool:
         """Whether the run has ended in a state that no other run should be held to."""
-        return any(each.invariant.name in WRONG_END for each in self.session.run.findings)
+        return any(
+            each.invariant.name in BAD_REFERENCE_RUN_INVARIANTS
+            for each in self.session.run.findings
+        )
 
     @property
     def broken(self) -> tuple[str, ...]:
         """The names of the invariants violated during the run or in its final state."""
         ended = [each.invariant.name for each in self.session.run.findings]
-        ended.sort(key=lambda name: name != REJECTED_REQUEST)  # it is the cause of the others
+        ended.sort(
+            key=lambda name: name != REJECTED_REQUEST_INVARIANT
+        )  # it is the cause of the others
         names = (*(each.trace.invariant for each in self.session.broken), *ended)
         return tuple(name for name in names if self.selected is None or name in self.selected)
 

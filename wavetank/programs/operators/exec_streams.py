@@ -27,7 +27,7 @@ from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, err
 
 EXEC_PATH = re.compile(r"/api/v1/namespaces/([^/]+)/pods/([^/]+)/exec")
 
-RUN = "RUN"
+RUN_COMMAND_METHOD = "RUN"
 """The method of the request that runs the command. Its body is the standard input."""
 
 STDIN_TIMEOUT_S = 10.0
@@ -42,13 +42,13 @@ _CHUNK_BYTES = 16 * 1024
 
 @frozen
 class CommandResult(ServerResponse):
-    """The response to :data:`RUN`, whose ``content`` is the standard output."""
+    """The response to :data:`RUN_COMMAND_METHOD`, whose ``content`` is the standard output."""
 
     exit_code: int = 0
     stderr: bytes = b""
 
 
-def handshake(request: IncomingRequest) -> ServerResponse:
+def upgrade_response(request: IncomingRequest) -> ServerResponse:
     """Return the response that upgrades the connection, or an error."""
     upgrade, headers = request.headers.get("upgrade", "").lower(), request.headers
     offered = headers.get("sec-websocket-protocol", "")
@@ -68,7 +68,7 @@ def handshake(request: IncomingRequest) -> ServerResponse:
     return ServerResponse(101, b"", headers=(("Connection", "Upgrade"), *chosen.items()))
 
 
-def open_stream(
+def open_exec_stream(
     talk: ServerConnection,
     request: IncomingRequest,
     upgrade: ServerResponse,
@@ -76,13 +76,13 @@ def open_stream(
     agenda: TimerQueue,
 ) -> None:
     """Send the ``upgrade``, collect the input, and ``ask`` for the command to run."""
-    kind = _Spdy if ("Upgrade", "SPDY/3.1") in upgrade.headers else _WebSocket
+    kind = _SpdyExecStream if ("Upgrade", "SPDY/3.1") in upgrade.headers else _WebSocketExecStream
     stream = kind(talk, request, ask, agenda)
     talk.upgrade(upgrade, stream.receive)
     stream.begin()
 
 
-class _Stream(ServerConnection):
+class _ExecStream(ServerConnection):
     """One command on an upgraded connection. Subclasses have the framing."""
 
     def __init__(
@@ -122,20 +122,24 @@ class _Stream(ServerConnection):
     def _run(self, stdin: bytes) -> None:
         if not self._has_run and stdin == self._stdin:
             self._has_run = True
-            self._ask(self, evolve(self._request, method=RUN, body=stdin))
+            self._ask(self, evolve(self._request, method=RUN_COMMAND_METHOD, body=stdin))
 
     def answer(self, answer: ServerResponse) -> None:
         """Send the command's output and status, or the error that kept it from running."""
         outputs = {ERROR: answer.content}
         if isinstance(answer, CommandResult):
-            outputs = {STDOUT: answer.content, STDERR: answer.stderr, ERROR: _status(answer)}
+            outputs = {
+                STDOUT: answer.content,
+                STDERR: answer.stderr,
+                ERROR: _encode_exit_status(answer),
+            }
         for channel, data in outputs.items():
             for start in range(0, len(data) if channel in self._channels else 0, _CHUNK_BYTES):
                 self._emit(channel, data[start : start + _CHUNK_BYTES])
         self._say_goodbye()
 
 
-def _status(result: CommandResult) -> bytes:
+def _encode_exit_status(result: CommandResult) -> bytes:
     failure = {
         "status": "Failure",
         "message": f"command terminated with non-zero exit code: {result.exit_code}",
@@ -146,7 +150,7 @@ def _status(result: CommandResult) -> bytes:
     return json.dumps({"metadata": {}, **status}).encode()
 
 
-class _WebSocket(_Stream):
+class _WebSocketExecStream(_ExecStream):
     """Each message starts with the number of its channel."""
 
     def begin(self) -> None:
@@ -191,7 +195,7 @@ class _WebSocket(_Stream):
             self.end()
 
 
-class _Spdy(_Stream):
+class _SpdyExecStream(_ExecStream):
     """Each channel is a stream. The client closes the connection when all have ended."""
 
     def begin(self) -> None:

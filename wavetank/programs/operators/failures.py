@@ -14,14 +14,14 @@ from itertools import pairwise
 
 from attrs import define
 
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_text import parse_json_object
 from wavetank.programs.operators.request_text import describe_error
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
 
-RETRIES = 3
+FUTILE_RETRY_THRESHOLD = 3
 """Attempts, with no change in between, that show that a request is retried in vain."""
-RACES = 5
-"""Like ``RETRIES``, for errors that a cache causes until it has caught up."""
+STALE_CACHE_RETRY_THRESHOLD = 5
+"""Like ``FUTILE_RETRY_THRESHOLD``, for errors that a cache causes until it has caught up."""
 MAX_MESSAGE_LENGTH = 300
 WRITE_METHODS = ("POST", "PUT", "PATCH")
 
@@ -30,28 +30,28 @@ _TRANSIENT_CODES = (410, 429, 501, 504)
 _EXPECTED_REJECTION = re.compile("being terminated|no new finalizers|can not be less than")
 """Rejections that are the user's doing: a deletion, or the shrinking of a claim."""
 
-_ERROR = re.compile(
+_ERROR_LOG_LINE = re.compile(
     r"\b(ERROR|FATAL|CRITICAL)\b|^[EF]\d{4} |level\W{1,3}(error|fatal)|\w(Error|Exception)(:|$)"
     r"|(?i:\berror:|^error\b|\bfailed( to\b|:)|\b(cannot|could not|unable to) \w)"
 )
-_HARMLESS = re.compile(
+_INFO_OR_DEBUG_LOG_LINE = re.compile(
     r"\b(INFO|DEBUG)\b|^I\d{4} |level\W{1,3}(info|debug)|(?i:(rejected|write|post an) event)|^\s"
 )
-_CONFLICT = re.compile(r"\b409\b|already ?exists|conflict|has been modified", re.IGNORECASE)
-_NOT_FOUND = re.compile(r"\b404\b|not ?found|could not find|being terminated", re.IGNORECASE)
-_UNREACHABLE = re.compile(
+_CONFLICT_ERROR = re.compile(r"\b409\b|already ?exists|conflict|has been modified", re.IGNORECASE)
+_NOT_FOUND_ERROR = re.compile(r"\b404\b|not ?found|could not find|being terminated", re.IGNORECASE)
+_UNREACHABLE_ERROR = re.compile(
     r"connection ?refused|no such host|dial (tcp|udp)|no route to host|network is unreachable"
     r"|i/o timeout|name or service not known|name resolution|E(CONNREFUSED|NOTFOUND|AI_AGAIN)"
     r"|(cannot|could not|failed to|unable to) (connect|reach)",
     re.IGNORECASE,
 )
-_CONTEXT_FIELDS = re.compile(r'"controllerGroup":.*"reconcileID": ?"[^"]*", ?')
+_LOG_CONTEXT_FIELDS = re.compile(r'"controllerGroup":.*"reconcileID": ?"[^"]*", ?')
 """What controller-runtime logs before the error itself."""
-_VARIABLE = re.compile(r"[\da-f-]*\d[\da-f-]*")
+_NUMBER_OR_ID_PATTERN = re.compile(r"[\da-f-]*\d[\da-f-]*")
 
 
 @define
-class Rejection:
+class RejectedRequest:
     """The last response to a request that has not succeeded.
 
     - ``method``, ``target``: the request, with the name of its object or else its path.
@@ -85,10 +85,10 @@ class Rejection:
     @property
     def is_lost_race(self) -> bool:
         """Whether it is a conflict that the operator had no need to retry."""
-        return self.code == 409 and self.attempts < RETRIES
+        return self.code == 409 and self.attempts < FUTILE_RETRY_THRESHOLD
 
 
-class Failures:
+class OperatorFailures:
     """The failures of the operator in one run.
 
     - ``clock``: returns the operator's time.
@@ -101,7 +101,7 @@ class Failures:
     def __init__(self, clock: Callable[[], float], conceal: Callable[[str], str]) -> None:
         self.clock, self._conceal = clock, conceal
         self.read_log: Callable[[int], bytes] = lambda offset: b""
-        self.rejections: dict[tuple[str, str], Rejection] = {}
+        self.rejections: dict[tuple[str, str], RejectedRequest] = {}
         self.last_error = ""
         self._offset = 0
         self._errors: Counter[str] = Counter()
@@ -126,7 +126,9 @@ class Failures:
         self._sent.setdefault(f"{method} {target}", []).append(self.clock())
         if (code := answer.code) < 400 or code in _TRANSIENT_CODES or "dryRun=" in query:
             return
-        message = (json_object(answer.content.decode(errors="replace")) or {}).get("message", "")
+        message = (parse_json_object(answer.content.decode(errors="replace")) or {}).get(
+            "message", ""
+        )
         if _EXPECTED_REJECTION.search(str(message)):
             return
         content_type = request.headers.get("content-type", "")
@@ -135,7 +137,7 @@ class Failures:
         is_permanent |= code == 404 and method in WRITE_METHODS and not is_served()
         words = f"{method} {path} gets {describe_error(path, code, message)}"
         attempts = 1 + (0 if before is None else before.attempts)
-        self.rejections[method, target] = Rejection(
+        self.rejections[method, target] = RejectedRequest(
             method, target, code, words, is_permanent, attempts, "apply-patch" in content_type
         )
 
@@ -147,13 +149,13 @@ class Failures:
     def note_error(self, line: str) -> None:
         """Record an error that the operator has logged."""
         line = " ".join(line.split())
-        key = _VARIABLE.sub("", line)
+        key = _NUMBER_OR_ID_PATTERN.sub("", line)
         self._errors[key] = self._errors.pop(key, 0) + 1
         self.last_error, self._lines[key] = self.quote(line), line
 
     def quote(self, line: str) -> str:
         """Return a line of the log as reports show it."""
-        cut = self._conceal(_CONTEXT_FIELDS.sub("", line))
+        cut = self._conceal(_LOG_CONTEXT_FIELDS.sub("", line))
         return f"{cut[:MAX_MESSAGE_LENGTH]}..." if len(cut) > MAX_MESSAGE_LENGTH else cut
 
     def follow_log(self) -> None:
@@ -162,7 +164,7 @@ class Failures:
         text = text[: text.rfind(b"\n") + 1]
         self._offset += len(text)
         for line in text.decode(errors="replace").splitlines():
-            if _ERROR.search(line) and not _HARMLESS.search(line):
+            if _ERROR_LOG_LINE.search(line) and not _INFO_OR_DEBUG_LOG_LINE.search(line):
                 self.note_error(line)
 
     def switch_log(self, read_log: Callable[[int], bytes]) -> None:
@@ -186,13 +188,14 @@ class Failures:
             line
             for key, times in self._errors.items()
             for line in (self._lines[key],)
-            if times >= RACES or not (_CONFLICT.search(line) or _NOT_FOUND.search(line))
+            if times >= STALE_CACHE_RETRY_THRESHOLD
+            or not (_CONFLICT_ERROR.search(line) or _NOT_FOUND_ERROR.search(line))
         ]
 
     @property
     def is_unreachable(self) -> bool:
         """Whether the operator has logged a failed connection that no change has followed."""
-        return any(map(_UNREACHABLE.search, self._lines.values()))
+        return any(map(_UNREACHABLE_ERROR.search, self._lines.values()))
 
     @property
     def is_backing_off(self) -> bool:
@@ -201,26 +204,29 @@ class Failures:
             streak = 0
             for one, other in pairwise(b - a for a, b in pairwise(times)):
                 streak = streak + 1 if 1.4 * one < other < 2.6 * one else 0
-                if streak >= RACES - 1:
+                if streak >= STALE_CACHE_RETRY_THRESHOLD - 1:
                     return True
         return False
 
     @property
     def is_insisting(self) -> bool:
         """Whether the operator keeps repeating a request that cannot succeed."""
-        return any(r.is_permanent and r.attempts >= RETRIES for r in self.rejections.values())
+        return any(
+            r.is_permanent and r.attempts >= FUTILE_RETRY_THRESHOLD
+            for r in self.rejections.values()
+        )
 
-    def is_stuck_on(self, rejection: Rejection) -> bool:
+    def is_stuck_on(self, rejection: RejectedRequest) -> bool:
         """Return whether the operator takes a 404 or 409 for an error, and keeps retrying."""
-        if rejection.attempts < RETRIES - 1:
+        if rejection.attempts < FUTILE_RETRY_THRESHOLD - 1:
             return False
         if errors := self.errors:
-            pattern = _NOT_FOUND if rejection.code == 404 else _CONFLICT
+            pattern = _NOT_FOUND_ERROR if rejection.code == 404 else _CONFLICT_ERROR
             name = re.split("[ /]", rejection.target)[-1]
             return any(pattern.search(line) and name in line for line in errors)
         return self.is_backing_off and rejection is next(reversed(self.rejections.values()))
 
-    def rejected_for_ever(self, *, is_disturbed: bool) -> Iterator[Rejection]:
+    def rejected_for_ever(self, *, is_disturbed: bool) -> Iterator[RejectedRequest]:
         """Yield the requests that the operator needs, and that will never succeed.
 
         Without faults, a write that is rejected once and never made good has been given up.
@@ -230,11 +236,12 @@ class Failures:
             if each.target.startswith("Event "):
                 continue  # they are sent on a best-effort basis
             if each.is_permanent:
-                is_retried = each.attempts >= RETRIES
+                is_retried = each.attempts >= FUTILE_RETRY_THRESHOLD
                 is_failing = bool(self.errors) or self.is_backing_off
                 if (is_retried and is_failing) if is_read else (is_retried or not is_disturbed):
                     yield each
             elif each.code == 409 and (
-                self.is_stuck_on(each) or (each.attempts >= RACES and not each.is_idiom)
+                self.is_stuck_on(each)
+                or (each.attempts >= STALE_CACHE_RETRY_THRESHOLD and not each.is_idiom)
             ):
                 yield each

@@ -20,13 +20,13 @@ from typing import Any
 
 import wavetank
 from wavetank.core.support.errors import BadInput
-from wavetank.model.assembled.served import BEGINS
+from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
 from wavetank.programs.operators.mocks import HTTP, has_mocks
-from wavetank.programs.operators.process.process_group import sleeping_members
+from wavetank.programs.operators.process.process_group import pids_if_all_asleep
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import PodSettings
-from wavetank.programs.operators.sandbox.channel import Channel
-from wavetank.programs.operators.sandbox.libraries import Imports
+from wavetank.programs.operators.sandbox.channel import PipeChannel
+from wavetank.programs.operators.sandbox.libraries import ImportBatch
 from wavetank.programs.operators.sandbox.network import HOST, PORT
 from wavetank.programs.serve.cluster import build_kubeconfig
 
@@ -39,18 +39,18 @@ MAX_BLOCKED_S = 2.0
 Time in which it computes, or waits for a CPU or a disk, does not count.
 """
 
-_SAMPLE_S = 0.1
-_SANDBOX = str(Path(__file__).with_name("sandbox"))
+_SAMPLE_INTERVAL_S = 0.1
+_SANDBOX_DIR = str(Path(__file__).with_name("sandbox"))
 
 MAX_OUTPUT_BYTES = 64 * 1024
 """How much of the end of the operator's output is kept for each run."""
 
-_BOOTSTRAP = (
+_BOOTSTRAP_SCRIPT = (
     "import sys; sys.path.insert(0, sys.argv[1]); "
     "from wavetank.programs.operators.sandbox.main import serve; del sys.path[0]; "
     "serve(*map(int, sys.argv[2:]))"
 )
-_REMOVED_VARIABLES = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "KUBERNETES_SERVICE_", "PYTEST_")
+_REMOVED_ENV_VARS = ("HTTP_PROXY", "HTTPS_PROXY", "ALL_PROXY", "KUBERNETES_SERVICE_", "PYTEST_")
 
 
 class ForkServer:
@@ -70,13 +70,13 @@ class ForkServer:
         if not hasattr(os, "fork"):
             raise BadInput("--operator needs fork(), which this system lacks; use Linux or macOS")
         self._name = program.name
-        self.libraries: list[Imports] = []
+        self.libraries: list[ImportBatch] = []
         folder = Path(tempfile.mkdtemp(prefix="wavetank-"))
         kubeconfig, namespace = folder / "kubeconfig", folder / "namespace"
         kubeconfig.write_text(json.dumps(build_kubeconfig(f"http://{HOST}:{PORT}")), "utf-8")
         self.program, self._namespace_file = program, namespace
         inherited = {
-            k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_VARIABLES)
+            k: v for k, v in os.environ.items() if not k.upper().startswith(_REMOVED_ENV_VARS)
         }
         (their_reading, writing), (reading, their_writing) = os.pipe(), os.pipe()
         theirs = their_reading, their_writing
@@ -86,7 +86,7 @@ class ForkServer:
                 sys.executable,
                 "-P",  # the working directory may contain an operator.py
                 "-c",
-                _BOOTSTRAP,
+                _BOOTSTRAP_SCRIPT,
                 str(Path(wavetank.__file__).parents[1]),
                 *map(str, theirs),
             ],
@@ -105,11 +105,13 @@ class ForkServer:
         for each in theirs:
             os.close(each)
         self._pid, self._blocked = process.pid, 0.0
-        self.channel = Channel(reading, writing)
+        self.channel = PipeChannel(reading, writing)
         self.close = weakref.finalize(
-            self, _stop, os.getpid(), process, (reading, writing, self._output), folder
+            self, _stop_fork_server, os.getpid(), process, (reading, writing, self._output), folder
         )
-        self.channel.send(program.name, path and str(path.resolve()), BEGINS, str(namespace))
+        self.channel.send(
+            program.name, path and str(path.resolve()), INITIAL_CLOCK_TIME, str(namespace)
+        )
 
     def fork(self, now: float, seed: str, pod: PodSettings) -> None:
         """Start an operator process at the simulated time ``now``."""
@@ -121,11 +123,11 @@ class ForkServer:
     def receive(self) -> Any:
         """Return the next message. Raises ``BadInput`` if none comes."""
         waited = 0.0
-        while not select([self.channel.reading], [], [], _SAMPLE_S)[0]:
-            waited += _SAMPLE_S
-            sleepers = sleeping_members(self._pid)
+        while not select([self.channel.reading], [], [], _SAMPLE_INTERVAL_S)[0]:
+            waited += _SAMPLE_INTERVAL_S
+            sleepers = pids_if_all_asleep(self._pid)
             if sleepers and not select([self.channel.reading], [], [], 0)[0]:
-                self._blocked += _SAMPLE_S
+                self._blocked += _SAMPLE_INTERVAL_S
             if self._blocked >= MAX_BLOCKED_S or waited >= UNRESPONSIVE_AFTER_S:
                 raise BadInput(
                     f"{self._name}: the operator is blocked{self._place(sleepers)} in a call that "
@@ -146,13 +148,13 @@ class ForkServer:
         with suppress(OSError, ValueError):
             os.kill(max(processes, key=lambda each: each != self._pid), signal.SIGUSR2)
         dump = ""
-        for _ in range(round(UNRESPONSIVE_AFTER_S / _SAMPLE_S) if processes else 0):
-            sleep(_SAMPLE_S)
-            if sleeping_members(self._pid):  # it has printed its stacks
+        for _ in range(round(UNRESPONSIVE_AFTER_S / _SAMPLE_INTERVAL_S) if processes else 0):
+            sleep(_SAMPLE_INTERVAL_S)
+            if pids_if_all_asleep(self._pid):  # it has printed its stacks
                 dump = "\n".join(self.take_output())
                 break
         for file, line in re.findall(r'first\):\s+File "(.+?)", line (\d+)', dump):
-            if not file.startswith(_SANDBOX):
+            if not file.startswith(_SANDBOX_DIR):
                 short = file.rpartition(f"-packages{os.sep}")[2]
                 return f" at {short.removeprefix(f'{Path.cwd()}{os.sep}')}:{line}"
         return ""
@@ -169,7 +171,7 @@ class ForkServer:
         return tuple(text.splitlines())
 
 
-def _stop(
+def _stop_fork_server(
     owner: int, process: subprocess.Popen[bytes], descriptors: tuple[int, ...], folder: Path
 ) -> None:
     if os.getpid() != owner:

@@ -14,9 +14,9 @@ from attrs import evolve
 
 from wavetank.invariants.renamed import present_names
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.cluster import WRONG_END
+from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
-from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan, attach_plan
 from wavetank.programs.operators.program import OperatorProgram
@@ -25,18 +25,18 @@ from wavetank.programs.operators.results import OperatorHuntResult as OperatorHu
 from wavetank.programs.operators.retest import OperatorReplayResult as OperatorReplayResult
 from wavetank.programs.operators.retest import first_difference as first_difference
 from wavetank.programs.operators.retest import replay_with_operator as replay_with_operator
-from wavetank.programs.operators.runner import PythonRunner, runner_of
+from wavetank.programs.operators.runner import PythonRunner, as_operator_runner
 from wavetank.programs.operators.screening import (
-    Screening,
-    refuse_idle_operator,
-    refuse_incomplete_input,
+    UserOperationScreening,
+    reject_idle_operator,
+    reject_incomplete_input,
 )
-from wavetank.programs.operators.search_order import Attempt as Attempt
+from wavetank.programs.operators.search_order import PlanWithFaults as PlanWithFaults
 from wavetank.programs.operators.search_order import SearchOrder
-from wavetank.programs.operators.shrinking import shrink_candidates, symptoms_of
-from wavetank.programs.operators.summary import Coverage
-from wavetank.programs.operators.user_operations import GeneratedUser, User
-from wavetank.programs.operators.volume_expansion import with_expansion
+from wavetank.programs.operators.shrinking import normalized_evidence, shrink_candidates
+from wavetank.programs.operators.summary import OperatorHuntCoverage
+from wavetank.programs.operators.user_operations import GeneratedUser, UserOperationSource
+from wavetank.programs.operators.volume_expansion import with_volume_expansion
 from wavetank.programs.serve.fault_schedule import (
     FAILOVER,
     FAULT_TYPES,
@@ -44,19 +44,19 @@ from wavetank.programs.serve.fault_schedule import (
     FaultSchedule,
     InjectedFault,
 )
-from wavetank.programs.serve.unenforced import uncalled_webhooks
+from wavetank.programs.serve.unenforced import describe_uncalled_webhooks
 from wavetank.search.hunts.budget import Budget
 
 MAX_SHRINK_RUNS = 60
 """Maximum number of runs spent on shrinking."""
 
-RESYNC_PATIENCE_S = 900
+RESYNC_GRACE_S = 900
 """Extra simulated seconds in which an operator may repair a wrong final state."""
 
-_MAY_HEAL = (
+_RESYNC_FIXABLE_INVARIANTS = (
     "operator_converges_to_fault_free_state",
     "operator_leaves_no_orphaned_objects",
-    *WRONG_END,
+    *BAD_REFERENCE_RUN_INVARIANTS,
 )
 
 
@@ -71,7 +71,7 @@ class OperatorHunt:
     - ``has_upgrade``: whether the runner has an old version, from which upgrades are tested.
     """
 
-    oracle_type = Oracle
+    oracle_type = FinalStateOracle
 
     def __init__(
         self,
@@ -79,21 +79,21 @@ class OperatorHunt:
         config: KubeConfig,
         without: tuple[str, ...] = (),
         *,
-        user: User | None = None,
+        user: UserOperationSource | None = None,
         invariants: Collection[str] | None = None,
         has_upgrade: bool = False,
     ) -> None:
-        self.program, self.runner, self.full = program, runner_of(program), config
+        self.program, self.runner, self.full = program, as_operator_runner(program), config
         self.without = (*without, LEADER_LOSS.what)  # etcd is a single store here
         if isinstance(self.runner, PythonRunner):
             self.without += (FAILOVER.what,)
         self.user = user or GeneratedUser(config)
         self.invariants = None if invariants is None else present_names(invariants)
-        self.config = evolve(config, objects=with_expansion(self.user.initial_objects))
+        self.config = evolve(config, objects=with_volume_expansion(self.user.initial_objects))
         if config.nodes == KubeConfig().nodes:  # nodes not configured: one is faster than three
             self.config = evolve(self.config, nodes=config.nodes[:1])
         self.oracle = self.oracle_type(
-            lambda plan, each: self.run(plan, plan.oddities, each), self.config
+            lambda plan, each: self.run(plan, plan.faults, each), self.config
         )
         self.runs = self.steps = self.undecided = 0
         self.refused: dict[str, None] = {}
@@ -101,10 +101,12 @@ class OperatorHunt:
         self.missing_rules: set[MissingRule] = set()
         self.skipped_fault = ""
         self.notes = {
-            f"not tested: {text}": None for o in config.objects for text in uncalled_webhooks(o)
+            f"not tested: {text}": None
+            for o in config.objects
+            for text in describe_uncalled_webhooks(o)
         }
         self.has_injected = self._has_effects = self._is_screened = False
-        self.screening = Screening(self.user, self.oracle)
+        self.screening = UserOperationScreening(self.user, self.oracle)
         self._first: OperatorRun | None = None
         self._order = SearchOrder(
             self.user, self.oracle, self.without, self.screening, has_upgrade=has_upgrade
@@ -116,42 +118,42 @@ class OperatorHunt:
     ) -> OperatorRun:
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
         fate = FaultSchedule(plan.seed, given, without=self.without)
-        outcome = self.runner.run(config or self.config, plan.errands, fate)
-        outcome.tank.selected = self.invariants
-        self._has_effects |= outcome.tank.last_effect is not None
+        outcome = self.runner.run(config or self.config, plan.operations, fate)
+        outcome.cluster.selected = self.invariants
+        self._has_effects |= outcome.cluster.last_effect is not None
         self._first = self._first or outcome
-        self.skipped_fault = outcome.tank.skipped_fault or self.skipped_fault
+        self.skipped_fault = outcome.cluster.skipped_fault or self.skipped_fault
         self.runs += 1
-        self.steps += len(outcome.tank.session.run.actions)
-        self.refused |= dict.fromkeys(outcome.tank.refused)
-        self.missing_rules |= outcome.tank.permissions.missing
+        self.steps += len(outcome.cluster.session.run.actions)
+        self.refused |= dict.fromkeys(outcome.cluster.refused)
+        self.missing_rules |= outcome.cluster.permissions.missing
         return outcome
 
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
         """Run like :meth:`run`, then compare the final state with that of fault-free runs."""
         is_first, self._is_screened = not self._is_screened, True
         outcome = self.oracle.fault_free(plan)
-        if is_first and not (outcome.tank.is_wrong or outcome.tank.session.broken):
-            refuse_incomplete_input(self.runner.name, outcome)
+        if is_first and not (outcome.cluster.is_wrong or outcome.cluster.session.broken):
+            reject_incomplete_input(self.runner.name, outcome)
             self._refuse_what_does_nothing(outcome)
         if given == ():
-            is_decided = self.oracle.can_judge(outcome) and not outcome.tank.is_cut_short
+            is_decided = self.oracle.can_judge(outcome) and not outcome.cluster.is_cut_short
         else:
             outcome = self.run(plan, given)
             is_decided = self.oracle.judge(plan, outcome)
-            self.has_injected |= bool(outcome.oddities) and not outcome.tank.skipped_fault
+            self.has_injected |= bool(outcome.faults) and not outcome.cluster.skipped_fault
         self.undecided += not is_decided
-        if plan.errands in self._order.operations:
-            self.notes |= dict.fromkeys(outcome.tank.notes)
-        if outcome.tank.leases and isinstance(self.runner, PythonRunner):
+        if plan.operations in self._order.operations:
+            self.notes |= dict.fromkeys(outcome.cluster.notes)
+        if outcome.cluster.leases and isinstance(self.runner, PythonRunner):
             self.notes["not tested: failover, which needs the operator as a command"] = None
         if not self.oracle.can_judge(outcome):
-            failed = f"connect ({outcome.tank.failures.last_error})"
-            self.unanswered |= dict.fromkeys(outcome.tank.refused or [failed])
+            failed = f"connect ({outcome.cluster.failures.last_error})"
+            self.unanswered |= dict.fromkeys(outcome.cluster.refused or [failed])
         return outcome
 
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
-        refuse_idle_operator(self.runner.name, outcome)
+        reject_idle_operator(self.runner.name, outcome)
 
     def go(
         self,
@@ -170,14 +172,16 @@ class OperatorHunt:
             for plan, given in self._plans(seed):
                 outcome = self.judged(plan, given)
                 self.note_attempt(plan, given)
-                plan = evolve(plan, oddities=outcome.oddities)
+                plan = evolve(plan, faults=outcome.faults)
                 last = plan, outcome
-                for name in outcome.tank.broken:
-                    if len(found) < findings and (new := symptoms_of(outcome, name) - known):
+                for name in outcome.cluster.broken:
+                    if len(found) < findings and (
+                        new := normalized_evidence(outcome, name) - known
+                    ):
                         if self._heals(plan, name, new):
                             continue
                         last = self._record(plan, outcome, name, new, found)
-                        known |= new | symptoms_of(last[1], name)
+                        known |= new | normalized_evidence(last[1], name)
                 on_progress()
                 if len(found) >= findings or self._is_spent(budget, began):
                     break
@@ -198,7 +202,7 @@ class OperatorHunt:
             self.undecided,
             tuple(self.refused),
             not self._has_effects and not interrupted,
-            self._first.tank.never_found if self._first else (),
+            self._first.cluster.never_found if self._first else (),
             (*self.screening.doubts, *(() if found else self._shortfall())),
             self._coverage(),
             self._first,
@@ -214,11 +218,11 @@ class OperatorHunt:
         elif wanted and not (self.has_injected or self.screening.doubts):
             yield "no fault took effect; select others with --faults, or give it a larger budget"
 
-    def _coverage(self) -> Coverage:
+    def _coverage(self) -> OperatorHuntCoverage:
         faults, untested = self._order.single_faults, self.screening.untested
         tested = (each for each in faults if untested.keys().isdisjoint(each))
         return evolve(
-            Coverage.of(self._first.tank) if self._first else Coverage(),
+            OperatorHuntCoverage.of(self._first.cluster) if self._first else OperatorHuntCoverage(),
             scenarios=sum(untested.keys().isdisjoint(s.operations) for s in self._order.scenarios),
             scenarios_tried=sum(1 for _ in tested),
             single_faults=sum(map(len, faults.values())),
@@ -230,19 +234,21 @@ class OperatorHunt:
 
     def _heals(self, plan: OperatorPlan, name: str, symptoms: set[str]) -> bool:
         """Return whether the symptoms go away with time, for example at a periodic resync."""
-        if name not in _MAY_HEAL or not isinstance(self.runner, PythonRunner):
+        if name not in _RESYNC_FIXABLE_INVARIANTS or not isinstance(self.runner, PythonRunner):
             return False
-        patient = evolve(self.runner, patience=RESYNC_PATIENCE_S)
-        outcome = patient.run(self.config, plan.errands, FaultSchedule(plan.seed, plan.oddities))
+        patient = evolve(self.runner, patience=RESYNC_GRACE_S)
+        outcome = patient.run(self.config, plan.operations, FaultSchedule(plan.seed, plan.faults))
         self.runs += 1
-        self.steps += len(outcome.tank.session.run.actions)
+        self.steps += len(outcome.cluster.session.run.actions)
         if not self.oracle.judge(plan, outcome):
             return False
-        return name not in outcome.tank.broken or not symptoms & symptoms_of(outcome, name)
+        return name not in outcome.cluster.broken or not symptoms & normalized_evidence(
+            outcome, name
+        )
 
     def check_repeatable(self, plan: OperatorPlan, outcome: OperatorRun) -> str:
         """Repeat a run. Return where it differs, or "" if the operator is deterministic."""
-        return first_difference(outcome, self.run(plan, plan.oddities))
+        return first_difference(outcome, self.run(plan, plan.faults))
 
     def _is_spent(self, budget: Budget, began: float) -> bool:
         """Return whether to stop. Only a time limit cuts off the runs that a pass needs."""
@@ -260,7 +266,7 @@ class OperatorHunt:
 
     # -- What the runs have tested ----------------------------------------------------------------
 
-    def _plans(self, seed: int) -> Iterator[Attempt]:
+    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
         return self._order.attempts(seed)
 
     def note_attempt(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> None:
@@ -295,7 +301,7 @@ class OperatorHunt:
         self, plan: OperatorPlan, outcome: OperatorRun, name: str
     ) -> OperatorCounterexample:
         """Return the run's violation of an invariant, with a trace that carries its plan."""
-        trace = attach_plan(outcome.tank.trace(name), plan, self.runner.name)
+        trace = attach_plan(outcome.cluster.trace(name), plan, self.runner.name)
         return OperatorCounterexample(plan, outcome, trace)
 
     def _shrink(
@@ -308,8 +314,8 @@ class OperatorHunt:
             if simpler in tried:
                 continue
             tried.add(simpler)
-            outcome = self.judged(simpler, simpler.oddities)
-            if name in outcome.tank.broken and symptoms & symptoms_of(outcome, name):
-                plan = evolve(simpler, oddities=outcome.oddities)
+            outcome = self.judged(simpler, simpler.faults)
+            if name in outcome.cluster.broken and symptoms & normalized_evidence(outcome, name):
+                plan = evolve(simpler, faults=outcome.faults)
                 candidates = shrink_candidates(plan)
                 yield plan, outcome

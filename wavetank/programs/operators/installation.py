@@ -12,22 +12,22 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.core.support.namespaces import current_namespace
 from wavetank.manifests import Manifests
-from wavetank.manifests.inventory.initial_objects import as_installed
+from wavetank.manifests.inventory.initial_objects import without_finished_and_hooks
 from wavetank.model.api.config import Secret
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import service_account_user
-from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.operators.manager import (
     MANAGER_ANNOTATION,
     WORKLOAD_KINDS,
-    Manager,
+    ManagerWorkload,
     find_manager,
 )
-from wavetank.programs.operators.nodes import with_room_for_samples
+from wavetank.programs.operators.nodes import with_nodes_for_samples
 from wavetank.programs.operators.samples import read_with_samples
 from wavetank.programs.serve.cluster import load_cluster_config
 
@@ -46,17 +46,19 @@ def load_operator_cluster(
     own_nodes: list[Any] = []
 
     def read(paths: Sequence[str]) -> Manifests:
-        manifests = as_installed(read_with_samples(paths, tell))
+        manifests = without_finished_and_hooks(read_with_samples(paths, tell))
         own_nodes.extend(manifests.of_kind("Node"))
-        for note in _undefined_samples(manifests):
+        for note in _describe_samples_without_crd(manifests):
             tell(note)
         if deployment is not None:
-            manifests = evolve(manifests, objects=_with_choice(manifests.objects, deployment))
+            manifests = evolve(
+                manifests, objects=_with_manager_annotations(manifests.objects, deployment)
+            )
         if (manager := find_manager(manifests.objects)) is None:
             return manifests
-        secrets.update((key_of(each), each) for each in _secrets_of(manager, manifests))
+        secrets.update((key_of(each), each) for each in _manager_secrets(manager, manifests))
         if namespace := _watched_namespace(manager, manifests.objects):
-            moved = tuple(_in_namespace(manifests, namespace))
+            moved = tuple(_move_to_namespace(manifests, namespace))
             if moved != manifests.objects:
                 tell(f"objects without a namespace go to {namespace}, which the operator watches")
             return evolve(manifests, objects=moved)
@@ -64,7 +66,7 @@ def load_operator_cluster(
 
     config = load_cluster_config(paths, feature_gates, read)
     if paths and not own_nodes:
-        config = with_room_for_samples(config)
+        config = with_nodes_for_samples(config)
     objects = [
         evolve(each, data=secrets.pop(key_of(each)).data)
         if isinstance(each, Secret) and key_of(each) in secrets
@@ -74,7 +76,7 @@ def load_operator_cluster(
     return evolve(config, objects=(*objects, *secrets.values()))
 
 
-def _undefined_samples(manifests: Manifests) -> Iterator[str]:
+def _describe_samples_without_crd(manifests: Manifests) -> Iterator[str]:
     """Yield a line for each resource that has the API group of a CRD, but the kind of none."""
     specs = [each.spec for each in manifests.of_kind(CustomResourceDefinition.kind)]
     for each in manifests.resources:
@@ -85,7 +87,7 @@ def _undefined_samples(manifests: Manifests) -> Iterator[str]:
             yield f"not tested: {each.title}, because no CRD defines its kind{hint}"
 
 
-def _with_choice(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:
+def _with_manager_annotations(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:
     """Record the choice as annotations, which traces keep."""
     name, _, container = choice.partition("/")
     containers = {
@@ -111,9 +113,9 @@ def _with_choice(objects: Sequence[Any], choice: str) -> tuple[Any, ...]:
     return tuple(map(annotated, objects))
 
 
-def _secrets_of(manager: Manager, manifests: Manifests) -> Iterator[Secret]:
+def _manager_secrets(manager: ManagerWorkload, manifests: Manifests) -> Iterator[Secret]:
     """Yield the Secrets that the manager's pod names, with placeholders for cert-manager's."""
-    names = set(_strings(manager.template["spec"]))
+    names = set(_nested_strings(manager.template["spec"]))
     for secret in manifests.of_kind(Secret.kind):
         if secret.metadata.namespace == manager.namespace and secret.metadata.name in names:
             names.remove(secret.metadata.name)
@@ -129,15 +131,15 @@ def _secrets_of(manager: Manager, manifests: Manifests) -> Iterator[Secret]:
                 yield Secret(ObjectMeta(name, each.namespace), data=blank, type="kubernetes.io/tls")
 
 
-def _strings(data: Any) -> Iterator[str]:
+def _nested_strings(data: Any) -> Iterator[str]:
     if isinstance(data, dict | list):
         for each in data.values() if isinstance(data, dict) else data:
-            yield from _strings(each)
+            yield from _nested_strings(each)
     elif isinstance(data, str):
         yield data
 
 
-def _watched_namespace(manager: Manager, objects: Sequence[Any]) -> str:
+def _watched_namespace(manager: ManagerWorkload, objects: Sequence[Any]) -> str:
     """Return the manager's namespace if it cannot see custom resources in ``default``, else ""."""
     if current_namespace() != "default" or manager.namespace == "default":
         return ""
@@ -148,12 +150,14 @@ def _watched_namespace(manager: Manager, objects: Sequence[Any]) -> str:
             source = variable.get("valueFrom", {}).get("fieldRef", {}).get("fieldPath")
             if source == "metadata.namespace" or variable.get("value") == manager.namespace:
                 return manager.namespace
-    policy, user = Policy(objects), service_account_user(manager.namespace, manager.account)
+    policy, user = RbacPolicy(objects), service_account_user(manager.namespace, manager.account)
     kinds = {each.kind for each in objects if isinstance(each, CustomResource)}
     specs = (encode_object(o)["spec"] for o in objects if isinstance(o, CustomResourceDefinition))
     for spec in specs:
         here, there = (
-            policy.authorize(user, Access("list", spec["group"], spec["names"]["plural"], each))
+            policy.authorize(
+                user, AccessAttributes("list", spec["group"], spec["names"]["plural"], each)
+            )
             for each in (manager.namespace, "default")
         )
         is_used = f"{spec['names']['kind']}.{spec['group']}" in kinds
@@ -162,7 +166,7 @@ def _watched_namespace(manager: Manager, objects: Sequence[Any]) -> str:
     return ""
 
 
-def _in_namespace(manifests: Manifests, namespace: str) -> Iterator[Any]:
+def _move_to_namespace(manifests: Manifests, namespace: str) -> Iterator[Any]:
     objects: Sequence[Any] = manifests.objects
     for obj, place in zip(objects, manifests.places, strict=True):
         tree = place.tree if obj.metadata.namespace == "default" else None

@@ -32,9 +32,9 @@ class OperatorRun:
     - ``entry_point``: the part of a Python operator that was run.
     """
 
-    tank: OperatorCluster = field(repr=False)
-    errands: tuple[UserOperation, ...]
-    oddities: tuple[InjectedFault, ...]
+    cluster: OperatorCluster = field(repr=False)
+    operations: tuple[UserOperation, ...]
+    faults: tuple[InjectedFault, ...]
     log: tuple[str, ...] = field(repr=False)
     said: tuple[str, ...] = field(repr=False)
     ended: tuple[str, ...]
@@ -55,7 +55,7 @@ class OperatorRunner(Protocol):
         """The operator's name in messages and traces."""
 
     def run(
-        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+        self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator in a new cluster until it has converged after the last user operation.
 

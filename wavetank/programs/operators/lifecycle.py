@@ -7,18 +7,20 @@ from __future__ import annotations
 
 from wavetank.programs.operators.user_operations import UserOperation
 
-WAIT = "WAIT"
+WAIT_METHOD = "WAIT"
 """The method of an operation that makes the end of a run later by ``body`` seconds."""
 
-RESTART = UserOperation("restarts the operator", "RESTART", "")
+RESTART_OPERATION = UserOperation("restarts the operator", "RESTART", "")
 
-UPGRADE = UserOperation("upgrades the operator", "UPGRADE", "")
+UPGRADE_OPERATION = UserOperation("upgrades the operator", "UPGRADE", "")
 """A run with this operation begins with the old version of the operator."""
 
 
-def waiting_for(seconds: float) -> UserOperation:
+def wait_operation(seconds: float) -> UserOperation:
     """Return the operation that lets ``seconds`` pass."""
-    return UserOperation(f"changes nothing for {format_duration(seconds)}", WAIT, "", str(seconds))
+    return UserOperation(
+        f"changes nothing for {format_duration(seconds)}", WAIT_METHOD, "", str(seconds)
+    )
 
 
 def format_duration(seconds: float) -> str:

@@ -14,19 +14,19 @@ from attrs import frozen
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import User, service_account_user
-from wavetank.model.apiserver.rbac import Policy, namespace_of_subject
+from wavetank.model.apiserver.rbac import RbacPolicy, namespace_of_subject
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 
 MANAGER_ANNOTATION = "wavetank.dev/operator"
 """On a workload: the name of the container that is the operator, or ``false`` if none is."""
 
 WORKLOAD_KINDS = ("Deployment", "StatefulSet")
-_USUAL_NAME = re.compile("operator|controller|manager")
+_MANAGER_NAME_PATTERN = re.compile("operator|controller|manager")
 
 
 @frozen(eq=False)
-class Manager:
+class ManagerWorkload:
     """The operator's ``workload``, and its ``container`` in it, as JSON data."""
 
     workload: dict[str, Any]
@@ -54,27 +54,27 @@ class Manager:
         return str(spec.get("serviceAccountName") or spec.get("serviceAccount") or "default")
 
 
-@once
-def manager_of(config: KubeConfig) -> Manager | None:
+@memoize_last_call
+def manager_in_config(config: KubeConfig) -> ManagerWorkload | None:
     """Return the manager in a cluster, or None."""
     return find_manager(config.objects)
 
 
-def find_manager(objects: Sequence[Any]) -> Manager | None:
+def find_manager(objects: Sequence[Any]) -> ManagerWorkload | None:
     """Return the workload that is most evidently the operator, or None.
 
     The evidence is, in this order: the annotation, a role for the custom resources, kubebuilder's
     label, and the name.
     """
-    policy, groups = Policy(objects), _custom_groups(objects)
+    policy, groups = RbacPolicy(objects), _crd_api_groups(objects)
     ranked = []
     for workload in (encode_object(each) for each in objects if each.kind in WORKLOAD_KINDS):
         meta = workload["metadata"]
         chosen = meta.get("annotations", {}).get(MANAGER_ANNOTATION, "")
-        manager = Manager(workload, _container_of(workload, chosen))
+        manager = ManagerWorkload(workload, _pick_manager_container(workload, chosen))
         user = service_account_user(manager.namespace, manager.account)
-        granted = set(_granted_groups(objects, policy, user))
-        is_named = bool(_USUAL_NAME.search(f"{meta['name']} {manager.container['name']}"))
+        granted = set(_granted_api_groups(objects, policy, user))
+        is_named = bool(_MANAGER_NAME_PATTERN.search(f"{meta['name']} {manager.container['name']}"))
         labels = manager.template.get("metadata", {}).get("labels", {})
         evidence = (
             bool(chosen),
@@ -87,42 +87,47 @@ def find_manager(objects: Sequence[Any]) -> Manager | None:
     return max(ranked, key=lambda each: each[0])[1] if ranked else None
 
 
-def _container_of(workload: dict[str, Any], chosen: str) -> dict[str, Any]:
+def _pick_manager_container(workload: dict[str, Any], chosen: str) -> dict[str, Any]:
     template = workload["spec"]["template"]
     annotations = template.get("metadata", {}).get("annotations", {})
     default = annotations.get("kubectl.kubernetes.io/default-container")
 
     def rank(container: dict[str, Any]) -> tuple[bool, ...]:
         name = container["name"]
-        return name == chosen, name == default, bool(_USUAL_NAME.search(name)), "proxy" not in name
+        return (
+            name == chosen,
+            name == default,
+            bool(_MANAGER_NAME_PATTERN.search(name)),
+            "proxy" not in name,
+        )
 
     return dict(max(template["spec"]["containers"], key=rank))
 
 
-@once
+@memoize_last_call
 def operator_user(config: KubeConfig) -> User | None:
     """Return the ServiceAccount that the operator acts as; None if the cluster has no role for it.
 
     Without a manager, it is the only account whose role names the custom resources.
     """
-    objects, manager = config.objects, manager_of(config)
-    policy = Policy(objects)
+    objects, manager = config.objects, manager_in_config(config)
+    policy = RbacPolicy(objects)
     if manager is not None:
         user = service_account_user(manager.namespace, manager.account)
-        return user if any(True for _ in _granted_groups(objects, policy, user)) else None
+        return user if any(True for _ in _granted_api_groups(objects, policy, user)) else None
     if any(each.metadata.annotations.get(MANAGER_ANNOTATION) == "false" for each in objects):
         return None
-    groups = _custom_groups(objects)
-    users = {user for user, _ in _subjects(objects)}
-    users = {user for user in users if groups & set(_granted_groups(objects, policy, user))}
+    groups = _crd_api_groups(objects)
+    users = {user for user, _ in _bound_service_accounts(objects)}
+    users = {user for user in users if groups & set(_granted_api_groups(objects, policy, user))}
     return users.pop() if len(users) == 1 else None
 
 
-def _custom_groups(objects: Sequence[Any]) -> set[str]:
+def _crd_api_groups(objects: Sequence[Any]) -> set[str]:
     return {each.spec.group for each in objects if isinstance(each, CustomResourceDefinition)}
 
 
-def _subjects(objects: Sequence[Any]) -> Iterator[tuple[User, Any]]:
+def _bound_service_accounts(objects: Sequence[Any]) -> Iterator[tuple[User, Any]]:
     """Yield each ServiceAccount that a binding names, with the binding."""
     for binding in (each for each in objects if each.kind in ("RoleBinding", "ClusterRoleBinding")):
         for subject in binding.rest.get("subjects") or ():
@@ -131,9 +136,9 @@ def _subjects(objects: Sequence[Any]) -> Iterator[tuple[User, Any]]:
                 yield service_account_user(namespace, subject["name"]), binding
 
 
-def _granted_groups(objects: Sequence[Any], policy: Policy, user: User) -> Iterator[str]:
+def _granted_api_groups(objects: Sequence[Any], policy: RbacPolicy, user: User) -> Iterator[str]:
     """Yield the API groups in the roles that the objects bind to a user, in any namespace."""
-    for subject, binding in _subjects(objects):
+    for subject, binding in _bound_service_accounts(objects):
         if subject == user and (role := policy.role_of(binding)) is not None:
             for rule in policy.rules_of(role):
                 yield from rule.get("apiGroups") or ()

@@ -1,7 +1,8 @@
 """Passes the calls of one operator run to the user's mocks, with faults, and keeps their state.
 
 A call to an HTTP mock is a request whose target is a whole URL. An ``exec`` is two requests: the
-upgrade, and a :data:`RUN` with the input (``exec_streams.py``). Any call can get a write's faults.
+upgrade, and a :data:`RUN_COMMAND_METHOD` with the input (``exec_streams.py``). Any call can get a
+write's faults.
 """
 
 from __future__ import annotations
@@ -16,20 +17,29 @@ from attrs import evolve
 
 from wavetank.core.extensions.validation import error_location, relative_filename
 from wavetank.core.support.errors import BadInput, short_repr
-from wavetank.invariants.served.final_state import Entries, mock_entries
+from wavetank.invariants.served.final_state import StateEntries, mock_entries
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.operators import UseMock
-from wavetank.programs.operators.exec_streams import EXEC_PATH, RUN, CommandResult, handshake
+from wavetank.programs.operators.exec_streams import (
+    EXEC_PATH,
+    RUN_COMMAND_METHOD,
+    CommandResult,
+    upgrade_response,
+)
 from wavetank.programs.operators.mocks import (
     EXEC,
     HTTP,
-    Mock,
     MockCommand,
+    MockHandler,
     MockRequest,
     has_mocks,
     mocks_for,
 )
-from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault, inapplicable_faults
+from wavetank.programs.serve.fault_schedule import (
+    WRITE_CATEGORY,
+    InjectedFault,
+    inapplicable_faults,
+)
 from wavetank.programs.serve.handler import (
     IncomingRequest,
     ServerResponse,
@@ -40,14 +50,14 @@ from wavetank.programs.serve.handler import (
 if TYPE_CHECKING:
     from wavetank.programs.operators.cluster import OperatorCluster
 
-_FAILURES = {"unavailable": 503, "throttled": 429, "lost": 504}
-_RETURNS = {
+_HTTP_STATUS_BY_FAULT = {"unavailable": 503, "throttled": 429, "lost": 504}
+_EXPECTED_RETURN_TEXT = {
     HTTP: "a body (text, bytes, a dict or a list), (status, body) or (status, body, headers)",
     EXEC: "the output, (exit_code, stdout) or (exit_code, stdout, stderr)",
 }
 
 
-def addressed(request: IncomingRequest, origin: str) -> IncomingRequest:
+def with_absolute_url(request: IncomingRequest, origin: str) -> IncomingRequest:
     """Return a request that was sent to ``host:port`` with its whole URL as the target."""
     return evolve(request, target=f"http://{origin}/{request.target.removeprefix('/')}")
 
@@ -68,18 +78,18 @@ def canonical_host(plane: ControlPlane, host: str) -> str:
 class MockCalls:
     """The mocks of one run, and their shared ``state``."""
 
-    def __init__(self, tank: OperatorCluster) -> None:
+    def __init__(self, cluster: OperatorCluster) -> None:
         self.state: dict[str, Any] = {}
-        self._tank = tank
+        self._cluster = cluster
         self._compared: Any = {}
-        self._conceal = tank.conceal
-        self._told: set[str] = set()
+        self._conceal = cluster.conceal
+        self._logged: set[str] = set()
 
     def accepts(self, host: str, port: int) -> bool:
         """Return whether a mock listens at an address. If none does, record the refusal."""
-        name = canonical_host(self._tank.session.plane, host)
+        name = canonical_host(self._cluster.session.plane, host)
         if not (found := mocks_for(HTTP, host, name, f"{host}:{port}", f"{name}:{port}")):
-            self._tank.note_refusal(f"connect to {name}:{port}")
+            self._cluster.note_refusal(f"connect to {name}:{port}")
         return bool(found)
 
     def respond(
@@ -96,9 +106,9 @@ class MockCalls:
         mocks = mocks_for(EXEC, name, f"{namespace}/{name}")
         if not mocks:
             return None
-        plane, options = self._tank.session.plane, parse_qs(query, keep_blank_values=True)
-        if request.method != RUN:
-            authorized = handle_request(self._tank.session, request)
+        plane, options = self._cluster.session.plane, parse_qs(query, keep_blank_values=True)
+        if request.method != RUN_COMMAND_METHOD:
+            authorized = handle_request(self._cluster.session, request)
             if isinstance(authorized, ServerResponse) and authorized.code != 501:
                 return authorized, None
         pod = plane.object("Pod", f"{namespace}/{name}")
@@ -110,8 +120,8 @@ class MockCalls:
             return error_response(400, f"container {container} is not valid for pod {name}"), None
         if pod.status.phase != "Running":
             return error_response(400, f"pod {name} is not running"), None
-        if request.method != RUN:
-            return handshake(request), None
+        if request.method != RUN_COMMAND_METHOD:
+            return upgrade_response(request), None
         command = tuple(options.get("command", ()))
         call = MockCommand(namespace, name, container, command, request.body, plane)
         what = f"`{shlex.join(command)}` in Pod {namespace}/{name}"
@@ -125,7 +135,7 @@ class MockCalls:
             return error_response(400, str(error)), None
         if not self.accepts(sent, port):
             return error_response(502, f"no mock answers at {sent}:{port}"), None
-        plane = self._tank.session.plane
+        plane = self._cluster.session.plane
         host, query = canonical_host(plane, sent), dict(parse_qsl(url.query, True))
         call = MockRequest(
             request.method,
@@ -143,57 +153,58 @@ class MockCalls:
         return self._call(HTTP, mocks, call, where, "call", what)
 
     def _call(
-        self, kind: str, mocks: list[Mock], call: Any, where: str, verb: str, what: str
+        self, kind: str, mocks: list[MockHandler], call: Any, where: str, verb: str, what: str
     ) -> tuple[ServerResponse, InjectedFault | None]:
         """Make a call that faults know as ``where``, and reports as ``verb`` and ``what``."""
-        tank, before = self._tank, self._compared
+        cluster, before = self._cluster, self._compared
         where, what = self._conceal([where, what])
-        fault = tank.fate.of(WRITES, where, tuple(inapplicable_faults(where)))
-        failure = _FAILURES.get(fault.what) if fault else None
+        fault = cluster.fate.of(WRITE_CATEGORY, where, tuple(inapplicable_faults(where)))
+        failure = _HTTP_STATUS_BY_FAULT.get(fault.what) if fault else None
         answer = None
-        if failure in (None, _FAILURES["lost"]):
+        if failure in (None, _HTTP_STATUS_BY_FAULT["lost"]):
             try:
                 answer = next(filter(None, (self._ask(kind, each, call) for each in mocks)), None)
             except AssertionError as error:
-                tank.session.act(UseMock(f"{verb}s {what}", failure=self._conceal(str(error))))
+                cluster.session.act(UseMock(f"{verb}s {what}", failure=self._conceal(str(error))))
                 answer = error_response(500, "an assertion in the mock has failed")
             if answer is None:
-                tank.note_refusal(f"{verb} {what}")
+                cluster.note_refusal(f"{verb} {what}")
                 return error_response(502, f"no mock answers {what}"), fault
         if failure is not None or answer is None:
             answer = error_response(failure or 503, "injected fault")
         code = answer.exit_code if isinstance(answer, CommandResult) else answer.code
         outcome = f"exit code {code}" if isinstance(answer, CommandResult) else f"HTTP {code}"
         words = f"{verb}s {what} and gets {outcome}"
-        tank.log.append(f"{tank.clock():.3f} {what} -> {code}")
+        cluster.log.append(f"{cluster.clock():.3f} {what} -> {code}")
         if is_write := self._compared != before:
-            tank.writes.append(tank.clock())
-            tank.crash_points.append((where, tank.fate.counts[WRITES, where]))
-            tank.last_effect = tank.clock()
-            tank.failures.note_change()
-            self._told.clear()
-        if is_write or fault or words not in self._told:  # polling is reported once
-            self._told.add(words)
-            tank.tell(f"the operator {words}")
-            tank.session.act(UseMock(words))
+            cluster.writes.append(cluster.clock())
+            cluster.crash_points.append((where, cluster.fate.counts[WRITE_CATEGORY, where]))
+            cluster.last_effect = cluster.clock()
+            cluster.failures.note_change()
+            self._logged.clear()
+        if is_write or fault or words not in self._logged:  # polling is reported once
+            self._logged.add(words)
+            cluster.tell(f"the operator {words}")
+            cluster.session.act(UseMock(words))
         if fault is not None:
-            tank.tell(f"  ! this request {fault.said.replace('the API server', 'the service')}")
+            cluster.tell(f"  ! this request {fault.said.replace('the API server', 'the service')}")
         return answer, fault
 
-    def _ask(self, kind: str, mock: Mock, call: Any) -> ServerResponse | None:
+    def _ask(self, kind: str, mock: MockHandler, call: Any) -> ServerResponse | None:
         """Run one mock. Raises ``BadInput`` if it fails other than in an assertion."""
         try:
             result = mock(call, self.state)
         except (Exception, SystemExit) as error:
-            at = error_location(error.__traceback__) or _location(mock)
+            at = error_location(error.__traceback__) or _mock_source_location(mock)
             if isinstance(error, AssertionError):
                 raise AssertionError(f"{at}: {error}".removesuffix(": ")) from None
             raise BadInput(f"{at}: the mock raises {type(error).__name__}: {error}") from None
         try:
-            self._compared = _compared(self.state)
+            self._compared = _to_comparable_json(self.state)
         except (TypeError, RecursionError) as error:
             raise BadInput(
-                f"{_location(mock)}: the mock's state cannot be compared: {error}; store JSON "
+                f"{_mock_source_location(mock)}: the mock's "
+                f"state cannot be compared: {error}; store JSON "
                 "values, or use a key that begins with _"
             ) from None
         if result is None:
@@ -202,36 +213,39 @@ class MockCalls:
             parts = result if isinstance(result, tuple) else (200 if kind == HTTP else 0, result)
             return _http_response(*parts) if kind == HTTP else _command_result(*parts)
         raise BadInput(
-            f"{_location(mock)}: the mock returns {short_repr(result)}; expected {_RETURNS[kind]}"
+            f"{_mock_source_location(mock)}: the mock returns "
+            f"{short_repr(result)}; expected {_EXPECTED_RETURN_TEXT[kind]}"
         )
 
     def _state_text(self) -> str:
         return json.dumps(self._conceal(self._compared)) if has_mocks() else ""
 
-    def entries(self) -> Entries:
+    def entries(self) -> StateEntries:
         """Return the mocks' part of the run's final state."""
-        return mock_entries(self._tank.session.plane, self._state_text())
+        return mock_entries(self._cluster.session.plane, self._state_text())
 
     def record_state(self) -> None:
         """Put the state into the trace, for the invariant that compares it."""
         if text := self._state_text():
-            self._tank.session.act(UseMock("", text))
+            self._cluster.session.act(UseMock("", text))
 
 
-def _location(mock: Any) -> str:
+def _mock_source_location(mock: Any) -> str:
     code = getattr(mock, "__code__", None)
     return f"{relative_filename(code.co_filename)}:{code.co_firstlineno}" if code else repr(mock)
 
 
-def _compared(data: Any) -> Any:
+def _to_comparable_json(data: Any) -> Any:
     """Return a copy as JSON data, without private keys and empty values. Raises ``TypeError``."""
     if isinstance(data, dict):
-        kept = {str(k): _compared(v) for k, v in data.items() if not str(k).startswith("_")}
+        kept = {
+            str(k): _to_comparable_json(v) for k, v in data.items() if not str(k).startswith("_")
+        }
         return {key: value for key, value in kept.items() if value not in (None, [])}
     if isinstance(data, set | frozenset):
-        return sorted(map(_compared, data), key=json.dumps)
+        return sorted(map(_to_comparable_json, data), key=json.dumps)
     if isinstance(data, list | tuple):
-        return [_compared(each) for each in data]
+        return [_to_comparable_json(each) for each in data]
     if isinstance(data, bytes):
         return data.decode(errors="replace")
     if data is not None and not isinstance(data, str | int | float):

@@ -15,12 +15,12 @@ from attrs import field, frozen
 
 from wavetank.model.cluster.cluster import ControlPlane
 
-Mock = Callable[[Any, dict[str, Any]], Any]
-M = TypeVar("M", bound=Mock)
+MockHandler = Callable[[Any, dict[str, Any]], Any]
+M = TypeVar("M", bound=MockHandler)
 
 HTTP, EXEC = "mock_http", "mock_exec"
 
-_mocks: list[tuple[str, str, Mock]] = []
+_mocks: list[tuple[str, str, MockHandler]] = []
 
 
 @frozen
@@ -70,7 +70,7 @@ def mock_http(host: str) -> Callable[[M], M]:
     or None to leave the request to the next mock. At the end of a run the state must equal that of
     a fault-free run, except under keys that begin with ``_``.
     """
-    return _register(HTTP, host, "api.example.com")
+    return _mock_decorator(HTTP, host, "api.example.com")
 
 
 def mock_exec(pod: str) -> Callable[[M], M]:
@@ -79,10 +79,10 @@ def mock_exec(pod: str) -> Callable[[M], M]:
     The function gets a :class:`MockCommand` and the same ``state`` as :func:`mock_http`. It returns
     the standard output, ``(exit_code, stdout)``, ``(exit_code, stdout, stderr)``, or None.
     """
-    return _register(EXEC, pod, "db-*")
+    return _mock_decorator(EXEC, pod, "db-*")
 
 
-def _register(kind: str, pattern: str, example: str) -> Callable[[M], M]:
+def _mock_decorator(kind: str, pattern: str, example: str) -> Callable[[M], M]:
     if not isinstance(pattern, str) or not pattern or ("/" in pattern and kind == HTTP):
         what = "a host name without a scheme or path" if kind == HTTP else "a pod's name"
         raise TypeError(f'{kind} expects {what}, as in @{kind}("{example}")')
@@ -99,7 +99,7 @@ def has_mocks(kind: str = "") -> bool:
     return any(kind in ("", each) for each, _, _ in _mocks)
 
 
-def mocks_for(kind: str, *names: str) -> list[Mock]:
+def mocks_for(kind: str, *names: str) -> list[MockHandler]:
     """Return the mocks whose pattern matches one of the names, in the order of their definition."""
     return [
         function

@@ -12,16 +12,20 @@ from wavetank.model.api.node import Node
 from wavetank.model.cluster.config import GIB, KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
-CAPACITY = {"cpu": 64_000, "memory": 512 * GIB, "ephemeral-storage": 1024 * GIB}
-DEVICES = 64
+NODE_CAPACITY = {"cpu": 64_000, "memory": 512 * GIB, "ephemeral-storage": 1024 * GIB}
+EXTENDED_RESOURCE_AMOUNT = 64
 """The amount of each extended resource, such as a GPU, that a custom resource asks for."""
 
 
-def with_room_for_samples(config: KubeConfig) -> KubeConfig:
+def with_nodes_for_samples(config: KubeConfig) -> KubeConfig:
     """Return large nodes, with the labels and extended resources that custom resources ask for."""
     specs = [each.spec for each in config.objects if isinstance(each, CustomResource)]
-    labels = {k: v for k, v in _entries(specs, "nodeSelector") if isinstance(v, str)}
-    wanted = CAPACITY | {name: DEVICES for name, _ in _entries(specs, "limits") if "/" in name}
+    labels = {k: v for k, v in _nested_map_entries(specs, "nodeSelector") if isinstance(v, str)}
+    wanted = NODE_CAPACITY | {
+        name: EXTENDED_RESOURCE_AMOUNT
+        for name, _ in _nested_map_entries(specs, "limits")
+        if "/" in name
+    }
 
     def enlarged(node: Node) -> Node:
         has = node.status.allocatable
@@ -35,11 +39,11 @@ def with_room_for_samples(config: KubeConfig) -> KubeConfig:
     return evolve(config, nodes=tuple(map(enlarged, config.nodes)))
 
 
-def _entries(data: Any, field: str) -> Iterator[tuple[str, Any]]:
+def _nested_map_entries(data: Any, field: str) -> Iterator[tuple[str, Any]]:
     """Yield the entries of every map named ``field``, at any depth."""
     if isinstance(data, Mapping):
         if isinstance(found := data.get(field), Mapping):
             yield from found.items()
         data = list(data.values())
     for each in data if isinstance(data, list | tuple) else ():
-        yield from _entries(each, field)
+        yield from _nested_map_entries(each, field)

@@ -13,19 +13,19 @@ from collections.abc import Iterable, Iterator
 from functools import cached_property
 from typing import Any, NamedTuple
 
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.programs.operators.manager import operator_user
-from wavetank.programs.serve.access import policy_of
+from wavetank.programs.serve.access import stored_rbac_policy
 from wavetank.programs.serve.discovery import served_kinds
 from wavetank.programs.serve.handler import ServerResponse, WatchStream
 from wavetank.programs.serve.session import Session
 
-_DENIAL = re.compile(
+_FORBIDDEN_MESSAGE = re.compile(
     r'User "(.*?)" cannot (\w+) resource "(.*?)" in API group "(.*?)" '
     r'(?:in the namespace "(.*?)"|at the cluster scope)'
 )
@@ -44,7 +44,7 @@ class MissingRule(NamedTuple):
     verb: str
 
 
-class Permissions:
+class OperatorPermissions:
     """The operator's ``user`` in one run, None for an administrator, and its ``missing`` rules."""
 
     def __init__(self, config: KubeConfig) -> None:
@@ -52,36 +52,40 @@ class Permissions:
         self.missing: set[MissingRule] = set()
 
     @cached_property
-    def _installed(self) -> Policy:
-        return Policy(self._config.objects)
+    def _installed(self) -> RbacPolicy:
+        return RbacPolicy(self._config.objects)
 
     def observe(self, session: Session, answer: ServerResponse | WatchStream) -> None:
         """Record the rules that the operator's last request lacked."""
         if self.user is None or isinstance(answer, WatchStream):
             return
         if answer.code == 403:
-            status = json_object(answer.content.decode()) or {}
-            found = _DENIAL.search(str(status.get("message")))
+            status = parse_json_object(answer.content.decode()) or {}
+            found = _FORBIDDEN_MESSAGE.search(str(status.get("message")))
             if found and found[1] == self.user.name:
                 name = status.get("details", {}).get("name", "")
-                access = Access(found[2], found[4], found[3], found[5] or "", name)
+                access = AccessAttributes(found[2], found[4], found[3], found[5] or "", name)
                 self._require(session, access, is_for_owners=False)
         for event in session.seen:
-            if isinstance(event, ApiEvent) and event.by == OPERATOR and event.verb != "deleted":
-                for access in _needed_for_owners(session, event):
+            if (
+                isinstance(event, ApiEvent)
+                and event.by == OPERATOR_CLIENT_NAME
+                and event.verb != "deleted"
+            ):
+                for access in _owner_reference_accesses(session, event):
                     self._require(session, access, is_for_owners=True)
 
-    def _require(self, session: Session, access: Access, *, is_for_owners: bool) -> None:
+    def _require(self, session: Session, access: AccessAttributes, *, is_for_owners: bool) -> None:
         """Record an access, unless the role allows it now, or did before a user deleted it."""
         assert self.user is not None
         if self._installed.authorize(self.user, access).allowed:
             return
-        if not policy_of(session.plane).authorize(self.user, access).allowed:
+        if not stored_rbac_policy(session.plane).authorize(self.user, access).allowed:
             place = access.namespace, access.group, access.resource
             self.missing.add(MissingRule(is_for_owners, *place, access.verb))
 
 
-def _needed_for_owners(session: Session, event: ApiEvent) -> Iterator[Access]:
+def _owner_reference_accesses(session: Session, event: ApiEvent) -> Iterator[AccessAttributes]:
     meta, is_new = event.obj.metadata, event.verb == "created"
     if meta.owner_references == (() if is_new else event.before.metadata.owner_references):
         return
@@ -90,21 +94,27 @@ def _needed_for_owners(session: Session, event: ApiEvent) -> Iterator[Access]:
         for row in served_kinds(session.definitions())
     }
 
-    def access(verb: str, data: dict[str, Any], suffix: str, name: str) -> Iterator[Access]:
+    def access(
+        verb: str, data: dict[str, Any], suffix: str, name: str
+    ) -> Iterator[AccessAttributes]:
         group = data["apiVersion"].rpartition("/")[0]
         if plural := resources.get((group, data["kind"])):
-            yield Access(verb, group, plural + suffix, meta.namespace, name)
+            yield AccessAttributes(verb, group, plural + suffix, meta.namespace, name)
 
     data = encode_object(event.obj)
     if not is_new:
         yield from access("delete", data, "", meta.name)
-    blocking = () if is_new else [each["uid"] for each in _blocking(encode_object(event.before))]
-    for owner in _blocking(data):
+    blocking = (
+        ()
+        if is_new
+        else [each["uid"] for each in _blocking_owner_references(encode_object(event.before))]
+    )
+    for owner in _blocking_owner_references(data):
         if owner["uid"] not in blocking:
             yield from access("update", owner, "/finalizers", owner["name"])
 
 
-def _blocking(data: dict[str, Any]) -> list[dict[str, Any]]:
+def _blocking_owner_references(data: dict[str, Any]) -> list[dict[str, Any]]:
     return [o for o in data["metadata"].get("ownerReferences", ()) if o.get("blockOwnerDeletion")]
 
 

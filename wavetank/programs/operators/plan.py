@@ -8,14 +8,15 @@ from __future__ import annotations
 
 from typing import Any
 
-from attrs import asdict, evolve, frozen
+from attrs import asdict, evolve
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.traces.secrets import Redactor
+from wavetank.core.traces.secrets import SecretRedactor
 from wavetank.core.traces.trace import Trace
-from wavetank.model.api.json_text import json_object, json_text
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 from wavetank.model.cluster.clients import Call
-from wavetank.model.cluster.operators import USER
+from wavetank.model.cluster.operators import USER_CLIENT_NAME
+from wavetank.model.values import frozen
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import InjectedFault
 
@@ -25,31 +26,34 @@ class OperatorPlan:
     """The inputs that determine an operator run.
 
     - ``seed``: seeds the operator's random generators.
-    - ``errands``: the user operations.
-    - ``oddities``: the faults to inject.
+    - ``operations``: the user operations.
+    - ``faults``: the faults to inject.
     """
 
     seed: int
-    errands: tuple[UserOperation, ...]
-    oddities: tuple[InjectedFault, ...] = ()
+    operations: tuple[UserOperation, ...]
+    faults: tuple[InjectedFault, ...] = ()
 
 
 def attach_plan(trace: Trace, plan: OperatorPlan, operator: str) -> Trace:
     """Return the trace with the plan stored in it, without the values of Secrets."""
-    redactor = Redactor()
+    redactor = SecretRedactor()
     redactor.config(trace.config)  # so that new values get other placeholders than initial ones
     operations = (
-        evolve(each, body=redactor.call(Call(USER, each.method, each.path, body=each.body)).body)
-        for each in plan.errands
+        evolve(
+            each,
+            body=redactor.call(Call(USER_CLIENT_NAME, each.method, each.path, body=each.body)).body,
+        )
+        for each in plan.operations
     )
-    plan = evolve(plan, errands=tuple(operations))
-    made_by = {**trace.made_by, "operator": operator, "plan": json_text(asdict(plan))}
+    plan = evolve(plan, operations=tuple(operations))
+    made_by = {**trace.made_by, "operator": operator, "plan": to_canonical_json(asdict(plan))}
     return evolve(trace, made_by=made_by, driver="operator", seed=plan.seed)
 
 
-def plan_of(trace: Trace, where: str) -> OperatorPlan:
+def plan_from_trace(trace: Trace, where: str) -> OperatorPlan:
     """Return the plan stored in a trace. Raises ``BadInput`` if there is none."""
-    data: Any = json_object(trace.made_by.get("plan", ""))
+    data: Any = parse_json_object(trace.made_by.get("plan", ""))
     try:
         return OperatorPlan(
             int(data["seed"]),

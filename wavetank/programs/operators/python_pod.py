@@ -10,16 +10,16 @@ from pathlib import Path
 from typing import NamedTuple
 
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.rbac import Access, Policy
+from wavetank.model.apiserver.rbac import AccessAttributes, RbacPolicy
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.manager import manager_of, operator_user
-from wavetank.programs.operators.process.container import Container, expand
+from wavetank.programs.operators.manager import manager_in_config, operator_user
+from wavetank.programs.operators.process.container import ManagerContainer, expand_variables
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.sandbox.network import HOST, PORT
 
 _NAMESPACE_OPTION = re.compile(r"(?<!\S)(?:-n|--namespace)[= ]([\w*?,!-]+)")
-_LEADS_ELSEWHERE = re.compile(r"(?i)(https?|all)_proxy|KUBECONFIG|KUBERNETES_SERVICE_\w+")
+_PROXY_OR_CLUSTER_ENV_VAR = re.compile(r"(?i)(https?|all)_proxy|KUBECONFIG|KUBERNETES_SERVICE_\w+")
 
 
 class PodSettings(NamedTuple):
@@ -32,7 +32,7 @@ class PodSettings(NamedTuple):
 
 def pod_settings(program: OperatorProgram, config: KubeConfig, plane: ControlPlane) -> PodSettings:
     """Return the settings for a start. Variables that name a mounted file are left out."""
-    if (manager := manager_of(config)) is None:
+    if (manager := manager_in_config(config)) is None:
         return PodSettings("default", {}, [])
     spec, metadata = manager.container, manager.template.get("metadata", {})
     own = (
@@ -45,16 +45,21 @@ def pod_settings(program: OperatorProgram, config: KubeConfig, plane: ControlPla
     mounts = [each["mountPath"] for each in spec.get("volumeMounts", ())]
     variables = {
         name: value
-        for name, value in Container(plane, pod, spec, dict, bytes).variables(os.environ).items()
-        if not (_LEADS_ELSEWHERE.fullmatch(name) or any(map(Path(value).is_relative_to, mounts)))
+        for name, value in ManagerContainer(plane, pod, spec, dict, bytes)
+        .variables(os.environ)
+        .items()
+        if not (
+            _PROXY_OR_CLUSTER_ENV_VAR.fullmatch(name)
+            or any(map(Path(value).is_relative_to, mounts))
+        )
     }
     folder = program.path.parent if program.path else Path(program.name.partition(".")[0])
     if _has_official_client(folder.absolute()):
         variables |= {"KUBERNETES_SERVICE_HOST": HOST, "KUBERNETES_SERVICE_PORT": str(PORT)}
-    line = expand(" ".join((*spec.get("command", ()), *spec.get("args", ()))), variables)
+    line = expand_variables(" ".join((*spec.get("command", ()), *spec.get("args", ()))), variables)
     watched = _NAMESPACE_OPTION.findall(line)
     return PodSettings(
-        manager.namespace, variables, watched if watched and _is_confined(config) else []
+        manager.namespace, variables, watched if watched and _is_namespace_scoped(config) else []
     )
 
 
@@ -68,11 +73,11 @@ def _has_official_client(folder: Path) -> bool:
     return False
 
 
-def _is_confined(config: KubeConfig) -> bool:
+def _is_namespace_scoped(config: KubeConfig) -> bool:
     """Return whether its role forbids listing a custom kind across namespaces."""
-    user, policy = operator_user(config), Policy(config.objects)
+    user, policy = operator_user(config), RbacPolicy(config.objects)
     names = (o.metadata.name for o in config.objects if o.kind == "CustomResourceDefinition")
     return user is not None and not all(
-        policy.authorize(user, Access("list", group, plural, "")).allowed
+        policy.authorize(user, AccessAttributes("list", group, plural, "")).allowed
         for plural, _, group in (name.partition(".") for name in names)
     )

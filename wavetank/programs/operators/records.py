@@ -7,28 +7,28 @@ from typing import Any
 
 from wavetank.invariants.served.final_state import (
     IGNORED_KINDS,
-    lasting_status,
     object_name,
+    without_volatile_status,
 )
 from wavetank.invariants.served.operators import (
     CreatedByUid,
     record_creation,
 )
 from wavetank.model.api.custom_resources import CustomResource
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.operators import OPERATOR
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.programs.operators.failures import Failures
+from wavetank.programs.operators.failures import OperatorFailures
 from wavetank.programs.operators.request_text import (
     changed_fields,
     describe_changes,
     describe_write,
-    is_bookkeeping,
-    is_kopf_state,
+    is_kopf_bookkeeping,
+    is_kopf_state_field,
 )
 from wavetank.programs.operators.secret_values import SecretValues
 from wavetank.programs.operators.user_operations import UserOperation
@@ -81,7 +81,7 @@ class RunRecords:
         self.created: list[Any] = []
         self.changed: set[str] = set()
         self.conceal = SecretValues(session).conceal
-        self.failures = Failures(clock, self.conceal)
+        self.failures = OperatorFailures(clock, self.conceal)
         self.rejected: dict[UserOperation, tuple[int, str]] = {}
         self.writes: list[float] = []
         self.crash_points: list[tuple[str, int]] = []
@@ -125,7 +125,7 @@ class RunRecords:
         """Record the effects of the last request. Return a description of what it updated."""
         now, description = self.clock(), ""
         for event in self.session.seen:
-            if not isinstance(event, ApiEvent) or event.by != OPERATOR:
+            if not isinstance(event, ApiEvent) or event.by != OPERATOR_CLIENT_NAME:
                 continue
             self.made = record_creation(self.made, event)
             if not (self._operations or self._starts_with_resource):
@@ -143,13 +143,13 @@ class RunRecords:
                     description = "the last finalizer is removed"
             elif event.verb == "updated":
                 changes = changed_fields(event.before, event.obj)
-                is_progress = not is_bookkeeping(changes)
-                is_effect = not is_bookkeeping(
+                is_progress = not is_kopf_bookkeeping(changes)
+                is_effect = not is_kopf_bookkeeping(
                     [c for c in changes if c[0] != "metadata.finalizers"]
                 )
                 description = describe_changes(event.kind, changes)
                 is_status = all(
-                    p.startswith("status.") and not is_kopf_state(p) for p, *_ in changes
+                    p.startswith("status.") and not is_kopf_state_field(p) for p, *_ in changes
                 )
                 if is_status:
                     last, self._updated[event.uid] = self._updated.get(event.uid, now), now
@@ -174,8 +174,10 @@ class RunRecords:
 
     def _is_new_status(self, obj: Any) -> bool:
         """Return whether an object has never had this status, apart from times and numbers."""
-        status = lasting_status(encode_object(obj).get("status"), self.session.now)
-        key = obj.metadata.uid + "".join(each for each in json_text(status) if not each.isdigit())
+        status = without_volatile_status(encode_object(obj).get("status"), self.session.now)
+        key = obj.metadata.uid + "".join(
+            each for each in to_canonical_json(status) if not each.isdigit()
+        )
         is_new = key not in self._statuses
         self._statuses.add(key)
         return is_new

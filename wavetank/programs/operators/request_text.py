@@ -6,29 +6,33 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from wavetank.core.support.differences import differences
-from wavetank.model.api.json_text import json_object, json_text
+from wavetank.core.support.differences import find_differences
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.serve.handler import IncomingRequest
 
-VERBS: Mapping[str, str] = {
+VERB_BY_HTTP_METHOD: Mapping[str, str] = {
     "POST": "creates",
     "PUT": "updates",
     "PATCH": "patches",
     "DELETE": "deletes",
 }
 
-MAX_CHANGES = 4
+MAX_LISTED_CHANGES = 4
 """Maximum number of changed fields that are listed for one write."""
 MAX_VALUE_LENGTH = 60
 MAX_ERROR_LENGTH = 400
-MAX_NAMES = 4
+MAX_LISTED_NAMES = 4
 
-KOPF_STATE = "kopf's handler state"
+KOPF_STATE_DESCRIPTION = "kopf's handler state"
 """The description of a write that changes nothing else."""
 
-_SERVER_FIELDS = ("metadata.resourceVersion", "metadata.generation", "metadata.managedFields")
+_SERVER_MANAGED_FIELDS = (
+    "metadata.resourceVersion",
+    "metadata.generation",
+    "metadata.managedFields",
+)
 
 
 def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]) -> str | None:
@@ -36,8 +40,8 @@ def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]
 
     ``rows`` maps plural resource names to kinds.
     """
-    verb = VERBS.get(request.method)
-    _, namespace, parts = _split_path(request)
+    verb = VERB_BY_HTTP_METHOD.get(request.method)
+    _, namespace, parts = _parse_api_path(request)
     if verb is None or not parts or parts[0] not in rows:
         return None
     row = rows[parts[0]]
@@ -47,9 +51,9 @@ def describe_write(request: IncomingRequest, code: int, rows: Mapping[str, Kind]
     return f"{verb} {subresource}{row.kind} {namespace}{name}".rstrip() + failure
 
 
-def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str | None:
+def describe_not_found(request: IncomingRequest, rows: Mapping[str, Kind]) -> str | None:
     """Name what a request that got HTTP 404 needs: an object, its Namespace, or a definition."""
-    group, namespace, parts = _split_path(request)
+    group, namespace, parts = _parse_api_path(request)
     if not parts:
         return None
     row = rows.get(parts[0])
@@ -60,7 +64,7 @@ def describe_missing(request: IncomingRequest, rows: Mapping[str, Kind]) -> str 
     return f"Namespace {namespace[:-1]}" if row is not None and namespace else None
 
 
-def describe_no_answer(attempts: Sequence[str]) -> str:
+def describe_failed_attempts(attempts: Sequence[str]) -> str:
     """Describe what the operator tried in vain, and the remedy."""
     return (
         f"got no answer when it tried to {format_names(attempts)}; HTTP and exec can be mocked, "
@@ -68,7 +72,7 @@ def describe_no_answer(attempts: Sequence[str]) -> str:
     )
 
 
-def describe_unanswered(path: str) -> str:
+def describe_unsupported_request(path: str) -> str:
     """Describe a request that got HTTP 501: ``use the subresource exec of pods/db-0``."""
     found = re.search(r"/(pods|services|nodes)/([^/]+)/([^/]+)", path)
     part = f"{found[3]} of {found[1]}/{found[2]}" if found else path.rpartition("/")[2]
@@ -77,7 +81,7 @@ def describe_unanswered(path: str) -> str:
 
 def describe_target(request: IncomingRequest, rows: Mapping[str, Kind]) -> str:
     """Name what a request is about, whatever its version: ``status of Pod default/web``."""
-    _, namespace, parts = _split_path(request)
+    _, namespace, parts = _parse_api_path(request)
     kind = rows[parts[0]].kind if parts and parts[0] in rows else "".join(parts[:1])
     name = parts[1] if len(parts) > 1 else _name_from_body(request)
     return f"{f'{parts[2]} of ' if len(parts) > 2 else ''}{kind} {namespace}{name}".rstrip("/ ")
@@ -91,13 +95,13 @@ def describe_error(path: str, code: int, message: object) -> str:
     return f"HTTP {code}: {text[:MAX_ERROR_LENGTH]}{'...' * (len(text) > MAX_ERROR_LENGTH)}"
 
 
-def format_names(names: Sequence[str], limit: int = MAX_NAMES) -> str:
+def format_names(names: Sequence[str], limit: int = MAX_LISTED_NAMES) -> str:
     """List the first few names, and count the others."""
     more = len(names) - limit
     return ", ".join(names[:limit]) + (f", and {more} more" if more > 0 else "")
 
 
-def _split_path(request: IncomingRequest) -> tuple[str, str, list[str]]:
+def _parse_api_path(request: IncomingRequest) -> tuple[str, str, list[str]]:
     """Return the API group, ``NAMESPACE/`` or "", and the parts from the resource name on."""
     parts = request.target.partition("?")[0].strip("/").split("/")
     group, parts = ("", parts[2:]) if parts[0] == "api" else ("".join(parts[1:2]), parts[3:])
@@ -107,7 +111,7 @@ def _split_path(request: IncomingRequest) -> tuple[str, str, list[str]]:
 
 
 def _name_from_body(request: IncomingRequest) -> str:
-    data = json_object(request.body.decode("utf-8", "replace")) or {}
+    data = parse_json_object(request.body.decode("utf-8", "replace")) or {}
     meta = data.get("metadata")
     if not isinstance(meta, Mapping):
         return ""
@@ -117,11 +121,11 @@ def _name_from_body(request: IncomingRequest) -> str:
 
 def changed_fields(before: Any, after: Any) -> list[tuple[str, Any, Any]]:
     """Return the path, the old value and the new value of each field that an update changed."""
-    changes = differences("", encode_object(before), encode_object(after))
-    return [each for each in changes if not each[0].startswith(_SERVER_FIELDS)]
+    changes = find_differences("", encode_object(before), encode_object(after))
+    return [each for each in changes if not each[0].startswith(_SERVER_MANAGED_FIELDS)]
 
 
-def is_kopf_state(path: str) -> bool:
+def is_kopf_state_field(path: str) -> bool:
     """Return whether kopf keeps the progress of its handlers in this field."""
     is_annotation = path.startswith("metadata.annotations.")
     return path.startswith(("status.kopf.", "status.diffBase")) or (
@@ -129,10 +133,10 @@ def is_kopf_state(path: str) -> bool:
     )
 
 
-def is_bookkeeping(changes: list[tuple[str, Any, Any]]) -> bool:
+def is_kopf_bookkeeping(changes: list[tuple[str, Any, Any]]) -> bool:
     """Return whether an update changes only kopf's handler state and kopf's finalizer."""
     return all(
-        is_kopf_state(path)
+        is_kopf_state_field(path)
         or (
             path == "metadata.finalizers"
             and all("kopf" in f for f in {*(old or ())} ^ {*(new or ())})
@@ -145,16 +149,16 @@ def describe_changes(kind: str, changes: list[tuple[str, Any, Any]]) -> str:
     """Describe changed fields: ``status.phase = "Running"``. A Secret's values are left out."""
     clauses = []
     for path, _, new in changes:
-        if is_kopf_state(path):
+        if is_kopf_state_field(path):
             continue
         if new is None:
             clauses.append(f"{path} removed")
         elif kind == "Secret" and not path.startswith("metadata.labels"):
             clauses.append(f"{path} changed")
         else:
-            text = json_text(new)
+            text = to_canonical_json(new)
             cut = f"{text[:MAX_VALUE_LENGTH]}..." if len(text) > MAX_VALUE_LENGTH else text
             clauses.append(f"{path} = {cut}")
-    if len(clauses) > MAX_CHANGES:
-        clauses[MAX_CHANGES:] = [f"and {len(clauses) - MAX_CHANGES} more"]
-    return ", ".join(clauses) or (KOPF_STATE if changes else "no change")
+    if len(clauses) > MAX_LISTED_CHANGES:
+        clauses[MAX_LISTED_CHANGES:] = [f"and {len(clauses) - MAX_LISTED_CHANGES} more"]
+    return ", ".join(clauses) or (KOPF_STATE_DESCRIPTION if changes else "no change")

@@ -9,7 +9,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
-from wavetank.programs.operators.summary import Coverage
+from wavetank.programs.operators.summary import OperatorHuntCoverage
 
 
 @frozen
@@ -60,7 +60,7 @@ class OperatorHuntResult:
     missing_rules: frozenset[MissingRule] = field(default=frozenset(), kw_only=True)
     is_rbac_strict: bool = field(default=False, kw_only=True)
     doubts: tuple[str, ...] = ()
-    coverage: Coverage = Coverage()
+    coverage: OperatorHuntCoverage = OperatorHuntCoverage()
     fault_free: OperatorRun | None = field(default=None, repr=False, eq=False)
     unanswered: tuple[str, ...] = field(default=(), kw_only=True)
 

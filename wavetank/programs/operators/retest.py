@@ -9,15 +9,15 @@ from attrs import field, frozen
 
 from wavetank.core.traces.trace import Trace
 from wavetank.model.cluster.clients import Call
-from wavetank.model.cluster.operators import OPERATOR
+from wavetank.model.cluster.operators import OPERATOR_CLIENT_NAME
 from wavetank.model.interface import Action
 from wavetank.programs.operators.interface import OperatorRun, OperatorRunner
-from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.program import OperatorProgram
-from wavetank.programs.operators.runner import runner_of
+from wavetank.programs.operators.runner import as_operator_runner
 from wavetank.programs.serve.fault_schedule import FaultSchedule
-from wavetank.programs.serve.recorded_session import describe_divergence, requests_of
+from wavetank.programs.serve.recorded_session import client_requests_in, describe_divergence
 
 
 @frozen
@@ -46,27 +46,27 @@ def replay_with_operator(
 
     The expected final state comes from new fault-free runs, because a fix may have changed it.
     """
-    runner = runner_of(program)
+    runner = as_operator_runner(program)
 
     def run(each: OperatorPlan, config: Any) -> OperatorRun:
-        return runner.run(config, each.errands, FaultSchedule(each.seed, each.oddities))
+        return runner.run(config, each.operations, FaultSchedule(each.seed, each.faults))
 
     outcome = run(plan, trace.config)
-    is_decided = Oracle(run, trace.config).judge(plan, outcome)
+    is_decided = FinalStateOracle(run, trace.config).judge(plan, outcome)
     before, now = (
         _operator_requests(trace.actions),
-        _operator_requests(outcome.tank.session.run.actions),
+        _operator_requests(outcome.cluster.session.run.actions),
     )
     differs = describe_divergence(before, now)
-    if not outcome.tank.broken:
+    if not outcome.cluster.broken:
         return OperatorReplayResult(outcome, len(now), differs, is_decided=is_decided)
-    broken = outcome.tank.broken
+    broken = outcome.cluster.broken
     name = trace.invariant if trace.invariant in broken else broken[0]
-    return OperatorReplayResult(outcome, len(now), differs, name, outcome.tank.evidence(name))
+    return OperatorReplayResult(outcome, len(now), differs, name, outcome.cluster.evidence(name))
 
 
 def _operator_requests(actions: Iterable[Action]) -> list[Call]:
-    return [each for each in requests_of(actions) if each.client == OPERATOR]
+    return [each for each in client_requests_in(actions) if each.client == OPERATOR_CLIENT_NAME]
 
 
 def first_difference(one: OperatorRun, two: OperatorRun) -> str:

@@ -21,8 +21,8 @@ from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.fork_server import ForkServer
 from wavetank.programs.operators.interface import OperatorRun as OperatorRun
 from wavetank.programs.operators.interface import OperatorRunner
-from wavetank.programs.operators.lifecycle import UPGRADE
-from wavetank.programs.operators.mock_calls import addressed
+from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
+from wavetank.programs.operators.mock_calls import with_absolute_url
 from wavetank.programs.operators.program import OperatorProgram
 from wavetank.programs.operators.python_pod import pod_settings
 from wavetank.programs.operators.simulation import OperatorSimulation
@@ -63,13 +63,13 @@ class PythonRunner:
         return self.program.name
 
     def run(
-        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+        self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end."""
-        return run_operator(self.program, config, errands, fate, self.patience, self.old_program)
+        return run_operator(self.program, config, operations, fate, self.patience, self.old_program)
 
 
-def runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
+def as_operator_runner(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
     """Return the runner of a Python operator, or the given runner."""
     return PythonRunner(program) if isinstance(program, OperatorProgram) else program
 
@@ -77,7 +77,7 @@ def runner_of(program: OperatorProgram | OperatorRunner) -> OperatorRunner:
 def run_operator(
     program: OperatorProgram,
     config: Any,
-    errands: Sequence[UserOperation],
+    operations: Sequence[UserOperation],
     fate: FaultSchedule,
     patience: float = 0,
     old_program: OperatorProgram | None = None,
@@ -85,12 +85,12 @@ def run_operator(
     """Run the operator to the end. Raises ``BadInput`` if ``program`` is not an operator."""
     server = _fork_server(program, Path.cwd(), os.getpid())
     first = server
-    if old_program is not None and UPGRADE in errands:
+    if old_program is not None and UPGRADE_OPERATION in operations:
         first = _fork_server(old_program, Path.cwd(), os.getpid())
     try:
-        tank = OperatorSimulation(config, errands, fate, patience)
-        tank.failures.read_log = first.output_from
-        supervisor = _Supervisor(first, tank)
+        simulation = OperatorSimulation(config, operations, fate, patience)
+        simulation.failures.read_log = first.output_from
+        supervisor = _Supervisor(first, simulation)
         supervisor.run(server)
     except BaseException:
         server.close()  # an operator process may still be using the channel
@@ -98,10 +98,10 @@ def run_operator(
         _fork_server.cache_clear()
         raise
     return OperatorRun(
-        tank,
-        tuple(errands),
+        simulation,
+        tuple(operations),
         tuple(fate.struck),
-        tuple(tank.log),
+        tuple(simulation.log),
         tuple(supervisor.warnings),
         tuple(supervisor.exit_reasons),
         server.take_output(),
@@ -112,8 +112,8 @@ def run_operator(
 class _Supervisor:
     """Starts the operator's processes in one run, and connects them to the cluster."""
 
-    def __init__(self, server: ForkServer, tank: OperatorSimulation) -> None:
-        self._server, self._tank = server, tank
+    def __init__(self, server: ForkServer, simulation: OperatorSimulation) -> None:
+        self._server, self._simulation = server, simulation
         self.warnings: list[str] = []
         self.exit_reasons: list[str] = []
         self.entry_point = ""
@@ -121,38 +121,38 @@ class _Supervisor:
         self._deliveries: list[tuple[int, bytes | None]] = []
 
     def run(self, upgraded: ForkServer) -> None:
-        tank = self._tank
-        tank.begin()
+        cluster = self._simulation
+        cluster.begin()
         for life in count(1):
-            if self._server is not upgraded and not tank.is_old:
-                tank.failures.switch_log(upgraded.output_from)
+            if self._server is not upgraded and not cluster.is_old:
+                cluster.failures.switch_log(upgraded.output_from)
                 self._server.take_output()
                 self._server = upgraded
             self._deliveries.clear()
-            tank.is_up = True
-            pod = pod_settings(self._server.program, tank.config, tank.session.plane)
-            self._server.fork(tank.agenda.now, f"{tank.fate.seed} {life}", pod)
+            cluster.is_up = True
+            pod = pod_settings(self._server.program, cluster.config, cluster.session.plane)
+            self._server.fork(cluster.agenda.now, f"{cluster.fate.seed} {life}", pod)
             while (message := self._server.receive())[0] == "wait":
                 self._take_turn(*message[1:])
-            if tank.is_up and not tank.is_over:
+            if cluster.is_up and not cluster.is_over:
                 is_busy = message[1] == -signal.SIGXCPU
                 self._exit("it is stuck in a busy loop" if is_busy else f"exit code {message[1]}")
             while self._connections:
                 self._connections.popitem()[1].is_closed = True
-            restart_at = tank.agenda.now + tank.down
-            while tank.agenda.now < restart_at and not tank.is_over:
-                tank.agenda.go_on(restart_at)
-            if tank.is_over:
+            restart_at = cluster.agenda.now + cluster.down
+            while cluster.agenda.now < restart_at and not cluster.is_over:
+                cluster.agenda.go_on(restart_at)
+            if cluster.is_over:
                 return
 
     def _take_turn(self, now: float, deadline: float, reports: list[tuple[Any, ...]]) -> None:
         """Handle what the operator did, then run the cluster until the operator has work."""
-        tank, agenda = self._tank, self._tank.agenda
+        cluster, agenda = self._simulation, self._simulation.agenda
         if now > agenda.now:
             agenda.go_on(now)
         for report in reports:
             self._handle(report)
-        while tank.is_up and not tank.is_over:
+        while cluster.is_up and not cluster.is_over:
             if agenda.next_due > agenda.now and (self._deliveries or agenda.now >= deadline):
                 deliveries, self._deliveries = self._deliveries, []
                 self._server.channel.send(agenda.now, agenda.next_due, deliveries)
@@ -167,27 +167,30 @@ class _Supervisor:
             case "close", number if number in self._connections:
                 self._connections.pop(number).is_closed = True
             case "log", message, is_error, raised:
-                message, raised = self._tank.conceal([message, raised])
+                message, raised = self._simulation.conceal([message, raised])
                 if len(self.warnings) < MAX_WARNINGS:
                     self.warnings.append(f"{message} {raised}".rstrip())
                 if raised or is_error:
-                    self._tank.failures.note_error(f"{message} {raised}")
+                    self._simulation.failures.note_error(f"{message} {raised}")
                 if raised:
-                    self._tank.note_error(raised)
+                    self._simulation.note_error(raised)
                 elif is_error:
-                    self._tank.tell(f"the operator logs an error: {message}")
+                    self._simulation.tell(f"the operator logs an error: {message}")
             case "connect", number, host, port:
                 origin = f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
-                self._open(number, lambda talk, sent: self._tank.ask(talk, addressed(sent, origin)))
-                if not self._tank.mocks.accepts(host, port):
+                self._open(
+                    number,
+                    lambda talk, sent: self._simulation.ask(talk, with_absolute_url(sent, origin)),
+                )
+                if not self._simulation.mocks.accepts(host, port):
                     self._connections[number].end()
             case "entry", entry_point:
                 self.entry_point = entry_point
             case "refused", attempt:
-                self._tank.note_refusal(attempt)
+                self._simulation.note_refusal(attempt)
             case "imported", batches:
                 self._server.libraries += batches
-            case "invalid", reason if not self._tank.fate.struck:
+            case "invalid", reason if not self._simulation.fate.struck:
                 raise BadInput(reason)
             case "invalid" | "exit", reason:
                 self._exit(reason)
@@ -201,7 +204,7 @@ class _Supervisor:
 
     def _receive(self, number: int, data: bytes) -> None:
         if number not in self._connections:
-            self._open(number, self._tank.ask)
+            self._open(number, self._simulation.ask)
         if self._connections[number].is_closed:
             return
         try:
@@ -210,7 +213,7 @@ class _Supervisor:
             self._connections[number].answer(error.answer)
 
     def _exit(self, reason: str) -> None:
-        reason = self._tank.conceal(reason)
+        reason = self._simulation.conceal(reason)
         self.exit_reasons.append(reason)
-        self._tank.tell(f"the operator exits: {reason}")
-        self._tank.kill(RESTART_DELAY_S)
+        self._simulation.tell(f"the operator exits: {reason}")
+        self._simulation.kill(RESTART_DELAY_S)

@@ -23,7 +23,7 @@ def read_with_samples(paths: Sequence[str], tell: Callable[[str], None]) -> Mani
     """Read manifests, and ``tell`` what is not read as it is written. Raises ``BadInput``."""
 
     def edit(name: str, text: str) -> str:
-        if name not in paths and _is_unlisted(Path(name)):
+        if name not in paths and _is_unlisted_sample(Path(name)):
             tell(f"{name}: skipped, because kustomization.yaml does not list it")
             return ""
         text, count = _EMPTY_SPEC.subn("spec: {}", text)
@@ -41,7 +41,7 @@ def read_with_samples(paths: Sequence[str], tell: Callable[[str], None]) -> Mani
     return read_manifests(files, edit=edit, rendered=rendered)
 
 
-def _is_unlisted(file: Path) -> bool:
+def _is_unlisted_sample(file: Path) -> bool:
     """Return whether the kustomization of a ``samples`` folder lists files, but not this one."""
     index = file.with_name("kustomization.yaml")
     if file.parent.name == "samples" and file != index and index.is_file():

@@ -11,36 +11,40 @@ from attrs import evolve
 
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.served.final_state import describe_final_differences, object_name
-from wavetank.programs.operators.cluster import UP_TO_DATE
+from wavetank.programs.operators.cluster import UP_TO_DATE_INVARIANT
 from wavetank.programs.operators.interface import OperatorRun
-from wavetank.programs.operators.lifecycle import UPGRADE
-from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
+from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.request_text import format_names
-from wavetank.programs.operators.status import custom_resources_in, refuses_its_spec
-from wavetank.programs.operators.summary import Coverage
-from wavetank.programs.operators.user_operations import GeneratedUser, User, UserOperation
-from wavetank.programs.serve.unenforced import uncalled_webhooks
+from wavetank.programs.operators.status import custom_resources_in, status_rejects_spec
+from wavetank.programs.operators.summary import OperatorHuntCoverage
+from wavetank.programs.operators.user_operations import (
+    GeneratedUser,
+    UserOperation,
+    UserOperationSource,
+)
+from wavetank.programs.serve.unenforced import describe_uncalled_webhooks
 
 
-def _is_denial(operation: UserOperation, code: int) -> bool:
+def _is_validation_denial(operation: UserOperation, code: int) -> bool:
     """Return whether a schema or a validating webhook has denied an edit."""
     return operation.method == "PATCH" and code in (400, 403, 422)
 
 
-def _is_declined(outcome: OperatorRun) -> bool:
-    return any(map(refuses_its_spec, custom_resources_in(outcome.tank.session.plane)))
+def _is_spec_rejected_in_status(outcome: OperatorRun) -> bool:
+    return any(map(status_rejects_spec, custom_resources_in(outcome.cluster.session.plane)))
 
 
-def refuse_incomplete_input(name: str, outcome: OperatorRun) -> None:
+def reject_incomplete_input(name: str, outcome: OperatorRun) -> None:
     """Raise ``BadInput`` if the user's operations or the manifests cannot be meant."""
-    for operation, (code, error) in outcome.tank.rejected.items():
-        if not _is_denial(operation, code):
+    for operation, (code, error) in outcome.cluster.rejected.items():
+        if not _is_validation_denial(operation, code):
             raise BadInput(
                 f"in a run without faults, a user {operation.words} and gets {error}; the "
                 "operator cannot be tested until the manifests or the script allow that"
             )
-    if (awaited := outcome.tank.awaited) and outcome.tank.selected is None:
+    if (awaited := outcome.cluster.awaited) and outcome.cluster.selected is None:
         raise BadInput(
             f"{name}: in a run without faults, the operator keeps retrying because "
             f"it does not find {format_names(awaited)}; add what it needs to the manifests, or "
@@ -48,19 +52,19 @@ def refuse_incomplete_input(name: str, outcome: OperatorRun) -> None:
         )
 
 
-def refuse_idle_operator(name: str, outcome: OperatorRun) -> None:
+def reject_idle_operator(name: str, outcome: OperatorRun) -> None:
     """Raise ``BadInput`` if the operator exits or writes nothing."""
     warning = "; ".join(outcome.said[-1:])
     blocked = "".join(
-        f"; it tried to {each}, which is blocked" for each in islice(outcome.tank.refused, 2)
+        f"; it tried to {each}, which is blocked" for each in islice(outcome.cluster.refused, 2)
     )
-    if outcome.tank.never_found:
-        blocked += f"; it did not find {format_names(outcome.tank.never_found)}"
+    if outcome.cluster.never_found:
+        blocked += f"; it did not find {format_names(outcome.cluster.never_found)}"
     if outcome.ended:
         raise BadInput(
             f"{name}: the operator exited in a run without faults: {outcome.ended[0]}{blocked}"
         )
-    if not (outcome.tank.writes or outcome.tank.has_rejections):
+    if not (outcome.cluster.writes or outcome.cluster.has_rejections):
         because = f"; its last warning: {warning}" if warning else ""
         raise BadInput(
             f"{name}: the operator made no API writes in response to any user "
@@ -68,7 +72,7 @@ def refuse_idle_operator(name: str, outcome: OperatorRun) -> None:
         )
 
 
-class Screening:
+class UserOperationScreening:
     """What the fault-free runs of one hunt say about its user operations.
 
     - ``doubts``: the signs that the operator does not work even without faults.
@@ -76,7 +80,7 @@ class Screening:
     - ``lacks_webhook``: whether the operator may fail only because its pods are not mutated.
     """
 
-    def __init__(self, user: User, oracle: Oracle) -> None:
+    def __init__(self, user: UserOperationSource, oracle: FinalStateOracle) -> None:
         self.user, self.oracle = user, oracle
         self.doubts: dict[str, None] = {}
         self.untested: dict[UserOperation, str] = {}
@@ -85,23 +89,27 @@ class Screening:
     def note_doubts(self, plan: OperatorPlan, *, is_first: bool) -> None:
         """Note what keeps the plan's fault-free run from being a pass."""
         outcome = self.oracle.fault_free(plan)
-        if outcome.tank.is_wrong:
+        if outcome.cluster.is_wrong:
             if is_first:  # only if that invariant is not selected does the hunt go on
                 self.doubts["the first run ends wrongly without faults, so none is injected"] = None
             return
         doubts = self.oracle.doubts(outcome)
-        doubts += self.oracle.complaints(outcome) if is_first or plan.errands[-1] == UPGRADE else []
-        pending = Coverage.of(outcome.tank).pending_pods if is_first else ()
+        doubts += (
+            self.oracle.complaints(outcome)
+            if is_first or plan.operations[-1] == UPGRADE_OPERATION
+            else []
+        )
+        pending = OperatorHuntCoverage.of(outcome.cluster).pending_pods if is_first else ()
         if stuck := next((each for each in pending if each.endswith(" not found)")), ""):
             doubts.append(f"{stuck} never starts; if users supply that, add it to the manifests")
         if is_first or not self.doubts:
-            after = "" if is_first else f" after a user {plan.errands[-1].words}"
+            after = "" if is_first else f" after a user {plan.operations[-1].words}"
             self.doubts |= dict.fromkeys(f"without faults{after}, {each}" for each in doubts)
-        for obj in outcome.tank.config.objects if is_first and doubts else ():
-            for text in uncalled_webhooks(obj) if obj.kind.startswith("Mutating") else ():
+        for obj in outcome.cluster.config.objects if is_first and doubts else ():
+            for text in describe_uncalled_webhooks(obj) if obj.kind.startswith("Mutating") else ():
                 self.doubts[f"the cause may be a limit of wavetank: {text}"] = None
                 self.lacks_webhook = True
-        for each, (_, error) in outcome.tank.rejected.items():
+        for each, (_, error) in outcome.cluster.rejected.items():
             self.doubts[f"without faults, a user {each.words} and gets {error}"] = None
 
     def is_usable(self, plan: OperatorPlan, *, is_scenario: bool) -> bool:
@@ -111,16 +119,18 @@ class Screening:
         """
         if not isinstance(self.user, GeneratedUser):
             return True
-        if not self.untested.keys().isdisjoint(plan.errands):
+        if not self.untested.keys().isdisjoint(plan.operations):
             return False
         outcome = self.oracle.fault_free(plan)
-        for place, each in enumerate(plan.errands):
-            code, why = outcome.tank.rejected.get(each, (0, ""))
-            if code and not (each.is_guess or _is_denial(each, code)):
+        for place, each in enumerate(plan.operations):
+            code, why = outcome.cluster.rejected.get(each, (0, ""))
+            if code and not (each.is_guess or _is_validation_denial(each, code)):
                 continue
             if code == 404 and not is_scenario:  # the child does not exist at that point
                 return False
-            why = why or self._objection(evolve(plan, errands=plan.errands[: place + 1]), outcome)
+            why = why or self._objection(
+                evolve(plan, operations=plan.operations[: place + 1]), outcome
+            )
             if why:
                 self.untested[each] = why
                 self.user.avoided.add(each)
@@ -129,40 +139,44 @@ class Screening:
 
     def _is_ignored(self, plan: OperatorPlan) -> bool:
         """Return whether the last edit reaches no child. One that reaches only some is a bug."""
-        after = self.oracle.fault_free(plan).tank
-        if after.selected is not None or after.broken != (UP_TO_DATE,):
+        after = self.oracle.fault_free(plan).cluster
+        if after.selected is not None or after.broken != (UP_TO_DATE_INVARIANT,):
             return False
-        before = self.oracle.fault_free(evolve(plan, errands=plan.errands[:-1])).tank
+        before = self.oracle.fault_free(evolve(plan, operations=plan.operations[:-1])).cluster
         children = set(map(object_name, (*before.created, *after.created)))
         old, new = ([e for e in each.final_state() if e[0] in children] for each in (before, after))
         return not before.is_wrong and not any(describe_final_differences(old, new))
 
     def _objection(self, plan: OperatorPlan, whole: OperatorRun) -> str:
         """Return why the operator cannot work with what the last operation sets, or ""."""
-        operation = plan.errands[-1]
+        operation = plan.operations[-1]
         if operation.is_guess and operation.method == "DELETE" and "/secrets/" in operation.path:
             first = self.oracle.first or whole  # a new password would lock the operator out
             is_reported = self.oracle.complaints(whole) and not self.oracle.complaints(first)
             return "the operator reports the loss in the status" if is_reported else ""
         if operation.method != "PATCH" and not (operation.is_guess and operation.method == "POST"):
             return ""
-        if operation.may_be_ignored and UP_TO_DATE in whole.tank.broken and self._is_ignored(plan):
+        if (
+            operation.may_be_ignored
+            and UP_TO_DATE_INVARIANT in whole.cluster.broken
+            and self._is_ignored(plan)
+        ):
             return (
                 "the operator ignores this edit, so the port is taken to be fixed at creation; "
-                f"--invariant {UP_TO_DATE} reports it as a violation"
+                f"--invariant {UP_TO_DATE_INVARIANT} reports it as a violation"
             )
 
         def trouble(outcome: OperatorRun) -> str:
-            tank = outcome.tank
-            if _is_declined(outcome):
+            cluster = outcome.cluster
+            if _is_spec_rejected_in_status(outcome):
                 return "the operator declines it in the status"
-            if tank.awaited:
-                return f"the operator needs {format_names(tank.awaited)}"
-            is_failing = tank.is_wrong or tank.recent_writes or self.oracle.doubts(outcome)
+            if cluster.awaited:
+                return f"the operator needs {format_names(cluster.awaited)}"
+            is_failing = cluster.is_wrong or cluster.recent_writes or self.oracle.doubts(outcome)
             return "the operator keeps failing on it" if operation.is_guess and is_failing else ""
 
         if not trouble(whole) or (self.oracle.first and trouble(self.oracle.first)):
             return ""
-        if _is_declined(whole) and not whole.tank.failures.is_insisting:
+        if _is_spec_rejected_in_status(whole) and not whole.cluster.failures.is_insisting:
             return trouble(self.oracle.fault_free(plan))
         return trouble(self.oracle.fault_free(self.oracle.fresh_plan(plan)))

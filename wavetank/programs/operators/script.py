@@ -21,10 +21,10 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, short_repr
-from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
-from wavetank.manifests.located_yaml import Located, parse_documents, read_text
+from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
+from wavetank.manifests.located_yaml import LocatedValue, parse_documents, read_text
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.config import KubeConfig
@@ -33,8 +33,10 @@ from wavetank.programs.serve.discovery import served_kinds
 
 SCRIPT_VERSION = 1
 
-_KEYS = {"create": {"create"}, "patch": {"patch", "with"}, "delete": {"delete"}}
-_FORMS = "`create: Kind/name`, `patch: Kind/name` and `with: {...}`, or `delete: Kind/name`"
+_ALLOWED_KEYS_BY_VERB = {"create": {"create"}, "patch": {"patch", "with"}, "delete": {"delete"}}
+_EXPECTED_FORMS_TEXT = (
+    "`create: Kind/name`, `patch: Kind/name` and `with: {...}`, or `delete: Kind/name`"
+)
 
 
 @frozen
@@ -62,31 +64,35 @@ def read_script(path: Path, config: KubeConfig) -> ScriptedUser:
     """Read a script for the cluster ``config``. Raises ``BadInput`` with the file and line."""
     reader, operations = _ScriptReader(config), []
     for _, document in parse_documents(read_text(path), str(path)):
-        for item in _items_of(document, path):
+        for item in _script_operations(document, path):
             try:
                 operations.append(reader.operation(item))
             except BadInput as error:
                 raise BadInput(f"{path}:{item.line}: {error}") from None
     if not operations:
-        raise BadInput(f"{path}: the script is empty; expected a list of operations: {_FORMS}")
+        raise BadInput(
+            f"{path}: the script is empty; expected a list of operations: {_EXPECTED_FORMS_TEXT}"
+        )
     return ScriptedUser(tuple(operations), tuple(reader.initial.values()))
 
 
-def _items_of(document: Located, path: Path) -> list[Located]:
+def _script_operations(document: LocatedValue, path: Path) -> list[LocatedValue]:
     """Return the operations of one YAML document, after checking its version."""
     fields = document.value
     if isinstance(fields, dict) and fields.keys() & {"version", "operations"}:
-        version = fields.get("version", Located(UNVERSIONED, 1))
+        version = fields.get("version", LocatedValue(IMPLICIT_FORMAT_VERSION, 1))
         check_format_version(version.plain(), SCRIPT_VERSION, f"{path}:{version.line}")
         if fields.keys() - {"version"} != {"operations"}:
             raise BadInput(f"{path}:{document.line}: expected the keys `version` and `operations`")
         document = fields["operations"]
     if not isinstance(document.value, list):
-        raise BadInput(f"{path}:{document.line}: expected a list of operations: {_FORMS}")
+        raise BadInput(
+            f"{path}:{document.line}: expected a list of operations: {_EXPECTED_FORMS_TEXT}"
+        )
     return document.value
 
 
-def _identity(data: dict[str, Any]) -> tuple[str, str, str]:
+def _kind_namespace_name(data: dict[str, Any]) -> tuple[str, str, str]:
     return data["kind"], data["metadata"].get("namespace", ""), data["metadata"]["name"]
 
 
@@ -97,22 +103,24 @@ class _ScriptReader:
         definitions = [o for o in config.objects if isinstance(o, CustomResourceDefinition)]
         self._rows = {(row.api_version, row.kind): row for row in served_kinds(definitions)}
         encoded = [(encode_object(obj), obj) for obj in config.objects]
-        self._known = {_identity(data): data for data, _ in encoded}
-        self.initial = {_identity(data): obj for data, obj in encoded}
+        self._known = {_kind_namespace_name(data): data for data, _ in encoded}
+        self.initial = {_kind_namespace_name(data): obj for data, obj in encoded}
         self._used: set[tuple[str, str, str]] = set()
 
-    def operation(self, item: Located) -> UserOperation:
+    def operation(self, item: LocatedValue) -> UserOperation:
         step = item.plain()
         keys = set(step) if isinstance(step, dict) else set()
-        verb = next((verb for verb, expected in _KEYS.items() if keys == expected), None)
+        verb = next(
+            (verb for verb, expected in _ALLOWED_KEYS_BY_VERB.items() if keys == expected), None
+        )
         if verb is None:
-            raise BadInput(f"expected {_FORMS}; found {short_repr(step)}")
+            raise BadInput(f"expected {_EXPECTED_FORMS_TEXT}; found {short_repr(step)}")
         for field, _ in item.not_json():
             raise BadInput(f"{field}: expected a finite number")
         target = step[verb]
         data = self._declare(target) if verb == "create" and isinstance(target, dict) else None
         data = data or self._find(target)
-        kind, namespace, name = identity = _identity(data)
+        kind, namespace, name = identity = _kind_namespace_name(data)
         if verb == "create" and identity not in self._known:
             raise BadInput(f"{short_repr(target)} is not in the manifests; give the whole object")
         row = self._row(data)
@@ -124,12 +132,12 @@ class _ScriptReader:
             self.initial.pop(identity, None)
         self._used.add(identity)
         if verb == "create":
-            return UserOperation(f"creates {label}", "POST", collection, json_text(data))
+            return UserOperation(f"creates {label}", "POST", collection, to_canonical_json(data))
         if verb == "delete":
             return UserOperation(f"deletes {label}", "DELETE", f"{collection}/{name}")
         if not isinstance(step["with"], dict):
             raise BadInput("with: expected a merge patch, such as {spec: {replicas: 3}}")
-        body = json_text(step["with"])
+        body = to_canonical_json(step["with"])
         words = f"patches {label}" if kind == "Secret" else f"patches {label} with {body}"
         return UserOperation(words, "PATCH", f"{collection}/{name}", body)
 
@@ -146,7 +154,7 @@ class _ScriptReader:
             raise BadInput("create: expected an object with apiVersion, kind and metadata.name")
         if self._row(data).namespaced:
             meta["namespace"] = str(meta.get("namespace") or "default")
-        self._known[_identity(data)] = data
+        self._known[_kind_namespace_name(data)] = data
         return data
 
     def _find(self, reference: Any) -> dict[str, Any]:

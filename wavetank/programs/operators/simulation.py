@@ -14,24 +14,28 @@ from typing import TYPE_CHECKING, Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.model.assembled.served import BEGINS
-from wavetank.model.cluster.clock import PassTime, due_in
+from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
+from wavetank.model.cluster.clock import PassTime, pending_timer_delays
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.operators.cluster import (
     BUILTIN_INVARIANTS_PREFIX as BUILTIN_INVARIANTS_PREFIX,
 )
 from wavetank.programs.operators.cluster import OperatorCluster
-from wavetank.programs.operators.exec_streams import open_stream
-from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.exec_streams import open_exec_stream
+from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.records import MIN_HEARTBEAT_INTERVAL_S
 from wavetank.programs.operators.timer_queue import TimerQueue
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.upgrades import describe_restarts
 from wavetank.programs.operators.user_operations import UserOperation
-from wavetank.programs.operators.volume_expansion import expand_volume, grown_claims
-from wavetank.programs.serve.fault_schedule import CONTROLLERS, WATCH, FaultSchedule
-from wavetank.programs.serve.fault_schedule import USER as USERS
-from wavetank.programs.serve.faults import absent_components, crash_component
+from wavetank.programs.operators.volume_expansion import expand_volume, resized_claim_keys
+from wavetank.programs.serve.fault_schedule import (
+    CONTROLLER_CATEGORY,
+    WATCH_CATEGORY,
+    FaultSchedule,
+)
+from wavetank.programs.serve.fault_schedule import USER_CATEGORY as USERS
+from wavetank.programs.serve.faults import crash_component, faults_for_absent_components
 from wavetank.programs.serve.handler import IncomingRequest, WatchStream, encode_watch_events
 
 if TYPE_CHECKING:
@@ -49,20 +53,20 @@ IDLE_HEARTBEAT_S = 30.0
 """Seconds by which work may be delayed in an idle cluster, where only heartbeats are due."""
 RETRY_INTERVAL_S = 5.0
 """Seconds before a user retries a request that got a 409."""
-MAX_ATTEMPTS = 60
+MAX_USER_REQUEST_ATTEMPTS = 60
 """Number of times a user sends one request before the faults stop, and again afterwards."""
-REWIND_AFTER_S = (35.0, 65.0)
+STALE_CACHE_AFTER_S = (35.0, 65.0)
 """Seconds after the last user operation at which the operator meets a cache that has stopped."""
 QUIET_PERIOD_S = 150.0
 """Seconds without a write after which the operator counts as converged."""
 CONVERGENCE_TIMEOUT_S = 600.0
 """Seconds that the operator has to converge after the faults stop."""
 
-MAX_EXCHANGES = 10_000
+MAX_REQUESTS_AND_DELIVERIES = 10_000
 """Number of requests and watch deliveries at which a run is cut short."""
 MAX_WRITES = 600
 """Number of effective writes at which a run is cut short. Only a hot loop makes that many."""
-MAX_BURST = 100
+MAX_BURST_UPDATES = 100
 """Likewise without faults, for updates of one object with no pause and no creation in between."""
 
 
@@ -82,12 +86,12 @@ class OperatorSimulation(OperatorCluster):
     def __init__(
         self,
         config: Any,
-        errands: Sequence[UserOperation],
+        operations: Sequence[UserOperation],
         fate: FaultSchedule,
         patience: float = 0,
     ) -> None:
         self._patience = patience
-        self.agenda, self.errands = TimerQueue(), errands
+        self.agenda, self.operations = TimerQueue(), operations
         super().__init__(config, fate, lambda: self.agenda.now, QUIET_PERIOD_S)
         self.is_up = self.is_over = False
         self.down = 0.0
@@ -95,12 +99,12 @@ class OperatorSimulation(OperatorCluster):
         self._asked: list[tuple[ServerConnection, IncomingRequest]] = []
         self._stirred = 0.0
         self._watches: dict[str, tuple[ServerConnection, WatchStream, str]] = {}
-        self._is_told: set[str] = set()
+        self._logged: set[str] = set()
         self._has_turn = False
         self._looks = 0
         self.pod_names: set[str] = set()
         self.needs_tls = False
-        self.is_old = UPGRADE in errands
+        self.is_old = UPGRADE_OPERATION in operations
         self._before_upgrade: ControlPlane | None = None
         self._grown_claims: set[str] = set()
         self._look_ahead()
@@ -109,16 +113,16 @@ class OperatorSimulation(OperatorCluster):
 
     def _sync(self) -> None:
         """Advance the model's clocks to the current simulated time."""
-        passed = BEGINS + int(self.agenda.now) - self.session.now
+        passed = INITIAL_CLOCK_TIME + int(self.agenda.now) - self.session.now
         if passed > 0:
             self.session.act(PassTime(passed))
 
     def _look_ahead(self) -> None:
         """Schedule the controllers to run when the model's next timer is due."""
         self._looks += 1
-        generation, waits = self._looks, due_in(self.session.plane)
+        generation, waits = self._looks, pending_timer_delays(self.session.plane)
         if waits:
-            delay = self.session.now - BEGINS + waits[0] - self.agenda.now
+            delay = self.session.now - INITIAL_CLOCK_TIME + waits[0] - self.agenda.now
             idle = self.agenda.now - self._stirred > IDLE_AFTER_S
             self.agenda.after(
                 max(delay, IDLE_HEARTBEAT_S if idle else 0),
@@ -131,7 +135,9 @@ class OperatorSimulation(OperatorCluster):
         if self._has_turn:
             return
         self._has_turn, after = True, CONTROLLER_DELAY_S
-        fault = self.fate.of(CONTROLLERS, "", absent_components(self.session.plane))
+        fault = self.fate.of(
+            CONTROLLER_CATEGORY, "", faults_for_absent_components(self.session.plane)
+        )
         if fault is not None:
             self.tell(f"  ! {fault.sentence()}")
         if fault is not None and fault.what == "late":
@@ -177,9 +183,13 @@ class OperatorSimulation(OperatorCluster):
         self._sync()
         answer, fault = self.respond(request)
         if request.method != "GET":
-            self._grown_claims.update(grown_claims(self.session.seen))
+            self._grown_claims.update(resized_claim_keys(self.session.seen))
             self._stir()
-        if len(self.log) > MAX_EXCHANGES or len(self.writes) > MAX_WRITES or self._is_spinning():
+        if (
+            len(self.log) > MAX_REQUESTS_AND_DELIVERIES
+            or len(self.writes) > MAX_WRITES
+            or self._is_spinning()
+        ):
             self.tell(f"the run is cut short after {len(self.log):,} requests and watch events")
             self.is_cut_short = True
             self._finish()
@@ -190,7 +200,7 @@ class OperatorSimulation(OperatorCluster):
             if answer.seconds:
                 self.agenda.after(answer.seconds, lambda: self._end(answer.watch, talk))
         elif answer.code == HTTPStatus.SWITCHING_PROTOCOLS:
-            open_stream(talk, request, answer, self.ask, self.agenda)
+            open_exec_stream(talk, request, answer, self.ask, self.agenda)
         elif fault is not None and fault.what in ("killed", "elsewhere"):
             self.kill(fault.seconds if fault.what == "killed" else 1)
         else:
@@ -198,7 +208,7 @@ class OperatorSimulation(OperatorCluster):
             self.agenda.after(NETWORK_LATENCY_S + delay, lambda: talk.answer(answer))
 
     def _is_spinning(self) -> bool:
-        if len(self.writes) < MAX_BURST or self.fate.struck:
+        if len(self.writes) < MAX_BURST_UPDATES or self.fate.struck:
             return False
         burst: Counter[str] = Counter()
         later = self.agenda.now
@@ -206,7 +216,7 @@ class OperatorSimulation(OperatorCluster):
             if later - when >= MIN_HEARTBEAT_INTERVAL_S or shape.startswith(("POST", "DELETE")):
                 break
             burst[shape], later = burst[shape] + 1, when
-        return max(burst.values(), default=0) >= MAX_BURST
+        return max(burst.values(), default=0) >= MAX_BURST_UPDATES
 
     # -- Watches ----------------------------------------------------------------------------------
 
@@ -215,9 +225,9 @@ class OperatorSimulation(OperatorCluster):
         for name, (talk, _, path) in tuple(self._watches.items()):
             if talk.is_closed or self.session.is_over(name):
                 self._end(name, talk)
-            elif name not in self._is_told and self.session.has_events(name):
-                self._is_told.add(name)
-                fault = self.fate.of(WATCH, path)
+            elif name not in self._logged and self.session.has_events(name):
+                self._logged.add(name)
+                fault = self.fate.of(WATCH_CATEGORY, path)
                 if fault is not None:
                     self.tell(f"  ! {fault.sentence()}")
                 delay = fault.seconds if fault is not None and fault.what == "late" else 0.0
@@ -230,7 +240,7 @@ class OperatorSimulation(OperatorCluster):
         watch = self._watches.get(name)
         if watch is None or watch[0] is not talk:
             return
-        self._is_told.discard(name)
+        self._logged.discard(name)
         self._sync()
         events = self._take_events(name, twice=fault_type == "doubled")
         if events:
@@ -246,7 +256,7 @@ class OperatorSimulation(OperatorCluster):
         watch = self._watches.get(name)
         if watch is not None and watch[0] is talk:
             del self._watches[name]
-            self._is_told.discard(name)
+            self._logged.discard(name)
             self.session.hang_up(name)
             talk.finish()
 
@@ -267,17 +277,17 @@ class OperatorSimulation(OperatorCluster):
 
     def begin(self) -> None:
         """Start the sequence of user operations."""
-        self._errand(0)
+        self._perform_operation(0)
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request. After the last one, the operator may meet a stale API server."""
-        if operation == UPGRADE:
+        if operation == UPGRADE_OPERATION:
             self._upgrade()
             return False
         conflicts = super().perform(operation, is_retry=is_retry)
-        later = self.errands[self.fate.counts[USERS, ""] :]
+        later = self.operations[self.fate.counts[USERS, ""] :]
         if not conflicts and not any(each.path for each in later):
-            for seconds in REWIND_AFTER_S:
+            for seconds in STALE_CACHE_AFTER_S:
                 self.agenda.after(seconds, self._rewind)
         return conflicts
 
@@ -290,7 +300,7 @@ class OperatorSimulation(OperatorCluster):
                 "--from: the old operator did nothing for any resource, so there is nothing to "
                 f"upgrade{f'; its last error: {error}' if error else ''}"
             )
-        self.tell(f"a user {UPGRADE.words}")
+        self.tell(f"a user {UPGRADE_OPERATION.words}")
         self.is_old, self._before_upgrade = False, self.session.plane
         self.counts_at_upgrade = self.fate.counts.copy()
         self.kill(1)
@@ -300,9 +310,9 @@ class OperatorSimulation(OperatorCluster):
         if fault is not None and fault.what == "elsewhere":
             self.kill(1)
 
-    def _errand(self, number: int) -> None:
-        if number == len(self.errands):
-            self.agenda.after(OPERATION_INTERVAL_S, self._calm)
+    def _perform_operation(self, number: int) -> None:
+        if number == len(self.operations):
+            self.agenda.after(OPERATION_INTERVAL_S, self._end_faults)
             return
         fault = self.fate.of(USERS, "")
         is_soon = fault is not None and fault.what == "soon"
@@ -321,23 +331,23 @@ class OperatorSimulation(OperatorCluster):
 
         If that takes long, the faults stop, so that only the operator can be what blocks it.
         """
-        errand = self.errands[number]
+        operation = self.operations[number]
         self._sync()
-        must_retry = self.perform(errand, is_retry=attempt > 1)
+        must_retry = self.perform(operation, is_retry=attempt > 1)
         self._stir()
-        if must_retry and attempt < 2 * MAX_ATTEMPTS:
-            if attempt == MAX_ATTEMPTS:
+        if must_retry and attempt < 2 * MAX_USER_REQUEST_ATTEMPTS:
+            if attempt == MAX_USER_REQUEST_ATTEMPTS:
                 self.end_faults()
             self.agenda.after(RETRY_INTERVAL_S, lambda: self._insist(number, attempt + 1))
             return
         if must_retry:
             waited = attempt * RETRY_INTERVAL_S
             self.tell(f"the user gives up after {waited:g} s: the old object still exists")
-        self._errand(number + 1)
+        self._perform_operation(number + 1)
 
     # -- End of the run ---------------------------------------------------------------------------
 
-    def _calm(self) -> None:
+    def _end_faults(self) -> None:
         self.end_faults()
         self._stir()
         self.agenda.after(self._patience, lambda: self._rest(self.agenda.now))
@@ -355,7 +365,7 @@ class OperatorSimulation(OperatorCluster):
         self.finish()
         if (
             self._before_upgrade is not None
-            and self.errands[-1] == UPGRADE
+            and self.operations[-1] == UPGRADE_OPERATION
             and not self.fate.struck
         ):
             self.notes += describe_restarts(self._before_upgrade, self.session.plane)

@@ -11,21 +11,23 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.cluster import ControlPlane
 
-_GOOD_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSuccess|Synced")
-_PART_CONDITION = re.compile(r"\w+(?<!Not)(Ready|Available)")
+_HEALTHY_CONDITION = re.compile("Ready|Available|Healthy|Reconciled|ReconcileSuccess|Synced")
+_COMPONENT_READY_CONDITION = re.compile(r"\w+(?<!Not)(Ready|Available)")
 """These count only without an overall condition, because the part may be optional."""
-_BAD_CONDITION = re.compile(r"(?!No[A-Zt])\w*(Degraded|Failed|Failure|Error|Stalled)")
-_UNFINISHED = re.compile(r"(Progressing|Reconciling)=True(?!.*(Available|Complete|Succe))")
+_UNHEALTHY_CONDITION = re.compile(r"(?!No[A-Zt])\w*(Degraded|Failed|Failure|Error|Stalled)")
+_IN_PROGRESS_CONDITION = re.compile(
+    r"(Progressing|Reconciling)=True(?!.*(Available|Complete|Succe))"
+)
 _PHASE_FIELDS = ("phase", "state", "status")
-_GOOD_PHASE = re.compile("ready|running|available|healthy|active", re.IGNORECASE)
-_BAD_PHASE = re.compile(
+_HEALTHY_PHASE = re.compile("ready|running|available|healthy|active", re.IGNORECASE)
+_UNHEALTHY_PHASE = re.compile(
     "pending|starting|initiali[sz]ing|creating|provisioning|bootstrapping|waiting|not.?ready"
     "|reconciling|progressing|deploying|installing|unhealthy|unavailable|degraded|\\w*failed"
     "|failure|error|invalid",
     re.IGNORECASE,
 )
-_LAST_PHASE = re.compile("completed?|succeeded|finished", re.IGNORECASE)
-_REFUSAL = re.compile(
+_TERMINAL_PHASE = re.compile("completed?|succeeded|finished", re.IGNORECASE)
+_SPEC_REJECTION_MESSAGE = re.compile(
     "immutable|invalid|unsupported|not.?(supported|allowed)|cannot be (changed|modified|reduced)",
     re.IGNORECASE,
 )
@@ -37,73 +39,77 @@ def custom_resources_in(plane: ControlPlane) -> list[CustomResource]:
     return [kv.value for kv in plane.store.keys.values() if isinstance(kv.value, CustomResource)]
 
 
-def _fields(part: Any) -> dict[str, Any]:
+def _as_dict(part: Any) -> dict[str, Any]:
     return dict(thaw(part)) if isinstance(part, Mapping) else {}
 
 
-def _conditions(resource: CustomResource) -> list[dict[str, Any]]:
-    listed = _fields(resource.status).get("conditions")
+def _status_conditions(resource: CustomResource) -> list[dict[str, Any]]:
+    listed = _as_dict(resource.status).get("conditions")
     return [each for each in listed if isinstance(each, dict)] if isinstance(listed, list) else []
 
 
-def _is_phase(key: str, resource: CustomResource) -> bool:
+def _is_phase_field(key: str, resource: CustomResource) -> bool:
     """Accept ``phase``, and ``clusterStatus`` of a RedisCluster, but not its ``backupStatus``."""
     stem = re.fullmatch(r"(\w+)(Phase|State|Status)", key)
     return stem[1].lower() in resource.custom_kind.lower() if stem else key in _PHASE_FIELDS
 
 
-def statements_of(resource: CustomResource) -> Iterator[tuple[str, bool | None]]:
+def classify_status_signals(resource: CustomResource) -> Iterator[tuple[str, bool | None]]:
     """Yield each condition and phase, and whether it is good, bad or (None) neither."""
-    has_overall = any(each.get("type") in ("Ready", "Available") for each in _conditions(resource))
-    for each in _conditions(resource):
+    has_overall = any(
+        each.get("type") in ("Ready", "Available") for each in _status_conditions(resource)
+    )
+    for each in _status_conditions(resource):
         name, is_true = str(each.get("type")), str(each.get("status")) == "True"
         reason = f" ({each['reason']})" if each.get("reason") else ""
-        is_bad = is_true and _BAD_CONDITION.fullmatch(name)
-        is_part = not has_overall and _PART_CONDITION.fullmatch(name)
+        is_bad = is_true and _UNHEALTHY_CONDITION.fullmatch(name)
+        is_part = not has_overall and _COMPONENT_READY_CONDITION.fullmatch(name)
         verdict = (
-            is_true if _GOOD_CONDITION.fullmatch(name) or is_part else False if is_bad else None
+            is_true if _HEALTHY_CONDITION.fullmatch(name) or is_part else False if is_bad else None
         )
         yield f"{name}={each.get('status')}{reason}", verdict
-    for key, value in _fields(resource.status).items():
-        if _is_phase(key, resource) and isinstance(value, str):
-            is_known = _GOOD_PHASE.fullmatch(value) or _BAD_PHASE.fullmatch(value)
-            yield f"{key}={value}", bool(_GOOD_PHASE.fullmatch(value)) if is_known else None
+    for key, value in _as_dict(resource.status).items():
+        if _is_phase_field(key, resource) and isinstance(value, str):
+            is_known = _HEALTHY_PHASE.fullmatch(value) or _UNHEALTHY_PHASE.fullmatch(value)
+            yield f"{key}={value}", bool(_HEALTHY_PHASE.fullmatch(value)) if is_known else None
         elif key in ("ready", "readyReplicas", "availableReplicas") and isinstance(value, int):
             yield f"{key}={str(value).lower()}", bool(value)
 
 
-def complaints_of(resource: CustomResource) -> list[str]:
+def unhealthy_status_signals(resource: CustomResource) -> list[str]:
     """Return the statements that a resource does not work, unless it is not meant to run."""
-    spec = _fields(resource.spec)
-    if is_at_rest(resource) or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
+    spec = _as_dict(resource.spec)
+    if is_paused_or_finished(resource) or any(spec.get(each) == 0 for each in _SIZE_FIELDS):
         return []
-    statements = dict(statements_of(resource))
+    statements = dict(classify_status_signals(resource))
     if set(statements.values()) == {None}:  # beside Available=True, Progressing=True is normal
-        return [words for words in statements if _UNFINISHED.match(words)]
+        return [words for words in statements if _IN_PROGRESS_CONDITION.match(words)]
     return [words for words, is_good in statements.items() if is_good is False]
 
 
 def is_ready(resource: CustomResource) -> bool:
     """Return whether the status says that the resource works, and nothing to the contrary."""
-    return {is_good for _, is_good in statements_of(resource)} - {None} == {True}
+    return {is_good for _, is_good in classify_status_signals(resource)} - {None} == {True}
 
 
-def is_at_rest(resource: CustomResource) -> bool:
+def is_paused_or_finished(resource: CustomResource) -> bool:
     """Return whether a resource is paused, or is a task that has ended, as a Job does."""
-    status = _fields(resource.status)
+    status = _as_dict(resource.status)
     return (
         is_paused(resource)
-        or any(_LAST_PHASE.fullmatch(str(status.get(key))) for key in _PHASE_FIELDS)
+        or any(_TERMINAL_PHASE.fullmatch(str(status.get(key))) for key in _PHASE_FIELDS)
         or any(
             each.get("type") in ("Complete", "Completed") and each.get("status") == "True"
-            for each in _conditions(resource)
+            for each in _status_conditions(resource)
         )
     )
 
 
-def refuses_its_spec(resource: CustomResource) -> bool:
+def status_rejects_spec(resource: CustomResource) -> bool:
     """Return whether the status says that the operator declines what the spec asks for."""
-    status = _fields(resource.status)
+    status = _as_dict(resource.status)
     texts = [status.get(key) for key in (*_PHASE_FIELDS, "reason", "message")]
-    texts += [each.get(key) for each in _conditions(resource) for key in ("reason", "message")]
-    return any(_REFUSAL.search(str(each)) for each in texts)
+    texts += [
+        each.get(key) for each in _status_conditions(resource) for key in ("reason", "message")
+    ]
+    return any(_SPEC_REJECTION_MESSAGE.search(str(each)) for each in texts)

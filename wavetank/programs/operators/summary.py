@@ -10,13 +10,13 @@ from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.cluster import OperatorCluster
 from wavetank.programs.operators.request_text import format_names
-from wavetank.programs.operators.status import custom_resources_in, statements_of
+from wavetank.programs.operators.status import classify_status_signals, custom_resources_in
 
 MAX_LISTED = 12
 
 
-def _pending_pods(tank: OperatorCluster) -> Iterator[str]:
-    for pod in tank.session.plane.stored_objects("Pod"):
+def _pending_pods(cluster: OperatorCluster) -> Iterator[str]:
+    for pod in cluster.session.plane.stored_objects("Pod"):
         if pod.status.phase == "Pending":
             status = encode_object(pod)["status"]
             containers = (
@@ -31,7 +31,7 @@ def _pending_pods(tank: OperatorCluster) -> Iterator[str]:
 
 
 @frozen
-class Coverage:
+class OperatorHuntCoverage:
     """What a hunt has tried, and how the first fault-free run ended.
 
     - ``created``: the objects that the operator created.
@@ -60,20 +60,20 @@ class Coverage:
     pending_pods: tuple[str, ...] = ()
 
     @classmethod
-    def of(cls, tank: OperatorCluster) -> Coverage:
+    def of(cls, cluster: OperatorCluster) -> OperatorHuntCoverage:
         """Describe a fault-free run."""
         conditions = (
             f"{object_name(each)}: {', '.join(statements)}"
-            for each in custom_resources_in(tank.session.plane)
-            if (statements := [words for words, _ in statements_of(each)])
+            for each in custom_resources_in(cluster.session.plane)
+            if (statements := [words for words, _ in classify_status_signals(each)])
         )
-        rejections = tank.failures.rejections.values()
+        rejections = cluster.failures.rejections.values()
         return cls(
-            tuple(dict.fromkeys(map(object_name, tank.created))),
+            tuple(dict.fromkeys(map(object_name, cluster.created))),
             tuple(conditions),
             tuple(each.words for each in rejections if not (each.is_idiom or each.is_lost_race)),
-            tank.failures.last_error,
-            pending_pods=tuple(_pending_pods(tank)),
+            cluster.failures.last_error,
+            pending_pods=tuple(_pending_pods(cluster)),
         )
 
     def lines(self) -> Iterator[str]:

@@ -12,7 +12,7 @@ from typing import Any
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.meta import is_deleting, key_of
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.request_text import changed_fields, format_names
 from wavetank.programs.operators.user_operations import Scenario
 
@@ -27,7 +27,7 @@ def upgrade_scenarios(first: Scenario, others: Sequence[Scenario]) -> list[Scena
     for method in ("PATCH", "DELETE") if created == first.operations else ():
         following = (each.operations[len(created) :] for each in others if each.base == created)
         endings[next((each for each in following if each[0].method == method), ())] = None
-    return [Scenario((*created, UPGRADE, *each)) for each in endings]
+    return [Scenario((*created, UPGRADE_OPERATION, *each)) for each in endings]
 
 
 def describe_restarts(before: ControlPlane, after: ControlPlane) -> Iterator[str]:
@@ -40,23 +40,26 @@ def describe_restarts(before: ControlPlane, after: ControlPlane) -> Iterator[str
     ]
     restarted: dict[str, list[str]] = {}
     for pod in running:
-        workload = _workload_of(pod, by_uid)
+        workload = _owning_workload(pod, by_uid)
         if workload.kind != "Job" and _is_restarted(pod, after):
             restarted.setdefault(workload.metadata.uid, []).append(key_of(pod))
     for uid, keys in restarted.items():
-        yield f"the upgrade restarts Pod {format_names(keys)}: {_cause(by_uid[uid], after)}"
+        yield (
+            f"the upgrade restarts Pod {format_names(keys)}: "
+            f"{_describe_restart_cause(by_uid[uid], after)}"
+        )
     if not restarted:
         yield "the upgrade restarts no pod"
 
 
-def _workload_of(obj: Any, by_uid: dict[str, Any]) -> Any:
+def _owning_workload(obj: Any, by_uid: dict[str, Any]) -> Any:
     kinds = {
         "Pod": ("ReplicaSet", "StatefulSet", "DaemonSet", "Job"),
         "ReplicaSet": ("Deployment",),
     }
     for owner in obj.metadata.owner_references:
         if owner.uid in by_uid and by_uid[owner.uid].kind in kinds.get(obj.kind, ()):
-            return _workload_of(by_uid[owner.uid], by_uid)
+            return _owning_workload(by_uid[owner.uid], by_uid)
     return obj
 
 
@@ -69,7 +72,7 @@ def _is_restarted(pod: Any, after: ControlPlane) -> bool:
     ]
 
 
-def _cause(workload: Any, after: ControlPlane) -> str:
+def _describe_restart_cause(workload: Any, after: ControlPlane) -> str:
     name, now = object_name(workload), after.stored_object(workload.kind, key_of(workload))
     if now is None or now.metadata.uid != workload.metadata.uid:
         return f"{name} is {'deleted' if now is None else 'recreated'}"

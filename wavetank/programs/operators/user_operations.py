@@ -19,11 +19,11 @@ from wavetank.invariants.own.exemptions import RETAINED_KINDS, RUN_ONCE_KINDS
 from wavetank.invariants.served.final_state import object_name
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.namespace import Namespace
 from wavetank.model.api.object_codec import encode_object
-from wavetank.model.apiserver.patch import merge_patch
+from wavetank.model.apiserver.patch import apply_merge_patch
 from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.programs.operators.spec_edits import SpecEdit, spec_edits
@@ -35,14 +35,14 @@ MAX_EDIT_SCENARIOS = 6
 MAX_CHILD_SCENARIOS = 8
 """Likewise, the number of the operator's objects that are deleted."""
 
-_KEPT_KINDS = {
+_UNDELETED_CHILD_KINDS = {
     *RETAINED_KINDS,
     *RUN_ONCE_KINDS,
     "PersistentVolume",
     "Namespace",
     CustomResourceDefinition.kind,
 }
-_OPERATOR_KINDS = ("Deployment", "RoleBinding")
+_OPERATOR_INSTALL_KINDS = ("Deployment", "RoleBinding")
 """Kinds whose presence suggests that the operator runs in a Namespace."""
 
 
@@ -79,7 +79,7 @@ class Scenario:
     is_minor: bool = False
 
 
-class User(Protocol):
+class UserOperationSource(Protocol):
     """A source of user operations."""
 
     @property
@@ -108,30 +108,30 @@ def custom_resources_of(config: KubeConfig) -> tuple[CustomResource, ...]:
     return resources
 
 
-def _definitions(config: KubeConfig) -> list[CustomResourceDefinition]:
+def _crds_in_config(config: KubeConfig) -> list[CustomResourceDefinition]:
     return [each for each in config.objects if isinstance(each, CustomResourceDefinition)]
 
 
 def collection_paths(config: KubeConfig) -> dict[str, str]:
     """Return each custom kind's collection path, with ``{namespace}`` in it if namespaced."""
     paths = {}
-    for row in served_kinds(_definitions(config)):
+    for row in served_kinds(_crds_in_config(config)):
         scope = "/namespaces/{namespace}" if row.namespaced else ""
         paths[row.name] = f"/apis/{row.api_version}{scope}/{row.plural}"
     return paths
 
 
-def collection_of(obj: Any, config: KubeConfig) -> str:
+def collection_path_of(obj: Any, config: KubeConfig) -> str:
     """Return the path of an object's collection, in the version that the object names."""
     version = encode_object(obj)["apiVersion"]
-    rows = [row for row in served_kinds(_definitions(config)) if row.name == obj.kind]
+    rows = [row for row in served_kinds(_crds_in_config(config)) if row.name == obj.kind]
     row = next((each for each in rows if each.api_version == version), rows[0])
     scope = f"/namespaces/{obj.metadata.namespace or 'default'}" if row.namespaced else ""
     return f"/{'apis' if '/' in row.api_version else 'api'}/{row.api_version}{scope}/{row.plural}"
 
 
 @frozen
-class _Subject:
+class _ObjectOperations:
     """The operations on one object. ``reverts`` has the undoing of some of the ``edits``."""
 
     create: UserOperation
@@ -141,8 +141,9 @@ class _Subject:
 
 
 class GeneratedUser:
-    """The built-in :class:`User`. Raises ``BadInput`` if there is no custom resource.
+    """The built-in :class:`UserOperationSource`.
 
+    Raises ``BadInput`` if there is no custom resource.
     A resource that another one names is created before it and outlasts it, since a dangling
     reference would be the user's mistake.
 
@@ -156,19 +157,19 @@ class GeneratedUser:
         referrers = {id(each): _count_referrers(each, resources) for each in resources}
         ordered = sorted(resources, key=lambda each: -referrers[id(each)])
         self._config = config
-        self._resources = [_resource(each, config) for each in ordered]
+        self._resources = [_operations_for_resource(each, config) for each in ordered]
         self._required = sum(map(bool, referrers.values()))
-        self._namespace = _new_namespace(config)
-        self._namespace_deletion = _namespace_deletion(ordered, config, self._namespace)
+        self._namespace = _new_namespace_operations(config)
+        self._namespace_deletion = _namespace_deletion_operations(ordered, config, self._namespace)
         self._child_deletions: Operations = ()
 
     def add_children(self, children: Sequence[Any]) -> None:
         """Let the user delete the operator's objects, except for data and finished work."""
         by_kind: dict[str, list[UserOperation]] = {}
-        known = {row.name for row in served_kinds(_definitions(self._config))}
+        known = {row.name for row in served_kinds(_crds_in_config(self._config))}
         for each in children:
-            if each.kind in known - _KEPT_KINDS and not each.metadata.generate_name:
-                operation = evolve(_deletion(each, self._config), is_guess=True)
+            if each.kind in known - _UNDELETED_CHILD_KINDS and not each.metadata.generate_name:
+                operation = evolve(_delete_operation(each, self._config), is_guess=True)
                 by_kind.setdefault(each.kind, []).append(operation)
         self._child_deletions = tuple(interleave(map(iter, by_kind.values())))
 
@@ -242,40 +243,47 @@ def _count_referrers(resource: CustomResource, resources: Sequence[CustomResourc
     """Return how many other resources name this one, directly or through others."""
     named = [resource]
     for each in named:
-        name = json_text(each.metadata.name)
+        name = to_canonical_json(each.metadata.name)
         named += [
             other
             for other in resources
-            if other not in named and name in json_text([thaw(other.spec), thaw(other.rest)])
+            if other not in named
+            and name in to_canonical_json([thaw(other.spec), thaw(other.rest)])
         ]
     return len(named) - 1
 
 
-def _creation(obj: Any, config: KubeConfig) -> UserOperation:
-    body = json_text(encode_object(obj))
-    return UserOperation(f"creates {object_name(obj)}", "POST", collection_of(obj, config), body)
+def _create_operation(obj: Any, config: KubeConfig) -> UserOperation:
+    body = to_canonical_json(encode_object(obj))
+    return UserOperation(
+        f"creates {object_name(obj)}", "POST", collection_path_of(obj, config), body
+    )
 
 
-def _deletion(obj: Any, config: KubeConfig) -> UserOperation:
-    path = f"{collection_of(obj, config)}/{obj.metadata.name}"
+def _delete_operation(obj: Any, config: KubeConfig) -> UserOperation:
+    path = f"{collection_path_of(obj, config)}/{obj.metadata.name}"
     return UserOperation(f"deletes {object_name(obj)}", "DELETE", path)
 
 
-def _resource(resource: CustomResource, config: KubeConfig) -> _Subject:
-    delete = _deletion(resource, config)
+def _operations_for_resource(resource: CustomResource, config: KubeConfig) -> _ObjectOperations:
+    delete = _delete_operation(resource, config)
 
     def operation(edit: SpecEdit) -> UserOperation:
-        words = f"sets {edit.field} of {object_name(resource)} to {json_text(edit.value)}"
-        patch = UserOperation(words, "PATCH", delete.path, json_text(edit.patch), edit.is_guess)
+        words = f"sets {edit.field} of {object_name(resource)} to {to_canonical_json(edit.value)}"
+        patch = UserOperation(
+            words, "PATCH", delete.path, to_canonical_json(edit.patch), edit.is_guess
+        )
         return evolve(patch, may_be_ignored=edit.is_port and not all(e.is_port for e in edits))
 
     edits = spec_edits(resource, config.objects)
     reverts = {operation(each): operation(each.revert) for each in edits if each.revert}
-    return _Subject(_creation(resource, config), tuple(map(operation, edits)), delete, reverts)
+    return _ObjectOperations(
+        _create_operation(resource, config), tuple(map(operation, edits)), delete, reverts
+    )
 
 
-def _namespace_deletion(
-    resources: Sequence[CustomResource], config: KubeConfig, spare: _Subject
+def _namespace_deletion_operations(
+    resources: Sequence[CustomResource], config: KubeConfig, spare: _ObjectOperations
 ) -> Operations:
     """Return operations that create the resources, and delete the Namespace of the last one.
 
@@ -286,43 +294,49 @@ def _namespace_deletion(
     if not home:
         return ()
     inside: list[Any] = [each for each in config.objects if each.metadata.namespace == home]
-    if home not in SYSTEM_NAMESPACES and not any(o.kind in _OPERATOR_KINDS for o in inside):
-        created = (_creation(each, config) for each in resources)
-        return (*created, _deletion(Namespace(ObjectMeta(home, "")), config))
-    specs = json_text([thaw(each.spec) for each in resources])
+    if home not in SYSTEM_NAMESPACES and not any(o.kind in _OPERATOR_INSTALL_KINDS for o in inside):
+        created = (_create_operation(each, config) for each in resources)
+        return (*created, _delete_operation(Namespace(ObjectMeta(home, "")), config))
+    specs = to_canonical_json([thaw(each.spec) for each in resources])
     name = spare.delete.path.rpartition("/")[2]
-    named = [o for o in inside if o not in resources and json_text(o.metadata.name) in specs]
+    named = [
+        o for o in inside if o not in resources and to_canonical_json(o.metadata.name) in specs
+    ]
     copies = (
         evolve(each, metadata=evolve(each.metadata, namespace=name)) if each in inside else each
         for each in (*(o for o in named if o.kind in ("ConfigMap", "Secret")), *resources)
     )
-    created = (evolve(_creation(each, config), is_guess=True) for each in copies)
+    created = (evolve(_create_operation(each, config), is_guess=True) for each in copies)
     return (spare.create, *created, spare.delete)
 
 
-def fresh_start(operations: Operations, config: KubeConfig) -> Operations:
+def direct_creation_operations(operations: Operations, config: KubeConfig) -> Operations:
     """Return operations that ask for the same, but edit no resource and delete no child.
 
     An edit becomes part of the resource's creation. A resource that ``config`` starts with is
     deleted and created again.
     """
     initial = {
-        _deletion(o, config).path: o for o in config.objects if isinstance(o, CustomResource)
+        _delete_operation(o, config).path: o
+        for o in config.objects
+        if isinstance(o, CustomResource)
     }
     deleted = {each.path.rpartition("/")[2] for each in operations if each.method == "DELETE"}
-    given = {_deletion(o, config).path for o in config.objects if o.metadata.name in deleted}
-    custom = tuple(f"/apis/{o.metadata.name.partition('.')[2]}/" for o in _definitions(config))
+    given = {
+        _delete_operation(o, config).path for o in config.objects if o.metadata.name in deleted
+    }
+    custom = tuple(f"/apis/{o.metadata.name.partition('.')[2]}/" for o in _crds_in_config(config))
     result: list[UserOperation] = []
     created: dict[str, int] = {}
     for each in operations:
         if each.method == "PATCH" and each.path in initial:
             resource = initial.pop(each.path)
-            result += (_deletion(resource, config), _creation(resource, config))
+            result += (_delete_operation(resource, config), _create_operation(resource, config))
             created[each.path] = len(result) - 1
         if each.method == "PATCH" and each.path in created and each.path.startswith(custom):
             creation = result[created[each.path]]
-            body = merge_patch(json.loads(creation.body), json.loads(each.body))
-            result[created[each.path]] = evolve(creation, body=json_text(body))
+            body = apply_merge_patch(json.loads(creation.body), json.loads(each.body))
+            result[created[each.path]] = evolve(creation, body=to_canonical_json(body))
         elif each.method != "DELETE" or each.path in created or each.path in given:
             if each.method == "POST":
                 created[f"{each.path}/{json.loads(each.body)['metadata'].get('name')}"] = len(
@@ -334,7 +348,7 @@ def fresh_start(operations: Operations, config: KubeConfig) -> Operations:
     return tuple(result)
 
 
-def _new_namespace(config: KubeConfig) -> _Subject:
+def _new_namespace_operations(config: KubeConfig) -> _ObjectOperations:
     """Return operations on a Namespace that resembles one in the manifests, in name and labels."""
     existing = {o.metadata.name: o.metadata for o in config.objects if o.kind == "Namespace"}
     own = [name for name in existing if name != "default" and not name.startswith("kube-")]
@@ -344,9 +358,9 @@ def _new_namespace(config: KubeConfig) -> _Subject:
     labels.pop("kubernetes.io/metadata.name", None)
     collection, label = "/api/v1/namespaces", f"Namespace {name}"
     data = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name, "labels": labels}}
-    change = json_text({"metadata": {"labels": dict.fromkeys(labels) or {"team": "other"}}})
-    return _Subject(
-        UserOperation(f"creates {label}", "POST", collection, json_text(data)),
+    change = to_canonical_json({"metadata": {"labels": dict.fromkeys(labels) or {"team": "other"}}})
+    return _ObjectOperations(
+        UserOperation(f"creates {label}", "POST", collection, to_canonical_json(data)),
         (UserOperation(f"changes the labels of {label}", "PATCH", f"{collection}/{name}", change),),
         UserOperation(f"deletes {label}", "DELETE", f"{collection}/{name}"),
     )

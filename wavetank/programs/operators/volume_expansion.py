@@ -7,7 +7,7 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS
 from wavetank.model.cluster.clients import Call
@@ -16,7 +16,7 @@ from wavetank.programs.serve.faults import MERGE_PATCH, OTHER_CLIENT
 from wavetank.programs.serve.session import Session
 
 
-def with_expansion(objects: tuple[Any, ...]) -> tuple[Any, ...]:
+def with_volume_expansion(objects: tuple[Any, ...]) -> tuple[Any, ...]:
     """Return the objects, with expansion allowed by the StorageClass that wavetank has added."""
     return tuple(
         evolve(each, rest=each.rest.set("allowVolumeExpansion", True))
@@ -26,7 +26,7 @@ def with_expansion(objects: tuple[Any, ...]) -> tuple[Any, ...]:
     )
 
 
-def grown_claims(observed: Iterable[Any]) -> Iterator[str]:
+def resized_claim_keys(observed: Iterable[Any]) -> Iterator[str]:
     """Yield the keys of the claims whose requested size a write has changed."""
     for seen in observed:
         is_claim = isinstance(seen, ApiEvent) and seen.kind == "PersistentVolumeClaim"
@@ -45,5 +45,5 @@ def expand_volume(session: Session, key: str) -> None:
         (f"/api/v1/persistentvolumes/{spec['volumeName']}", {"spec": size}),
         (f"{claims}/{claim.metadata.name}/status", {"status": size}),
     ):
-        body = json_text(patch)
+        body = to_canonical_json(patch)
         session.call(Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body))

@@ -17,7 +17,7 @@ from typing import IO
 
 from wavetank.model.interface import Action
 
-BATCH = 1000
+BATCH_SIZE = 1000
 """The number of actions that are kept in memory, and written together."""
 
 

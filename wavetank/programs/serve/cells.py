@@ -14,8 +14,8 @@ from attrs import frozen
 from wavetank.model.api.times import parse_time
 from wavetank.programs.serve.ages import format_age, format_duration
 
-Data = Mapping[str, Any]
-Cell = Callable[[Any, int], Any]
+ObjectJson = Mapping[str, Any]
+CellFormatter = Callable[[Any, int], Any]
 NONE, UNSET = "<none>", "<unset>"
 
 
@@ -24,7 +24,7 @@ class Column:
     """A table column: its ``name``, its ``cell`` formatter, and whether it needs ``-o wide``."""
 
     name: str
-    cell: Cell
+    cell: CellFormatter
     wide: bool = False
     type: str = "string"
     format: str = ""
@@ -48,8 +48,10 @@ def count_column(name: str, path: str) -> Column:
     return Column(name, lambda data, now: get_path(data, path, 0), type="integer")
 
 
-NAME = Column("Name", lambda data, now: get_path(data, "metadata.name", ""), format="name")
-AGE = Column("Age", lambda data, now: format_age(get_path(data, "metadata.creationTimestamp"), now))
+NAME_COLUMN = Column("Name", lambda data, now: get_path(data, "metadata.name", ""), format="name")
+AGE_COLUMN = Column(
+    "Age", lambda data, now: format_age(get_path(data, "metadata.creationTimestamp"), now)
+)
 
 
 def format_selector(said: Any) -> str:
@@ -75,7 +77,7 @@ def format_selector(said: Any) -> str:
 def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]:
     """Return the Containers, Images and (with ``selected_by``) Selector columns of ``-o wide``."""
 
-    def each(field: str) -> Cell:
+    def each(field: str) -> CellFormatter:
         return lambda data, now: ",".join(
             str(one.get(field, "")) for one in get_path(data, f"{path}.containers", ())
         )
@@ -92,7 +94,7 @@ def container_columns(path: str, *, selected_by: str = "") -> tuple[Column, ...]
     return (*found, by)
 
 
-def external_ip(data: Data, now: int) -> str:
+def format_external_ip(data: ObjectJson, now: int) -> str:
     ingress = get_path(data, "status.loadBalancer.ingress", ())
     given = [each.get("ip") or each.get("hostname", "") for each in ingress]
     given += get_path(data, "spec.externalIPs", ())
@@ -102,7 +104,7 @@ def external_ip(data: Data, now: int) -> str:
     return ",".join(given) or ("<pending>" if kind == "LoadBalancer" else NONE)
 
 
-def ports(data: Data, now: int) -> str:
+def format_service_ports(data: ObjectJson, now: int) -> str:
     return (
         ",".join(
             f"{each['port']}{':' + str(each['nodePort']) if each.get('nodePort') else ''}"
@@ -113,7 +115,7 @@ def ports(data: Data, now: int) -> str:
     )
 
 
-def node_state(data: Data, now: int) -> str:
+def format_node_status(data: ObjectJson, now: int) -> str:
     found = next((c for c in get_path(data, "status.conditions", ()) if c["type"] == "Ready"), None)
     ready = {"True": "Ready", "False": "NotReady"}.get(get_path(found, "status", ""), "Unknown")
     if found is not None and ready == "Unknown":
@@ -121,21 +123,30 @@ def node_state(data: Data, now: int) -> str:
     return ready + (",SchedulingDisabled" if get_path(data, "spec.unschedulable") else "")
 
 
-_ROLE = "node-role.kubernetes.io/"
+_NODE_ROLE_LABEL_PREFIX = "node-role.kubernetes.io/"
 
 
-def roles(data: Data, now: int) -> str:
+def format_node_roles(data: ObjectJson, now: int) -> str:
     labels = get_path(data, "metadata.labels", {})
-    return ",".join(sorted(k.removeprefix(_ROLE) for k in labels if k.startswith(_ROLE))) or NONE
+    return (
+        ",".join(
+            sorted(
+                k.removeprefix(_NODE_ROLE_LABEL_PREFIX)
+                for k in labels
+                if k.startswith(_NODE_ROLE_LABEL_PREFIX)
+            )
+        )
+        or NONE
+    )
 
 
-def node_address_cell(kind: str) -> Cell:
+def node_address_cell(kind: str) -> CellFormatter:
     return lambda data, now: next(
         (a["address"] for a in get_path(data, "status.addresses", ()) if a["type"] == kind), NONE
     )
 
 
-def job_state(data: Data, now: int) -> str:
+def format_job_status(data: ObjectJson, now: int) -> str:
     said = {c["type"] for c in get_path(data, "status.conditions", ()) if c.get("status") == "True"}
     for kind in ("Complete", "Failed", "Suspended", "FailureTarget", "SuccessCriteriaMet"):
         if kind in said:
@@ -143,7 +154,7 @@ def job_state(data: Data, now: int) -> str:
     return "Terminating" if get_path(data, "metadata.deletionTimestamp") else "Running"
 
 
-def job_duration(data: Data, now: int) -> str:
+def format_job_duration(data: ObjectJson, now: int) -> str:
     start, end = get_path(data, "status.startTime"), get_path(data, "status.completionTime")
     if start is None:
         return ""
@@ -151,64 +162,66 @@ def job_duration(data: Data, now: int) -> str:
     return format_duration(ended - (parse_time(start) or now))
 
 
-def length_cell(path: str) -> Cell:
+def length_cell(path: str) -> CellFormatter:
     """Return a cell that counts the items at one or more space-separated paths."""
     return lambda data, now: sum(len(get_path(data, each, ())) for each in path.split())
 
 
-def joined_cell(path: str, inner: str = "") -> Cell:
+def joined_cell(path: str, inner: str = "") -> CellFormatter:
     """Return a cell that joins a list with commas. ``inner`` selects a field of each item."""
 
-    def cell(data: Data, now: int) -> str:
+    def cell(data: ObjectJson, now: int) -> str:
         found = [get_path(each, inner, "") if inner else each for each in get_path(data, path, ())]
         return ",".join(str(each) for each in found if each != "") or NONE
 
     return cell
 
 
-def endpoints(data: Data, now: int) -> str:
+def format_slice_endpoints(data: ObjectJson, now: int) -> str:
     found = [address for each in get_path(data, "endpoints", ()) for address in each["addresses"]]
-    return _first_three(found) or UNSET
+    return _join_first_three(found) or UNSET
 
 
-def subsets(data: Data, now: int) -> str:
+def format_endpoint_subsets(data: ObjectJson, now: int) -> str:
     found = [
         f"{address['ip']}:{port['port']}" if port else address["ip"]
         for subset in get_path(data, "subsets", ())
         for port in get_path(subset, "ports", (None,))
         for address in get_path(subset, "addresses", ())
     ]
-    return _first_three(found) if get_path(data, "subsets") else NONE
+    return _join_first_three(found) if get_path(data, "subsets") else NONE
 
 
-def _first_three(found: list[str]) -> str:
+def _join_first_three(found: list[str]) -> str:
     return ",".join(found[:3]) + (f" + {len(found) - 3} more..." if len(found) > 3 else "")
 
 
-_MODES = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX"}
+_ACCESS_MODE_ABBREVIATIONS = {"ReadWriteOnce": "RWO", "ReadOnlyMany": "ROX", "ReadWriteMany": "RWX"}
 
 
-def access_modes_cell(path: str) -> Cell:
-    return lambda data, now: ",".join(_MODES.get(each, "RWOP") for each in get_path(data, path, ()))
+def access_modes_cell(path: str) -> CellFormatter:
+    return lambda data, now: ",".join(
+        _ACCESS_MODE_ABBREVIATIONS.get(each, "RWOP") for each in get_path(data, path, ())
+    )
 
 
-def reference_cell(path: str) -> Cell:
+def reference_cell(path: str) -> CellFormatter:
     return lambda data, now: (
         f"{get_path(data, path + '.kind', '')}/{get_path(data, path + '.name', '')}"
     )
 
 
-def bound_claim(data: Data, now: int) -> str:
+def format_claim_ref(data: ObjectJson, now: int) -> str:
     found = get_path(data, "spec.claimRef")
     return f"{found.get('namespace', '')}/{found.get('name', '')}" if found else ""
 
 
-def quota_cell(of: str) -> Cell:
+def quota_cell(of: str) -> CellFormatter:
     """Return a cell with used/hard amounts (``cpu: 1/2``), for limits or for all other
     resources.
     """
 
-    def cell(data: Data, now: int) -> str:
+    def cell(data: ObjectJson, now: int) -> str:
         used = get_path(data, "status.used", {})
         return ", ".join(
             f"{key}: {used.get(key, 0)}/{value}"
@@ -219,19 +232,19 @@ def quota_cell(of: str) -> Cell:
     return cell
 
 
-def last_seen(data: Data, now: int) -> str:
+def format_event_last_seen(data: ObjectJson, now: int) -> str:
     for path in ("series.lastObservedTime", "lastTimestamp", "eventTime"):
         if get_path(data, path):
             return format_age(get_path(data, path), now)
     return "<unknown>"
 
 
-def involved_object(data: Data, now: int) -> str:
+def format_involved_object(data: ObjectJson, now: int) -> str:
     kind = get_path(data, "involvedObject.kind", "").lower()
     return f"{kind}/{get_path(data, 'involvedObject.name', '')}"
 
 
-def hpa_targets(data: Data, now: int) -> str:
+def format_hpa_targets(data: ObjectJson, now: int) -> str:
     """Format an autoscaler's current and target metrics: ``cpu: 43%/80%``."""
     parts = []
     current_metrics = get_path(data, "status.currentMetrics", ())
@@ -255,7 +268,7 @@ def hpa_targets(data: Data, now: int) -> str:
 
 
 def subjects_column(kind: str) -> Column:
-    def cell(data: Data, now: int) -> str:
+    def cell(data: ObjectJson, now: int) -> str:
         found = (each for each in get_path(data, "subjects", ()) if each["kind"] == kind)
         return ", ".join(
             f"{get_path(each, 'namespace', '')}/{each['name']}".lstrip("/") for each in found
@@ -264,7 +277,7 @@ def subjects_column(kind: str) -> Column:
     return Column(f"{kind}s", cell, wide=True)
 
 
-def controller(data: Data, now: int) -> str:
+def format_controller_ref(data: ObjectJson, now: int) -> str:
     for each in get_path(data, "metadata.ownerReferences", ()):
         if each.get("controller"):
             kind = f"{each['kind'].lower()}.{get_path(each, 'apiVersion', '').rpartition('/')[0]}"

@@ -24,11 +24,11 @@ from wavetank.model.api.feature_gates import parse_gate_settings
 from wavetank.model.api.times import format_time
 from wavetank.model.apiserver.complete_cluster import OPTIONAL_PLUGINS
 from wavetank.model.apiserver.rendering import HttpResponse
-from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES, complete_cluster
+from wavetank.model.assembled.served_cluster import SYSTEM_NAMESPACES, complete_cluster_config
 from wavetank.model.assembled.served_cluster import with_namespaces as with_namespaces
-from wavetank.model.cluster.clients import Call, watches_of
+from wavetank.model.cluster.clients import Call, open_client_watches
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.root_ca import root_ca_map
+from wavetank.model.controllers.root_ca import root_ca_config_map
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.programs.serve.action_log import ActionLog
@@ -40,9 +40,9 @@ from wavetank.programs.serve.credentials import (
     service_account_files,
     write_kubeconfig,
 )
-from wavetank.programs.serve.cross_origin import parse_host
+from wavetank.programs.serve.cross_origin import parse_allowed_host
 from wavetank.programs.serve.faults import FaultCoverage, FaultOptions
-from wavetank.programs.serve.recorded_session import requests_of
+from wavetank.programs.serve.recorded_session import client_requests_in
 from wavetank.programs.serve.server import HOST, SessionServer
 from wavetank.programs.serve.session import SPARE_SERVER_LAGS, Session, SessionViolation
 from wavetank.programs.serve.time_mode import TimeMode
@@ -54,18 +54,18 @@ DEFAULT_NAMESPACES = SYSTEM_NAMESPACES
 MAX_FAULTS = 10_000
 
 T = TypeVar("T")
-_THREAD = "wavetank serve"
+_THREAD_NAME = "wavetank serve"
 
 
-def with_faults(config: KubeConfig, spare: int) -> KubeConfig:
+def with_unlimited_faults(config: KubeConfig, spare: int) -> KubeConfig:
     """Return the configuration with effectively unlimited faults and ``spare`` API servers."""
     budgets = FrozenMap(dict.fromkeys(config.faults, MAX_FAULTS))
     return evolve(config, faults=budgets, spare_api_servers=spare)
 
 
-def empty_cluster() -> KubeConfig:
+def empty_cluster_config() -> KubeConfig:
     """Return a cluster of three empty nodes with capacity for ten pods each."""
-    return complete_cluster(KubeConfig(objects=()))
+    return complete_cluster_config(KubeConfig(objects=()))
 
 
 def load_cluster_config(
@@ -80,17 +80,17 @@ def load_cluster_config(
     ``feature_gates`` is a list such as ``A=true,B=false``. ``read`` replaces the reader of
     manifests. Raises ``BadInput``.
     """
-    settings, config = _gate_settings(feature_gates), KubeConfig(objects=())
+    settings, config = _parse_feature_gates_flag(feature_gates), KubeConfig(objects=())
     if paths:
         from wavetank.manifests import gated_fields
-        from wavetank.manifests.inventory.configuration import load_manifest_world
+        from wavetank.manifests.inventory.configuration import load_manifest_model
 
-        with gated_fields.feature_gates(feature_gates) if settings else nullcontext():
-            config = load_manifest_world(paths, read).config
-    return with_namespaces(config) if as_is else complete_cluster(config, settings)
+        with gated_fields.override_feature_gates(feature_gates) if settings else nullcontext():
+            config = load_manifest_model(paths, read).config
+    return with_namespaces(config) if as_is else complete_cluster_config(config, settings)
 
 
-def _gate_settings(text: str) -> dict[str, bool]:
+def _parse_feature_gates_flag(text: str) -> dict[str, bool]:
     try:
         return parse_gate_settings(text)
     except ValueError as error:
@@ -204,12 +204,12 @@ class Cluster:
     @property
     def requests(self) -> tuple[Call, ...]:
         """The requests that clients have sent so far."""
-        return self._do(lambda: requests_of(self._door.session.actions()))
+        return self._do(lambda: client_requests_in(self._door.session.actions()))
 
     @property
     def watches(self) -> tuple[str, ...]:
         """The names of the open watches, such as ``kubectl #1``."""
-        return tuple(watches_of(self._door.session.plane))
+        return tuple(open_client_watches(self._door.session.plane))
 
     def record(self, path: Path) -> None:
         """Save the session so far as a trace, for ``wavetank replay`` and ``show``.
@@ -242,7 +242,7 @@ class Cluster:
 
     def _do(self, work: Callable[[], T]) -> T:
         """Run ``work`` in the server's thread, or here if that is the caller's or has ended."""
-        if not self._loop.is_running() or threading.current_thread().name == _THREAD:
+        if not self._loop.is_running() or threading.current_thread().name == _THREAD_NAME:
             return work()
         done: Future[T] = Future()
 
@@ -297,10 +297,10 @@ def serving(
     if config is None:
         config = load_cluster_config(paths, feature_gates, as_is=as_is)
     elif not as_is:
-        config = complete_cluster(config, _gate_settings(feature_gates))
+        config = complete_cluster_config(config, _parse_feature_gates_flag(feature_gates))
     config = _without_admission_plugins(config, disable_admission_plugins)
     config = with_controllers(config, controllers)
-    hosts = tuple(map(parse_host, allow_hosts))
+    hosts = tuple(map(parse_allowed_host, allow_hosts))
     context, authority = server_certificate(*hosts) if tls else (None, "")
     if authority:
         config = _with_root_ca(config, authority)
@@ -309,7 +309,9 @@ def serving(
     chosen = faults if isinstance(faults, FaultOptions) else FaultOptions(faults)
     fate = chosen.fate(is_replicated=model == "full")
     if fate is not None:
-        config = with_faults(config, spare=0 if model == "full" else len(SPARE_SERVER_LAGS))
+        config = with_unlimited_faults(
+            config, spare=0 if model == "full" else len(SPARE_SERVER_LAGS)
+        )
     session = _session_class(model)(
         config,
         folder=save,
@@ -319,7 +321,7 @@ def serving(
     if pace.works:
         session.settle()
     loop = asyncio.new_event_loop()
-    thread = threading.Thread(target=loop.run_forever, name=_THREAD, daemon=True)
+    thread = threading.Thread(target=loop.run_forever, name=_THREAD_NAME, daemon=True)
     thread.start()
     try:
         with tempfile.TemporaryDirectory(prefix="wavetank-") as folder:
@@ -351,17 +353,17 @@ def serving(
 def _with_root_ca(config: KubeConfig, authority: str) -> KubeConfig:
     """Return the configuration with this certificate in each ``kube-root-ca.crt``."""
     objects = (
-        root_ca_map(each.metadata.namespace, authority)
-        if each == root_ca_map(each.metadata.namespace, config.root_ca)
+        root_ca_config_map(each.metadata.namespace, authority)
+        if each == root_ca_config_map(each.metadata.namespace, config.root_ca)
         else each
         for each in config.objects
     )
     return evolve(config, root_ca=authority, objects=tuple(objects))
 
 
-def _session_class(world: str) -> type[Session]:
+def _session_class(model_name: str) -> type[Session]:
     """Return the session class for a single etcd store (``kube``) or a Raft group (``full``)."""
-    if world == "kube":
+    if model_name == "kube":
         return Session
     from wavetank.programs.serve.replicated import ReplicatedSession
 

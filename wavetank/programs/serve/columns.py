@@ -11,35 +11,35 @@ from typing import Any
 
 from wavetank.programs.serve.ages import format_age
 from wavetank.programs.serve.cells import (
-    AGE,
-    NAME,
+    AGE_COLUMN,
+    NAME_COLUMN,
     NONE,
     Column,
-    Data,
+    ObjectJson,
     access_modes_cell,
-    bound_claim,
     container_columns,
-    controller,
     count_column,
-    endpoints,
-    external_ip,
+    format_claim_ref,
+    format_controller_ref,
+    format_endpoint_subsets,
+    format_event_last_seen,
+    format_external_ip,
+    format_hpa_targets,
+    format_involved_object,
+    format_job_duration,
+    format_job_status,
+    format_node_roles,
+    format_node_status,
     format_selector,
+    format_service_ports,
+    format_slice_endpoints,
     get_path,
-    hpa_targets,
-    involved_object,
-    job_duration,
-    job_state,
     joined_cell,
-    last_seen,
     length_cell,
     node_address_cell,
-    node_state,
-    ports,
     quota_cell,
     reference_cell,
-    roles,
     subjects_column,
-    subsets,
     text_column,
 )
 from wavetank.programs.serve.json_path import first_match
@@ -49,8 +49,8 @@ from wavetank.programs.serve.pod_cells import (
     format_pod_status,
 )
 
-_CREATED = text_column("Created At", "metadata.creationTimestamp", "")
-_REPLICAS = Column(
+_CREATED_AT_COLUMN = text_column("Created At", "metadata.creationTimestamp", "")
+_READY_REPLICAS_COLUMN = Column(
     "Ready",
     lambda data, now: (
         f"{get_path(data, 'status.readyReplicas', 0)}/{get_path(data, 'spec.replicas', 0)}"
@@ -58,51 +58,62 @@ _REPLICAS = Column(
 )
 
 
-_ROLE = Column(
+_ROLE_COLUMN = Column(
     "Role", lambda data, now: f"{get_path(data, 'roleRef.kind')}/{get_path(data, 'roleRef.name')}"
 )
 """The role that a binding grants."""
 
 
-_SUBJECTS = tuple(map(subjects_column, ("User", "Group", "ServiceAccount")))
-_ATTRIBUTES = text_column("VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>")
-_MODE = text_column("VolumeMode", "spec.volumeMode", wide=True)
-_WEBHOOK_COLUMNS = (NAME, Column("Webhooks", length_cell("webhooks"), type="integer"), AGE)
+_SUBJECT_COLUMNS = tuple(map(subjects_column, ("User", "Group", "ServiceAccount")))
+_VOLUME_ATTRIBUTES_COLUMN = text_column(
+    "VolumeAttributesClass", "spec.volumeAttributesClassName", "<unset>"
+)
+_VOLUME_MODE_COLUMN = text_column("VolumeMode", "spec.volumeMode", wide=True)
+_WEBHOOK_COLUMNS = (
+    NAME_COLUMN,
+    Column("Webhooks", length_cell("webhooks"), type="integer"),
+    AGE_COLUMN,
+)
 
-COLUMNS: Mapping[str, tuple[Column, ...]] = {
+COLUMNS_BY_KIND: Mapping[str, tuple[Column, ...]] = {
     "Pod": (
-        NAME,
+        NAME_COLUMN,
         Column("Ready", lambda data, now: format_pod_ready(data)),
         Column("Status", lambda data, now: format_pod_status(data)),
         Column("Restarts", format_pod_restarts),
-        AGE,
+        AGE_COLUMN,
         text_column("IP", "status.podIP", wide=True),
         text_column("Node", "spec.nodeName", wide=True),
         text_column("Nominated Node", "status.nominatedNodeName", wide=True),
         Column("Readiness Gates", lambda data, now: NONE, wide=True),
     ),
     "Deployment": (
-        NAME,
-        _REPLICAS,
+        NAME_COLUMN,
+        _READY_REPLICAS_COLUMN,
         count_column("Up-to-date", "status.updatedReplicas"),
         count_column("Available", "status.availableReplicas"),
-        AGE,
+        AGE_COLUMN,
         *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     **dict.fromkeys(
         ("ReplicaSet", "ReplicationController"),
         (
-            NAME,
+            NAME_COLUMN,
             count_column("Desired", "spec.replicas"),
             count_column("Current", "status.replicas"),
             count_column("Ready", "status.readyReplicas"),
-            AGE,
+            AGE_COLUMN,
             *container_columns("spec.template.spec", selected_by="spec.selector"),
         ),
     ),
-    "StatefulSet": (NAME, _REPLICAS, AGE, *container_columns("spec.template.spec")),
+    "StatefulSet": (
+        NAME_COLUMN,
+        _READY_REPLICAS_COLUMN,
+        AGE_COLUMN,
+        *container_columns("spec.template.spec"),
+    ),
     "DaemonSet": (
-        NAME,
+        NAME_COLUMN,
         count_column("Desired", "status.desiredNumberScheduled"),
         count_column("Current", "status.currentNumberScheduled"),
         count_column("Ready", "status.numberReady"),
@@ -112,24 +123,24 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
             "Node Selector",
             lambda data, now: format_selector(get_path(data, "spec.template.spec.nodeSelector")),
         ),
-        AGE,
+        AGE_COLUMN,
         *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     "Job": (
-        NAME,
-        Column("Status", job_state),
+        NAME_COLUMN,
+        Column("Status", format_job_status),
         Column(
             "Completions",
             lambda data, now: (
                 f"{get_path(data, 'status.succeeded', 0)}/{get_path(data, 'spec.completions', 1)}"
             ),
         ),
-        Column("Duration", job_duration),
-        AGE,
+        Column("Duration", format_job_duration),
+        AGE_COLUMN,
         *container_columns("spec.template.spec", selected_by="spec.selector"),
     ),
     "CronJob": (
-        NAME,
+        NAME_COLUMN,
         text_column("Schedule", "spec.schedule", ""),
         text_column("Timezone", "spec.timeZone"),
         Column("Suspend", lambda data, now: str(get_path(data, "spec.suspend", False))),
@@ -142,48 +153,48 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
                 else NONE
             ),
         ),
-        AGE,
+        AGE_COLUMN,
         *container_columns(
             "spec.jobTemplate.spec.template.spec", selected_by="spec.jobTemplate.spec.selector"
         ),
     ),
     "Service": (
-        NAME,
+        NAME_COLUMN,
         text_column("Type", "spec.type", "ClusterIP"),
         text_column("Cluster-IP", "spec.clusterIP"),
-        Column("External-IP", external_ip),
-        Column("Port(s)", ports),
-        AGE,
+        Column("External-IP", format_external_ip),
+        Column("Port(s)", format_service_ports),
+        AGE_COLUMN,
         Column(
             "Selector",
             lambda data, now: format_selector(get_path(data, "spec.selector")),
             wide=True,
         ),
     ),
-    "Endpoints": (NAME, Column("Endpoints", subsets), AGE),
+    "Endpoints": (NAME_COLUMN, Column("Endpoints", format_endpoint_subsets), AGE_COLUMN),
     "EndpointSlice": (
-        NAME,
+        NAME_COLUMN,
         text_column("AddressType", "addressType", ""),
         Column("Ports", joined_cell("ports", "port")),
-        Column("Endpoints", endpoints),
-        AGE,
+        Column("Endpoints", format_slice_endpoints),
+        AGE_COLUMN,
     ),
     "Ingress": (
-        NAME,
+        NAME_COLUMN,
         text_column("Class", "spec.ingressClassName"),
         Column(
             "Hosts",
             lambda data, now: joined_cell("spec.rules", "host")(data, now).replace(NONE, "*"),
         ),
-        Column("Address", lambda data, now: external_ip(data, now).replace(NONE, "")),
+        Column("Address", lambda data, now: format_external_ip(data, now).replace(NONE, "")),
         Column("Ports", lambda data, now: "80, 443" if get_path(data, "spec.tls") else "80"),
-        AGE,
+        AGE_COLUMN,
     ),
     "Node": (
-        NAME,
-        Column("Status", node_state),
-        Column("Roles", roles),
-        AGE,
+        NAME_COLUMN,
+        Column("Status", format_node_status),
+        Column("Roles", format_node_roles),
+        AGE_COLUMN,
         text_column("Version", "status.nodeInfo.kubeletVersion", "<unknown>"),
         Column("Internal-IP", node_address_cell("InternalIP"), wide=True),
         Column("External-IP", node_address_cell("ExternalIP"), wide=True),
@@ -193,57 +204,61 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
             "Container-Runtime", "status.nodeInfo.containerRuntimeVersion", "<unknown>", wide=True
         ),
     ),
-    "Namespace": (NAME, text_column("Status", "status.phase", ""), AGE),
-    "ConfigMap": (NAME, Column("Data", length_cell("data binaryData"), type="integer"), AGE),
+    "Namespace": (NAME_COLUMN, text_column("Status", "status.phase", ""), AGE_COLUMN),
+    "ConfigMap": (
+        NAME_COLUMN,
+        Column("Data", length_cell("data binaryData"), type="integer"),
+        AGE_COLUMN,
+    ),
     "Secret": (
-        NAME,
+        NAME_COLUMN,
         text_column("Type", "type", ""),
         Column("Data", length_cell("data"), type="integer"),
-        AGE,
+        AGE_COLUMN,
     ),
-    "Lease": (NAME, text_column("Holder", "spec.holderIdentity", ""), AGE),
+    "Lease": (NAME_COLUMN, text_column("Holder", "spec.holderIdentity", ""), AGE_COLUMN),
     "PodDisruptionBudget": (
-        NAME,
+        NAME_COLUMN,
         text_column("Min Available", "spec.minAvailable", "N/A"),
         text_column("Max Unavailable", "spec.maxUnavailable", "N/A"),
         count_column("Allowed Disruptions", "status.disruptionsAllowed"),
-        AGE,
+        AGE_COLUMN,
     ),
     "HorizontalPodAutoscaler": (
-        NAME,
+        NAME_COLUMN,
         Column("Reference", reference_cell("spec.scaleTargetRef")),
-        Column("Targets", hpa_targets),
+        Column("Targets", format_hpa_targets),
         Column("MinPods", lambda data, now: str(get_path(data, "spec.minReplicas", 1))),
         count_column("MaxPods", "spec.maxReplicas"),
         count_column("Replicas", "status.currentReplicas"),
-        AGE,
+        AGE_COLUMN,
     ),
     "PersistentVolume": (
-        NAME,
+        NAME_COLUMN,
         text_column("Capacity", "spec.capacity.storage", ""),
         Column("Access Modes", access_modes_cell("spec.accessModes")),
         text_column("Reclaim Policy", "spec.persistentVolumeReclaimPolicy", ""),
         text_column("Status", "status.phase", ""),
-        Column("Claim", bound_claim),
+        Column("Claim", format_claim_ref),
         text_column("StorageClass", "spec.storageClassName", ""),
-        _ATTRIBUTES,
+        _VOLUME_ATTRIBUTES_COLUMN,
         text_column("Reason", "status.reason", ""),
-        AGE,
-        _MODE,
+        AGE_COLUMN,
+        _VOLUME_MODE_COLUMN,
     ),
     "PersistentVolumeClaim": (
-        NAME,
+        NAME_COLUMN,
         text_column("Status", "status.phase", ""),
         text_column("Volume", "spec.volumeName", ""),
         text_column("Capacity", "status.capacity.storage", ""),
         Column("Access Modes", access_modes_cell("status.accessModes")),
         text_column("StorageClass", "spec.storageClassName", ""),
-        _ATTRIBUTES,
-        AGE,
-        _MODE,
+        _VOLUME_ATTRIBUTES_COLUMN,
+        AGE_COLUMN,
+        _VOLUME_MODE_COLUMN,
     ),
     "StorageClass": (
-        NAME,
+        NAME_COLUMN,
         text_column("Provisioner", "provisioner", ""),
         text_column("ReclaimPolicy", "reclaimPolicy", "Delete"),
         text_column("VolumeBindingMode", "volumeBindingMode", "Immediate"),
@@ -251,68 +266,68 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
             "AllowVolumeExpansion",
             lambda data, now: str(get_path(data, "allowVolumeExpansion", False)).lower(),
         ),
-        AGE,
+        AGE_COLUMN,
     ),
     "ResourceQuota": (
-        NAME,
+        NAME_COLUMN,
         Column("Request", quota_cell("requests")),
         Column("Limit", quota_cell("limits")),
-        AGE,
+        AGE_COLUMN,
     ),
-    "LimitRange": (NAME, _CREATED),
-    "CustomResourceDefinition": (NAME, _CREATED),
+    "LimitRange": (NAME_COLUMN, _CREATED_AT_COLUMN),
+    "CustomResourceDefinition": (NAME_COLUMN, _CREATED_AT_COLUMN),
     "PriorityClass": (
-        NAME,
+        NAME_COLUMN,
         count_column("Value", "value"),
         Column(
             "Global-Default", lambda data, now: str(get_path(data, "globalDefault", False)).lower()
         ),
-        AGE,
+        AGE_COLUMN,
         text_column("PreemptionPolicy", "preemptionPolicy", "PreemptLowerPriority"),
     ),
     "CSINode": (
-        NAME,
+        NAME_COLUMN,
         Column("Drivers", lambda data, now: len(get_path(data, "spec.drivers") or ())),
-        AGE,
+        AGE_COLUMN,
     ),
     "ResourceSlice": (
-        NAME,
+        NAME_COLUMN,
         text_column("Node", "spec.nodeName", ""),
         text_column("Driver", "spec.driver", ""),
         text_column("Pool", "spec.pool.name", ""),
-        AGE,
+        AGE_COLUMN,
     ),
-    "RuntimeClass": (NAME, text_column("Handler", "handler", ""), AGE),
-    "Role": (NAME, _CREATED),
-    "ClusterRole": (NAME, _CREATED),
-    "RoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
-    "ClusterRoleBinding": (NAME, _ROLE, AGE, *_SUBJECTS),
+    "RuntimeClass": (NAME_COLUMN, text_column("Handler", "handler", ""), AGE_COLUMN),
+    "Role": (NAME_COLUMN, _CREATED_AT_COLUMN),
+    "ClusterRole": (NAME_COLUMN, _CREATED_AT_COLUMN),
+    "RoleBinding": (NAME_COLUMN, _ROLE_COLUMN, AGE_COLUMN, *_SUBJECT_COLUMNS),
+    "ClusterRoleBinding": (NAME_COLUMN, _ROLE_COLUMN, AGE_COLUMN, *_SUBJECT_COLUMNS),
     "ControllerRevision": (
-        NAME,
-        Column("Controller", controller),
+        NAME_COLUMN,
+        Column("Controller", format_controller_ref),
         count_column("Revision", "revision"),
-        AGE,
+        AGE_COLUMN,
     ),
     "MutatingWebhookConfiguration": _WEBHOOK_COLUMNS,
     "ValidatingWebhookConfiguration": _WEBHOOK_COLUMNS,
     "NetworkPolicy": (
-        NAME,
+        NAME_COLUMN,
         Column(
             "Pod-Selector", lambda data, now: format_selector(get_path(data, "spec.podSelector"))
         ),
-        AGE,
+        AGE_COLUMN,
     ),
     "IngressClass": (
-        NAME,
+        NAME_COLUMN,
         text_column("Controller", "spec.controller", ""),
         text_column("Parameters", "spec.parameters.name"),
-        AGE,
+        AGE_COLUMN,
     ),
     "Event": (
-        Column("Last Seen", last_seen),
+        Column("Last Seen", format_event_last_seen),
         text_column("Type", "type", ""),
         text_column("Reason", "reason", ""),
-        Column("Object", involved_object),
+        Column("Object", format_involved_object),
         text_column("Subobject", "involvedObject.fieldPath", "", wide=True),
         Column(
             "Source",
@@ -330,24 +345,24 @@ COLUMNS: Mapping[str, tuple[Column, ...]] = {
             wide=True,
         ),
         Column("Count", lambda data, now: get_path(data, "count", 1), wide=True, type="integer"),
-        Column("Name", NAME.cell, wide=True, format="name"),
+        Column("Name", NAME_COLUMN.cell, wide=True, format="name"),
     ),
 }
 
-DEFAULT_COLUMNS = (NAME, AGE)
+DEFAULT_COLUMNS = (NAME_COLUMN, AGE_COLUMN)
 
 
-def columns_of(kind: str, defined: Iterable[Data] = ()) -> tuple[Column, ...]:
+def columns_of(kind: str, defined: Iterable[ObjectJson] = ()) -> tuple[Column, ...]:
     """Return a kind's columns. ``defined`` is a CRD's ``additionalPrinterColumns``."""
     own = tuple(_printer_column(each) for each in defined)
-    return (NAME, *own) if own else COLUMNS.get(kind, DEFAULT_COLUMNS)
+    return (NAME_COLUMN, *own) if own else COLUMNS_BY_KIND.get(kind, DEFAULT_COLUMNS)
 
 
-def _printer_column(entry: Data) -> Column:
+def _printer_column(entry: ObjectJson) -> Column:
     """Build a column from one ``additionalPrinterColumns`` entry."""
     path, kind = str(entry.get("jsonPath", "")), str(entry.get("type", "string"))
 
-    def cell(data: Data, now: int) -> Any:
+    def cell(data: ObjectJson, now: int) -> Any:
         value = first_match(data, path)
         if kind == "date":
             return format_age(value, now)

@@ -33,7 +33,7 @@ IDLE_TIMEOUT_S = 300.0
 LINGER_S = 1.0
 """Seconds that a rejected client has to stop sending."""
 
-Answer = ServerResponse | WatchStream
+ResponseOrStream = ServerResponse | WatchStream
 
 
 class ConnectionHandler(Protocol):
@@ -42,7 +42,9 @@ class ConnectionHandler(Protocol):
     def joined(self, connection: Connection) -> ServerResponse | None:
         """Register a new connection. Return an error response if there are too many."""
 
-    def answer(self, request: IncomingRequest) -> Answer | Callable[[], Awaitable[Answer]]:
+    def answer(
+        self, request: IncomingRequest
+    ) -> ResponseOrStream | Callable[[], Awaitable[ResponseOrStream]]:
         """Handle a request. Return its answer, or a function that waits for a webhook first."""
 
     def follow_up(self, request: IncomingRequest) -> None:
@@ -152,11 +154,11 @@ class Connection(asyncio.Protocol):
             self._respond(request, answer)
 
     async def _await(
-        self, request: IncomingRequest, answer: Callable[[], Awaitable[Answer]]
+        self, request: IncomingRequest, answer: Callable[[], Awaitable[ResponseOrStream]]
     ) -> None:
         self._respond(request, await answer())
 
-    def _respond(self, request: IncomingRequest, answer: Answer) -> None:
+    def _respond(self, request: IncomingRequest, answer: ResponseOrStream) -> None:
         keeps = self._requests.keeps
         if isinstance(answer, WatchStream):
             self.stream = answer

@@ -13,19 +13,19 @@ from attrs import evolve
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.model.api.account import ServiceAccount
 from wavetank.model.api.meta import KubeObject, ObjectMeta
-from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT
-from wavetank.model.assembled.kube import ON_REQUEST
-from wavetank.model.assembled.served import FOR_CLIENTS
-from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS, ONLY_FOR_CLIENTS
+from wavetank.model.apiserver.admission.config import SERVICE_ACCOUNT_PLUGIN
+from wavetank.model.assembled.kube import OPTIONAL_CONTROLLERS
+from wavetank.model.assembled.served import CLIENT_FACING_CONTROLLERS
+from wavetank.model.assembled.served_cluster import DEFAULT_STORAGE_CLASS, HTTP_CLIENT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import KUBELETS
-from wavetank.model.controllers.cordon_taint import CORDON_TAINT
-from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE
-from wavetank.model.controllers.persistent_volume import BINDER
-from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_map
-from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNTS
+from wavetank.model.cluster.controller_registry import ALL_KUBELETS
+from wavetank.model.controllers.cordon_taint import CORDON_TAINT_CONTROLLER
+from wavetank.model.controllers.node_lifecycle import NODE_LIFECYCLE_CONTROLLER
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
+from wavetank.model.controllers.root_ca import ROOT_CA_PUBLISHER, root_ca_config_map
+from wavetank.model.controllers.service_accounts import SERVICE_ACCOUNT_CONTROLLER
 
-_ALIASES = {
+_CONTROLLER_ALIASES = {
     "endpoints": "endpoint",
     "horizontalpodautoscaling": "horizontalpodautoscaler",
     "podgc": "podgarbagecollector",
@@ -37,7 +37,7 @@ _ALIASES = {
 }
 """kube-controller-manager's other names for a controller, in normalized form."""
 
-_NOT_SIMULATED = frozenset(
+_UNSIMULATED_CONTROLLERS = frozenset(
     """bootstrapsigner certificatesigningrequestapproving certificatesigningrequestcleaner
     certificatesigningrequestsigning cloudnodelifecycle csrapproving
     csrcleaner csrsigning devicetainteviction
@@ -50,44 +50,52 @@ _NOT_SIMULATED = frozenset(
 """Controllers of kube-controller-manager that the model may lack. Disabling one does nothing."""
 
 
-def _normalized(name: str) -> str:
+def _normalize_controller_name(name: str) -> str:
     short = name.replace("-", "").removesuffix("controller").removesuffix("controller")
-    return _ALIASES.get(short, short)
+    return _CONTROLLER_ALIASES.get(short, short)
 
 
 def component_names() -> tuple[str, ...]:
     """Return the names of the components that can be switched off."""
     optional = (
-        each.name for each in (*ON_REQUEST, *ONLY_FOR_CLIENTS) if each.name.endswith("-controller")
+        each.name
+        for each in (*OPTIONAL_CONTROLLERS, *HTTP_CLIENT_CONTROLLERS)
+        if each.name.endswith("-controller")
     )
-    return tuple(dict.fromkeys((*(each.name for each in FOR_CLIENTS), *optional, KUBELETS)))
+    return tuple(
+        dict.fromkeys((*(each.name for each in CLIENT_FACING_CONTROLLERS), *optional, ALL_KUBELETS))
+    )
 
 
-def disabled_by(selection: str) -> tuple[str, ...]:
+def disabled_components(selection: str) -> tuple[str, ...]:
     """Return the components that a list such as ``*,-deployment`` leaves off.
 
     ``none`` and the empty list leave all off. Raises ``BadInput`` for an unknown name.
     """
     names = component_names()
-    by_short = {_normalized(name): name for name in names}
+    by_short = {_normalize_controller_name(name): name for name in names}
     items = [] if selection == "none" else [each.strip() for each in selection.split(",")]
     enabled: dict[str, bool] = {}
     for item in filter(None, items):
-        short, is_on = _normalized(item.removeprefix("-")), not item.startswith("-")
+        short, is_on = _normalize_controller_name(item.removeprefix("-")), not item.startswith("-")
         if short in by_short:
             enabled.setdefault(by_short[short], is_on)
         elif short == "tainteviction":
             raise BadInput("--controllers: taint eviction is part of node-lifecycle-controller")
-        elif short in _NOT_SIMULATED and is_on:
+        elif short in _UNSIMULATED_CONTROLLERS and is_on:
             raise BadInput(f"--controllers: {item} is not simulated; leave it out")
-        elif item != "*" and short not in _NOT_SIMULATED:
+        elif item != "*" and short not in _UNSIMULATED_CONTROLLERS:
             hint = did_you_mean(item.removeprefix("-"), names)
             raise BadInput(f"--controllers: unknown controller {truncate_name(item)!r}{hint}")
-    enabled.setdefault(CORDON_TAINT.name, enabled.get(NODE_LIFECYCLE.name, "*" in items))
+    enabled.setdefault(
+        CORDON_TAINT_CONTROLLER.name, enabled.get(NODE_LIFECYCLE_CONTROLLER.name, "*" in items)
+    )
     return tuple(name for name in names if not enabled.get(name, "*" in items))
 
 
-def _without(config: KubeConfig, made: Callable[[str], KubeObject]) -> KubeConfig:
+def _without_per_namespace_object(
+    config: KubeConfig, made: Callable[[str], KubeObject]
+) -> KubeConfig:
     """Remove the object that a controller makes in each namespace, given as a function of it."""
     objects = (each for each in config.objects if each != made(each.metadata.namespace))
     return evolve(config, objects=tuple(objects))
@@ -98,16 +106,20 @@ def with_controllers(config: KubeConfig, selection: str) -> KubeConfig:
 
     Without ``kubelet`` the cluster starts without nodes. Nodes that clients create never have one.
     """
-    disabled = disabled_by(selection)
-    if KUBELETS in disabled:
+    disabled = disabled_components(selection)
+    if ALL_KUBELETS in disabled:
         config = evolve(config, nodes=(), spare_nodes=(), static_pods=())
-    if BINDER.name in disabled:  # nothing would provision its volumes
+    if PV_CONTROLLER.name in disabled:  # nothing would provision its volumes
         objects = tuple(each for each in config.objects if each != DEFAULT_STORAGE_CLASS)
         config = evolve(config, objects=objects)
     if ROOT_CA_PUBLISHER.name in disabled:
-        config = _without(config, lambda space: root_ca_map(space, config.root_ca))
-    if SERVICE_ACCOUNTS.name in disabled:  # as envtest does
-        config = _without(config, lambda space: ServiceAccount(ObjectMeta("default", space)))
-        plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT)
+        config = _without_per_namespace_object(
+            config, lambda space: root_ca_config_map(space, config.root_ca)
+        )
+    if SERVICE_ACCOUNT_CONTROLLER.name in disabled:  # as envtest does
+        config = _without_per_namespace_object(
+            config, lambda space: ServiceAccount(ObjectMeta("default", space))
+        )
+        plugins = (*config.disabled_admission_plugins, SERVICE_ACCOUNT_PLUGIN)
         config = evolve(config, disabled_admission_plugins=plugins)
     return evolve(config, disabled_controllers=disabled) if disabled else config

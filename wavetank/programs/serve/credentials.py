@@ -51,11 +51,11 @@ def build_kubeconfig(
 
 def write_kubeconfig(path: Path, url: str, **access: str) -> Path:
     """Write a kubeconfig that only its owner can read, and return its path."""
-    _create_private(path, json.dumps(build_kubeconfig(url, **access), indent=2) + "\n")
+    _write_private_file(path, json.dumps(build_kubeconfig(url, **access), indent=2) + "\n")
     return path
 
 
-def _create_private(path: Path, text: str) -> None:
+def _write_private_file(path: Path, text: str) -> None:
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
     with os.fdopen(descriptor, "w", encoding="utf-8") as file:
         file.write(text)
@@ -81,7 +81,7 @@ def service_account_files(
         try:
             folder.mkdir(parents=True, exist_ok=True)
             for name, text in (("token", token), ("ca.crt", authority), ("namespace", namespace)):
-                _create_private(folder / name, text)
+                _write_private_file(folder / name, text)
                 created.callback((folder / name).unlink, missing_ok=True)
         except OSError as error:
             raise BadInput(

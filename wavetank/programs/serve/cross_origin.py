@@ -10,10 +10,10 @@ from collections.abc import Collection, Mapping
 
 from wavetank.core.support.errors import BadInput, short_repr
 
-_OWN_HOSTS = ("127.0.0.1", "localhost", "[::1]")
+_LOOPBACK_HOSTS = ("127.0.0.1", "localhost", "[::1]")
 
 
-def parse_host(name: str) -> str:
+def parse_allowed_host(name: str) -> str:
     """Return the argument of ``--allow-host`` in lower case. Raises ``BadInput``."""
     if not re.fullmatch(r"[\w-]{1,63}(\.[\w-]{1,63})*", name, re.ASCII):
         raise BadInput(
@@ -23,11 +23,13 @@ def parse_host(name: str) -> str:
     return name.lower()
 
 
-def why_foreign(headers: Mapping[str, str], scheme: str, allowed: Collection[str] = ()) -> str:
+def cross_origin_refusal_reason(
+    headers: Mapping[str, str], scheme: str, allowed: Collection[str] = ()
+) -> str:
     """Return why a request is refused, or "". Any port is accepted, so that tunnels work."""
     host = headers.get("host")
     if host is not None and re.sub(r":[0-9]{1,5}$", "", host.lower()) not in (
-        *_OWN_HOSTS,
+        *_LOOPBACK_HOSTS,
         *allowed,
     ):
         return "the Host header must be 127.0.0.1 or localhost, or a name given to --allow-host"

@@ -13,10 +13,10 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.custom_resources import CustomResource, CustomResourceDefinition
-from wavetank.model.api.kind_table import ROWS, Kind
-from wavetank.model.api.kinds import defined_kinds
+from wavetank.model.api.kind_table import KIND_TABLE, Kind
+from wavetank.model.api.kinds import kinds_from_crd
 
-BINDINGS = "bindings"
+BINDINGS_RESOURCE = "bindings"
 """The resource to which older schedulers post pod bindings. It is not a stored kind."""
 
 VERBS = ("create", "delete", "deletecollection", "get", "list", "patch", "update", "watch")
@@ -76,16 +76,16 @@ REVIEW_RESOURCES = (
 
 def served_kinds(definitions: Iterable[CustomResourceDefinition]) -> tuple[Kind, ...]:
     """Return the built-in kinds and those that ``definitions`` add, in every served version."""
-    custom = (row for each in definitions for _, row in defined_kinds(each))
-    others = (row.in_version(version) for row in ROWS for version in row.served)
-    return (*ROWS, *others, *custom)
+    custom = (row for each in definitions for _, row in kinds_from_crd(each))
+    others = (row.in_version(version) for row in KIND_TABLE for version in row.served)
+    return (*KIND_TABLE, *others, *custom)
 
 
-def _resource(group: str, version: str, kind: str) -> dict[str, str]:
+def _group_version_kind(group: str, version: str, kind: str) -> dict[str, str]:
     return {"group": group, "version": version, "kind": kind}
 
 
-def _verbs(row: Kind) -> list[str]:
+def _supported_verbs(row: Kind) -> list[str]:
     """Return a kind's verbs. Namespaces do not support deletecollection."""
     return [verb for verb in VERBS if row.kind != "Namespace" or verb != "deletecollection"]
 
@@ -121,7 +121,7 @@ def build_resource_list(rows: Iterable[Kind], api_version: str) -> dict[str, Any
         scope = {"namespaced": row.namespaced}
         entries.append(
             {"name": row.plural, "singularName": row.singular, **scope, "kind": row.kind}
-            | {"verbs": _verbs(row), **_short_names(row), **_categories(row)}
+            | {"verbs": _supported_verbs(row), **_short_names(row), **_categories(row)}
         )
         for name, group, version, kind, verbs in _subresources_of(row):
             entry = {"name": f"{row.plural}/{name}", "singularName": "", **scope, "kind": kind}
@@ -138,7 +138,12 @@ def build_resource_list(rows: Iterable[Kind], api_version: str) -> dict[str, Any
             entries.append(entry | {"kind": review.kind, "verbs": ["create"]})
     if api_version == "v1":
         entries.append(
-            {"name": BINDINGS, "singularName": "binding", "namespaced": True, "kind": "Binding"}
+            {
+                "name": BINDINGS_RESOURCE,
+                "singularName": "binding",
+                "namespaced": True,
+                "kind": "Binding",
+            }
             | {"verbs": ["create"]}
         )
     if not entries:
@@ -215,7 +220,7 @@ def _aggregated_resources(rows: Iterable[Kind], group: str, version: str) -> lis
         subresources = [
             {
                 "subresource": name,
-                "responseKind": _resource(sub_group, sub_version, kind),
+                "responseKind": _group_version_kind(sub_group, sub_version, kind),
                 "verbs": list(verbs),
             }
             for name, sub_group, sub_version, kind, verbs in _subresources_of(row)
@@ -223,10 +228,10 @@ def _aggregated_resources(rows: Iterable[Kind], group: str, version: str) -> lis
         entries.append(
             {
                 "resource": row.plural,
-                "responseKind": _resource(group, version, row.kind),
+                "responseKind": _group_version_kind(group, version, row.kind),
                 "scope": "Namespaced" if row.namespaced else "Cluster",
                 "singularResource": row.singular,
-                "verbs": _verbs(row),
+                "verbs": _supported_verbs(row),
                 **_short_names(row),
                 **_categories(row),
                 **({"subresources": subresources} if subresources else {}),
@@ -235,8 +240,8 @@ def _aggregated_resources(rows: Iterable[Kind], group: str, version: str) -> lis
     if (group, version) == ("", "v1"):
         entries.append(
             {
-                "resource": BINDINGS,
-                "responseKind": _resource(group, version, "Binding"),
+                "resource": BINDINGS_RESOURCE,
+                "responseKind": _group_version_kind(group, version, "Binding"),
                 "scope": "Namespaced",
                 "singularResource": "binding",
                 "verbs": ["create"],
@@ -247,7 +252,7 @@ def _aggregated_resources(rows: Iterable[Kind], group: str, version: str) -> lis
             entries.append(
                 {
                     "resource": review.plural,
-                    "responseKind": _resource(group, version, review.kind),
+                    "responseKind": _group_version_kind(group, version, review.kind),
                     "scope": "Cluster",
                     "singularResource": review.kind.lower(),
                     "verbs": ["create"],

@@ -12,7 +12,7 @@ from typing import Any
 from attrs import define
 
 from wavetank.model.api.times import format_time
-from wavetank.model.cluster.events import Report
+from wavetank.model.cluster.events import EventRecord
 
 MAX_EVENTS = 1000
 """Maximum number of distinct Events that are remembered. The oldest are dropped."""
@@ -20,12 +20,12 @@ MAX_EVENTS = 1000
 EVENT_TTL_S = 3600
 """The default of the API server's ``--event-ttl``."""
 
-Write = Callable[[str, str, str, dict[str, Any]], int]
+SendWriteRequest = Callable[[str, str, str, dict[str, Any]], int]
 """Sends a request, given its field manager, method, path and body, and returns the status code."""
 
 
 @define
-class _Series:
+class _EventSeries:
     """The occurrences of one Event. ``written`` is the count that the stored Event has."""
 
     name: str
@@ -39,15 +39,17 @@ class EventRecorder:
     """The recent Events of one session."""
 
     def __init__(self) -> None:
-        self._series: dict[Report, _Series] = {}
+        self._series: dict[EventRecord, _EventSeries] = {}
         self._numbers = count(1)
         self._has_news = False
 
-    def record(self, report: Report, now: int) -> None:
+    def record(self, report: EventRecord, now: int) -> None:
         """Count one occurrence."""
         series = self._series.pop(report, None)
         if series is None:
-            series = _Series(f"{report.subject.name[:230]}.{next(self._numbers):016x}", now, now)
+            series = _EventSeries(
+                f"{report.subject.name[:230]}.{next(self._numbers):016x}", now, now
+            )
         series.last, series.count = now, series.count + 1
         self._series[report], self._has_news = series, True
         if len(self._series) > MAX_EVENTS:
@@ -57,7 +59,7 @@ class EventRecorder:
         """Drop the Events of a deleted namespace."""
         self._series = {r: s for r, s in self._series.items() if r.subject.namespace != namespace}
 
-    def flush(self, write: Write) -> None:
+    def flush(self, write: SendWriteRequest) -> None:
         """Create or update the Events that have occurred since the last flush."""
         if not self._has_news:
             return
@@ -68,7 +70,7 @@ class EventRecorder:
                 series.written = series.count
 
 
-def _write_event(report: Report, series: _Series, write: Write) -> None:
+def _write_event(report: EventRecord, series: _EventSeries, write: SendWriteRequest) -> None:
     subject, component = report.subject, report.component
     managers = {"kubelet": "kubelet", "default-scheduler": "kube-scheduler"}
     manager = managers.get(component, "kube-controller-manager")

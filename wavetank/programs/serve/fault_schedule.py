@@ -18,12 +18,12 @@ from attrs import define, field, frozen
 
 from wavetank.core.support.round_robin import interleave
 
-READS = "GET"
-WRITES = "write"
-WATCH = "watch"
-CONTROLLERS = "controllers"
-USER = "user"
-HISTORY = "history"
+READ_CATEGORY = "GET"
+WRITE_CATEGORY = "write"
+WATCH_CATEGORY = "watch"
+CONTROLLER_CATEGORY = "controllers"
+USER_CATEGORY = "user"
+HISTORY_CATEGORY = "history"
 
 
 @frozen
@@ -48,20 +48,20 @@ LEADER_LOSS = FaultType("leader", "is interrupted by the loss of the etcd leader
 FAILOVER = FaultType("failover", "comes after the leader has lost its Lease", is_drawn=False)
 """A second replica takes over. Applies only to an operator process with leader election."""
 
-_REJECTIONS = (
+_REJECTION_FAULTS = (
     FaultType("unavailable", "is rejected: the API server is unavailable"),
     FaultType("throttled", "is rejected: too many requests"),
 )
 FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
-    READS: (
-        *_REJECTIONS,
+    READ_CATEGORY: (
+        *_REJECTION_FAULTS,
         FaultType("slow", "gets its response {seconds:g} s late", (2, 20)),
         FaultType("stale", "reaches an API server whose cache is {seconds:g} s stale", (120, 600)),
         FaultType("expired", "is rejected: its resourceVersion is too old"),
         FaultType("unstreamed", "is served with sendInitialEvents ignored", is_drawn=False),
         LEADER_LOSS,
     ),
-    WRITES: (
+    WRITE_CATEGORY: (
         FaultType(
             "killed",
             "takes effect, but the operator is killed before the response and restarts after "
@@ -74,46 +74,46 @@ FAULT_TYPES: Mapping[str, tuple[FaultType, ...]] = {
             "whose cache is {seconds:g} s stale",
             (120, 600),
         ),
-        *_REJECTIONS,
+        *_REJECTION_FAULTS,
         FaultType("conflict", "comes just after another client has modified the object"),
         FaultType("lost", "takes effect, but the client gets a timeout"),
         FaultType("slow", "takes effect, but the response is delayed by {seconds:g} s", (2, 20)),
         LEADER_LOSS,
     ),
-    WATCH: (
+    WATCH_CATEGORY: (
         FaultType("late", "are delayed by {seconds:g} s", (2, 20, 60)),
         FaultType("dropped", "are delivered, then the watch disconnects"),
         FaultType("doubled", "are delivered twice"),
     ),
-    CONTROLLERS: (
+    CONTROLLER_CATEGORY: (
         FaultType("late", "is delayed by {seconds:g} s", (5, 30)),
         FaultType("node", "runs while a node loses power"),
         FaultType("collector", "runs while the garbage collector crashes"),
         FaultType("server", "runs while the API server restarts and all watches disconnect"),
     ),
-    USER: (
+    USER_CATEGORY: (
         FaultType("away", "happens while the operator is down for {seconds:g} s", (10, 90)),
         FaultType("soon", "follows after only {seconds:g} s", (5, 1, 0.05)),
         FAILOVER,
     ),
-    HISTORY: (
+    HISTORY_CATEGORY: (
         FaultType("elsewhere", "the operator restarts against the stale API server"),
         FaultType("stale", "the operator's cached reads reach the stale API server"),
     ),
 }
 """The fault types for reads, writes, watch events, controller runs and user operations.
 
-Those of ``HISTORY`` stop an API server's cache just before a creation, deletion or user operation.
-An operator meets that server after the last user operation.
+Those of ``HISTORY_CATEGORY`` stop an API server's cache just before a creation, deletion or user
+operation. An operator meets that server after the last user operation.
 """
 
-FAULT_ONE_IN: Mapping[str, int] = {
-    READS: 16,
-    WRITES: 8,
-    WATCH: 8,
-    CONTROLLERS: 16,
-    USER: 3,
-    HISTORY: 32,
+FAULT_ODDS_BY_CATEGORY: Mapping[str, int] = {
+    READ_CATEGORY: 16,
+    WRITE_CATEGORY: 8,
+    WATCH_CATEGORY: 8,
+    CONTROLLER_CATEGORY: 16,
+    USER_CATEGORY: 3,
+    HISTORY_CATEGORY: 32,
 }
 """Fault rate per category: on average, one event in this many gets a fault."""
 
@@ -162,28 +162,28 @@ class InjectedFault:
 
 
 SINGLE_FAULT_ORDER = (
-    (WRITES, "unavailable"),
-    (WRITES, "killed"),
-    (WRITES, "lost"),
-    (WRITES, "slow"),
-    (WRITES, "conflict"),
-    (WRITES, "throttled"),
-    (USER, "away"),
-    (USER, "soon"),
-    (WATCH, "late"),
-    (WATCH, "dropped"),
-    (READS, "unavailable"),
-    (CONTROLLERS, "late"),
+    (WRITE_CATEGORY, "unavailable"),
+    (WRITE_CATEGORY, "killed"),
+    (WRITE_CATEGORY, "lost"),
+    (WRITE_CATEGORY, "slow"),
+    (WRITE_CATEGORY, "conflict"),
+    (WRITE_CATEGORY, "throttled"),
+    (USER_CATEGORY, "away"),
+    (USER_CATEGORY, "soon"),
+    (WATCH_CATEGORY, "late"),
+    (WATCH_CATEGORY, "dropped"),
+    (READ_CATEGORY, "unavailable"),
+    (CONTROLLER_CATEGORY, "late"),
 )
 """Fault types that are tried one at a time, most revealing first within each category.
 
-Stale reads are aimed instead (``HISTORY``); only random runs use their fixed lags.
+Stale reads are aimed instead (``HISTORY_CATEGORY``); only random runs use their fixed lags.
 """
 
-OPENING_FAULTS = 3
+INITIAL_FAULTS_PER_CREATE = 3
 """Number of fault types that every distinct creation gets before anything else is tried."""
 
-MAX_OCCURRENCES = 8
+MAX_FAULTED_OCCURRENCES = 8
 """Number of occurrences of one event that get single faults. A polling client has hundreds."""
 
 EventCounts = Mapping[tuple[str, str], int]
@@ -201,12 +201,12 @@ def enumerate_single_faults(
 
     def faults_of(sort: str, where: str, turn: int) -> Iterator[InjectedFault]:
         names = [what for kind, what in SINGLE_FAULT_ORDER if kind == sort]
-        if sort in (READS, WRITES):
+        if sort in (READ_CATEGORY, WRITE_CATEGORY):
             names = [what for what in names if what not in set(inapplicable_faults(where))]
         if not where.startswith("POST"):
             names = names[turn % len(names) :] + names[: turn % len(names)]
         first = (after or {}).get((sort, where), 0) + 1
-        numbers = range(first, counts[sort, where] + 1)[:MAX_OCCURRENCES]
+        numbers = range(first, counts[sort, where] + 1)[:MAX_FAULTED_OCCURRENCES]
         seconds = {way.what: way.seconds[-1] for way in FAULT_TYPES[sort]}
         for shift in range(len(names)):
             for position, number in enumerate(numbers):
@@ -217,16 +217,16 @@ def enumerate_single_faults(
     writes: list[Iterator[InjectedFault]] = []
     others: dict[str, list[Iterator[InjectedFault]]] = {}
     for sort, where in counts:
-        if sort == HISTORY:
+        if sort == HISTORY_CATEGORY:
             continue
-        if sort != WRITES:
+        if sort != WRITE_CATEGORY:
             group = others.setdefault(sort, [])
         elif where.endswith("/events"):
             continue
         else:
             group = creations if where.startswith("POST") else writes
         group.append(faults_of(sort, where, len(group)))
-    yield from interleave(islice(each, OPENING_FAULTS) for each in creations)
+    yield from interleave(islice(each, INITIAL_FAULTS_PER_CREATE) for each in creations)
     rest = interleave(map(interleave, others.values()))
     yield from interleave((interleave(writes), interleave(creations), rest))
 
@@ -265,7 +265,7 @@ class FaultSchedule:
     is_over: bool = False
     counts: Counter[tuple[str, str]] = field(factory=Counter)
     without: tuple[str, ...] = (LEADER_LOSS.what,)
-    one_in: Mapping[str, int] = FAULT_ONE_IN
+    one_in: Mapping[str, int] = FAULT_ODDS_BY_CATEGORY
     most: float = MAX_FAULTS_PER_RUN
     is_brief: bool = field(default=False, kw_only=True)
     _met: Counter[InjectedFault] = field(factory=Counter)

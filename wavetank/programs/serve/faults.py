@@ -14,24 +14,30 @@ from attrs import define, evolve, field, frozen
 
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
 from wavetank.invariants.plurals import format_count
-from wavetank.model.api.json_text import json_text
-from wavetank.model.apiserver.options import flag_in, query_of
-from wavetank.model.apiserver.routes import take_apart
-from wavetank.model.cluster.clients import FAULTS, SLOW, UNSTREAMED, Call, watches_of
+from wavetank.model.api.json_text import to_canonical_json
+from wavetank.model.apiserver.options import bool_query_param, parse_query
+from wavetank.model.apiserver.routes import parse_api_path
+from wavetank.model.cluster.clients import (
+    FAULT_RESPONSES,
+    NO_INITIAL_EVENTS_FAULT,
+    SLOW_RESPONSE_FAULT,
+    Call,
+    open_client_watches,
+)
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.model.cluster.servers import CrashServer, RestartServer
 from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.programs.serve.fault_schedule import (
-    CONTROLLERS,
+    CONTROLLER_CATEGORY,
     FAULT_TYPES,
     LEADER_LOSS,
-    READS,
-    WATCH,
-    WRITES,
+    READ_CATEGORY,
+    WATCH_CATEGORY,
+    WRITE_CATEGORY,
     FaultSchedule,
     FaultType,
     InjectedFault,
@@ -53,17 +59,22 @@ _TOUCH_ANNOTATION = "kopf.zalando.org/touched-by-wavetank"
 _CRD_PATH = "/apis/apiextensions.k8s.io/"
 _LEASE_PATH = "/apis/coordination.k8s.io/"
 
-_SERVE_ONE_IN = {READS: 8, WRITES: 8, WATCH: 8, CONTROLLERS: 32}
+_SERVE_FAULT_ODDS = {
+    READ_CATEGORY: 8,
+    WRITE_CATEGORY: 8,
+    WATCH_CATEGORY: 8,
+    CONTROLLER_CATEGORY: 32,
+}
 _RECOVERY_DELAY_S = 120
 """Seconds after which a crashed component is restarted."""
 
 
-def request_shape(method: str, target: str) -> str:
+def request_pattern(method: str, target: str) -> str:
     """Return a request's method and path without its variable parts: ``GET /api/v1/pods?watch``."""
     path, _, text = target.partition("?")
-    query = query_of(text) if method == "GET" else {}
+    query = parse_query(text) if method == "GET" else {}
     version = query.get("resourceVersion", "")
-    parameters = ["watch"] if flag_in(query, "watch") else []
+    parameters = ["watch"] if bool_query_param(query, "watch") else []
     parameters += [f"resourceVersion={'0' if version == '0' else 'N'}"] if version else []
     return f"{method} {path}{'?' if parameters else ''}{'&'.join(parameters)}"
 
@@ -76,11 +87,11 @@ def touch_object(
     An annotation is added and removed again, so only the resourceVersion changes. ``admit`` adds
     the responses of webhooks.
     """
-    parsed = take_apart(path := target.partition("?")[0])
+    parsed = parse_api_path(path := target.partition("?")[0])
     if parsed is not None and len(parsed.within) > 2:
         path = path.rpartition("/")[0]  # a subresource
     for value in ("true", None):
-        body = json_text({"metadata": {"annotations": {_TOUCH_ANNOTATION: value}}})
+        body = to_canonical_json({"metadata": {"annotations": {_TOUCH_ANNOTATION: value}}})
         call = Call(OTHER_CLIENT, "PATCH", path, content_type=MERGE_PATCH, body=body)
         session.answered(admit(call))
 
@@ -91,7 +102,11 @@ def apply_fault(call: Call, odd: InjectedFault | None) -> Call:
         return call
     if odd.what == "stale":
         return evolve(call, server=lagging_server(odd.seconds))
-    return evolve(call, fault=odd.what) if odd.what in (*FAULTS, SLOW, UNSTREAMED) else call
+    return (
+        evolve(call, fault=odd.what)
+        if odd.what in (*FAULT_RESPONSES, SLOW_RESPONSE_FAULT, NO_INITIAL_EVENTS_FAULT)
+        else call
+    )
 
 
 def lagging_server(seconds: float) -> str:
@@ -99,10 +114,10 @@ def lagging_server(seconds: float) -> str:
     return f"api-{2 + SPARE_SERVER_LAGS.index(int(seconds))}"
 
 
-def absent_components(plane: ControlPlane) -> list[str]:
+def faults_for_absent_components(plane: ControlPlane) -> list[str]:
     """Return the faults that would crash a component that the cluster does not have."""
     exists = {
-        "node": any(kubelet_of(node) in plane.processes for node in plane.nodes[:1]),
+        "node": any(kubelet_process_name(node) in plane.processes for node in plane.nodes[:1]),
         "collector": GARBAGE_COLLECTOR.name in plane.processes,
     }
     return [what for what in exists if not exists[what]]
@@ -114,14 +129,14 @@ def crash_component(session: Session, what: str) -> tuple[Action, ...]:
     steps: dict[str, tuple[tuple[Action, ...], tuple[Action, ...]]] = {
         "node": (
             tuple(CrashNode(node) for node in plane.nodes[:1]),
-            tuple(Restart(kubelet_of(node)) for node in plane.nodes[:1]),
+            tuple(Restart(kubelet_process_name(node)) for node in plane.nodes[:1]),
         ),
         "collector": ((Crash(GARBAGE_COLLECTOR.name),), (Restart(GARBAGE_COLLECTOR.name),)),
         "server": (tuple(_server_restart_actions(plane)), ()),
     }
     crashes, recovery = steps[what]
     if what == "server":
-        for watch in watches_of(plane):
+        for watch in open_client_watches(plane):
             session.hang_up(watch)
     for action in crashes:
         session.take(action)
@@ -181,14 +196,16 @@ class FaultInjector:
 
     def alter(self, call: Call) -> Call:
         """Return a client's request as it reaches the API server, with any fault applied."""
-        sort = READS if call.method == "GET" else WRITES
-        shape = request_shape(call.method, call.path)
+        sort = READ_CATEGORY if call.method == "GET" else WRITE_CATEGORY
+        shape = request_pattern(call.method, call.path)
         self.requests += 1
         self._has_connected |= self._is_selected
-        self._has_started |= self._has_connected and sort == WRITES and _LEASE_PATH not in shape
+        self._has_started |= (
+            self._has_connected and sort == WRITE_CATEGORY and _LEASE_PATH not in shape
+        )
         where, without = f"{self.client or call.client} {shape}", tuple(inapplicable_faults(shape))
         fault = self._draw(sort, where, without) if self._is_selected else None
-        self.late = fault.seconds if fault is not None and fault.what == SLOW else 0
+        self.late = fault.seconds if fault is not None and fault.what == SLOW_RESPONSE_FAULT else 0
         if fault is not None and fault.what == "conflict":
             touch_object(self.session, call.path)
         self.session.loses_leader = fault is not None and fault.what == LEADER_LOSS.what
@@ -196,8 +213,8 @@ class FaultInjector:
 
     def turn(self) -> None:
         """Possibly crash a component just before the controllers run."""
-        without = ("late", *absent_components(self.session.plane))
-        fault = self._draw(CONTROLLERS, "", without) if self._is_selected else None
+        without = ("late", *faults_for_absent_components(self.session.plane))
+        fault = self._draw(CONTROLLER_CATEGORY, "", without) if self._is_selected else None
         if fault is not None:
             until = self.session.now + _RECOVERY_DELAY_S
             self.mends += [(until, action) for action in crash_component(self.session, fault.what)]
@@ -214,8 +231,8 @@ class FaultInjector:
         if watch in self._spared_watches:
             return ""
         if watch not in self._next:
-            path = watches_of(self.session.plane)[watch].request.path
-            fault = self._next[watch] = self._draw(WATCH, f"{watch} {path}")
+            path = open_client_watches(self.session.plane)[watch].request.path
+            fault = self._next[watch] = self._draw(WATCH_CATEGORY, f"{watch} {path}")
             if fault is not None and fault.what == "late":
                 self._held[watch] = self.session.now + fault.seconds
         if self._held.get(watch, 0) > self.session.now:
@@ -234,11 +251,11 @@ class FaultInjector:
         hit, eligible = Counter(each.sort for each in self.fate.struck), self.eligible
         return FaultCoverage(
             self.requests,
-            eligible[READS] + eligible[WRITES],
-            hit[READS] + hit[WRITES],
-            eligible[WATCH],
-            hit[WATCH],
-            hit[CONTROLLERS],
+            eligible[READ_CATEGORY] + eligible[WRITE_CATEGORY],
+            hit[READ_CATEGORY] + hit[WRITE_CATEGORY],
+            eligible[WATCH_CATEGORY],
+            hit[WATCH_CATEGORY],
+            hit[CONTROLLER_CATEGORY],
         )
 
 
@@ -301,7 +318,7 @@ class FaultOptions:
             self.seed or 0,
             None if self.seed is not None and not self.given else self.given,
             without=without,
-            one_in=_SERVE_ONE_IN,
+            one_in=_SERVE_FAULT_ODDS,
             most=float("inf"),
             is_brief=bool(self.client),  # the other clients wait for it, in real time
         )
@@ -313,13 +330,14 @@ def _fault_types_by_name(*sorts: str) -> dict[str, tuple[str, FaultType]]:
         way.what: (sort, way)
         for sort in reversed(sorts)
         for way in FAULT_TYPES[sort]
-        if way.what not in OPERATOR_ONLY_FAULTS and (sort, way.what) != (CONTROLLERS, "late")
+        if way.what not in OPERATOR_ONLY_FAULTS
+        and (sort, way.what) != (CONTROLLER_CATEGORY, "late")
     }
 
 
 def validate_fault_names(names: Iterable[str]) -> tuple[str, ...]:
     """Return the names as a tuple. Raises ``BadInput`` for an unknown fault type."""
-    known = _fault_types_by_name(WRITES, READS, WATCH, CONTROLLERS)
+    known = _fault_types_by_name(WRITE_CATEGORY, READ_CATEGORY, WATCH_CATEGORY, CONTROLLER_CATEGORY)
     for name in names:
         if name not in known:
             raise BadInput(_unknown_fault_message("--without", name, known))
@@ -336,8 +354,8 @@ def parse_fault(text: str) -> InjectedFault:
     """Parse a fault such as ``lost@2:POST */pods`` (the second match). Raises ``BadInput``."""
     head, _, shape = text.partition(":")
     name, _, number = head.partition("@")
-    sorts = (READS, WRITES) if "GET" in shape else (WRITES, READS)
-    fault_types = _fault_types_by_name(*sorts, WATCH, CONTROLLERS)
+    sorts = (READ_CATEGORY, WRITE_CATEGORY) if "GET" in shape else (WRITE_CATEGORY, READ_CATEGORY)
+    fault_types = _fault_types_by_name(*sorts, WATCH_CATEGORY, CONTROLLER_CATEGORY)
     if name not in fault_types:
         raise BadInput(_unknown_fault_message("--fault", name, fault_types))
     if number and not (number.isdecimal() and 0 < int(number) < 10**9):

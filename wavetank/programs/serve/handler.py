@@ -19,26 +19,31 @@ from attrs import evolve, frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_mapping import Json, freeze, thaw
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_mapping import FrozenJson, freeze, thaw
+from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.kind_table import Kind
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.rbac import User
 from wavetank.model.api.schema.tables import RELEASE
-from wavetank.model.apiserver.authorization import access_of, denial
-from wavetank.model.apiserver.options import query_of
-from wavetank.model.apiserver.rendering import HttpResponse, failure
-from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.apiserver.authorization import check_authorization, request_attributes
+from wavetank.model.apiserver.options import parse_query
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
+from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.programs.serve import discovery, openapi
-from wavetank.programs.serve.access import acting_user, policy_of, review_status
+from wavetank.programs.serve.access import compute_review_status, effective_user, stored_rbac_policy
 from wavetank.programs.serve.cells import Column
 from wavetank.programs.serve.columns import columns_of
-from wavetank.programs.serve.negotiation import DISCOVERY, JSON, ResponseFormat, negotiate_format
+from wavetank.programs.serve.negotiation import (
+    AGGREGATED_DISCOVERY_KIND,
+    JSON_MEDIA_TYPE,
+    ResponseFormat,
+    negotiate_format,
+)
 from wavetank.programs.serve.protobuf import ProtobufDecodeError, decode_protobuf
 from wavetank.programs.serve.tables import to_partial_metadata, to_table
 from wavetank.programs.serve.tokens import TokenIssuer
@@ -55,7 +60,7 @@ UNSUPPORTED_SUBRESOURCES = {
 }
 
 
-RESOURCES_WITH_UNSUPPORTED_PARTS = ("pods", "nodes", "services", "serviceaccounts")
+PARTLY_SUPPORTED_RESOURCES = ("pods", "nodes", "services", "serviceaccounts")
 """Core resources that have subresources which the model does not support."""
 
 
@@ -102,7 +107,7 @@ class ServerResponse:
 
     code: int
     content: bytes
-    content_type: str = JSON
+    content_type: str = JSON_MEDIA_TYPE
     headers: tuple[tuple[str, str], ...] = ()
     late: float = 0
 
@@ -125,10 +130,10 @@ class WatchStream:
 
 def error_response(code: int, message: str, reason: str | None = None) -> ServerResponse:
     """Return an error response with a Status body."""
-    return _from_model_response(failure(code, message, reason))
+    return _from_model_response(failure_response(code, message, reason))
 
 
-def _json_response(code: int, data: Any, content_type: str = JSON) -> ServerResponse:
+def _json_response(code: int, data: Any, content_type: str = JSON_MEDIA_TYPE) -> ServerResponse:
     return ServerResponse(code, _dump_json(data), content_type)
 
 
@@ -142,20 +147,20 @@ def _from_model_response(response: HttpResponse) -> ServerResponse:
     return ServerResponse(response.code, body, headers=tuple(response.headers.items()))
 
 
-def encode_body(body: Json) -> bytes:
+def encode_body(body: FrozenJson) -> bytes:
     """Encode frozen JSON. Results are cached by object identity, also for the items of a list."""
     items = body.get("items") if isinstance(body, FrozenMap) else None
     if not isinstance(items, tuple) or "metadata" not in body:
-        return _encode_cached(Same(body))
+        return _encode_cached(IdentityKey(body))
     head = _dump_json(thaw(body.discard("items")))
     return b'%b,"items":[%b]}' % (
         head[:-1],
-        b",".join([_encode_cached(Same(each)) for each in items]),
+        b",".join([_encode_cached(IdentityKey(each)) for each in items]),
     )
 
 
 @lru_cache(maxsize=1024)
-def _encode_cached(body: Same[Json]) -> bytes:
+def _encode_cached(body: IdentityKey[FrozenJson]) -> bytes:
     return _dump_json(thaw(body.it))
 
 
@@ -171,40 +176,46 @@ def handle_request(
         return error_response(400, "the request URL contains non-ASCII or control characters")
     if request.method not in METHODS:
         return error_response(405, f"unsupported HTTP method {request.method[:20]!r}")
-    user = acting_user(session.plane, request.user, request.headers)
+    user = effective_user(session.plane, request.user, request.headers)
     if isinstance(user, HttpResponse):
         return _from_model_response(user)
     if user is not None:
         request = evolve(request, user=user)
-        if not _is_for_the_model(path):
-            access = access_of(request.method, path, query)
-            if forbidden := denial(policy_of(session.plane), user, access):
+        if not _is_handled_by_model(path):
+            access = request_attributes(request.method, path, query)
+            if forbidden := check_authorization(stored_rbac_policy(session.plane), user, access):
                 return _from_model_response(forbidden)
             creating = access._replace(verb="create")  # also for the GET that opens a WebSocket
             is_stream = access.resource in ("pods/exec", "pods/attach", "pods/portforward")
-            if is_stream and (forbidden := denial(policy_of(session.plane), user, creating)):
+            if is_stream and (
+                forbidden := check_authorization(stored_rbac_policy(session.plane), user, creating)
+            ):
                 return _from_model_response(forbidden)
     accept = request.headers.get("accept", "")
     form = negotiate_format(accept)
-    if path == "/openapi/v2" and openapi.PROTOBUF_V2 in accept.replace("@", "."):
-        return ServerResponse(200, openapi.protobuf_v2(), openapi.PROTOBUF_V2)
+    if path == "/openapi/v2" and openapi.PROTOBUF_V2_MEDIA_TYPE in accept.replace("@", "."):
+        return ServerResponse(200, openapi.build_v2_protobuf(), openapi.PROTOBUF_V2_MEDIA_TYPE)
     if form is None:
-        return error_response(406, f"only the following media types are accepted: {JSON}")
+        return error_response(
+            406, f"only the following media types are accepted: {JSON_MEDIA_TYPE}"
+        )
     if path in HEALTH_PATHS or path.startswith(tuple(f"{each}/" for each in HEALTH_PATHS)):
         return ServerResponse(200, b"ok", "text/plain; charset=utf-8")
     parts = [unquote(part) for part in path.split("/") if part]
     if not _is_resource_path(parts):
-        return _serve_document(session, request, parts, form)
+        return _serve_discovery_document(session, request, parts, form)
     legacy = _LEGACY_WATCH_PATH.match(path)
     if legacy is not None and request.method == "GET":
         path = f"{legacy[1]}{path[legacy.end() :]}".rstrip("/")
-        if (parsed := take_apart(path)) and len(parsed.within) == 2:
+        if (parsed := parse_api_path(path)) and len(parsed.within) == 2:
             path, _, name = path.rpartition("/")
             query = f"fieldSelector=metadata.name%3D{name}&{query}"
         request = evolve(request, target=f"{path}?watch=true&{query}")
     subresource = _core_subresource(parts)
     if tokens is not None and (account := _TOKEN_PATH.fullmatch(path)):
-        return _serve_token(session, request, tokens, unquote(account[1]), unquote(account[2]))
+        return _serve_token_request(
+            session, request, tokens, unquote(account[1]), unquote(account[2])
+        )
     if subresource in UNSUPPORTED_SUBRESOURCES:
         return error_response(
             501, f"{subresource}: {UNSUPPORTED_SUBRESOURCES[subresource]}", "NotImplemented"
@@ -225,7 +236,7 @@ def _is_resource_path(parts: list[str]) -> bool:
     return len(parts) > {"api": 2, "apis": 3}.get(parts[0] if parts else "", len(parts))
 
 
-def _is_for_the_model(path: str) -> bool:
+def _is_handled_by_model(path: str) -> bool:
     """Return whether the simulated API server handles the path, and so authorizes the request."""
     parts = [unquote(part) for part in path.split("/") if part]
     return (
@@ -239,13 +250,13 @@ def _core_subresource(parts: list[str]) -> str:
     """Return the subresource of a core object in the path, such as ``log``, or ""."""
     rest = parts[2:] if parts[0] == "api" else []
     rest = rest[2:] if rest[:1] == ["namespaces"] and len(rest) > 4 else rest
-    return rest[2] if len(rest) > 2 and rest[0] in RESOURCES_WITH_UNSUPPORTED_PARTS else ""
+    return rest[2] if len(rest) > 2 and rest[0] in PARTLY_SUPPORTED_RESOURCES else ""
 
 
 # -- Discovery and OpenAPI documents --------------------------------------------------------------
 
 
-def _serve_document(
+def _serve_discovery_document(
     session: Backend, request: IncomingRequest, parts: list[str], form: ResponseFormat
 ) -> ServerResponse:
     if request.method not in ("GET", "HEAD"):
@@ -253,14 +264,14 @@ def _serve_document(
             405, "the server does not allow this method on the requested resource"
         )
     rows = discovery.served_kinds(session.definitions())
-    document = _find_document(rows, parts, form)
+    document = _find_discovery_document(rows, parts, form)
     if document is None:
         return error_response(404, "the server could not find the requested resource")
-    is_aggregated = document.get("kind") == DISCOVERY
-    return _json_response(200, document, form.content_type if is_aggregated else JSON)
+    is_aggregated = document.get("kind") == AGGREGATED_DISCOVERY_KIND
+    return _json_response(200, document, form.content_type if is_aggregated else JSON_MEDIA_TYPE)
 
 
-VERSION = {
+SERVER_VERSION_INFO = {
     "major": RELEASE.partition(".")[0],
     "minor": RELEASE.partition(".")[2],
     "gitVersion": f"v{RELEASE}.0+wavetank",
@@ -273,7 +284,7 @@ VERSION = {
 }
 
 
-def _find_document(
+def _find_discovery_document(
     rows: tuple[Kind, ...], parts: list[str], form: ResponseFormat
 ) -> dict[str, Any] | None:
     match parts:
@@ -282,8 +293,8 @@ def _find_document(
                 "paths": ["/api", "/apis", *HEALTH_PATHS, "/openapi/v2", "/openapi/v3", "/version"]
             }
         case ["version"]:
-            return VERSION
-        case ["api" | "apis" as root] if form.kind == DISCOVERY:
+            return SERVER_VERSION_INFO
+        case ["api" | "apis" as root] if form.kind == AGGREGATED_DISCOVERY_KIND:
             return discovery.build_aggregated_discovery(rows, form.version, core=root == "api")
         case ["api"]:
             return discovery.build_core_versions()
@@ -296,16 +307,16 @@ def _find_document(
         case ["apis", group, version]:
             return discovery.build_resource_list(rows, f"{group}/{version}")
         case ["openapi", "v2"]:
-            return openapi.document_v2(rows)
+            return openapi.build_v2_document(rows)
         case ["openapi", "v3"]:
-            return openapi.index(rows)
+            return openapi.build_v3_index(rows)
         case ["openapi", "v3", *place]:
-            return openapi.document(rows, "/".join(place))
+            return openapi.build_v3_document(rows, "/".join(place))
         case _:
             return None
 
 
-def _posted(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerResponse:
+def _parse_posted_object(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerResponse:
     """Return the ``metadata`` and ``spec`` of an object that is posted but never stored."""
     if request.method != "POST":
         return error_response(
@@ -324,11 +335,11 @@ def _posted(request: IncomingRequest, kind: str) -> dict[str, Any] | ServerRespo
     return {"metadata": data.get("metadata") or {}, "spec": spec if isinstance(spec, dict) else {}}
 
 
-def _serve_token(
+def _serve_token_request(
     session: Backend, request: IncomingRequest, tokens: TokenIssuer, namespace: str, name: str
 ) -> ServerResponse:
     """Respond to a TokenRequest for a service account."""
-    sent = _posted(request, "TokenRequest")
+    sent = _parse_posted_object(request, "TokenRequest")
     if isinstance(sent, ServerResponse):
         return sent
     issued = tokens.request(session.plane, namespace, name, freeze(sent["spec"]))
@@ -345,12 +356,14 @@ def _serve_review(
     tokens: TokenIssuer | None,
 ) -> ServerResponse:
     """Respond to an access or identity review by echoing it with a status."""
-    echoed = _posted(request, review.kind)
+    echoed = _parse_posted_object(request, review.kind)
     if isinstance(echoed, ServerResponse):
         return echoed
     head, spec = {"kind": review.kind, "apiVersion": review.api_version}, freeze(echoed["spec"])
     if review.kind != "TokenReview":
-        status = review_status(review.kind, spec, policy_of(session.plane), request.user)
+        status = compute_review_status(
+            review.kind, spec, stored_rbac_policy(session.plane), request.user
+        )
     elif tokens is not None:
         status = tokens.review(session.plane, spec)
     else:
@@ -391,7 +404,11 @@ def _decode_body(request: IncomingRequest) -> str | ServerResponse:
         text = request.body.decode()
     except UnicodeDecodeError:
         return error_response(400, "the request body is not valid UTF-8")
-    if "yaml" in request.headers.get("content-type", "") and text and json_object(text) is None:
+    if (
+        "yaml" in request.headers.get("content-type", "")
+        and text
+        and parse_json_object(text) is None
+    ):
         from wavetank.programs.serve.yaml_bodies import (
             yaml_to_json,  # rarely needed, slow to import
         )
@@ -430,14 +447,16 @@ def _serve_resource(
         "GET" if request.method == "HEAD" else request.method,
         request.target,
         request.headers.get("accept", "")[:200],
-        JSON if "protobuf" in content_type or "/yaml" in content_type else content_type or JSON,
+        JSON_MEDIA_TYPE
+        if "protobuf" in content_type or "/yaml" in content_type
+        else content_type or JSON_MEDIA_TYPE,
         body,
         user=request.user,
     )
     answer = session.call(call)
     if not isinstance(answer, str) and (not form.kind or answer.code >= 400 or answer.body is None):
         return _from_model_response(answer)
-    parameters = query_of(query)
+    parameters = parse_query(query)
     include = parameters.get("includeObject", "Metadata")
     if isinstance(answer, str):
         seconds = parameters.get("timeoutSeconds", "")
@@ -459,12 +478,12 @@ def convert_response(
     if data.get("kind") == "Status" or not form.kind:
         return data
     if form.kind == "Table":
-        columns = _columns(session, data)
+        columns = _table_columns(session, data)
         return to_table(data, form, columns, session.now, include, headed=headed)
     return to_partial_metadata(data, form)
 
 
-def _columns(session: Backend, data: Mapping[str, Any]) -> Iterable[Column]:
+def _table_columns(session: Backend, data: Mapping[str, Any]) -> Iterable[Column]:
     kind = data["kind"].removesuffix("List")
     group, _, version = data["apiVersion"].rpartition("/")
     if "." not in group:

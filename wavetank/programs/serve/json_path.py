@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from typing import Any
 
-_STEP = re.compile(
+_PATH_SEGMENT = re.compile(
     r"""\.(?P<field>(?:\\.|[^.\[\\])+)
     |\.?\[['"](?P<key>[^'"]*)['"]\]
     |\[(?P<index>-?\d{1,9}|\*)\]
@@ -22,7 +22,7 @@ def first_match(data: Any, path: str) -> Any:
     """Return the first value that ``path`` matches, or None."""
     found = [data]
     while path:
-        step = _STEP.match(path)
+        step = _PATH_SEGMENT.match(path)
         if step is None:
             return None
         found, path = (

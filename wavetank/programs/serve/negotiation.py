@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from attrs import frozen
 
-JSON = "application/json"
-_JSON_MEDIA_TYPES = ("*/*", "application/*", JSON, "")
+JSON_MEDIA_TYPE = "application/json"
+_JSON_MEDIA_TYPES = ("*/*", "application/*", JSON_MEDIA_TYPE, "")
 
 
 @frozen
@@ -31,18 +31,18 @@ class ResponseFormat:
     @property
     def content_type(self) -> str:
         """The response's Content-Type. Only discovery echoes the requested parameters."""
-        if self.kind == DISCOVERY:
-            return f"{JSON};g={self.group};v={self.version};as={self.kind}"
-        return JSON
+        if self.kind == AGGREGATED_DISCOVERY_KIND:
+            return f"{JSON_MEDIA_TYPE};g={self.group};v={self.version};as={self.kind}"
+        return JSON_MEDIA_TYPE
 
 
-DISCOVERY = "APIGroupDiscoveryList"
+AGGREGATED_DISCOVERY_KIND = "APIGroupDiscoveryList"
 PLAIN_JSON = ResponseFormat()
-_SERVED = {
+_SERVED_FORMATS = {
     "Table": ("meta.k8s.io", ("v1", "v1beta1")),
     "PartialObjectMetadata": ("meta.k8s.io", ("v1", "v1beta1")),
     "PartialObjectMetadataList": ("meta.k8s.io", ("v1", "v1beta1")),
-    DISCOVERY: ("apidiscovery.k8s.io", ("v2", "v2beta1")),
+    AGGREGATED_DISCOVERY_KIND: ("apidiscovery.k8s.io", ("v2", "v2beta1")),
 }
 
 
@@ -61,7 +61,7 @@ def negotiate_format(accept: str) -> ResponseFormat | None:
         kind = parameters.get("as", "")
         if not kind:
             return PLAIN_JSON
-        group, versions = _SERVED.get(kind, ("", ()))
+        group, versions = _SERVED_FORMATS.get(kind, ("", ()))
         if parameters.get("v") in versions and parameters.get("g") == group:
             return ResponseFormat(kind, parameters["v"], group)
     return None

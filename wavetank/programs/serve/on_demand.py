@@ -1,7 +1,8 @@
 """Objects of a complete cluster that are written only when needed, and its run-time notices.
 
 Events and the default roles are stored just before a client could first see them, so sessions that
-never look do not pay. Each write is a request by the client ``SYSTEM``, and thus part of the trace.
+never look do not pay. Each write is a request by the client ``SYSTEM_CLIENT_NAME``, and thus part
+of the trace.
 """
 
 from __future__ import annotations
@@ -15,42 +16,45 @@ from urllib.parse import unquote
 
 from attrs import evolve
 
-from wavetank.model.api.json_text import json_object
+from wavetank.model.api.json_text import parse_json_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.assembled.served_cluster import bootstrap_objects
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.events import REPORTED, reports_of
+from wavetank.model.cluster.events import EVENT_OBSERVATION_TYPES, events_for_observation
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.interface import Observation
-from wavetank.programs.serve.container_outputs import ContainerOutputs
+from wavetank.programs.serve.container_outputs import ContainerCreatedObjects
 from wavetank.programs.serve.event_recorder import EVENT_TTL_S, MAX_EVENTS, EventRecorder
-from wavetank.programs.serve.unenforced import uncalled_webhooks, unenforced
+from wavetank.programs.serve.unenforced import (
+    describe_uncalled_webhooks,
+    describe_unenforced_features,
+)
 
-SYSTEM = "wavetank/system"
+SYSTEM_CLIENT_NAME = "wavetank/system"
 """The client name of these writes. No real client's name has a slash."""
 
-_BOOTSTRAPPED = {
+_BOOTSTRAP_KIND_BY_RESOURCE = {
     "clusterroles": "ClusterRole",
     "clusterrolebindings": "ClusterRoleBinding",
     "roles": "Role",
     "rolebindings": "RoleBinding",
     "priorityclasses": "PriorityClass",
 }
-_LAZY_PATH = re.compile(
+_ON_DEMAND_RESOURCE_PATH = re.compile(
     r"(/api/v1|/apis/(?:events|rbac\.authorization|scheduling)\.k8s\.io/v1)"
-    rf"(?:/namespaces/([^/]+))?/(events|{'|'.join(_BOOTSTRAPPED)})(?:/([^/?]*))?(?:\?|$)"
+    rf"(?:/namespaces/([^/]+))?/(events|{'|'.join(_BOOTSTRAP_KIND_BY_RESOURCE)})(?:/([^/?]*))?(?:\?|$)"
 )
-_DROPPED_FIELD = re.compile(r'field \\"(\S+)\\" (needs the feature gate \w+, which is off)')
+_DROPPED_FIELD_WARNING = re.compile(r'field \\"(\S+)\\" (needs the feature gate \w+, which is off)')
 
 
 @cache
 def _bootstrap_objects(plural: str) -> tuple[dict[str, Any], ...]:
-    return tuple(bootstrap_objects(_BOOTSTRAPPED[plural]))
+    return tuple(bootstrap_objects(_BOOTSTRAP_KIND_BY_RESOURCE[plural]))
 
 
-class OnDemand:
+class OnDemandWriter:
     """The on-demand writers of one session. ``send`` performs a request and returns its code.
 
     ``notices`` holds what has been reported as stored but not enforced, or as assumed.
@@ -59,7 +63,7 @@ class OnDemand:
     def __init__(self, plane: ControlPlane, send: Callable[[Call], int]) -> None:
         self._send = send
         self._rules = plane.admission.rules if plane.admission else None
-        self._events, self._outputs = EventRecorder(), ContainerOutputs()
+        self._events, self._outputs = EventRecorder(), ContainerCreatedObjects()
         self._bootstrapped: set[tuple[str, str, str]] = set()
         self._event_times: dict[str, int] = {}
         self._are_events_watched = self._pods_changed = False
@@ -71,9 +75,9 @@ class OnDemand:
     def observe(self, observations: Iterable[Observation], plane: ControlPlane) -> None:
         """Take note of a step's observations."""
         for seen in observations:
-            if type(seen) not in REPORTED:
+            if type(seen) not in EVENT_OBSERVATION_TYPES:
                 continue
-            for report in reports_of(seen, plane):
+            for report in events_for_observation(seen, plane):
                 self._events.record(report, plane.clock)
             if not isinstance(seen, ApiEvent):
                 continue
@@ -91,12 +95,12 @@ class OnDemand:
 
     def prepare(self, call: Call) -> None:
         """Store the objects that a client's request may see or conflict with."""
-        found = _LAZY_PATH.match(call.path)
+        found = _ON_DEMAND_RESOURCE_PATH.match(call.path)
         if found is None:
             return
         root, namespace, plural, name = found.groups("")
         if plural != "events":
-            self._bootstrap(root, namespace, plural, unquote(name) or _name_in(call))
+            self._bootstrap(root, namespace, plural, unquote(name) or _target_object_name(call))
         elif call.method in ("GET", "DELETE"):
             self._are_events_watched |= "watch=" in call.path
             self._events.flush(self._write)
@@ -115,7 +119,7 @@ class OnDemand:
     ) -> HttpResponse:
         """Return the response to a write with a warning for each notice that is new."""
         warning = response.headers.get("Warning", "")
-        dropped = _DROPPED_FIELD.findall(warning) if warning else ()
+        dropped = _DROPPED_FIELD_WARNING.findall(warning) if warning else ()
         self._notice(f"{field} was dropped: it {why}" for field, why in dropped)
         new = self._notice(
             message
@@ -146,12 +150,14 @@ class OnDemand:
         while len(times) > MAX_EVENTS and times[key := next(iter(times))] <= now - EVENT_TTL_S:
             del times[key]
             namespace, _, name = key.partition("/")
-            self._send(Call(SYSTEM, "DELETE", f"/api/v1/namespaces/{namespace}/events/{name}"))
+            self._send(
+                Call(SYSTEM_CLIENT_NAME, "DELETE", f"/api/v1/namespaces/{namespace}/events/{name}")
+            )
 
     def _unenforced(self, obj: Any, before: Any) -> Iterator[str]:
-        yield from unenforced(obj, before, self._rules)
+        yield from describe_unenforced_features(obj, before, self._rules)
         if self._has_controllers:
-            yield from uncalled_webhooks(obj)
+            yield from describe_uncalled_webhooks(obj)
 
     def _notice(self, messages: Iterable[str]) -> list[str]:
         new = [each for each in dict.fromkeys(messages) if each not in self.notices]
@@ -161,12 +167,14 @@ class OnDemand:
     def _write(self, manager: str, method: str, path: str, body: dict[str, Any]) -> int:
         type = "application/merge-patch+json" if method == "PATCH" else "application/json"
         target = f"{path}?fieldManager={manager}"
-        return self._send(Call(SYSTEM, method, target, content_type=type, body=json.dumps(body)))
+        return self._send(
+            Call(SYSTEM_CLIENT_NAME, method, target, content_type=type, body=json.dumps(body))
+        )
 
 
-def _name_in(call: Call) -> str | None:
+def _target_object_name(call: Call) -> str | None:
     """Return the name of the object that a request creates, or None for a whole collection."""
     if call.method != "POST":
         return None
-    metadata = (json_object(call.body) or {}).get("metadata")
+    metadata = (parse_json_object(call.body) or {}).get("metadata")
     return str(metadata.get("name")) if isinstance(metadata, dict) else ""

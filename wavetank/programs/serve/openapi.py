@@ -12,9 +12,9 @@ from functools import lru_cache
 from typing import Any
 
 from wavetank.model.api.kind_table import Kind
-from wavetank.model.api.schema.openapi import Field, struct, struct_of
+from wavetank.model.api.schema.openapi import FieldSchema, struct_fields, struct_name_of
 from wavetank.model.api.schema.tables import RELEASE
-from wavetank.programs.serve.negotiation import JSON
+from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
 
 _SCALAR_SCHEMAS: dict[str, dict[str, Any]] = {
     "string": {"type": "string"},
@@ -49,7 +49,7 @@ def _type_schema(type: str, at: str) -> dict[str, Any]:
     return {"$ref": at + _definition_name(type)} if "/" in type else dict(_SCALAR_SCHEMAS[type])
 
 
-def _field_schema(field: Field, at: str) -> dict[str, Any]:
+def _field_schema(field: FieldSchema, at: str) -> dict[str, Any]:
     schema = _type_schema(field.type, at)
     if field.values:
         schema["enum"] = list(field.values)
@@ -73,7 +73,7 @@ def _collect_schemas(names: Iterable[str], at: str) -> dict[str, dict[str, Any]]
         name = pending.pop()
         if _definition_name(name) in schemas:
             continue
-        fields = struct(name)
+        fields = struct_fields(name)
         required = [key for key, field in fields.items() if field.required]
         schemas[_definition_name(name)] = {
             "type": "object",
@@ -97,7 +97,7 @@ _WRITE_PARAMETERS = [
 ]
 
 
-def _paths(row: Kind) -> dict[str, Any]:
+def _openapi_paths(row: Kind) -> dict[str, Any]:
     """Return a kind's paths with their write parameters, which is all that clients look for."""
     root = f"/apis/{row.api_version}" if row.group else f"/api/{row.version}"
     place = "/namespaces/{namespace}" if row.namespaced else ""
@@ -120,12 +120,12 @@ def _paths(row: Kind) -> dict[str, Any]:
         f"{root}{place}/{row.plural}": {
             **parameters(*inside),
             "get": verb("list"),
-            "post": verb("post", JSON),
+            "post": verb("post", JSON_MEDIA_TYPE),
         },
         f"{root}{place}/{row.plural}/{{name}}": {
             **parameters(*inside, "name"),
             "get": verb("get"),
-            "put": verb("put", JSON),
+            "put": verb("put", JSON_MEDIA_TYPE),
             "patch": verb("patch", *PATCH_MEDIA_TYPES),
             "delete": verb("delete"),
         },
@@ -134,12 +134,12 @@ def _paths(row: Kind) -> dict[str, Any]:
 
 def _schema_name(row: Kind) -> str:
     """Return the name of a kind's schema."""
-    return _struct_of(row) or f"{row.group}/{row.version}/{row.kind}"
+    return _builtin_struct_name(row) or f"{row.group}/{row.version}/{row.kind}"
 
 
 def _kind_schemas(rows: Iterable[Kind], at: str) -> dict[str, Any]:
     """Return the schemas for these kinds, each tagged with its group, version and kind."""
-    names = {row: _struct_of(row) for row in rows}
+    names = {row: _builtin_struct_name(row) for row in rows}
     schemas = _collect_schemas(("meta/v1/ObjectMeta", *filter(None, names.values())), at)
     for row, name in names.items():
         if name is None:
@@ -150,8 +150,8 @@ def _kind_schemas(rows: Iterable[Kind], at: str) -> dict[str, Any]:
     return schemas
 
 
-def _struct_of(row: Kind) -> str | None:
-    return struct_of(row.api_version, row.kind) if row.schema is None else None
+def _builtin_struct_name(row: Kind) -> str | None:
+    return struct_name_of(row.api_version, row.kind) if row.schema is None else None
 
 
 def _custom_resource_schema(row: Kind, at: str) -> dict[str, Any]:
@@ -166,47 +166,52 @@ def _custom_resource_schema(row: Kind, at: str) -> dict[str, Any]:
     return {**(root or _SCALAR_SCHEMAS["any"]), "properties": fields}
 
 
-_INFO = {"title": "wavetank", "version": f"v{RELEASE}.0"}
+_OPENAPI_INFO = {"title": "wavetank", "version": f"v{RELEASE}.0"}
 
 
 def _group_version_path(row: Kind) -> str:
     return f"apis/{row.api_version}" if row.group else f"api/{row.version}"
 
 
-def index(rows: Iterable[Kind]) -> dict[str, Any]:
+def build_v3_index(rows: Iterable[Kind]) -> dict[str, Any]:
     """Return the ``/openapi/v3`` index of document URLs."""
     places = dict.fromkeys(_group_version_path(row) for row in rows)
     return {"paths": {each: {"serverRelativeURL": f"/openapi/v3/{each}"} for each in places}}
 
 
 @lru_cache(maxsize=64)
-def document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
+def build_v3_document(rows: tuple[Kind, ...], place: str) -> dict[str, Any] | None:
     """Return a group version's document (``/openapi/v3/apis/apps/v1``), or None if it is empty."""
     here = [row for row in rows if _group_version_path(row) == place]
     if not here:
         return None
-    paths = {path: verbs for row in here for path, verbs in _paths(row).items()}
+    paths = {path: verbs for row in here for path, verbs in _openapi_paths(row).items()}
     schemas = _kind_schemas(here, "#/components/schemas/")
-    return {"openapi": "3.0.0", "info": _INFO, "paths": paths, "components": {"schemas": schemas}}
+    return {
+        "openapi": "3.0.0",
+        "info": _OPENAPI_INFO,
+        "paths": paths,
+        "components": {"schemas": schemas},
+    }
 
 
 @lru_cache(maxsize=4)
-def document_v2(rows: tuple[Kind, ...]) -> dict[str, Any]:
+def build_v2_document(rows: tuple[Kind, ...]) -> dict[str, Any]:
     """Return the ``/openapi/v2`` document as JSON."""
-    paths = {path: verbs for row in rows for path, verbs in _paths(row).items()}
+    paths = {path: verbs for row in rows for path, verbs in _openapi_paths(row).items()}
     definitions = _kind_schemas(rows, "#/definitions/")
-    return {"swagger": "2.0", "info": _INFO, "paths": paths, "definitions": definitions}
+    return {"swagger": "2.0", "info": _OPENAPI_INFO, "paths": paths, "definitions": definitions}
 
 
-PROTOBUF_V2 = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
+PROTOBUF_V2_MEDIA_TYPE = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf"
 """The only protobuf media type served. kubectl accepts no JSON here, and uses an older name."""
 
 
-def protobuf_v2() -> bytes:
+def build_v2_protobuf() -> bytes:
     """Return a protobuf ``/openapi/v2`` with only a version and title. Old kubectl requires one."""
 
     def said(number: int, content: bytes) -> bytes:
         return bytes((number << 3 | 2, len(content))) + content
 
-    info = said(1, _INFO["title"].encode()) + said(2, _INFO["version"].encode())
+    info = said(1, _OPENAPI_INFO["title"].encode()) + said(2, _OPENAPI_INFO["version"].encode())
     return said(1, b"2.0") + said(2, info)

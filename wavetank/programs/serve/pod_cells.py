@@ -11,10 +11,10 @@ from typing import Any
 
 from wavetank.programs.serve.ages import format_age
 
-Data = Mapping[str, Any]
+PodJson = Mapping[str, Any]
 
 
-def _not_running_reason(state: Data) -> str:
+def _not_running_reason(state: PodJson) -> str:
     """Return the reason why a container is not running, or "" if it is."""
     waiting, terminated = state.get("waiting") or {}, state.get("terminated") or {}
     if waiting.get("reason"):
@@ -26,7 +26,7 @@ def _not_running_reason(state: Data) -> str:
     return f"ExitCode:{terminated.get('exitCode', 0)}" if terminated else ""
 
 
-def _init_status(pod: Data) -> str:
+def _init_container_status(pod: PodJson) -> str:
     """Return the init containers' progress, or "" if they have finished."""
     statuses = pod["status"].get("initContainerStatuses") or ()
     for number, each in enumerate(statuses):
@@ -40,19 +40,19 @@ def _init_status(pod: Data) -> str:
     return ""
 
 
-def _is_ready(pod: Data) -> bool:
+def _is_ready(pod: PodJson) -> bool:
     conditions = pod["status"].get("conditions") or ()
     return any(each["type"] == "Ready" and each.get("status") == "True" for each in conditions)
 
 
-def format_pod_status(pod: Data) -> str:
+def format_pod_status(pod: PodJson) -> str:
     """Return the pod's status, such as ``Running``, ``CrashLoopBackOff`` or ``Terminating``."""
     status = pod.get("status") or {}
     reason = status.get("reason") or status.get("phase") or "Unknown"
     gated = any(each.get("reason") == "SchedulingGated" for each in status.get("conditions") or ())
     if gated:
         reason = "SchedulingGated"
-    initialising = _init_status(pod)
+    initialising = _init_container_status(pod)
     if initialising:
         reason = initialising
     else:
@@ -67,7 +67,7 @@ def format_pod_status(pod: Data) -> str:
     return str(reason)
 
 
-def format_pod_ready(pod: Data) -> str:
+def format_pod_ready(pod: PodJson) -> str:
     """Return the ready and total container counts, including sidecars: ``1/2``."""
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
     init_containers = pod["spec"].get("initContainers") or ()
@@ -78,7 +78,7 @@ def format_pod_ready(pod: Data) -> str:
     return f"{ready}/{len(pod['spec'].get('containers') or ()) + len(sidecars)}"
 
 
-def format_pod_restarts(pod: Data, now: int) -> str:
+def format_pod_restarts(pod: PodJson, now: int) -> str:
     """Return the restart count and the age of the last restart: ``0``, ``3 (5m ago)``."""
     statuses = (pod.get("status") or {}).get("containerStatuses") or ()
     count = sum(each.get("restartCount", 0) for each in statuses)

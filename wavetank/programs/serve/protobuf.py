@@ -23,7 +23,7 @@ from wavetank.model.api.schema import openapi
 from wavetank.model.api.times import format_time
 from wavetank.programs.serve.protobuf_numbers import NUMBERS
 
-MAGIC = b"k8s\0"
+MAGIC_PREFIX = b"k8s\0"
 MAX_DEPTH = 100
 
 
@@ -46,7 +46,7 @@ class ProtobufField:
     is_inline: bool = False
 
 
-_FIELD = re.compile(r"([^=]+)=(\d+)([*+]?)(?::(.+))?\Z")
+_FIELD_TABLE_ENTRY = re.compile(r"([^=]+)=(\d+)([*+]?)(?::(.+))?\Z")
 
 
 @cache
@@ -59,10 +59,10 @@ def _fields_by_number(name: str) -> Mapping[int, ProtobufField]:
     """Return a struct's fields by field number."""
     by_number = {}
     for text in _struct_table()[name].split():
-        parts = _FIELD.match(text)
+        parts = _FIELD_TABLE_ENTRY.match(text)
         assert parts is not None, text
         field, number, mark, type = parts.groups()
-        field_type = type or openapi.struct(name)[field].type
+        field_type = type or openapi.struct_fields(name)[field].type
         by_number[int(number)] = ProtobufField(field, field_type, mark == "*", mark == "+")
     return by_number
 
@@ -198,13 +198,13 @@ def _decode_struct(name: str, data: bytes, depth: int = 0) -> Any:
                 decoded.update(value)
             elif field.is_pointer or value not in (None, "", 0, False, {}):
                 decoded[field.name] = value
-    return _as_one_of(decoded, name) if name.startswith(_SCHEMA_UNION) else decoded
+    return _unwrap_schema_union(decoded, name) if name.startswith(_SCHEMA_UNION_PREFIX) else decoded
 
 
-_SCHEMA_UNION = "apiextensions/v1/JSONSchemaPropsOr"
+_SCHEMA_UNION_PREFIX = "apiextensions/v1/JSONSchemaPropsOr"
 
 
-def _as_one_of(fields: dict[str, Any], name: str) -> Any:
+def _unwrap_schema_union(fields: dict[str, Any], name: str) -> Any:
     """Return the JSON of a CRD schema or its alternative, which is a boolean or a list."""
     if "schema" in fields:
         return fields["schema"]
@@ -215,11 +215,11 @@ def decode_protobuf(body: bytes) -> dict[str, Any]:
     """Decode a request body. Raises :class:`ProtobufDecodeError` if it is malformed or of an
     unknown kind.
     """
-    if not body.startswith(MAGIC):
+    if not body.startswith(MAGIC_PREFIX):
         raise ProtobufDecodeError(
             "invalid protobuf: the body does not start with the Kubernetes magic number"
         )
-    envelope = dict(_iter_wire_fields(body[len(MAGIC) :]))
+    envelope = dict(_iter_wire_fields(body[len(MAGIC_PREFIX) :]))
     type_meta = dict(_iter_wire_fields(_as_bytes(envelope.get(1, b""))))
     api_version, kind = _as_string(type_meta.get(1, b"")), _as_string(type_meta.get(2, b""))
     group, _, version = api_version.rpartition("/")

@@ -16,14 +16,14 @@ from attrs import frozen
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.secrets import redact_calls
 from wavetank.core.traces.trace_file import read_trace
-from wavetank.model.api.json_text import json_value
+from wavetank.model.api.json_text import parse_json
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.interface import Action
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.programs.serve.on_demand import SYSTEM
+from wavetank.programs.serve.on_demand import SYSTEM_CLIENT_NAME
 
-SERVED_MODELS = {"served": "kube", "served-full": "full"}
+MODEL_BY_SESSION_NAME = {"served": "kube", "served-full": "full"}
 """The ``world`` argument of ``serving``, by the model name in a session's trace."""
 
 
@@ -38,8 +38,8 @@ class RecordedSession:
     """
 
     config: KubeConfig
-    world: str
-    oddities: tuple[InjectedFault, ...]
+    state: str
+    faults: tuple[InjectedFault, ...]
     requests: tuple[Call, ...]
     fault_client: str = ""
 
@@ -47,25 +47,27 @@ class RecordedSession:
 def read_session(path: Path) -> RecordedSession:
     """Read a recorded session. Raises ``BadInput`` if the trace is not one."""
     trace = read_trace(path)
-    world = SERVED_MODELS.get(trace.layer)
-    if world is None:
+    state = MODEL_BY_SESSION_NAME.get(trace.model)
+    if state is None:
         raise BadInput(
-            f"{path}: expected a recorded session, found a trace of the {trace.layer} model; "
+            f"{path}: expected a recorded session, found a trace of the {trace.model} model; "
             "record one with `wavetank serve --record`"
         )
-    config = trace.config.kube if world == "full" else trace.config
+    config = trace.config.kube if state == "full" else trace.config
     try:
-        faults: Any = json_value(trace.made_by.get("faults", "[]"))
-        oddities = tuple(InjectedFault(**each) for each in faults)
+        faults: Any = parse_json(trace.made_by.get("faults", "[]"))
+        injected = tuple(InjectedFault(**each) for each in faults)
     except (TypeError, ValueError):
         raise BadInput(f"{path}: made_by.faults: expected a list of injected faults") from None
     client = trace.made_by.get("fault_client", "")
-    return RecordedSession(config, world, oddities, requests_of(trace.actions), client)
+    return RecordedSession(config, state, injected, client_requests_in(trace.actions), client)
 
 
-def requests_of(actions: Iterable[Action]) -> tuple[Call, ...]:
+def client_requests_in(actions: Iterable[Action]) -> tuple[Call, ...]:
     """Return the client requests among ``actions``."""
-    return tuple(each for each in actions if isinstance(each, Call) and each.client != SYSTEM)
+    return tuple(
+        each for each in actions if isinstance(each, Call) and each.client != SYSTEM_CLIENT_NAME
+    )
 
 
 def describe_divergence(before: Sequence[Call], now: Sequence[Call]) -> str:

@@ -15,11 +15,11 @@ from attrs import evolve
 from wavetank.model.assembled.full import ConnectApiServer, ElectFirst, TimeOutWrite, WorkOff
 from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.cluster.clients import Call
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.process_actions import ReceiveAnswer
-from wavetank.model.etcd.cluster import EtcdWorld
-from wavetank.model.etcd.quiescence import Replicate, replication
+from wavetank.model.etcd.cluster import EtcdState
+from wavetank.model.etcd.quiescence import Replicate, replicate_until_quiescent
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
 from wavetank.model.raft.group.clocks import TimeOut
@@ -35,7 +35,7 @@ MAX_LEADERS = 10_000
 class ReplicatedSession(Session):
     """A served cluster whose etcd is a Raft group."""
 
-    LAYER = "served-full"
+    MODEL = "served-full"
 
     def __init__(self, config: KubeConfig, **options: Any) -> None:
         raft = FullConfig().raft
@@ -48,8 +48,8 @@ class ReplicatedSession(Session):
     @property
     def plane(self) -> ControlPlane:
         """The current control plane state, without etcd."""
-        world: Any = self.run.world
-        plane: ControlPlane = world.plane
+        state: Any = self.run.state
+        plane: ControlPlane = state.plane
         return plane
 
     def answered(self, call: Call) -> Iterator[Observation]:
@@ -69,13 +69,13 @@ class ReplicatedSession(Session):
 
     def _awaited(self) -> Iterator[Observation]:
         """Step until the client has its response, and yield the observations."""
-        while self.plane.processes[CLIENTS].running:
-            before = self.run.world
-            for action in (Replicate(), ReceiveAnswer(CLIENTS)):
-                if self.run.layer.why_not(self.run.world, action) is None:
+        while self.plane.processes[CLIENTS_PROCESS].running:
+            before = self.run.state
+            for action in (Replicate(), ReceiveAnswer(CLIENTS_PROCESS)):
+                if self.run.model.why_not(self.run.state, action) is None:
                     yield from self.act(action)
-            if self.run.world is before:
-                yield from self.act(TimeOutWrite(CLIENTS))
+            if self.run.state is before:
+                yield from self.act(TimeOutWrite(CLIENTS_PROCESS))
 
     def catch_up(self, process: ProcessName) -> None:
         """Run a process until it is idle. Each of its writes is replicated through etcd."""
@@ -84,9 +84,9 @@ class ReplicatedSession(Session):
     # -- Leader loss ------------------------------------------------------------------------------
 
     @property
-    def _etcd(self) -> EtcdWorld:
-        world: Any = self.run.world
-        etcd: EtcdWorld = world.etcd
+    def _etcd(self) -> EtcdState:
+        state: Any = self.run.state
+        etcd: EtcdState = state.etcd
         return etcd
 
     def _leader(self) -> MemberId | None:
@@ -110,7 +110,7 @@ class ReplicatedSession(Session):
         """
         self._lost += 1
         if self._lost % 2 == 0:
-            steps = replication(self._etcd)
+            steps = replicate_until_quiescent(self._etcd)
             with suppress(StopIteration):
                 action = next(steps)
                 while self._etcd.group.running(other).log.last_index == last:

@@ -15,12 +15,12 @@ from time import monotonic
 
 from attrs import evolve
 
-from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
+from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
 from wavetank.model.apiserver.rendering import HttpResponse
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
-from wavetank.programs.serve.connections import Answer, Connection
-from wavetank.programs.serve.cross_origin import why_foreign
+from wavetank.programs.serve.connections import Connection, ResponseOrStream
+from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 from wavetank.programs.serve.faults import FaultInjector
 from wavetank.programs.serve.handler import (
@@ -34,19 +34,19 @@ from wavetank.programs.serve.handler import (
 from wavetank.programs.serve.session import Session
 from wavetank.programs.serve.time_mode import (
     BOOKMARK_INTERVAL_S,
+    CLIENT_QUIET_PERIOD_S,
     IDLE_LIMIT_S,
-    JOB_VISIBLE_S,
-    MAX_JOB_HOLD_S,
-    QUIET_S,
-    WAITING_IDLE_LIMIT_S,
+    JOB_TTL_GRACE_S,
+    MAX_JOB_TTL_DELAY_S,
+    PENDING_TIMER_IDLE_LIMIT_S,
     TimeMode,
 )
 from wavetank.programs.serve.tokens import TokenIssuer
 from wavetank.programs.serve.webhook_calls import (
-    EventConverter,
+    WatchEventConverter,
     WebhookCaller,
     WebhookPending,
-    is_repeating,
+    has_exceeded_retries,
     with_webhook_output,
 )
 
@@ -68,7 +68,7 @@ class _OpenWatch:
         self.connection, self.stream = connection, stream
         self.first = True
         self.marked = 0
-        self.converter: EventConverter | None = None
+        self.converter: WatchEventConverter | None = None
         self.converting = False
         self.timeout: asyncio.TimerHandle | None = None
 
@@ -155,7 +155,7 @@ class SessionServer:
         since = now if held is None else held[0]
         if held is not None:
             held[1].cancel()
-        seconds = min(JOB_VISIBLE_S, since + MAX_JOB_HOLD_S - now)
+        seconds = min(JOB_TTL_GRACE_S, since + MAX_JOB_TTL_DELAY_S - now)
         self._jobs_held = since, asyncio.get_running_loop().call_later(seconds, self.release_jobs)
         self.session.hold_jobs()
 
@@ -177,10 +177,12 @@ class SessionServer:
             await self._at_rate()
         while self.pace.is_quiet:
             await self._asked.wait()
-            while (remaining := self._last + QUIET_S - monotonic()) > 0 or self._calling:
-                await asyncio.sleep(QUIET_S if self._calling else remaining)
+            while (
+                remaining := self._last + CLIENT_QUIET_PERIOD_S - monotonic()
+            ) > 0 or self._calling:
+                await asyncio.sleep(CLIENT_QUIET_PERIOD_S if self._calling else remaining)
             waits = self.session.waits or (self.faults is not None and self.faults.waits)
-            idle_limit = WAITING_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
+            idle_limit = PENDING_TIMER_IDLE_LIMIT_S if waits else IDLE_LIMIT_S
             if self._is_awaited:  # a client is polling for a change
                 self._still, self._is_awaited = min(self._still, idle_limit - 1), False
             if self._still >= idle_limit:
@@ -222,7 +224,7 @@ class SessionServer:
         for name, watch in tuple(self._open.items()):
             if watch.connection.is_held or watch.converting:
                 continue
-            fault_type = self._how_told(watch)
+            fault_type = self._watch_fault(watch)
             if fault_type is None:
                 continue
             events = self.session.deliver(name, twice=fault_type == "doubled")
@@ -253,7 +255,7 @@ class SessionServer:
                 self._end(each)
             self._deliver()
 
-    def _how_told(self, each: _OpenWatch) -> str | None:
+    def _watch_fault(self, each: _OpenWatch) -> str | None:
         """Return the fault for a watch's pending events: "" for none, None if they are delayed."""
         name = each.stream.watch
         if self.faults is None or not self.session.has_events(name):
@@ -313,9 +315,11 @@ class SessionServer:
 
     # -- Requests ---------------------------------------------------------------------------------
 
-    def answer(self, request: IncomingRequest) -> Answer | Callable[[], Awaitable[Answer]]:
+    def answer(
+        self, request: IncomingRequest
+    ) -> ResponseOrStream | Callable[[], Awaitable[ResponseOrStream]]:
         """Authenticate and handle a request, or return a function that calls its webhooks first."""
-        if why := why_foreign(request.headers, self.scheme, self._hosts):
+        if why := cross_origin_refusal_reason(request.headers, self.scheme, self._hosts):
             return error_response(403, why, "Forbidden")
         if self.tokens.is_required or "authorization" in request.headers:
             user = self.tokens.user_of(self.session.plane, request.headers.get("authorization", ""))
@@ -323,18 +327,20 @@ class SessionServer:
                 return error_response(user.code, "Unauthorized", "Unauthorized")
             request = evolve(request, user=user)
         answer = self._handle(request, ())
-        if isinstance(answer, Callout):
+        if isinstance(answer, PendingWebhookCall):
             return partial(self._after_webhooks, request, answer)
         return answer
 
-    async def _after_webhooks(self, request: IncomingRequest, first: Callout) -> Answer:
+    async def _after_webhooks(
+        self, request: IncomingRequest, first: PendingWebhookCall
+    ) -> ResponseOrStream:
         """Call one webhook after the other, until the request can be handled."""
         replies: tuple[WebhookReply, ...] = ()
-        answer: Answer | Callout = first
+        answer: ResponseOrStream | PendingWebhookCall = first
         self._calling += 1
         try:
-            while isinstance(answer, Callout):
-                if is_repeating(answer, replies):
+            while isinstance(answer, PendingWebhookCall):
+                if has_exceeded_retries(answer, replies):
                     why = "the object has been modified during every call to its webhooks"
                     return error_response(409, why, "Conflict")
                 replies += tuple(await self._webhooks.make(answer))
@@ -351,7 +357,7 @@ class SessionServer:
 
     def _handle(
         self, request: IncomingRequest, replies: tuple[WebhookReply, ...]
-    ) -> Answer | Callout:
+    ) -> ResponseOrStream | PendingWebhookCall:
         """Handle a request, unless a webhook has yet to be called. An exception becomes a 500."""
         self._webhooks.replies = replies
         if self.faults is not None:

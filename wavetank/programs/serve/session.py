@@ -17,54 +17,54 @@ from typing import TYPE_CHECKING, Any
 from attrs import asdict, evolve, field, frozen
 
 from wavetank.core.extensions import invariants_for, loaded_extensions
-from wavetank.core.models import is_extended, layer_named
+from wavetank.core.models import has_user_extensions, model_named
 from wavetank.core.runs.run import Run
-from wavetank.core.runs.step_failures import EVERY_STEP_ENDS
+from wavetank.core.runs.step_failures import NO_STEP_RAISES
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.secrets import redact_trace
 from wavetank.core.traces.trace import Trace
-from wavetank.invariants.applicability import applicable_to
+from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.evaluation import Finding
 from wavetank.invariants.invariant import Kind
 from wavetank.model.api.custom_resources import CustomResourceDefinition
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.pod import Pod
-from wavetank.model.apiserver.rendering import HttpResponse, failure
-from wavetank.model.apiserver.watch_cache import EVERYTHING, streams_of
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM, streams_for_object
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import (
     Bookmark,
     Call,
     Deliver,
-    Delivered,
     HangUp,
     Responded,
+    WatchEventsDelivered,
     WatchOpened,
-    has_events,
-    watches_of,
+    has_pending_watch_events,
+    open_client_watches,
 )
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.containers import BecomeReady, FinishContainer, StopContainer
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.process_actions import CatchUp, Relist
 from wavetank.model.cluster.servers import Compact, ServerReceives
-from wavetank.model.controllers.job.ttl_after_finished import TIME_TO_LIVE
-from wavetank.model.controllers.node_lifecycle import MONITOR
-from wavetank.model.controllers.pod_gc import SWEEP
+from wavetank.model.controllers.job.ttl_after_finished import TTL_AFTER_FINISHED_CONTROLLER
+from wavetank.model.controllers.node_lifecycle import MONITOR_QUEUE_KEY
+from wavetank.model.controllers.pod_gc import GC_QUEUE_KEY
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, NotEnabled, Observation, Row, Transition
-from wavetank.model.kubelet.kubelet import HEARTBEAT
-from wavetank.model.kubelet.probe_manager import is_before_its_probes
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
+from wavetank.model.kubelet.probe_manager import is_in_initial_delay
 from wavetank.model.machines.machine import Machine
 from wavetank.model.semantic_types import NodeName, ProcessName
-from wavetank.programs.serve.action_log import BATCH, ActionLog
+from wavetank.programs.serve.action_log import BATCH_SIZE, ActionLog
 from wavetank.programs.serve.fault_schedule import InjectedFault
-from wavetank.programs.serve.idle_controllers import MAY_LAG, idle_for
-from wavetank.programs.serve.on_demand import OnDemand
+from wavetank.programs.serve.idle_controllers import SKIPPABLE_CONTROLLERS, controllers_idle_for_pod
+from wavetank.programs.serve.on_demand import OnDemandWriter
 
 if TYPE_CHECKING:
     from wavetank.model.assembled.full_state import FullConfig
@@ -87,21 +87,25 @@ def informers_to_relist(plane: ControlPlane) -> tuple[str, ...]:
     return tuple(lost)
 
 
-def affected_processes(plane: ControlPlane, told: int) -> Iterable[ProcessName]:
+def affected_processes(plane: ControlPlane, announced: int) -> Iterable[ProcessName]:
     """Return the processes that may have work, given that all were idle at revision ``told``.
 
     Only API writes may have happened since then. A negative ``told`` means that anything may have
     changed.
     """
-    if told < 0 or plane.etcd is not None:
+    if announced < 0 or plane.etcd is not None:
         return plane.names
     informers = plane.informers
     watching: set[ProcessName] = set()
-    for event in plane.store.events_after(told):
+    for event in plane.store.events_after(announced):
         obj = event.current.value
-        idle = idle_for(obj, plane.cache_for(CLIENTS)) if isinstance(obj, Pod) else None
-        watching.update(informers.get(EVERYTHING, ()))
-        for stream in streams_of(obj):
+        idle = (
+            controllers_idle_for_pod(obj, plane.cache_for(CLIENTS_PROCESS))
+            if isinstance(obj, Pod)
+            else None
+        )
+        watching.update(informers.get(ALL_KINDS_STREAM, ()))
+        for stream in streams_for_object(obj):
             watchers = informers.get(stream, ())
             watching.update(set(watchers) - idle if idle else watchers)
     return [
@@ -120,11 +124,11 @@ class _ObservedRun(Run[ControlPlane]):
 
     __slots__ = ("_violated", "cuts", "seen")
 
-    def __init__(self, layer: Model[ControlPlane], config: Any, checker: Checker[Any]) -> None:
+    def __init__(self, model: Model[ControlPlane], config: Any, checker: Checker[Any]) -> None:
         self.seen: tuple[Observation, ...] = ()
         self.cuts: list[Run[ControlPlane]] = []
         self._violated: set[str] = set()
-        super().__init__(layer, config, checker)
+        super().__init__(model, config, checker)
 
     def _read(self, action: Action, transition: Transition[ControlPlane]) -> Any:
         self.seen = (*self.seen, *transition.observed)
@@ -165,7 +169,7 @@ class Session:
     - ``earlier``: if set, it takes the older actions over from ``run``.
     """
 
-    LAYER = "served"
+    MODEL = "served"
     """The name of the model that the session runs."""
 
     def __init__(
@@ -175,11 +179,11 @@ class Session:
         folder: Path | None = None,
         on_broken: Callable[[SessionViolation], None] = lambda broken: None,
     ) -> None:
-        layer = layer_named(self.LAYER)
-        known = [each for each in invariants_for(layer) if each.kind is not Kind.SOMETIMES]
-        checked = applicable_to(known, config)
+        model = model_named(self.MODEL)
+        known = [each for each in invariants_for(model) if each.kind is not Kind.SOMETIMES]
+        checked = applicable_invariants(known, config)
         self.unchecked = tuple(each.name for each in known if each not in checked)
-        self.run = _ObservedRun(layer, config, Checker.of(layer, checked))
+        self.run = _ObservedRun(model, config, Checker.of(model, checked))
         self.broken: list[SessionViolation] = []
         self.seen: tuple[Observation, ...] = ()
         self._machines: FrozenMap[NodeName, Machine] = FrozenMap()
@@ -192,17 +196,17 @@ class Session:
         self.struck: Sequence[InjectedFault] = ()
         self.fault_client = ""
         self.earlier: ActionLog | None = None
-        self._told = -1
+        self._announced = -1
         self._past: deque[tuple[int, int]] = deque()
         self._holds_jobs = False
         is_complete = self.plane.config.complete
-        self._on_demand = OnDemand(self.plane, self._system_call) if is_complete else None
+        self._on_demand = OnDemandWriter(self.plane, self._system_call) if is_complete else None
         self._spare = tuple(self.plane.servers)[self.plane.config.api_servers :]
 
     @property
     def plane(self) -> ControlPlane:
         """The current control plane state."""
-        return self.run.world
+        return self.run.state
 
     @property
     def now(self) -> int:
@@ -225,7 +229,7 @@ class Session:
         Heartbeats and the periodic checks on them recur forever and do not count.
         """
         return bool(self._unprobed) or any(
-            key not in (HEARTBEAT, MONITOR, SWEEP)
+            key not in (HEARTBEAT_QUEUE_KEY, MONITOR_QUEUE_KEY, GC_QUEUE_KEY)
             for process in self.plane.processes.values()
             for _, key in process.later
         )
@@ -251,7 +255,7 @@ class Session:
 
     def release_jobs(self) -> None:
         """Resume the controller that deletes finished Jobs."""
-        self._holds_jobs, self._told = False, -1
+        self._holds_jobs, self._announced = False, -1
 
     def definitions(self) -> tuple[CustomResourceDefinition, ...]:
         """Return the CustomResourceDefinitions that currently exist."""
@@ -266,7 +270,9 @@ class Session:
             self._follow_late(call.server)
         self.seen = tuple(self.answered(call))
         if call.method != "GET":
-            self.catch_up(CLIENTS)  # the API server follows etcd even when nothing else runs
+            self.catch_up(
+                CLIENTS_PROCESS
+            )  # the API server follows etcd even when nothing else runs
         for seen in self.seen:
             if isinstance(seen, Responded):
                 if self._on_demand is None or call.method == "GET":
@@ -274,13 +280,13 @@ class Session:
                 return self._on_demand.with_notices(seen.response, self.seen)
             if isinstance(seen, WatchOpened):
                 return seen.watch
-        return failure(500, "internal error in the simulated API server", "InternalError")
+        return failure_response(500, "internal error in the simulated API server", "InternalError")
 
     def _system_call(self, call: Call) -> int:
         """Perform a write of the cluster's own, without faults, and return its status code."""
         loses_leader, self.loses_leader = self.loses_leader, False
         codes = [each.response.code for each in self.answered(call) if isinstance(each, Responded)]
-        self.catch_up(CLIENTS)
+        self.catch_up(CLIENTS_PROCESS)
         self.loses_leader = loses_leader
         return codes[0] if codes else 500
 
@@ -290,42 +296,44 @@ class Session:
 
     def has_events(self, watch: str) -> bool:
         """Return whether a watch has events to deliver."""
-        return watch in watches_of(self.plane) and has_events(self.plane, watch)
+        return watch in open_client_watches(self.plane) and has_pending_watch_events(
+            self.plane, watch
+        )
 
     def deliver(self, watch: str, *, twice: bool = False) -> tuple[WatchEvent, ...]:
         """Deliver and return a watch's pending events. With ``twice``, each is duplicated."""
         if not self.has_events(watch):
             return ()
         seen = self.act(Deliver(watch, twice))
-        return next((each.events for each in seen if isinstance(each, Delivered)), ())
+        return next((each.events for each in seen if isinstance(each, WatchEventsDelivered)), ())
 
     def bookmark(self, watch: str) -> tuple[WatchEvent, ...]:
         """Return a bookmark event for the watch, or nothing if it cannot be sent one."""
         action = Bookmark(watch)
-        if self.run.layer.why_not(self.run.world, action) is not None:
+        if self.run.model.why_not(self.run.state, action) is not None:
             return ()
-        return next((e.events for e in self.act(action) if isinstance(e, Delivered)), ())
+        return next((e.events for e in self.act(action) if isinstance(e, WatchEventsDelivered)), ())
 
     def is_over(self, watch: str) -> bool:
         """Return whether a watch has ended."""
-        found = watches_of(self.plane).get(watch)
+        found = open_client_watches(self.plane).get(watch)
         return found is None or found.watch.is_over
 
     def hang_up(self, watch: str) -> None:
         """Close a watch if it is open."""
-        if watch in watches_of(self.plane):
+        if watch in open_client_watches(self.plane):
             self.act(HangUp(watch))
 
     def settle(self) -> None:
         """Run all components until they are idle, without advancing time."""
-        idle_at = self._told
+        idle_at = self._announced
         for _ in range(MAX_SETTLE_ROUNDS):
             plane = self.plane
             revision = plane.store.revision
             for name in affected_processes(plane, idle_at):
-                if name in MAY_LAG and not self.plane.is_watching(name, Pod.kind):
+                if name in SKIPPABLE_CONTROLLERS and not self.plane.is_watching(name, Pod.kind):
                     self.take(Relist(f"{name}/{Pod.kind}"))
-                if not (self._holds_jobs and name == TIME_TO_LIVE.name):
+                if not (self._holds_jobs and name == TTL_AFTER_FINISHED_CONTROLLER.name):
                     self.catch_up(name)
             if idle_at < 0 or revision - idle_at > plane.config.watch_window:
                 for informer in informers_to_relist(self.plane):
@@ -334,7 +342,7 @@ class Session:
             if self._on_demand is not None and self.plane.store.revision == revision:
                 self._on_demand.follow_up(self.plane)
             if self.plane.store.revision == revision and self.plane.machines is plane.machines:
-                self._told = revision
+                self._announced = revision
                 break
             idle_at = revision
         self.compact()
@@ -354,7 +362,7 @@ class Session:
                     self.take(StopContainer(box.key))
                     self.take(FinishContainer(box.key))
                     pod = self.plane.object("Pod", box.key)
-                    if pod is not None and is_before_its_probes(pod, box, self.now):
+                    if pod is not None and is_in_initial_delay(pod, box, self.now):
                         self._unprobed.add(node)
                     else:
                         self.take(BecomeReady(box.key))
@@ -379,14 +387,16 @@ class Session:
         """
         run = self.run
         trace = Trace(
-            model=run.layer.name,
+            model=run.model.name,
             config=run.config,
             actions=tuple(self.actions()),
-            invariant=EVERY_STEP_ENDS.name,
+            invariant=NO_STEP_RAISES.name,
             evidence=(),
             verdict="held",
             driver="serve",
-            made_by=describe_provenance(loaded_extensions() if is_extended(run.layer.name) else ()),
+            made_by=describe_provenance(
+                loaded_extensions() if has_user_extensions(run.model.name) else ()
+            ),
         )
         return self._signed(trace)
 
@@ -395,22 +405,22 @@ class Session:
         trace = redact_trace(trace)
         if not self.struck:
             return trace
-        faults = json_text([asdict(each) for each in self.struck])
+        faults = to_canonical_json([asdict(each) for each in self.struck])
         client = {"fault_client": self.fault_client} if self.fault_client else {}
         return evolve(trace, made_by={**trace.made_by, "faults": faults, **client})
 
     def take(self, action: Action) -> None:
         """Perform an action if it is enabled."""
-        row = self.run.layer.rule_of(action)
-        if row is not None and row.why_not(self.run.world, action) is None:
+        row = self.run.model.rule_of(action)
+        if row is not None and row.why_not(self.run.state, action) is None:
             self._step(row, action)
 
     def act(self, action: Action) -> tuple[Observation, ...]:
         """Perform an action and return its observations. Raises ``NotEnabled`` if it is
         disabled.
         """
-        row = self.run.layer.rule_of(action)
-        reason = self.run.layer.why_not(self.run.world, action)
+        row = self.run.model.rule_of(action)
+        reason = self.run.model.why_not(self.run.state, action)
         if row is None or reason is not None:
             raise NotEnabled(action, reason or "no such action")
         return self._step(row, action)
@@ -419,21 +429,25 @@ class Session:
         run = self.run
         moment, revision = self.now, self.plane.store.revision
         if type(action) not in API_ONLY_ACTIONS:
-            self._told = -1
+            self._announced = -1
         run.seen = ()
         if run.take(row, action) or run.cuts:
             for each in (*run.cuts, run):  # only the run itself has the finding for an exception
                 self._keep(each)
             run.cuts = []
-            run.set_outcome((), run.calm)
-        if len(run.actions) >= BATCH and self.earlier is not None and self.earlier.add(run.actions):
-            run.roll_back(run.world, run.readings, 0)
+            run.set_outcome((), run.recovery)
+        if (
+            len(run.actions) >= BATCH_SIZE
+            and self.earlier is not None
+            and self.earlier.add(run.actions)
+        ):
+            run.roll_back(run.state, run.readings, 0)
         seen = run.seen
         if self._on_demand is not None:
             self._on_demand.observe(seen, self.plane)
         if self._spare and self.now > moment:
             self._past.append((moment, revision))
-            for server in {each.server for each in watches_of(self.plane).values()} - {""}:
+            for server in {each.server for each in open_client_watches(self.plane).values()} - {""}:
                 self._follow_late(server)
         return seen
 
@@ -470,12 +484,12 @@ class Session:
     def _report(self, run: Run[ControlPlane], finding: Finding) -> None:
         alone = Run.resume(run)
         alone.prepend(self.earlier or ())
-        alone.set_outcome((finding,), run.calm)
+        alone.set_outcome((finding,), run.recovery)
         trace = build_trace(alone, None, "serve", None, digested=False)  # clients are waiting
         trace = self._signed(trace)
         evidence = "; ".join(trace.evidence)
         message = f"{trace.invariant} is violated: {evidence}"
-        if run.calm is not None:
+        if run.recovery is not None:
             message = f"{trace.invariant} is not satisfied after the recovery phase: {evidence}"
         broken = SessionViolation(message, save_traces((trace,), self._folder).paths[0], trace)
         self.broken.append(broken)

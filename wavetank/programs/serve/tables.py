@@ -9,19 +9,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from wavetank.model.api.conversion import to_kept
+from wavetank.model.api.conversion import convert_to_storage_version
 from wavetank.programs.serve.cells import Column
 from wavetank.programs.serve.negotiation import ResponseFormat
 
-Data = dict[str, Any]
+JsonObject = dict[str, Any]
 
 
-def _partial_metadata(data: Mapping[str, Any], version: str) -> Data:
+def _partial_metadata(data: Mapping[str, Any], version: str) -> JsonObject:
     head = {"kind": "PartialObjectMetadata", "apiVersion": f"meta.k8s.io/{version}"}
     return head | {"metadata": data["metadata"]}
 
 
-def to_partial_metadata(data: Data, form: ResponseFormat) -> Data:
+def to_partial_metadata(data: JsonObject, form: ResponseFormat) -> JsonObject:
     """Reduce an object or a list to its metadata."""
     if "items" not in data:
         return _partial_metadata(data, form.version)
@@ -31,14 +31,14 @@ def to_partial_metadata(data: Data, form: ResponseFormat) -> Data:
 
 
 def to_table(
-    data: Data,
+    data: JsonObject,
     form: ResponseFormat,
     columns: Iterable[Column],
     now: int,
     include: str,
     *,
     headed: bool = True,
-) -> Data:
+) -> JsonObject:
     """Convert an object or a list to a Table.
 
     - ``now``: the server's clock, in seconds.
@@ -51,8 +51,8 @@ def to_table(
     kind, version = data["kind"].removesuffix("List"), data["apiVersion"]
     rows = []
     for each in items:
-        kept = to_kept({"kind": kind, "apiVersion": version, **each}, version)
-        row: Data = {"cells": [column.cell(kept, now) for column in columns]}
+        kept = convert_to_storage_version({"kind": kind, "apiVersion": version, **each}, version)
+        row: JsonObject = {"cells": [column.cell(kept, now) for column in columns]}
         if include == "Object":
             row["object"] = {"kind": kind, "apiVersion": version, **each}
         elif include != "None":
@@ -70,7 +70,7 @@ def to_table(
 _LIST_META_FIELDS = ("resourceVersion", "continue", "remainingItemCount")
 
 
-def _column_definition(column: Column) -> Data:
+def _column_definition(column: Column) -> JsonObject:
     return {
         "name": column.name,
         "type": column.type,

@@ -52,16 +52,16 @@ class TimeMode:
 
 
 MAX_RATE = 1000
-QUIET_S = 0.02
+CLIENT_QUIET_PERIOD_S = 0.02
 """Real seconds without a request after which the clients count as quiet."""
 
-JOB_VISIBLE_S = 5.0
+JOB_TTL_GRACE_S = 5.0
 """Real seconds for which a client's new Job is safe from its ``ttlSecondsAfterFinished``.
 
 A simulated Job ends at once, where a real one runs long enough for its creator to open a watch.
 """
 
-MAX_JOB_HOLD_S = 30.0
+MAX_JOB_TTL_DELAY_S = 30.0
 """Real seconds after which expired Jobs are deleted even if clients keep creating new ones."""
 
 IDLE_LIMIT_S = 60
@@ -70,7 +70,7 @@ IDLE_LIMIT_S = 60
 BOOKMARK_INTERVAL_S = 60
 """Simulated seconds between bookmarks, for watch clients that accept them."""
 
-WAITING_IDLE_LIMIT_S = 900
+PENDING_TIMER_IDLE_LIMIT_S = 900
 """Replaces :data:`IDLE_LIMIT_S` while a timer is pending: a rollout may take ten minutes to
 fail.
 """

@@ -17,30 +17,30 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.core.traces.tokens import TOKEN_PREFIX
-from wavetank.model.api.json_mapping import Rest, thaw
+from wavetank.model.api.json_mapping import UntypedFields, thaw
 from wavetank.model.api.rbac import (
     ADMINISTRATOR,
-    ANONYMOUS,
+    ANONYMOUS_USER,
     AUTHENTICATED,
     UNAUTHENTICATED,
     User,
     service_account_user,
 )
 from wavetank.model.api.times import format_time
-from wavetank.model.api.untyped_fields import text_of, within
-from wavetank.model.apiserver.rendering import HttpResponse, failure
+from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.apiserver.rendering import HttpResponse, failure_response
 from wavetank.model.cluster.cluster import ControlPlane
 
-AUDIENCE = "https://kubernetes.default.svc.cluster.local"
+DEFAULT_AUDIENCE = "https://kubernetes.default.svc.cluster.local"
 """The issuer of tokens, and the audience that the API server accepts."""
 
 MIN_SECONDS, DEFAULT_SECONDS, MAX_SECONDS = 600, 3600, 2**32
-_BOUND_KINDS = ("Node", "Pod", "Secret")
-_UNAUTHORIZED = failure(401, "Unauthorized", "Unauthorized")
+_BOUND_OBJECT_KINDS = ("Node", "Pod", "Secret")
+_UNAUTHORIZED = failure_response(401, "Unauthorized", "Unauthorized")
 
 
 @frozen
-class _Grant:
+class _TokenClaims:
     """What a token stands for.
 
     - ``user``: its user, or None for the administrator.
@@ -63,12 +63,12 @@ class TokenIssuer:
 
     def __init__(self, *, is_required: bool = False) -> None:
         self.is_required = is_required
-        self._grants: dict[str, _Grant] = {}
+        self._grants: dict[str, _TokenClaims] = {}
 
-    def _issue(self, grant: _Grant, claims: dict[str, Any]) -> str:
+    def _issue(self, grant: _TokenClaims, claims: dict[str, Any]) -> str:
         now = int(time())
         claims |= {"aud": grant.audiences, "exp": grant.expires, "iat": now, "nbf": now}
-        claims |= {"iss": AUDIENCE, "sub": (grant.user or ADMINISTRATOR).name}
+        claims |= {"iss": DEFAULT_AUDIENCE, "sub": (grant.user or ADMINISTRATOR).name}
         payload = urlsafe_b64encode(json.dumps(claims).encode()).decode().rstrip("=")
         token = f"{TOKEN_PREFIX}{payload}.{secrets.token_urlsafe(32)}"
         self._grants[token] = grant
@@ -76,10 +76,10 @@ class TokenIssuer:
 
     def for_administrator(self) -> str:
         """Issue a token that may do everything."""
-        return self._issue(_Grant(None, (AUDIENCE,), int(time()) + MAX_SECONDS), {})
+        return self._issue(_TokenClaims(None, (DEFAULT_AUDIENCE,), int(time()) + MAX_SECONDS), {})
 
     def request(
-        self, plane: ControlPlane, namespace: str, name: str, spec: Rest
+        self, plane: ControlPlane, namespace: str, name: str, spec: UntypedFields
     ) -> dict[str, Any] | HttpResponse:
         """Return the ``spec`` and ``status`` of a service account's TokenRequest, or an error."""
         account = plane.object("ServiceAccount", f"{namespace}/{name}")
@@ -88,30 +88,36 @@ class TokenIssuer:
         seconds = spec.get("expirationSeconds", DEFAULT_SECONDS)
         if type(seconds) is not int or not MIN_SECONDS <= seconds <= MAX_SECONDS:
             why = "may not specify a duration less than 10 minutes or larger than 2^32 seconds"
-            return failure(422, f'TokenRequest "{name}" is invalid: spec.expirationSeconds: {why}')
+            return failure_response(
+                422, f'TokenRequest "{name}" is invalid: spec.expirationSeconds: {why}'
+            )
         uid = account.metadata.uid
         bound = [("ServiceAccount", f"{namespace}/{name}", uid)]
         claims = {"namespace": namespace, "serviceaccount": {"name": name, "uid": uid}}
-        if reference := within(spec, "boundObjectRef"):
+        if reference := nested_object(spec, "boundObjectRef"):
             found = _bound_object(plane, namespace, name, reference)
             if isinstance(found, HttpResponse):
                 return found
             bound.append(found)
-            claims[found[0].lower()] = {"name": text_of(reference, "name"), "uid": found[2]}
-        audiences, expires = _audiences(spec), int(time()) + seconds
-        grant = _Grant(service_account_user(namespace, name), audiences, expires, tuple(bound))
+            claims[found[0].lower()] = {"name": string_field(reference, "name"), "uid": found[2]}
+        audiences, expires = _requested_audiences(spec), int(time()) + seconds
+        grant = _TokenClaims(
+            service_account_user(namespace, name), audiences, expires, tuple(bound)
+        )
         token = self._issue(grant, {"kubernetes.io": claims})
         return {
             "spec": thaw(spec) | {"audiences": list(audiences), "expirationSeconds": seconds},
             "status": {"token": token, "expirationTimestamp": format_time(expires)},
         }
 
-    def review(self, plane: ControlPlane, spec: Rest) -> dict[str, Any] | HttpResponse:
+    def review(self, plane: ControlPlane, spec: UntypedFields) -> dict[str, Any] | HttpResponse:
         """Return the status of a TokenReview, or an error."""
-        if not text_of(spec, "token"):
-            return failure(400, "token is required for TokenReview in authentication")
-        wanted, grant = _audiences(spec), self._grants.get(text_of(spec, "token"))
-        why = "invalid bearer token" if grant is None else _why_invalid(grant, plane, wanted)
+        if not string_field(spec, "token"):
+            return failure_response(400, "token is required for TokenReview in authentication")
+        wanted, grant = _requested_audiences(spec), self._grants.get(string_field(spec, "token"))
+        why = (
+            "invalid bearer token" if grant is None else _invalid_token_reason(grant, plane, wanted)
+        )
         if grant is None or why:
             return {"user": {}, "error": why}
         user = grant.user or User(ADMINISTRATOR.name, (*ADMINISTRATOR.groups, AUTHENTICATED))
@@ -126,41 +132,56 @@ class TokenIssuer:
         """Return the user of an ``Authorization`` header (None for the administrator), or 401."""
         scheme, _, token = authorization.strip().partition(" ")
         if scheme.lower() != "bearer" or not token:
-            return User(ANONYMOUS, (UNAUTHENTICATED,)) if self.is_required else None
+            return User(ANONYMOUS_USER, (UNAUTHENTICATED,)) if self.is_required else None
         grant = self._grants.get(token)
         if grant is None:
             return _UNAUTHORIZED if self.is_required else None
-        return _UNAUTHORIZED if _why_invalid(grant, plane, (AUDIENCE,)) else grant.user
+        return (
+            _UNAUTHORIZED
+            if _invalid_token_reason(grant, plane, (DEFAULT_AUDIENCE,))
+            else grant.user
+        )
 
 
-def _audiences(spec: Rest) -> tuple[str, ...]:
+def _requested_audiences(spec: UntypedFields) -> tuple[str, ...]:
     given = spec.get("audiences")
-    return tuple(map(str, given)) if isinstance(given, tuple) and given else (AUDIENCE,)
+    return tuple(map(str, given)) if isinstance(given, tuple) and given else (DEFAULT_AUDIENCE,)
 
 
 def _not_found(plural: str, name: str) -> HttpResponse:
-    return failure(404, f'{plural} "{name}" not found', details={"name": name, "kind": plural})
+    return failure_response(
+        404, f'{plural} "{name}" not found', details={"name": name, "kind": plural}
+    )
 
 
 def _bound_object(
-    plane: ControlPlane, namespace: str, account: str, reference: Rest
+    plane: ControlPlane, namespace: str, account: str, reference: UntypedFields
 ) -> tuple[str, str, str] | HttpResponse:
     """Return the kind, key and UID of the object that a token is to be bound to, or an error."""
-    kind, name = text_of(reference, "kind"), text_of(reference, "name")
-    if kind not in _BOUND_KINDS:
-        return failure(400, f"cannot bind token to object of type {kind[:60]}")
+    kind, name = string_field(reference, "kind"), string_field(reference, "name")
+    if kind not in _BOUND_OBJECT_KINDS:
+        return failure_response(400, f"cannot bind token to object of type {kind[:60]}")
     key = name if kind == "Node" else f"{namespace}/{name}"
     obj = plane.object(kind, key)
     if obj is None:
         return _not_found(f"{kind.lower()}s", name)
-    if kind == "Pod" and (text_of(obj.spec.rest, "serviceAccountName") or "default") != account:
-        return failure(400, f'cannot bind token for serviceaccount "{account}" to pod "{name}"')
-    if text_of(reference, "uid") not in ("", obj.metadata.uid):
-        return failure(409, "the UID in the bound object reference does not match the object's")
+    if (
+        kind == "Pod"
+        and (string_field(obj.spec.rest, "serviceAccountName") or "default") != account
+    ):
+        return failure_response(
+            400, f'cannot bind token for serviceaccount "{account}" to pod "{name}"'
+        )
+    if string_field(reference, "uid") not in ("", obj.metadata.uid):
+        return failure_response(
+            409, "the UID in the bound object reference does not match the object's"
+        )
     return kind, key, obj.metadata.uid
 
 
-def _why_invalid(grant: _Grant, plane: ControlPlane, audiences: Sequence[str]) -> str:
+def _invalid_token_reason(
+    grant: _TokenClaims, plane: ControlPlane, audiences: Sequence[str]
+) -> str:
     if time() >= grant.expires:
         return "service account token has expired"
     if set(audiences).isdisjoint(grant.audiences):

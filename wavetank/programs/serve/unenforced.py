@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.structural.cel_validation import Rules, unlooked
-from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.api.structural.cel_validation import CelEvaluator, unsupported_cel_rules
+from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.apiserver.admission.config import POLICY_KIND
-from wavetank.model.apiserver.admission.simulated_webhooks import behaviour_in
+from wavetank.model.apiserver.admission.simulated_webhooks import webhook_from_annotations
 
-_BY_KIND = {
+_UNENFORCED_REASON_BY_KIND = {
     "APIService": "no request is proxied to it",
     "CertificateSigningRequest": "no certificate is signed",
     "CSIDriver": "no CSI driver runs",
@@ -28,34 +28,40 @@ _BY_KIND = {
 }
 
 
-_WRITTEN_BY_CONTROLLERS = frozenset(
+_CONTROLLER_WRITTEN_RESOURCES = frozenset(
     ("*", "pods", "replicasets", "jobs", "persistentvolumeclaims", "endpoints", "endpointslices")
 )
 
 
-def uncalled_webhooks(obj: Any) -> Iterator[str]:
+def describe_uncalled_webhooks(obj: Any) -> Iterator[str]:
     """Yield a message for each real webhook that matches what built-in controllers create."""
     is_configuration = obj.kind.endswith("WebhookConfiguration")
-    for _, hook in items_of(obj.rest, "webhooks") if is_configuration else ():
-        name, rules = text_of(hook, "name"), items_of(hook, "rules")
+    for _, hook in enumerate_list_field(obj.rest, "webhooks") if is_configuration else ():
+        name, rules = string_field(hook, "name"), enumerate_list_field(hook, "rules")
         resources = {each.partition("/")[0] for _, r in rules for each in r.get("resources") or ()}
-        if resources & _WRITTEN_BY_CONTROLLERS and not behaviour_in(obj.metadata.annotations, name):
+        if resources & _CONTROLLER_WRITTEN_RESOURCES and not webhook_from_annotations(
+            obj.metadata.annotations, name
+        ):
             yield f"Webhook {name} is not called for the writes of built-in controllers"
 
 
-def unenforced(obj: Any, before: Any, rules: Rules | None) -> Iterator[str]:
+def describe_unenforced_features(
+    obj: Any, before: Any, rules: CelEvaluator | None
+) -> Iterator[str]:
     """Yield a message for each feature of a written object that has no effect.
 
     ``before`` is the object that it replaces, or None. ``rules`` is the CEL evaluator.
     """
-    for what, why in _features(obj, before, rules):
+    for what, why in _unenforced_features(obj, before, rules):
         yield f"{what} is stored but not enforced: {why}"
 
 
-def _features(obj: Any, before: Any, rules: Rules | None) -> Iterator[tuple[str, str]]:
+def _unenforced_features(
+    obj: Any, before: Any, rules: CelEvaluator | None
+) -> Iterator[tuple[str, str]]:
     kind = obj.kind
-    if kind in _BY_KIND:
-        yield kind, _BY_KIND[kind]
+    if kind in _UNENFORCED_REASON_BY_KIND:
+        yield kind, _UNENFORCED_REASON_BY_KIND[kind]
     elif kind == "Service" and obj.spec.type == "LoadBalancer":
         yield "Service type LoadBalancer", "it gets no external address"
     elif kind == "Secret" and obj.type == "kubernetes.io/service-account-token":
@@ -67,18 +73,18 @@ def _features(obj: Any, before: Any, rules: Rules | None) -> Iterator[tuple[str,
             yield "The data source of a PersistentVolumeClaim", "it need not exist"
     elif kind == "Pod" and obj.spec.rest.get("ephemeralContainers"):
         yield "An ephemeral container", "it is never started"
-    elif skipped := list(_unevaluated(obj, rules)):
+    elif skipped := list(_unevaluated_cel_rules(obj, rules)):
         why = f"the CEL evaluator does not support {' '.join(skipped[0].split())[:200]!r}"
         why += f" and {len(skipped) - 1} more" if skipped[1:] else ""
         why = why if rules else "install wavetank's cel extra to evaluate CEL"
         yield f"A rule of {kind} {obj.metadata.name}", why
 
 
-def _unevaluated(obj: Any, rules: Rules | None) -> Iterator[str]:
+def _unevaluated_cel_rules(obj: Any, rules: CelEvaluator | None) -> Iterator[str]:
     if obj.kind == POLICY_KIND:
-        from wavetank.model.apiserver.admission.validating_policy import unevaluated
+        from wavetank.model.apiserver.admission.validating_policy import unsupported_expressions
 
-        yield from unevaluated(obj.spec.rest, rules)
+        yield from unsupported_expressions(obj.spec.rest, rules)
     elif obj.kind == "CustomResourceDefinition":
         for version in obj.spec.versions:
-            yield from unlooked(thaw(version.rest.get("schema")), rules)
+            yield from unsupported_cel_rules(thaw(version.rest.get("schema")), rules)

@@ -1,8 +1,9 @@
 """Calls the real webhooks that a request needs, before the request becomes an action.
 
-A trial finds the next call (``model/apiserver/admission/recorded_replies.py``). While the webhook works,
-the server handles other requests. The request takes effect once a trial needs no further call, and
-its action carries the responses. Watch events are converted on their way out, and not recorded.
+A trial finds the next call (``model/apiserver/admission/recorded_replies.py``). While the webhook
+works, the server handles other requests. The request takes effect once a trial needs no further
+call, and its action carries the responses. Watch events are converted on their way out, and not
+recorded.
 """
 
 from __future__ import annotations
@@ -15,36 +16,39 @@ from attrs import evolve
 
 from wavetank.model.api.custom_resources import CustomResourceDefinition
 from wavetank.model.api.json_mapping import freeze, thaw
-from wavetank.model.api.json_text import json_object, json_text
-from wavetank.model.api.structural.prune_and_default import as_told
+from wavetank.model.api.json_text import parse_json_object, to_canonical_json
+from wavetank.model.api.structural.prune_and_default import prepare_for_response
 from wavetank.model.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
-from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
+from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
 from wavetank.model.apiserver.http import is_watch
 from wavetank.model.apiserver.real_conversion import (
-    conversion_callout,
-    has_real_webhook,
-    row_in,
+    build_conversion_call,
+    has_real_conversion_webhook,
+    kind_for_crd_version,
     with_original_metadata,
 )
-from wavetank.model.apiserver.rendering import failure
-from wavetank.model.apiserver.routes import take_apart
+from wavetank.model.apiserver.rendering import failure_response
+from wavetank.model.apiserver.routes import parse_api_path
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.model.cluster.clients import TRIAL, Call, watches_of
-from wavetank.model.cluster.cluster import CLIENTS
+from wavetank.model.cluster.clients import WEBHOOK_TRIAL, Call, open_client_watches
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.webhook_trials import WebhookNeeded
 from wavetank.programs.serve.handler import ServerResponse
 from wavetank.programs.serve.session import Session
 
-_CONFIGURATIONS = (MutatingWebhookConfiguration.kind, ValidatingWebhookConfiguration.kind)
+_WEBHOOK_CONFIGURATION_KINDS = (
+    MutatingWebhookConfiguration.kind,
+    ValidatingWebhookConfiguration.kind,
+)
 
-MAX_REPEATS = 20
+MAX_CALL_RETRIES = 20
 """Maximum number of times that one call is repeated because its object has changed meanwhile."""
 
 
 class WebhookPending(Exception):
     """The request cannot be handled until the ``callout`` has been made."""
 
-    def __init__(self, callout: Callout) -> None:
+    def __init__(self, callout: PendingWebhookCall) -> None:
         super().__init__(callout.phase)
         self.callout = callout
 
@@ -67,13 +71,13 @@ class WebhookCaller:
             return call
         answered, run = evolve(call, webhooks=self.replies), self._session.run
         if not is_watch(call.request):
-            for seen in run.layer.step(run.world, evolve(answered, fault=TRIAL)).observed:
+            for seen in run.model.step(run.state, evolve(answered, fault=WEBHOOK_TRIAL)).observed:
                 if isinstance(seen, WebhookNeeded):
                     raise WebhookPending(seen.callout)
         return answered if is_converted or self.replies else call
 
     def _cached(self) -> Mapping[str, Mapping[str, Any]]:
-        cache = self._session.plane.cache_for(CLIENTS)
+        cache = self._session.plane.cache_for(CLIENTS_PROCESS)
         return {} if cache is None else cache.objects
 
     def _may_be_admitted(self, target: str) -> bool:
@@ -81,7 +85,7 @@ class WebhookCaller:
         cached = self._cached()
         plurals = {
             resource.partition("/")[0]
-            for kind in _CONFIGURATIONS
+            for kind in _WEBHOOK_CONFIGURATION_KINDS
             for each in cached.get(kind, {}).values()
             for webhook in each.obj.rest.get("webhooks") or ()
             for rule in webhook.get("rules") or ()
@@ -95,40 +99,44 @@ class WebhookCaller:
         definitions = target.startswith("/apis") and self._cached().get(
             CustomResourceDefinition.kind
         )
-        place = take_apart(target.partition("?")[0]) if definitions else None
+        place = parse_api_path(target.partition("?")[0]) if definitions else None
         found = definitions.get(f"{place.plural}.{place.group}") if definitions and place else None
-        return found.obj if found is not None and has_real_webhook(found.obj) else None
+        return found.obj if found is not None and has_real_conversion_webhook(found.obj) else None
 
-    async def make(self, callout: Callout) -> list[WebhookReply]:
+    async def make(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         """Call a webhook and return its replies."""
         from wavetank.programs.serve.webhook_reviews import (
-            replies_to,  # most sessions have no webhook
+            call_webhook,  # most sessions have no webhook
         )
 
-        return await replies_to(callout, self.services)
+        return await call_webhook(callout, self.services)
 
-    def converter_of(self, watch: str) -> EventConverter | None:
+    def converter_of(self, watch: str) -> WatchEventConverter | None:
         """Return the converter for the events of a new watch, or None if it needs none."""
-        opened = watches_of(self._session.plane)[watch]
+        opened = open_client_watches(self._session.plane)[watch]
         definition = self._converting(opened.request.path)
         if definition is None:
             return None
-        return EventConverter(self, definition, opened.watch.route.row.version)
+        return WatchEventConverter(self, definition, opened.watch.route.row.version)
 
     def current(self, definition: CustomResourceDefinition) -> CustomResourceDefinition:
         """Return the latest version of a CRD, whose webhook may have a new address or CA."""
         found = self._cached().get(definition.kind, {}).get(definition.metadata.name)
-        return found.obj if found is not None and has_real_webhook(found.obj) else definition
+        return (
+            found.obj
+            if found is not None and has_real_conversion_webhook(found.obj)
+            else definition
+        )
 
 
-class EventConverter:
+class WatchEventConverter:
     """Converts the events of one watch from their stored version to the one that it asked for."""
 
     def __init__(
         self, caller: WebhookCaller, definition: CustomResourceDefinition, version: str
     ) -> None:
         self._caller, self._definition = caller, definition
-        self._row = row_in(definition, version)
+        self._row = kind_for_crd_version(definition, version)
 
     async def convert(self, events: Sequence[WatchEvent]) -> list[WatchEvent]:
         """Return the converted events. If the webhook fails, the last one is an ``ERROR``."""
@@ -141,33 +149,37 @@ class EventConverter:
         others = {n: obj for n, obj in objects.items() if obj["apiVersion"] != row.api_version}
         if others:
             definition, calls = self._caller.current(self._definition), [("", 0)] * len(others)
-            callout = conversion_callout(definition, row, list(others.values()), calls)
+            callout = build_conversion_call(definition, row, list(others.values()), calls)
             replies = await self._caller.make(callout)
             for (place, obj), reply in zip(others.items(), replies, strict=True):
                 if reply.failure:
                     what = f"conversion webhook for {obj['apiVersion']}, Kind={row.kind} failed"
-                    return [WatchEvent("ERROR", failure(500, f"{what}: {reply.failure}").body)]
-                objects[place] = with_original_metadata(obj, json_object(reply.body) or {})
+                    return [
+                        WatchEvent("ERROR", failure_response(500, f"{what}: {reply.failure}").body)
+                    ]
+                objects[place] = with_original_metadata(obj, parse_json_object(reply.body) or {})
         assert row.schema is not None
         return [
-            WatchEvent(each.type, freeze(as_told(objects[n], row.schema))) if n in objects else each
+            WatchEvent(each.type, freeze(prepare_for_response(objects[n], row.schema)))
+            if n in objects
+            else each
             for n, each in enumerate(events)
         ]
 
 
-def is_repeating(callout: Callout, replies: Sequence[WebhookReply]) -> bool:
+def has_exceeded_retries(callout: PendingWebhookCall, replies: Sequence[WebhookReply]) -> bool:
     """Return whether a call has been made too often, because its object keeps changing."""
-    return sum(each.call == callout.calls[0][0] for each in replies) >= MAX_REPEATS
+    return sum(each.call == callout.calls[0][0] for each in replies) >= MAX_CALL_RETRIES
 
 
 def with_webhook_output(answer: ServerResponse, replies: Sequence[WebhookReply]) -> ServerResponse:
     """Add the webhooks' warnings to a response, and the ``details`` of a denial to its Status."""
     content = answer.content
-    status = json_object(content.decode()) or {} if answer.code >= 400 else {}
-    for denial in (json_object(each.denial) or {} for each in replies if each.denial):
+    status = parse_json_object(content.decode()) or {} if answer.code >= 400 else {}
+    for denial in (parse_json_object(each.denial) or {} for each in replies if each.denial):
         quoted = f"denied the request: {denial.get('message')}"
         if denial.get("details") and status.get("message", "").endswith(quoted):
-            content = json_text(status | {"details": denial["details"]}).encode()
+            content = to_canonical_json(status | {"details": denial["details"]}).encode()
     return evolve(answer, content=content, headers=(*answer.headers, *_warning_headers(replies)))
 
 

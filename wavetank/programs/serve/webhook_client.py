@@ -20,15 +20,15 @@ import h11
 from attrs import frozen
 
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.model.api.json_mapping import Rest
-from wavetank.model.api.untyped_fields import text_of, within
-from wavetank.model.apiserver.admission.webhook_requests import address_of
+from wavetank.model.api.json_mapping import UntypedFields
+from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.apiserver.admission.webhook_requests import webhook_url
 
 MAX_RESPONSE_BYTES = 64 * 1024**2
-ANY_DATE = "wavetank.dev/any-date"
+IGNORE_CERT_DATES_KEY = "wavetank.dev/any-date"
 """A key of ``clientConfig``: the server's clock is simulated, so ignore certificate dates."""
-_NO_CHECK_TIME = 0x200000  # in OpenSSL's X509_V_FLAG
-_SERVICE = re.compile(r"[a-z0-9-]+/[a-z0-9-]+(:[0-9]{1,5})?")
+_X509_NO_CHECK_TIME = 0x200000  # in OpenSSL's X509_V_FLAG
+_SERVICE_PORT_PATTERN = re.compile(r"[a-z0-9-]+/[a-z0-9-]+(:[0-9]{1,5})?")
 
 
 class WebhookError(Exception):
@@ -36,7 +36,7 @@ class WebhookError(Exception):
 
 
 @frozen
-class Endpoint:
+class WebhookEndpoint:
     """Where to reach a webhook: loopback ``addresses``, a ``port`` and a ``path``.
 
     ``name`` is the host name that its certificate must have.
@@ -51,7 +51,11 @@ class Endpoint:
 def parse_service_port(text: str) -> tuple[str, int]:
     """Parse ``NAMESPACE/NAME[:PORT]=LOCAL_PORT``. Raises ``BadInput``."""
     service, _, port = text.partition("=")
-    if _SERVICE.fullmatch(service) and re.fullmatch("[0-9]{1,5}", port) and 0 < int(port) < 65536:
+    if (
+        _SERVICE_PORT_PATTERN.fullmatch(service)
+        and re.fullmatch("[0-9]{1,5}", port)
+        and 0 < int(port) < 65536
+    ):
         return service, int(port)
     raise BadInput(
         f"--webhook-service {truncate_name(text)!r}: expected NAMESPACE/NAME[:PORT]=LOCAL_PORT, "
@@ -59,33 +63,35 @@ def parse_service_port(text: str) -> tuple[str, int]:
     )
 
 
-def endpoint_of(webhook: Rest, services: Mapping[str, int]) -> Endpoint:
+def resolve_webhook_endpoint(
+    webhook: UntypedFields, services: Mapping[str, int]
+) -> WebhookEndpoint:
     """Return a webhook's loopback endpoint. Raises :class:`WebhookError` if it has none.
 
     ``services`` maps ``namespace/name`` or ``namespace/name:port`` to a port on 127.0.0.1.
     """
     try:
-        url = urlsplit(address_of(webhook))
+        url = urlsplit(webhook_url(webhook))
         host, port = url.hostname or "", url.port or 443
     except ValueError as error:
         raise WebhookError(f"not called: invalid URL: {error}") from None
     path = quote(re.sub("/+", "/", f"/{url.path}"), safe="/%:@!$&'()*+,;=")
-    if service := within(webhook, "clientConfig", "service"):
-        key = f"{text_of(service, 'namespace')}/{text_of(service, 'name')}"
+    if service := nested_object(webhook, "clientConfig", "service"):
+        key = f"{string_field(service, 'namespace')}/{string_field(service, 'name')}"
         local = services.get(f"{key}:{port}") or services.get(key)
         if local is None:
             raise WebhookError(
                 "not called: simulated pods run no programs; run the webhook on 127.0.0.1 and "
                 f"pass --webhook-service {key}=PORT"
             )
-        return Endpoint(("127.0.0.1",), local, path, host)
+        return WebhookEndpoint(("127.0.0.1",), local, path, host)
     if url.scheme != "https":
         raise WebhookError("not called: the URL scheme must be https")
     if host == "localhost":
-        return Endpoint(("127.0.0.1", "::1"), port, path, host)
+        return WebhookEndpoint(("127.0.0.1", "::1"), port, path, host)
     if not is_loopback(host):
         raise WebhookError("not called: wavetank calls webhooks only on loopback addresses")
-    return Endpoint((host,), port, path, host)
+    return WebhookEndpoint((host,), port, path, host)
 
 
 def is_loopback(host: str) -> bool:
@@ -97,11 +103,11 @@ def is_loopback(host: str) -> bool:
 
 
 @lru_cache(maxsize=32)
-def _context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLContext:
+def _client_tls_context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.hostname_checks_common_name = False
     context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # Go trusts any certificate of the bundle
-    context.verify_flags |= _NO_CHECK_TIME * is_any_date
+    context.verify_flags |= _X509_NO_CHECK_TIME * is_any_date
     if not ca_bundle:
         context.load_default_certs()
         return context
@@ -112,25 +118,29 @@ def _context(ca_bundle: str, is_any_date: bool = False) -> ssl.SSLContext:
     return context
 
 
-async def post(webhook: Rest, services: Mapping[str, int], body: bytes, seconds: int) -> bytes:
+async def post_review(
+    webhook: UntypedFields, services: Mapping[str, int], body: bytes, seconds: int
+) -> bytes:
     """Post a review and return the response body. Raises :class:`WebhookError`."""
     try:
-        endpoint = endpoint_of(webhook, services)
-        client = within(webhook, "clientConfig")
-        context = _context(text_of(client, "caBundle"), ANY_DATE in client)
+        endpoint = resolve_webhook_endpoint(webhook, services)
+        client = nested_object(webhook, "clientConfig")
+        context = _client_tls_context(
+            string_field(client, "caBundle"), IGNORE_CERT_DATES_KEY in client
+        )
         async with asyncio.timeout(seconds):
-            return await _exchange(endpoint, context, body, seconds)
+            return await _send_http_request(endpoint, context, body, seconds)
     except TimeoutError:
         why = "context deadline exceeded"
     except ssl.SSLCertVerificationError as error:
         why = f"tls: failed to verify certificate: {error.verify_message}; check caBundle"
     except (OSError, h11.ProtocolError, WebhookError) as error:
         why = str(error) or "EOF"
-    raise WebhookError(f'Post "{address_of(webhook)}?timeout={seconds}s": {why}')
+    raise WebhookError(f'Post "{webhook_url(webhook)}?timeout={seconds}s": {why}')
 
 
 async def _connect(
-    endpoint: Endpoint, context: ssl.SSLContext
+    endpoint: WebhookEndpoint, context: ssl.SSLContext
 ) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
     failures = []
     for address in endpoint.addresses:
@@ -146,8 +156,8 @@ async def _connect(
     raise WebhookError(failures[0])
 
 
-async def _exchange(
-    endpoint: Endpoint, context: ssl.SSLContext, body: bytes, seconds: int
+async def _send_http_request(
+    endpoint: WebhookEndpoint, context: ssl.SSLContext, body: bytes, seconds: int
 ) -> bytes:
     reader, writer = await _connect(endpoint, context)
     try:

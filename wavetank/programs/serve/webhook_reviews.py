@@ -12,43 +12,45 @@ from collections.abc import Mapping
 from typing import Any
 from uuid import uuid4
 
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.model.api.json_mapping import thaw
-from wavetank.model.api.json_text import json_object, json_text, json_value
-from wavetank.model.api.structural.cel_validation import Failed
-from wavetank.model.api.untyped_fields import items_of, text_of
+from wavetank.model.api.json_text import parse_json, parse_json_object, to_canonical_json
+from wavetank.model.api.structural.cel_validation import CelErrorMessage
+from wavetank.model.api.untyped_fields import enumerate_list_field, string_field
 from wavetank.model.apiserver.admission.recorded_replies import (
-    CONDITION_ERROR,
     CONVERT,
+    MATCH_CONDITION_ERROR_PREFIX,
     VALIDATE,
-    Callout,
+    PendingWebhookCall,
     WebhookReply,
 )
-from wavetank.programs.serve.webhook_client import WebhookError, post
+from wavetank.programs.serve.webhook_client import WebhookError, post_review
 
 CONVERSION_TIMEOUT_S = 30
 
 
-async def replies_to(callout: Callout, services: Mapping[str, int]) -> list[WebhookReply]:
+async def call_webhook(
+    callout: PendingWebhookCall, services: Mapping[str, int]
+) -> list[WebhookReply]:
     """Call a webhook, and return one reply for each of the callout's calls."""
     request = thaw(callout.request)
     try:
         if callout.phase == CONVERT:
-            bodies = await _convert(callout, request, services)
+            bodies = await _call_conversion_webhook(callout, request, services)
             pairs = zip(callout.calls, bodies, strict=True)
             return [WebhookReply(*call, body=body) for call, body in pairs]
-        if not _meets_conditions(callout, request):
+        if not _evaluate_match_conditions(callout, request):
             return [WebhookReply(*callout.calls[0])]
-        return [await _admit(callout, request, services)]
+        return [await _call_admission_webhook(callout, request, services)]
     except WebhookError as error:
         return [WebhookReply(*call, failure=str(error)) for call in callout.calls]
 
 
-def _meets_conditions(callout: Callout, request: dict[str, Any]) -> bool:
+def _evaluate_match_conditions(callout: PendingWebhookCall, request: dict[str, Any]) -> bool:
     """Evaluate ``matchConditions``. One false condition outweighs the errors of the others."""
     errors, unsupported = [], []
-    for _, condition in items_of(callout.webhook, "matchConditions"):
-        rules, expression = cel_rules(), text_of(condition, "expression")
+    for _, condition in enumerate_list_field(callout.webhook, "matchConditions"):
+        rules, expression = load_cel_evaluator(), string_field(condition, "expression")
         if rules is None:
             raise WebhookError("not called: matchConditions need wavetank's cel extra")
         objects = {key: request.get(key) for key in ("object", "oldObject")}
@@ -56,21 +58,21 @@ def _meets_conditions(callout: Callout, request: dict[str, Any]) -> bool:
         result = rules.evaluate(expression, variables) if rules.understands(expression) else None
         if result is False:
             return False
-        if isinstance(result, Failed):
+        if isinstance(result, CelErrorMessage):
             errors.append(f"expression '{expression}' resulted in error: {result}")
         elif result is not True:
-            unsupported.append(text_of(condition, "name"))
+            unsupported.append(string_field(condition, "name"))
     if unsupported:
         raise WebhookError(f"not called: cannot evaluate matchConditions {', '.join(unsupported)}")
     if errors:
         raise WebhookError(
-            CONDITION_ERROR + (f"[{', '.join(errors)}]" if errors[1:] else errors[0])
+            MATCH_CONDITION_ERROR_PREFIX + (f"[{', '.join(errors)}]" if errors[1:] else errors[0])
         )
     return True
 
 
-async def _review(
-    callout: Callout, request: dict[str, Any], services: Mapping[str, int]
+async def _send_review(
+    callout: PendingWebhookCall, request: dict[str, Any], services: Mapping[str, int]
 ) -> tuple[dict[str, Any], bool]:
     """Send a review in the webhook's preferred version. Return its response, and if that is v1."""
     is_conversion, webhook = callout.phase == CONVERT, callout.webhook
@@ -81,63 +83,70 @@ async def _review(
     uid, seconds = str(uuid4()), webhook.get("timeoutSeconds", CONVERSION_TIMEOUT_S)
     body = json.dumps({**head, "request": {"uid": uid, **request}}).encode()
     try:
-        content = await post(webhook, services, body, seconds)
+        content = await post_review(webhook, services, body, seconds)
     except WebhookError as error:
         raise error if is_conversion else WebhookError(f"failed to call webhook: {error}") from None
-    review = json_object(content.decode(errors="replace"))
+    review = parse_json_object(content.decode(errors="replace"))
     if review is None:
-        raise _invalid("the body is not a JSON object")
+        raise _invalid_response_error("the body is not a JSON object")
     response = review.get("response")
     if not isinstance(response, dict):
-        raise _invalid("webhook response was absent")
+        raise _invalid_response_error("webhook response was absent")
     if version == "v1" and response.get("uid") != uid:
-        raise _invalid("response.uid differs from request.uid")
+        raise _invalid_response_error("response.uid differs from request.uid")
     if version == "v1" and any(review.get(key) != value for key, value in head.items()):
-        raise _invalid(f"expected webhook response of {head['apiVersion']}, Kind={head['kind']}")
+        raise _invalid_response_error(
+            f"expected webhook response of {head['apiVersion']}, Kind={head['kind']}"
+        )
     return response, version == "v1"
 
 
-def _invalid(why: str) -> WebhookError:
+def _invalid_response_error(why: str) -> WebhookError:
     return WebhookError(f"received invalid webhook response: {why}")
 
 
-def _field(data: dict[str, Any], key: str, default: Any) -> Any:
+def _typed_field(data: dict[str, Any], key: str, default: Any) -> Any:
     """Return a field that must have the type of its default."""
     value = data.get(key)
     if value is not None and type(value) is not type(default):
-        raise _invalid(f"{key} has the wrong type")
+        raise _invalid_response_error(f"{key} has the wrong type")
     return default if value is None else value
 
 
-async def _admit(
-    callout: Callout, request: dict[str, Any], services: Mapping[str, int]
+async def _call_admission_webhook(
+    callout: PendingWebhookCall, request: dict[str, Any], services: Mapping[str, int]
 ) -> WebhookReply:
-    response, is_v1 = await _review(callout, request, services)
-    patch, patch_type = _field(response, "patch", ""), _field(response, "patchType", "")
+    response, is_v1 = await _send_review(callout, request, services)
+    patch, patch_type = _typed_field(response, "patch", ""), _typed_field(response, "patchType", "")
     if is_v1 and callout.phase == VALIDATE and (patch or patch_type):
-        raise _invalid("validating webhook may not return response.patch")
+        raise _invalid_response_error("validating webhook may not return response.patch")
     if is_v1 and patch_type != ("JSONPatch" if patch else ""):
-        raise _invalid("response.patch requires response.patchType JSONPatch, and vice versa")
-    warnings = tuple(str(each) for each in _field(response, "warnings", []) if each)
-    if not _field(response, "allowed", False):
-        denial = json_text(_field(response, "status", {}))
+        raise _invalid_response_error(
+            "response.patch requires response.patchType JSONPatch, and vice versa"
+        )
+    warnings = tuple(str(each) for each in _typed_field(response, "warnings", []) if each)
+    if not _typed_field(response, "allowed", False):
+        denial = to_canonical_json(_typed_field(response, "status", {}))
         return WebhookReply(*callout.calls[0], denial=denial, warnings=warnings)
     try:
         is_applied = patch and callout.phase != VALIDATE
-        operations = json_value(b64decode(patch).decode()) if is_applied else None
+        operations = parse_json(b64decode(patch).decode()) if is_applied else None
     except ValueError:
-        raise _invalid("response.patch is not JSON in base64") from None
+        raise _invalid_response_error("response.patch is not JSON in base64") from None
     if operations and not isinstance(operations, list):
-        raise _invalid("response.patch is not a list of operations")
-    body = json_text(operations) if operations else ""
+        raise _invalid_response_error("response.patch is not a list of operations")
+    body = to_canonical_json(operations) if operations else ""
     return WebhookReply(*callout.calls[0], body=body, warnings=warnings)
 
 
-async def _convert(
-    callout: Callout, request: dict[str, Any], services: Mapping[str, int]
+async def _call_conversion_webhook(
+    callout: PendingWebhookCall, request: dict[str, Any], services: Mapping[str, int]
 ) -> list[str]:
-    response, _ = await _review(callout, request, services)
-    result, objects = _field(response, "result", {}), _field(response, "convertedObjects", [])
+    response, _ = await _send_review(callout, request, services)
+    result, objects = (
+        _typed_field(response, "result", {}),
+        _typed_field(response, "convertedObjects", []),
+    )
     if result.get("status") != "Success":
         raise WebhookError(str(result.get("message") or "response.result.status was not 'Success'"))
     if len(objects) != len(request["objects"]):
@@ -151,4 +160,4 @@ async def _convert(
         for key, value in expected.items():
             if (found.get(key) or None) != (value or None):
                 raise WebhookError(f"returned an invalid object at index {index}: {key} != {value}")
-    return [json_text(each) for each in objects]
+    return [to_canonical_json(each) for each in objects]

@@ -95,12 +95,12 @@ class RequestParser:
         )
 
 
-_REASONS = {code.value: code.phrase for code in HTTPStatus}
+_REASON_PHRASES = {code.value: code.phrase for code in HTTPStatus}
 
 
 def encode_head(code: int, headers: tuple[tuple[str, str], ...], *, keeps: bool) -> bytes:
     """Serialize the status line and the headers of a response."""
-    lines = [f"HTTP/1.1 {code} {_REASONS.get(code, '')}"]
+    lines = [f"HTTP/1.1 {code} {_REASON_PHRASES.get(code, '')}"]
     lines += [f"{name}: {value}" for name, value in headers]
     if not keeps:
         lines.append("Connection: close")

@@ -11,13 +11,13 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.models import world_named
+from wavetank.core.models import model_entry_named
 from wavetank.core.scene import Card, Fact, Lane, Scene
 
 
-def scene_of(name: str) -> Scene:
+def scene_for_model(name: str) -> Scene:
     """Return the scene of the named model, or the default scene if it defines none."""
-    scene = world_named(name).scene
+    scene = model_entry_named(name).scene
     if isinstance(scene, Scene):
         return scene
     if not scene:
@@ -26,14 +26,14 @@ def scene_of(name: str) -> Scene:
     return found
 
 
-def default_cards(world: Any) -> tuple[Card, ...]:
+def default_cards(state: Any) -> tuple[Card, ...]:
     """Return a single card that lists the fields of the state."""
     lane = Lane("world", "state")
-    if not attrs.has(type(world)):
-        return (Card(lane, (Fact("state", str(world)),)),)
+    if not attrs.has(type(state)):
+        return (Card(lane, (Fact("state", str(state)),)),)
     facts = (
-        Fact(f.name.replace("_", " "), _format_field(getattr(world, f.name)))
-        for f in attrs.fields(type(world))
+        Fact(f.name.replace("_", " "), _format_field(getattr(state, f.name)))
+        for f in attrs.fields(type(state))
     )
     return (Card(lane, tuple(facts)),)
 

@@ -6,7 +6,13 @@ from collections.abc import Iterator, Mapping
 
 from attrs import frozen
 
-from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, WatchCache, fill, kind_and_key
+from wavetank.model.apiserver.watch_cache import (
+    ALL_KINDS_STREAM,
+    CachedObject,
+    WatchCache,
+    init_watch_cache,
+    split_stream_key,
+)
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.semantic_types import ProcessName
@@ -21,8 +27,8 @@ class StaleObject:
     """
 
     name: str
-    cached: Cached | None
-    stored: Cached | None
+    cached: CachedObject | None
+    stored: CachedObject | None
 
     def difference(self) -> str:
         """Describe how the cache differs from etcd."""
@@ -37,10 +43,10 @@ class StaleObject:
 
     def versions(self) -> tuple[str, str]:
         """Return the cached resourceVersion and the stored one, as text."""
-        return _summarize(self.cached), _summarize(self.stored)
+        return _summarize_version(self.cached), _summarize_version(self.stored)
 
 
-def _summarize(version: Cached | None) -> str:
+def _summarize_version(version: CachedObject | None) -> str:
     return "absent" if version is None else f"rv {version.resource_version}"
 
 
@@ -50,50 +56,52 @@ class _StoreContents:
     def __init__(self) -> None:
         self._store: Store | None = None
         self._cache = WatchCache()
-        self._lists: dict[str, Mapping[str, Cached]] = {}
+        self._lists: dict[str, Mapping[str, CachedObject]] = {}
 
-    def list(self, store: Store, stream: str) -> Mapping[str, Cached]:
+    def list(self, store: Store, stream: str) -> Mapping[str, CachedObject]:
         if store is not self._store:
             self._store, self._lists = store, {}
-            self._cache = fill(store.revision, store.keys.values())
+            self._cache = init_watch_cache(store.revision, store.keys.values())
         if stream not in self._lists:
             self._lists[stream] = self._cache.list(stream)
         return self._lists[stream]
 
 
-_STORED = _StoreContents()
+_STORE_CONTENTS_CACHE = _StoreContents()
 
 
-def streams_watched(plane: ControlPlane, process: ProcessName) -> list[str]:
+def watched_streams(plane: ControlPlane, process: ProcessName) -> list[str]:
     """Return the streams for which a process has an informer."""
     return [stream for stream, watching in plane.informers.items() if process in watching]
 
 
-def stale_in_process(plane: ControlPlane, process: ProcessName) -> Iterator[StaleObject]:
+def stale_informer_objects(plane: ControlPlane, process: ProcessName) -> Iterator[StaleObject]:
     """Yield the objects that a process's informers see differently from etcd."""
-    for stream in streams_watched(plane, process):
-        yield from _compare(plane, stream, plane.informers[stream][process].objects.objects)
+    for stream in watched_streams(plane, process):
+        yield from _diff_cache_with_store(
+            plane, stream, plane.informers[stream][process].objects.objects
+        )
 
 
-def stale_in_server(plane: ControlPlane, server: str) -> Iterator[StaleObject]:
+def stale_watch_cache_objects(plane: ControlPlane, server: str) -> Iterator[StaleObject]:
     """Yield the objects that an API server's watch cache sees differently from etcd."""
     cache = plane.servers[server].cache
     if cache is not None:
-        yield from _compare(plane, EVERYTHING, cache.list(EVERYTHING))
+        yield from _diff_cache_with_store(plane, ALL_KINDS_STREAM, cache.list(ALL_KINDS_STREAM))
 
 
-def _compare(
-    plane: ControlPlane, stream: str, cached: Mapping[str, Cached]
+def _diff_cache_with_store(
+    plane: ControlPlane, stream: str, cached: Mapping[str, CachedObject]
 ) -> Iterator[StaleObject]:
-    stored = _STORED.list(plane.store, stream)
+    stored = _STORE_CONTENTS_CACHE.list(plane.store, stream)
     for key in (*stored, *(key for key in cached if key not in stored)):
         old, new = cached.get(key), stored.get(key)
         if new is None and "@" in stream:  # it may exist outside the watch's field selector
-            new = _STORED.list(plane.store, stream.partition("@")[0]).get(key)
+            new = _STORE_CONTENTS_CACHE.list(plane.store, stream.partition("@")[0]).get(key)
         if (
             old is None
             or new is None
             or old.resource_version != new.resource_version
             or (old.obj is not new.obj and old.obj != new.obj)
         ):
-            yield StaleObject(" ".join(kind_and_key(stream, key)), old, new)
+            yield StaleObject(" ".join(split_stream_key(stream, key)), old, new)

@@ -8,16 +8,16 @@ from typing import Any
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.meta import controller_of, key_of
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import NodeName, ProcessName
 from wavetank.report.model_views.caches import (
     StaleObject,
-    stale_in_process,
-    stale_in_server,
-    streams_watched,
+    stale_informer_objects,
+    stale_watch_cache_objects,
+    watched_streams,
 )
 from wavetank.report.model_views.kube_lanes import process_lane, server_lane
-from wavetank.report.model_views.object_changes import has_no_power, real_state
+from wavetank.report.model_views.object_changes import describe_actual_pod_state, is_powered_off
 from wavetank.report.model_views.objects import manifest_of, object_name, short_image
 
 MAX_STALE_ROWS = 30
@@ -52,14 +52,14 @@ def nodes_with_pods(plane: ControlPlane) -> dict[str, Any]:
         bound.setdefault(pod.spec.node_name, []).append(pod)
     return {
         name: {
-            "status": list(_node_status(plane, NodeName(name))) if name else [],
-            "pods": list(_pods(plane, name, pods)),
+            "status": list(_node_status_facts(plane, NodeName(name))) if name else [],
+            "pods": list(_pod_rows_for_node(plane, name, pods)),
         }
         for name, pods in bound.items()
     }
 
 
-def _node_status(plane: ControlPlane, name: NodeName) -> Iterator[tuple[str, bool]]:
+def _node_status_facts(plane: ControlPlane, name: NodeName) -> Iterator[tuple[str, bool]]:
     """Yield each fact about a node, and whether it is abnormal."""
     node = plane.object("Node", name)
     if node is None:
@@ -75,12 +75,12 @@ def _node_status(plane: ControlPlane, name: NodeName) -> Iterator[tuple[str, boo
             yield f"{taint.key.removeprefix('node.kubernetes.io/')}:{taint.effect}", True
     if name in plane.cut:
         yield "partitioned", True
-    kubelet = plane.processes.get(kubelet_of(name))
+    kubelet = plane.processes.get(kubelet_process_name(name))
     if kubelet is not None and not kubelet.up:
-        yield "no power" if has_no_power(plane, name) else "kubelet down", True
+        yield "no power" if is_powered_off(plane, name) else "kubelet down", True
 
 
-def _pods(plane: ControlPlane, node: str, pods: list[Any]) -> Iterator[dict[str, Any]]:
+def _pod_rows_for_node(plane: ControlPlane, node: str, pods: list[Any]) -> Iterator[dict[str, Any]]:
     """Yield the pods bound to a node, then those that run on it without being bound to it."""
     machine = plane.machines.get(node)
     sandboxes = {each.uid: each for each in machine.pods.values()} if machine else {}
@@ -88,7 +88,7 @@ def _pods(plane: ControlPlane, node: str, pods: list[Any]) -> Iterator[dict[str,
         owner, sandbox = controller_of(pod), sandboxes.pop(pod.metadata.uid, None)
         is_deleting = pod.metadata.deletion_timestamp is not None
         phase = "Terminating" if is_deleting else pod.status.phase
-        notes, real = [], real_state(plane, pod)
+        notes, real = [], describe_actual_pod_state(plane, pod)
         if phase == "Running":
             notes.append("ready" if pod.status.ready else "not ready")
         if sandbox is not None and (sandbox.state == "running") != (phase == "Running"):
@@ -120,7 +120,7 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
     """Return the lag and the stale objects of each cache that differs from etcd, by owner."""
     found = {}
     for name, server in plane.servers.items():
-        if server.cache is not None and (stale := list(stale_in_server(plane, name))):
+        if server.cache is not None and (stale := list(stale_watch_cache_objects(plane, name))):
             gap = plane.store.revision - server.cache.revision
             lag = f"{format_count(gap, 'revision')} behind" if gap > 0 else "differs from etcd"
             found[f"apiserver {name}"] = _cache_row(server_lane(name).identity, lag, stale)
@@ -128,11 +128,13 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
         if (
             process == KUBECTL
             or not plane.processes[process].up
-            or not (stale := list(stale_in_process(plane, process)))
+            or not (stale := list(stale_informer_objects(plane, process)))
         ):
             continue
-        streams = streams_watched(plane, process)
-        gap = plane.store.revision - min(_current_until(plane, process, each) for each in streams)
+        streams = watched_streams(plane, process)
+        gap = plane.store.revision - min(
+            _last_synced_revision(plane, process, each) for each in streams
+        )
         if not all(plane.is_watching(process, stream) for stream in streams):
             lag = "watch closed"
         elif gap > 0:
@@ -143,7 +145,7 @@ def cache_status(plane: ControlPlane) -> dict[str, Any]:
     return found
 
 
-def _current_until(plane: ControlPlane, process: ProcessName, stream: str) -> int:
+def _last_synced_revision(plane: ControlPlane, process: ProcessName, stream: str) -> int:
     """Return the last revision at which an informer's cache was up to date."""
     change = plane.next_change(process, stream)
     return plane.synced(process, stream) if change is None else change.resource_version - 1

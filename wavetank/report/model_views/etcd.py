@@ -9,25 +9,25 @@ from attrs import evolve
 
 from wavetank.core.scene import Arrow, Card, Fact, Lane, Scene
 from wavetank.model.etcd.client_actions import Ask, AskKey
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.mvcc import Event
-from wavetank.model.etcd.watch import Cancelled, Progress
+from wavetank.model.etcd.watch import CancelNotification, ProgressNotification
 from wavetank.model.etcd.watch_actions import OpenWatch, ReceiveWatch
 from wavetank.model.interface import Action
 from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
-from wavetank.report.model_views.etcd_events import EtcdEvents
+from wavetank.report.model_views.etcd_events import EtcdEventBuilder
 from wavetank.report.model_views.raft import (
-    LEGEND,
+    LOG_ENTRY_LEGEND,
     member_lane,
-    raft_actors,
+    raft_actor_lanes,
     raft_arrow,
     raft_cards,
-    raft_in_flight,
+    raft_in_flight_arrows,
 )
 from wavetank.report.model_views.raft import describe_raft_observation as etcd_said
 
-MAX_KEYS_TEXT = 60
+MAX_KEYS_TEXT_LENGTH = 60
 """Maximum number of characters of keys and values that fit in the chart."""
 
 
@@ -36,32 +36,32 @@ def client_lane(name: str) -> Lane:
     return Lane(f"client/{name}", name)
 
 
-def etcd_cards(world: EtcdWorld) -> tuple[Card, ...]:
+def etcd_cards(state: EtcdState) -> tuple[Card, ...]:
     """Return the client cards, then the Raft cards extended with each member's store."""
-    clients = tuple(_client_card(world, name) for name in world.clients)
-    servers = {member_lane(number): number for number in world.group.members}
+    clients = tuple(_client_card(state, name) for name in state.clients)
+    servers = {member_lane(number): number for number in state.group.members}
     return (
         *clients,
         *(
-            evolve(card, facts=(*_server_facts(world, servers[card.lane]), *card.facts))
+            evolve(card, facts=(*_server_facts(state, servers[card.lane]), *card.facts))
             if card.lane in servers
             else card
-            for card in raft_cards(world.group)
+            for card in raft_cards(state.group)
         ),
     )
 
 
-def _server_facts(world: EtcdWorld, number: MemberId) -> tuple[Fact, ...]:
-    server = world.server(number)
+def _server_facts(state: EtcdState, number: MemberId) -> tuple[Fact, ...]:
+    server = state.server(number)
     if server is None:
         return ()
     store = server.store
     keys = " ".join(
         f"{k}={_format_value(kv.value)}@{kv.mod_revision}" for k, kv in store.keys.items()
     )
-    brief = f"revision {store.revision}" if len(keys) > MAX_KEYS_TEXT else ""
+    brief = f"revision {store.revision}" if len(keys) > MAX_KEYS_TEXT_LENGTH else ""
     facts = [Fact("store", f"revision {store.revision}: {keys or 'empty'}", brief=brief)]
-    backend = world.backend(number)
+    backend = state.backend(number)
     if backend.consistent_index:
         on_disk = f"revision {backend.store.revision} at index {backend.consistent_index}"
         facts.append(Fact("backend on disk", on_disk))
@@ -75,12 +75,12 @@ def _format_value(value: Any) -> str:
     return value if isinstance(value, str) else stored_name(type(value))
 
 
-def _client_card(world: EtcdWorld, name: str) -> Card:
-    client = world.clients[name]
+def _client_card(state: EtcdState, name: str) -> Card:
+    client = state.clients[name]
     facts = [Fact("pending requests", ", ".join(client.calls) or "none", minor=True)]
     for watch_id, known in client.watches.items():
         facts.append(Fact("last seen revision", str(known.seen)))
-        found = world.watch_of(name, watch_id)
+        found = state.watch_of(name, watch_id)
         if found is not None:
             watch = found[1]
             about = f" for {watch.key}" if watch.key else ""
@@ -94,15 +94,17 @@ def _client_card(world: EtcdWorld, name: str) -> Card:
     return Card(client_lane(name), tuple(facts))
 
 
-def _format_watch_response(response: Progress | Cancelled | tuple[Event, ...]) -> str:
-    if isinstance(response, Progress):
+def _format_watch_response(
+    response: ProgressNotification | CancelNotification | tuple[Event, ...],
+) -> str:
+    if isinstance(response, ProgressNotification):
         return f"progress {response.revision}"
-    if isinstance(response, Cancelled):
+    if isinstance(response, CancelNotification):
         return f"cancelled, compacted at {response.compact_revision}"
     return ", ".join(f"{e.kind} {e.key}@{e.revision}" for e in response)
 
 
-def etcd_arrow(world: EtcdWorld, action: Action) -> Arrow | None:
+def etcd_arrow(state: EtcdState, action: Action) -> Arrow | None:
     """Return the arrow for the request, watch response or Raft message that the action carries."""
     if isinstance(action, Ask | OpenWatch):
         words = action.kind().replace("_", " ")
@@ -111,30 +113,30 @@ def etcd_arrow(world: EtcdWorld, action: Action) -> Arrow | None:
         server = member_lane(action.server)
         return Arrow(client_lane(action.client).identity, server.identity, words, words)
     if isinstance(action, ReceiveWatch):
-        server = member_lane(world.clients[action.client].watches[action.watch].server)
+        server = member_lane(state.clients[action.client].watches[action.watch].server)
         client = client_lane(action.client)
         return Arrow(server.identity, client.identity, "watch response", "watch")
-    return raft_arrow(world.group, action)
+    return raft_arrow(state.group, action)
 
 
-def etcd_in_flight(world: EtcdWorld) -> Iterable[Arrow]:
+def etcd_in_flight_arrows(state: EtcdState) -> Iterable[Arrow]:
     """Return an arrow for each Raft message in flight."""
-    return raft_in_flight(world.group)
+    return raft_in_flight_arrows(state.group)
 
 
-def etcd_actors(action: Action) -> tuple[str, ...]:
+def etcd_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the lane IDs of the client and the member involved in the action."""
     client = getattr(action, "client", None)
     asking = (client_lane(client).identity,) if isinstance(client, str) else ()
-    return (*asking, *raft_actors(action))
+    return (*asking, *raft_actor_lanes(action))
 
 
 SCENE = Scene(
     etcd_cards,
     etcd_arrow,
-    etcd_in_flight,
-    etcd_actors,
+    etcd_in_flight_arrows,
+    etcd_actor_lanes,
     etcd_said,
-    LEGEND,
-    EtcdEvents(client_lane).of_step,
+    LOG_ENTRY_LEGEND,
+    EtcdEventBuilder(client_lane).of_step,
 )

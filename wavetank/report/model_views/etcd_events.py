@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Iterator
 
 from attrs import evolve, frozen
 
-from wavetank.core.scene import Arrow, Event, Fate, Lane, Note, Traffic
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.core.scene import Arrow, Event, Fate, Lane, MessageKind, Note
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.etcd.observed import (
     Executed,
     GaveUp,
@@ -18,7 +18,7 @@ from wavetank.model.etcd.observed import (
     WatchCancelled,
     Watched,
     WatchOpened,
-    reply_sentence,
+    describe_reply,
 )
 from wavetank.model.etcd.requests import Refused, Reply, Request
 from wavetank.model.interface import Action, Observation, Transition
@@ -28,7 +28,7 @@ from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import MessageType
 from wavetank.model.semantic_types import Index
 from wavetank.report.model_views.raft import (
-    discarded_entries,
+    discarded_entry_warnings,
     member_lane,
     message_of,
     observation_note,
@@ -38,7 +38,7 @@ from wavetank.report.model_views.raft import (
 
 
 @frozen
-class EtcdEvents:
+class EtcdEventBuilder:
     """Draws etcd's steps for one kind of client. An event's flow is the ID of its call.
 
     - ``client_lane``: returns the lane of a client, given its name.
@@ -47,32 +47,32 @@ class EtcdEvents:
 
     client_lane: Callable[[str], Lane]
     request_text: Callable[[Request], str] = lambda request: request.sentence()
-    reply_text: Callable[[Reply], str] = reply_sentence
+    reply_text: Callable[[Reply], str] = describe_reply
 
     def of_step(
-        self, world: EtcdWorld, action: Action, done: Transition[EtcdWorld]
+        self, state: EtcdState, action: Action, done: Transition[EtcdState]
     ) -> Iterator[Event]:
         """Yield the events of one small step."""
-        if (moved := raft_arrow(world.group, action)) is not None:
-            flows = _calls_in_message(world.group, action)
+        if (moved := raft_arrow(state.group, action)) is not None:
+            flows = _call_ids_in_message(state.group, action)
             yield evolve(moved, flows=flows, minor=moved.fate is Fate.DELIVERED)
         invoked = {each.request.id for each in done.observed if isinstance(each, Invoked)}
         for observation in done.observed:
             if isinstance(observation, GaveUp) and observation.request.id in invoked:
                 continue  # an operator never waits
-            if (event := self._of_observation(world, observation)) is not None:
+            if (event := self._of_observation(state, observation)) is not None:
                 yield event
-        for note, entries in discarded_entries(world.group, done.world.group):
-            yield evolve(note, flows=_calls_in(entries))
+        for note, entries in discarded_entry_warnings(state.group, done.state.group):
+            yield evolve(note, flows=_call_ids_in_entries(entries))
 
-    def _of_observation(self, world: EtcdWorld, seen: Observation) -> Event | None:
+    def _of_observation(self, state: EtcdState, seen: Observation) -> Event | None:
         match seen:
             case Invoked(call, server):
                 return Arrow(
                     self.client_lane(call.client).identity,
                     member_lane(server).identity,
                     f"{call.id}: {self.request_text(call.request)}",
-                    traffic=Traffic.REQUEST,
+                    traffic=MessageKind.REQUEST,
                     flows=(call.id,),
                 )
             case Returned(call, server, result):
@@ -81,7 +81,7 @@ class EtcdEvents:
                     self.client_lane(call.client).identity,
                     f"{call.id}: {self.reply_text(result)}",
                     fate=Fate.REJECTED if isinstance(result, Refused) else Fate.DELIVERED,
-                    traffic=Traffic.RESPONSE,
+                    traffic=MessageKind.RESPONSE,
                     flows=(call.id,),
                 )
             case GaveUp(call):
@@ -94,10 +94,10 @@ class EtcdEvents:
                     self.client_lane(seen.client).identity,
                     member_lane(seen.server).identity,
                     f"watch {seen.prefix or 'all keys'} after revision {seen.after}",
-                    traffic=Traffic.REQUEST,
+                    traffic=MessageKind.REQUEST,
                 )
             case Watched() | ProgressSeen() | WatchCancelled():
-                return self._watch_response(world, seen)
+                return self._watch_response(state, seen)
             case Executed():
                 text = (
                     f"applies {seen.request.id} at index {seen.index}: "
@@ -105,12 +105,12 @@ class EtcdEvents:
                 )
                 return Note(observed_member_lane(seen), text, flows=(seen.request.id,), minor=True)
             case Committed():
-                flows = _calls_in(seen.entries)
+                flows = _call_ids_in_entries(seen.entries)
                 return Note(observed_member_lane(seen), seen.sentence(), flows=flows, minor=True)
         return observation_note(seen)
 
     def _watch_response(
-        self, world: EtcdWorld, seen: Watched | ProgressSeen | WatchCancelled
+        self, state: EtcdState, seen: Watched | ProgressSeen | WatchCancelled
     ) -> Event:
         fate = Fate.DELIVERED
         if isinstance(seen, Watched):
@@ -120,19 +120,19 @@ class EtcdEvents:
         else:
             text, fate = f"watch cancelled: compacted at {seen.compact_revision}", Fate.REJECTED
         client = self.client_lane(seen.client).identity
-        watch = world.client(seen.client).watches.get(seen.watch)
+        watch = state.client(seen.client).watches.get(seen.watch)
         if watch is None:
             return Note(client, text)
         return Arrow(
-            member_lane(watch.server).identity, client, text, fate=fate, traffic=Traffic.WATCH
+            member_lane(watch.server).identity, client, text, fate=fate, traffic=MessageKind.WATCH
         )
 
 
-def _calls_in(entries: Iterable[Entry | None]) -> tuple[str, ...]:
-    return tuple(each.data.id for each in entries if each and isinstance(each.data, Call))
+def _call_ids_in_entries(entries: Iterable[Entry | None]) -> tuple[str, ...]:
+    return tuple(each.data.id for each in entries if each and isinstance(each.data, InFlightCall))
 
 
-def _calls_in_message(group: RaftGroup, action: Action) -> tuple[str, ...]:
+def _call_ids_in_message(group: RaftGroup, action: Action) -> tuple[str, ...]:
     """Return the IDs of the calls that a Raft message carries or acknowledges."""
     message = message_of(group, action)
     if message is None:
@@ -141,5 +141,7 @@ def _calls_in_message(group: RaftGroup, action: Action) -> tuple[str, ...]:
         leader = group.node(message.target)
         log = group.members[message.source].disk.written.log
         first = message.index if leader is None else min(leader.commit + 1, message.index)
-        return _calls_in(log.at(Index(index)) for index in range(first, message.index + 1))
-    return _calls_in(message.entries)
+        return _call_ids_in_entries(
+            log.at(Index(index)) for index in range(first, message.index + 1)
+        )
+    return _call_ids_in_entries(message.entries)

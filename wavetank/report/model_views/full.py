@@ -6,8 +6,8 @@ from collections.abc import Container, Iterable, Iterator
 
 from attrs import evolve
 
-from wavetank.core.scene import Arrow, Card, Event, Fate, Scene, Traffic
-from wavetank.model.assembled.full_state import FullWorld
+from wavetank.core.scene import Arrow, Card, Event, Fate, MessageKind, Scene
+from wavetank.model.assembled.full_state import FullState
 from wavetank.model.etcd.observed import Executed, Invoked, Returned
 from wavetank.model.etcd.requests import (
     DeleteRange,
@@ -21,40 +21,44 @@ from wavetank.model.etcd.requests import (
 )
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.raft.group.observed import Applied, Committed, Promised
-from wavetank.report.model_views.etcd import client_lane, etcd_actors, etcd_arrow, etcd_cards
-from wavetank.report.model_views.etcd_events import EtcdEvents
+from wavetank.report.model_views.etcd import client_lane, etcd_actor_lanes, etcd_arrow, etcd_cards
+from wavetank.report.model_views.etcd_events import EtcdEventBuilder
 from wavetank.report.model_views.kube import (
     describe_kube_observation,
-    kube_actors,
+    kube_actor_lanes,
     kube_arrow,
     kube_cards,
 )
-from wavetank.report.model_views.kube_events import kube_events, request_about, request_flow
+from wavetank.report.model_views.kube_events import (
+    kube_events,
+    request_flow_id,
+    request_object_names,
+)
 from wavetank.report.model_views.kube_lanes import server_lane
 from wavetank.report.model_views.objects import object_name, without_default_namespace
-from wavetank.report.model_views.raft import LEGEND, member_lane, raft_in_flight
+from wavetank.report.model_views.raft import LOG_ENTRY_LEGEND, member_lane, raft_in_flight_arrows
 
 
-def full_cards(world: FullWorld) -> tuple[Card, ...]:
+def full_cards(state: FullState) -> tuple[Card, ...]:
     """Return the control plane's cards, then etcd's. etcd's clients appear only in the former."""
-    clients = {client_lane(name) for name in world.etcd.clients}
-    below = (card for card in etcd_cards(world.etcd) if card.lane not in clients)
-    return (*kube_cards(world.plane), *below)
+    clients = {client_lane(name) for name in state.etcd.clients}
+    below = (card for card in etcd_cards(state.etcd) if card.lane not in clients)
+    return (*kube_cards(state.plane), *below)
 
 
-def full_arrow(world: FullWorld, action: Action) -> Arrow | None:
+def full_arrow(state: FullState, action: Action) -> Arrow | None:
     """Return the action's arrow from the control plane view or the etcd view."""
-    return kube_arrow(world.plane, action) or etcd_arrow(world.etcd, action)
+    return kube_arrow(state.plane, action) or etcd_arrow(state.etcd, action)
 
 
-def full_in_flight(world: FullWorld) -> Iterable[Arrow]:
+def full_in_flight_arrows(state: FullState) -> Iterable[Arrow]:
     """Return an arrow for each Raft message in flight between etcd members."""
-    return raft_in_flight(world.etcd.group)
+    return raft_in_flight_arrows(state.etcd.group)
 
 
-def full_actors(action: Action) -> tuple[str, ...]:
+def full_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the IDs of the control plane or etcd lanes involved in the action."""
-    return kube_actors(action) or etcd_actors(action)
+    return kube_actor_lanes(action) or etcd_actor_lanes(action)
 
 
 def describe_full_observation(observation: Observation) -> str:
@@ -86,19 +90,23 @@ def _describe_operation(request: Request, absent: Container[str]) -> str:
     match request:
         case Put():
             verb = "create" if request.key in absent else "update"
-            return f"writes {_put_target(request)} ({verb})"
+            return f"writes {_describe_put_target(request)} ({verb})"
         case DeleteRange():
-            return f"deletes {_short_key(request.key)}"
+            return f"deletes {_strip_registry_prefix(request.key)}"
         case Range():
-            return f"reads {_short_key(request.key)}"
+            return f"reads {_strip_registry_prefix(request.key)}"
     return request.sentence()
 
 
-def _put_target(put: Put) -> str:
-    return object_name(put.value) if hasattr(put.value, "metadata") else _short_key(put.key)
+def _describe_put_target(put: Put) -> str:
+    return (
+        object_name(put.value)
+        if hasattr(put.value, "metadata")
+        else _strip_registry_prefix(put.key)
+    )
 
 
-def _short_key(key: str) -> str:
+def _strip_registry_prefix(key: str) -> str:
     return key.removeprefix("/registry/")
 
 
@@ -111,41 +119,45 @@ def _describe_reply(reply: Reply) -> str:
     return f"OK, revision {reply.revision}"
 
 
-_ETCD_EVENTS = EtcdEvents(
+_ETCD_EVENTS = EtcdEventBuilder(
     server_lane,
     lambda request: without_default_namespace(describe_etcd_request(request)),
     _describe_reply,
 )
 
-_BELOW_KUBERNETES = ("wavetank.model.etcd.", "wavetank.model.raft.")
+_ETCD_AND_RAFT_MODULES = ("wavetank.model.etcd.", "wavetank.model.raft.")
 
 
-def full_events(world: FullWorld, action: Action, done: Transition[FullWorld]) -> Iterator[Event]:
+def full_events(
+    model_state: FullState, action: Action, done: Transition[FullState]
+) -> Iterator[Event]:
     """Yield the events of the control plane and of etcd, linked so that a write can be followed."""
-    below = tuple(o for o in done.observed if type(o).__module__.startswith(_BELOW_KUBERNETES))
-    above = tuple(o for o in done.observed if not type(o).__module__.startswith(_BELOW_KUBERNETES))
-    plane = done.world.plane
+    below = tuple(o for o in done.observed if type(o).__module__.startswith(_ETCD_AND_RAFT_MODULES))
+    above = tuple(
+        o for o in done.observed if not type(o).__module__.startswith(_ETCD_AND_RAFT_MODULES)
+    )
+    plane = done.state.plane
     applied = next((each for each in below if isinstance(each, Executed)), None)
     writer = "" if applied is None else member_lane(applied.server).identity
-    kube = list(kube_events(world.plane, action, Transition(plane, above), writer))
-    requests = [e for e in kube if isinstance(e, Arrow) and e.traffic is Traffic.REQUEST]
+    kube = list(kube_events(model_state.plane, action, Transition(plane, above), writer))
+    requests = [e for e in kube if isinstance(e, Arrow) and e.traffic is MessageKind.REQUEST]
     yield from requests
     handled = {
         handling.call: (process, handling.request)
-        for state in (world.plane, plane)
+        for state in (model_state.plane, plane)
         for server in state.servers.values()
         for (process, _), handling in server.handling.items()
     }
     etcd = []
-    for event in _ETCD_EVENTS.of_step(world.etcd, action, Transition(done.world.etcd, below)):
+    for event in _ETCD_EVENTS.of_step(model_state.etcd, action, Transition(done.state.etcd, below)):
         if event.flows and event.flows[0] in handled:
             process, request = handled[event.flows[0]]
-            event = evolve(event, about=request_about(request))
-            if isinstance(event, Arrow) and event.traffic is Traffic.REQUEST:
-                event = evolve(event, flows=(request_flow(process, request), *event.flows))
+            event = evolve(event, about=request_object_names(request))
+            if isinstance(event, Arrow) and event.traffic is MessageKind.REQUEST:
+                event = evolve(event, flows=(request_flow_id(process, request), *event.flows))
         is_routine = isinstance(event, Arrow) and event.fate is Fate.DELIVERED
         etcd.append(evolve(event, minor=True) if is_routine else event)
-    responses = [e for e in etcd if isinstance(e, Arrow) and e.traffic is Traffic.RESPONSE]
+    responses = [e for e in etcd if isinstance(e, Arrow) and e.traffic is MessageKind.RESPONSE]
     yield from (event for event in etcd if event not in responses)
     yield from (event for event in kube if event not in requests)
     yield from responses
@@ -154,10 +166,10 @@ def full_events(world: FullWorld, action: Action, done: Transition[FullWorld]) -
 SCENE = Scene(
     full_cards,
     full_arrow,
-    full_in_flight,
-    full_actors,
+    full_in_flight_arrows,
+    full_actor_lanes,
     describe_full_observation,
-    LEGEND,
+    LOG_ENTRY_LEGEND,
     full_events,
-    lambda world: world.plane,
+    lambda state: state.plane,
 )

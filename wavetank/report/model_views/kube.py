@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from wavetank.core.scene import Arrow, Card, Fact, Fate, Scene, Standing
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.coordination import Lease
-from wavetank.model.apiserver.requests import describe
+from wavetank.model.apiserver.requests import describe_request
 from wavetank.model.client.observed import (
     Answered,
     NodesEvaluated,
@@ -16,12 +16,18 @@ from wavetank.model.client.observed import (
     ReconcileRan,
 )
 from wavetank.model.client.process import Process
-from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import KUBECTL, ControlPlane, split_informer_name
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
-from wavetank.model.cluster.process_actions import ASKING, Receive, ReceiveAnswer, Relist, Send
+from wavetank.model.cluster.process_actions import (
+    PROGRAMS_WITH_REQUEST,
+    Receive,
+    ReceiveAnswer,
+    Relist,
+    Send,
+)
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action, Observation
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 from wavetank.model.semantic_types import ProcessName
 from wavetank.report.model_views.kube_events import kube_events
 from wavetank.report.model_views.kube_lanes import (
@@ -62,12 +68,12 @@ def _server_card(plane: ControlPlane, name: str) -> Card:
 def kube_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     """Return the arrow for a watch event, request or response that the action carries."""
     if isinstance(action, Receive | Relist | BreakWatch):
-        name, stream = process_and_stream(action.informer)
+        name, stream = split_informer_name(action.informer)
         return _watch_arrow(plane, action, name, stream)
     if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
-        number = ASKING.number(plane, action)
+        number = PROGRAMS_WITH_REQUEST.number(plane, action)
         running = None if number is None else plane.processes[action.process].running[number]
-        request = "write" if running is None else describe(running.request)
+        request = "write" if running is None else describe_request(running.request)
         lane = process_lane(action.process)
         return Arrow(
             lane.identity,
@@ -138,8 +144,8 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
         )
     if process.queue:
         yield Fact.listing("queue", map(str, process.queue), minor=True)
-    unsent = [describe(each.request) for each in process.running.values() if not each.sent]
-    waits = [describe(each.request) for each in process.running.values() if each.sent]
+    unsent = [describe_request(each.request) for each in process.running.values() if not each.sent]
+    waits = [describe_request(each.request) for each in process.running.values() if each.sent]
     if unsent:
         yield Fact("next request", "; ".join(unsent), minor=True)
     if waits:
@@ -159,7 +165,7 @@ def _process_facts(plane: ControlPlane, process: Process) -> Iterator[Fact]:
 
 
 def _node_card(plane: ControlPlane, name: str) -> Card:
-    process = plane.processes[kubelet_of(name)]
+    process = plane.processes[kubelet_process_name(name)]
     machine = plane.machines[name]
     facts = [Fact("network", "partitioned")] if name in plane.cut else []
     for sandbox in machine.pods.values():
@@ -180,14 +186,14 @@ def _node_card(plane: ControlPlane, name: str) -> Card:
     return Card(node_lane(name), (*facts, *_process_facts(plane, process)), standing)
 
 
-def kube_actors(action: Action) -> tuple[str, ...]:
+def kube_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the lane ID of the process, API server or node involved in the action."""
     process = getattr(action, "process", None)
     if isinstance(process, str):
         return (process_lane(ProcessName(process)).identity,)
     informer = getattr(action, "informer", None)
     if isinstance(informer, str):
-        return (process_lane(process_and_stream(informer)[0]).identity,)
+        return (process_lane(split_informer_name(informer)[0]).identity,)
     server = getattr(action, "server", None)
     if isinstance(server, str):
         return (server_lane(server).identity,)
@@ -212,7 +218,7 @@ def describe_kube_observation(observation: Observation) -> str:
 SCENE = Scene(
     kube_cards,
     kube_arrow,
-    actors=kube_actors,
+    actors=kube_actor_lanes,
     said=describe_kube_observation,
     events=kube_events,
     cluster=lambda plane: plane,

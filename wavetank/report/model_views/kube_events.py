@@ -11,9 +11,9 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.scene import Arrow, Event, Fate, Note, Traffic
-from wavetank.model.apiserver.requests import Request, describe, target_of
-from wavetank.model.apiserver.watch_cache import NO_OBJECTS, Change, kind_and_key
+from wavetank.core.scene import Arrow, Event, Fate, MessageKind, Note
+from wavetank.model.apiserver.requests import Request, describe_request, request_target
+from wavetank.model.apiserver.watch_cache import NO_OBJECTS, WatchCacheEvent, split_stream_key
 from wavetank.model.client.observed import (
     Answered,
     Asked,
@@ -23,21 +23,25 @@ from wavetank.model.client.observed import (
     ReconcileBegan,
     ReconcileRan,
 )
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.failures import BreakWatch, LoseAnswer, RefuseWrite, SlowAnswer
-from wavetank.model.cluster.observed import GIVEN_UP, ApiEvent, Bound
-from wavetank.model.cluster.process_actions import ASKING, Relist, Restart, Send
+from wavetank.model.cluster.observed import ABANDONED_WRITER_SUFFIX, ApiEvent, Bound
+from wavetank.model.cluster.process_actions import PROGRAMS_WITH_REQUEST, Relist, Restart, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action, Observation, Transition
 from wavetank.model.semantic_types import ProcessName
-from wavetank.report.model_views.caches import stale_in_process, stale_in_server, streams_watched
+from wavetank.report.model_views.caches import (
+    stale_informer_objects,
+    stale_watch_cache_objects,
+    watched_streams,
+)
 from wavetank.report.model_views.kube_lanes import (
     OBJECTS_LANE,
     node_lane,
     process_lane,
     server_lane,
 )
-from wavetank.report.model_views.objects import describe_changes, object_name, summarize
+from wavetank.report.model_views.objects import describe_changes, object_name, summarize_main_fields
 from wavetank.report.model_views.objects import without_default_namespace as short
 
 MAX_STALE_OBJECTS_SHOWN = 8
@@ -51,7 +55,7 @@ def kube_events(
 
     ``writer`` is the lane ID of the etcd member that applied the step's writes, if any.
     """
-    step = _SmallStep(plane, action, done, writer)
+    step = _StepEventCollector(plane, action, done, writer)
     step.add_action()
     for observation in step.observed:
         step.add_observation(observation)
@@ -60,20 +64,20 @@ def kube_events(
     return step.events
 
 
-def request_flow(process: str, request: Any) -> str:
+def request_flow_id(process: str, request: Any) -> str:
     """Return the flow ID of a process's API request."""
-    return f"{process}: {describe(request)}"
+    return f"{process}: {describe_request(request)}"
 
 
-def request_about(request: Any) -> tuple[str, ...]:
+def request_object_names(request: Any) -> tuple[str, ...]:
     """Return the name of the object that a request addresses, unless it is yet to be generated."""
     if not isinstance(request, Request):
         return ()
-    kind, key = target_of(request)
+    kind, key = request_target(request)
     return (f"{kind} {key}",) if key and not key.endswith("/") else ()
 
 
-def status_line(code: int, reason: str = "") -> str:
+def format_http_status(code: int, reason: str = "") -> str:
     """Return an HTTP status with its reason: ``409 Conflict``."""
     phrase = reason or next((each.phrase for each in HTTPStatus if each == code), "")
     return f"{code} {phrase}".rstrip()
@@ -84,17 +88,17 @@ def watch_arrows(source: str, target: str, events: Iterable[Any]) -> Iterator[Ar
     for event in events:
         name = f"{event.kind} {event.key}"
         yield Arrow(
-            source, target, f"{event.type} {short(name)}", traffic=Traffic.WATCH, about=(name,)
+            source, target, f"{event.type} {short(name)}", traffic=MessageKind.WATCH, about=(name,)
         )
 
 
-class _SmallStep:
+class _StepEventCollector:
     """Collects the events of one small step. A request, its write and its reply share an arrow."""
 
     def __init__(
         self, plane: ControlPlane, action: Action, done: Transition[ControlPlane], writer: str
     ) -> None:
-        self.before, self.after, self.action, self.writer = plane, done.world, action, writer
+        self.before, self.after, self.action, self.writer = plane, done.state, action, writer
         self.observed = [o.seen if isinstance(o, OfElection) else o for o in done.observed]
         self.events: list[Event] = []
         self._requests: dict[str, int] = {}
@@ -108,18 +112,18 @@ class _SmallStep:
     def add_action(self) -> None:
         action, plane = self.action, self.before
         if isinstance(action, Send | LoseAnswer | RefuseWrite | SlowAnswer):
-            number = ASKING.number(plane, action)
+            number = PROGRAMS_WITH_REQUEST.number(plane, action)
             if number is not None:
                 self._request(
                     action.process, plane.processes[action.process].running[number].request
                 )
         elif isinstance(action, BreakWatch):
-            process, stream = process_and_stream(action.informer)
+            process, stream = split_informer_name(action.informer)
             closed = f"{stream.partition('@')[0]} watch closed"
             self.events.append(self._watch(process, closed, Fate.LOST))
             self._undelivered(process, (stream,), Fate.LOST)
         elif isinstance(action, Restart) and (
-            streams := streams_watched(self.after, action.process)
+            streams := watched_streams(self.after, action.process)
         ):
             self._list(action.process, streams)
         elif isinstance(action, ServerReceives) and plane.etcd is None:
@@ -140,7 +144,7 @@ class _SmallStep:
                 OBJECTS_LANE.identity,
                 server_lane(server).identity,
                 text,
-                traffic=Traffic.WATCH,
+                traffic=MessageKind.WATCH,
                 about=names,
                 minor=True,
             )
@@ -152,7 +156,7 @@ class _SmallStep:
             self._lane(process),
             text,
             fate=fate,
-            traffic=Traffic.WATCH,
+            traffic=MessageKind.WATCH,
             about=about,
         )
 
@@ -169,7 +173,7 @@ class _SmallStep:
             for change in cache.pending(stream, self.before.informers[stream][process].position)
         ]
         labels = {
-            (_event_type(change), " ".join(kind_and_key(stream, change.key))): None
+            (_watch_event_type(change), " ".join(split_stream_key(stream, change.key))): None
             for stream, change in pending
         }
         for word, name in list(labels)[:MAX_STALE_OBJECTS_SHOWN]:
@@ -180,7 +184,7 @@ class _SmallStep:
         """Return the index of a request's arrow, adding it if new. None if sent in an earlier
         step.
         """
-        flow = request_flow(process, request)
+        flow = request_flow_id(process, request)
         if flow not in self._requests:
             if not isinstance(request, Request) or self._was_sent(ProcessName(process), request):
                 return None
@@ -192,16 +196,16 @@ class _SmallStep:
         return Arrow(
             self._lane(process),
             self._server(process),
-            short(describe(request)),
-            traffic=Traffic.REQUEST,
-            about=request_about(request),
-            flows=(request_flow(process, request),),
+            short(describe_request(request)),
+            traffic=MessageKind.REQUEST,
+            about=request_object_names(request),
+            flows=(request_flow_id(process, request),),
         )
 
     def _was_sent(self, process: ProcessName, request: Any) -> bool:
         if process not in self.before.processes:
             return process not in self.after.processes
-        return _is_being_handled(self.before, process, request)
+        return _is_request_in_progress(self.before, process, request)
 
     def add_observation(self, seen: Observation) -> None:
         match seen:
@@ -251,11 +255,11 @@ class _SmallStep:
         )
 
     def _write(self, write: ApiEvent) -> None:
-        name, process = f"{write.kind} {write.key}", write.by.removesuffix(GIVEN_UP)
+        name, process = f"{write.kind} {write.key}", write.by.removesuffix(ABANDONED_WRITER_SUFFIX)
         if write.verb == "updated":
             detail = describe_changes(write.before, write.obj)
         elif write.verb == "created":
-            detail = ", ".join(filter(None, (write.uid, summarize(write.obj))))
+            detail = ", ".join(filter(None, (write.uid, summarize_main_fields(write.obj))))
         else:
             detail = f"{write.uid} removed"
         is_direct = self.before.etcd is None and process == write.by
@@ -273,12 +277,12 @@ class _SmallStep:
         known = process in self.after.connections
         lane = self.writer or (self._server(process) if known else OBJECTS_LANE.identity)
         text = f"{short(name)} {write.verb}, rv {write.resource_version}"
-        flows = (request_flow(process, write.request),)
+        flows = (request_flow_id(process, write.request),)
         self.events.append(Note(lane, text, detail, about=(name,), flows=flows))
 
     def _response(self, seen: Answered) -> None:
         response = seen.response
-        status = status_line(response.code, response.reason)
+        status = format_http_status(response.code, response.reason)
         if response.ok and response.resource_version:
             status += f", rv {response.resource_version}"
         at = self._request(seen.process, seen.request)
@@ -292,12 +296,12 @@ class _SmallStep:
             Arrow(
                 self._server(seen.process),
                 self._lane(seen.process),
-                status if at is not None else f"{status}: {short(describe(seen.request))}",
+                status if at is not None else f"{status}: {short(describe_request(seen.request))}",
                 fate=fate,
-                traffic=Traffic.RESPONSE,
+                traffic=MessageKind.RESPONSE,
                 detail="" if response.ok else str(response.message),
-                about=request_about(seen.request),
-                flows=(request_flow(seen.process, seen.request),),
+                about=request_object_names(seen.request),
+                flows=(request_flow_id(seen.process, seen.request),),
             )
         )
 
@@ -310,7 +314,7 @@ class _SmallStep:
                         *ends,
                         "response",
                         fate=Fate.DELAYED,
-                        traffic=Traffic.RESPONSE,
+                        traffic=MessageKind.RESPONSE,
                         about=request.about,
                         flows=request.flows,
                     )
@@ -325,12 +329,12 @@ class _SmallStep:
         latest = self.after.store.revision
         detail = f"stale: etcd is at rv {latest}" if position < latest else ""
         ends = self._lane(process), self._server(process)
-        about = tuple(each.name for each in stale_in_process(self.after, process))
+        about = tuple(each.name for each in stale_informer_objects(self.after, process))
         self.events.append(
             Arrow(
                 *ends,
                 f"list {kinds}",
-                traffic=Traffic.REQUEST,
+                traffic=MessageKind.REQUEST,
                 detail=detail,
                 reply=f"200 OK, rv {position}",
                 about=about,
@@ -342,7 +346,9 @@ class _SmallStep:
     ) -> None:
         """Add an arrow for each of these objects whose change has not reached the API server."""
         server = self.before.connections[process]
-        stale = [each for each in stale_in_server(self.before, server) if each.name in names]
+        stale = [
+            each for each in stale_watch_cache_objects(self.before, server) if each.name in names
+        ]
         for each in stale[:MAX_STALE_OBJECTS_SHOWN] if self.before.is_behind(server) else ():
             word = "DELETED" if each.stored is None else "MODIFIED" if each.cached else "ADDED"
             arrow = self._watch(process, f"{word} {short(each.name)}", Fate.DELAYED, (each.name,))
@@ -363,13 +369,13 @@ class _SmallStep:
         if process not in self.before.processes:
             return
         is_idle = not any(isinstance(each, Asked) for each in self.observed)
-        stale = list(stale_in_process(self.before, process))
+        stale = list(stale_informer_objects(self.before, process))
         if not stale:
             self.events.append(Note(lane, text, about=self._objects_named(seen.key), minor=True))
             return
         self._not_in_watch_cache(process, {each.name for each in stale}, minor=is_idle)
         self._undelivered(
-            process, streams_watched(self.before, process), Fate.DELAYED, minor=is_idle
+            process, watched_streams(self.before, process), Fate.DELAYED, minor=is_idle
         )
         by_difference: dict[str, list[str]] = {}
         for each in stale[:MAX_STALE_OBJECTS_SHOWN]:
@@ -389,11 +395,11 @@ class _SmallStep:
             for each in self.observed
         ):
             return
-        if _is_being_handled(self.after, seen.process, seen.request):
+        if _is_request_in_progress(self.after, seen.process, seen.request):
             self._request(seen.process, seen.request)
             return
         arrow = self._request_arrow(seen.process, seen.request)
-        detail = _intended_change(seen)
+        detail = _describe_intended_update(seen)
         self.events.append(evolve(arrow, fate=Fate.FLYING, detail=detail, flows=(), minor=True))
 
     def add_unexplained_changes(self) -> None:
@@ -417,7 +423,7 @@ class _SmallStep:
             )
 
 
-def _is_being_handled(plane: ControlPlane, process: ProcessName, request: Any) -> bool:
+def _is_request_in_progress(plane: ControlPlane, process: ProcessName, request: Any) -> bool:
     """Return whether a process's request has reached its API server, and awaits a response."""
     if process not in plane.processes:
         return False
@@ -428,14 +434,14 @@ def _is_being_handled(plane: ControlPlane, process: ProcessName, request: Any) -
     )
 
 
-def _event_type(change: Change) -> str:
+def _watch_event_type(change: WatchCacheEvent) -> str:
     return "DELETED" if change.deleted else "ADDED" if change.previous is None else "MODIFIED"
 
 
-def _intended_change(seen: Asked) -> str:
+def _describe_intended_update(seen: Asked) -> str:
     """Describe what an update would change, relative to the version in the process's cache."""
     obj = getattr(seen.request, "obj", None)
     if obj is None or obj.kind not in seen.view.kinds:
         return ""
-    cached = seen.view.get(*target_of(seen.request))
+    cached = seen.view.get(*request_target(seen.request))
     return "" if cached is None else describe_changes(cached, obj)

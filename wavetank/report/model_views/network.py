@@ -7,20 +7,20 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.scene import Arrow, Card, Event, Fact, Fate, Lane, Note, Traffic
+from wavetank.core.scene import Arrow, Card, Event, Fact, Fate, Lane, MessageKind, Note
 from wavetank.invariants.plurals import format_count
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.traffic import AskFromOutside, Browse
 from wavetank.model.interface import Action, Observation, Transition
-from wavetank.model.machines.forwarding import Chain
+from wavetank.model.machines.forwarding import ServiceChain
 from wavetank.model.semantic_types import ProcessName
 from wavetank.model.services.ingress import INGRESS_CONTROLLER
 from wavetank.model.services.outcome import ANSWERED, LOST, Continued, Requested, Resolved
-from wavetank.model.services.proxy import KUBE_PROXY
+from wavetank.model.services.proxy import KUBE_PROXY_PREFIX
 from wavetank.report.model_views.kube import SCENE as KUBE
 from wavetank.report.model_views.kube_events import kube_events
 from wavetank.report.model_views.kube_lanes import node_lane, process_lane
-from wavetank.report.model_views.objects import summarize
+from wavetank.report.model_views.objects import summarize_main_fields
 
 EXTERNAL_CLIENTS_LANE = Lane("clients", "external clients", ("client",))
 
@@ -30,7 +30,7 @@ def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
     cards = []
     nodes = {node_lane(name).identity: name for name in plane.nodes}
     for card in KUBE.cards(plane):
-        if card.lane.identity.startswith(f"process/{KUBE_PROXY}"):
+        if card.lane.identity.startswith(f"process/{KUBE_PROXY_PREFIX}"):
             continue
         name = nodes.get(card.lane.identity)
         if name is not None:
@@ -40,7 +40,7 @@ def network_cards(plane: ControlPlane) -> tuple[Card, ...]:
 
 
 def _forwarding_facts(plane: ControlPlane, node: str) -> Iterator[Fact]:
-    proxy = plane.processes[ProcessName(KUBE_PROXY + node)]
+    proxy = plane.processes[ProcessName(KUBE_PROXY_PREFIX + node)]
     if not proxy.up:
         yield Fact("kube-proxy", "down")
     behind = sum(plane.behind(proxy.name, each) for each in ("Service", "EndpointSlice"))
@@ -50,7 +50,7 @@ def _forwarding_facts(plane: ControlPlane, node: str) -> Iterator[Fact]:
         yield Fact(f"endpoints of {at}", _format_backends(chain), about=chain.service)
 
 
-def _format_backends(chain: Chain) -> str:
+def _format_backends(chain: ServiceChain) -> str:
     return ", ".join(f"{each.address}:{each.port}" for each in chain.backends) or "no endpoints"
 
 
@@ -68,13 +68,13 @@ def network_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     return KUBE.arrow(plane, action)
 
 
-def network_actors(action: Action) -> tuple[str, ...]:
+def network_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the lane ID of the external clients or a kube-proxy's node, else as in ``kube``."""
     if isinstance(action, AskFromOutside | Browse):
         return (EXTERNAL_CLIENTS_LANE.identity,)
     process = getattr(action, "process", "") or getattr(action, "informer", "")
-    if isinstance(process, str) and process.startswith(KUBE_PROXY):
-        return (node_lane(process.partition("/")[0].removeprefix(KUBE_PROXY)).identity,)
+    if isinstance(process, str) and process.startswith(KUBE_PROXY_PREFIX):
+        return (node_lane(process.partition("/")[0].removeprefix(KUBE_PROXY_PREFIX)).identity,)
     return KUBE.actors(action)
 
 
@@ -92,14 +92,14 @@ def network_events(
     others = (
         each for each in done.observed if not isinstance(each, Requested | Continued | Resolved)
     )
-    yield from kube_events(plane, action, Transition(done.world, tuple(others)))
+    yield from kube_events(plane, action, Transition(done.state, tuple(others)))
     for each in done.observed:
         if isinstance(each, Requested | Continued):
-            yield from _rules_used(plane, each)
-            yield _service_request(plane, each)
+            yield from _proxy_endpoint_notes(plane, each)
+            yield _service_request_arrow(plane, each)
 
 
-def _rules_used(plane: ControlPlane, request: Requested | Continued) -> Iterator[Note]:
+def _proxy_endpoint_notes(plane: ControlPlane, request: Requested | Continued) -> Iterator[Note]:
     """Yield the endpoints that the entry node has for the Service, marking outdated ones."""
     machine = plane.machines.get(getattr(request, "entry", ""))
     if machine is None or not isinstance(request, Requested):
@@ -123,10 +123,10 @@ def _describe_endpoint(pod: Any) -> str:
     if pod is None:
         return "no such pod (stale rule)"
     terminating = "" if pod.metadata.deletion_timestamp is None else ", Terminating"
-    return f"{pod.metadata.name} {summarize(pod)}{terminating}"
+    return f"{pod.metadata.name} {summarize_main_fields(pod)}{terminating}"
 
 
-def _service_request(plane: ControlPlane, request: Requested | Continued) -> Arrow:
+def _service_request_arrow(plane: ControlPlane, request: Requested | Continued) -> Arrow:
     outcome = request.outcome
     inside = request.client in plane.nodes
     source = (node_lane(request.client) if inside else EXTERNAL_CLIENTS_LANE).identity
@@ -136,20 +136,20 @@ def _service_request(plane: ControlPlane, request: Requested | Continued) -> Arr
         source,
         target,
         f"request to {request.to}",
-        fate=_SERVICE_FATES.get(outcome.fate, Fate.REJECTED),
-        traffic=Traffic.REQUEST,
+        fate=_DELIVERY_STATUS_BY_OUTCOME.get(outcome.fate, Fate.REJECTED),
+        traffic=MessageKind.REQUEST,
         detail=str(outcome),
         about=(f"Service {request.service}", *([f"Pod {outcome.pod}"] if outcome.pod else [])),
     )
 
 
-_SERVICE_FATES = {ANSWERED: Fate.DELIVERED, LOST: Fate.LOST}
+_DELIVERY_STATUS_BY_OUTCOME = {ANSWERED: Fate.DELIVERED, LOST: Fate.LOST}
 
 SCENE = evolve(
     KUBE,
     cards=network_cards,
     arrow=network_arrow,
-    actors=network_actors,
+    actors=network_actor_lanes,
     said=describe_network_observation,
     events=network_events,
 )

@@ -7,17 +7,22 @@ from typing import Any
 
 from wavetank.model.api.pod import is_active
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.report.model_views.objects import brief_name, describe_changes, object_name, summarize
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.report.model_views.objects import (
+    brief_name,
+    describe_changes,
+    object_name,
+    summarize_main_fields,
+)
 
 
-def has_no_power(plane: ControlPlane, node: str) -> bool:
+def is_powered_off(plane: ControlPlane, node: str) -> bool:
     """Return whether neither the kubelet nor any container runs on a node's machine."""
-    kubelet, machine = plane.processes.get(kubelet_of(node)), plane.machines.get(node)
+    kubelet, machine = plane.processes.get(kubelet_process_name(node)), plane.machines.get(node)
     return kubelet is not None and not kubelet.up and not (machine and machine.pods)
 
 
-def real_state(plane: ControlPlane, pod: Any) -> str:
+def describe_actual_pod_state(plane: ControlPlane, pod: Any) -> str:
     """Return what a pod really does if its Ready condition says otherwise, else ""."""
     node = pod.spec.node_name
     is_serving = plane._is_serving(node, pod.metadata.uid)
@@ -26,19 +31,21 @@ def real_state(plane: ControlPlane, pod: Any) -> str:
     if is_serving:
         return "really serving"
     return (
-        f"really down: {node} has no power" if has_no_power(plane, node) else "really not serving"
+        f"really down: {node} has no power" if is_powered_off(plane, node) else "really not serving"
     )
 
 
 def describe_object(plane: ControlPlane, obj: Any) -> str:
     """Return an object's main fields as the API has them, and a pod's real state if it differs."""
-    real = real_state(plane, obj) if obj.kind == "Pod" else ""
-    return _api_state(obj) + (f" (in the API; {real})" if real else "")
+    real = describe_actual_pod_state(plane, obj) if obj.kind == "Pod" else ""
+    return _describe_api_state(obj) + (f" (in the API; {real})" if real else "")
 
 
-def _api_state(obj: Any) -> str:
+def _describe_api_state(obj: Any) -> str:
     is_deleting = obj.metadata.deletion_timestamp is not None
-    return ", ".join(filter(None, (summarize(obj), "terminating" if is_deleting else "")))
+    return ", ".join(
+        filter(None, (summarize_main_fields(obj), "terminating" if is_deleting else ""))
+    )
 
 
 def describe_object_changes(
@@ -57,24 +64,24 @@ def describe_object_changes(
     written = set()
     for _, old, new in plane.store.keys.changes_from(before.store.keys):
         was, now = old and old.value, new and new.value
-        if is_watched(obj := now or was) and (text := _change(was, now, read)):
+        if is_watched(obj := now or was) and (text := _describe_change(was, now, read)):
             written.add(object_name(obj))
             yield f"{brief_name(obj)}: {text}"
     for pod in plane.objects("Pod") if plane.machines is not before.machines else ():
         if is_watched(pod) and object_name(pod) not in written:
-            real = real_state(plane, pod)
-            if real and real != real_state(before, pod):
+            real = describe_actual_pod_state(plane, pod)
+            if real and real != describe_actual_pod_state(before, pod):
                 ready = "ready" if pod.status.ready else "not ready"
                 yield f"{brief_name(pod)}: {real}, while the API shows it as {ready}"
 
 
-def _change(was: Any, now: Any, read: Collection[str]) -> str:
+def _describe_change(was: Any, now: Any, read: Collection[str]) -> str:
     if now is None:
         return "deleted"
     if was is None:
-        return ", ".join(filter(None, ("created", _api_state(now))))
+        return ", ".join(filter(None, ("created", _describe_api_state(now))))
     if now.kind in ("Pod", "Node"):
-        old, new = (_api_state(each).split(", ") for each in (was, now))
+        old, new = (_describe_api_state(each).split(", ") for each in (was, now))
         gone = ", ".join(word for word in old if word not in new)
         added = ", ".join(word for word in new if word not in old)
         if gone or added:
@@ -83,6 +90,10 @@ def _change(was: Any, now: Any, read: Collection[str]) -> str:
     is_same_spec = getattr(was, "spec", None) == getattr(now, "spec", None)
     if is_same_spec and object_name(now) not in read:
         return ""
-    if is_same_spec and _api_state(now):
-        return "" if _api_state(was) == _api_state(now) else f"now {_api_state(now)}"
+    if is_same_spec and _describe_api_state(now):
+        return (
+            ""
+            if _describe_api_state(was) == _describe_api_state(now)
+            else f"now {_describe_api_state(now)}"
+        )
     return describe_changes(was, now)

@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import Any
 
 from wavetank.core.scene import Fact
-from wavetank.core.support.differences import Pair, differences, split_json
+from wavetank.core.support.differences import Difference, find_differences, pair_json_children
 from wavetank.invariants.plurals import format_count
 from wavetank.model.api.batch import Job
 from wavetank.model.api.meta import key_of
@@ -64,7 +64,7 @@ def object_fact(obj: Any) -> Fact:
     )
 
 
-def summarize(obj: Any) -> str:
+def summarize_main_fields(obj: Any) -> str:
     """Return the main fields of an object: ``on n1, Running, ready``."""
     return ", ".join(word for word in _summarize_object(obj) if word)
 
@@ -91,7 +91,7 @@ MAX_FIELDS_SHOWN = 3
 """Maximum number of changed fields in one label."""
 
 _MAX_VALUE_LENGTH = 48
-_BOOKKEEPING = (
+_BOOKKEEPING_FIELDS = (
     "generation",
     "Generation",
     "Time",
@@ -101,19 +101,19 @@ _BOOKKEEPING = (
     "fullyLabeledReplicas",
 )
 _SIMULATED_TIME = re.compile(r"1970-01-0[1-9]T[01]\d:[0-5]\d:[0-5]\d(\.\d+)?Z")
-_LIST_KEYS = ("type", "name", "key")
+_LIST_MERGE_KEYS = ("type", "name", "key")
 
 
 def describe_changes(before: Any, after: Any) -> str:
     """Describe the fields that differ between two versions: ``spec.replicas: 3 → 2``."""
     changes = sorted(
-        differences("", manifest_of(before), manifest_of(after), _split),
+        find_differences("", manifest_of(before), manifest_of(after), _pair_children),
         key=lambda each: (
             each[0].startswith("status"),
             "[" in each[0],
         ),
     )
-    major = [each for each in changes if not each[0].endswith(_BOOKKEEPING)] or changes
+    major = [each for each in changes if not each[0].endswith(_BOOKKEEPING_FIELDS)] or changes
     major = [each for each in major if "containerStatuses" not in each[0]] or major
     parts = [
         f"{path}: {_short_value(now)}"
@@ -126,33 +126,37 @@ def describe_changes(before: Any, after: Any) -> str:
     return "; ".join(parts)
 
 
-def _split(path: str, was: Any, now: Any) -> list[Pair] | None:
+def _pair_children(path: str, was: Any, now: Any) -> list[Difference] | None:
     """Pair fields, and records by their key. A record that is added or removed stays whole."""
     if not (was or now) or (path.endswith("]") and None in (was, now)):
         return None
     if isinstance(was or {}, dict) and isinstance(now or {}, dict):
-        return [(at, one, two) for at, two, one in split_json(path, now or {}, was or {}) or ()]
-    if (old := _keyed(was)) is not None and (new := _keyed(now)) is not None:
+        return [
+            (at, one, two) for at, two, one in pair_json_children(path, now or {}, was or {}) or ()
+        ]
+    if (old := _index_by_merge_key(was)) is not None and (
+        new := _index_by_merge_key(now)
+    ) is not None:
         if path.endswith("conditions"):
             old, new = ({key: e.get("status") for key, e in side.items()} for side in (old, new))
         return [(f"{path}[{key}]", old.get(key), new.get(key)) for key in new | old]
-    return split_json(path, was, now)
+    return pair_json_children(path, was, now)
 
 
-def _with_short_images(change: Pair) -> Pair:
+def _with_short_images(change: Difference) -> Difference:
     path, was, now = change
     if path.endswith(".image") and was and now and short_image(was) != short_image(now):
         return path, short_image(was), short_image(now)
     return change
 
 
-def _keyed(items: Any) -> dict[str, Any] | None:
+def _index_by_merge_key(items: Any) -> dict[str, Any] | None:
     """Index a list of records by the field that identifies them, or return None."""
     if items is None:
         return {}
     if not isinstance(items, list) or not all(isinstance(each, dict) for each in items):
         return None
-    for key in _LIST_KEYS:
+    for key in _LIST_MERGE_KEYS:
         found = {str(each[key]): each for each in items if each.get(key)}
         if len(found) == len(items):
             return found

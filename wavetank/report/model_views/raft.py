@@ -19,7 +19,7 @@ from wavetank.model.raft.group.observed import (
 from wavetank.model.raft.group.rules import Deliver, Drop, Duplicate, Reorder
 from wavetank.model.raft.log import Entry, Log
 from wavetank.model.raft.message import Message, is_local_target
-from wavetank.model.raft.node import Node, Role, Stable
+from wavetank.model.raft.node import Node, PersistentState, Role
 
 NETWORK_LANE = Lane("network", "network")
 
@@ -52,9 +52,11 @@ def member_card(number: int, member: Member) -> Card:
         )
     memory = member.memory
     node = memory.node
-    waiting = [_held_message(message) for write in memory.writes for message in write.messages]
+    waiting = [
+        _describe_held_message(message) for write in memory.writes for message in write.messages
+    ]
     facts = (
-        Fact("role", _role(node)),
+        Fact("role", _role_name(node)),
         Fact("term", str(node.term)),
         log,
         Fact(
@@ -62,25 +64,27 @@ def member_card(number: int, member: Member) -> Card:
             f"{node.commit}, applied {node.applied}",
             brief=f"{node.commit} (applied {node.applied})",
         ),
-        Fact("not synced", ", ".join(_unsynced(written, synced))),
+        Fact("not synced", ", ".join(_unsynced_state_labels(written, synced))),
         Fact("vote", str(node.vote or "")),
         Fact("leader", str(node.leader or ""), minor=True),
         Fact("leadTransferee", str(node.transferee or "")),
         Fact("members", node.configuration.sentence()),
         Fact("held until sync", " | ".join(waiting), minor=True),
-        Fact("storage responses", " | ".join(m.words() for m in memory.told), minor=True),
+        Fact(
+            "storage responses", " | ".join(m.words() for m in memory.storage_responses), minor=True
+        ),
         Fact("reads", ", ".join(memory.asked.values())),
     )
     standing = Standing.LEADS if node.role is Role.LEADER else Standing.PLAIN
     return Card(lane, tuple(fact for fact in facts if fact.text or fact.entries), standing)
 
 
-def _held_message(message: Message) -> str:
+def _describe_held_message(message: Message) -> str:
     is_local = is_local_target(message.source) or message.source == message.target
     return message.words() + ("" if is_local else f" to member {message.target}")
 
 
-def _role(node: Node) -> str:
+def _role_name(node: Node) -> str:
     return "learner" if node.is_learner else node.role.value
 
 
@@ -92,7 +96,7 @@ def _format_log(log: Log) -> Iterator[str]:
         yield entry.sentence()
 
 
-def _unsynced(written: Stable, synced: Stable) -> list[str]:
+def _unsynced_state_labels(written: PersistentState, synced: PersistentState) -> list[str]:
     return [
         *(["term"] if written.term != synced.term else []),
         *(["vote"] if written.vote != synced.vote else []),
@@ -119,7 +123,7 @@ def raft_arrow(group: RaftGroup, action: Action) -> Arrow | None:
     return _message_arrow(action.source, action.target, message, fate)
 
 
-def raft_in_flight(group: RaftGroup) -> Iterator[Arrow]:
+def raft_in_flight_arrows(group: RaftGroup) -> Iterator[Arrow]:
     """Yield an arrow for each message in flight, oldest first on each link."""
     for (source, target), _, message in group.network.in_flight():
         yield _message_arrow(source, target, message, Fate.FLYING)
@@ -136,7 +140,7 @@ def _message_arrow(source: int, target: int, message: Message, fate: Fate) -> Ar
     )
 
 
-def raft_actors(action: Action) -> tuple[str, ...]:
+def raft_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the lane IDs of the acting member, or of both ends of a link."""
     numbers = (getattr(action, name, None) for name in ("member", "server", "source", "target"))
     return tuple(member_lane(n).identity for n in numbers if isinstance(n, int))
@@ -154,7 +158,7 @@ def raft_events(group: RaftGroup, action: Action, done: Transition[RaftGroup]) -
     for observation in done.observed:
         if (note := observation_note(observation)) is not None:
             yield note
-    yield from (note for note, _ in discarded_entries(group, done.world))
+    yield from (note for note, _ in discarded_entry_warnings(group, done.state))
 
 
 def observation_note(observation: Observation) -> Note | None:
@@ -165,7 +169,9 @@ def observation_note(observation: Observation) -> Note | None:
     return Note(observed_member_lane(observation), text, minor=isinstance(observation, Committed))
 
 
-def discarded_entries(before: RaftGroup, after: RaftGroup) -> Iterator[tuple[Note, list[Entry]]]:
+def discarded_entry_warnings(
+    before: RaftGroup, after: RaftGroup
+) -> Iterator[tuple[Note, list[Entry]]]:
     """Yield a warning, with the entries, for each log that lost or overwrote entries."""
     for number, old, new in after.members.changes_from(before.members):
         if old is None or new is None or (log := new.disk.written.log) is old.disk.written.log:
@@ -182,15 +188,15 @@ def observed_member_lane(observation: Observation) -> str:
     return member_lane(number).identity if isinstance(number, int) else ""
 
 
-LEGEND = "log entry: (index, term: data)"
+LOG_ENTRY_LEGEND = "log entry: (index, term: data)"
 """Explains the notation for log entries in messages and evidence."""
 
 SCENE = Scene(
     raft_cards,
     raft_arrow,
-    raft_in_flight,
-    raft_actors,
+    raft_in_flight_arrows,
+    raft_actor_lanes,
     describe_raft_observation,
-    LEGEND,
+    LOG_ENTRY_LEGEND,
     raft_events,
 )

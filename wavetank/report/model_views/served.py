@@ -7,26 +7,26 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.core.scene import Arrow, Event, Fate, Traffic
+from wavetank.core.scene import Arrow, Event, Fate, MessageKind
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import (
     Bookmark,
     Call,
     Deliver,
-    Delivered,
     HangUp,
     Responded,
-    watches_of,
+    WatchEventsDelivered,
+    open_client_watches,
 )
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.interface import Action, Transition
 from wavetank.report.model_views.kube import SCENE as KUBE
-from wavetank.report.model_views.kube_events import kube_events, status_line
+from wavetank.report.model_views.kube_events import format_http_status, kube_events
 from wavetank.report.model_views.kube_lanes import process_lane, server_lane
 from wavetank.report.model_views.objects import without_default_namespace as short
 
-EXTERNAL_CLIENTS_ID = process_lane(CLIENTS).identity
+EXTERNAL_CLIENTS_ID = process_lane(CLIENTS_PROCESS).identity
 
 
 CLIENT_ACTIONS = (Bookmark, Call, Deliver, HangUp)
@@ -35,19 +35,19 @@ CLIENT_ACTIONS = (Bookmark, Call, Deliver, HangUp)
 
 def served_arrow(plane: ControlPlane, action: Action) -> Arrow | None:
     """Return the arrow for a client's request or a watch delivery, else as in ``kube``."""
-    connected_to = plane.connections[CLIENTS]
+    connected_to = plane.connections[CLIENTS_PROCESS]
     if isinstance(action, Call):
         server = server_lane(action.server or connected_to).identity
         request = f"{action.method} {action.path}"
         return Arrow(EXTERNAL_CLIENTS_ID, server, request, action.method)
     if isinstance(action, Deliver):
-        opened = watches_of(plane).get(action.watch)
+        opened = open_client_watches(plane).get(action.watch)
         server = server_lane((opened and opened.server) or connected_to).identity
         return Arrow(server, EXTERNAL_CLIENTS_ID, f"events for {action.watch}", "events")
     return KUBE.arrow(plane, action)
 
 
-def served_actors(action: Action) -> tuple[str, ...]:
+def served_actor_lanes(action: Action) -> tuple[str, ...]:
     """Return the external clients' lane ID for a client action, else as in ``kube``."""
     return (EXTERNAL_CLIENTS_ID,) if isinstance(action, CLIENT_ACTIONS) else KUBE.actors(action)
 
@@ -57,13 +57,13 @@ def _watch_arrow(server: str, event: WatchEvent) -> Arrow:
     data: Any = event.object
     meta = data.get("metadata") or {}
     if not meta.get("name"):
-        return Arrow(server, EXTERNAL_CLIENTS_ID, event.type, traffic=Traffic.WATCH)
+        return Arrow(server, EXTERNAL_CLIENTS_ID, event.type, traffic=MessageKind.WATCH)
     key = "/".join(filter(None, (meta.get("namespace"), meta["name"])))
     group = data.get("apiVersion", "").rpartition("/")[0]
     kind = data.get("kind", "")
     name = f"{kind if kind in KINDS else f'{kind}.{group}'} {key}"
     label = f"{event.type} {short(name)}"
-    return Arrow(server, EXTERNAL_CLIENTS_ID, label, traffic=Traffic.WATCH, about=(name,))
+    return Arrow(server, EXTERNAL_CLIENTS_ID, label, traffic=MessageKind.WATCH, about=(name,))
 
 
 def client_events(
@@ -74,20 +74,28 @@ def client_events(
 ) -> Iterator[Event]:
     """Yield an external client's request, the ``inner`` events of the cluster, and the response."""
     moved = served_arrow(plane, action) if isinstance(action, CLIENT_ACTIONS) else None
-    server = server_lane(getattr(action, "server", "") or plane.connections[CLIENTS]).identity
+    server = server_lane(
+        getattr(action, "server", "") or plane.connections[CLIENTS_PROCESS]
+    ).identity
     if moved is not None and isinstance(action, Call):
-        yield evolve(moved, traffic=Traffic.REQUEST)
-    others = (each for each in done.observed if not isinstance(each, Responded | Delivered))
-    yield from inner(Transition(done.world, tuple(others)))
+        yield evolve(moved, traffic=MessageKind.REQUEST)
+    others = (
+        each for each in done.observed if not isinstance(each, Responded | WatchEventsDelivered)
+    )
+    yield from inner(Transition(done.state, tuple(others)))
     for each in done.observed:
-        if isinstance(each, Delivered):
+        if isinstance(each, WatchEventsDelivered):
             source = moved.source if moved else server
             yield from (_watch_arrow(source, event) for event in each.events)
         elif isinstance(each, Responded):
             code = each.response.code
             fate = Fate.DELIVERED if code < 400 else Fate.REJECTED
             yield Arrow(
-                server, EXTERNAL_CLIENTS_ID, status_line(code), fate=fate, traffic=Traffic.RESPONSE
+                server,
+                EXTERNAL_CLIENTS_ID,
+                format_http_status(code),
+                fate=fate,
+                traffic=MessageKind.RESPONSE,
             )
 
 
@@ -98,4 +106,4 @@ def served_events(
     return client_events(plane, action, done, lambda rest: kube_events(plane, action, rest))
 
 
-SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actors, events=served_events)
+SCENE = evolve(KUBE, arrow=served_arrow, actors=served_actor_lanes, events=served_events)

@@ -1,4 +1,5 @@
-"""Serves a :class:`Session` on 127.0.0.1: the page at ``/``, and commands at ``/api/COMMAND``.
+"""Serves a :class:`InteractiveSession` on 127.0.0.1: the page at ``/``, and commands at
+``/api/COMMAND``.
 
 Requests with a foreign ``Host`` or ``Origin`` are refused, so other sites that are open in the
 browser can neither read the page nor send commands. No request names a file.
@@ -15,7 +16,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.report.page import render_html
-from wavetank.report.viewer.session import Session
+from wavetank.report.viewer.session import InteractiveSession
 
 ADDRESS = "127.0.0.1"
 MAX_BODY_BYTES = 4096
@@ -24,7 +25,7 @@ MAX_BODY_BYTES = 4096
 class ViewerServer(ThreadingHTTPServer):
     """The server of one session. Port 0 selects a free port. Raises ``BadInput``."""
 
-    def __init__(self, session: Session, port: int = 0) -> None:
+    def __init__(self, session: InteractiveSession, port: int = 0) -> None:
         try:
             super().__init__((ADDRESS, port), _Handler)
         except (OSError, OverflowError) as error:
@@ -40,30 +41,30 @@ class ViewerServer(ThreadingHTTPServer):
         TCPServer.server_bind(self)
 
 
-def _field(body: Any, name: str, kind: type) -> Any:
+def _require_body_field(body: Any, name: str, kind: type) -> Any:
     value = body.get(name) if isinstance(body, dict) else None
     if type(value) is not kind:
         raise BadInput(f"expected a JSON object with the {kind.__name__} field {name!r}")
     return value
 
 
-def _run_command(session: Session, command: str, body: Any) -> dict[str, Any]:
-    if _field(body, "version", int) != session.version:
+def _run_command(session: InteractiveSession, command: str, body: Any) -> dict[str, Any]:
+    if _require_body_field(body, "version", int) != session.version:
         raise BadInput("The run was opened or changed in another tab. Reload this page.")
-    at = _field(body, "at", int)
+    at = _require_body_field(body, "at", int)
     if not 0 <= at <= session.last:
         raise BadInput(f"no step {at}: the run has steps 0 to {session.last}")
     match command:
         case "options":
             return {"options": session.options(at)}
         case "take":
-            return session.take(at, _field(body, "index", int))
+            return session.take(at, _require_body_field(body, "index", int))
         case "back":
             return session.back(at)
         case "converge":
             return session.converge(at)
         case "allow":
-            return session.allow(at, _field(body, "fault", str))
+            return session.allow(at, _require_body_field(body, "fault", str))
         case "reset":
             return session.reset()
         case "save":
@@ -112,7 +113,7 @@ class _Handler(BaseHTTPRequestHandler):
         with self.server.lock:
             session = self.server.session
             page = render_html(
-                f"wavetank · {session.trace.layer}", session.page(), interactive=True
+                f"wavetank · {session.trace.model}", session.page(), interactive=True
             )
         self._send(HTTPStatus.OK, "text/html", page)
 

@@ -13,7 +13,7 @@ from attrs import evolve
 from wavetank.core.defects.bank import put_back
 from wavetank.core.extensions import invariants_for, loaded_extensions
 from wavetank.core.runs.run import Run, state_digests
-from wavetank.core.runs.step_failures import EVERY_STEP_ENDS, STEP_ERRORS, running_step
+from wavetank.core.runs.step_failures import NO_STEP_RAISES, STEP_ERRORS, running_step
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.record import build_trace, describe_provenance
 from wavetank.core.traces.replay import defect_of
@@ -31,11 +31,11 @@ from wavetank.invariants.invariant import Kind
 from wavetank.invariants.plurals import format_count
 from wavetank.model.interface import Action, Transition
 from wavetank.report.divergence import find_divergence
-from wavetank.report.focus import Focus, current_evidence
+from wavetank.report.focus import EventRanker, current_evidence
 from wavetank.report.page_data import StepEncoder, describe_outcome, drift_warning
 from wavetank.report.timeline import Timeline
 
-DRIVER = "interactive"
+DRIVER_NAME = "interactive"
 """The driver recorded in the traces that a session saves."""
 
 
@@ -47,16 +47,16 @@ def empty_trace(
         model,
         config,
         (),
-        EVERY_STEP_ENDS.name,
+        NO_STEP_RAISES.name,
         (),
         defect,
         "held",
-        driver=DRIVER,
+        driver=DRIVER_NAME,
         manifests=tuple(manifests),
     )
 
 
-class Session:
+class InteractiveSession:
     """One run, starting as ``trace``. Use it as a context manager, which injects the defect.
 
     Each command takes the number of the step that it applies to, and returns JSON data for the
@@ -69,7 +69,7 @@ class Session:
         self._injection = ExitStack()
         self.version = 0
 
-    def __enter__(self) -> Session:
+    def __enter__(self) -> InteractiveSession:
         with ExitStack() as undo:
             undo.push(self._injection)
             self._inject()
@@ -101,7 +101,7 @@ class Session:
             finally:
                 self._inject()
         evidence = current_evidence(self.trace, self.timeline)
-        self._focus = Focus(self.timeline, evidence, divergence, self.trace.objects_read)
+        self._focus = EventRanker(self.timeline, evidence, divergence, self.trace.objects_read)
         self._encoder = StepEncoder(self._focus)
 
     @property
@@ -126,18 +126,18 @@ class Session:
 
         A loaded trace may violate other invariants before its own. Those are checked no further.
         """
-        layer = self.timeline.layer
+        model = self.timeline.model
         while len(self._runs) <= at:
             number = len(self._runs)
             step = self.timeline.steps[number]
             if step.action is None:
-                known = invariants_for(layer, self.trace.defect or "")
+                known = invariants_for(model, self.trace.defect or "")
                 wanted = (
                     i
                     for i in known
                     if i.kind is not Kind.SOMETIMES and i.name not in self._unchecked
                 )
-                run = Run(layer, self.trace.config, Checker.of(layer, wanted))
+                run = Run(model, self.trace.config, Checker.of(model, wanted))
             else:
                 run = Run.resume(self._runs[-1])
                 run.step(step.action)
@@ -153,29 +153,31 @@ class Session:
 
     def _enabled(self, at: int) -> list[Action]:
         step = self.timeline.steps[at]
-        return [] if self._is_dead_end(at) else list(self.timeline.layer.enabled(step.world))
+        return [] if self._is_dead_end(at) else list(self.timeline.model.enabled(step.state))
 
     def _is_dead_end(self, at: int) -> bool:
         return self.timeline.steps[at].violated and self.trace.verdict == "violated"
 
     def options(self, at: int) -> dict[str, Any]:
         """Return the actions that are enabled after a step, and the state of the invariants."""
-        layer, scene, world = (
-            self.timeline.layer,
+        model, scene, state = (
+            self.timeline.model,
             self.timeline.scene,
-            self.timeline.steps[at].world,
+            self.timeline.steps[at].state,
         )
         groups: dict[tuple[str, bool], list[tuple[int, str]]] = {}
         for index, action in enumerate(self._enabled(at)):
-            rule = layer.rule_of(action)
+            rule = model.rule_of(action)
             fault = rule.fault if rule is not None else None
             if fault:
                 name = fault_label(fault)
             elif actors := scene.actors(action):
                 name = self.timeline.heading(actors[0])
             else:
-                name = layer.name_of(action).replace("_", " ")
-            groups.setdefault((name, bool(fault)), []).append((index, scene.told(world, action)))
+                name = model.name_of(action).replace("_", " ")
+            groups.setdefault((name, bool(fault)), []).append(
+                (index, scene.describe_action(state, action))
+            )
         return {
             "at": at,
             "violated": self._is_dead_end(at),
@@ -183,7 +185,7 @@ class Session:
                 {"name": name, "fault": fault, "actions": actions}
                 for (name, fault), actions in groups.items()
             ],
-            "spent": [f for f in fault_labels(layer) if (f, True) not in groups],
+            "spent": [f for f in fault_labels(model) if (f, True) not in groups],
             "invariants": self._invariants(at),
         }
 
@@ -192,7 +194,7 @@ class Session:
         run = self._run_at(at)
         own = self.timeline.findings if self.timeline.steps[at].violated else ()
         violated = {f.invariant.name: "; ".join(f.evidence) for f in (*run.findings, *own)}
-        statuses = run.checker.reached(run.world, run.readings)
+        statuses = run.checker.reached(run.state, run.readings)
         waiting = {
             s.invariant.name: "; ".join(s.missing)
             for s in statuses
@@ -224,7 +226,7 @@ class Session:
 
     def _held_trace(self, at: int) -> Trace:
         start = empty_trace(
-            self.trace.layer, self.trace.config, self.trace.defect, self.trace.manifests
+            self.trace.model, self.trace.config, self.trace.defect, self.trace.manifests
         )
         actions = (step.action for step in self.timeline.steps[1 : at + 1])
         return evolve(
@@ -237,7 +239,7 @@ class Session:
         """Record the outcome of a command, and return the update for the page."""
         self.timeline.end_with(run.findings)
         if run.findings:
-            found = build_trace(run, defect_of(self.trace), DRIVER, None, digested=False)
+            found = build_trace(run, defect_of(self.trace), DRIVER_NAME, None, digested=False)
             self.trace = evolve(found, manifests=self.trace.manifests)
             self._refocus()
             first, message = 0, f"{found.invariant} is violated."
@@ -267,14 +269,14 @@ class Session:
         self, before: Run[Any], action: Action, after: Run[Any]
     ) -> list[tuple[Action, Transition[Any]]]:
         """Return an action's small steps, up to the first violation."""
-        done, readings, world = [], before.readings, before.world
+        done, readings, state = [], before.readings, before.state
         try:
             with running_step(action):
-                for small, transition in before.layer.transitions(world, action):
+                for small, transition in before.model.transitions(state, action):
                     done.append((small, transition))
                     if after.findings:
-                        readings, findings = before.checker.read(readings, world, small, transition)
-                        world = transition.world
+                        readings, findings = before.checker.read(readings, state, small, transition)
+                        state = transition.state
                         if findings:
                             break
         except STEP_ERRORS:
@@ -296,9 +298,9 @@ class Session:
         run = Run.resume(before)
         run.settle()
         first = self._cut(at)
-        if run.calm is not None:
-            self.timeline.add_recovery(run.calm, every_round=True)
-            rounds = format_count(run.calm.rounds, "round")
+        if run.recovery is not None:
+            self.timeline.add_recovery(run.recovery, every_round=True)
+            rounds = format_count(run.recovery.rounds, "round")
             return self._finish(first, run, f"Converged after {rounds} without a violation.")
         for action in islice(run.actions, at, None):  # recovery violated a safety invariant
             after = Run.resume(before)
@@ -311,7 +313,7 @@ class Session:
         """Raise a fault's limit by one, and repeat the steps up to ``at`` in that configuration."""
         limits = fault_limits(self.trace.config)
         limits[fault] = limits.get(fault, 0) + 1
-        config = Restrictions(faults=limits).apply(self.timeline.layer, self.trace.config)
+        config = Restrictions(faults=limits).apply(self.timeline.model, self.trace.config)
         self._load(evolve(self._held_trace(at - self._is_dead_end(at)), config=config))
         return self._update(0, f"The limit of {fault} is now {limits[fault]}.")
 
@@ -326,7 +328,7 @@ class Session:
             raise BadInput("Saving is disabled by --no-save.")
         trace = self.trace if self.timeline.steps[at].violated else self._held_trace(at)
         if not trace.digests:
-            digests = state_digests(self.timeline.layer, trace.config, trace.actions)
+            digests = state_digests(self.timeline.model, trace.config, trace.actions)
             trace = evolve(trace, digests=digests)
         path = save_trace(trace, self._folder)
         return {"message": f"Saved {format_count(len(trace.actions), 'step')} as {path}"}

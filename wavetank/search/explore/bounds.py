@@ -35,11 +35,11 @@ UNBOUNDED_ACTIONS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.p
 """Actions that no bound limits. A search excludes them unless the user requests them."""
 
 
-DELAY_MODELS = ("kube", "network")
+DELAY_SEARCH_MODELS = ("kube", "network")
 """The built-in models that the delay-bounded search supports."""
 
 CLUSTER_MODELS = ("kube", "network", "full")
-CLUSTER_SIZE_BOUNDS = ("nodes", "replicas", "pods")
+CLUSTER_SIZE_BOUND_NAMES = ("nodes", "replicas", "pods")
 """Cluster size bounds: identical nodes, Deployment replicas, bare pods on the first node."""
 
 SETTING_LABELS = {"wishes": "max_user_operations", "rare_wishes": "rare_user_operations"}
@@ -55,7 +55,7 @@ the next.
 
 
 def build_search_problem(
-    layer: Model[Any],
+    model: Model[Any],
     words: Sequence[str],
     invariants: Iterable[Invariant],
     *,
@@ -71,38 +71,38 @@ def build_search_problem(
     action types, optionally narrowed by field values (``crash kept=part,everything``). ``also``
     enables actions from :data:`UNBOUNDED_ACTIONS`. Raises ``BadInput``.
     """
-    plane = next((each.of for each in layer.components if each.name == "kube"), None)
+    plane = next((each.of for each in model.components if each.name == "kube"), None)
     growth_limits, words = _parse_counts(words, GROWTH_MEASURES if plane else ())
-    config = apply_bounds(layer, words, config)
+    config = apply_bounds(model, words, config)
     cluster = cluster_config(config)
     if restrictions.user_operations and cluster and restrictions.max_user_operations is None:
-        restrictions = evolve(restrictions, max_user_operations=cluster.wishes or 1)
-    config = restrictions.apply(layer, config, custom_limit=0)
+        restrictions = evolve(restrictions, max_user_operations=cluster.max_user_operations or 1)
+    config = restrictions.apply(model, config, custom_limit=0)
     at_most = []
     for name, count in growth_limits.items():
         assert plane is not None
         at_most.append(
-            StateBound(name, count, _make_growth_measure(name, plane, layer.start(config)))
+            StateBound(name, count, _make_growth_measure(name, plane, model.start(config)))
         )
     filters = [
-        _parse_action_filter(layer, "--without", each)
+        _parse_action_filter(model, "--without", each)
         for text in without
-        for each in _actions_of_fault(layer, text) or [text]
+        for each in _actions_of_fault(model, text) or [text]
     ]
-    wanted = {_parse_action_filter(layer, "--also", each).name for each in also}
+    wanted = {_parse_action_filter(model, "--also", each).name for each in also}
     wanted |= {"pass_until_due"} if "seconds" in growth_limits else set()
-    names = {row.name for row in layer.rules if isinstance(row, Rule)} - wanted
+    names = {row.name for row in model.rules if isinstance(row, Rule)} - wanted
     left_out = [
         *filter(names.__contains__, UNBOUNDED_ACTIONS),
         *(s.name for s in filters if not s.fields),
     ]
     filters = [each for each in filters if each.fields] + [
-        _parse_action_filter(layer, "--only", each) for each in only
+        _parse_action_filter(model, "--only", each) for each in only
     ]
-    for each in filters if layer.name == "raft" else ():  # other models create names at run time
-        _check_filter_values(layer, config, each)
+    for each in filters if model.name == "raft" else ():  # other models create names at run time
+        _check_filter_values(model, config, each)
     kinds = tuple(dict.fromkeys(left_out))
-    return SearchProblem(layer, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
+    return SearchProblem(model, config, tuple(invariants), kinds, tuple(filters), tuple(at_most))
 
 
 def _make_growth_measure(
@@ -110,7 +110,7 @@ def _make_growth_measure(
 ) -> Callable[[Any], int]:
     measure = GROWTH_MEASURES[name]
     initial = measure(plane(start))
-    return lambda world: measure(plane(world)) - initial
+    return lambda state: measure(plane(state)) - initial
 
 
 def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str, int], list[str]]:
@@ -123,7 +123,7 @@ def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str,
         elif (
             text.isascii()
             and text.isdigit()
-            and len(text) <= (2 if name in CLUSTER_SIZE_BOUNDS else 9)
+            and len(text) <= (2 if name in CLUSTER_SIZE_BOUND_NAMES else 9)
         ):
             counts[name] = int(text)
         else:
@@ -131,12 +131,12 @@ def _parse_counts(words: Iterable[str], names: Iterable[str]) -> tuple[dict[str,
     return counts, others
 
 
-def action_labels(layer: Model[Any]) -> dict[str, str]:
+def action_labels(model: Model[Any]) -> dict[str, str]:
     """Return the name that users see for each action type, by its name in traces.
 
     It is the name of the user operation, or of the fault if that has no other action.
     """
-    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    rules = [row for row in model.rules if isinstance(row, Rule)]
     names, sharing = {row.name for row in rules}, Counter(row.fault for row in rules)
     labels = {action: name for name, action in USER_OPERATIONS.items()}
     labels |= {r.name: fault_label(r.fault) for r in rules if r.fault and sharing[r.fault] == 1}
@@ -146,23 +146,23 @@ def action_labels(layer: Model[Any]) -> dict[str, str]:
     }
 
 
-def _actions_of_fault(layer: Model[Any], name: str) -> list[str]:
+def _actions_of_fault(model: Model[Any], name: str) -> list[str]:
     """Return the action types of the fault with this label; none if it names an action type."""
-    rules = [row for row in layer.rules if isinstance(row, Rule)]
+    rules = [row for row in model.rules if isinstance(row, Rule)]
     if any(row.name == name for row in rules):
         return []
     return [row.name for row in rules if row.fault and fault_label(row.fault) == name]
 
 
-def _parse_action_filter(layer: Model[Any], option: str, text: str) -> ActionFilter:
+def _parse_action_filter(model: Model[Any], option: str, text: str) -> ActionFilter:
     name, *words = text.split() or [""]
-    kinds: dict[str, Any] = {row.name: row.action for row in layer.rules if isinstance(row, Rule)}
-    labelled = {label: action for action, label in action_labels(layer).items()}
+    kinds: dict[str, Any] = {row.name: row.action for row in model.rules if isinstance(row, Rule)}
+    labelled = {label: action for action, label in action_labels(model).items()}
     name = labelled.get(name, name)
     if name not in kinds:
         raise BadInput(
-            f"{option} {truncate_name(name)}: the {layer.name} model has no such action"
-            f"{did_you_mean(name, labelled)}; `wavetank models {layer.name}` lists them"
+            f"{option} {truncate_name(name)}: the {model.name} model has no such action"
+            f"{did_you_mean(name, labelled)}; `wavetank models {model.name}` lists them"
         )
     known = attrs.fields_dict(kinds[name])
     assignments = [word.partition("=") for word in words]
@@ -184,9 +184,9 @@ def _parse_action_filter(layer: Model[Any], option: str, text: str) -> ActionFil
     )
 
 
-def _check_filter_values(layer: Model[Any], config: Any, action_filter: ActionFilter) -> None:
-    row: Any = next(row for row in layer.rules if row.name == action_filter.name)
-    domains = zip(attrs.fields_dict(row.action), row.domains(layer.start(config)), strict=True)
+def _check_filter_values(model: Model[Any], config: Any, action_filter: ActionFilter) -> None:
+    row: Any = next(row for row in model.rules if row.name == action_filter.name)
+    domains = zip(attrs.fields_dict(row.action), row.domains(model.start(config)), strict=True)
     for field, domain in domains:
         known = [str(value) for value in domain]
         if not set(dict(action_filter.fields).get(field, ())) <= set(known):
@@ -196,27 +196,29 @@ def _check_filter_values(layer: Model[Any], config: Any, action_filter: ActionFi
             )
 
 
-def small_config(layer: Model[Any], **sizes: int) -> Any:
+def minimal_model_config(model: Model[Any], **sizes: int) -> Any:
     """Return the model's minimal configuration, or the default one for a user-defined model."""
-    if layer.name == "raft":
-        return _small_raft()
-    if layer.name == "etcd":
+    if model.name == "raft":
+        return _minimal_raft_config()
+    if model.name == "etcd":
         from wavetank.model.etcd.cluster import EtcdConfig
 
-        raft = evolve(_small_raft(), members=1, proposals=0)
+        raft = evolve(_minimal_raft_config(), members=1, proposals=0)
         return EtcdConfig(clients=1, requests=1, watches=0, keys=("a",), raft=raft)
-    if layer.name in CLUSTER_MODELS:
-        if layer.name != "full":
-            default = layer.config()
-            small = _small_cluster(default, **sizes)
+    if model.name in CLUSTER_MODELS:
+        if model.name != "full":
+            default = model.config()
+            small = _minimal_cluster_config(default, **sizes)
             services = [each for each in default.objects if type(each).__name__ == "Service"]
-            return evolve(small, objects=(*small.objects, *services[: layer.name == "network"]))
-        kube = _small_cluster(type(layer.config().kube)(), **sizes)
-        return layer.config(kube, evolve(_small_raft(), members=1, proposals=0))
-    return layer.config()
+            return evolve(small, objects=(*small.objects, *services[: model.name == "network"]))
+        kube = _minimal_cluster_config(type(model.config().kube)(), **sizes)
+        return model.config(kube, evolve(_minimal_raft_config(), members=1, proposals=0))
+    return model.config()
 
 
-def _small_cluster(default: Any, nodes: int = 1, pods: int = 0, replicas: int | None = None) -> Any:
+def _minimal_cluster_config(
+    default: Any, nodes: int = 1, pods: int = 0, replicas: int | None = None
+) -> Any:
     from wavetank.model.api.meta import ObjectMeta
     from wavetank.model.api.pod import Pod
     from wavetank.model.cluster.config import example_node, web_deployment
@@ -228,19 +230,21 @@ def _small_cluster(default: Any, nodes: int = 1, pods: int = 0, replicas: int | 
         default,
         nodes=tuple(example_node(f"n{n + 1}", "zone-a") for n in range(nodes)),
         objects=(*([web] if web.spec.replicas else []), *bare),
-        wishes=0,
+        max_user_operations=0,
         faults=FrozenMap(),
         warm_up=0,
     )
 
 
-def _small_raft() -> Any:
-    from wavetank.model.raft.group.config import REPLICATION_ONLY
+def _minimal_raft_config() -> Any:
+    from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 
-    return evolve(REPLICATION_ONLY, terms=1, proposals=1, link_capacity=2, faults=FrozenMap())
+    return evolve(
+        REPLICATION_ONLY_CONFIG, terms=1, proposals=1, link_capacity=2, faults=FrozenMap()
+    )
 
 
-def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) -> Any:
+def apply_bounds(model: Model[Any], words: Iterable[str], config: Any = None) -> Any:
     """Apply ``name=value`` bounds to ``config``, or to the model's minimal configuration.
 
     A name refers to a configuration field, a nested field (``raft.terms``, or ``terms`` if that is
@@ -248,11 +252,11 @@ def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) ->
     """
     if config is None:
         sizes, words = _parse_counts(
-            words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ()
+            words, CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ()
         )
-        config = small_config(layer, **sizes)
+        config = minimal_model_config(model, **sizes)
     data = to_json_data(config)
-    paths = dict(_bound_paths(layer, config))
+    paths = dict(_bound_paths(model, config))
     for word in words:
         name, equals, text = word.partition("=")
         if not equals or not text:
@@ -266,21 +270,21 @@ def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) ->
             if found := [path for path in paths if f".{path}".endswith(f".{spelling}")]:
                 name = spelling
                 break
-        found = [path for path in found if _has_effect(layer, config, paths[path])]
+        found = [path for path in found if _is_effective_setting(model, config, paths[path])]
         if name in found:
             found = [name]
         if not found:
             raise BadInput(
-                f"{truncate_name(word)}: the {layer.name} model has no setting "
-                f"{truncate_name(name)!r}{did_you_mean(name, _setting_names(layer, config))}; "
-                f"`wavetank models {layer.name}` lists them"
+                f"{truncate_name(word)}: the {model.name} model has no setting "
+                f"{truncate_name(name)!r}{did_you_mean(name, _setting_names(model, config))}; "
+                f"`wavetank models {model.name}` lists them"
             )
         if len(found) > 1:
             raise BadInput(f"{truncate_name(word)} is ambiguous; choose from: {', '.join(found)}")
         _set_at_path(data, paths[found[0]], _parse_value(text))
     try:
-        config = from_json_data(layer.config, data, "settings", "$")
-        check_config(layer, config, "settings")
+        config = from_json_data(model.config, data, "settings", "$")
+        check_config(model, config, "settings")
     except BadInput as error:  # the user wrote no JSON, so leave out the path's root
         raise BadInput(
             re.sub(r"^settings: \$(\.config)?\.?", "setting ", str(error)).replace(
@@ -290,11 +294,11 @@ def apply_bounds(layer: Model[Any], words: Iterable[str], config: Any = None) ->
     return config
 
 
-def default_settings(layer: Model[Any]) -> dict[str, str]:
+def default_settings(model: Model[Any]) -> dict[str, str]:
     """Return what ``NAME=VALUE`` can set in a model apart from faults, with the default values."""
     sizes = {}
-    config = layer.config()
-    if layer.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
+    config = model.config()
+    if model.name in CLUSTER_MODELS and (cluster := cluster_config(config)):
         replicas = next(o.spec.replicas for o in cluster.objects if hasattr(o, "spec"))  # web
         sizes = {"nodes": str(len(cluster.nodes)), "replicas": str(replicas), "pods": "0"}
     return sizes | dict(_scalar_settings(config))
@@ -311,25 +315,27 @@ def _scalar_settings(config: Any, prefix: str = "") -> Iterator[tuple[str, str]]
             yield f"{prefix}{name}", str(to_json_data(value))
 
 
-def _setting_names(layer: Model[Any], config: Any) -> list[str]:
+def _setting_names(model: Model[Any], config: Any) -> list[str]:
     """Return the unqualified names of all settings and faults, for suggestions."""
-    faults = (fault_label(row.fault) for row in layer.rules if row.fault)
+    faults = (fault_label(row.fault) for row in model.rules if row.fault)
     fields = (name.rpartition(".")[2] for name, _ in _scalar_settings(config))
-    return [*faults, *fields, *(CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())]
+    return [*faults, *fields, *(CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ())]
 
 
-def apply_settings(layer: Model[Any], words: Iterable[str], config: Any) -> Any:
+def apply_settings(model: Model[Any], words: Iterable[str], config: Any) -> Any:
     """Apply ``name=value`` settings to a full-size configuration, as a hunt does.
 
     The names are those of :func:`apply_bounds`. ``nodes``, ``replicas`` and ``pods`` resize the
     example cluster. Raises ``BadInput``.
     """
-    sizes, words = _parse_counts(words, CLUSTER_SIZE_BOUNDS if layer.name in CLUSTER_MODELS else ())
-    if sizes and layer.name == "full":
+    sizes, words = _parse_counts(
+        words, CLUSTER_SIZE_BOUND_NAMES if model.name in CLUSTER_MODELS else ()
+    )
+    if sizes and model.name == "full":
         config = evolve(config, kube=_resized_cluster(config.kube, **sizes))
     elif sizes:
         config = _resized_cluster(config, **sizes)
-    return apply_bounds(layer, words, config) if words else config
+    return apply_bounds(model, words, config) if words else config
 
 
 def _resized_cluster(
@@ -348,7 +354,7 @@ def _resized_cluster(
         else each
         for each in config.objects
     ]
-    return evolve(config, objects=(*objects, *_small_cluster(config, 1, pods, 0).objects))
+    return evolve(config, objects=(*objects, *_minimal_cluster_config(config, 1, pods, 0).objects))
 
 
 def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
@@ -357,15 +363,15 @@ def _set_at_path(data: Any, path: tuple[str, ...], value: Any) -> None:
     data[path[-1]] = value
 
 
-def _has_effect(layer: Model[Any], config: Any, path: tuple[str, ...]) -> bool:
+def _is_effective_setting(model: Model[Any], config: Any, path: tuple[str, ...]) -> bool:
     """Return False for a fault limit of a nested configuration that enables no rule."""
     if len(path) < 3 or path[-2] != "faults":
         return True
-    if layer.name == "full":
-        return fault_owner(layer, config, path[-1]) == path[0]
+    if model.name == "full":
+        return fault_owner(model, config, path[-1]) == path[0]
     _set_at_path(data := to_json_data(config), path, 1)
-    start = layer.start(from_json_data(layer.config, data, "settings", "$"))
-    return any(row.fault == path[-1] and row.allowed(start) for row in layer.rules)
+    start = model.start(from_json_data(model.config, data, "settings", "$"))
+    return any(row.fault == path[-1] and row.allowed(start) for row in model.rules)
 
 
 def _parse_value(text: str) -> Any:
@@ -377,7 +383,7 @@ def _parse_value(text: str) -> Any:
 
 
 def _bound_paths(
-    layer: Model[Any], config: Any, path: tuple[str, ...] = ()
+    model: Model[Any], config: Any, path: tuple[str, ...] = ()
 ) -> Iterator[tuple[str, tuple[str, ...]]]:
     """Yield the name of each available bound and its path in the serialized configuration.
 
@@ -386,7 +392,7 @@ def _bound_paths(
     prefix = "".join(f"{part}." for part in path)
     for name, value in attrs.asdict(config, recurse=False).items():
         if name == "faults" and isinstance(value, FrozenMap):
-            for row in layer.rules:
+            for row in model.rules:
                 if row.fault is not None:
                     for alias in (row.fault, fault_label(row.fault), row.name.rpartition(".")[2]):
                         yield f"{prefix}{alias}", (*path, name, row.fault)
@@ -394,4 +400,4 @@ def _bound_paths(
             for alias in {name, SETTING_LABELS.get(name, name)}:
                 yield f"{prefix}{alias}", (*path, name)
         elif name != "flags":
-            yield from _bound_paths(layer, value, (*path, name))
+            yield from _bound_paths(model, value, (*path, name))

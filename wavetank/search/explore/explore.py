@@ -21,7 +21,7 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.renamed import released_name
 from wavetank.model.digest import digest
 from wavetank.model.interface import Action
-from wavetank.search.explore.fingerprints import collision_bound
+from wavetank.search.explore.fingerprints import collision_probability_bound
 from wavetank.search.explore.liveness import LivenessSpace
 from wavetank.search.explore.memoized_space import MemoizedSpace
 from wavetank.search.explore.search import (
@@ -31,12 +31,12 @@ from wavetank.search.explore.search import (
     SearchLimits,
     SearchOptions,
     SearchResult,
-    search,
+    run_search,
 )
 from wavetank.search.explore.search.checkpoint import Checkpoint
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
-from wavetank.search.explore.symmetry import Renamings, find_interchangeable_groups
-from wavetank.search.explore.unoptimized_space import DirectSpace, initial_search_state
+from wavetank.search.explore.symmetry import SymmetryPermutations, find_interchangeable_groups
+from wavetank.search.explore.unoptimized_space import UnoptimizedStateSpace, initial_search_state
 from wavetank.search.explore.user_code import (
     find_field_access,
     find_undetectable_access,
@@ -149,14 +149,14 @@ def explore(
         while True:
             began = monotonic()
             try:
-                renamings = _build_renamings(question, method)
+                renamings = _build_symmetry_permutations(question, method)
                 space = (
                     LivenessSpace(question)
                     if liveness
                     else _build_space(question, method, renamings)
                 )
-                extended = _with_verification(limits, checkpoint)
-                found = search(
+                extended = _with_reverification_allowance(limits, checkpoint)
+                found = run_search(
                     space, extended, on_progress, means, exact=exact, checkpoint=checkpoint
                 )
                 loop: tuple[Action, ...] = ()
@@ -177,13 +177,15 @@ def explore(
                 if limits.seconds is not None:
                     limits = evolve(limits, seconds=limits.seconds - (monotonic() - began))
     if checkpoint is not None and checkpoint.inherited:
-        found = _with_verification_remark(found, checkpoint)
+        found = _with_reverification_note(found, checkpoint)
     count = 1 if renamings is None else len(renamings.all)
-    collision = 0.0 if exact else collision_bound(found.distinct, count)
+    collision = 0.0 if exact else collision_probability_bound(found.distinct, count)
     return ExplorationResult(question, found, space.name, method, count, collision, trace)
 
 
-def _with_verification(limits: SearchLimits, checkpoint: Checkpoint | None) -> SearchLimits:
+def _with_reverification_allowance(
+    limits: SearchLimits, checkpoint: Checkpoint | None
+) -> SearchLimits:
     """Raise a limit on new states by the inherited states that are still to be re-verified."""
     if checkpoint is None or limits.places is None:
         return limits
@@ -191,7 +193,7 @@ def _with_verification(limits: SearchLimits, checkpoint: Checkpoint | None) -> S
     return evolve(limits, places=limits.places + left)
 
 
-def _with_verification_remark(found: SearchResult, checkpoint: Checkpoint) -> SearchResult:
+def _with_reverification_note(found: SearchResult, checkpoint: Checkpoint) -> SearchResult:
     verified = min(found.distinct, checkpoint.inherited)
     remark = (
         f"the checkpoint was made by wavetank {checkpoint.inherited_from}, so its search was "
@@ -232,15 +234,15 @@ def _initial_state(question: SearchProblem) -> Any:
     violation.
     """
     try:
-        return initial_search_state(question).world
+        return initial_search_state(question).state
     except ViolationFound:
-        return question.layer.start(question.config)
+        return question.model.start(question.config)
 
 
 def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -> SearchMethod:
     """Return the method to try first."""
-    layer = question.layer
-    tables = ["group"] * (layer.name == "raft") + ["parts"] * bool(layer.parts)
+    model = question.model
+    tables = ["group"] * (model.name == "raft") + ["parts"] * bool(model.parts)
     method = SearchMethod([] if how == "plain" else tables, confluence=confluence)
     if confluence and "group" not in method.tables:
         method = method.without("confluence", "it requires the raft model with memoization")
@@ -253,7 +255,7 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
     method = evolve(method, spot_checks=how == "spot checks")
     start, names = _initial_state(question), {rule.name for rule in question.rules}
     alike = [
-        symmetry for symmetry in layer.symmetries if find_interchangeable_groups(start, symmetry)
+        symmetry for symmetry in model.symmetries if find_interchangeable_groups(start, symmetry)
     ]
     for symmetry in alike:
         method = evolve(method, symmetry=[*method.symmetry, symmetry.name])
@@ -262,7 +264,7 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
         elif look := find_field_access(find_user_files(question), symmetry.blurs):
             method = method.without("symmetry", look)
     if not alike:
-        things = " or ".join(symmetry.name for symmetry in layer.symmetries)
+        things = " or ".join(symmetry.name for symmetry in model.symmetries)
         why = (
             f"no two {things} are identical in the initial state"
             if things
@@ -272,21 +274,25 @@ def _choose_method(question: SearchProblem, how: SearchMode, confluence: bool) -
     return method
 
 
-def _build_renamings(question: SearchProblem, method: SearchMethod) -> Renamings | None:
-    chosen = [each for each in question.layer.symmetries if each.name in method.symmetry]
+def _build_symmetry_permutations(
+    question: SearchProblem, method: SearchMethod
+) -> SymmetryPermutations | None:
+    chosen = [each for each in question.model.symmetries if each.name in method.symmetry]
     if not chosen:
         return None
-    return Renamings(question, _initial_state(question), chosen, spot_checks=method.spot_checks)
+    return SymmetryPermutations(
+        question, _initial_state(question), chosen, spot_checks=method.spot_checks
+    )
 
 
 def _build_space(
-    question: SearchProblem, method: SearchMethod, renamings: Renamings | None
+    question: SearchProblem, method: SearchMethod, renamings: SymmetryPermutations | None
 ) -> StateSpace:
     if "group" in method.tables:
         from wavetank.search.explore.raft.raft_space import RaftSpace
 
         return RaftSpace(question, renamings, confluence=method.confluence)
-    return (MemoizedSpace if method.tables else DirectSpace)(question, renamings)
+    return (MemoizedSpace if method.tables else UnoptimizedStateSpace)(question, renamings)
 
 
 def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict[str, Any]:
@@ -296,7 +302,7 @@ def _checkpoint_identity(question: SearchProblem, defect: Defect | None) -> dict
     files = find_user_files(question)
     sources = code_digest(("model", "invariants", "core.defects", "search.explore"), files)
     return {
-        "bounds": [question.layer.name, to_json_data(question.config), further],
+        "bounds": [question.model.name, to_json_data(question.config), further],
         "settings": to_json_data(question.config, terse=True),
         "actions": repr((question.without, question.some, question.after)),
         "invariants": invariants,
@@ -313,9 +319,9 @@ def _build_trace(
     defect: Defect | None,
 ) -> Trace:
     """Run the path to a violation with the invariants checked again, and return its trace."""
-    checker: Checker[Any] = Checker.of(question.layer, question.invariants)
+    checker: Checker[Any] = Checker.of(question.model, question.invariants)
     with hang_watchdog():
-        run = Run(question.layer, question.config, checker)
+        run = Run(question.model, question.config, checker)
         if not (run.findings or run.follow((*question.after, *way)) or run.settle(loop)):
             raise ReductionFailed(
                 "tables", "a violation found by the search does not reproduce on replay"

@@ -30,7 +30,7 @@ _PRIMITIVE_TYPES = frozenset((int, str, bool, float, bytes, NoneType))
 _MAX_CACHED_HASHES = 100_000
 
 
-def collision_bound(places: int, renamings: int = 1) -> float:
+def collision_probability_bound(places: int, renamings: int = 1) -> float:
     """Return an upper bound on the probability that two of ``places`` states collide."""
     return renamings * places**2 / 2.0**65
 

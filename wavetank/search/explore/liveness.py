@@ -13,13 +13,13 @@ from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Any, NamedTuple
 
 from wavetank.core.runs.fair_loops import apply_action, is_fault, pending_actions
-from wavetank.core.runs.recovery import run_calm_phase
+from wavetank.core.runs.recovery import run_recovery_phase
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind
 from wavetank.model.interface import Action, Schedule
 from wavetank.search.explore.fingerprints import Fingerprinter
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem, ViolationFound
-from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
+from wavetank.search.explore.unoptimized_space import SearchState, UnoptimizedStateSpace
 
 ActionPath = tuple[Action, ...]
 
@@ -39,7 +39,7 @@ class GraphNode(NamedTuple):
     values: Hashable
 
 
-class LivenessSpace(DirectSpace):
+class LivenessSpace(UnoptimizedStateSpace):
     """State space that records the transition graph for :meth:`lasso`.
 
     It uses no reductions, because none of them preserves cycles.
@@ -50,8 +50,8 @@ class LivenessSpace(DirectSpace):
     def __init__(self, question: SearchProblem) -> None:
         super().__init__(question)
         eventually = question.of_kind(Kind.EVENTUALLY)
-        self.checker = Checker.of(question.layer, (*question.of_kind(*SAFETY_KINDS), *eventually))
-        self._patient: Checker[Any] = Checker.of(question.layer, eventually)
+        self.checker = Checker.of(question.model, (*question.of_kind(*SAFETY_KINDS), *eventually))
+        self._patient: Checker[Any] = Checker.of(question.model, eventually)
         self._ghosts = sorted({ghost.name for inv in eventually for ghost in inv.all_ghosts})
         self._fingerprint_of = Fingerprinter()
         self._settle: set[Hashable] = set()
@@ -61,7 +61,7 @@ class LivenessSpace(DirectSpace):
 
     def _name(self, place: SearchState) -> int:
         """Return a state's graph id. Monitors are excluded: they may keep counting in a cycle."""
-        return self._fingerprint_of(place.world, *(place.ghosts[name] for name in self._ghosts))
+        return self._fingerprint_of(place.state, *(place.ghosts[name] for name in self._ghosts))
 
     def steps(self, place: SearchState) -> Iterator[tuple[Action, SearchState]]:
         """Yield every enabled small step, and record it in the graph."""
@@ -71,22 +71,22 @@ class LivenessSpace(DirectSpace):
             leads[action] = self._name(successor)
             self._came.setdefault(leads[action], (name, action))
             yield action, successor
-        reached = self._patient.reached(place.world, place.readings)
-        layer = self.question.layer
-        due = pending_actions(layer, place.world)
+        reached = self._patient.reached(place.state, place.readings)
+        model = self.question.model
+        due = pending_actions(model, place.state)
         for action in due:
-            if isinstance(layer.rule_of(action), Schedule):
+            if isinstance(model.rule_of(action), Schedule):
                 leads[action] = self._name(self._after(place, action))
             elif action not in leads:
                 self.remarks.add(
-                    f"in some states fairness requires {layer.name_of(action)}, which exceeds the "
+                    f"in some states fairness requires {model.name_of(action)}, which exceeds the "
                     "bounds; from those states only the model's default schedule was checked"
                 )
         self._graph[name] = GraphNode(
             {
                 action: successor
                 for action, successor in leads.items()
-                if not is_fault(layer, action)
+                if not is_fault(model, action)
             },
             due,
             any(each.missing for each in reached),
@@ -102,25 +102,25 @@ class LivenessSpace(DirectSpace):
         for place in places:
             round_actions, after_round = self._round(place)
             ghosts = (after_round.ghosts[name] for name in self._ghosts)
-            reached = self._patient.reached(place.world, place.readings)
+            reached = self._patient.reached(place.state, place.readings)
             goal_status = ((bool(each.missing), each.value) for each in reached)
-            bounds = self._patient.bounds(place.world).values()
-            shape = (self.question.layer.shape(after_round.world), *ghosts, *goal_status, *bounds)
+            bounds = self._patient.bounds(place.state).values()
+            shape = (self.question.model.shape(after_round.state), *ghosts, *goal_status, *bounds)
             if shape in self._settle:
                 continue
             for path, start in (((), place), (round_actions, after_round)):
-                calm = run_calm_phase(self._patient, start.readings, start.world)
-                if calm.verdict == "not_reached":
+                recovery = run_recovery_phase(self._patient, start.readings, start.state)
+                if recovery.verdict == "not_reached":
                     self._late = self._late or (self._name(place), path)
-                elif calm.findings:
+                elif recovery.findings:
                     raise ViolationFound(*path)
             self._settle.add(shape)
 
     def _round(self, place: SearchState) -> tuple[ActionPath, SearchState]:
-        layer = self.question.layer
+        model = self.question.model
         done: list[Action] = []
-        for action in layer.calm(place.world):
-            if layer.why_not(place.world, action) is None:
+        for action in model.recovery(place.state):
+            if model.why_not(place.state, action) is None:
                 place = self._after(place, action, done)
                 done.append(action)
         return tuple(done), place
@@ -129,10 +129,10 @@ class LivenessSpace(DirectSpace):
         self, place: SearchState, action: Action, done: Sequence[Action] = ()
     ) -> SearchState:
         try:
-            readings, world = apply_action(self._patient, place.readings, place.world, action)
+            readings, state = apply_action(self._patient, place.readings, place.state, action)
         except Exception:  # replaying the counterexample reports the exception
             raise ViolationFound(*done, action) from None
-        return SearchState(world, readings.monitors, readings.ghosts)
+        return SearchState(state, readings.monitors, readings.ghosts)
 
     def lasso(self) -> tuple[ActionPath, ActionPath] | None:
         """Return the path to the nearest fair cycle in which a goal is unmet or changes, and the

@@ -18,9 +18,13 @@ from wavetank.model.interface import Action, Rule
 from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
-from wavetank.search.explore.state_parts import Path, StateSplitter
-from wavetank.search.explore.symmetry import Renamings, SymmetryLanes, check_symmetry
-from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
+from wavetank.search.explore.state_parts import PartPath, StateSplitter
+from wavetank.search.explore.symmetry import (
+    PermutationHashLayout,
+    SymmetryPermutations,
+    check_symmetry,
+)
+from wavetank.search.explore.unoptimized_space import SearchState, UnoptimizedStateSpace
 
 FIELD_BITS = 32
 
@@ -30,10 +34,10 @@ evaluated every time, because cache hits would be rare.
 """
 
 NOT_MEMOIZED: Any = object()
-UNKNOWN: Any = object()
+MEMO_MISS: Any = object()
 
 
-class DecisionNode(NamedTuple):
+class MemoTreeNode(NamedTuple):
     """A decision tree node: it tests the part in ``field``; ``then`` maps value ids to subtrees."""
 
     field: int
@@ -46,14 +50,16 @@ class MemoizedSpace(StateSpace):
     name = "by tables over parts"
     batch = 16
 
-    def __init__(self, question: SearchProblem, renamings: Renamings | None = None) -> None:
+    def __init__(
+        self, question: SearchProblem, renamings: SymmetryPermutations | None = None
+    ) -> None:
         super().__init__()
-        self.plain = DirectSpace(question, renamings)
+        self.plain = UnoptimizedStateSpace(question, renamings)
         self.taken = self.plain.taken
         self.renamings = renamings
-        self.frames = StateSplitter(question.layer)
-        self.lanes = SymmetryLanes(1 if renamings is None else len(renamings.all))
-        self.field = Interner[Path]()
+        self.frames = StateSplitter(question.model)
+        self.lanes = PermutationHashLayout(1 if renamings is None else len(renamings.all))
+        self.field = Interner[PartPath]()
         self.field(())
         self.numbers = MemoTable[int, Interner[Any]](lambda field: Interner(FIELD_BITS))
         self._weights = MemoTable(self._weight)
@@ -61,7 +67,7 @@ class MemoizedSpace(StateSpace):
         self._hidden = MemoTable[int, SearchState](
             lambda frame: self._joined(frame, placeholder_for)
         )
-        self._tables = MemoTable[Hashable, DecisionNode](lambda asked: DecisionNode(0, {}))
+        self._tables = MemoTable[Hashable, MemoTreeNode](lambda asked: MemoTreeNode(0, {}))
         self._last: tuple[Any, Any] = (None, None)
 
     def _weight(self, part: tuple[int, int]) -> int:
@@ -74,7 +80,7 @@ class MemoizedSpace(StateSpace):
         lanes = self.lanes.of(self._fingerprint(*twin) for twin in twins)
         return lanes + (number << self.lanes.bits + FIELD_BITS * field)
 
-    def _weight_of(self, path: Path, value: Any) -> int:
+    def _weight_of(self, path: PartPath, value: Any) -> int:
         field = self.field(path)
         return self._weights[field, self.numbers[field](value)]
 
@@ -86,10 +92,10 @@ class MemoizedSpace(StateSpace):
         size = len(self.field.values) * FIELD_BITS // 8
         return memoryview((place >> self.lanes.bits).to_bytes(size, "little")).cast("I")
 
-    def _joined(self, frame: int, part: Callable[[Path], Any]) -> SearchState:
+    def _joined(self, frame: int, part: Callable[[PartPath], Any]) -> SearchState:
         return self.frames.joined(self.numbers[0].values[frame], part)
 
-    def _value(self, fields: Sequence[int], path: Path) -> Any:
+    def _value(self, fields: Sequence[int], path: PartPath) -> Any:
         field = self.field(path)
         return self.numbers[field].values[fields[field]]
 
@@ -116,10 +122,10 @@ class MemoizedSpace(StateSpace):
         """Return the delta of ``action``, or the rule's enabled actions if ``action`` is None."""
         entry = self._tables[rule.name if action is None else action]
         path_nodes = []
-        while type(entry) is DecisionNode:
+        while type(entry) is MemoTreeNode:
             path_nodes.append(entry)
-            entry = entry.then.get(fields[entry.field], UNKNOWN)
-        if entry is UNKNOWN:
+            entry = entry.then.get(fields[entry.field], MEMO_MISS)
+        if entry is MEMO_MISS:
             entry = self._tabulate(fields, rule, action, path_nodes)
         if entry is NOT_MEMOIZED:
             return self._asked(self._whole(fields), rule, action)
@@ -130,7 +136,7 @@ class MemoizedSpace(StateSpace):
         fields: Sequence[int],
         rule: Rule[Any],
         action: Action | None,
-        path_nodes: list[DecisionNode],
+        path_nodes: list[MemoTreeNode],
     ) -> Any:
         """Evaluate with as few real parts as possible, and store the result at the end of
         ``path_nodes``.
@@ -164,19 +170,19 @@ class MemoizedSpace(StateSpace):
         if result is NOT_MEMOIZED and action is None:
             fork, paths = path_nodes[0], []
         for path in paths[len(path_nodes) - 1 :]:
-            fork = fork.then.setdefault(fields[fork.field], DecisionNode(self.field(path), {}))
+            fork = fork.then.setdefault(fields[fork.field], MemoTreeNode(self.field(path), {}))
         fork.then[fields[fork.field]] = result
         return result
 
     def _check_touches(
-        self, fields: Sequence[int], rule: Rule[Any], action: Action, declared: list[Path]
+        self, fields: Sequence[int], rule: Rule[Any], action: Action, declared: list[PartPath]
     ) -> None:
         """Add a remark if the step itself, not an invariant, reads more than its rule declares."""
         partial_state = self._hidden[fields[0]]
         for path in declared:
             partial_state = self.frames.put(partial_state, path, self._value(fields, path))
         try:
-            rule.step(partial_state.world, action)
+            rule.step(partial_state.state, action)
         except PlaceholderAccessed as further:
             name = self.frames.name_of(further.part)
             self.remarks.add(
@@ -188,7 +194,7 @@ class MemoizedSpace(StateSpace):
 
     def _asked(self, state: SearchState, rule: Rule[Any], action: Action | None) -> Any:
         if action is None:
-            return tuple(rule.enabled(state.world))
+            return tuple(rule.enabled(state.state))
         successor = self.plain.step(state, rule, action)
         if successor is None:
             return None

@@ -52,7 +52,7 @@ class Projections:
     def _outline(self, value: Any, read: ReadFields) -> Any:
         if type(value) not in self.opened or WHOLE_VALUE in read:
             return value
-        outline = object.__new__(_projection_class(value.__class__))
+        outline = object.__new__(_make_projection_class(value.__class__))
         object.__setattr__(outline, "_read", read)
         for name, inner in read.items():
             object.__setattr__(outline, name, self._outline(getattr(value, name), inner))
@@ -60,7 +60,7 @@ class Projections:
 
 
 @cache
-def _projection_class(kind: Any) -> Any:
+def _make_projection_class(kind: Any) -> Any:
     def miss(outline: Any, name: str) -> NoReturn:
         outline._read.setdefault(name if name in attrs.fields_dict(kind) else WHOLE_VALUE, {})
         raise MissingFieldRead

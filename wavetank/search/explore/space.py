@@ -79,7 +79,7 @@ class SearchProblem:
     - ``after``: actions to run before the search starts.
     """
 
-    layer: Model[Any]
+    model: Model[Any]
     config: Any
     invariants: tuple[Invariant, ...]
     without: tuple[str, ...] = ()
@@ -92,10 +92,10 @@ class SearchProblem:
         """The rules for the small steps to explore. Schedules are omitted: they consist of
         these.
         """
-        start = self.layer.start(self.config)
+        start = self.model.start(self.config)
         return tuple(
             _apply_filters(rule, [some for some in self.some if some.name == rule.name])
-            for rule in self.layer.rules
+            for rule in self.model.rules
             if isinstance(rule, Rule) and rule.name not in self.without and rule.allowed(start)
         )
 
@@ -107,9 +107,9 @@ class SearchProblem:
 def _apply_filters(rule: Rule[Any], filters: list[ActionFilter]) -> Rule[Any]:
     wanted = {True} if any(choice.only for choice in filters) else set()
 
-    def why_not(world: Any, action: Action) -> str | None:
+    def why_not(state: Any, action: Action) -> str | None:
         is_taken = {choice.only for choice in filters if choice.has(action)} == wanted
-        return rule.guard(world, action) if is_taken else "the action is excluded from this search"
+        return rule.guard(state, action) if is_taken else "the action is excluded from this search"
 
     return evolve(rule, why_not=why_not) if filters else rule
 

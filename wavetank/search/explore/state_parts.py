@@ -18,23 +18,30 @@ from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Model
-from wavetank.model.type_structure import Fields, Hint, Items, Pairs, Places, structure
+from wavetank.model.type_structure import (
+    MappingEntries,
+    ObjectFields,
+    SequenceItems,
+    TuplePositions,
+    TypeHint,
+    structure_of,
+)
 from wavetank.search.explore.placeholders import is_placeholder
-from wavetank.search.explore.symmetry import Renamings
+from wavetank.search.explore.symmetry import SymmetryPermutations
 from wavetank.search.explore.unoptimized_space import SearchState
 
-Path = tuple[Hashable, ...]
-Part = tuple[Path, Any]
+PartPath = tuple[Hashable, ...]
+StatePart = tuple[PartPath, Any]
 SplitTree = dict[str, "SplitTree"]
 """Tree of split points, keyed by field name or ``*`` for every item. An empty dict is a part."""
 
 
-class _Hole(Enum):
+class _PartMarker(Enum):
     HOLE = "a part stands here"
 
 
-def _stays_in_frame(value: Any) -> bool:
-    return issubclass(type(value), (NoneType, bool, Enum)) and value is not _Hole.HOLE
+def _is_stored_inline(value: Any) -> bool:
+    return issubclass(type(value), (NoneType, bool, Enum)) and value is not _PartMarker.HOLE
 
 
 def _get_child(value: Any, key: Any) -> Any:
@@ -58,20 +65,20 @@ def _child_keys(value: Any) -> Iterable[Any]:
 class StateSplitter:
     """Splits and reassembles the search states of one model."""
 
-    def __init__(self, layer: Model[Any]) -> None:
-        self.layer = layer
-        self.cuts: SplitTree = {"world": {}, "monitors": {}, "ghosts": {}}
-        for name in layer.parts:
-            cuts = self.cuts["world"]
+    def __init__(self, model: Model[Any]) -> None:
+        self.model = model
+        self.cuts: SplitTree = {"state": {}, "monitors": {}, "ghosts": {}}
+        for name in model.parts:
+            cuts = self.cuts["state"]
             for word in name.split("."):
                 cuts = cuts.setdefault(word, {})
-        self._hints: dict[Path, tuple[tuple[Hint, ...], Hint]] = {}
+        self._hints: dict[PartPath, tuple[tuple[TypeHint, ...], TypeHint]] = {}
 
     def _mapped(
-        self, value: Any, cuts: SplitTree, path: Path, change: Callable[[Path, Any], Any]
+        self, value: Any, cuts: SplitTree, path: PartPath, change: Callable[[PartPath, Any], Any]
     ) -> Any:
         """Return ``value`` with ``change`` applied to each part."""
-        if _stays_in_frame(value):
+        if _is_stored_inline(value):
             return value
         if not cuts:
             return change(path, value)
@@ -79,7 +86,7 @@ class StateSplitter:
         for word in cuts:
             if word not in keys and (word != "*" or not (keys or value in ((), FrozenMap()))):
                 raise BadInput(
-                    f"parts of the {self.layer.name} model: {self.name_of((*path, word))}: "
+                    f"parts of the {self.model.name} model: {self.name_of((*path, word))}: "
                     f"{type(value).__name__} has no such "
                     f"part{did_you_mean(word, map(str, keys))}; expected a field of an attrs "
                     "class, or * for every item of a tuple or FrozenMap"
@@ -91,25 +98,25 @@ class StateSplitter:
         }
         return _replace_children(value, changes)
 
-    def apart(self, place: SearchState) -> dict[Path, Any]:
+    def apart(self, place: SearchState) -> dict[PartPath, Any]:
         """Return the parts of a state by path, with the frame under the empty path."""
-        parts: dict[Path, Any] = {}
+        parts: dict[PartPath, Any] = {}
 
-        def take(path: Path, value: Any) -> _Hole:
+        def take(path: PartPath, value: Any) -> _PartMarker:
             parts[path] = value
             if path not in self._hints:
                 self._hints[path] = _type_hints_along(place, path)
-            return _Hole.HOLE
+            return _PartMarker.HOLE
 
         parts[()] = self._mapped(place, self.cuts, (), take)
         return parts
 
-    def joined(self, frame: SearchState, part: Callable[[Path], Any]) -> SearchState:
+    def joined(self, frame: SearchState, part: Callable[[PartPath], Any]) -> SearchState:
         """Return ``frame`` with each hole filled by ``part(path)``."""
         place: SearchState = self._mapped(frame, self.cuts, (), lambda path, _: part(path))
         return place
 
-    def put(self, value: Any, path: Path, part: Any) -> Any:
+    def put(self, value: Any, path: PartPath, part: Any) -> Any:
         """Return ``value`` with the part at ``path`` replaced."""
         if not path:
             return part
@@ -117,17 +124,19 @@ class StateSplitter:
             value, {path[0]: self.put(_get_child(value, path[0]), path[1:], part)}
         )
 
-    def changes(self, before: SearchState, after: SearchState) -> tuple[list[Part], list[Part]]:
+    def changes(
+        self, before: SearchState, after: SearchState
+    ) -> tuple[list[StatePart], list[StatePart]]:
         """Return the parts that were removed and those that were added; the frame counts as a
         part.
         """
-        removed: list[Part] = []
-        added: list[Part] = []
+        removed: list[StatePart] = []
+        added: list[StatePart] = []
 
         def is_in_one_frame(
-            old_value: Any, new_value: Any, cuts: SplitTree | None, path: Path
+            old_value: Any, new_value: Any, cuts: SplitTree | None, path: PartPath
         ) -> bool:
-            if cuts is None or _stays_in_frame(old_value) or _stays_in_frame(new_value):
+            if cuts is None or _is_stored_inline(old_value) or _is_stored_inline(new_value):
                 return False
             if not cuts:
                 removed.append((path, old_value))
@@ -150,11 +159,11 @@ class StateSplitter:
             _changed_parts(new, old)
         )
 
-    def name_of(self, path: Path) -> str:
+    def name_of(self, path: PartPath) -> str:
         """Return a part's name in the form that ``Rule.touches`` uses."""
         return ".".join(map(str, path[1:]))
 
-    def named(self, hidden: SearchState, names: Iterable[str]) -> list[Path]:
+    def named(self, hidden: SearchState, names: Iterable[str]) -> list[PartPath]:
         """Return the paths of the parts that have one of ``names``, or are nested under one."""
         prefixes = tuple(f"{name}." for name in names)
         return [
@@ -163,9 +172,9 @@ class StateSplitter:
             if is_placeholder(part) and f"{self.name_of(path)}.".startswith(prefixes)
         ]
 
-    def twins(self, renamings: Renamings, path: Path, value: Any) -> list[Part]:
+    def twins(self, renamings: SymmetryPermutations, path: PartPath, value: Any) -> list[StatePart]:
         """Return a part's path and value under each renaming."""
-        if path and path[0] != "world":
+        if path and path[0] != "state":
             return [(path, renamings.known(renaming, value)) for renaming in renamings.all]
         key_hints, hint = self._hints[path] if path else ((), Any)
         return [
@@ -180,11 +189,11 @@ class StateSplitter:
         ]
 
 
-def _changed_parts(parts: dict[Path, Any], others: dict[Path, Any]) -> Iterable[Part]:
+def _changed_parts(parts: dict[PartPath, Any], others: dict[PartPath, Any]) -> Iterable[StatePart]:
     return (part for part in parts.items() if others.get(part[0]) is not part[1])
 
 
-def _type_hints_along(value: Any, path: Path) -> tuple[tuple[Hint, ...], Hint]:
+def _type_hints_along(value: Any, path: PartPath) -> tuple[tuple[TypeHint, ...], TypeHint]:
     """Return the type hint of each key in ``path`` (None for fields and indexes), and of the value
     at its end.
     """
@@ -193,17 +202,17 @@ def _type_hints_along(value: Any, path: Path) -> tuple[tuple[Hint, ...], Hint]:
     for key in path:
         key_hint = None
         try:
-            layout = structure(value.__class__, hint)
+            layout = structure_of(value.__class__, hint)
         except NameError:  # the class is local to a function
-            layout = Fields(tuple((each.name, Any) for each in attrs.fields(type(value))))
+            layout = ObjectFields(tuple((each.name, Any) for each in attrs.fields(type(value))))
         match layout:
-            case Fields(of, _):
+            case ObjectFields(of, _):
                 hint = dict(of).get(key, Any)
-            case Pairs(keys, values):
+            case MappingEntries(keys, values):
                 key_hint, hint = keys, values
-            case Items(each, _):
+            case SequenceItems(each, _):
                 hint = each
-            case Places(hints):
+            case TuplePositions(hints):
                 hint = hints[key]
         key_hints.append(key_hint)
         value = _get_child(value, key)

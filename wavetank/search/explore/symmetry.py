@@ -20,28 +20,28 @@ from typing import Any
 from wavetank.invariants.evaluation import NamedValues
 from wavetank.invariants.invariant import Kind
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.renaming import Renamer, Symmetry, exchanging
+from wavetank.model.renaming import Renamer, Symmetry, permutation_renaming
 from wavetank.search.explore.fingerprints import FINGERPRINT_MASK
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace, ViolationFound
 
-MAX_RENAMINGS = 120
+MAX_PERMUTATIONS = 120
 """Maximum number of renamings: the permutations of five items."""
 
 SPOT_CHECK_FIRST, SPOT_CHECK_INTERVAL = 1000, 16
 """With spot checks, symmetry is checked for this many initial states, then at this interval."""
 
-LANE_BYTES = 10
+PERMUTATION_HASH_BYTES = 10
 """Size of a lane: enough for the sum of 65,536 fingerprints."""
 
 
 def find_interchangeable_groups(start: Any, symmetry: Symmetry) -> list[list[Any]]:
     """Return the groups of two or more items that can be swapped without changing ``start``."""
-    unchanged = Renamer(exchanging(start, [(symmetry, {})]))(start)
+    unchanged = Renamer(permutation_renaming(start, [(symmetry, {})]))(start)
     groups: list[list[Any]] = []
     for item in symmetry.of(start):
         for group in groups:
             swap = {item: group[0], group[0]: item}
-            if Renamer(exchanging(start, [(symmetry, swap)]))(start) == unchanged:
+            if Renamer(permutation_renaming(start, [(symmetry, swap)]))(start) == unchanged:
                 group.append(item)
                 break
         else:
@@ -49,7 +49,7 @@ def find_interchangeable_groups(start: Any, symmetry: Symmetry) -> list[list[Any
     return [group for group in groups if len(group) > 1]
 
 
-class Renamings:
+class SymmetryPermutations:
     """The permutations of the items that are interchangeable in ``start``.
 
     ``all`` lists them, starting with the identity. ``composed[a][b]`` is the index of renaming
@@ -71,19 +71,20 @@ class Renamings:
             for group in find_interchangeable_groups(start, each)
         ]
         count = prod(factorial(len(group)) for _, group in groups)
-        if count > MAX_RENAMINGS:
+        if count > MAX_PERMUTATIONS:
             raise ReductionFailed(
-                "symmetry", f"{count:,} permutations exceed the limit of {MAX_RENAMINGS}"
+                "symmetry", f"{count:,} permutations exceed the limit of {MAX_PERMUTATIONS}"
             )
         choices = [
             [(each, dict(zip(group, order, strict=True))) for order in permutations(group)]
             for each, group in groups
         ]
-        self.all = [Renamer(exchanging(start, chosen)) for chosen in product(*choices)]
+        self.all = [Renamer(permutation_renaming(start, chosen)) for chosen in product(*choices)]
         orders = list(product(*(permutations(range(len(group))) for _, group in groups)))
         at = {order: number for number, order in enumerate(orders)}
         self.composed = [
-            [at[tuple(map(_compose, one, other))] for other in orders] for one in orders
+            [at[tuple(map(_compose_permutations, one, other))] for other in orders]
+            for one in orders
         ]
         ghosts = chain.from_iterable(inv.all_ghosts for inv in question.invariants)
         self._hints = {ghost.name: _first_parameter_hint(ghost.fold) for ghost in ghosts} | {
@@ -101,7 +102,7 @@ class Renamings:
         return FrozenMap({name: way(state, self._hints[name]) for name, state in states.items()})
 
 
-def _compose(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
+def _compose_permutations(first: tuple[int, ...], second: tuple[int, ...]) -> tuple[int, ...]:
     return tuple(second[at] for at in first)
 
 
@@ -115,7 +116,7 @@ def _first_parameter_hint(function: Callable[..., Any]) -> Any:
 
 
 @contextmanager
-def checking_symmetric_states() -> Iterator[None]:
+def violations_as_symmetry_errors() -> Iterator[None]:
     """Treat a violation inside this block as a symmetry failure: the original state had none."""
     try:
         yield
@@ -130,10 +131,12 @@ def check_symmetry(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
     ``place``.
     """
     space.checks["symmetry"] += 1
-    _check_equivalent(space, place, twins)
+    _check_same_successors(space, place, twins)
 
 
-def check_tidy_is_sound(space: StateSpace, place: Any, tidied: Callable[[Any], Any]) -> None:
+def check_normalization_is_sound(
+    space: StateSpace, place: Any, tidied: Callable[[Any], Any]
+) -> None:
     """Check that each successor of ``place`` is equivalent to its ``Symmetry.tidy`` form."""
     for _, successor in space.steps(place):
         if (twin := tidied(successor)) != successor:
@@ -142,17 +145,17 @@ def check_tidy_is_sound(space: StateSpace, place: Any, tidied: Callable[[Any], A
             except ViolationFound:  # the search reports it when it gets there
                 continue
             try:
-                _check_equivalent(space, twin, [successor])
+                _check_same_successors(space, twin, [successor])
             except ReductionFailed:
                 raise ReductionFailed(
                     "symmetry", "data that `tidy` discards affects the successors"
                 ) from None
 
 
-def _check_equivalent(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
+def _check_same_successors(space: StateSpace, place: Any, twins: Iterable[Any]) -> None:
     expected = _actions_by_successor(space, place)
     for twin in dict.fromkeys(twins):
-        with checking_symmetric_states():
+        with violations_as_symmetry_errors():
             space.ask([twin])
             actual = _actions_by_successor(space, twin)
         if expected.keys() != actual.keys():
@@ -168,17 +171,17 @@ def _actions_by_successor(space: StateSpace, place: Any) -> dict[int, Any]:
     return dict(zip(fingerprints, (action for action, _ in steps), strict=True))
 
 
-class SymmetryLanes:
+class PermutationHashLayout:
     """Layout of the lanes for ``count`` renamings, which take ``bits`` bits of an encoded state."""
 
     def __init__(self, count: int) -> None:
         self.count = count
-        self.bits = 8 * LANE_BYTES * count
+        self.bits = 8 * PERMUTATION_HASH_BYTES * count
         self._unpack = Struct("<" + "Q2x" * count).unpack
 
     def of(self, fingerprints: Iterable[int]) -> int:
         """Pack a part's fingerprints, one per renaming, into lanes."""
-        return sum(each << 8 * LANE_BYTES * at for at, each in enumerate(fingerprints))
+        return sum(each << 8 * PERMUTATION_HASH_BYTES * at for at, each in enumerate(fingerprints))
 
     def least(self, places: Sequence[int], at: int = 0) -> list[int]:
         """Return the smallest lane of each state. Only lanes may be stored from bit ``at`` up."""

@@ -15,14 +15,18 @@ from wavetank.invariants.evaluation import NamedValues
 from wavetank.model.interface import Action, NotEnabled, Rule
 from wavetank.search.explore.fingerprints import Fingerprinter
 from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem, StateSpace, ViolationFound
-from wavetank.search.explore.symmetry import Renamings, check_symmetry, check_tidy_is_sound
+from wavetank.search.explore.symmetry import (
+    SymmetryPermutations,
+    check_normalization_is_sound,
+    check_symmetry,
+)
 
 
 @frozen(slots=False)
 class SearchState:
     """A search state: the model state ``world`` and the values of ``monitors`` and ``ghosts``."""
 
-    world: Any
+    state: Any
     monitors: NamedValues
     ghosts: NamedValues
 
@@ -40,8 +44,8 @@ def initial_search_state(
     Raises :class:`ViolationFound` on a violation, and ``BadInput`` if one of the actions is not
     enabled.
     """
-    checker = checker or Checker.of(question.layer, question.of_kind(*SAFETY_KINDS))
-    run = Run(question.layer, question.config, checker)
+    checker = checker or Checker.of(question.model, question.of_kind(*SAFETY_KINDS))
+    run = Run(question.model, question.config, checker)
     for number, action in enumerate(question.after, 1):
         try:
             if run.findings or run.step(action):
@@ -53,20 +57,22 @@ def initial_search_state(
             ) from None
     if run.findings:
         raise ViolationFound
-    return SearchState(run.world, run.readings.monitors, run.readings.ghosts)
+    return SearchState(run.state, run.readings.monitors, run.readings.ghosts)
 
 
-class DirectSpace(StateSpace):
+class UnoptimizedStateSpace(StateSpace):
     """Slow state space that works for every model: a user-defined model needs only its rules."""
 
     name = "world by world"
     batch = 4
 
-    def __init__(self, question: SearchProblem, renamings: Renamings | None = None) -> None:
+    def __init__(
+        self, question: SearchProblem, renamings: SymmetryPermutations | None = None
+    ) -> None:
         super().__init__()
         self.question = question
         self.rules = question.rules
-        self.checker: Checker[Any] = Checker.of(question.layer, question.of_kind(*SAFETY_KINDS))
+        self.checker: Checker[Any] = Checker.of(question.model, question.of_kind(*SAFETY_KINDS))
         self.renamings = renamings
         self._fingerprint = Fingerprinter()
 
@@ -81,10 +87,10 @@ class DirectSpace(StateSpace):
         """
         begin_step(action)
         try:
-            moved = rule.step(place.world, action)
-            if any(bound.of(moved.world) > bound.most for bound in self.question.at_most):
+            moved = rule.step(place.state, action)
+            if any(bound.of(moved.state) > bound.most for bound in self.question.at_most):
                 return None
-            readings, findings = self.checker.read(place.readings, place.world, action, moved)
+            readings, findings = self.checker.read(place.readings, place.state, action, moved)
         except STEP_ERRORS:  # replaying the counterexample reports the exception
             raise ViolationFound(action) from None
         finally:
@@ -92,12 +98,12 @@ class DirectSpace(StateSpace):
         if findings:
             raise ViolationFound(action)
         self.taken.add(rule.name)
-        return SearchState(moved.world, readings.monitors, readings.ghosts)
+        return SearchState(moved.state, readings.monitors, readings.ghosts)
 
     def steps(self, place: SearchState) -> Iterator[tuple[Action, SearchState]]:
         """Yield every enabled small step, in the order of the model's rules."""
         for rule in self.rules:
-            for action in rule.enabled(place.world):
+            for action in rule.enabled(place.state):
                 successor = self.step(place, rule, action)
                 if successor is not None:
                     yield action, successor
@@ -113,7 +119,7 @@ class DirectSpace(StateSpace):
     def look_again(self, place: SearchState) -> None:
         """Check that the data that a symmetry strips from a state has no effect."""
         if self.renamings is not None:
-            check_tidy_is_sound(self, place, lambda then: self.twins(then)[0])
+            check_normalization_is_sound(self, place, lambda then: self.twins(then)[0])
 
     def twins(self, place: SearchState) -> list[SearchState]:
         """Return the state under each renaming."""
@@ -121,7 +127,7 @@ class DirectSpace(StateSpace):
         assert renamings is not None
         return [
             SearchState(
-                renaming(place.world),
+                renaming(place.state),
                 renamings.known(renaming, place.monitors),
                 renamings.known(renaming, place.ghosts),
             )

@@ -21,7 +21,7 @@ def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     extensions = loaded_extensions()
     paths = {str(each.path) for each in extensions}
     modules = sys.modules.copy()
-    pending = [name for name, each in modules.items() if _file_of(each) in paths]
+    pending = [name for name, each in modules.items() if _module_file(each) in paths]
     pending += [each.given for each in extensions]
     if question is not None:
         functions = (*(r.step for r in question.rules), *(i.check for i in question.invariants))
@@ -30,7 +30,7 @@ def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     files: set[Path] = set()
     while pending:
         name = pending.pop()
-        package, file = name.partition(".")[0], Path(_file_of(modules.get(name)))
+        package, file = name.partition(".")[0], Path(_module_file(modules.get(name)))
         is_library = package in sys.stdlib_module_names or "site-packages" in file.parts
         if package == "wavetank" or (is_library and package not in packages):
             continue
@@ -40,7 +40,7 @@ def find_user_files(question: SearchProblem | None = None) -> list[Path]:
     return sorted(files)
 
 
-def _file_of(module: object) -> str:
+def _module_file(module: object) -> str:
     return getattr(module, "__dict__", {}).get("__file__") or ""
 
 

@@ -4,16 +4,16 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 
 FINALIZER = "example.com/hold"
 
-ALL_PODS = "default/*"
+ALL_PODS_PATTERN = "default/*"
 
 
 def add_bare_pod(
     choices: Choices,
-    draft: Draft,
+    draft: ClusterDraft,
     name: str,
     spec: Manifest,
     *,
@@ -25,16 +25,18 @@ def add_bare_pod(
     return draft.add("Pod", name, metadata=metadata, spec=spec | {"nodeName": node}, later=later)
 
 
-def add_pod_operations(draft: Draft) -> None:
+def add_pod_operations(draft: ClusterDraft) -> None:
     """Let users remove finalizers, annotate pods, evict them and shorten their grace period."""
     draft.extend(
         "patches",
-        ObjectPatch("Pod", ALL_PODS, {"metadata": {"finalizers": None}}),
-        ObjectPatch("Pod", ALL_PODS, {"metadata": {"annotations": {"example.com/note": "1"}}}),
+        ObjectPatch("Pod", ALL_PODS_PATTERN, {"metadata": {"finalizers": None}}),
+        ObjectPatch(
+            "Pod", ALL_PODS_PATTERN, {"metadata": {"annotations": {"example.com/note": "1"}}}
+        ),
     )
     draft.extend(
         "deletions",
-        ObjectDeletion("Pod", ALL_PODS, grace=3),
-        ObjectDeletion("Pod", ALL_PODS, grace=45),
-        ObjectDeletion("Pod", ALL_PODS, evict=True),
+        ObjectDeletion("Pod", ALL_PODS_PATTERN, grace=3),
+        ObjectDeletion("Pod", ALL_PODS_PATTERN, grace=45),
+        ObjectDeletion("Pod", ALL_PODS_PATTERN, evict=True),
     )

@@ -6,7 +6,7 @@ from attrs import asdict
 
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 
 PORT = 8080
 
@@ -29,7 +29,7 @@ HOOK_HANDLERS: dict[str, Manifest | None] = {
 }
 
 
-def scripted_image(draft: Draft, behaviour: Behaviour) -> str:
+def declare_scripted_image(draft: ClusterDraft, behaviour: Behaviour) -> str:
     """Declare an image with this behaviour, and return its name: ``app:ends_after-5``."""
     defaults = asdict(Behaviour())
     changed = (f"{k}-{v}" for k, v in asdict(behaviour).items() if v != defaults[k])
@@ -39,7 +39,7 @@ def scripted_image(draft: Draft, behaviour: Behaviour) -> str:
     return image
 
 
-def probe(choices: Choices, kind: str) -> Manifest:
+def generate_probe(choices: Choices, kind: str) -> Manifest:
     """Return a probe. ``kind`` is ``startup``, ``liveness`` or ``readiness``."""
     spec = {
         **choices.choose("handler", PROBE_HANDLERS, first=3),
@@ -57,7 +57,7 @@ def add_probes(choices: Choices, container: Manifest, one_in: int) -> None:
     """Add each of the three probes with a probability of 1 / ``one_in``."""
     for kind in ("startup", "liveness", "readiness"):
         if choices.flag(kind, one_in):
-            container[f"{kind}Probe"] = probe(choices.within(kind), kind)
+            container[f"{kind}Probe"] = generate_probe(choices.within(kind), kind)
             container["ports"] = [{"name": "http", "containerPort": PORT}]
 
 

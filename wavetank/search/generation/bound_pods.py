@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.revisions import HOLD
+from wavetank.search.generation.revisions import HOLD_FINALIZER
 
-USER_OPERATIONS = 20
+MAX_CHEAP_USER_OPERATIONS = 20
 """The limit on user operations where each causes little work."""
 
 
-def run_only(draft: Draft, *controllers: str) -> None:
+def run_only_controllers(draft: ClusterDraft, *controllers: str) -> None:
     """Run these controllers instead of those that the cluster's kinds usually need."""
-    draft.settings |= {"controllers": controllers, "wishes": USER_OPERATIONS}
+    draft.settings |= {"controllers": controllers, "max_user_operations": MAX_CHEAP_USER_OPERATIONS}
 
 
 def add_bound_pod(
-    choices: Choices, draft: Draft, name: str, *presence: str, namespace: str = "default"
+    choices: Choices, draft: ClusterDraft, name: str, *presence: str, namespace: str = "default"
 ) -> Manifest | None:
     """Add a pod on node ``n1`` with the label ``app=web``, and return its manifest.
 
@@ -39,20 +39,20 @@ def add_bound_pod(
     metadata = {
         "namespace": choices.pick("namespace", *(namespace,) * 7, "other"),
         "labels": {"app": choices.pick("app", *("web",) * 7, "db")},
-        "finalizers": [HOLD] if choices.flag("held", 6) else None,
+        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 6) else None,
     }
     return draft.add("Pod", name, later=state == "later", metadata=metadata, spec=spec)
 
 
-def allow_release(draft: Draft, kind: str, pattern: str) -> None:
+def allow_finalizer_removal(draft: ClusterDraft, kind: str, pattern: str) -> None:
     """Let users remove their own finalizer, and no other, from the matching objects."""
-    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD]}}
+    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
     draft.extend("patches", ObjectPatch(kind, pattern, release, "strategic"))
 
 
-def allow_pod_changes(draft: Draft) -> None:
+def allow_pod_changes(draft: ClusterDraft) -> None:
     """Let users relabel pods, release them and delete them by force."""
     labels = ({"metadata": {"labels": {"app": app}}} for app in ("db", "web"))
     draft.extend("patches", *(ObjectPatch("Pod", "default/*", each) for each in labels))
-    allow_release(draft, "Pod", "default/*")
+    allow_finalizer_removal(draft, "Pod", "default/*")
     draft.extend("deletions", ObjectDeletion("Pod", "default/*", grace=0))

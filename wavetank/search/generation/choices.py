@@ -13,18 +13,18 @@ from typing import Any, TypeAlias, TypeVar
 
 Scalar: TypeAlias = str | int | bool | None
 Recipe: TypeAlias = Mapping[str, Scalar]
-Source: TypeAlias = Callable[[str, Sequence[Scalar]], Scalar]
+ChoiceSource: TypeAlias = Callable[[str, Sequence[Scalar]], Scalar]
 """Returns one of the options of the named choice."""
 
 T = TypeVar("T")
 
 
-def simplest(name: str, options: Sequence[Scalar]) -> Scalar:
+def first_option_source(name: str, options: Sequence[Scalar]) -> Scalar:
     """A source that always takes the first option."""
     return options[0]
 
 
-def at_random(random: Random) -> Source:
+def random_choice_source(random: Random) -> ChoiceSource:
     """Return a source that takes each listed option with equal probability."""
     return lambda name, options: random.choice(options)
 
@@ -36,7 +36,7 @@ class Choices:
     answer, so two parts of a cluster can share a choice.
     """
 
-    def __init__(self, recipe: Recipe, source: Source = simplest) -> None:
+    def __init__(self, recipe: Recipe, source: ChoiceSource = first_option_source) -> None:
         self.taken: dict[str, Scalar] = {}
         self.options: dict[str, Sequence[Scalar]] = {}
         self.given, self._source, self._prefix = recipe, source, ""
@@ -72,9 +72,13 @@ class Choices:
     @property
     def recipe(self) -> dict[str, Scalar]:
         """The choices so far that did not take their first option."""
-        return {name: v for name, v in self.taken.items() if not is_same(v, self.options[name][0])}
+        return {
+            name: v
+            for name, v in self.taken.items()
+            if not is_same_option(v, self.options[name][0])
+        }
 
 
-def is_same(one: Scalar, other: Scalar) -> bool:
+def is_same_option(one: Scalar, other: Scalar) -> bool:
     """Return whether two options are equal. ``0`` and ``False`` are not."""
     return one == other and type(one) is type(other)

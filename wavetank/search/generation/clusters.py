@@ -13,25 +13,25 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.generation.api import sessions
 from wavetank.search.generation.choices import (
     Choices,
+    ChoiceSource,
     Recipe,
     Scalar,
-    Source,
-    at_random,
-    is_same,
-    simplest,
+    first_option_source,
+    is_same_option,
+    random_choice_source,
 )
 from wavetank.search.generation.control_plane import add_control_plane
 from wavetank.search.generation.devices import REAL_SUBJECTS
-from wavetank.search.generation.draft import Draft
-from wavetank.search.generation.edits import EDITS as EDITS
-from wavetank.search.generation.edits import Edit, add_edits
-from wavetank.search.generation.literal_clusters import draft_and_edits
+from wavetank.search.generation.draft import ClusterDraft
+from wavetank.search.generation.edits import EDIT_CHOICE_NAMES as EDIT_CHOICE_NAMES
+from wavetank.search.generation.edits import UserEdit, add_edits
+from wavetank.search.generation.literal_clusters import parse_draft_and_edits
 from wavetank.search.generation.subjects import Subject, all_subjects
 from wavetank.search.generation.variations.apply import add_variations
 
 
 @frozen(eq=False)
-class Cluster:
+class GeneratedCluster:
     """A generated cluster.
 
     - ``recipe``: the choices that build it again; ``taken`` and ``options`` list all that were
@@ -44,45 +44,47 @@ class Cluster:
     recipe: Recipe
     taken: Recipe = field(factory=dict)
     options: Mapping[str, Sequence[Scalar]] = field(factory=dict)
-    edits: Mapping[int, Edit] = field(factory=dict)
+    edits: Mapping[int, UserEdit] = field(factory=dict)
     emphasis: Mapping[str, float] = field(factory=dict)
 
 
-def build_cluster(recipe: Recipe, source: Source = simplest) -> Cluster:
+def build_cluster(recipe: Recipe, source: ChoiceSource = first_option_source) -> GeneratedCluster:
     """Build a cluster from a recipe, taking the choices that it omits from ``source``.
 
     A recipe may instead name a ``variant``, or a ``template`` of ``kube_swarm.yaml`` and a
     ``seed``. It may also hold ``manifests`` (see ``literal_clusters.py``).
     """
     if "variant" in recipe:
-        return Cluster(VARIANTS.get(str(recipe["variant"]), KubeConfig()), recipe)
+        return GeneratedCluster(VARIANTS.get(str(recipe["variant"]), KubeConfig()), recipe)
     if "template" in recipe:
         random = Random(recipe.get("seed"))
-        return Cluster(random_config(random, str(recipe["template"])), recipe)
-    if recipe.get("subject") == sessions.SUBJECT:
-        return Cluster(sessions.session_config(str(recipe.get("session"))), recipe)
+        return GeneratedCluster(random_config(random, str(recipe["template"])), recipe)
+    if recipe.get("subject") == sessions.API_REQUESTS_SUBJECT:
+        return GeneratedCluster(sessions.session_config(str(recipe.get("session"))), recipe)
     if "manifests" in recipe:
-        draft, edits = draft_and_edits(str(recipe["manifests"]))
-        return Cluster(draft.to_config(), recipe, edits=edits)
+        draft, edits = parse_draft_and_edits(str(recipe["manifests"]))
+        return GeneratedCluster(draft.to_config(), recipe, edits=edits)
     choices = Choices(recipe, source)
     real = REAL_SUBJECTS if recipe.get("subject") in REAL_SUBJECTS else {}
-    return build_with(choices.choose("subject", {**all_subjects(), **real}), choices)
+    return build_cluster_for_subject(choices.choose("subject", {**all_subjects(), **real}), choices)
 
 
-def build_with(subject: Subject, choices: Choices) -> Cluster:
+def build_cluster_for_subject(subject: Subject, choices: Choices) -> GeneratedCluster:
     """Build a cluster and its edits with one subject."""
-    draft = _draft(subject, choices)
-    edits = add_edits(choices, draft, lambda recipe: _draft(subject, Choices(recipe), False))
+    draft = _build_draft(subject, choices)
+    edits = add_edits(choices, draft, lambda recipe: _build_draft(subject, Choices(recipe), False))
     config = draft.to_config()
-    return Cluster(config, choices.recipe, choices.taken, choices.options, edits, draft.emphasis)
+    return GeneratedCluster(
+        config, choices.recipe, choices.taken, choices.options, edits, draft.emphasis
+    )
 
 
-def random_cluster(random: Random, subject: str = "") -> Cluster:
+def random_cluster(random: Random, subject: str = "") -> GeneratedCluster:
     """Return a random cluster of ``subject``, or of any subject."""
-    return build_cluster({"subject": subject} if subject else {}, at_random(random))
+    return build_cluster({"subject": subject} if subject else {}, random_choice_source(random))
 
 
-def mutate_cluster(cluster: Cluster, random: Random) -> Cluster:
+def mutate_cluster(cluster: GeneratedCluster, random: Random) -> GeneratedCluster:
     """Return the cluster with one to three choices drawn again. The subject stays."""
     if "template" in cluster.recipe:
         return build_cluster({**cluster.recipe, "seed": random.getrandbits(16)})
@@ -91,19 +93,21 @@ def mutate_cluster(cluster: Cluster, random: Random) -> Cluster:
         return cluster
     recipe = dict(cluster.taken)
     for name in random.sample(names, min(len(names), random.choice((1, 1, 2, 3)))):
-        others = [each for each in cluster.options[name] if not is_same(each, recipe[name])]
+        others = [each for each in cluster.options[name] if not is_same_option(each, recipe[name])]
         recipe[name] = random.choice(others or [recipe[name]])
-    return build_cluster(recipe, at_random(random))
+    return build_cluster(recipe, random_choice_source(random))
 
 
-def prepared_recipes(random: Random) -> list[Recipe]:
+def predefined_recipes(random: Random) -> list[Recipe]:
     """Return a recipe for the default cluster, each variant and each template."""
     variants: list[Recipe] = [{"variant": name} for name in ("default", *VARIANTS)]
     return variants + [{"template": t, "seed": random.getrandbits(16)} for t in load_subjects()]
 
 
-def _draft(subject: Subject, choices: Choices, offers_variations: bool = True) -> Draft:
-    draft = Draft()
+def _build_draft(
+    subject: Subject, choices: Choices, offers_variations: bool = True
+) -> ClusterDraft:
+    draft = ClusterDraft()
     subject(choices, draft)
     add_variations(choices, draft, offers_variations)
     add_control_plane(choices, draft)

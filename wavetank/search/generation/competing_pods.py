@@ -12,37 +12,37 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.scheduler.config import ProfileConfig, SchedulerConfig
 from wavetank.search.generation import placement
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import GPU, HOSTNAME, ZONE
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import GPU_RESOURCE, HOSTNAME_LABEL, ZONE_LABEL
 from wavetank.search.generation.pods import plain_pod_spec
 
-WEB = {"app": "web"}
+WEB_LABELS = {"app": "web"}
 
 POD_LABELS: Mapping[str, Manifest] = {
-    "web": WEB,
+    "web": WEB_LABELS,
     "db": {"app": "db"},
-    "v1": WEB | {"version": "v1"},
-    "v2": WEB | {"version": "v2"},
+    "v1": WEB_LABELS | {"version": "v1"},
+    "v2": WEB_LABELS | {"version": "v2"},
     "none": {},
 }
 
-AFFINITY_RULES = placement.affinity_rules(WEB)
-SPREAD_RULES = placement.spread_rules(WEB)
-PREFERENCE_RULES = placement.preference_rules(WEB)
+AFFINITY_RULES = placement.affinity_rules(WEB_LABELS)
+SPREAD_RULES = placement.spread_rules(WEB_LABELS)
+PREFERENCE_RULES = placement.preference_rules(WEB_LABELS)
 
-RULES = {
+PLACEMENT_RULES = {
     **placement.RESOURCE_RULES,
-    **placement.PORT_RULES,
-    **placement.NODE_RULES,
+    **placement.HOST_PORT_RULES,
+    **placement.NODE_SELECTION_RULES,
     **placement.TOLERATION_RULES,
-    **placement.QUEUE_RULES,
+    **placement.SCHEDULING_QUEUE_RULES,
     **AFFINITY_RULES,
     **SPREAD_RULES,
     **PREFERENCE_RULES,
 }
 
 POD_PATCHES = (
-    ObjectPatch("Pod", "default/*", {"metadata": {"labels": WEB}}),
+    ObjectPatch("Pod", "default/*", {"metadata": {"labels": WEB_LABELS}}),
     ObjectPatch("Pod", "default/*", {"metadata": {"labels": POD_LABELS["db"]}}),
     ObjectPatch("Pod", "default/*", {"spec": {"schedulingGates": None}}),
     ObjectPatch(
@@ -55,7 +55,9 @@ POD_PATCHES = (
 """What users change on a pod that affects scheduling."""
 
 
-def pick_rules(choices: Choices, name: str, rules: Iterable[str], spec: Manifest) -> Manifest:
+def with_random_placement_rule(
+    choices: Choices, name: str, rules: Iterable[str], spec: Manifest
+) -> Manifest:
     """Return the pod spec, in two of three cases with one of the rules.
 
     A recipe may name any rules of ``placement.py``, joined with ``+``.
@@ -63,13 +65,13 @@ def pick_rules(choices: Choices, name: str, rules: Iterable[str], spec: Manifest
     options = tuple(rules)
     names = choices.pick(name, *("",) * (1 + len(options) // 2), *options)
     for each in filter(None, names.split("+")):
-        spec = placement.with_rule(spec, RULES[each])
+        spec = placement.with_placement_rule(spec, PLACEMENT_RULES[each])
     return spec
 
 
 def add_competing_pods(
     choices: Choices,
-    draft: Draft,
+    draft: ClusterDraft,
     rules: Iterable[str],
     other_rules: Iterable[str] = (),
     cpu: tuple[str, ...] = ("100m", "100m", "1", "2"),
@@ -86,7 +88,9 @@ def add_competing_pods(
         own, spec = choices.within(f"p{number}"), plain_pod_spec()
         request = own.pick("cpu", *cpu)
         spec["containers"][0]["resources"] = {"requests": {"cpu": request}} if request else {}
-        spec = pick_rules(own, "also", other_rules, pick_rules(own, "rule", rules, spec))
+        spec = with_random_placement_rule(
+            own, "also", other_rules, with_random_placement_rule(own, "rule", rules, spec)
+        )
         start = own.pick("start", *("pending",) * 3, "later", "later", *nodes)
         if start in nodes and "schedulingGates" not in spec:
             spec["nodeName"] = start
@@ -102,29 +106,33 @@ def add_competing_pods(
     return pods
 
 
-_POOL = NodeSelectorTerm((Requirement("pool", "In", ("web",)),))
-_HARD_SPREAD = TopologySpreadConstraint(ZONE, 1, "DoNotSchedule")
-_SOFT_SPREAD = TopologySpreadConstraint(HOSTNAME, 1, "ScheduleAnyway")
-_SOFT_ZONE_SPREAD = TopologySpreadConstraint(ZONE, 1, "ScheduleAnyway")
+_POOL_NODE_SELECTOR_TERM = NodeSelectorTerm((Requirement("pool", "In", ("web",)),))
+_HARD_SPREAD = TopologySpreadConstraint(ZONE_LABEL, 1, "DoNotSchedule")
+_SOFT_SPREAD = TopologySpreadConstraint(HOSTNAME_LABEL, 1, "ScheduleAnyway")
+_SOFT_ZONE_SPREAD = TopologySpreadConstraint(ZONE_LABEL, 1, "ScheduleAnyway")
 
-PROFILES: Mapping[str, ProfileConfig] = {
+SCHEDULER_PROFILES: Mapping[str, ProfileConfig] = {
     "default": ProfileConfig(),
     "most allocated": ProfileConfig(scoring_strategy="MostAllocated"),
     "shaped": ProfileConfig(
         scoring_strategy="RequestedToCapacityRatio", shape=((10, 0), (50, 10), (90, 2))
     ),
     "weighs gpus": ProfileConfig(
-        resources=FrozenMap({"cpu": 1, "memory": 1, GPU: 5}),
-        balanced_resources=("cpu", "memory", GPU),
+        resources=FrozenMap({"cpu": 1, "memory": 1, GPU_RESOURCE: 5}),
+        balanced_resources=("cpu", "memory", GPU_RESOURCE),
     ),
     "weighs images": ProfileConfig(weights=FrozenMap({"ImageLocality": 20})),
     "no scores": ProfileConfig(disabled=("score/*",)),
     "no taint score": ProfileConfig(disabled=("score/TaintToleration",)),
     "no preemption": ProfileConfig(disabled=("DefaultPreemption",)),
     "one candidate": ProfileConfig(min_candidate_nodes_absolute=1),
-    "requires pool": ProfileConfig(added_affinity=NodeAffinity(NodeSelector((_POOL,)))),
+    "requires pool": ProfileConfig(
+        added_affinity=NodeAffinity(NodeSelector((_POOL_NODE_SELECTOR_TERM,)))
+    ),
     "prefers pool": ProfileConfig(
-        added_affinity=NodeAffinity(preferred=(PreferredSchedulingTerm(5, _POOL),))
+        added_affinity=NodeAffinity(
+            preferred=(PreferredSchedulingTerm(5, _POOL_NODE_SELECTOR_TERM),)
+        )
     ),
     "hard spread": ProfileConfig(default_constraints=(_HARD_SPREAD,)),
     "soft spread": ProfileConfig(default_constraints=(_SOFT_SPREAD,)),
@@ -134,7 +142,7 @@ PROFILES: Mapping[str, ProfileConfig] = {
 }
 
 
-def add_scheduler(choices: Choices, draft: Draft, *profiles: str) -> None:
+def add_scheduler(choices: Choices, draft: ClusterDraft, *profiles: str) -> None:
     """In half of all cases, configure the scheduler with the default profile or one of these.
 
     A second profile or a second scheduler may serve the pods whose schedulerName is ``other``.
@@ -147,7 +155,7 @@ def add_scheduler(choices: Choices, draft: Draft, *profiles: str) -> None:
     second = (ProfileConfig("other"),)
     initial = choices.pick("backoff", 1, 1, 15)
     first = SchedulerConfig(
-        (PROFILES[name], *(second if other == "profile" else ())),
+        (SCHEDULER_PROFILES[name], *(second if other == "profile" else ())),
         pod_initial_backoff_seconds=initial,
         pod_max_backoff_seconds=max(10, 3 * initial),
         reports_failures=choices.flag("reports"),

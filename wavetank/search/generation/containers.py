@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 
-_PROBE = {"tcpSocket": {"port": 8080}}
+_TCP_PROBE = {"tcpSocket": {"port": 8080}}
 
 
-def add_container_features(choices: Choices, draft: Draft, spec: Manifest) -> None:
+def add_container_features(choices: Choices, draft: ClusterDraft, spec: Manifest) -> None:
     """Add probes, hooks, a grace period and further containers to a pod spec."""
     container = spec["containers"][0]
     if choices.flag("readinessProbe"):
-        container["readinessProbe"] = _PROBE
+        container["readinessProbe"] = _TCP_PROBE
     if choices.flag("startupProbe", 4):
-        container["startupProbe"] = _PROBE
+        container["startupProbe"] = _TCP_PROBE
     if choices.flag("preStop"):
         container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
     spec["terminationGracePeriodSeconds"] = choices.pick("grace", None, None, 5)

@@ -2,31 +2,31 @@
 
 from __future__ import annotations
 
-from wavetank.model.client.flags import BUDGET_CONDITIONS, CRON_JOB_LOOKUP, FULL_STATUS
+from wavetank.model.client.flags import CRON_JOB_LOOKUP_FLAG, FULL_STATUS_FLAG, PDB_CONDITIONS_FLAG
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.choices import Choices, Recipe
-from wavetank.search.generation.draft import Draft, identity
+from wavetank.search.generation.draft import ClusterDraft, manifest_identity
 
 SCALABLE_KINDS = ("Deployment", "ReplicaSet", "StatefulSet")
 
-IDLE = "plane.idle"
+DISABLED_CONTROLLERS_CHOICE = "plane.idle"
 """A choice that only a recipe makes: the controllers that do not run, joined by ``+``."""
 
-_OPTIONAL_BEHAVIOUR = {
-    "PodDisruptionBudget": BUDGET_CONDITIONS,
-    "CronJob": CRON_JOB_LOOKUP,
-    "StorageClass": FULL_STATUS,
+_OPTIONAL_FLAGS_BY_KIND = {
+    "PodDisruptionBudget": PDB_CONDITIONS_FLAG,
+    "CronJob": CRON_JOB_LOOKUP_FLAG,
+    "StorageClass": FULL_STATUS_FLAG,
 }
 """The flags that switch on further parts of a controller, by the kind that it manages."""
 
 
-def without_idle(recipe: Recipe) -> Recipe:
+def with_all_controllers_enabled(recipe: Recipe) -> Recipe:
     """Return the recipe in which all controllers run."""
-    return {name: value for name, value in recipe.items() if name != IDLE}
+    return {name: value for name, value in recipe.items() if name != DISABLED_CONTROLLERS_CHOICE}
 
 
-def add_control_plane(choices: Choices, draft: Draft) -> None:
+def add_control_plane(choices: Choices, draft: ClusterDraft) -> None:
     """Choose the control plane's settings, except those that the subject has set."""
     choices = choices.within("plane")
     settings = {
@@ -36,13 +36,15 @@ def add_control_plane(choices: Choices, draft: Draft) -> None:
         "apply_with": choices.pick("applyWith", "update", "update", "merge", "strategic", "apply"),
     }
     draft.settings = settings | draft.settings
-    if IDLE in choices.given:
+    if DISABLED_CONTROLLERS_CHOICE in choices.given:
         draft.settings["disabled_controllers"] = tuple(choices.pick("idle", "").split("+"))
     kinds = {each["kind"] for each in draft.objects}
-    for kind, flag in _OPTIONAL_BEHAVIOUR.items():
+    for kind, flag in _OPTIONAL_FLAGS_BY_KIND.items():
         if kind in kinds and choices.flag(flag, 3):
             draft.settings["flags"] = draft.settings.get("flags", FrozenMap()).set(flag, 1)
-    workloads = [identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS]
+    workloads = [
+        manifest_identity(each) for each in draft.objects if each["kind"] in SCALABLE_KINDS
+    ]
     if workloads and (type := choices.pick("scaleWith", *("",) * 6, "merge", "apply")):
         for kind, namespace, name in workloads:
             bodies = ({"spec": {"replicas": count}} for count in (1, 3))

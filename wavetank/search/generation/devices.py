@@ -6,53 +6,73 @@ This subject is not in ``subjects/``, so hunts of the model never draw it.
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion
-from wavetank.model.controllers.resource_claims import CLAIM_COLLECTOR, RESOURCE_CLAIMS
+from wavetank.model.controllers.resource_claims import (
+    CLAIM_GARBAGE_COLLECTOR,
+    RESOURCE_CLAIM_CONTROLLER,
+)
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.bare_pods import FINALIZER, add_pod_operations
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import ZONE, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import ZONE_LABEL, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 _GPU, _NIC = "gpu.example.com", "nic.example.com"
-_CLAIMS = ("gpu", "gpu", "gpu", "shared", "shared", "other", "gpu+shared", "gpu+gpu", "gpu+nic", "")
+_CLAIM_CHOICES = (
+    "gpu",
+    "gpu",
+    "gpu",
+    "shared",
+    "shared",
+    "other",
+    "gpu+shared",
+    "gpu+gpu",
+    "gpu+nic",
+    "",
+)
 """What a pod may claim: ``gpu`` and ``nic`` are templates, the others are claims."""
 
 
-def device_allocation(choices: Choices, draft: Draft) -> None:
+def device_allocation(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with their own and shared claims, on nodes with few devices."""
     for name, driver in (("gpu", _GPU), ("nic", _NIC)):
-        draft.add("DeviceClass", name, spec=_selecting(f'device.driver == "{driver}"'))
+        draft.add("DeviceClass", name, spec=_cel_device_selector(f'device.driver == "{driver}"'))
     for number, zone in enumerate(choices.pick("nodes.zones", "a", "ab", "aa"), 1):
         name = f"n{number}"
-        draft.nodes.append(node(name, zone))
+        draft.nodes.append(node_manifest(name, zone))
         if count := choices.pick(f"{name}.gpus", 1, 1, 2, 3, 0):
-            _add_slice(draft, f"gpus-{name}", _GPU, count, {"nodeName": name})
-    in_zone = {"matchExpressions": [{"key": ZONE, "operator": "In", "values": ["zone-a"]}]}
+            _add_resource_slice(draft, f"gpus-{name}", _GPU, count, {"nodeName": name})
+    in_zone = {"matchExpressions": [{"key": ZONE_LABEL, "operator": "In", "values": ["zone-a"]}]}
     reach: dict[str, Manifest] = {
         "all": {"allNodes": True},
         "zone": {"nodeSelector": {"nodeSelectorTerms": [in_zone]}},
     }
     if count := choices.pick("nics", 1, 2, 0):
-        _add_slice(draft, "nics", _NIC, count, choices.choose("nodes.nicReach", reach))
+        _add_resource_slice(draft, "nics", _NIC, count, choices.choose("nodes.nicReach", reach))
     for name in ("gpu", "nic"):
-        draft.add("ResourceClaimTemplate", name, spec={"spec": _claim(choices.within(name), name)})
+        draft.add(
+            "ResourceClaimTemplate",
+            name,
+            spec={"spec": _resource_claim_spec(choices.within(name), name)},
+        )
     for name in ("shared", "other"):
-        draft.add("ResourceClaim", name, spec=_claim(choices.within(name), "gpu"))
+        draft.add("ResourceClaim", name, spec=_resource_claim_spec(choices.within(name), "gpu"))
     for number in range(1, choices.pick("pods", 2, 3, 3, 4) + 1):
         _add_pod(choices.within(f"p{number}"), draft, f"p{number}")
     add_pod_operations(draft)
     deletions = ObjectDeletion("ResourceClaim", "default/*"), ObjectDeletion("ResourceSlice", "g*")
     draft.extend("deletions", *deletions, ObjectDeletion("Pod", "default/*", grace=0))
-    draft.extend("extra_controllers", RESOURCE_CLAIMS.name, CLAIM_COLLECTOR.name)
+    draft.extend("extra_controllers", RESOURCE_CLAIM_CONTROLLER.name, CLAIM_GARBAGE_COLLECTOR.name)
     draft.emphasis |= {"delete_pod": 2, "delete_matching": 2, "apply": 2, "patch_object": 0.2}
 
 
-def _selecting(expression: str) -> Manifest:
+def _cel_device_selector(expression: str) -> Manifest:
     return {"selectors": [{"cel": {"expression": expression}}]}
 
 
-def _add_slice(draft: Draft, name: str, driver: str, count: int, nodes: Manifest) -> None:
+def _add_resource_slice(
+    draft: ClusterDraft, name: str, driver: str, count: int, nodes: Manifest
+) -> None:
     devices = [{"name": f"d{n}", "attributes": {"index": {"int": n}}} for n in range(count)]
     pool = {"name": name, "generation": count, "resourceSliceCount": 1}
     draft.add(
@@ -60,9 +80,9 @@ def _add_slice(draft: Draft, name: str, driver: str, count: int, nodes: Manifest
     )
 
 
-def _claim(choices: Choices, device_class: str) -> Manifest:
+def _resource_claim_spec(choices: Choices, device_class: str) -> Manifest:
     one = {"deviceClassName": device_class}
-    not_first = _selecting(f'device.attributes["{device_class}.example.com"].index > 0')
+    not_first = _cel_device_selector(f'device.attributes["{device_class}.example.com"].index > 0')
     requests: dict[str, Manifest] = {
         "one": {"exactly": one},
         "two": {"exactly": one | {"count": 2}},
@@ -75,7 +95,7 @@ def _claim(choices: Choices, device_class: str) -> Manifest:
     return {"devices": {"requests": [{"name": "main"} | choices.choose("request", requests, 6)]}}
 
 
-def _add_pod(choices: Choices, draft: Draft, name: str) -> None:
+def _add_pod(choices: Choices, draft: ClusterDraft, name: str) -> None:
     seconds = choices.pick("endsAfter", 0, 0, 0, 15)
     spec = plain_pod_spec("work:1", "Never") if seconds else plain_pod_spec()
     if seconds:
@@ -83,13 +103,13 @@ def _add_pod(choices: Choices, draft: Draft, name: str) -> None:
     if choices.flag("lingers", 4):
         spec["containers"][0]["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
     claims = []
-    for number, each in enumerate(filter(None, choices.pick("claims", *_CLAIMS).split("+"))):
+    for number, each in enumerate(filter(None, choices.pick("claims", *_CLAIM_CHOICES).split("+"))):
         field = "resourceClaimTemplateName" if each in ("gpu", "nic") else "resourceClaimName"
         claims.append({"name": f"c{number}", field: each})
     zone = choices.pick("zone", "", "", "", "", "a", "b")
     spec |= {
         "resourceClaims": claims or None,
-        "nodeSelector": {ZONE: f"zone-{zone}"} if zone else None,
+        "nodeSelector": {ZONE_LABEL: f"zone-{zone}"} if zone else None,
     }
     metadata = {"finalizers": [FINALIZER] if choices.flag("finalizer", 6) else None}
     draft.add("Pod", name, metadata=metadata, spec=spec, later=choices.flag("later", 3))

@@ -7,11 +7,11 @@ from typing import Any, TypeAlias
 
 from attrs import asdict, define, field
 
-from wavetank.model.api.codec import decode, filled
+from wavetank.model.api.codec import decode, with_explicit_defaults
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.assembled.kube import ON_REQUEST, STOCK
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.suspension import SUSPEND_HANDLER
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER_FAULT
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.behaviour import Behaviour
 
@@ -19,7 +19,7 @@ Manifest: TypeAlias = dict[str, Any]
 
 MAX_USER_OPERATIONS = 12
 
-FAULTS = {
+FAULT_LIMITS = {
     "break watch": 4,
     "crash api server": 2,
     "crash node": 2,
@@ -29,7 +29,7 @@ FAULTS = {
     "reconnect": 4,
     "refuse write": 8,
     "slow answer": 4,
-    SUSPEND_HANDLER: 4,
+    SUSPEND_HANDLER_FAULT: 4,
     "unwell pod": 8,
 }
 """The fault limits of a generated cluster."""
@@ -58,7 +58,9 @@ CONTROLLERS_BY_KIND = {
 """The components that run if a cluster has a kind. Leaving out the others makes runs faster."""
 
 
-def manifest(kind: str, name: str, *, metadata: Manifest | None = None, **fields: Any) -> Manifest:
+def build_manifest(
+    kind: str, name: str, *, metadata: Manifest | None = None, **fields: Any
+) -> Manifest:
     """Return a manifest, in the namespace ``default`` unless ``metadata`` names another."""
     scope = {"namespace": "default"} if KINDS[kind].namespaced else {}
     return {"kind": kind, "metadata": {"name": name, **scope, **(metadata or {})}, **fields}
@@ -73,28 +75,28 @@ def without_nulls(data: Any) -> Any:
     return data
 
 
-def copied(data: Any) -> Any:
+def deep_copy_json(data: Any) -> Any:
     """Return a copy of JSON data in which no two parts are the same object."""
     if isinstance(data, dict):
-        return {key: copied(value) for key, value in data.items()}
-    return type(data)(map(copied, data)) if isinstance(data, list | tuple) else data
+        return {key: deep_copy_json(value) for key, value in data.items()}
+    return type(data)(map(deep_copy_json, data)) if isinstance(data, list | tuple) else data
 
 
-def merged(base: Any, more: Any) -> Any:
+def deep_merge_json(base: Any, more: Any) -> Any:
     """Return JSON data with ``more`` added: objects are merged, and lists are concatenated."""
     if isinstance(base, dict) and isinstance(more, dict):
-        return base | {key: merged(base.get(key), value) for key, value in more.items()}
+        return base | {key: deep_merge_json(base.get(key), value) for key, value in more.items()}
     return base + more if isinstance(base, list) and isinstance(more, list) else more
 
 
-def to_object(data: Manifest) -> Any:
+def manifest_to_object(data: Manifest) -> Any:
     """Return the model's object for a manifest, with its defaults. None stands for "not set"."""
     fields = {key: value for key, value in without_nulls(data).items() if key != "kind"}
-    return filled(decode(KINDS[data["kind"]].cls, fields))
+    return with_explicit_defaults(decode(KINDS[data["kind"]].cls, fields))
 
 
 @define
-class Draft:
+class ClusterDraft:
     """The parts of a cluster, which the generator's functions add to.
 
     - ``nodes``, ``spare_nodes``, ``objects``, ``static_pods``: manifests of what exists at first.
@@ -118,22 +120,24 @@ class Draft:
     omitted: set[str] = field(factory=set)
     required: set[str] = field(factory=set, kw_only=True)
     behaviours: dict[str, Behaviour] = field(factory=dict)
-    faults: dict[str, int] = field(factory=lambda: dict(FAULTS))
+    faults: dict[str, int] = field(factory=lambda: dict(FAULT_LIMITS))
     settings: dict[str, Any] = field(factory=dict)
     emphasis: dict[str, float] = field(factory=dict)
 
     def add(self, kind: str, name: str, *, later: bool = False, **fields: Any) -> Manifest:
         """Add an object and return its manifest. If it is there already, return that one."""
-        new, manifests = manifest(kind, name, **fields), self.later if later else self.objects
+        new, manifests = build_manifest(kind, name, **fields), self.later if later else self.objects
         for each in manifests:
-            if identity(each) == identity(new):
+            if manifest_identity(each) == manifest_identity(new):
                 return each
         manifests.append(new)
         return new
 
-    def copy(self) -> Draft:
+    def copy(self) -> ClusterDraft:
         """Return a draft with collections of its own, which hold the same manifests."""
-        return Draft(**{name: each.copy() for name, each in asdict(self, recurse=False).items()})
+        return ClusterDraft(
+            **{name: each.copy() for name, each in asdict(self, recurse=False).items()}
+        )
 
     def extend(self, setting: str, *values: Any) -> None:
         """Add values to a field of ``KubeConfig`` that is a tuple, such as ``patches``."""
@@ -145,16 +149,18 @@ class Draft:
         needed = {name for kind in kinds for name in CONTROLLERS_BY_KIND.get(kind, ())}
         running = (needed | self.controllers) - self.omitted or {"scheduler"}
         fields: dict[str, Any] = {
-            "nodes": _objects(self.nodes),
-            "spare_nodes": _objects(self.spare_nodes),
-            "objects": _objects(self.objects),
-            "edits": _objects(self.later),
-            "static_pods": _objects(self.static_pods),
-            "controllers": tuple(c.name for c in (*STOCK, *ON_REQUEST) if c.name in running),
+            "nodes": _manifests_to_objects(self.nodes),
+            "spare_nodes": _manifests_to_objects(self.spare_nodes),
+            "objects": _manifests_to_objects(self.objects),
+            "edits": _manifests_to_objects(self.later),
+            "static_pods": _manifests_to_objects(self.static_pods),
+            "controllers": tuple(
+                c.name for c in (*DEFAULT_CONTROLLERS, *OPTIONAL_CONTROLLERS) if c.name in running
+            ),
             "behaviours": FrozenMap(self.behaviours),
             "faults": FrozenMap(self.faults),
-            "wishes": MAX_USER_OPERATIONS,
-            "rare_wishes": True,
+            "max_user_operations": MAX_USER_OPERATIONS,
+            "rare_user_operations": True,
             "scales": (1, 2, 3, 0),
         }
         fields |= self.settings
@@ -164,10 +170,10 @@ class Draft:
         return KubeConfig(**fields)
 
 
-def identity(data: Manifest) -> tuple[str, str, str]:
+def manifest_identity(data: Manifest) -> tuple[str, str, str]:
     """Return a manifest's kind, namespace and name."""
     return data["kind"], data["metadata"].get("namespace", ""), data["metadata"]["name"]
 
 
-def _objects(manifests: Iterable[Manifest]) -> tuple[Any, ...]:
-    return tuple(map(to_object, manifests))
+def _manifests_to_objects(manifests: Iterable[Manifest]) -> tuple[Any, ...]:
+    return tuple(map(manifest_to_object, manifests))

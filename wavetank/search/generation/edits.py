@@ -22,20 +22,26 @@ from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject, matching_keys
 from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.interface import Action
-from wavetank.search.generation.choices import Choices, Recipe, is_same
-from wavetank.search.generation.draft import Draft, Manifest, identity
-from wavetank.search.generation.variations.apply import TARGETS, groups, options_of, pod_of, vary
-from wavetank.search.generation.variations.table import written_patches
+from wavetank.search.generation.choices import Choices, Recipe, is_same_option
+from wavetank.search.generation.draft import ClusterDraft, Manifest, manifest_identity
+from wavetank.search.generation.variations.apply import (
+    TARGET_SLICES,
+    apply_variation,
+    pod_or_template_of,
+    variation_groups,
+    variation_names,
+)
+from wavetank.search.generation.variations.table import predefined_patches
 
-EDITS = ("edit1", "edit2", "edit3", "edit4", "edit5", "edit6")
+EDIT_CHOICE_NAMES = ("edit1", "edit2", "edit3", "edit4", "edit5", "edit6")
 """The choices that select edits: three changed choices, a variation, a boundary value and a patch.
 
 A recipe may give any form for each, and continue with ``edit7``.
 """
 
-_NOT_EDITED = ("subject", "nodes.", "plane.", "vary.")
+_UNEDITABLE_CHOICE_PREFIXES = ("subject", "nodes.", "plane.", "vary.")
 
-_CREATES = {
+_CHILD_KIND_BY_OWNER = {
     "Deployment": "ReplicaSet",
     "CronJob": "Job",
     "StatefulSet": "ControllerRevision",
@@ -45,48 +51,49 @@ _CREATES = {
 
 
 @frozen
-class Edit:
+class UserEdit:
     """The user operations that ``make`` an edit, and those that ``revert`` it.
 
-    A patch has ``*all``, ``*first`` or ``*last`` as its key until it is :func:`addressed`.
+    A patch has ``*all``, ``*first`` or ``*last`` as its key until it is
+    :func:`resolve_action_targets`.
     """
 
     make: tuple[Action, ...]
     revert: tuple[Action, ...]
 
 
-def addressed(actions: Iterable[Action], plane: ControlPlane) -> Iterator[Action]:
+def resolve_action_targets(actions: Iterable[Action], plane: ControlPlane) -> Iterator[Action]:
     """Yield the operations of an edit, with each pattern directed at objects that now exist."""
     for action in actions:
         if not isinstance(action, PatchObject | DeleteMatching) or not action.key.startswith("*"):
             yield action
         elif isinstance(action, DeleteMatching):
             for deletion in plane.config.deletions[action.deletion :][:1]:
-                for key in matching_keys(plane, deletion)[TARGETS[action.key[1:]]]:
+                for key in matching_keys(plane, deletion)[TARGET_SLICES[action.key[1:]]]:
                     yield DeleteMatching(action.deletion, key, deletion.summary())
         elif action.patch < len(plane.config.patches):
             patch = plane.config.patches[action.patch]
-            for key in matching_keys(plane, patch)[TARGETS[action.key[1:]]]:
+            for key in matching_keys(plane, patch)[TARGET_SLICES[action.key[1:]]]:
                 yield PatchObject(action.patch, key, patch.summary())
 
 
 def add_edits(
-    choices: Choices, draft: Draft, rebuild: Callable[[Recipe], Draft]
-) -> dict[int, Edit]:
+    choices: Choices, draft: ClusterDraft, rebuild: Callable[[Recipe], ClusterDraft]
+) -> dict[int, UserEdit]:
     """Choose edits, add what they need to the draft, and return those that do something."""
     taken, original = dict(choices.taken), draft.copy()
-    offers = dict(zip(EDITS, _candidates(choices, draft), strict=True))
+    offers = dict(zip(EDIT_CHOICE_NAMES, _candidate_edits(choices, draft), strict=True))
     further = (name for name in choices.given if name[:4] == "edit" and name[4:].isdecimal())
     edits = {}
-    for number in sorted({int(name[4:]) for name in (*EDITS, *further)}):
+    for number in sorted({int(name[4:]) for name in (*EDIT_CHOICE_NAMES, *further)}):
         if text := choices.pick(f"edit{number}", None, *offers.get(f"edit{number}", ())):
-            parts = _parse(str(text))
+            parts = _parse_edit(str(text))
             on = parts.pop("on", "all")
-            variations, patches = _take(parts, "then."), _take(parts, "patch.")
+            variations, patches = _pop_by_prefix(parts, "then."), _pop_by_prefix(parts, "patch.")
             edited = rebuild(taken | parts) if parts else original.copy()
             for group, name in variations.items():
-                vary(edited, group, name, on, is_edit=True)
-            edit = _merge(draft, original.objects, edited)
+                apply_variation(edited, group, name, on, is_edit=True)
+            edit = _merge_edited_draft(draft, original.objects, edited)
             for kind, name in patches.items():
                 edit = _with_patch(edit, draft, kind, name, on)
             if edit.make:
@@ -94,30 +101,30 @@ def add_edits(
     return edits
 
 
-def _candidates(choices: Choices, draft: Draft) -> list[Sequence[str | None]]:
+def _candidate_edits(choices: Choices, draft: ClusterDraft) -> list[Sequence[str | None]]:
     changed = [
         f"{name}={json.dumps(option)}"
         for name, options in choices.options.items()
-        if not name.startswith(_NOT_EDITED)
+        if not name.startswith(_UNEDITABLE_CHOICE_PREFIXES)
         for option in dict.fromkeys(options)
-        if not is_same(option, choices.taken[name])
+        if not is_same_option(option, choices.taken[name])
     ]
-    edited = [group for group in groups() if group != "Node"]
+    edited = [group for group in variation_groups() if group != "Node"]
     changed += [f'vary.{group}=""' for group in edited if choices.taken.get(f"vary.{group}")] * 3
     variations = [
         f'then.{group}="{name}"'
         for group in edited
         if group not in ("field", "rule")
-        for name in options_of(draft, group)
+        for name in variation_names(draft, group)
     ]
     fields = dict.fromkeys(choices.options.get("vary.field", ()))
     boundaries = [f'then.field="{name}"' for name in fields if name]
     manifests = (*draft.nodes, *draft.objects, *draft.later)
-    kinds = {k for m in manifests for k in (m["kind"], _CREATES.get(m["kind"]))}
-    kinds |= {"Pod" for each in manifests if pod_of(each)}
+    kinds = {k for m in manifests for k in (m["kind"], _CHILD_KIND_BY_OWNER.get(m["kind"]))}
+    kinds |= {"Pod" for each in manifests if pod_or_template_of(each)}
     patches = [
         f'patch.{kind}="{name}"{on}'
-        for kind, names in written_patches().items()
+        for kind, names in predefined_patches().items()
         if kind in kinds
         for name in names
         for on in ("", " & on=last")
@@ -126,7 +133,7 @@ def _candidates(choices: Choices, draft: Draft) -> list[Sequence[str | None]]:
     return [changed, changed, changed, *optional]
 
 
-def _parse(edit: str) -> dict[str, Any]:
+def _parse_edit(edit: str) -> dict[str, Any]:
     """Parse ``name=value``, or several joined by `` & ``. A value is JSON, or else plain text."""
     changes = {}
     for name, _, text in (each.partition("=") for each in edit.split(" & ")):
@@ -137,27 +144,29 @@ def _parse(edit: str) -> dict[str, Any]:
     return changes
 
 
-def _take(parts: dict[str, Any], prefix: str) -> dict[str, str]:
+def _pop_by_prefix(parts: dict[str, Any], prefix: str) -> dict[str, str]:
     return {e.removeprefix(prefix): parts.pop(e) for e in list(parts) if e.startswith(prefix)}
 
 
-def _with_patch(edit: Edit, draft: Draft, kind: str, name: str, on: str) -> Edit:
-    patches = written_patches()[kind][name]
+def _with_patch(edit: UserEdit, draft: ClusterDraft, kind: str, name: str, on: str) -> UserEdit:
+    patches = predefined_patches()[kind][name]
     draft.extend("patches", *patches)
     make, *revert = (PatchObject(draft.settings["patches"].index(e), f"*{on}") for e in patches)
     return evolve(edit, make=(*edit.make, make), revert=(*edit.revert, *revert))
 
 
-def _merge(draft: Draft, original: list[Manifest], edited: Draft) -> Edit:
+def _merge_edited_draft(
+    draft: ClusterDraft, original: list[Manifest], edited: ClusterDraft
+) -> UserEdit:
     """Add to ``draft`` the manifests in which ``edited`` differs, and what they need to run."""
-    before = {identity(each): each for each in original}
-    after = {identity(each): each for each in edited.objects}
+    before = {manifest_identity(each): each for each in original}
+    after = {manifest_identity(each): each for each in edited.objects}
     make: list[Action] = []
     revert: list[Action] = []
     for key, wanted in after.items():
         if wanted != before.get(key):
             draft.later.append(wanted)
-            versions = Counter(map(identity, (*draft.objects, *draft.later)))[key]
+            versions = Counter(map(manifest_identity, (*draft.objects, *draft.later)))[key]
             make.append(Apply(object_name(key) + (f"#{versions}" if versions > 1 else "")))
             revert.append((Apply if key in before else DeleteObject)(object_name(key)))
     for key in (each for each in before if each not in after):
@@ -166,7 +175,7 @@ def _merge(draft: Draft, original: list[Manifest], edited: Draft) -> Edit:
     draft.controllers |= edited.controllers
     draft.required |= edited.required
     draft.behaviours = edited.behaviours | draft.behaviours
-    return Edit(tuple(make), tuple(revert))
+    return UserEdit(tuple(make), tuple(revert))
 
 
 def object_name(key: tuple[str, str, str]) -> str:

@@ -28,7 +28,7 @@ from typing import Any
 
 from wavetank.core.traces.codec import from_json_data
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.api.object_codec import as_stored
+from wavetank.model.api.object_codec import prepare_for_storage
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edit_operations import DeleteMatching, PatchObject
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
@@ -36,42 +36,46 @@ from wavetank.model.cluster.users import Apply, DeleteObject
 from wavetank.model.interface import Action
 from wavetank.search.generation.draft import (
     MAX_USER_OPERATIONS,
-    Draft,
+    ClusterDraft,
     Manifest,
-    identity,
-    manifest,
-    merged,
-    to_object,
+    build_manifest,
+    deep_merge_json,
+    manifest_identity,
+    manifest_to_object,
 )
-from wavetank.search.generation.edits import Edit, object_name
-from wavetank.search.generation.snapshots import BEGINS, snapshot_cases, snapshot_patch
+from wavetank.search.generation.edits import UserEdit, object_name
+from wavetank.search.generation.snapshots import START_TIME, snapshot_cases, snapshot_patch
 
-_MANIFEST_LISTS = ("nodes", "spare_nodes", "objects", "static_pods")
+_MANIFEST_LIST_KEYS = ("nodes", "spare_nodes", "objects", "static_pods")
 _SNAPSHOT_FAILURES = 100
 
 
-def literal_draft(text: str) -> Draft:
+def parse_literal_draft(text: str) -> ClusterDraft:
     """Return the draft that a recipe's ``manifests`` describes."""
-    return draft_and_edits(text)[0]
+    return parse_draft_and_edits(text)[0]
 
 
-def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
+def parse_draft_and_edits(text: str) -> tuple[ClusterDraft, dict[int, UserEdit]]:
     """Return the same, and its edits by number. Raises ``ValueError`` for an unknown key."""
-    data, draft = json.loads(text), Draft()
-    for name in _MANIFEST_LISTS:
-        getattr(draft, name).extend(_manifests(data.pop(name, [])))
+    data, draft = json.loads(text), ClusterDraft()
+    for name in _MANIFEST_LIST_KEYS:
+        getattr(draft, name).extend(_flatten_manifests(data.pop(name, [])))
     patches = tuple(ObjectPatch(*each) for each in data.pop("patches", ()))
     deletions = tuple(ObjectDeletion(*each) for each in data.pop("deletions", ()))
     draft.settings |= {"patches": patches, "deletions": deletions}
-    edits = [_edit(draft, each) for each in (*data.pop("applies", ()), *data.pop("edits", ()))]
+    edits = [
+        _build_user_edit(draft, each) for each in (*data.pop("applies", ()), *data.pop("edits", ()))
+    ]
     operations = draft.later, draft.settings["patches"], draft.settings["deletions"]
-    draft.settings["wishes"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
+    draft.settings["max_user_operations"] = sum(map(len, operations)) + MAX_USER_OPERATIONS
     if "snapshot" in data:
         cases = snapshot_cases(data.pop("snapshot"))
         kept = data.pop("cases", range(len(cases)))
-        running = tuple(as_stored(to_object(each)) for at in kept for each in cases[at])
-        draft.settings |= {"running": running, "begins": BEGINS}
-        draft.settings["wishes"] += len(running)
+        running = tuple(
+            prepare_for_storage(manifest_to_object(each)) for at in kept for each in cases[at]
+        )
+        draft.settings |= {"running": running, "begins": START_TIME}
+        draft.settings["max_user_operations"] += len(running)
         draft.faults |= dict.fromkeys(("refuse write", "lose answer"), _SNAPSHOT_FAILURES)
     if settings := data.pop("settings", None):
         config = from_json_data(KubeConfig, settings, "manifests", "settings")
@@ -81,14 +85,14 @@ def draft_and_edits(text: str) -> tuple[Draft, dict[int, Edit]]:
     return draft, dict(enumerate(edits, 1))
 
 
-def _manifests(data: Any) -> list[Manifest]:
+def _flatten_manifests(data: Any) -> list[Manifest]:
     if isinstance(data, list):
-        return [each for item in data for each in _manifests(item)]
-    return [_completed(data)]
+        return [each for item in data for each in _flatten_manifests(item)]
+    return [_expand_shorthand_manifest(data)]
 
 
-def _from_parts(title: str, parts: list[Manifest]) -> Manifest:
-    (kind, name), spec = title.split(), reduce(merged, parts, dict[str, Any]())
+def _manifest_from_fragments(title: str, parts: list[Manifest]) -> Manifest:
+    (kind, name), spec = title.split(), reduce(deep_merge_json, parts, dict[str, Any]())
     metadata: Manifest = {
         key: spec.pop(key) for key in ("labels", "finalizers", "namespace") if key in spec
     }
@@ -96,41 +100,41 @@ def _from_parts(title: str, parts: list[Manifest]) -> Manifest:
         app = {"name": "app", "image": "web:1"} | spec.pop("app", {})
         spec["containers"] = [app, *spec.get("containers", ())]
     status = {"status": spec.pop("status")} if "status" in spec else {}
-    result = manifest(kind, name, metadata=metadata, spec=spec, **status)
-    return merged(_completed(name), result) if kind == "Node" else result
+    result = build_manifest(kind, name, metadata=metadata, spec=spec, **status)
+    return deep_merge_json(_expand_shorthand_manifest(name), result) if kind == "Node" else result
 
 
-def _completed(data: Manifest | str) -> Manifest:
+def _expand_shorthand_manifest(data: Manifest | str) -> Manifest:
     if isinstance(data, str):
         labels = {"kubernetes.io/hostname": data}
         status = {
             "allocatable": {"cpu": "2", "memory": "4Gi", "pods": "30"},
             "conditions": [{"type": "Ready", "status": "True"}],
         }
-        return manifest("Node", data, metadata={"labels": labels}, status=status)
+        return build_manifest("Node", data, metadata={"labels": labels}, status=status)
     if len(data) == 1:
-        return _from_parts(*next(iter(data.items())))
-    return data | manifest(data["kind"], "", metadata=data["metadata"])
+        return _manifest_from_fragments(*next(iter(data.items())))
+    return data | build_manifest(data["kind"], "", metadata=data["metadata"])
 
 
-def _edit(draft: Draft, operations: Any) -> Edit:
+def _build_user_edit(draft: ClusterDraft, operations: Any) -> UserEdit:
     make: list[Action] = []
     revert: list[Action] = []
     for given in operations if isinstance(operations, list) else [operations]:
         each = snapshot_cases([given])[0][0] if isinstance(given, str) else given
         if "patch" in each or "delete" in each:
-            make.append(_patch_or_deletion(draft, each))
+            make.append(_patch_or_delete_action(draft, each))
             continue
-        draft.later.append(_completed(each))
-        key = identity(draft.later[-1])
-        version = [*map(identity, (*draft.objects, *draft.later))].count(key)
+        draft.later.append(_expand_shorthand_manifest(each))
+        key = manifest_identity(draft.later[-1])
+        version = [*map(manifest_identity, (*draft.objects, *draft.later))].count(key)
         make.append(Apply(object_name(key) + (f"#{version}" if version > 1 else "")))
-        existed = key in map(identity, draft.objects)
+        existed = key in map(manifest_identity, draft.objects)
         revert.append((Apply if existed else DeleteObject)(object_name(key)))
-    return Edit(tuple(make), tuple(revert))
+    return UserEdit(tuple(make), tuple(revert))
 
 
-def _patch_or_deletion(draft: Draft, fields: dict[str, Any]) -> Action:
+def _patch_or_delete_action(draft: ClusterDraft, fields: dict[str, Any]) -> Action:
     is_patch, targets = "patch" in fields, f"*{fields.pop('only', 'all')}"
     kind, pattern = fields.pop("patch" if is_patch else "delete").split()
     if KINDS[kind].namespaced and "/" not in pattern:

@@ -6,12 +6,12 @@ from random import Random
 
 from wavetank.model.assembled.network import NetworkConfig
 from wavetank.search.generation.clusters import build_cluster
-from wavetank.search.generation.variations.table import written_variations
+from wavetank.search.generation.variations.table import predefined_variations
 
 
 def random_config(random: Random) -> NetworkConfig:
     """Return a workload whose Service has two variations. Users may add a third, or undo both."""
-    first, second, third = random.sample(list(written_variations()["Service"]), 3)
+    first, second, third = random.sample(list(predefined_variations()["Service"]), 3)
     cluster = build_cluster(
         {
             "subject": "workload_service",

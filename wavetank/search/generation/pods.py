@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.containers import add_container_features
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.placement import add_placement_features
 
 
@@ -15,7 +15,7 @@ def plain_pod_spec(image: str = "web:1", restart_policy: str | None = None) -> M
 
 
 def pod_template(
-    choices: Choices, draft: Draft, labels: Manifest, restart_policy: str | None = None
+    choices: Choices, draft: ClusterDraft, labels: Manifest, restart_policy: str | None = None
 ) -> Manifest:
     """Return a pod template. Most are plain, so that a run is about the workload's controller."""
     choices = choices.within("pod")

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 
 
-def add_policies(choices: Choices, draft: Draft, labels: Manifest) -> None:
+def add_policies(choices: Choices, draft: ClusterDraft, labels: Manifest) -> None:
     """Sometimes add a PodDisruptionBudget, a ResourceQuota or a Service for these pods."""
     if choices.flag("budget", 8):
         add_budget(choices.within("budget"), draft, labels)
@@ -16,7 +16,7 @@ def add_policies(choices: Choices, draft: Draft, labels: Manifest) -> None:
         add_service(choices.within("service"), draft, labels)
 
 
-def add_budget(choices: Choices, draft: Draft, labels: Manifest, name: str = "web") -> None:
+def add_budget(choices: Choices, draft: ClusterDraft, labels: Manifest, name: str = "web") -> None:
     """Add a PodDisruptionBudget."""
     bound = choices.pick("bound", "minAvailable", "maxUnavailable")
     spec = {"selector": {"matchLabels": labels}, bound: choices.pick("count", 1, 0, 2, "50%")}
@@ -24,12 +24,12 @@ def add_budget(choices: Choices, draft: Draft, labels: Manifest, name: str = "we
     draft.emphasis["drain"] = 4
 
 
-def add_quota(choices: Choices, draft: Draft, name: str = "quota") -> None:
+def add_quota(choices: Choices, draft: ClusterDraft, name: str = "quota") -> None:
     """Add a ResourceQuota that is scarce."""
     draft.add("ResourceQuota", name, spec={"hard": {"pods": str(choices.pick("pods", 2, 1, 3, 0))}})
 
 
-def add_service(choices: Choices, draft: Draft, labels: Manifest, name: str = "web") -> None:
+def add_service(choices: Choices, draft: ClusterDraft, labels: Manifest, name: str = "web") -> None:
     """Add a Service."""
     spec = {"selector": labels, "ports": [{"port": 80, "targetPort": 8080}]}
     draft.add("Service", name, spec=spec | {"publishNotReadyAddresses": choices.flag("unready", 4)})

@@ -6,17 +6,21 @@ from copy import deepcopy
 
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.controllers.revisions import HASH, hash_of, patch_of
+from wavetank.model.controllers.revisions import (
+    REVISION_HASH_LABEL,
+    hash_controller_revision,
+    template_to_patch,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest, to_object
+from wavetank.search.generation.draft import ClusterDraft, Manifest, manifest_to_object
 from wavetank.search.generation.pods import pod_template
 
 LABELS = {"app": "web"}
-HOLD = "example.com/hold"
+HOLD_FINALIZER = "example.com/hold"
 """A finalizer that only a user removes."""
 
 
-def versioned_spec(choices: Choices, draft: Draft) -> Manifest:
+def revisioned_workload_spec(choices: Choices, draft: ClusterDraft) -> Manifest:
     """Return the selector, the template and the other fields that both kinds have."""
     template = pod_template(choices, draft, LABELS)
     metadata = template["metadata"]
@@ -25,7 +29,7 @@ def versioned_spec(choices: Choices, draft: Draft) -> Manifest:
     if note := choices.pick("annotation", None, None, None, None, "a", "b"):
         metadata["annotations"] = {"example.com/note": note}
     if choices.flag("finalizer", 12):
-        metadata["finalizers"] = [HOLD]
+        metadata["finalizers"] = [HOLD_FINALIZER]
         draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}))
     selector: Manifest = {"matchLabels": dict(LABELS)}
     if choices.flag("matchExpressions", 8):
@@ -39,13 +43,13 @@ def versioned_spec(choices: Choices, draft: Draft) -> Manifest:
     }
 
 
-def change_cause(choices: Choices) -> Manifest:
+def change_cause_metadata(choices: Choices) -> Manifest:
     """Return a workload's metadata, with or without an annotation for its revisions to inherit."""
     cause = choices.pick("cause", None, None, None, "a", "b")
     return {"annotations": cause and {"kubernetes.io/change-cause": cause}}
 
 
-def add_old_revisions(choices: Choices, draft: Draft, owner: Manifest) -> None:
+def add_old_revisions(choices: Choices, draft: ClusterDraft, owner: Manifest) -> None:
     """Add orphaned ControllerRevisions, as an earlier workload of the same name leaves them.
 
     Each letter of the choice adds one, with the next revision number: ``s`` has the same template,
@@ -54,11 +58,13 @@ def add_old_revisions(choices: Choices, draft: Draft, owner: Manifest) -> None:
     """
     other = deepcopy(owner)
     other["spec"]["template"]["spec"]["containers"][0]["image"] = "web:0"
-    same, old = (patch_of(to_object(each).spec.template) for each in (owner, other))
+    same, old = (
+        template_to_patch(manifest_to_object(each).spec.template) for each in (owner, other)
+    )
     letters = choices.pick("revisions", "", "", "s", "o", "so", "os", "c", "sd", "sdo")
     for number, letter in enumerate(letters, 1):
-        hashed = hash_of(old if letter == "o" else same, int(letter == "d"))
-        labels = {HASH: hashed} | ({} if letter == "c" else LABELS)
+        hashed = hash_controller_revision(old if letter == "o" else same, int(letter == "d"))
+        labels = {REVISION_HASH_LABEL: hashed} | ({} if letter == "c" else LABELS)
         draft.add(
             "ControllerRevision",
             f"{owner['metadata']['name']}-{hashed}",
@@ -70,18 +76,18 @@ def add_old_revisions(choices: Choices, draft: Draft, owner: Manifest) -> None:
     draft.extend("patches", *_ownership_patches("ControllerRevision"))
 
 
-def allow_pod_failures(draft: Draft) -> None:
+def allow_pod_failures(draft: ClusterDraft) -> None:
     """Let users make a pod fail, hold it with a finalizer, and delete it by force."""
     draft.extend(
         "patches",
         ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}),
-        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": [HOLD]}}),
+        ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": [HOLD_FINALIZER]}}),
         ObjectPatch("Pod", "default/*", {"metadata": {"finalizers": None}}),
     )
     draft.emphasis["time"] = 2
 
 
-def allow_pod_relabelling(draft: Draft) -> None:
+def allow_pod_relabelling(draft: ClusterDraft) -> None:
     """Let users orphan a pod, and move it out of the selector and back."""
     draft.extend("patches", *_ownership_patches("Pod"))
     draft.emphasis["delete_with"] = 3
@@ -96,7 +102,7 @@ def _ownership_patches(kind: str) -> list[ObjectPatch]:
     return [ObjectPatch(kind, "default/*", {"metadata": each}) for each in changes]
 
 
-def add_namesake(draft: Draft, owner: Manifest) -> None:
+def add_copy_in_other_namespace(draft: ClusterDraft, owner: Manifest) -> None:
     """Add a copy of a workload to another namespace."""
     metadata = {"namespace": "other"}
     draft.add(owner["kind"], owner["metadata"]["name"], metadata=metadata, spec=owner["spec"])

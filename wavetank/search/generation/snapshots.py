@@ -33,95 +33,97 @@ import yaml
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.api.times import format_time, parse_time
-from wavetank.model.controllers.revisions import hash_of, patch_of
-from wavetank.search.generation.draft import Manifest, manifest, to_object
+from wavetank.model.controllers.revisions import hash_controller_revision, template_to_patch
+from wavetank.search.generation.draft import Manifest, build_manifest, manifest_to_object
 
-BEGINS = "2026-03-08T07:00:30Z"
+START_TIME = "2026-03-08T07:00:30Z"
 """The start of a snapshot's run, just after the clocks in New York have gone forward."""
 
-_NOW = parse_time(BEGINS) or 0
-_TIME = re.compile(r'"t-(-?\d+)"')
-_LITERAL = re.compile(r"-?\d+|true|false|null")
+_START_TIMESTAMP = parse_time(START_TIME) or 0
+_RELATIVE_TIME_PATTERN = re.compile(r'"t-(-?\d+)"')
+_JSON_LITERAL_PATTERN = re.compile(r"-?\d+|true|false|null")
 _MERGE_KEYS = {"conditions": "type", "containers": "name", "containerStatuses": "name"}
 
 
 def snapshot_cases(lines: Iterable[Any]) -> list[list[Manifest]]:
     """Return each topmost object and its dependents. Raises ``ValueError`` for an unknown trait."""
-    return list(_cases(lines, None, "", count(1)))
+    return list(_expand_cases(lines, None, "", count(1)))
 
 
 def snapshot_patch(words: str) -> dict[str, Any]:
     """Return the ``body`` and ``subresource`` of a merge patch that gives an object some traits."""
-    body = json.loads(Template(_fields(words)).substitute(number=250))
+    body = json.loads(Template(_traits_to_json(words)).substitute(number=250))
     if "status" in body:
         return {"body": {"status": body["status"]}, "subresource": "status"}
     return {"body": body}
 
 
-def _cases(
+def _expand_cases(
     lines: Iterable[Any], owner: Manifest | None, pod_words: str, numbers: Iterator[int]
 ) -> Iterator[list[Manifest]]:
     for line in lines:
         ((text, dependents),) = line.items() if isinstance(line, dict) else ((line, ()),)
         copies, _, pattern = text.rpartition("*")
         for number in islice(numbers, int(copies or 1)):
-            words = _chosen(pattern, Random(number)) if "|" in pattern else pattern
+            words = _pick_alternatives(pattern, Random(number)) if "|" in pattern else pattern
             if "absent" in words.split():
                 continue
-            if "kind" not in _fragment(words.split()[0]):
+            if "kind" not in _trait_fragment(words.split()[0]):
                 words = f"pod {pod_words} {words}"
-            data = _manifest(words, owner, number)
-            yield [data, *chain(*_cases(dependents, data, data.pop("pods", ""), numbers))]
+            data = _manifest_from_traits(words, owner, number)
+            yield [data, *chain(*_expand_cases(dependents, data, data.pop("pods", ""), numbers))]
 
 
-def _chosen(pattern: str, random: Random) -> str:
+def _pick_alternatives(pattern: str, random: Random) -> str:
     options = (each.split("|") for each in pattern.split())
     return " ".join(each[int(random.random() * len(each))] for each in options).replace("+", " ")
 
 
-def _manifest(words: str, owner: Manifest | None, number: int) -> Manifest:
+def _manifest_from_traits(words: str, owner: Manifest | None, number: int) -> Manifest:
     given = re.search(r" name=(\S+)", words)
     name = given[1] if given else f"{words.split()[0].partition('=')[0]}{number}"
-    values = {"name": name, "app": name, "number": number, "minute": _NOW // 60}
+    values = {"name": name, "app": name, "number": number, "minute": _START_TIMESTAMP // 60}
     if owner:
         kind, parent = owner["kind"], owner["metadata"]["name"]
         values |= {"owner": parent, "kind": kind, "version": KINDS[kind].api_version}
         values["app"] = owner["metadata"]["labels"]["app"]
         values["name"] = name if given else f"{parent}-{name}"
-    text = _fields(f"object {'owned' if owner else ''} {words}")
+    text = _traits_to_json(f"object {'owned' if owner else ''} {words}")
     data: Manifest = json.loads(Template(text).substitute(values))
     metadata = {"uid": f"uid-{data['metadata']['name']}", **data["metadata"]}
     if owner and data["kind"] == "ControllerRevision":
-        data["data"] = thaw(_revision_data(_merged(owner, {"spec": data.pop("spec")})))
+        data["data"] = thaw(_revision_data(_strategic_merge(owner, {"spec": data.pop("spec")})))
         if data.pop("collides", False):
-            metadata["name"] = f"{parent}-{hash_of(_revision_data(owner), 0)}"
-    return data | manifest(data["kind"], "", metadata=metadata)
+            metadata["name"] = f"{parent}-{hash_controller_revision(_revision_data(owner), 0)}"
+    return data | build_manifest(data["kind"], "", metadata=metadata)
 
 
 def _revision_data(owner: Manifest) -> Any:
-    return patch_of(to_object(owner).spec.template)
+    return template_to_patch(manifest_to_object(owner).spec.template)
 
 
 @cache
-def _fields(words: str) -> str:
+def _traits_to_json(words: str) -> str:
     """Return the fields that the words set, as JSON text that still has its variables."""
     data: Manifest = {}
     for word in words.split():
-        data = _merged(data, _fragment(word))
-    return _TIME.sub(lambda found: f'"{format_time(_NOW - int(found[1]))}"', json.dumps(data))
+        data = _strategic_merge(data, _trait_fragment(word))
+    return _RELATIVE_TIME_PATTERN.sub(
+        lambda found: f'"{format_time(_START_TIMESTAMP - int(found[1]))}"', json.dumps(data)
+    )
 
 
 @cache
-def _fragment(word: str) -> Any:
+def _trait_fragment(word: str) -> Any:
     if word.startswith("template/"):
-        return {"spec": {"template": _fragment(word.removeprefix("template/"))}}
+        return {"spec": {"template": _trait_fragment(word.removeprefix("template/"))}}
     name, has_value, value = word.partition("=")
-    default, text = _traits().get(name, ("", ""))
+    default, text = _load_traits().get(name, ("", ""))
     value = value if has_value else default
-    literal = value if _LITERAL.fullmatch(value) else json.dumps(value)
+    literal = value if _JSON_LITERAL_PATTERN.fullmatch(value) else json.dumps(value)
     if text:
         data = json.loads(text.replace('"$value"', literal).replace("$text", value))
-        return _merged(json.loads(_fields(data.pop("is", ""))), data)
+        return _strategic_merge(json.loads(_traits_to_json(data.pop("is", ""))), data)
     if not has_value:
         raise ValueError(f"snapshot: unknown trait {name!r}")
     data, path = json.loads(literal), name.split(".")
@@ -131,7 +133,7 @@ def _fragment(word: str) -> Any:
 
 
 @cache
-def _traits() -> dict[str, tuple[str, str]]:
+def _load_traits() -> dict[str, tuple[str, str]]:
     """Return the default argument and the JSON text of each trait."""
     text = Path(__file__).with_name("snapshot_traits.yaml").read_bytes()
     traits = {}
@@ -141,12 +143,14 @@ def _traits() -> dict[str, tuple[str, str]]:
     return traits
 
 
-def _merged(base: Any, more: Any, field: str = "") -> Any:
+def _strategic_merge(base: Any, more: Any, field: str = "") -> Any:
     """Merge objects, and the items of a list that has a merge key. Concatenate other lists."""
     if isinstance(base, dict) and isinstance(more, dict):
-        return base | {key: _merged(base.get(key), value, key) for key, value in more.items()}
+        return base | {
+            key: _strategic_merge(base.get(key), value, key) for key, value in more.items()
+        }
     if not (isinstance(base, list) and isinstance(more, list)):
         return more
     if key := _MERGE_KEYS.get(field):
-        return [*_merged({e[key]: e for e in base}, {e[key]: e for e in more}).values()]
+        return [*_strategic_merge({e[key]: e for e in base}, {e[key]: e for e in more}).values()]
     return base + more

@@ -6,31 +6,31 @@ from collections.abc import Mapping
 
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest, merged
-from wavetank.search.generation.nodes import HOSTNAME, ZONE
-from wavetank.search.generation.placement import expression
+from wavetank.search.generation.draft import ClusterDraft, Manifest, deep_merge_json
+from wavetank.search.generation.nodes import HOSTNAME_LABEL, ZONE_LABEL
+from wavetank.search.generation.placement import match_expression_selector
 
-DRIVER = "disk.example.com"
-CLASS = "standard"
+CSI_DRIVER = "disk.example.com"
+STORAGE_CLASS_NAME = "standard"
 """The name of the StorageClass that :func:`add_storage` adds."""
 
-_DEFAULT = "storageclass.kubernetes.io/is-default-class"
+_DEFAULT_CLASS_ANNOTATION = "storageclass.kubernetes.io/is-default-class"
 
 
-def _modes(*modes: str) -> Manifest:
+def _access_modes_trait(*modes: str) -> Manifest:
     return {"spec": {"accessModes": modes}}
 
 
-def _reachable_from(key: str, value: str) -> Manifest:
-    terms = [expression(key, "In", value)]
+def _node_affinity_trait(key: str, value: str) -> Manifest:
+    terms = [match_expression_selector(key, "In", value)]
     return {"spec": {"nodeAffinity": {"required": {"nodeSelectorTerms": terms}}}}
 
 
 _SHARED_TRAITS: Mapping[str, Manifest] = {
-    "many": _modes("ReadWriteMany"),
-    "read-only": _modes("ReadOnlyMany"),
-    "one pod": _modes("ReadWriteOncePod"),
-    "both modes": _modes("ReadWriteOnce", "ReadWriteMany"),
+    "many": _access_modes_trait("ReadWriteMany"),
+    "read-only": _access_modes_trait("ReadOnlyMany"),
+    "one pod": _access_modes_trait("ReadWriteOncePod"),
+    "both modes": _access_modes_trait("ReadWriteOnce", "ReadWriteMany"),
     "block": {"spec": {"volumeMode": "Block"}},
     "no class": {"spec": {"storageClassName": ""}},
 }
@@ -39,10 +39,10 @@ VOLUME_TRAITS: Mapping[str, Manifest] = {
     **_SHARED_TRAITS,
     "large": {"spec": {"capacity": {"storage": "2Gi"}}},
     "deleted on release": {"spec": {"persistentVolumeReclaimPolicy": "Delete"}},
-    "on n1": _reachable_from(HOSTNAME, "n1"),
-    "on n2": _reachable_from(HOSTNAME, "n2"),
-    "in zone b": _reachable_from(ZONE, "zone-b"),
-    "zone label": {"metadata": {"labels": {ZONE: "zone-b__zone-c"}}},
+    "on n1": _node_affinity_trait(HOSTNAME_LABEL, "n1"),
+    "on n2": _node_affinity_trait(HOSTNAME_LABEL, "n2"),
+    "in zone b": _node_affinity_trait(ZONE_LABEL, "zone-b"),
+    "zone label": {"metadata": {"labels": {ZONE_LABEL: "zone-b__zone-c"}}},
     "old zone label": {
         "metadata": {"labels": {"failure-domain.beta.kubernetes.io/zone": "zone-b"}}
     },
@@ -66,11 +66,11 @@ CLAIM_TRAITS: Mapping[str, Manifest] = {
 def _with_traits(choices: Choices, fields: Manifest, traits: Mapping[str, Manifest]) -> Manifest:
     """Return the fields, in half of all cases with a trait. A recipe may join several with "+"."""
     for name in filter(None, choices.pick("trait", *("",) * len(traits), *traits).split("+")):
-        fields = merged(fields, traits[name])
+        fields = deep_merge_json(fields, traits[name])
     return fields
 
 
-def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,)) -> None:
+def add_storage(choices: Choices, draft: ClusterDraft, volumes: tuple[int, ...] = (0,)) -> None:
     """Add the StorageClass ``standard``, and the volumes ``v1`` and so on.
 
     ``volumes`` lists the options for their number. Without volumes, the class can provision.
@@ -78,18 +78,22 @@ def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,))
     choices = choices.within("storage")
     count = choices.pick("volumes", *volumes)
     is_manual = any(volumes) and choices.flag("manual", 3)
-    in_zone_b = [{"matchLabelExpressions": [{"key": ZONE, "values": ["zone-b"]}]}]
+    in_zone_b = [{"matchLabelExpressions": [{"key": ZONE_LABEL, "values": ["zone-b"]}]}]
     expands = any(volumes) and choices.flag("expands", 5)
     if expands:
         growth = ObjectPatch("PersistentVolumeClaim", "default/*", CLAIM_TRAITS["large"])
         draft.extend("patches", growth)
     draft.add(
         "StorageClass",
-        CLASS,
-        metadata={"annotations": {_DEFAULT: choices.pick("default", "true", "true", "false")}}
+        STORAGE_CLASS_NAME,
+        metadata={
+            "annotations": {
+                _DEFAULT_CLASS_ANNOTATION: choices.pick("default", "true", "true", "false")
+            }
+        }
         if any(volumes)
-        else {"annotations": {_DEFAULT: "true"}},
-        provisioner="kubernetes.io/no-provisioner" if is_manual else DRIVER,
+        else {"annotations": {_DEFAULT_CLASS_ANNOTATION: "true"}},
+        provisioner="kubernetes.io/no-provisioner" if is_manual else CSI_DRIVER,
         volumeBindingMode="WaitForFirstConsumer" if choices.flag("waits") else "Immediate",
         allowVolumeExpansion=expands or None,
         reclaimPolicy=choices.pick("reclaimPolicy", "Delete", "Delete", "Retain"),
@@ -98,10 +102,10 @@ def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,))
     for name in (f"v{number + 1}" for number in range(count)):
         own = choices.within(name)
         spec = {
-            "storageClassName": CLASS,
+            "storageClassName": STORAGE_CLASS_NAME,
             "capacity": {"storage": "1Gi"},
             "accessModes": ("ReadWriteOnce",),
-            "csi": {"driver": DRIVER, "volumeHandle": name},
+            "csi": {"driver": CSI_DRIVER, "volumeHandle": name},
         }
         fields = _with_traits(own, {"spec": spec}, VOLUME_TRAITS)
         draft.add("PersistentVolume", name, later=own.flag("later", 4), **fields)
@@ -110,17 +114,21 @@ def add_storage(choices: Choices, draft: Draft, volumes: tuple[int, ...] = (0,))
 def claim_spec() -> Manifest:
     """Return the spec of a plain claim of the class that :func:`add_storage` adds."""
     size = {"requests": {"storage": "1Gi"}}
-    return {"storageClassName": CLASS, "accessModes": ("ReadWriteOnce",), "resources": size}
+    return {
+        "storageClassName": STORAGE_CLASS_NAME,
+        "accessModes": ("ReadWriteOnce",),
+        "resources": size,
+    }
 
 
-def add_claim(choices: Choices, draft: Draft, name: str) -> None:
+def add_claim(choices: Choices, draft: ClusterDraft, name: str) -> None:
     """Add a claim with any access mode, size, class or selector."""
     own = choices.within(name)
     fields = _with_traits(own, {"spec": claim_spec()}, CLAIM_TRAITS)
     draft.add("PersistentVolumeClaim", name, later=own.flag("later", 6), **fields)
 
 
-def use_claim(draft: Draft, spec: Manifest, name: str = "data") -> None:
+def add_claim_volume(draft: ClusterDraft, spec: Manifest, name: str = "data") -> None:
     """Give a pod spec a volume for this claim. If there is no such claim yet, add a plain one."""
     later = ((each["kind"], each["metadata"]["name"]) for each in draft.later)
     if ("PersistentVolumeClaim", name) not in later:
@@ -129,9 +137,9 @@ def use_claim(draft: Draft, spec: Manifest, name: str = "data") -> None:
     spec["volumes"] = [*(spec.get("volumes") or ()), volume]
 
 
-def add_attach_limits(choices: Choices, draft: Draft) -> None:
+def add_attach_limits(choices: Choices, draft: ClusterDraft) -> None:
     """Sometimes limit the number of volumes that each node can attach."""
     if limit := choices.pick("attachLimit", 0, 0, 1, 1, 2):
         for name in (each["metadata"]["name"] for each in draft.nodes):
-            driver = {"name": DRIVER, "nodeID": name, "allocatable": {"count": limit}}
+            driver = {"name": CSI_DRIVER, "nodeID": name, "allocatable": {"count": limit}}
             draft.add("CSINode", name, spec={"drivers": [driver]})

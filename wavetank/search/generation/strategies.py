@@ -16,9 +16,13 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.search.generation.choices import Choices, Scalar
-from wavetank.search.generation.clusters import Cluster, build_cluster, build_with
-from wavetank.search.generation.draft import CONTROLLERS_BY_KIND, Draft, to_object
-from wavetank.search.generation.nodes import NODE_TRAITS, add_varied_nodes
+from wavetank.search.generation.clusters import (
+    GeneratedCluster,
+    build_cluster,
+    build_cluster_for_subject,
+)
+from wavetank.search.generation.draft import CONTROLLERS_BY_KIND, ClusterDraft, manifest_to_object
+from wavetank.search.generation.nodes import NODE_MANIFEST_FRAGMENTS, add_varied_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_budget, add_quota, add_service
 from wavetank.search.generation.storage import add_claim, add_storage
@@ -26,7 +30,7 @@ from wavetank.search.generation.subjects import all_subjects
 
 Objects: TypeAlias = Sequence[KubeObject]
 
-_WEB = {"app": "web"}
+_WEB_LABELS = {"app": "web"}
 
 _WORKLOAD_SUBJECTS = {
     "Deployment": "deployment",
@@ -56,7 +60,7 @@ def clusters(
     """
     parts = (workloads, nodes, policies, storage, api_servers)
     if all(part is None for part in parts):
-        return generated_clusters(*subjects).map(lambda each: each.config).filter(_is_valid)
+        return generated_clusters(*subjects).map(lambda each: each.config).filter(_is_valid_config)
     if subjects:
         raise InvalidArgument("clusters() takes either subjects or strategies for its parts")
     objects = st.tuples(
@@ -64,12 +68,12 @@ def clusters(
         _default_workloads() if workloads is None else workloads,
     )
     return st.builds(
-        _combine,
+        _build_config_with_edits,
         _default_nodes() if nodes is None else nodes,
         objects,
         st.just(()) | objects,
         st.just(1) if api_servers is None else api_servers,
-    ).filter(_is_valid)
+    ).filter(_is_valid_config)
 
 
 def workloads(*kinds: str) -> st.SearchStrategy[Objects]:
@@ -77,24 +81,26 @@ def workloads(*kinds: str) -> st.SearchStrategy[Objects]:
 
     The kinds are Deployment, ReplicaSet, StatefulSet, DaemonSet, Job and CronJob; by default, any.
     """
-    names = [_WORKLOAD_SUBJECTS[kind] for kind in _checked("kind", kinds, _WORKLOAD_SUBJECTS)]
+    names = [
+        _WORKLOAD_SUBJECTS[kind] for kind in _validate_names("kind", kinds, _WORKLOAD_SUBJECTS)
+    ]
 
-    def build(choices: Choices, draft: Draft) -> None:
+    def build(choices: Choices, draft: ClusterDraft) -> None:
         all_subjects()[choices.pick("kind", *names)](choices, draft)
         draft.objects = [each for each in draft.objects if each["kind"] not in _POLICY_KINDS]
 
-    return _objects(build)
+    return _draw_objects(build)
 
 
-def pods(name: str = "web", labels: Mapping[str, str] = _WEB) -> st.SearchStrategy[Pod]:
+def pods(name: str = "web", labels: Mapping[str, str] = _WEB_LABELS) -> st.SearchStrategy[Pod]:
     """Return a strategy for a pod with probes, hooks, sidecars, requests and placement rules."""
 
-    def build(choices: Choices, draft: Draft) -> None:
+    def build(choices: Choices, draft: ClusterDraft) -> None:
         template = pod_template(choices, draft, dict(labels))
         assume(not draft.objects)  # the pod must stand alone
         draft.add("Pod", name, **template)
 
-    found: st.SearchStrategy[Any] = _objects(build)
+    found: st.SearchStrategy[Any] = _draw_objects(build)
     return found.map(lambda objects: objects[0])
 
 
@@ -105,18 +111,18 @@ def nodes(max_count: int = 3) -> st.SearchStrategy[Sequence[Node]]:
     orders = ("abc" * max_count, "aab" * max_count)
     layouts = tuple(zones[:count] for count in range(1, max_count + 1) for zones in orders)
 
-    def build(choices: Choices, draft: Draft) -> None:
-        add_varied_nodes(choices, draft, layouts, tuple(NODE_TRAITS))
+    def build(choices: Choices, draft: ClusterDraft) -> None:
+        add_varied_nodes(choices, draft, layouts, tuple(NODE_MANIFEST_FRAGMENTS))
         draft.objects = draft.nodes
 
-    found: st.SearchStrategy[Any] = _objects(build)
+    found: st.SearchStrategy[Any] = _draw_objects(build)
     return found
 
 
-def policies(labels: Mapping[str, str] = _WEB) -> st.SearchStrategy[Objects]:
+def policies(labels: Mapping[str, str] = _WEB_LABELS) -> st.SearchStrategy[Objects]:
     """Return a strategy for PodDisruptionBudgets and a Service over these labels, and a quota."""
 
-    def build(choices: Choices, draft: Draft) -> None:
+    def build(choices: Choices, draft: ClusterDraft) -> None:
         for name in ("web", "other")[: choices.pick("budgets", 0, 1, 1, 2)]:
             add_budget(choices.within(f"budget-{name}"), draft, dict(labels), name)
         if choices.flag("quota"):
@@ -124,18 +130,18 @@ def policies(labels: Mapping[str, str] = _WEB) -> st.SearchStrategy[Objects]:
         if choices.flag("service"):
             add_service(choices.within("service"), draft, dict(labels))
 
-    return _objects(build)
+    return _draw_objects(build)
 
 
 def storage() -> st.SearchStrategy[Objects]:
     """Return a strategy for a StorageClass, PersistentVolumes and claims ``c1`` and ``c2``."""
 
-    def build(choices: Choices, draft: Draft) -> None:
+    def build(choices: Choices, draft: ClusterDraft) -> None:
         add_storage(choices, draft, volumes=(0, 1, 2))
         for name in ("c1", "c2")[: choices.pick("claims", 0, 1, 2)]:
             add_claim(choices, draft, name)
 
-    return _objects(build)
+    return _draw_objects(build)
 
 
 def api_servers() -> st.SearchStrategy[int]:
@@ -143,18 +149,20 @@ def api_servers() -> st.SearchStrategy[int]:
     return st.integers(1, 3)
 
 
-def generated_clusters(*subjects: str) -> st.SearchStrategy[Cluster]:
+def generated_clusters(*subjects: str) -> st.SearchStrategy[GeneratedCluster]:
     """Return a strategy for clusters with their recipes. The API server may reject a few."""
-    chosen = {name: all_subjects()[name] for name in _checked("subject", subjects, all_subjects())}
+    chosen = {
+        name: all_subjects()[name] for name in _validate_names("subject", subjects, all_subjects())
+    }
 
     @st.composite
-    def cluster(draw: st.DrawFn) -> Cluster:
+    def cluster(draw: st.DrawFn) -> GeneratedCluster:
         # Hypothesis shrinks to the fewest draws, so the simplest cluster needs a path without any.
         if not draw(st.integers(0, 31)):
             return build_cluster({"subject": next(iter(chosen))})
         name = draw(st.sampled_from(list(chosen)))
         choices = _drawn_choices(draw, {"subject": name})
-        return build_with(choices.choose("subject", all_subjects()), choices)
+        return build_cluster_for_subject(choices.choose("subject", all_subjects()), choices)
 
     return cluster()
 
@@ -162,7 +170,7 @@ def generated_clusters(*subjects: str) -> st.SearchStrategy[Cluster]:
 _default_workloads, _default_nodes = workloads, nodes
 
 
-def _checked(what: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
+def _validate_names(what: str, names: Sequence[str], known: Iterable[str]) -> Sequence[str]:
     """Return ``names``, or all known ones if there are none. Raises ``InvalidArgument``."""
     known = list(known)
     for name in names:
@@ -179,20 +187,22 @@ def _drawn_choices(draw: st.DrawFn, recipe: Mapping[str, Scalar]) -> Choices:
 
 
 @st.composite
-def _objects(draw: st.DrawFn, build: Callable[[Choices, Draft], None]) -> Objects:
-    draft = Draft()
+def _draw_objects(draw: st.DrawFn, build: Callable[[Choices, ClusterDraft], None]) -> Objects:
+    draft = ClusterDraft()
     build(_drawn_choices(draw, {}), draft)
-    return tuple(map(to_object, draft.objects))
+    return tuple(map(manifest_to_object, draft.objects))
 
 
-def _combine(
+def _build_config_with_edits(
     nodes: Sequence[Node], first: Iterable[Objects], second: Iterable[Objects], api_servers: int
 ) -> KubeConfig:
     """Return the cluster with the ``first`` objects. Those in ``second`` become its edits."""
     objects = tuple({(o.kind, key_of(o)): o for part in first for o in part}.values())
     edits = tuple(each for part in second for each in part if each not in objects)
     kinds = {each.kind for each in (*objects, *edits)}
-    draft = Draft(controllers={n for kind in kinds for n in CONTROLLERS_BY_KIND.get(kind, ())})
+    draft = ClusterDraft(
+        controllers={n for kind in kinds for n in CONTROLLERS_BY_KIND.get(kind, ())}
+    )
     draft.controllers |= {"pod-garbage-collector"}
     draft.settings = {
         "nodes": tuple(nodes),
@@ -203,7 +213,7 @@ def _combine(
     return draft.to_config()
 
 
-def _is_valid(config: KubeConfig) -> bool:
+def _is_valid_config(config: KubeConfig) -> bool:
     try:
         KUBE.start(config)
     except ValueError:

@@ -15,7 +15,7 @@ from wavetank.model.values import frozen
 
 
 @frozen
-class Cause:
+class FindingGroup:
     """A group of similar findings.
 
     - ``trace``: the shortest counterexample in the group.
@@ -32,7 +32,7 @@ class Cause:
         """The action types in the trace, regardless of actor, count and order."""
         return tuple(sorted({type(action).kind() for action in self.trace.actions}))
 
-    def is_like(self, other: Cause) -> bool:
+    def is_like(self, other: FindingGroup) -> bool:
         """Return whether two findings violate the same invariant for the same cause.
 
         Their patterns must be equal, or their messages must match (ignoring numbers) and one
@@ -46,9 +46,9 @@ class Cause:
         )
 
 
-def group_by_cause(found: Iterable[Cause]) -> tuple[Cause, ...]:
+def group_by_cause(found: Iterable[FindingGroup]) -> tuple[FindingGroup, ...]:
     """Merge similar findings into one cause each, in the order in which they were first found."""
-    groups: list[Cause] = []
+    groups: list[FindingGroup] = []
     for cause in found:
         at = next((at for at, known in enumerate(groups) if known.is_like(cause)), None)
         if at is None:

@@ -12,7 +12,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions, fault_named
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
-from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUNDS, apply_settings
+from wavetank.search.explore.bounds import CLUSTER_MODELS, CLUSTER_SIZE_BOUND_NAMES, apply_settings
 from wavetank.search.hunts.fault_filter import disable_faults, fault_names
 
 
@@ -24,7 +24,7 @@ class ConfigConstraints:
     - ``disabled``: faults that never happen.
     """
 
-    layer: Model[Any]
+    model: Model[Any]
     settings: tuple[str, ...]
     restrictions: Restrictions
     disabled: tuple[str, ...]
@@ -32,7 +32,7 @@ class ConfigConstraints:
     @classmethod
     def of(
         cls,
-        layer: Model[Any],
+        model: Model[Any],
         config: Any,
         settings: Sequence[str],
         restrictions: Restrictions,
@@ -40,8 +40,8 @@ class ConfigConstraints:
     ) -> ConfigConstraints:
         """Resolve the fault names in ``without``. Raises ``BadInput``."""
         known = fault_names(config)
-        disabled = tuple(name if name in known else fault_named(layer, name) for name in without)
-        return cls(layer, tuple(settings), restrictions, disabled)
+        disabled = tuple(name if name in known else fault_named(model, name) for name in without)
+        return cls(model, tuple(settings), restrictions, disabled)
 
     @property
     def is_explicit(self) -> bool:
@@ -51,7 +51,7 @@ class ConfigConstraints:
     @property
     def resizes(self) -> bool:
         """Whether a setting resizes the example cluster. Variants have clusters of their own."""
-        return any(word.partition("=")[0] in CLUSTER_SIZE_BOUNDS for word in self.settings)
+        return any(word.partition("=")[0] in CLUSTER_SIZE_BOUND_NAMES for word in self.settings)
 
     def reject_sizes(self) -> None:
         """Raise ``BadInput`` if a setting would resize a cluster that manifests define."""
@@ -64,8 +64,8 @@ class ConfigConstraints:
     def apply(self, config: Any) -> Any:
         """Return the configuration under these constraints. Raises ``BadInput``."""
         if self.settings:
-            config = apply_settings(self.layer, self.settings, config)
-        return disable_faults(self.restrictions.apply(self.layer, config), self.disabled)
+            config = apply_settings(self.model, self.settings, config)
+        return disable_faults(self.restrictions.apply(self.model, config), self.disabled)
 
     def try_apply(self, config: Any) -> Any | None:
         """Return the configuration under these constraints, or None if it cannot meet them."""
@@ -76,21 +76,21 @@ class ConfigConstraints:
 
 
 def load_manifests(
-    layer: Model[Any], paths: Sequence[str]
+    model: Model[Any], paths: Sequence[str]
 ) -> tuple[Any, tuple[str, ...], tuple[str, ...]]:
     """Return the manifests' configuration, and notes on what was generated and what was left out.
 
     Raises ``BadInput``, also if the model has no cluster.
     """
-    from wavetank.manifests.inventory.configuration import load_manifest_world
+    from wavetank.manifests.inventory.configuration import load_manifest_model
 
-    if layer.name not in CLUSTER_MODELS:
+    if model.name not in CLUSTER_MODELS:
         raise BadInput(
-            f"the {layer.name} model cannot run manifests; choose from: {', '.join(CLUSTER_MODELS)}"
+            f"the {model.name} model cannot run manifests; choose from: {', '.join(CLUSTER_MODELS)}"
         )
-    loaded = load_manifest_world(paths)
-    if layer.name == "full":
-        config = evolve(layer.config(), kube=loaded.config)
+    loaded = load_manifest_model(paths)
+    if model.name == "full":
+        config = evolve(model.config(), kube=loaded.config)
     else:
-        config = layer.config(**attrs.asdict(loaded.config, recurse=False))
+        config = model.config(**attrs.asdict(loaded.config, recurse=False))
     return config, loaded.made_up, loaded.left_out

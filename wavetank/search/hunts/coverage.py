@@ -9,30 +9,30 @@ from typing import TYPE_CHECKING, Any
 
 from attrs import field
 
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.core.support.errors import BadInput
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 
 if TYPE_CHECKING:
-    from wavetank.core.conditions.recording import Probes
+    from wavetank.core.conditions.recording import CoverageRecording
     from wavetank.core.conditions.report import ConditionReport
 
 
 @frozen
-class ReachedConditions:
+class ReachedCoverageGoals:
     """The numbers of the goals that were ``reached``, and of those that are ``inapplicable``."""
 
     reached: frozenset[int] = frozenset()
     inapplicable: frozenset[int] = frozenset()
 
     @classmethod
-    def of(cls, probes: Probes) -> ReachedConditions:
+    def of(cls, probes: CoverageRecording) -> ReachedCoverageGoals:
         """Return what a recording has seen so far."""
         return cls(probes.reached(), probes.inapplicable())
 
     @classmethod
-    def union(cls, parts: Iterable[ReachedConditions | None]) -> ReachedConditions | None:
+    def union(cls, parts: Iterable[ReachedCoverageGoals | None]) -> ReachedCoverageGoals | None:
         """Return what several recordings have seen together, or None if there are none."""
         known = [part for part in parts if part is not None]
         reached = frozenset[int]().union(*(part.reached for part in known))
@@ -69,9 +69,9 @@ class ScenarioCoverage:
         )
 
 
-def record_coverage(layer: Model[Any]) -> AbstractContextManager[Probes]:
+def record_coverage(model: Model[Any]) -> AbstractContextManager[CoverageRecording]:
     """Record the conditions of a model's components. Raises ``BadInput`` for a user's model."""
-    from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_conditions
+    from wavetank.core.conditions.recording import KUBERNETES_PACKAGES, record_condition_coverage
 
     by_component = {
         "kube": KUBERNETES_PACKAGES,
@@ -79,18 +79,18 @@ def record_coverage(layer: Model[Any]) -> AbstractContextManager[Probes]:
         "etcd": ("wavetank.model.etcd",),
         "raft": ("wavetank.model.raft",),
     }
-    packages = [name for each in layer.components for name in by_component.get(each.name, ())]
+    packages = [name for each in model.components for name in by_component.get(each.name, ())]
     if not packages:
-        raise BadInput(f"--coverage measures the built-in models, and {layer.name} contains none")
-    forget_initial_states()
-    return record_conditions(thorough=True, packages=packages)
+        raise BadInput(f"--coverage measures the built-in models, and {model.name} contains none")
+    clear_initial_state_cache()
+    return record_condition_coverage(thorough=True, packages=packages)
 
 
 def report_coverage(
-    layer: Model[Any], conditions: ReachedConditions, only: Collection[str] = ()
+    model: Model[Any], conditions: ReachedCoverageGoals, only: Collection[str] = ()
 ) -> ConditionReport:
     """Return the report, for ``only`` these components or paths if given. Raises ``BadInput``."""
     from wavetank.core.conditions.report import condition_report
 
-    with record_coverage(layer) as probes:
+    with record_coverage(model) as probes:
         return condition_report(probes.goals, conditions.reached, conditions.inapplicable, only)

@@ -21,14 +21,14 @@ from attrs import astuple
 
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.search.hunts import process_pool
-from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, Result, Task, TaskFinding
+from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 from wavetank.version import __version__
 
 CONNECT_TIMEOUT_SECONDS = 10
 """Timeout for connecting to the Dask scheduler, in seconds."""
 
 
-def _run_task_on_worker(task: Task, folder: str, version: str, topic: str) -> Result | None:
+def _run_task_on_worker(task: PoolTask, folder: str, version: str, topic: str) -> PoolResult | None:
     """Run a task in a new process, so that the user's files do not leak into the next hunt.
 
     Intermediate findings go to the scheduler's event log under ``topic``. Returns None if the
@@ -74,7 +74,7 @@ class DaskPool:
             ) from None
         self._futures: list[Any] = []
         self._topic = f"wavetank {self._client.id}"
-        self._told: set[TaskFinding] = set()
+        self._reported: set[TaskFinding] = set()
         self._until: float | None = None
 
     @property
@@ -82,7 +82,7 @@ class DaskPool:
         """The number of tasks that the cluster runs at once."""
         return sum(self._client.nthreads().values())
 
-    def give(self, task: Task) -> None:
+    def give(self, task: PoolTask) -> None:
         """Submit a task. Tasks with lower numbers have priority."""
         arguments = (task, str(Path.cwd()), __version__, self._topic)
         future = self._client.submit(
@@ -95,7 +95,7 @@ class DaskPool:
         self._futures.append(future)
         self._until = task.until
 
-    def wait(self, seconds: float) -> Result | TaskFinding | None:
+    def wait(self, seconds: float) -> PoolResult | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
         if found := next(self._found(), None):
             return found
@@ -103,18 +103,18 @@ class DaskPool:
             self._dask.wait(self._futures, timeout=seconds, return_when="FIRST_COMPLETED")
         for future in self._futures:
             if future.done():
-                part: Result | None = future.result()
+                part: PoolResult | None = future.result()
                 self._futures.remove(future)
                 return part
         return None
 
     def _found(self) -> Iterator[TaskFinding]:
         for _, event in self._client.get_events(self._topic):
-            if (found := TaskFinding(*event)) not in self._told:
-                self._told.add(found)
+            if (found := TaskFinding(*event)) not in self._reported:
+                self._reported.add(found)
                 yield found
 
-    def stop(self) -> Iterator[Result | TaskFinding]:
+    def stop(self) -> Iterator[PoolResult | TaskFinding]:
         """Yield the results and findings so far. Tasks cannot be interrupted, but have a
         deadline.
         """

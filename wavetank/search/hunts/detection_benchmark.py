@@ -65,7 +65,7 @@ def without_defect(order: HuntRequest) -> HuntRequest:
     """
     if not isinstance(order.defect, Anomaly):
         return evolve(order, defect=None)
-    usual = map(enabled_faults, (order.layer.config(), *variants_of(order.layer.name).values()))
+    usual = map(enabled_faults, (order.model.config(), *variants_of(order.model.name).values()))
     config = disable_faults(order.config, sorted(enabled_faults(order.config).difference(*usual)))
     return evolve(order, config=config, defect=None, but=order.defect.breaks)
 

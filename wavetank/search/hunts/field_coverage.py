@@ -10,10 +10,10 @@ from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.manifests.edits import ResourceEdits
-from wavetank.manifests.field_values import Path
+from wavetank.manifests.field_values import FieldPath
 from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.users import Apply, OfObject, configured
+from wavetank.model.cluster.users import Apply, OfObject, configured_objects_by_name
 from wavetank.search.hunts.user_controller_configs import reconciled_resources
 
 
@@ -33,12 +33,12 @@ def changed_fields(run: Run[Any]) -> Iterator[str]:
             name = action.obj.partition("#")[0]
             old = last.pop(name, None)
             if old is not None and isinstance(action, Apply):
-                new = last[name] = configured(run.config)[action.obj]
+                new = last[name] = configured_objects_by_name(run.config)[action.obj]
                 specs = (ResourceEdits(each, run.config.objects).spec for each in (old, new))
                 yield from (_format_field(new, path) for path in _differing_paths(*specs))
 
 
-def _differing_paths(old: Any, new: Any, path: Path = ()) -> Iterator[Path]:
+def _differing_paths(old: Any, new: Any, path: FieldPath = ()) -> Iterator[FieldPath]:
     if old == new:
         return
     yield path
@@ -51,6 +51,6 @@ def _differing_paths(old: Any, new: Any, path: Path = ()) -> Iterator[Path]:
             yield from _differing_paths(old_item, new_item, (*path, 0))
 
 
-def _format_field(obj: Any, path: Path) -> str:
+def _format_field(obj: Any, path: FieldPath) -> str:
     steps = ("[]" if isinstance(each, int) else f".{each}" for each in path)
     return f"{obj.custom_kind} spec{''.join(steps)}"

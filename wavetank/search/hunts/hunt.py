@@ -24,7 +24,12 @@ from attrs import field
 
 from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect
-from wavetank.core.proofs.refinement import Tally, is_refinement, take_tally, tally_run
+from wavetank.core.proofs.refinement import (
+    RefinementCoverage,
+    count_run_coverage,
+    is_refinement,
+    pop_refinement_coverage,
+)
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import (
@@ -39,35 +44,35 @@ from wavetank.core.traces.trace import Trace
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.invariants.plurals import format_count
-from wavetank.model.identity_cache import Same
+from wavetank.model.identity_cache import IdentityKey
 from wavetank.model.interface import Model
 from wavetank.model.keyword_aliases import keyword_aliases
 from wavetank.model.values import frozen
-from wavetank.search.hunts import WALK
+from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.causes import Cause, group_by_cause
-from wavetank.search.hunts.coverage import ReachedConditions, ScenarioCoverage, record_coverage
-from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioTurns
+from wavetank.search.hunts.causes import FindingGroup, group_by_cause
+from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverage, record_coverage
+from wavetank.search.hunts.other_drivers import DRIVERS, MACHINE_DRIVERS, ScenarioInterleaver
 from wavetank.search.walks.corpus import Corpus, corpus_key, encode_actions, merge_corpora
 from wavetank.search.walks.multi_config_walk import MultiConfigWalk, strategy_mix_of
 from wavetank.search.walks.random_walk import generate_episodes
 
 if TYPE_CHECKING:
-    from wavetank.core.conditions.recording import Probes
+    from wavetank.core.conditions.recording import CoverageRecording
     from wavetank.search.hunts.scenario_runs import ScenarioPlan, ScenarioRuns
     from wavetank.search.hunts.timeline_runs import TimelineRuns
     from wavetank.search.timelines.search import TimelineCoverage
 
-OPENING_WALK_STEPS = 250
+INITIAL_WALK_STEPS = 250
 """Steps of random walks in the main configuration before a hunt turns to scenarios."""
 
-STATES_KEPT_BESIDE_SCENARIOS = 1000
+MAX_WALK_STATES_WITH_SCENARIOS = 1000
 """Limit on the states that random walks store when most steps go to scenarios.
 
 Such walks resume from few of their states, and would keep growing for a long time.
 """
 
-STEPS_PER_COLLECTION = 50_000
+STEPS_PER_FULL_GC = 50_000
 """Steps between full garbage collections.
 
 The command line raises the collector's threshold so far that it never examines old objects, such as
@@ -77,12 +82,12 @@ the rules of clusters that are no longer in use.
 MAX_EMPTY_RUNS = 200
 """Runs after which a hunt that has not taken any step ends, whatever its budget."""
 
-EARLY_STEPS = 4000
+EXTRA_RECOVERY_PHASE_STEPS = 4000
 """Number of initial steps during which a hunt runs twice the usual share of recovery phases."""
 
-MAX_POLISH_STEPS = 10_000
-POLISH_STEPS_PER_ACTION = 500
-MAX_POLISH_SHRINKS = 6
+MAX_SHORTENING_STEPS = 10_000
+SHORTENING_STEPS_PER_ACTION = 500
+MAX_SHORTENING_SHRINKS = 6
 """Limits on the search for a shorter counterexample of the same invariant after shrinking: total
 steps, steps per action of the shrunk trace, and further counterexamples to shrink.
 """
@@ -159,9 +164,9 @@ class HuntResult:
     learned: Corpus = field(factory=dict)
     counts: tuple[tuple[str, int], ...] = ()
     unchanged: tuple[str, ...] = ()
-    refinement: Tally = field(factory=Counter)
+    refinement: RefinementCoverage = field(factory=Counter)
     small_steps: int = 0
-    conditions: ReachedConditions | None = None
+    conditions: ReachedCoverageGoals | None = None
     is_applicable: bool = True
     timelines: TimelineCoverage | None = None
     scenarios: ScenarioCoverage | None = None
@@ -175,7 +180,7 @@ class HuntResult:
             return ""
         if not checked:
             only = "; a coverage target cannot be violated" if self.invariants else ""
-            return f"no invariant applies to the {self.layer} model{only}"
+            return f"no invariant applies to the {self.model} model{only}"
         if not self.is_applicable:
             which = f"{checked[0].name} does not apply" if len(checked) == 1 else "none applies"
             return f"{which} to the configuration of any run (see needs=)"
@@ -189,10 +194,12 @@ class HuntResult:
         return ""
 
     @property
-    def causes(self) -> tuple[Cause, ...]:
+    def causes(self) -> tuple[FindingGroup, ...]:
         """The traces with their variants and counts."""
         counts = self.counts or (("", 1),) * len(self.traces)
-        return tuple(Cause(trace, *count) for trace, count in zip(self.traces, counts, strict=True))
+        return tuple(
+            FindingGroup(trace, *count) for trace, count in zip(self.traces, counts, strict=True)
+        )
 
     @property
     def is_missed(self) -> bool:
@@ -228,7 +235,7 @@ class HuntOptions:
     swarm: Callable[[Random], Any] | None = None
     first: Callable[[Checker[Any]], Iterator[Run[Any]]] = lambda checker: iter(())
     corpus: Corpus | None = None
-    driver: str = WALK
+    driver: str = RANDOM_WALK_DRIVER
     polishes: bool = True
     shrinks: bool = True
     on_run: Callable[[Run[Any]], None] = lambda run: None
@@ -260,14 +267,14 @@ def hunt(
     """
     options = ground or HuntOptions()
     with put_back(defect), hang_watchdog(), ExitStack() as stack:
-        search = _Hunt(model, options, budget, seed, defect, on_progress)
+        search = _HuntState(model, options, budget, seed, defect, on_progress)
         if options.coverage:
             search.probes = stack.enter_context(record_coverage(model))
         if options.scenarios is not None:
             from wavetank.search.hunts.scenario_runs import ScenarioRuns
 
             search.scenarios = ScenarioRuns(options.scenarios, stack, search.probes)
-            checker = _shared_checker(Same(model), tuple(map(Same, invariants)))
+            checker = _shared_checker(IdentityKey(model), tuple(map(IdentityKey, invariants)))
         else:
             checker = Checker.of(model, invariants)
         return search.go(config, checker, findings_max, samples)
@@ -275,31 +282,31 @@ def hunt(
 
 @lru_cache(1)
 def _shared_checker(
-    model: Same[Model[Any]], invariants: tuple[Same[Invariant], ...]
+    model: IdentityKey[Model[Any]], invariants: tuple[IdentityKey[Invariant], ...]
 ) -> Checker[Any]:
     """Return one checker for successive short tasks, because its index grows with use."""
     return Checker.of(model.it, [each.it for each in invariants])
 
 
-class _Hunt:
+class _HuntState:
     """Mutable state of one hunt."""
 
     def __init__(
         self,
-        layer: Model[Any],
+        model: Model[Any],
         ground: HuntOptions,
         budget: Budget,
         seed: int,
         defect: Defect | None,
         on_progress: Callable[[HuntProgress], None],
     ) -> None:
-        self.layer, self.ground, self.budget = layer, ground, budget
+        self.model, self.ground, self.budget = model, ground, budget
         self.seed, self.defect, self.on_progress = seed, defect, on_progress
         self.clock = time.process_time if budget.of_cpu else time.monotonic
         self.began = self.clock()
         self.episodes = self.steps = 0
         self.kinds: Counter[str] = Counter()
-        self.causes: tuple[Cause, ...] = ()
+        self.causes: tuple[FindingGroup, ...] = ()
         self.learned: Corpus = {}
         self.broken: Counter[str] = Counter()
         self.reached: dict[Invariant, bool] = {}
@@ -307,7 +314,7 @@ class _Hunt:
         self.found_after: tuple[int, float] | None = None
         self.interrupted = self.is_applicable = False
         self.long: list[str] = []
-        self.probes: Probes | None = None
+        self.probes: CoverageRecording | None = None
         self.scenarios: ScenarioRuns | None = None
         self.timeline: Run[Any] | None = None
 
@@ -332,8 +339,8 @@ class _Hunt:
         invariants, ground, random = checker.invariants, self.ground, Random(self.seed)
         configs = (config, *ground.variants)
         small_steps = small_steps_checked()
-        kept = None if ground.scenarios is None else STATES_KEPT_BESIDE_SCENARIOS
-        take_tally()  # discard the counts of earlier work in this process
+        kept = None if ground.scenarios is None else MAX_WALK_STATES_WITH_SCENARIOS
+        pop_refinement_coverage()  # discard the counts of earlier work in this process
         try:
             for _ in range(findings_max):
                 walks = MultiConfigWalk(checker, configs, random, ground.swarm, ground.corpus, kept)
@@ -348,12 +355,12 @@ class _Hunt:
                 ):
                     break
                 checker = Checker.of(
-                    self.layer, [i for i in checker.invariants if i is not violated]
+                    self.model, [i for i in checker.invariants if i is not violated]
                 )
         except KeyboardInterrupt:
             self.interrupted = True
         return HuntResult(
-            model=self.layer.name,
+            model=self.model.name,
             seed=self.seed,
             budget=self.budget,
             defect=None if self.defect is None else self.defect.id,
@@ -370,9 +377,9 @@ class _Hunt:
             interrupted=self.interrupted,
             long=tuple(self.long),
             learned=self.learned,
-            refinement=take_tally(),
+            refinement=pop_refinement_coverage(),
             small_steps=small_steps_checked() - small_steps,
-            conditions=None if self.probes is None else ReachedConditions.of(self.probes),
+            conditions=None if self.probes is None else ReachedCoverageGoals.of(self.probes),
             is_applicable=self.is_applicable,
             timelines=None if ground.timelines is None else ground.timelines.coverage(),
             scenarios=None if self.scenarios is None else self.scenarios.coverage(),
@@ -382,11 +389,13 @@ class _Hunt:
         self, checker: Checker[Any], config: Any, walks: MultiConfigWalk[Any], random: Random
     ) -> Iterator[Run[Any]]:
         plan, driver = self.ground.scenarios, self.ground.driver
-        if driver != WALK:
+        if driver != RANDOM_WALK_DRIVER:
             drive = DRIVERS[driver]
             if driver in MACHINE_DRIVERS and plan is not None and self.scenarios is not None:
                 runs = self.scenarios.runs(checker, random)
-                drive = partial(MACHINE_DRIVERS[driver], turns=ScenarioTurns(runs, plan.walk_share))
+                drive = partial(
+                    MACHINE_DRIVERS[driver], turns=ScenarioInterleaver(runs, plan.walk_share)
+                )
             yield from iter(lambda: drive(checker, config, random.getrandbits(32), self), None)
             return
         if self.ground.timelines is not None:
@@ -399,7 +408,7 @@ class _Hunt:
             return
         if not plan.part:
             opening = MultiConfigWalk(checker, (config,), random)
-            until = self.steps + OPENING_WALK_STEPS
+            until = self.steps + INITIAL_WALK_STEPS
             for run in self._walks(iter(opening), 0):
                 yield run
                 if self.steps >= until:
@@ -423,24 +432,31 @@ class _Hunt:
         self, search: TimelineRuns, checker: Checker[Any], config: Any, walks: Iterator[Run[Any]]
     ) -> Iterator[Run[Any]]:
         """Yield timelines, and the walks that are due after each. Steps decide, not the clock."""
-        from wavetank.search.hunts.timeline_runs import MAX_SHARE, OPENING_STEPS
+        from wavetank.search.hunts.timeline_runs import (
+            INITIAL_TIMELINE_STEPS,
+            MAX_TIMELINE_STEP_SHARE,
+        )
 
-        most_steps = MAX_SHARE * (self.budget.steps or inf)
-        most_seconds, began = MAX_SHARE * (self.budget.seconds or inf), self.seconds
+        most_steps = MAX_TIMELINE_STEP_SHARE * (self.budget.steps or inf)
+        most_seconds, began = MAX_TIMELINE_STEP_SHARE * (self.budget.seconds or inf), self.seconds
 
         def is_too_long(steps: int) -> bool:
             now = self.seconds
             return steps >= most_steps or now - began >= most_seconds or self.spent()
 
         owed = 0.0
-        self._tick_off(Run(self.layer, config, checker))
+        self._tick_off(Run(self.model, config, checker))
         for run in search.runs(checker, config, is_too_long):
             before, self.timeline = self.steps, run
             self.count(run)
             self._tick_off(run)
             yield run
-            owed += (self.steps - before) * (1 / MAX_SHARE - 1 if search.is_at_singles else 1)
-            is_opening = search.is_at_singles and search.steps < min(OPENING_STEPS, most_steps)
+            owed += (self.steps - before) * (
+                1 / MAX_TIMELINE_STEP_SHARE - 1 if search.is_at_singles else 1
+            )
+            is_opening = search.is_at_singles and search.steps < min(
+                INITIAL_TIMELINE_STEPS, most_steps
+            )
             while owed > 0 and not is_opening:
                 before = self.steps
                 yield next(walks)
@@ -450,14 +466,14 @@ class _Hunt:
 
     def _walks(self, runs: Iterator[Run[Any]], steps: int) -> Iterator[Run[Any]]:
         """Count the runs of walks that have taken ``steps`` so far, and give some a recovery."""
-        calm_steps, share = 0, strategy_mix_of(self.layer).calm
+        recovery_steps, share = 0, strategy_mix_of(self.model).recovery_share
         for run in runs:
             self.count(run)
             steps += len(run.actions) - run.inherited
-            is_due = calm_steps <= share * (steps + min(steps, EARLY_STEPS))
-            if is_due and not run.findings and run.calm is None:
+            is_due = recovery_steps <= share * (steps + min(steps, EXTRA_RECOVERY_PHASE_STEPS))
+            if is_due and not run.findings and run.recovery is None:
                 run.settle()
-                calm_steps += len(run.calm.actions) if run.calm else 0
+                recovery_steps += len(run.recovery.actions) if run.recovery else 0
             self._tick_off(run)
             yield run
 
@@ -478,10 +494,10 @@ class _Hunt:
                 ):
                     self.broken[violated.name] += 1
                     if self.ground.corpus is not None:
-                        entry = {violated.name: [encode_actions(self.layer, run.actions)]}
-                        corpus = merge_corpora(corpus, {corpus_key(self.layer, run.config): entry})
-                    is_walk = self.ground.driver == WALK and run is not self.timeline
-                    is_easy = is_walk and self.steps < MAX_POLISH_STEPS
+                        entry = {violated.name: [encode_actions(self.model, run.actions)]}
+                        corpus = merge_corpora(corpus, {corpus_key(self.model, run.config): entry})
+                    is_walk = self.ground.driver == RANDOM_WALK_DRIVER and run is not self.timeline
+                    is_easy = is_walk and self.steps < MAX_SHORTENING_STEPS
                     self._keep(run, polished=samples == 1 and is_easy and self.ground.polishes)
                     if self.broken[violated.name] == samples or violated is NO_STEP_HANGS:
                         return violated
@@ -507,7 +523,7 @@ class _Hunt:
         if id(run.config) not in self.possible:
             if len(self.possible) > len(self.ground.variants) + 1:
                 self.possible.popitem()  # evict a randomly generated configuration
-            start = Run(self.layer, run.config, run.checker)
+            start = Run(self.model, run.config, run.checker)
             self.possible[id(run.config)] = run.config, start.readings.unreached
         checked = run.checker.invariants  # a timeline may check only the user's
         for target in self.possible[id(run.config)][1]:
@@ -516,16 +532,16 @@ class _Hunt:
 
     def count(self, run: Run[Any], more: int = 0) -> None:
         self.ground.on_run(run)
-        tally_run(run.readings.ghosts)
-        self.is_applicable = self.is_applicable or run.checker.applies_to(run.world)
+        count_run_coverage(run.readings.ghosts)
+        self.is_applicable = self.is_applicable or run.checker.applies_to(run.state)
         self.episodes += 1
         fresh = run.actions[run.inherited :]
-        collections = self.steps // STEPS_PER_COLLECTION
+        collections = self.steps // STEPS_PER_FULL_GC
         self.steps += len(fresh) + more
-        if self.steps // STEPS_PER_COLLECTION > collections:
+        if self.steps // STEPS_PER_FULL_GC > collections:
             gc.collect()
         for action in fresh:
-            self.kinds[self.layer.name_of(action)] += 1
+            self.kinds[self.model.name_of(action)] += 1
         if self.episodes % 16 == 0 or more:
             self._tell()
 
@@ -535,7 +551,7 @@ class _Hunt:
             self.found_after = (self.steps, self.seconds)
         invariant, raw = run.findings[0].invariant, None
         hangs = invariant is NO_STEP_HANGS
-        driver = "random walk" if self.ground.driver == WALK else self.ground.driver
+        driver = "random walk" if self.ground.driver == RANDOM_WALK_DRIVER else self.ground.driver
         driver = "timeline" if run is self.timeline else driver
         with hang_watchdog(KNOWN_HANG_TIMEOUT if hangs else HANG_TIMEOUT):
             try:
@@ -551,7 +567,7 @@ class _Hunt:
                 trace = raw or build_trace(run, self.defect, driver, self.seed)
         named = zip(self.ground.names, self.ground.variants, strict=False)
         variant = next((name for name, config in named if config is run.config), "")
-        self.causes = group_by_cause((*self.causes, Cause(trace, variant)))
+        self.causes = group_by_cause((*self.causes, FindingGroup(trace, variant)))
         if self.causes[-1].trace is trace:
             self._tell(found=trace)
 
@@ -595,11 +611,11 @@ class _Hunt:
         the end of a time budget also stops it.
         """
         invariant = best.findings[0].invariant
-        checker = Checker.of(self.layer, (invariant,))
-        steps, shrinks_left = 0, MAX_POLISH_SHRINKS
-        max_steps = min(MAX_POLISH_STEPS, POLISH_STEPS_PER_ACTION * len(best.actions))
+        checker = Checker.of(self.model, (invariant,))
+        steps, shrinks_left = 0, MAX_SHORTENING_SHRINKS
+        max_steps = min(MAX_SHORTENING_STEPS, SHORTENING_STEPS_PER_ACTION * len(best.actions))
         try:
-            for run in generate_episodes(self.layer, best.config, checker, Random(self.seed + 1)):
+            for run in generate_episodes(self.model, best.config, checker, Random(self.seed + 1)):
                 steps += len(run.actions) - run.inherited
                 if run.findings:
                     shrinks_left -= 1

@@ -15,17 +15,22 @@ from typing import TYPE_CHECKING, Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import put_back
-from wavetank.core.extensions import invariant_named, invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.extensions import invariants_for, lookup_invariant
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import Run
 from wavetank.core.runs.shrink import shrink
 from wavetank.core.runs.step_failures import NO_STEP_HANGS, hang_watchdog, small_steps_checked
 from wavetank.core.traces.record import build_trace
-from wavetank.core.traces.replay import defect_of, level_of, replay_clean, run_enabled_steps
+from wavetank.core.traces.replay import (
+    defect_of,
+    invariant_level_of,
+    replay_without_defect,
+    run_enabled_steps,
+)
 from wavetank.core.traces.saving import save_traces
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import cluster_config
-from wavetank.invariants.applicability import applicable_to
+from wavetank.invariants.applicability import applicable_invariants
 from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Kind, Level
 from wavetank.invariants.plurals import format_count
@@ -38,22 +43,22 @@ from wavetank.search.walks.random_walk import (
 )
 
 if TYPE_CHECKING:
-    from wavetank.search.timelines.continuations import Steps
+    from wavetank.search.timelines.continuations import StateTransitions
 
 TIMELINE_STEPS, RANDOM_STEPS, SHRINK_STEPS = 4000, 2000, 20_000
 """Limits on the small steps of the timelines, of the random continuations and of shrinking."""
 
-MAX_CONTINUATIONS = 100
+MAX_RANDOM_CONTINUATIONS = 100
 """Limit on the random continuations, which may take no step at all."""
 
-INTERRUPT = "an interrupt"
+STOPPED_BY_INTERRUPT = "an interrupt"
 
-SUBFOLDER = "harm"
+IMPACT_TRACE_SUBFOLDER = "harm"
 """Where these traces go, so that a trace folder still has one file for each counterexample."""
 
 
 @frozen
-class Harm:
+class DeviationImpact:
     """The result of the search from one deviation.
 
     - ``trace``: a run that violates a guarantee, or None if none was found.
@@ -79,14 +84,17 @@ class Harm:
         undecided = f"; undecided: {', '.join(self.undecided)}" if self.undecided else ""
         return f"Harm: none found in {steps} after the deviation{stopped}{undecided}."
 
-    def saved_in(self, folder: Path | None) -> Harm:
+    def saved_in(self, folder: Path | None) -> DeviationImpact:
         """Save the trace, if there is one, and return the result with its path."""
         if self.trace is None:
             return self
-        return evolve(self, path=save_traces((self.trace,), folder and folder / SUBFOLDER).paths[0])
+        return evolve(
+            self,
+            path=save_traces((self.trace,), folder and folder / IMPACT_TRACE_SUBFOLDER).paths[0],
+        )
 
 
-def search_for_harm(deviation: Trace) -> Harm | None:
+def search_deviation_impact(deviation: Trace) -> DeviationImpact | None:
     """Search for a violated guarantee after a counterexample, and shrink it.
 
     A violation counts only if the same steps hold without the injected bug.
@@ -94,60 +102,64 @@ def search_for_harm(deviation: Trace) -> Harm | None:
     Returns None if the trace's invariant is no reference check, or if the trace does not reproduce
     because a test changed the model in a way that it does not record.
     """
-    if level_of(deviation) is not Level.REFERENCE:
+    if invariant_level_of(deviation) is not Level.REFERENCE:
         return None
     began = small_steps_checked()
     try:
         with hang_watchdog():
             with put_back(defect_of(deviation)):
-                harm = _search(deviation) if _reproduces(deviation) else None
-            clean = harm and harm.trace and replay_clean(harm.trace)
+                harm = _search_for_violation(deviation) if _reproduces(deviation) else None
+            clean = harm and harm.trace and replay_without_defect(harm.trace)
     except KeyboardInterrupt:
-        return Harm(None, small_steps_checked() - began, stopped_by=INTERRUPT)
+        return DeviationImpact(None, small_steps_checked() - began, stopped_by=STOPPED_BY_INTERRUPT)
     except Exception as error:  # the deviation must be reported in any case
         why = f"{type(error).__name__}: {error}".splitlines()[0]
-        return Harm(None, small_steps_checked() - began, stopped_by=why)
+        return DeviationImpact(None, small_steps_checked() - began, stopped_by=why)
     if harm and harm.trace and clean and clean.outcome != "holds":
         why = f"a violation of {harm.trace.invariant} that does not need {deviation.defect}"
-        return Harm(None, harm.small_steps, stopped_by=why)
+        return DeviationImpact(None, harm.small_steps, stopped_by=why)
     return harm
 
 
 def _reproduces(trace: Trace) -> bool:
-    check = invariant_named(layer_named(trace.layer), trace.invariant, trace.defect)
+    check = lookup_invariant(model_named(trace.model), trace.invariant, trace.defect)
     return bool(run_enabled_steps(trace, trace.config, (check,)).findings)
 
 
-def _search(deviation: Trace) -> Harm:
+def _search_for_violation(deviation: Trace) -> DeviationImpact:
     start, prefix = _replay_with_guarantees(deviation)
     began, undecided = small_steps_checked(), set[str]()
-    for run in _continuations(start, prefix, Random(deviation.seed or 0)):
+    for run in _continuation_runs(start, prefix, Random(deviation.seed or 0)):
         if _is_violated(run):
             steps = small_steps_checked() - began
             driver = f"search for the harm of {deviation.invariant}"
-            trace = build_trace(_shrunk(run), defect_of(deviation), driver, deviation.seed)
-            return Harm(evolve(trace, manifests=deviation.manifests), steps)
+            trace = build_trace(
+                _shrink_violating_run(run), defect_of(deviation), driver, deviation.seed
+            )
+            return DeviationImpact(evolve(trace, manifests=deviation.manifests), steps)
         undecided.update(each.invariant.name for each in run.findings)
-    return Harm(None, small_steps_checked() - began, tuple(sorted(undecided)))
+    return DeviationImpact(None, small_steps_checked() - began, tuple(sorted(undecided)))
 
 
-def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], Steps]:
-    layer = layer_named(trace.layer)
+def _replay_with_guarantees(trace: Trace) -> tuple[Run[Any], StateTransitions]:
+    model = model_named(trace.model)
     guarantees = (
         each
-        for each in applicable_to(invariants_for(layer, trace.defect or ""), trace.config)
+        for each in applicable_invariants(invariants_for(model, trace.defect or ""), trace.config)
         if each.level is Level.GUARANTEE and each.kind is not Kind.SOMETIMES
     )
-    run, steps = Run(layer, trace.config, Checker.of(layer, guarantees)), []
+    run, steps = Run(model, trace.config, Checker.of(model, guarantees)), []
     for action in trace.actions:
-        before = run.world
+        before = run.state
         if not run.findings and run.try_step(action):
-            steps.append((before, action, run.world))
+            steps.append((before, action, run.state))
     return run, steps
 
 
-def _continuations(start: Run[Any], prefix: Steps, random: Random) -> Iterator[Run[Any]]:
-    yield _recovered(Run.resume(start))
+def _continuation_runs(
+    start: Run[Any], prefix: StateTransitions, random: Random
+) -> Iterator[Run[Any]]:
+    yield _run_recovery_phase(Run.resume(start))
     if cluster_config(start.config) is not None:
         from wavetank.search.timelines.continuations import (
             continue_with_timelines,  # slow to import
@@ -158,34 +170,34 @@ def _continuations(start: Run[Any], prefix: Steps, random: Random) -> Iterator[R
 
 
 def _is_violated(run: Run[Any]) -> bool:
-    return bool(run.findings) and (run.calm is None or run.calm.verdict != "not_reached")
+    return bool(run.findings) and (run.recovery is None or run.recovery.verdict != "not_reached")
 
 
-def _recovered(run: Run[Any]) -> Run[Any]:
+def _run_recovery_phase(run: Run[Any]) -> Run[Any]:
     if not run.findings:
         run.settle()
     return run
 
 
-def _limit(steps: int) -> Callable[[], bool]:
+def _step_budget_check(steps: int) -> Callable[[], bool]:
     """Return a function that tells whether that many small steps have been checked since now."""
     end = small_steps_checked() + steps
     return lambda: small_steps_checked() >= end
 
 
 def _random_runs(start: Run[Any], random: Random) -> Iterator[Run[Any]]:
-    layer, is_spent = start.layer, _limit(RANDOM_STEPS)
-    for _ in range(MAX_CONTINUATIONS):
+    model, is_spent = start.model, _step_budget_check(RANDOM_STEPS)
+    for _ in range(MAX_RANDOM_CONTINUATIONS):
         if is_spent():
             return
-        sampler = ActionSampler(layer, draw_swarm_weights(layer, random, start.world))
+        sampler = ActionSampler(model, draw_swarm_weights(model, random, start.state))
         length = random.choice(RESUMED_EPISODE_LENGTHS)
-        yield _recovered(run_episode(Run.resume(start), sampler, random, length))
+        yield _run_recovery_phase(run_episode(Run.resume(start), sampler, random, length))
 
 
-def _shrunk(run: Run[Any]) -> Run[Any]:
+def _shrink_violating_run(run: Run[Any]) -> Run[Any]:
     """Shrink a run in its configuration, unless that turns a livelock into an undecided result."""
     if run.findings[0].invariant is NO_STEP_HANGS:  # every attempt would hang for seconds
         return run
-    shrunk = shrink(run, enough=_limit(SHRINK_STEPS)).run
+    shrunk = shrink(run, enough=_step_budget_check(SHRINK_STEPS)).run
     return shrunk if _is_violated(shrunk) else run

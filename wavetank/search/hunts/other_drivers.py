@@ -84,7 +84,7 @@ def run_bounded_searches(
     from wavetank.search.explore.search import SearchLimits
     from wavetank.search.explore.space import SAFETY_KINDS, SearchProblem
 
-    layer = checker.layer
+    model = checker.model
     invariants = tuple(inv for inv in checker.invariants if inv.kind in SAFETY_KINDS)
     complete: set[Any] = set()
     for size in count(1):
@@ -96,11 +96,11 @@ def run_bounded_searches(
             max_states, left = INITIAL_STATE_LIMIT * 4 ** (size - 1), meter.left()
             limits = SearchLimits(None, min(max_states, left.steps or max_states), left.seconds)
             explored = explore(
-                SearchProblem(layer, small, invariants, UNBOUNDED_ACTIONS),
+                SearchProblem(model, small, invariants, UNBOUNDED_ACTIONS),
                 limits=limits,
                 how="spot checks",
             )
-            run = Run(layer, small, checker)
+            run = Run(model, small, checker)
             run.follow(() if explored.trace is None else explored.trace.actions)
             meter.count(run, explored.searched.distinct)
             if run.findings:
@@ -112,7 +112,7 @@ def run_bounded_searches(
     return None
 
 
-class ScenarioTurns:
+class ScenarioInterleaver:
     """Plays the ``runs`` of a scenario search between those of a machine, as ``KubeMachine`` does.
 
     The machine keeps ``machine_share`` of the steps.
@@ -135,7 +135,7 @@ def _run_machine(
     config: Any,
     number: int,
     meter: BudgetMeter,
-    turns: ScenarioTurns | None = None,
+    turns: ScenarioInterleaver | None = None,
 ) -> Run[Any] | None:
     drive = import_object("wavetank.stateful.hunt_driver:drive_machine")
     found: Run[Any] | None = drive(checker, config, number, meter, turns)

@@ -22,11 +22,11 @@ from attrs import evolve, field, frozen
 
 from wavetank.core.extensions import load_extensions
 from wavetank.core.traces.trace_file import dump_trace, load_trace
-from wavetank.search.hunts import WALK
+from wavetank.search.hunts import RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
-from wavetank.search.hunts.causes import Cause, group_by_cause
-from wavetank.search.hunts.coverage import ReachedConditions, ScenarioCoverage
-from wavetank.search.hunts.hunt import OPENING_WALK_STEPS, HuntProgress, HuntResult
+from wavetank.search.hunts.causes import FindingGroup, group_by_cause
+from wavetank.search.hunts.coverage import ReachedCoverageGoals, ScenarioCoverage
+from wavetank.search.hunts.hunt import INITIAL_WALK_STEPS, HuntProgress, HuntResult
 from wavetank.search.hunts.request import HuntRequest
 from wavetank.search.walks import corpus
 from wavetank.search.walks.corpus import Corpus
@@ -114,7 +114,7 @@ class TaskFinding:
     is_raw: bool = False
 
 
-class Result(Protocol):
+class PoolResult(Protocol):
     """What a pool needs to know about a task's result."""
 
     @property
@@ -122,7 +122,7 @@ class Result(Protocol):
         """Whether the task was stopped before its end."""
 
 
-class Task(Protocol):
+class PoolTask(Protocol):
     """What a pool needs to know about a task: a :class:`HuntTask`, or one of real binaries."""
 
     @property
@@ -133,14 +133,14 @@ class Task(Protocol):
     def until(self) -> float | None:
         """The hunt's deadline, in seconds since the epoch."""
 
-    def run(self, on_progress: Callable[[HuntProgress], None]) -> Result:
+    def run(self, on_progress: Callable[[HuntProgress], None]) -> PoolResult:
         """Run the task in the current process."""
 
 
 class TaskPool(Protocol):
     """An executor of tasks: local processes, or the workers of a cluster."""
 
-    def give(self, task: Task) -> None:
+    def give(self, task: PoolTask) -> None:
         """Submit a task."""
 
     def wait(self, seconds: float) -> Any:
@@ -179,7 +179,12 @@ def _run_request(
         plan = evolve(order.scenarios, part=task.number, hunt_seed=task.hunt_seed)
         if task.scenarios is not None:
             plan = evolve(plan, covered=task.scenarios.combinations)
-        if task.ends_with_seeds and plan.has_slice and order.swarm and order.driver == WALK:
+        if (
+            task.ends_with_seeds
+            and plan.has_slice
+            and order.swarm
+            and order.driver == RANDOM_WALK_DRIVER
+        ):
             order = evolve(order, budget=Budget())
         order = evolve(order, scenarios=plan)
     if task.until is not None:
@@ -191,12 +196,12 @@ def _run_request(
     return TaskResult(task.number, evolve(result, traces=(), invariants=()), traces)
 
 
-def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterator[HuntTask]:
+def plan_task_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterator[HuntTask]:
     """Yield the tasks of the round that starts at task ``first``; fewer if the budget ends."""
     steps = whole.order.budget.steps
-    planned = sum(_task_steps(whole.order, number) for number in range(first))
+    planned = sum(_task_step_budget(whole.order, number) for number in range(first))
     for number in range(first, first + min(first + FIRST_ROUND_TASKS, MAX_ROUND_TASKS)):
-        size = _task_steps(whole.order, number)
+        size = _task_step_budget(whole.order, number)
         size = size if steps is None else min(size, steps - planned)
         if size <= 0:
             return
@@ -215,15 +220,15 @@ def plan_round(whole: ParallelHunt, first: int, but: tuple[str, ...]) -> Iterato
         )
 
 
-def _task_steps(order: HuntRequest, number: int) -> int:
+def _task_step_budget(order: HuntRequest, number: int) -> int:
     """Return the steps of a task. Those that play the shipped seeds are short."""
     if order.scenarios is None:
         return MAX_TASK_STEPS
-    from wavetank.search.hunts.scenario_runs import slice_budget
+    from wavetank.search.hunts.scenario_runs import task_seed_budget
 
-    opening = 0 if number else 2 * OPENING_WALK_STEPS
+    opening = 0 if number else 2 * INITIAL_WALK_STEPS
     plan = evolve(order.scenarios, hunt_seed=order.seed)
-    return opening + (slice_budget(plan, number) or MAX_TASK_STEPS)
+    return opening + (task_seed_budget(plan, number) or MAX_TASK_STEPS)
 
 
 @frozen
@@ -270,7 +275,7 @@ def run_parallel_hunt(
         try:
             first = 0
             while not merged.is_over:
-                tasks = list(plan_round(whole, first, merged.done))
+                tasks = list(plan_task_round(whole, first, merged.done))
                 if not tasks:
                     break
                 first += len(tasks)
@@ -315,7 +320,7 @@ class _ResultMerger:
         self.began = time.monotonic()
         self.waiting: dict[int, TaskResult] = {}
         self.early: list[TaskFinding] = []
-        self.causes: tuple[Cause, ...] = ()
+        self.causes: tuple[FindingGroup, ...] = ()
         self.broken: Counter[str] = Counter()
         self.ways = whole.order.corpus or {}
         self.scenarios: ScenarioCoverage | None = None
@@ -390,7 +395,7 @@ class _ResultMerger:
         trace = load_trace(text, TRACE_SOURCE)
         if trace.invariant not in self.done and len(self.done) < self.whole.findings_max:
             self.broken[trace.invariant] += times
-            self.causes = group_by_cause((*self.causes, Cause(trace, variant, times)))
+            self.causes = group_by_cause((*self.causes, FindingGroup(trace, variant, times)))
             if self.causes[-1].trace is trace:
                 self._tell(found=trace)
 
@@ -402,7 +407,7 @@ class _ResultMerger:
         missed = dict.fromkeys(name for part in parts for name in part.unreached)
         fields = parts[0].unchanged if parts else ()
         return HuntResult(
-            model=order.layer.name,
+            model=order.model.name,
             seed=order.seed,
             budget=order.budget,
             defect=None if order.defect is None else order.defect.id,
@@ -423,7 +428,7 @@ class _ResultMerger:
             left_out=order.left_out,
             refinement=sum((part.refinement for part in parts), Counter()),
             small_steps=sum(part.small_steps for part in parts),
-            conditions=ReachedConditions.union(part.conditions for part in parts),
+            conditions=ReachedCoverageGoals.union(part.conditions for part in parts),
             is_applicable=any(part.is_applicable for part in parts),
             timelines=next((part.timelines for part in reversed(parts) if part.timelines), None),
             scenarios=self.scenarios,

@@ -24,7 +24,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import block_sigint
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.search.hunts.hunt import HuntProgress
-from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, Result, Task, TaskFinding
+from wavetank.search.hunts.parallel import SHUTDOWN_GRACE_SECONDS, PoolResult, PoolTask, TaskFinding
 
 MAX_TASK_ATTEMPTS = 3
 """Number of processes that may die on one task before it is no longer retried."""
@@ -37,17 +37,17 @@ def usable_cores() -> int:
     return os.cpu_count() or 1
 
 
-def _report_progress(pipe: Any, task: Task, now: HuntProgress) -> None:
+def _report_progress(pipe: Any, task: PoolTask, now: HuntProgress) -> None:
     if now.found is not None:
         pipe.send(TaskFinding(task.number, dump_trace(now.found), now.is_raw))
     if pipe.poll():  # a busy worker is sent nothing, so the other end has closed
         raise EOFError
 
 
-def receive_message(pipe: Any) -> Result | TaskFinding | None:
+def receive_message(pipe: Any) -> PoolResult | TaskFinding | None:
     """Return a worker's next message, or None if it has died. Re-raises its ``BadInput``."""
     try:
-        message: Result | TaskFinding | str = pipe.recv()
+        message: PoolResult | TaskFinding | str = pipe.recv()
     except (EOFError, OSError):
         return None
     if isinstance(message, str):
@@ -79,15 +79,15 @@ class ProcessPool:
     def __init__(self, jobs: int) -> None:
         self._jobs = jobs
         self._processes: dict[Any, BaseProcess] = {}
-        self._busy: dict[Any, Task] = {}
-        self._tasks: deque[Task] = deque()
+        self._busy: dict[Any, PoolTask] = {}
+        self._tasks: deque[PoolTask] = deque()
         self._deaths: Counter[int] = Counter()
 
-    def give(self, task: Task) -> None:
+    def give(self, task: PoolTask) -> None:
         """Queue a task."""
         self._tasks.append(task)
 
-    def wait(self, seconds: float) -> Result | TaskFinding | None:
+    def wait(self, seconds: float) -> PoolResult | TaskFinding | None:
         """Return the next result or finding, or None if none arrives within ``seconds``."""
         while self._tasks and len(self._busy) < self._jobs:
             pipe = next((p for p in self._processes if p not in self._busy), None) or self._start()
@@ -109,7 +109,7 @@ class ProcessPool:
             self._tasks.appendleft(task)
         return None
 
-    def stop(self) -> Iterator[Result | TaskFinding]:
+    def stop(self) -> Iterator[PoolResult | TaskFinding]:
         """Stop all workers, and yield their results and findings so far."""
         for process in self._processes.values():
             process.terminate()

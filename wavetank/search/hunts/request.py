@@ -12,21 +12,21 @@ from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, is_applicable_to, is_user_defect
 from wavetank.core.defects.defect import Defect
-from wavetank.core.extensions import has_invariant, invariant_named, invariants_for, level_named
+from wavetank.core.extensions import has_invariant, invariants_for, lookup_invariant, lookup_level
 from wavetank.core.models import (
-    DEFAULT_WORLD,
-    MANIFESTS_WORLD,
+    DEFAULT_MODEL,
+    MANIFESTS_MODEL,
+    config_sampler_of,
     custom_controllers,
-    layer_named,
-    swarm_of,
+    huntable_model_names,
+    model_named,
     variants_of,
-    world_names,
 )
 from wavetank.core.proofs.refinement import refinement_invariants
 from wavetank.core.runs.run import Run
 from wavetank.core.support.bundled_files import is_existing_path
 from wavetank.core.support.errors import BadInput, did_you_mean, truncate_name
-from wavetank.core.support.namespaces import default_namespace
+from wavetank.core.support.namespaces import use_default_namespace
 from wavetank.core.support.round_robin import interleave
 from wavetank.core.traces.trace import Trace
 from wavetank.core.variants.restrictions import UNRESTRICTED, Restrictions
@@ -35,7 +35,7 @@ from wavetank.invariants.invariant import Invariant, Kind
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
 from wavetank.search.explore.bounds import CLUSTER_MODELS
-from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, WALK
+from wavetank.search.hunts import DEFAULT_BUDGET, DRIVER_ALIASES, RANDOM_WALK_DRIVER
 from wavetank.search.hunts.budget import Budget
 from wavetank.search.hunts.configurations import ConfigConstraints, load_manifests
 from wavetank.search.hunts.hunt import HuntOptions, HuntProgress, HuntResult, hunt
@@ -69,7 +69,7 @@ class HuntRequest:
       :class:`HuntOptions`.
     """
 
-    layer: Model[Any]
+    model: Model[Any]
     config: Any
     budget: Budget
     seed: int = 0
@@ -84,7 +84,7 @@ class HuntRequest:
     names: tuple[str, ...] = ()
     swarm: Callable[[Any], Any] | None = None
     samples: int = 1
-    driver: str = WALK
+    driver: str = RANDOM_WALK_DRIVER
     polishes: bool = True
     shrinks: bool = True
     corpus: Corpus | None = None
@@ -97,7 +97,7 @@ class HuntRequest:
     def of(
         cls,
         *,
-        world: str | None = None,
+        model: str | None = None,
         budget: str | Budget = DEFAULT_BUDGET,
         seed: int = 0,
         defect: str | None = None,
@@ -105,7 +105,7 @@ class HuntRequest:
         plain: bool = False,
         without: Sequence[str] = (),
         samples: int = 1,
-        driver: str = WALK,
+        driver: str = RANDOM_WALK_DRIVER,
         settings: Sequence[str] = (),
         restrictions: Restrictions = UNRESTRICTED,
         manifests: Sequence[str] = (),
@@ -131,36 +131,40 @@ class HuntRequest:
         """
         bug = None if defect is None else defect_named(defect)
         manifests = tuple(manifests)
-        if world and world not in world_names() and _is_path(world):
-            manifests = (world, *manifests)
-            world = None
-        layer = layer_named(
-            world or (MANIFESTS_WORLD if manifests else _choose_model(bug, invariant))
+        if model and model not in huntable_model_names() and _is_path(model):
+            manifests = (model, *manifests)
+            model = None
+        built_model = model_named(
+            model or (MANIFESTS_MODEL if manifests else _choose_model(bug, invariant))
         )
-        with default_namespace(namespace):
+        with use_default_namespace(namespace):
             config, made_up, left_out = (
-                load_manifests(layer, manifests) if manifests else (layer.config(), (), ())
+                load_manifests(built_model, manifests)
+                if manifests
+                else (built_model.config(), (), ())
             )
-        if bug is not None and not is_applicable_to(bug, layer):
+        if bug is not None and not is_applicable_to(bug, built_model):
             raise BadInput(
-                f"defect {bug.id} needs the {bug.layer} model, not {layer.name}; "
-                f"leave the model out, or choose {bug.layer}"
+                f"defect {bug.id} needs the {bug.model} model, not {built_model.name}; "
+                f"leave the model out, or choose {bug.model}"
             )
         hint = bug if hints and bug is not None and not bug.is_benchmark else None
-        if hint and hint.config is not None and layer.name == hint.layer and not manifests:
+        if hint and hint.config is not None and built_model.name == hint.model and not manifests:
             config = hint.config
-        if hint and hint.variant_of_full and layer.name == "full" and not manifests:
-            config = variants_of(layer.name)[hint.variant_of_full]
+        if hint and hint.variant_of_full and built_model.name == "full" and not manifests:
+            config = variants_of(built_model.name)[hint.variant_of_full]
         if refine:
-            refinement_invariants(layer)  # raises if no proof is tied to the model
+            refinement_invariants(built_model)  # raises if no proof is tied to the model
         if variant is not None:
-            config, plain = _variant_named(layer, variant, manifests), True
-        constraints = ConfigConstraints.of(layer, config, settings, restrictions, without)
+            config, plain = _variant_named(built_model, variant, manifests), True
+        constraints = ConfigConstraints.of(built_model, config, settings, restrictions, without)
         if manifests:
             constraints.reject_sizes()
         config = constraints.apply(config)
-        is_level = level_named(layer, invariant) is not None
-        kind = None if invariant is None or is_level else invariant_named(layer, invariant).kind
+        is_level = lookup_level(built_model, invariant) is not None
+        kind = (
+            None if invariant is None or is_level else lookup_invariant(built_model, invariant).kind
+        )
         if driver == "explore" and kind is Kind.EVENTUALLY:
             raise BadInput(
                 f"--driver explore cannot check the liveness invariant {invariant}; "
@@ -170,13 +174,13 @@ class HuntRequest:
             hint.config is not None or not is_user_defect(hint)
         )
         skip_variants = plain or has_fixed_config or bool(manifests) or constraints.resizes
-        small = _user_controller_configs(layer, config)
+        small = _user_controller_configs(built_model, config)
         own = () if plain else tuple(filter(None, map(constraints.try_apply, small)))
-        named = {} if skip_variants else variants_of(layer.name)
+        named = {} if skip_variants else variants_of(built_model.name)
         variants = {n: c for n, each in named.items() if (c := constraints.try_apply(each))}
-        swarm = None if skip_variants else swarm_of(layer.name)
+        swarm = None if skip_variants else config_sampler_of(built_model.name)
         return cls(
-            layer,
+            built_model,
             config,
             Budget.parse(budget),
             seed,
@@ -195,20 +199,20 @@ class HuntRequest:
             driver=DRIVER_ALIASES.get(driver, driver),
             keeps_config=constraints.is_explicit,
             refine=refine,
-            scenarios=_plan_scenarios(layer, constraints) if swarm and not small else None,
+            scenarios=_plan_scenarios(built_model, constraints) if swarm and not small else None,
             coverage=coverage,
         )
 
     @property
     def name(self) -> str:
         """A label such as ``raft``, ``raft-R1`` or ``kube-examples/port``."""
-        parts = [self.layer.name, *([self.defect.id] if self.defect else []), *self.manifests]
+        parts = [self.model.name, *([self.defect.id] if self.defect else []), *self.manifests]
         return "-".join(parts)
 
     @property
     def shows_harm(self) -> bool:
         """Whether to search on from a failed reference check. Not if one invariant is named."""
-        return self.invariant is None or level_named(self.layer, self.invariant) is not None
+        return self.invariant is None or lookup_level(self.model, self.invariant) is not None
 
     @property
     def asked(self) -> tuple[Invariant, ...]:
@@ -218,14 +222,14 @@ class HuntRequest:
         read. Invariants on single inputs would stop the run at the faulty step itself, so they are
         omitted.
         """
-        refinements = refinement_invariants(self.layer) if self.refine else ()
+        refinements = refinement_invariants(self.model) if self.refine else ()
         refinements = tuple(inv for inv in refinements if inv.name not in self.but)
-        level = level_named(self.layer, self.invariant)
+        level = lookup_level(self.model, self.invariant)
         if self.invariant is not None and level is None:
             defect = self.defect.id if self.defect else None
-            named = invariant_named(self.layer, self.invariant, defect)
+            named = lookup_invariant(self.model, self.invariant, defect)
             return tuple(dict.fromkeys((named, *refinements)))
-        invariants = invariants_for(self.layer, self.defect.id if self.defect else "")
+        invariants = invariants_for(self.model, self.defect.id if self.defect else "")
         if level is not None:  # the coverage targets of both levels guide the search
             invariants = tuple(
                 i for i in invariants if i.level is level or i.kind is Kind.SOMETIMES
@@ -244,12 +248,16 @@ class HuntRequest:
         Without such claims, users' controllers have their own single faults instead.
         """
         is_fixed = self.swarm is None and len(self.variants) == len(self.own)
-        if self.driver != WALK or self.layer.name not in CLUSTER_MODELS or not is_fixed:
+        if (
+            self.driver != RANDOM_WALK_DRIVER
+            or self.model.name not in CLUSTER_MODELS
+            or not is_fixed
+        ):
             return None
         from wavetank.search.hunts.timeline_runs import TimelineRuns
-        from wavetank.search.timelines.target import is_claim
+        from wavetank.search.timelines.target import is_user_invariant
 
-        if not (self.manifests and not self.own) and not any(map(is_claim, self.asked)):
+        if not (self.manifests and not self.own) and not any(map(is_user_invariant, self.asked)):
             return None
         return TimelineRuns(checks_the_model=self.defect is not None or self.refine)
 
@@ -274,7 +282,7 @@ class HuntRequest:
 
         unchanged, on_run = self._fields_to_change()
         result = hunt(
-            self.layer,
+            self.model,
             self.config,
             self.asked,
             budget=self.budget,
@@ -314,7 +322,7 @@ class HuntRequest:
         """Return the spec fields that user controllers reconcile, and a callback that removes those
         that a run changed.
         """
-        if self.layer.name != MANIFESTS_WORLD or not custom_controllers():
+        if self.model.name != MANIFESTS_MODEL or not custom_controllers():
             return set(), lambda run: None
         from wavetank.search.hunts.field_coverage import changed_fields, spec_fields
 
@@ -332,19 +340,19 @@ class HuntRequest:
             from wavetank.search.hunts.single_faults import generate_single_fault_runs
 
             yield from interleave(
-                generate_single_fault_runs(self.layer, each, checker, strike=each is self.own[0])
+                generate_single_fault_runs(self.model, each, checker, strike=each is self.own[0])
                 for each in self.own
             )
 
 
-def _plan_scenarios(layer: Model[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:
+def _plan_scenarios(model: Model[Any], constraints: ConfigConstraints) -> ScenarioPlan | None:
     """Return how to search scenarios, or None if the model has none."""
-    if layer.name != MANIFESTS_WORLD:
+    if model.name != MANIFESTS_MODEL:
         return None
     from wavetank.model.assembled.kube import KUBE
     from wavetank.search.hunts.scenario_runs import ScenarioPlan
 
-    has_own_rules = len(layer.rules) > len(KUBE.rules)
+    has_own_rules = len(model.rules) > len(KUBE.rules)
     return ScenarioPlan(
         constraints.try_apply,
         WALK_SHARE_WITH_OWN_RULES if has_own_rules else WALK_SHARE,
@@ -352,9 +360,9 @@ def _plan_scenarios(layer: Model[Any], constraints: ConfigConstraints) -> Scenar
     )
 
 
-def _user_controller_configs(layer: Model[Any], config: Any) -> tuple[Any, ...]:
+def _user_controller_configs(model: Model[Any], config: Any) -> tuple[Any, ...]:
     """Return small configurations for the user's controllers, if there are any."""
-    if layer.name != MANIFESTS_WORLD or not custom_controllers():
+    if model.name != MANIFESTS_MODEL or not custom_controllers():
         return ()
     from wavetank.search.hunts.user_controller_configs import (
         build_user_controller_configs,
@@ -368,9 +376,9 @@ def _user_controller_configs(layer: Model[Any], config: Any) -> tuple[Any, ...]:
     return build_user_controller_configs(config)
 
 
-def _variant_named(layer: Model[Any], name: str, manifests: Sequence[str]) -> Any:
+def _variant_named(model: Model[Any], name: str, manifests: Sequence[str]) -> Any:
     """Return the configuration of a variant. Raises ``BadInput``."""
-    known = variants_of(layer.name)
+    known = variants_of(model.name)
     if manifests:
         raise BadInput(
             f"variant {truncate_name(name)} has its own cluster; leave out the manifests"
@@ -378,8 +386,8 @@ def _variant_named(layer: Model[Any], name: str, manifests: Sequence[str]) -> An
     name = name if name in known else name.replace("_", " ")
     if name not in known:
         raise BadInput(
-            f"unknown variant {truncate_name(name)!r} of the {layer.name} model"
-            f"{did_you_mean(name, known)}; `wavetank models {layer.name}` lists them"
+            f"unknown variant {truncate_name(name)!r} of the {model.name} model"
+            f"{did_you_mean(name, known)}; `wavetank models {model.name}` lists them"
         )
     return known[name]
 
@@ -387,11 +395,13 @@ def _variant_named(layer: Model[Any], name: str, manifests: Sequence[str]) -> An
 def _choose_model(defect: Defect | None, invariant: str | None) -> str:
     """Return the defect's model, else the smallest with the invariant, else the smallest model."""
     if defect is not None:
-        return defect.layer
+        return defect.model
     candidates = (
-        name for name in world_names() if invariant is not None and has_invariant(name, invariant)
+        name
+        for name in huntable_model_names()
+        if invariant is not None and has_invariant(name, invariant)
     )
-    return next(candidates, DEFAULT_WORLD)
+    return next(candidates, DEFAULT_MODEL)
 
 
 def _is_path(name: str) -> bool:

@@ -14,12 +14,16 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.conditions.recording import Probes, record_conditions
-from wavetank.core.runs.run import Run, forget_initial_states
+from wavetank.core.conditions.recording import CoverageRecording, record_condition_coverage
+from wavetank.core.runs.run import Run, clear_initial_state_cache
 from wavetank.invariants.checker import Checker
 from wavetank.search.hunts.coverage import ScenarioCoverage
-from wavetank.search.scenarios.combinations import Combination, Covering
-from wavetank.search.scenarios.search import FEEDBACK_PACKAGES, Outcome, ScenarioSearch
+from wavetank.search.scenarios.combinations import Combination, CombinationTracker
+from wavetank.search.scenarios.search import (
+    COVERAGE_FEEDBACK_PACKAGES,
+    ScenarioOutcome,
+    ScenarioSearch,
+)
 from wavetank.search.scenarios.seed_corpus import (
     Scenario,
     seed_tiers,
@@ -28,10 +32,10 @@ from wavetank.search.scenarios.seed_corpus import (
 )
 from wavetank.search.scenarios.shrink import shrink_scenario
 
-SLICE_STEPS = 2500
+SEED_STEPS_PER_TASK = 2500
 """Steps of seeds in one task of a parallel hunt."""
 
-SLICE_MARGIN = 1.1
+SEED_BUDGET_MARGIN = 1.1
 """Factor on a task's step budget, because seeds take other steps once the model has changed."""
 
 
@@ -55,32 +59,32 @@ class ScenarioPlan:
     postpones_walks: bool = False
     hunt_seed: int = 0
     covered: frozenset[Combination] = frozenset()
-    on_violation: Callable[[Outcome], None] | None = None
+    on_violation: Callable[[ScenarioOutcome], None] | None = None
 
     @property
     def has_slice(self) -> bool:
         """Whether this is a task that plays a share of the seeds."""
-        return self.part is not None and self.part < len(seed_slices(self.hunt_seed))
+        return self.part is not None and self.part < len(seeds_by_task(self.hunt_seed))
 
 
 @lru_cache(4)
-def seed_slices(hunt_seed: int = 0) -> tuple[tuple[Scenario, ...], ...]:
+def seeds_by_task(hunt_seed: int = 0) -> tuple[tuple[Scenario, ...], ...]:
     """Return the shipped seeds, divided among the first tasks of a parallel hunt."""
     slices: dict[int, list[Scenario]] = {}
     steps = 0
     first = seed_tiers()[0]
     for seed in (*first, *shuffled_seeds(Random(hunt_seed))[len(first) :]):
-        slices.setdefault(steps // SLICE_STEPS, []).append(seed)
+        slices.setdefault(steps // SEED_STEPS_PER_TASK, []).append(seed)
         steps += seed.steps
     return tuple(map(tuple, slices.values()))
 
 
-def slice_budget(plan: ScenarioPlan, part: int) -> int | None:
+def task_seed_budget(plan: ScenarioPlan, part: int) -> int | None:
     """Return the steps that a task needs for its seeds, or None if no seeds are left for it."""
-    if part >= len(slices := seed_slices(plan.hunt_seed)):
+    if part >= len(slices := seeds_by_task(plan.hunt_seed)):
         return None
     steps = sum(seed.steps / (1 - _walk_share(plan, seed)) for seed in slices[part])
-    return round(steps * SLICE_MARGIN)
+    return round(steps * SEED_BUDGET_MARGIN)
 
 
 def _walk_share(plan: ScenarioPlan, seed: Scenario) -> float:
@@ -94,11 +98,13 @@ class ScenarioRuns:
     are those of a recording that the hunt has already begun. ``walk_share`` is the present one.
     """
 
-    def __init__(self, plan: ScenarioPlan, stack: ExitStack, probes: Probes | None) -> None:
+    def __init__(
+        self, plan: ScenarioPlan, stack: ExitStack, probes: CoverageRecording | None
+    ) -> None:
         self._plan, self._stack, self._probes = plan, stack, probes
-        self._last: Outcome | None = None
+        self._last: ScenarioOutcome | None = None
         self._seeds: Iterator[Scenario] | None = None
-        self._covering = Covering()
+        self._covering = CombinationTracker()
         self._covering.covered |= plan.covered
         self._played: set[Scenario] = set()
         self._skipped = self._new = 0
@@ -126,9 +132,11 @@ class ScenarioRuns:
         if self._plan.has_slice:
             return
         if self._probes is None:
-            self._probes = self._stack.enter_context(record_conditions(packages=FEEDBACK_PACKAGES))
+            self._probes = self._stack.enter_context(
+                record_condition_coverage(packages=COVERAGE_FEEDBACK_PACKAGES)
+            )
         self._probes.clear_caches()  # so that the feedback does not depend on earlier work
-        forget_initial_states()
+        clear_initial_state_cache()
         search = ScenarioSearch(
             checker, random, self._probes.take, self._plan.adapt, (), self._covering, is_reached
         )
@@ -147,7 +155,7 @@ class ScenarioRuns:
             frozenset(self._covering.covered - self._plan.covered),
         )
 
-    def _play_seed(self, search: ScenarioSearch, seed: Scenario) -> Iterator[Outcome]:
+    def _play_seed(self, search: ScenarioSearch, seed: Scenario) -> Iterator[ScenarioOutcome]:
         for number, scenario in enumerate(seed.expanded()):
             if (outcome := search.play(scenario)) is None:
                 self._skipped += 1
@@ -162,7 +170,7 @@ class ScenarioRuns:
             return run
         return shrink_scenario(self._last, self._plan.adapt, enough)
 
-    def _noted(self, outcomes: Iterable[Outcome]) -> Iterator[Run[Any]]:
+    def _noted(self, outcomes: Iterable[ScenarioOutcome]) -> Iterator[Run[Any]]:
         for self._last in outcomes:
             if self._plan.on_violation and self._last.run.findings:
                 self._plan.on_violation(self._last)
@@ -170,5 +178,5 @@ class ScenarioRuns:
 
     def _ordered_seeds(self, random: Random) -> Sequence[Scenario]:
         if (part := self._plan.part) is not None:
-            return seed_slices(self._plan.hunt_seed)[part] if self._plan.has_slice else ()
+            return seeds_by_task(self._plan.hunt_seed)[part] if self._plan.has_slice else ()
         return shuffled_seeds(random)

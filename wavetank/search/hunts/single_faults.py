@@ -22,19 +22,19 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Create, Delete
-from wavetank.model.client.controller import Controller, key_of_owner
+from wavetank.model.client.controller import Controller, controller_owner_key
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.failures import Crash, LoseAnswer, RefuseWrite
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
-from wavetank.model.cluster.users import Apply, DeleteObject, configured
+from wavetank.model.cluster.users import Apply, DeleteObject, configured_objects_by_name
 from wavetank.model.interface import Action, Model
 from wavetank.model.semantic_types import ProcessName
 from wavetank.search.hunts.user_controller_configs import UNRELATED_OBJECT_NAME
-from wavetank.search.timelines.playback import Places, advance_to, disturb
-from wavetank.search.timelines.target import Subject, Violated
-from wavetank.search.timelines.timeline import Point
+from wavetank.search.timelines.playback import InjectionPoints, advance_to_point, apply_disturbance
+from wavetank.search.timelines.target import TimelineTarget, Violated
+from wavetank.search.timelines.timeline import SchedulePoint
 
 Fault = Callable[[ControlPlane, ProcessName], tuple[Action, ...]]
 """Returns the actions that replace the next request of a process."""
@@ -44,9 +44,9 @@ def _recreate_before_delete(plane: ControlPlane, name: ProcessName) -> tuple[Act
     """Have a user delete and recreate the object that the controller is about to delete."""
     for running in plane.processes[name].running.values():
         request = running.request
-        if isinstance(request, Delete) and (obj := f"{request.kind} {request.key}") in configured(
-            plane.config
-        ):
+        if isinstance(request, Delete) and (
+            obj := f"{request.kind} {request.key}"
+        ) in configured_objects_by_name(plane.config):
             return DeleteObject(obj), Apply(obj)
     return ()
 
@@ -59,9 +59,9 @@ def _delete_owner_before_create(plane: ControlPlane, name: ProcessName) -> tuple
     kind = registered_controllers()[name].reconciles
     for running in plane.processes[name].running.values():
         obj = f"{kind} {running.key}"
-        if isinstance(running.request, Create) and obj in configured(plane.config):
+        if isinstance(running.request, Create) and obj in configured_objects_by_name(plane.config):
             deliveries = (ServerReceives(plane.connections[name]), Receive(f"{name}/{kind}"))
-            return DeleteObject(obj), Send(name), *deliveries * MAX_TURNS
+            return DeleteObject(obj), Send(name), *deliveries * MAX_STEPS_PER_PROCESS
     return ()
 
 
@@ -79,36 +79,36 @@ Scenario = tuple[Action | None, ...]
 MAX_FAULTED_REQUESTS = 12
 """Maximum number of a controller's requests that are disrupted, one at a time, per scenario."""
 
-MAX_TURNS = 8
+MAX_STEPS_PER_PROCESS = 8
 """Number of steps for each process, after which a scenario stops waiting for idleness."""
 
 
 def generate_single_fault_runs(
-    layer: Model[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
+    model: Model[Any], config: KubeConfig, checker: Checker[Any], *, strike: bool = True
 ) -> Iterator[Run[Any]]:
     """Yield a run for each controller, scenario and disrupted request, ending in recovery.
 
     Each scenario first runs without a fault. If ``strike`` is False, only those runs are made.
     """
-    new = partial(Subject, Run(layer, config, checker), known := StepCache())
+    new = partial(TimelineTarget, Run(model, config, checker), known := StepCache())
     for controller in registered_controllers().values():
-        yield (first := _finished(new(), (None,)))
+        yield (first := _finish_with_recovery(new(), (None,)))
         scenarios = tuple(_user_scenarios(controller, config))
         for scenario in (
             *scenarios,
-            *_child_deletion_scenarios(controller, first.world),
+            *_child_deletion_scenarios(controller, first.state),
             *_revert_scenarios(scenarios),
         ):
             known.make_room()
-            yield _finished(new(), scenario)
+            yield _finish_with_recovery(new(), scenario)
         for scenario in ((None,), *scenarios) if strike else ():
             known.make_room()
-            yield from _with_faults(new, controller.name, scenario)
+            yield from _runs_with_single_fault(new, controller.name, scenario)
 
 
 def _user_scenarios(controller: Controller, config: KubeConfig) -> Iterator[Scenario]:
     """Yield scenarios that change the controller's own resources, then other watched objects."""
-    objects = configured(config)
+    objects = configured_objects_by_name(config)
     watched = [name for name, obj in objects.items() if obj.kind in controller.kinds]
     existing = {f"{obj.kind} {key_of(obj)}" for obj in config.objects}
     initial = [name for name in watched if name in existing]
@@ -142,52 +142,58 @@ def _child_deletion_scenarios(controller: Controller, plane: ControlPlane) -> It
     """
     for kind in controller.kinds:
         children = [
-            obj for obj in plane.stored_objects(kind) if key_of_owner(controller.reconciles, obj)
+            obj
+            for obj in plane.stored_objects(kind)
+            if controller_owner_key(controller.reconciles, obj)
         ]
         yield from ((None, DeleteObject(f"{kind} {key_of(obj)}"), None) for obj in children[:1])
 
 
-def _work(subject: Subject, take: Callable[[Action], None]) -> None:
+def _run_until_idle(subject: TimelineTarget, take: Callable[[Action], None]) -> None:
     """Let the components work until they are idle, or clearly never will be."""
-    steps = MAX_TURNS * len(subject.run.world.names)
+    steps = MAX_STEPS_PER_PROCESS * len(subject.run.state.names)
     for action in islice(subject.schedule.work(), steps):
         take(action)
 
 
-def _play(subject: Subject, scenario: Scenario) -> None:
+def _play_scenario(subject: TimelineTarget, scenario: Scenario) -> None:
     for operation in scenario:
         if operation is None:
-            _work(subject, subject.take)
+            _run_until_idle(subject, subject.take)
         else:
-            disturb(subject, operation)
+            apply_disturbance(subject, operation)
 
 
-def _finished(subject: Subject, scenario: Scenario, instead: Sequence[Action] = ()) -> Run[Any]:
+def _finish_with_recovery(
+    subject: TimelineTarget, scenario: Scenario, instead: Sequence[Action] = ()
+) -> Run[Any]:
     """Take the possible actions of ``instead``, play the scenario, and run the recovery phase."""
     with suppress(Violated):
         subject.begin(())
-        _play(subject, (*instead, *scenario))
+        _play_scenario(subject, (*instead, *scenario))
         subject.finish(True)
     return subject.run
 
 
-def _with_faults(
-    new: Callable[[], Subject], name: ProcessName, scenario: Scenario
+def _runs_with_single_fault(
+    new: Callable[[], TimelineTarget], name: ProcessName, scenario: Scenario
 ) -> Iterator[Run[Any]]:
     """Yield a run for each fault before each of a controller's requests in a scenario."""
-    for before, point, rest in islice(_requests(new, name, scenario), MAX_FAULTED_REQUESTS):
+    for before, point, rest in islice(
+        _fault_injection_points(new, name, scenario), MAX_FAULTED_REQUESTS
+    ):
         for fault in FAULTS:
-            _play(subject := new(), before)
-            advance_to(subject, point)
-            instead = fault(subject.run.world, name)
-            if any(subject.run.layer.why_not(subject.run.world, e) is None for e in instead):
+            _play_scenario(subject := new(), before)
+            advance_to_point(subject, point)
+            instead = fault(subject.run.state, name)
+            if any(subject.run.model.why_not(subject.run.state, e) is None for e in instead):
                 # The reconcile comes before the controller's cache sees any change.
-                yield _finished(subject, rest, (*instead, Reconcile(name)))
+                yield _finish_with_recovery(subject, rest, (*instead, Reconcile(name)))
 
 
-def _requests(
-    new: Callable[[], Subject], name: ProcessName, scenario: Scenario
-) -> Iterator[tuple[Scenario, Point, Scenario]]:
+def _fault_injection_points(
+    new: Callable[[], TimelineTarget], name: ProcessName, scenario: Scenario
+) -> Iterator[tuple[Scenario, SchedulePoint, Scenario]]:
     """Yield the place of each request, with the parts of the scenario before and from there on.
 
     The first work of all is the same in every scenario, so it counts only if it is the whole one.
@@ -197,12 +203,12 @@ def _requests(
             continue
         before, rest = scenario[:index], scenario[index:]
         try:
-            _play(subject := new(), before)
-            places = Places(subject)
-            _work(subject, places.take)
+            _play_scenario(subject := new(), before)
+            places = InjectionPoints(subject)
+            _run_until_idle(subject, places.take)
         except Violated:  # the run without a fault has reported it
             return
         for point in (each for each in places.ranks if each.small_steps is not None):
-            _play(subject := new(), before)
-            if getattr(advance_to(subject, point), "process", None) == name:
+            _play_scenario(subject := new(), before)
+            if getattr(advance_to_point(subject, point), "process", None) == name:
                 yield before, point, rest

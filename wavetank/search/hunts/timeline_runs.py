@@ -8,16 +8,21 @@ from typing import Any
 
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.search.timelines.search import Stage, TimelineCoverage, TimelineSearch
-from wavetank.search.timelines.target import Subject, Unfinished, Violated, claims_checker
+from wavetank.search.timelines.search import SearchStage, TimelineCoverage, TimelineSearch
+from wavetank.search.timelines.target import (
+    TimelineTarget,
+    Unfinished,
+    Violated,
+    user_invariant_checker,
+)
 
-STAGE_STEPS = 3000
+STEPS_PER_STAGE = 3000
 """Small steps after which the variations and the pairs take turns, so that both get a share."""
 
-OPENING_STEPS = 4000
+INITIAL_TIMELINE_STEPS = 4000
 """Steps of single disturbances before the first random run."""
 
-MAX_SHARE = 0.8
+MAX_TIMELINE_STEP_SHARE = 0.8
 """The share of a hunt's steps for the single disturbances. Later timelines get half of them."""
 
 
@@ -30,7 +35,7 @@ class TimelineRuns:
 
     def __init__(self, checks_the_model: bool = False) -> None:
         self._checks_the_model = checks_the_model
-        self._search = TimelineSearch(STAGE_STEPS)
+        self._search = TimelineSearch(STEPS_PER_STAGE)
         self._start: Run[Any] | None = None
         self._claims: Checker[Any] | None = None
         self.steps = 0
@@ -39,7 +44,7 @@ class TimelineRuns:
     @property
     def is_at_singles(self) -> bool:
         """Whether single disturbances are left."""
-        return self._search.stage is Stage.SINGLES
+        return self._search.stage is SearchStage.SINGLES
 
     def coverage(self) -> TimelineCoverage:
         """Return what has been played, and what is left."""
@@ -54,14 +59,14 @@ class TimelineRuns:
         timelines that extend its own.
         """
         if self._start is None or self._start.checker.invariants != checker.invariants:
-            self._start = Run(checker.layer, config, checker)
-            self._claims = claims_checker(checker, checks_the_model=self._checks_the_model)
-            self._search, self.steps = TimelineSearch(STAGE_STEPS), 0
-            self._search.lift_limit(Stage.SINGLES)
+            self._start = Run(checker.model, config, checker)
+            self._claims = user_invariant_checker(checker, checks_the_model=self._checks_the_model)
+            self._search, self.steps = TimelineSearch(STEPS_PER_STAGE), 0
+            self._search.lift_limit(SearchStage.SINGLES)
         search = self._search
         while True:
             for task in search:
-                subject = Subject(self._start, search.known, self._claims, is_too_long)
+                subject = TimelineTarget(self._start, search.known, self._claims, is_too_long)
                 try:
                     with suppress(Violated):
                         task(subject)
@@ -70,5 +75,5 @@ class TimelineRuns:
                     return
                 self.steps += len(subject.run.actions)
                 yield subject.run
-            if not search.extend(STAGE_STEPS):
+            if not search.extend(STEPS_PER_STAGE):
                 return

@@ -23,7 +23,7 @@ from wavetank.model.controllers.garbage_collector import GARBAGE_COLLECTOR
 from wavetank.model.frozen_map import FrozenMap
 
 MAX_USER_OPERATIONS = 8
-FAULTS = FrozenMap(
+FAULT_LIMITS = FrozenMap(
     {
         "break watch": 3,
         "crash api server": 1,
@@ -104,9 +104,11 @@ def build_user_controller_configs(config: KubeConfig) -> tuple[KubeConfig, ...]:
         ),
         controllers=names,
         max_user_operations=MAX_USER_OPERATIONS,
-        faults=FAULTS,
+        faults=FAULT_LIMITS,
     )
-    return (small, _with_every_edit(small, config)) if reconciled_resources(small) else (small,)
+    return (
+        (small, _with_spec_field_edits(small, config)) if reconciled_resources(small) else (small,)
+    )
 
 
 def reconciled_resources(config: KubeConfig) -> list[CustomResource]:
@@ -115,7 +117,7 @@ def reconciled_resources(config: KubeConfig) -> list[CustomResource]:
     return [o for o in config.objects if isinstance(o, CustomResource) and o.kind in kinds]
 
 
-def _with_every_edit(small: KubeConfig, whole: KubeConfig) -> KubeConfig:
+def _with_spec_field_edits(small: KubeConfig, whole: KubeConfig) -> KubeConfig:
     """Add user edits of each spec field, and a second object for a kind that has only one."""
     objects = {(obj.kind, key_of(obj)): obj for obj in small.objects}
     kinds = [obj.kind for obj in small.objects]

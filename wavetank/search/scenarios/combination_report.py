@@ -17,21 +17,21 @@ from wavetank.search.generation.choices import Scalar
 from wavetank.search.generation.clusters import build_cluster
 from wavetank.search.generation.subjects import all_subjects
 from wavetank.search.scenarios.combinations import (
-    DISTURBANCE,
-    EDIT,
-    PAIR,
-    TRIPLE,
-    VALUE,
-    VARIATION,
+    DISTURBANCE_X_PHASE,
+    EDITED_FEATURE_X_PHASE,
+    FEATURE_PAIR,
+    FEATURE_VALUE,
+    FEATURE_X_DISTURBANCE_X_PHASE,
+    VARIATION_PREFIX,
     Combination,
-    Covering,
-    is_feature,
+    CombinationTracker,
+    is_cluster_feature,
     value_combinations,
 )
-from wavetank.search.scenarios.command_sequences import DISTURBANCES
+from wavetank.search.scenarios.command_sequences import DISTURBANCE_COMMANDS
 from wavetank.search.scenarios.phases import possible_phases
 
-FRUITLESS_CLUSTERS = 4
+MAX_CLUSTERS_WITHOUT_NEW_OPTION = 4
 """Clusters in a row without a new option, after which a subject's choices count as known.
 
 Some choices are made only if another took a certain option.
@@ -57,18 +57,18 @@ def combination_report(
     reached: Counter[str] = Counter()
     total: Counter[str] = Counter()
     for subject in subjects or all_subjects():
-        values, edited, phases = _dimensions(subject)
+        values, edited, phases = _subject_dimensions(subject)
         features = {name for name, _ in values}
-        total[VALUE] += len(values)
-        reached[VALUE] += len(values.intersection(parts[VALUE, subject]))
+        total[FEATURE_VALUE] += len(values)
+        reached[FEATURE_VALUE] += len(values.intersection(parts[FEATURE_VALUE, subject]))
         factors: dict[str, Sequence[Collection[str]]] = {
-            PAIR: (features, features),
-            DISTURBANCE: (DISTURBANCES, phases),
-            EDIT: (edited, phases),
-            TRIPLE: (features, DISTURBANCES, phases),
+            FEATURE_PAIR: (features, features),
+            DISTURBANCE_X_PHASE: (DISTURBANCE_COMMANDS, phases),
+            EDITED_FEATURE_X_PHASE: (edited, phases),
+            FEATURE_X_DISTURBANCE_X_PHASE: (features, DISTURBANCE_COMMANDS, phases),
         }
         for kind, axes in factors.items():
-            total[kind] += comb(len(features), 2) if kind == PAIR else prod(map(len, axes))
+            total[kind] += comb(len(features), 2) if kind == FEATURE_PAIR else prod(map(len, axes))
             reached[kind] += sum(
                 all(part in axis for part, axis in zip(each, axes, strict=True))
                 for each in parts[kind, subject]
@@ -86,27 +86,27 @@ def format_combinations(rows: Sequence[CombinationCoverage]) -> list[str]:
     ]
 
 
-def _dimensions(subject: str) -> tuple[set[Combination], set[str], set[str]]:
+def _subject_dimensions(subject: str) -> tuple[set[Combination], set[str], set[str]]:
     """Return a subject's values of features, the features that users edit, and its phases."""
-    random, nothing, fruitless = Random(0), Covering(), 0
+    random, nothing, fruitless = Random(0), CombinationTracker(), 0
     used: Counter[tuple[str, Scalar]] = Counter()
     values: set[Combination] = set()
     edited: set[str] = set()
     kinds: set[str] = set()
 
     def least_used(name: str, options: Sequence[Scalar]) -> Scalar:
-        if not is_feature(name):
+        if not is_cluster_feature(name):
             edited.update(str(each).partition("=")[0] for each in options if each)
             return None
         for each in nothing.uncovered(subject, name, options):
             values.update(value[2:] for value in value_combinations(subject, name, each))
-        if name.startswith(VARIATION):
+        if name.startswith(VARIATION_PREFIX):
             return options[0]
         option = min(dict.fromkeys(options), key=lambda each: used[name, each] + random.random())
         used[name, option] += 1
         return option
 
-    while fruitless < FRUITLESS_CLUSTERS:
+    while fruitless < MAX_CLUSTERS_WITHOUT_NEW_OPTION:
         known = len(values)
         config = build_cluster({"subject": subject}, least_used).config
         kinds.update(each.kind for each in (*config.objects, *config.edits, *config.static_pods))

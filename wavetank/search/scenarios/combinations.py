@@ -14,21 +14,21 @@ from random import Random
 from typing import NamedTuple, TypeAlias
 
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.interface import Action
-from wavetank.search.generation.choices import Recipe, Scalar, Source, is_same
-from wavetank.search.generation.control_plane import IDLE
-from wavetank.search.generation.subjects import SIMPLEST
-from wavetank.search.scenarios.phases import phase_of, phases_in
+from wavetank.search.generation.choices import ChoiceSource, Recipe, Scalar, is_same_option
+from wavetank.search.generation.control_plane import DISABLED_CONTROLLERS_CHOICE
+from wavetank.search.generation.subjects import SIMPLEST_SUBJECT
+from wavetank.search.scenarios.phases import current_phases, phase_of
 
-VALUE = "value of a feature"
-PAIR = "feature x feature"
-DISTURBANCE = "disturbance x phase"
-EDIT = "edited feature x phase"
-TRIPLE = "feature x disturbance x phase"
-DETAIL = "detail of a disturbance x detail of a phase"
+FEATURE_VALUE = "value of a feature"
+FEATURE_PAIR = "feature x feature"
+DISTURBANCE_X_PHASE = "disturbance x phase"
+EDITED_FEATURE_X_PHASE = "edited feature x phase"
+FEATURE_X_DISTURBANCE_X_PHASE = "feature x disturbance x phase"
+DETAILED_DISTURBANCE_X_PHASE = "detail of a disturbance x detail of a phase"
 
-VARIATION = "vary."
+VARIATION_PREFIX = "vary."
 """The prefix of the choices that apply to every subject."""
 
 Combination: TypeAlias = tuple[str, ...]
@@ -43,18 +43,18 @@ class Disturbance(NamedTuple):
     phase: str
 
 
-def disturbances(plane: ControlPlane, name: str, detail: str) -> set[Disturbance]:
+def disturbances_per_phase(plane: ControlPlane, name: str, detail: str) -> set[Disturbance]:
     """Return a disturbance for each phase in the cluster."""
-    return {Disturbance(name, detail, phase) for phase in phases_in(plane)}
+    return {Disturbance(name, detail, phase) for phase in current_phases(plane)}
 
 
-def action_detail(plane: ControlPlane, action: Action) -> str:
+def describe_action_detail(plane: ControlPlane, action: Action) -> str:
     """Describe an action by its options and its pod's phase, without the names of objects."""
     options = ("summary", "force", "propagation", "replicas", "label")
     words = [str(getattr(action, each)) for each in options if hasattr(action, each)]
     process = getattr(action, "process", "")
     words += (
-        KUBELET if process.startswith(KUBELET) else process,
+        KUBELET_PREFIX if process.startswith(KUBELET_PREFIX) else process,
         *getattr(action, "obj", "").split()[:1],
     )
     key = getattr(action, "pod", "") or getattr(action, "key", "")
@@ -63,7 +63,7 @@ def action_detail(plane: ControlPlane, action: Action) -> str:
     return " ".join(filter(None, words))
 
 
-def edit_detail(recipe: Recipe, number: int) -> str:
+def describe_edit_detail(recipe: Recipe, number: int) -> str:
     """Describe one of a cluster's edits, as ``choice=value``."""
     return str(recipe.get(f"edit{number}", ""))
 
@@ -71,38 +71,43 @@ def edit_detail(recipe: Recipe, number: int) -> str:
 def subject_of(recipe: Recipe) -> str:
     """Return the subject of a generated cluster, or "" for any other."""
     is_generated = recipe.keys().isdisjoint(("variant", "template", "manifests", "session"))
-    return str(recipe.get("subject", SIMPLEST)) if is_generated else ""
+    return str(recipe.get("subject", SIMPLEST_SUBJECT)) if is_generated else ""
 
 
-def is_feature(name: str) -> bool:
+def is_cluster_feature(name: str) -> bool:
     """Return whether a choice describes the initial cluster."""
-    return name not in ("subject", IDLE) and not name.removeprefix("edit").isdecimal()
+    return (
+        name not in ("subject", DISABLED_CONTROLLERS_CHOICE)
+        and not name.removeprefix("edit").isdecimal()
+    )
 
 
 def value_combinations(subject: str, name: str, value: Scalar) -> list[Combination]:
     """Return a combination for each option in a value, which may join several with ``+``."""
     options = value.split("+") if isinstance(value, str) else [json.dumps(value)]
-    return [(VALUE, subject, name, each) for each in options]
+    return [(FEATURE_VALUE, subject, name, each) for each in options]
 
 
 def combinations_of(recipe: Recipe, met: Iterable[Disturbance]) -> Iterator[Combination]:
     """Yield the combinations of a scenario. Only generated clusters have any."""
     if not (subject := subject_of(recipe)):
         return
-    features = sorted(filter(is_feature, recipe))
+    features = sorted(filter(is_cluster_feature, recipe))
     for name in features:
         yield from value_combinations(subject, name, recipe[name])
-    yield from ((PAIR, subject, *pair) for pair in combinations(features, 2))
+    yield from ((FEATURE_PAIR, subject, *pair) for pair in combinations(features, 2))
     for each in met:
         phase = each.phase.partition(":")[0]
-        yield DETAIL, subject, *each
-        yield DISTURBANCE, subject, each.name, phase
+        yield DETAILED_DISTURBANCE_X_PHASE, subject, *each
+        yield DISTURBANCE_X_PHASE, subject, each.name, phase
         if each.name == "edit":
-            yield EDIT, subject, each.detail.partition("=")[0], phase
-        yield from ((TRIPLE, subject, name, each.name, phase) for name in features)
+            yield EDITED_FEATURE_X_PHASE, subject, each.detail.partition("=")[0], phase
+        yield from (
+            (FEATURE_X_DISTURBANCE_X_PHASE, subject, name, each.name, phase) for name in features
+        )
 
 
-class Covering:
+class CombinationTracker:
     """The combinations ``covered`` so far, and choices that aim at the others."""
 
     def __init__(self) -> None:
@@ -111,10 +116,12 @@ class Covering:
     def novelty(self, recipe: Recipe, met: Iterable[Disturbance]) -> float:
         """Return how much these disturbances would add in this cluster."""
         new = set(combinations_of(recipe, met)) - self.covered
-        triples = sum(each[0] == TRIPLE for each in new)
-        return sum(each[0] in (DETAIL, EDIT) for each in new) + triples / (1 + 4 * len(recipe))
+        triples = sum(each[0] == FEATURE_X_DISTURBANCE_X_PHASE for each in new)
+        return sum(
+            each[0] in (DETAILED_DISTURBANCE_X_PHASE, EDITED_FEATURE_X_PHASE) for each in new
+        ) + triples / (1 + 4 * len(recipe))
 
-    def source(self, subject: str, random: Random) -> Source:
+    def source(self, subject: str, random: Random) -> ChoiceSource:
         """Return a source for one cluster, which prefers uncovered values and pairs.
 
         Features stay almost as rare as their weights say, because too many mask each other.
@@ -123,12 +130,12 @@ class Covering:
 
         def pick(name: str, options: Sequence[Scalar]) -> Scalar:
             option = random.choice(options)
-            if not is_feature(name):
+            if not is_cluster_feature(name):
                 return option
-            pairs = {(PAIR, subject, *sorted((name, other))) for other in features}
-            if is_same(option, options[0]) and 2 * len(pairs - self.covered) > len(pairs):
+            pairs = {(FEATURE_PAIR, subject, *sorted((name, other))) for other in features}
+            if is_same_option(option, options[0]) and 2 * len(pairs - self.covered) > len(pairs):
                 option = random.choice((option, random.choice(options)))
-            if is_same(option, options[0]):
+            if is_same_option(option, options[0]):
                 return option
             features.append(name)
             return random.choice(self.uncovered(subject, name, options) or [option])
@@ -140,6 +147,6 @@ class Covering:
         return [
             each
             for each in dict.fromkeys(options)
-            if not is_same(each, options[0])
+            if not is_same_option(each, options[0])
             and not self.covered.issuperset(value_combinations(subject, name, each))
         ]

@@ -12,16 +12,16 @@ from collections.abc import Callable, Iterator
 from random import Random
 
 from wavetank.model.cluster.cluster import KUBECTL
-from wavetank.model.cluster.controller_registry import KUBELET
-from wavetank.model.cluster.suspension import SUSPEND_HANDLER
-from wavetank.model.cluster.users import configured
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.model.cluster.suspension import SUSPEND_HANDLER_FAULT
+from wavetank.model.cluster.users import configured_objects_by_name
 from wavetank.search.scenarios.combinations import (
-    Covering,
-    action_detail,
-    disturbances,
-    edit_detail,
+    CombinationTracker,
+    describe_action_detail,
+    describe_edit_detail,
+    disturbances_per_phase,
 )
-from wavetank.search.scenarios.player import Player
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 EVENT_WEIGHTS = {
     "edit": 8,
@@ -58,33 +58,46 @@ EVENT_WEIGHTS = {
 }
 """How often each user operation or fault is picked, if it is enabled."""
 
-WAITS = ("wait 1", "wait 1", "wait 2", "wait 7", "timer 1", "timer 3", "jump 60", "jump 310")
+WAIT_COMMANDS = (
+    "wait 1",
+    "wait 1",
+    "wait 2",
+    "wait 7",
+    "timer 1",
+    "timer 3",
+    "jump 60",
+    "jump 310",
+)
 
-CONTAINER_LANES = ("become_ready", "stop_container", "finish_container")
+CONTAINER_STEP_KINDS = ("become_ready", "stop_container", "finish_container")
 
-REQUEST_TREATMENTS: tuple[str, ...] = (
+REQUEST_FAULT_COMMANDS: tuple[str, ...] = (
     *("refuse_write", "lose_answer", "crash"),
     *("race", "race", "delay", "slow_answer"),
 )
 """What may happen to the request that a script stops at. A repeated entry is more likely."""
 
-DISTURBANCES = frozenset(
-    {*EVENT_WEIGHTS, *REQUEST_TREATMENTS, "suspend_handler", "revert", "hold", "break_watch"}
+DISTURBANCE_COMMANDS = frozenset(
+    {*EVENT_WEIGHTS, *REQUEST_FAULT_COMMANDS, "suspend_handler", "revert", "hold", "break_watch"}
     - {"race"}
 )
 """The names of the commands with which phrases disturb a cluster."""
 
-CANDIDATE_EVENTS = 4
+CANDIDATE_EVENT_COUNT = 4
 """Number of random events, of which the one that adds the most combinations happens."""
 
-Phrase = Iterator[str]
+CommandSequence = Iterator[str]
 
 
-class PhraseWriter:
+class CommandSequenceGenerator:
     """Plays random phrases. Each command is chosen in the state that the previous one left."""
 
     def __init__(
-        self, player: Player, random: Random, tried: Counter[str], covering: Covering | None = None
+        self,
+        player: ScenarioPlayer,
+        random: Random,
+        tried: Counter[str],
+        covering: CombinationTracker | None = None,
     ) -> None:
         """``tried`` counts the faults injected at each request site; rare sites are preferred.
 
@@ -95,7 +108,7 @@ class PhraseWriter:
     def play_phrase(self) -> None:
         """Play one phrase."""
         emphasis = self._player.cluster.emphasis
-        phrases: dict[Callable[[], Phrase], float] = {
+        phrases: dict[Callable[[], CommandSequence], float] = {
             self._change: 8,
             self._time: 2 * emphasis.get("time", 1),
             self._edit_and_revert: 2 * bool(self._player.cluster.edits),
@@ -118,7 +131,7 @@ class PhraseWriter:
         """Stop at one of the requests in ``sites``, and fail it, delay it or race it."""
         self._play(self._at_one_of(sites))
 
-    def _play(self, phrase: Phrase) -> None:
+    def _play(self, phrase: CommandSequence) -> None:
         for command in phrase:
             self._player.play(command)
             if self._player.run.findings:
@@ -131,16 +144,16 @@ class PhraseWriter:
             return self._random_event()[0]
 
         def novelty(event: tuple[str, str]) -> float:
-            met = disturbances(player.run.world, event[0].split()[0], event[1])
+            met = disturbances_per_phase(player.run.state, event[0].split()[0], event[1])
             return covering.novelty(player.cluster.recipe, met - player.met)
 
-        return max((self._random_event() for _ in range(CANDIDATE_EVENTS)), key=novelty)[0]
+        return max((self._random_event() for _ in range(CANDIDATE_EVENT_COUNT)), key=novelty)[0]
 
     def _random_event(self) -> tuple[str, str]:
         """Return a command, and its detail as a disturbance."""
         player, random = self._player, self._random
-        world, emphasis = player.run.world, player.cluster.emphasis
-        rows = {row.name: row for row in player.run.layer.rules}
+        state, emphasis = player.run.state, player.cluster.emphasis
+        rows = {row.name: row for row in player.run.model.rules}
         weights = {n: w * emphasis.get(n, 1) for n, w in EVENT_WEIGHTS.items()}
         while any(weights.values()):
             (name,) = random.choices(list(weights), list(weights.values()))
@@ -148,14 +161,14 @@ class PhraseWriter:
             if name == "edit" and player.cluster.edits:
                 number = random.choice(list(player.cluster.edits))
                 verb = "revert" if f"edit {number}" in player.script else "edit"
-                return f"{verb} {number}", edit_detail(player.cluster.recipe, number)
+                return f"{verb} {number}", describe_edit_detail(player.cluster.recipe, number)
             row = rows.get(name)
-            if row and row.allowed(world) and (actions := list(row.enabled(world))):
+            if row and row.allowed(state) and (actions := list(row.enabled(state))):
                 nth = random.randrange(len(actions))
-                return f"{name} @{nth}", action_detail(world, actions[nth])
+                return f"{name} @{nth}", describe_action_detail(state, actions[nth])
         return "settle", ""
 
-    def _pause(self) -> Phrase:
+    def _pause(self) -> CommandSequence:
         """Yield what happens between two events: usually everything, sometimes part or nothing."""
         draw = self._random.random()
         if draw < 0.65:
@@ -163,18 +176,18 @@ class PhraseWriter:
         elif draw < 0.85:
             yield f"work {self._random.choice((3, 6, 10, 16, 24, 40))}"
 
-    def _sometimes_wait(self, probability: float) -> Phrase:
+    def _sometimes_wait(self, probability: float) -> CommandSequence:
         if self._random.random() < probability * self._player.cluster.emphasis.get("time", 1):
-            yield self._random.choice(WAITS)
+            yield self._random.choice(WAIT_COMMANDS)
 
-    def _change(self) -> Phrase:
+    def _change(self) -> CommandSequence:
         yield self._event()
         yield from self._pause()
 
-    def _time(self) -> Phrase:
-        yield self._random.choice(WAITS)
+    def _time(self) -> CommandSequence:
+        yield self._random.choice(WAIT_COMMANDS)
 
-    def _edit_and_revert(self) -> Phrase:
+    def _edit_and_revert(self) -> CommandSequence:
         number = self._random.choice(list(self._player.cluster.edits))
         yield f"edit {number}"
         yield from self._pause()
@@ -185,31 +198,31 @@ class PhraseWriter:
         yield "settle"
 
     def _informer(self) -> str:
-        streams = [s for s in self._player.run.world.streams if not s.startswith(KUBECTL)]
-        is_central = [not s.startswith(KUBELET) and "garbage" not in s for s in streams]
+        streams = [s for s in self._player.run.state.streams if not s.startswith(KUBECTL)]
+        is_central = [not s.startswith(KUBELET_PREFIX) and "garbage" not in s for s in streams]
         weights = [
             (3 if central else 1) * (2 if "/Pod" in stream else 1)
             for stream, central in zip(streams, is_central, strict=True)
         ]
         return self._random.choices(streams, weights)[0]
 
-    def _while_held(self, lane: str) -> Phrase:
+    def _while_held(self, lane: str) -> CommandSequence:
         yield f"hold {lane}"
         for _ in range(self._random.choice((1, 1, 2, 3))):
             yield self._event()
             yield "settle"
         yield from self._sometimes_wait(0.25)
 
-    def _lag(self) -> Phrase:
+    def _lag(self) -> CommandSequence:
         """An informer, a whole process or an API server falls behind."""
-        informer, servers = self._informer(), list(self._player.run.world.servers)
+        informer, servers = self._informer(), list(self._player.run.state.servers)
         lanes = [informer, informer, informer, informer.partition("/")[0], *servers[1:] * 3]
         lane = self._random.choice(lanes)
         yield from self._while_held(lane)
         yield f"release {lane}"
         yield "settle"
 
-    def _missed_events(self) -> Phrase:
+    def _missed_events(self) -> CommandSequence:
         """A watch breaks, or a process restarts, and sees only the result of some changes."""
         informer = self._informer()
         process = informer.partition("/")[0]
@@ -221,19 +234,19 @@ class PhraseWriter:
         yield "release"
         yield "settle"
 
-    def _slow_containers(self) -> Phrase:
+    def _slow_containers(self) -> CommandSequence:
         """Containers are slow to start, stop or finish, so that pods stay in transient states."""
-        lane = self._random.choice(CONTAINER_LANES)
+        lane = self._random.choice(CONTAINER_STEP_KINDS)
         if lane in self._player.holds:
             yield f"release {lane}"
             yield "settle"
         else:
             yield from self._while_held(lane)
 
-    def _recreate(self) -> Phrase:
+    def _recreate(self) -> CommandSequence:
         """An object is deleted and created again, while a cache may still hold the old one."""
         random = self._random
-        names = list(configured(self._player.cluster.config))
+        names = list(configured_objects_by_name(self._player.cluster.config))
         if not names:
             return
         name = random.choice(names)
@@ -251,7 +264,7 @@ class PhraseWriter:
             yield f"release {lane}"
             yield "settle"
 
-    def _disturbed_request(self) -> Phrase:
+    def _disturbed_request(self) -> CommandSequence:
         """An event happens, and one of the requests that it causes is disturbed."""
         yield self._event()
         preview = self._player.fork()
@@ -260,10 +273,10 @@ class PhraseWriter:
             yield from self._at_one_of(preview.sites)
         yield "settle"
 
-    def _at_one_of(self, sites: Counter[str]) -> Phrase:
+    def _at_one_of(self, sites: Counter[str]) -> CommandSequence:
         random = self._random
-        treatments = REQUEST_TREATMENTS
-        if self._player.cluster.config.faults.get(SUSPEND_HANDLER):
+        treatments = REQUEST_FAULT_COMMANDS
+        if self._player.cluster.config.faults.get(SUSPEND_HANDLER_FAULT):
             treatments += ("suspend_handler",)
         pairs = [(site, each) for site in sites for each in treatments]
         weights = [1 / (1 + self._tried[f"{site}:{each}"]) ** 2 for site, each in pairs]
@@ -286,7 +299,7 @@ class PhraseWriter:
             yield from self._sometimes_wait(0.2)
             yield "release"
 
-    def _racing_users(self) -> Phrase:
+    def _racing_users(self) -> CommandSequence:
         """A user's request stops inside the API server, while another event overtakes it."""
         yield f"hold {KUBECTL}"
         yield self._event()
@@ -299,5 +312,5 @@ class PhraseWriter:
         yield f"release {KUBECTL}"
         yield "settle"
 
-    def _walk(self) -> Phrase:
+    def _walk(self) -> CommandSequence:
         yield f"walk {self._random.getrandbits(12)} {self._random.choice((10, 30, 60))}"

@@ -9,9 +9,9 @@ from collections.abc import Iterable
 from typing import Any
 
 from wavetank.model.api.meta import key_of
-from wavetank.model.api.pod import Pod, is_gated
+from wavetank.model.api.pod import Pod, has_scheduling_gates
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.memory import SchedulerMemory
 
 POD_PHASES = (
     *("gated", "pending", "unschedulable", "starting"),
@@ -29,19 +29,19 @@ WORKLOAD_PHASES = {
 }
 """The phases of each kind, other than its steady state."""
 
-NO_PODS = "no pods"
+NO_PODS_PHASE = "no pods"
 
 
 def possible_phases(kinds: Iterable[str]) -> set[str]:
     """Return the phases, without details, of a cluster whose manifests have these kinds."""
     makers = {"Pod", *WORKLOAD_PHASES}.intersection(kinds)
     own = {phase for kind in makers for phase in WORKLOAD_PHASES.get(kind, ())}
-    return {NO_PODS, *own, *(POD_PHASES if makers - {"Namespace"} else ())}
+    return {NO_PODS_PHASE, *own, *(POD_PHASES if makers - {"Namespace"} else ())}
 
 
-def phases_in(plane: ControlPlane) -> set[str]:
+def current_phases(plane: ControlPlane) -> set[str]:
     """Return the phases that some pod or workload is in."""
-    pods = {phase_of(plane, pod) for pod in plane.objects("Pod")} or {NO_PODS}
+    pods = {phase_of(plane, pod) for pod in plane.objects("Pod")} or {NO_PODS_PHASE}
     workloads = {phase_of(plane, e) for kind in WORKLOAD_PHASES for e in plane.objects(kind)}
     return pods | workloads - {""}
 
@@ -74,7 +74,7 @@ def _pod_phase(plane: ControlPlane, pod: Pod) -> str:
     if status.phase in ("Succeeded", "Failed"):
         return f"ended: {status.reason or status.phase}"
     if not pod.spec.node_name:
-        return "gated" if is_gated(pod) else _queue_phase(plane, pod)
+        return "gated" if has_scheduling_gates(pod) else _scheduling_queue_phase(plane, pod)
     if status.ready:
         return "ready"
     if status.restart_count:
@@ -84,11 +84,11 @@ def _pod_phase(plane: ControlPlane, pod: Pod) -> str:
     return "starting: init containers" if status.init_container_statuses else "starting"
 
 
-def _queue_phase(plane: ControlPlane, pod: Pod) -> str:
+def _scheduling_queue_phase(plane: ControlPlane, pod: Pod) -> str:
     if pod.status.nominated_node_name:
         return "unschedulable: nominated"
     for process in plane.processes.values():
-        if isinstance(memory := process.memory, Memory):
+        if isinstance(memory := process.memory, SchedulerMemory):
             if key_of(pod) in memory.assumed:
                 return "pending: binding"
             if failed := memory.failed.get(key_of(pod)):

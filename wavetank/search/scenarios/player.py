@@ -40,20 +40,20 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.runs.fair_schedule import FairSchedule, Order
+from wavetank.core.runs.fair_schedule import FairSchedule, StepOrder
 from wavetank.core.runs.guards import GuardCache
-from wavetank.core.runs.request_sites import site_of
+from wavetank.core.runs.request_sites import request_site_of
 from wavetank.core.runs.run import Run, why_not_enabled
 from wavetank.core.runs.step_failures import STEP_ERRORS, running_step
 from wavetank.model.cluster.api_requests import configured_requests
 from wavetank.model.cluster.clock import PassTime, PassUntilDue
 from wavetank.model.cluster.cluster import KUBECTL, ControlPlane
 from wavetank.model.cluster.containers import OfPod
-from wavetank.model.cluster.controller_registry import KUBELET
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
 from wavetank.model.cluster.failures import Crash, CrashNode, CutNode, HealNode
 from wavetank.model.cluster.leadership import Campaign
 from wavetank.model.cluster.process_actions import (
-    CATCH_UP_MOST,
+    MAX_CATCH_UP_RECONCILES,
     CatchUp,
     Receive,
     ReceiveAnswer,
@@ -66,13 +66,13 @@ from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.servers import OfApiServer
 from wavetank.model.interface import Action, Row
 from wavetank.model.semantic_types import ProcessName
-from wavetank.search.generation.clusters import Cluster
-from wavetank.search.generation.edits import addressed
+from wavetank.search.generation.clusters import GeneratedCluster
+from wavetank.search.generation.edits import resolve_action_targets
 from wavetank.search.scenarios.combinations import (
     Disturbance,
-    action_detail,
-    disturbances,
-    edit_detail,
+    describe_action_detail,
+    describe_edit_detail,
+    disturbances_per_phase,
 )
 from wavetank.search.walks.action_sampler import ActionSampler
 from wavetank.search.walks.random_walk import draw_swarm_weights, run_episode
@@ -80,21 +80,21 @@ from wavetank.search.walks.random_walk import draw_swarm_weights, run_episode
 MAX_WORK_STEPS = 500
 """Number of small steps after which a command stops waiting for the cluster to become idle."""
 
-MAX_AT_ROUNDS = 7
+MAX_AT_COMMAND_ROUNDS = 7
 """Number of ten-second rounds that ``at`` waits for its request."""
 
-STOP = "stop"
+STOP_COMMAND = "stop"
 
-_DELAYING = ("delay", "slow_answer", "suspend_handler")
+_DELAYING_COMMANDS = ("delay", "slow_answer", "suspend_handler")
 """The commands after which a request makes no progress until ``release``."""
 
 
 @lru_cache(maxsize=4096)
-def _matches_a_hold(action: Action, holds: tuple[str, ...]) -> bool:
-    return any(fnmatchcase(lane, each) for each in holds for lane in _lanes_of(action))
+def _matches_hold_pattern(action: Action, holds: tuple[str, ...]) -> bool:
+    return any(fnmatchcase(lane, each) for each in holds for lane in _hold_names_of(action))
 
 
-def _lanes_of(action: Action) -> tuple[str, ...]:
+def _hold_names_of(action: Action) -> tuple[str, ...]:
     """Return the names by which a hold can refer to a step."""
     if isinstance(action, Receive | Relist):
         return action.informer, action.informer.partition("/")[0]
@@ -105,12 +105,12 @@ def _lanes_of(action: Action) -> tuple[str, ...]:
     if isinstance(action, OfApiServer):
         return (action.server,)
     process = getattr(action, "process", "")
-    if isinstance(action, Restart) and process.startswith(KUBELET):
-        return process, f"node:{process.removeprefix(KUBELET)}"
+    if isinstance(action, Restart) and process.startswith(KUBELET_PREFIX):
+        return process, f"node:{process.removeprefix(KUBELET_PREFIX)}"
     return (process,)
 
 
-class Player:
+class ScenarioPlayer:
     """Plays commands on one ``run``.
 
     - ``script``: the commands played so far.
@@ -119,23 +119,23 @@ class Player:
     - ``met``: the disturbances so far, each with the phases of pods and workloads at its time.
     """
 
-    def __init__(self, run: Run[ControlPlane], cluster: Cluster) -> None:
+    def __init__(self, run: Run[ControlPlane], cluster: GeneratedCluster) -> None:
         self.run, self.cluster = run, cluster
         self.script: tuple[str, ...] = ()
         self.sites: Counter[str] = Counter()
         self.injected: frozenset[str] = frozenset()
         self.met: frozenset[Disturbance] = frozenset()
         self.holds: tuple[str, ...] = ()
-        self._rows = {row.name: row for row in run.layer.rules}
+        self._rows = {row.name: row for row in run.model.rules}
         self._delayed: frozenset[tuple[str, str]] = frozenset()
-        self._guards = GuardCache(run.layer)
+        self._guards = GuardCache(run.model)
         self._order = 0
         self._pending: tuple[Send, str] | None = None
         self._awaited: tuple[str, int] | None = None
         self._failing: tuple[Row[ControlPlane], str, set[object]] | None = None
         self._steps_left = 0
 
-    def fork(self) -> Player:
+    def fork(self) -> ScenarioPlayer:
         """Return a player that continues from here, leaving this one unchanged."""
         other = copy(self)
         other.run = Run.resume(self.run)
@@ -153,11 +153,11 @@ class Player:
         pending, self._pending = self._pending, None
         if pending and not words and self._disturb_request(name, *pending):
             return
-        if handler := _COMMANDS.get(name):
+        if handler := _COMMAND_HANDLERS.get(name):
             handler(self, *words)
         elif name in self._rows:
             self._act(self._rows[name], words)
-        elif name not in ("delay", STOP):
+        elif name not in ("delay", STOP_COMMAND):
             raise ValueError(f"unknown scenario command {command!r}")
 
     # Commands.
@@ -167,8 +167,8 @@ class Player:
 
     def _work(self, steps: str) -> None:
         self._steps_left = int(steps)
-        order = Order(self._order, containers="together")
-        for action in FairSchedule(self.run.layer, lambda: self.run.world, order).work():
+        order = StepOrder(self._order, containers="together")
+        for action in FairSchedule(self.run.model, lambda: self.run.state, order).work():
             if self._is_over:
                 return
             if isinstance(action, CatchUp):
@@ -199,7 +199,7 @@ class Player:
     def _at(self, site: str, nth: str = "1") -> None:
         self._awaited = site, int(nth)
         self._settle()
-        for _ in range(MAX_AT_ROUNDS):
+        for _ in range(MAX_AT_COMMAND_ROUNDS):
             if self._pending is None:
                 self._wait()
         self._awaited = None
@@ -211,20 +211,26 @@ class Player:
 
     def _edit(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self._perform_edit("edit", int(number), addressed(edit.make, self.run.world))
+            self._perform_edit(
+                "edit", int(number), resolve_action_targets(edit.make, self.run.state)
+            )
 
     def _revert(self, number: str) -> None:
         if edit := self.cluster.edits.get(int(number)):
-            self._perform_edit("revert", int(number), addressed(edit.revert, self.run.world))
+            self._perform_edit(
+                "revert", int(number), resolve_action_targets(edit.revert, self.run.state)
+            )
 
     def _perform_edit(self, name: str, number: int, actions: Iterable[Action]) -> None:
-        plane = self.run.world
+        plane = self.run.state
         self._perform(actions)
-        if self.run.world is not plane:
-            self.met |= disturbances(plane, name, edit_detail(self.cluster.recipe, number))
+        if self.run.state is not plane:
+            self.met |= disturbances_per_phase(
+                plane, name, describe_edit_detail(self.cluster.recipe, number)
+            )
 
     def _note(self, name: str, detail: str) -> None:
-        self.met |= disturbances(self.run.world, name, detail)
+        self.met |= disturbances_per_phase(self.run.state, name, detail)
 
     def _perform(self, actions: Iterable[Action]) -> None:
         """Take actions. A user's requests are complete before anything else happens."""
@@ -235,10 +241,10 @@ class Player:
                 pass
 
     def _send_requests(self) -> None:
-        for action in configured_requests(self.run.world):
-            store = self.run.world.store
+        for action in configured_requests(self.run.state):
+            store = self.run.state.store
             self._force(action)
-            if self.run.world.store is not store:
+            if self.run.state.store is not store:
                 self._settle()
 
     def _set_order(self, number: str) -> None:
@@ -246,27 +252,27 @@ class Player:
 
     def _walk(self, seed: str, steps: str) -> None:
         random, run = Random(int(seed)), self.run
-        sampler = ActionSampler(run.layer, draw_swarm_weights(run.layer, random, run.world))
+        sampler = ActionSampler(run.model, draw_swarm_weights(run.model, random, run.state))
         run_episode(run, sampler, random, int(steps), slow=random.choice((0.0, 0.3)))
 
     def _act(self, row: Row[ControlPlane], words: list[str]) -> None:
         nth = int(words.pop()[1:]) if words and words[-1].startswith("@") else 0
-        plane = self.run.world
+        plane = self.run.state
         actions = [
             each
             for each in (row.possible(plane) if row.allowed(plane) else ())
-            if (not words or _has_words(each, words)) and row.why_not(plane, each) is None
+            if (not words or _action_matches_args(each, words)) and row.why_not(plane, each) is None
         ]
         if actions:
             action = actions[nth % len(actions)]
-            self._note(row.name, action_detail(plane, action))
+            self._note(row.name, describe_action_detail(plane, action))
             self._perform((action,))
             if isinstance(action, CrashNode | CutNode):
                 self.holds = (*self.holds, f"node:{action.node}")
 
     def _disturb_request(self, name: str, send: Send, site: str) -> bool:
         """Apply a command to the request that ``at`` stopped at, and return whether it applies."""
-        row, plane = self._rows.get(name), self.run.world
+        row, plane = self._rows.get(name), self.run.state
         program = self._program_of(send)
         if name == "crash":
             self._force(Crash(send.process))
@@ -276,11 +282,11 @@ class Player:
             return False
         if name == "send":
             self._pending = send, f"{site}:sent"  # for `crash`
-        if name in _DELAYING:
+        if name in _DELAYING_COMMANDS:
             self._delayed |= {program}
-        if name == "delay" or self.run.world is not plane:
+        if name == "delay" or self.run.state is not plane:
             self.injected |= {f"{site}:{name}"}
-            self.met |= disturbances(plane, name, site)
+            self.met |= disturbances_per_phase(plane, name, site)
         return True
 
     # Holds.
@@ -299,12 +305,12 @@ class Player:
         row: Any = self._rows["catch_up"]
         if self._is_held(action):
             return
-        length, before = len(run.actions), (run.world, run.readings)
-        steps, world = row.steps(run.world, action), None
+        length, before = len(run.actions), (run.state, run.readings)
+        steps, state = row.steps(run.state, action), None
         while True:
             try:
                 with running_step(action):
-                    small = steps.send(world)
+                    small = steps.send(state)
             except StopIteration:
                 run.fold(length, action)
                 return
@@ -314,16 +320,16 @@ class Player:
                 return
             if self._is_over or not self._take(small):
                 break
-            world = run.world
+            state = run.state
         self._work_around_holds(action.process)
 
     def _work_around_holds(self, name: ProcessName) -> None:
-        for informer in self.run.world.streams:
+        for informer in self.run.state.streams:
             while informer.startswith(f"{name}/") and self._try(Receive(informer)):
                 pass
         self._try(Campaign(name))
-        for _ in range(CATCH_UP_MOST):
-            for program in self.run.world.processes[name].running.values():
+        for _ in range(MAX_CATCH_UP_RECONCILES):
+            for program in self.run.state.processes[name].running.values():
                 key = program.name
                 while self._try(ReceiveAnswer(name, key)) or self._try(Send(name, key)):
                     pass
@@ -331,7 +337,7 @@ class Player:
                 return
 
     def _try(self, action: Action) -> bool:
-        if self._is_over or not self._guards.rule_if_enabled(self.run.world, action):
+        if self._is_over or not self._guards.rule_if_enabled(self.run.state, action):
             return False
         return self._take(action)
 
@@ -345,43 +351,43 @@ class Player:
         self._steps_left -= 1
         if self._failing and type(action) is Send and self._fails(action, *self._failing):
             return False
-        row = self.run.layer.rule_of(action)
+        row = self.run.model.rule_of(action)
         assert row is not None
         self.run.take(row, action)
         return True
 
     def _fails(self, send: Send, fault: Any, site: str, failed: set[object]) -> bool:
         """Inject the fault, unless the request has already failed. Return whether it happened."""
-        plane, (process, name) = self.run.world, self._program_of(send)
+        plane, (process, name) = self.run.state, self._program_of(send)
         programs = plane.processes[send.process].running.values()
         request = process, next(each.request for each in programs if each.name == name)
         if request not in failed and fnmatchcase(self._site_of(send), site):
             failed.add(request)
             self._force(fault.action(send.process, send.key))
-        return self.run.world is not plane or bool(self.run.findings)
+        return self.run.state is not plane or bool(self.run.findings)
 
     def _force(self, action: Action) -> None:
         run = self.run
-        if not run.findings and why_not_enabled(run.layer, run.world, action) is None:
+        if not run.findings and why_not_enabled(run.model, run.state, action) is None:
             run.step(action)
 
     def _is_held(self, action: Action) -> bool:
         if self._delayed and isinstance(action, OfProgram):  # noqa: SIM102
             if self._program_of(action) in self._delayed:
                 return True
-        return bool(self.holds) and _matches_a_hold(action, self.holds)
+        return bool(self.holds) and _matches_hold_pattern(action, self.holds)
 
     def _program_of(self, action: OfProgram) -> tuple[str, str]:
         """Return the process and the name of the program that an action would affect."""
         if action.key:
             return action.process, action.key
-        programs = self.run.world.processes[action.process].running.values()
+        programs = self.run.state.processes[action.process].running.values()
         is_answer = isinstance(action, ReceiveAnswer)
         able = (p for p in programs if (p.answer is not None if is_answer else not p.sent))
         return action.process, next((each.name for each in able), "")
 
     def _site_of(self, send: Send) -> str:
-        return site_of(self.run.world, send)
+        return request_site_of(self.run.state, send)
 
     def _stops_at(self, send: Send) -> bool:
         site = self._site_of(send)
@@ -396,7 +402,7 @@ class Player:
         return False
 
 
-def _has_words(action: Action, words: list[str]) -> bool:
+def _action_matches_args(action: Action, words: list[str]) -> bool:
     """Return whether each word is a field's value, or is no number and part of a text field."""
     values = [str(each) for each in attrs.astuple(action, recurse=False)]  # type: ignore[arg-type]
     return all(
@@ -405,19 +411,19 @@ def _has_words(action: Action, words: list[str]) -> bool:
     )
 
 
-_COMMANDS: dict[str, Callable[..., None]] = {
+_COMMAND_HANDLERS: dict[str, Callable[..., None]] = {
     "settle": lambda player: player._settle(),  # subclasses override it
-    "work": Player._work,
-    "wait": Player._wait,
-    "jump": Player._jump,
-    "timer": Player._timer,
-    "hold": Player._hold,
-    "release": Player._release,
-    "at": Player._at,
-    "fail_once": Player._fail_once,
-    "edit": Player._edit,
-    "revert": Player._revert,
-    "requests": Player._send_requests,
-    "order": Player._set_order,
-    "walk": Player._walk,
+    "work": ScenarioPlayer._work,
+    "wait": ScenarioPlayer._wait,
+    "jump": ScenarioPlayer._jump,
+    "timer": ScenarioPlayer._timer,
+    "hold": ScenarioPlayer._hold,
+    "release": ScenarioPlayer._release,
+    "at": ScenarioPlayer._at,
+    "fail_once": ScenarioPlayer._fail_once,
+    "edit": ScenarioPlayer._edit,
+    "revert": ScenarioPlayer._revert,
+    "requests": ScenarioPlayer._send_requests,
+    "order": ScenarioPlayer._set_order,
+    "walk": ScenarioPlayer._walk,
 }

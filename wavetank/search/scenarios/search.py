@@ -22,31 +22,34 @@ from wavetank.invariants.invariant import is_user_declared
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.process_actions import Restart
 from wavetank.search.generation.clusters import (
-    Cluster,
+    GeneratedCluster,
     build_cluster,
     mutate_cluster,
-    prepared_recipes,
+    predefined_recipes,
 )
-from wavetank.search.generation.control_plane import IDLE, without_idle
+from wavetank.search.generation.control_plane import (
+    DISABLED_CONTROLLERS_CHOICE,
+    with_all_controllers_enabled,
+)
 from wavetank.search.generation.subjects import all_subjects
-from wavetank.search.scenarios.combinations import Covering, Disturbance, combinations_of
-from wavetank.search.scenarios.command_sequences import PhraseWriter
-from wavetank.search.scenarios.ending import end_run
-from wavetank.search.scenarios.phases import phases_in
-from wavetank.search.scenarios.player import STOP, Player
+from wavetank.search.scenarios.combinations import CombinationTracker, Disturbance, combinations_of
+from wavetank.search.scenarios.command_sequences import CommandSequenceGenerator
+from wavetank.search.scenarios.ending import check_liveness_at_end
+from wavetank.search.scenarios.phases import current_phases
+from wavetank.search.scenarios.player import STOP_COMMAND, ScenarioPlayer
 from wavetank.search.scenarios.seed_corpus import Scenario
-from wavetank.search.scenarios.two_step_branches import TwoStep, two_step_branches
+from wavetank.search.scenarios.two_step_branches import TwoStepBranch, two_step_branches
 
-FEEDBACK_PACKAGES = tuple(
+COVERAGE_FEEDBACK_PACKAGES = tuple(
     f"wavetank.model.{name}"
     for name in ("controllers", "scheduler", "kubelet", "machines", "client", "apiserver")
 )
 """The packages whose conditions guide the search."""
 
-FRESH_SHARE = 0.35
+NEW_CLUSTER_SHARE = 0.35
 """Fraction of turns that go to a newly generated cluster."""
 
-PREPARED_SHARE = 0.15
+PREDEFINED_CLUSTER_SHARE = 0.15
 """Fraction of those clusters that are a variant or a template instead."""
 
 RUNS_PER_TURN = 4
@@ -56,17 +59,17 @@ BRANCHES_PER_TURN = 4
 """Number of short branches that are added to them."""
 
 MAX_SCRIPT_LENGTH = 28
-MAX_KEPT = 4000
+MAX_CORPUS_SIZE = 4000
 
-OPENINGS = (("settle",),) * 4 + (("settle", "wait 1"), (), ("work 12",), ("work 30",))
+SCRIPT_PREFIXES = (("settle",),) * 4 + (("settle", "wait 1"), (), ("work 12",), ("work 30",))
 """How a script begins. Some disturb the cluster while it is still starting."""
 
-YIELD_MEMORY = 0.9
+COVERAGE_YIELD_DECAY = 0.9
 """Decay per turn of a subject's record of finding new conditions."""
 
 
 @frozen
-class Outcome:
+class ScenarioOutcome:
     """A played ``scenario``, its ``run``, the ``features`` that it reached and the ``new`` ones.
 
     ``met`` has its disturbances.
@@ -80,16 +83,16 @@ class Outcome:
 
 
 @define
-class _Kept:
+class _CorpusEntry:
     scenario: Scenario
     energy: float
 
 
 @frozen
-class _Position:
+class _PlayerCheckpoint:
     """A player between two commands, and the conditions reached on the way there."""
 
-    player: Player
+    player: ScenarioPlayer
     features: frozenset[Hashable]
 
 
@@ -111,11 +114,11 @@ class ScenarioSearch:
         take_conditions: Callable[[], Iterable[Hashable]] = tuple,
         adapt: Callable[[Any], Any] = lambda config: config,
         subjects: Sequence[str] = (),
-        covering: Covering | None = None,
+        covering: CombinationTracker | None = None,
         is_reached: Callable[[Any], object] = lambda target: False,
         has_own_checks: bool = False,
     ) -> None:
-        self.covering = covering or Covering()
+        self.covering = covering or CombinationTracker()
         self.seen: set[Hashable] = set()
         self.rejected: Counter[str] = Counter()
         self._checker, self._random, self._adapt = checker, random, adapt
@@ -123,12 +126,12 @@ class ScenarioSearch:
         self._yields = dict.fromkeys(subjects or all_subjects(), 1.0)
         self._has_prepared = not subjects
         self._is_custom = has_own_checks or any(map(is_user_declared, checker.invariants))
-        self._kept: list[_Kept] = []
+        self._kept: list[_CorpusEntry] = []
         self._tried: Counter[str] = Counter()
         self._trunk: Scenario | None = None
-        self._along_trunk: list[_Position] = []
+        self._along_trunk: list[_PlayerCheckpoint] = []
 
-    def play(self, scenario: Scenario) -> Outcome | None:
+    def play(self, scenario: Scenario) -> ScenarioOutcome | None:
         """Play a scenario to the end of its recovery. Return None if its cluster is rejected.
 
         A branch starts from the stored states of its trunk, if that was played last.
@@ -144,81 +147,87 @@ class ScenarioSearch:
         self._trunk, self._along_trunk = scenario, self._positions(start, scenario.script)
         return self._finish(self._along_trunk[-1])
 
-    def new_branch(self, *commands: str) -> tuple[int, Outcome]:
+    def new_branch(self, *commands: str) -> tuple[int, ScenarioOutcome]:
         """Branch from the last played scenario, with these commands or random ones.
 
         Return the number of commands before the branch, and its outcome.
         """
         return self._new_branch(self._along_trunk, commands)
 
-    def two_steps(self) -> list[TwoStep]:
+    def two_steps(self) -> list[TwoStepBranch]:
         """Return the two-step branches of the last played scenario."""
         return list(two_step_branches([each.player for each in self._along_trunk]))
 
-    def play_branch(self, at: int, commands: Sequence[str]) -> Outcome:
+    def play_branch(self, at: int, commands: Sequence[str]) -> ScenarioOutcome:
         """Play commands after the first ``at`` of the last played scenario."""
         return self._branch(self._along_trunk[at], commands)
 
     def offer(self, scenarios: Iterable[Scenario]) -> None:
         """Keep scenarios for mutation without playing them."""
-        self._kept += (_Kept(each, 1.0) for each in scenarios if "session" not in each.recipe)
+        self._kept += (
+            _CorpusEntry(each, 1.0) for each in scenarios if "session" not in each.recipe
+        )
 
-    def explore(self) -> Iterator[Outcome]:
+    def explore(self) -> Iterator[ScenarioOutcome]:
         """Yield new scenarios forever, unless ``adapt`` skips cluster after cluster."""
         misses = 0
         while misses < len(self._yields) * 10:
-            is_fresh = not self._kept or self._random.random() < FRESH_SHARE
+            is_fresh = not self._kept or self._random.random() < NEW_CLUSTER_SHARE
             misses += 1
             for outcome in self._fresh_turn() if is_fresh else self._mutation_turn():
                 misses = 0
                 yield outcome
 
-    def _start(self, cluster: Cluster) -> _Position | None:
+    def _start(self, cluster: GeneratedCluster) -> _PlayerCheckpoint | None:
         self._take_conditions()
         config = self._adapt(cluster.config)
         is_forged = cluster.config.requests or cluster.config.running
         if config is None or (is_forged and not self._is_stock(cluster, config)):
             return None
-        if IDLE in cluster.recipe and not self._is_stock(cluster, config):
-            return self._start(build_cluster(without_idle(cluster.recipe)))
+        if DISABLED_CONTROLLERS_CHOICE in cluster.recipe and not self._is_stock(cluster, config):
+            return self._start(build_cluster(with_all_controllers_enabled(cluster.recipe)))
         try:
-            run = Run(self._checker.layer, config, self._checker)
+            run = Run(self._checker.model, config, self._checker)
         except ValueError as error:  # the API server rejects one of the objects
             self.rejected[str(error)] += 1
             return None
         run.skip_targets(self._is_reached)
-        for name in run.world.names if config.running else ():
-            if not run.findings and not run.world.processes[name].up:
+        for name in run.state.names if config.running else ():
+            if not run.findings and not run.state.processes[name].up:
                 run.step(Restart(name))
-        return _Position(Player(run, evolve(cluster, config=run.config)), self._features())
+        return _PlayerCheckpoint(
+            ScenarioPlayer(run, evolve(cluster, config=run.config)), self._features()
+        )
 
-    def _is_stock(self, cluster: Cluster, config: Any) -> bool:
+    def _is_stock(self, cluster: GeneratedCluster, config: Any) -> bool:
         """Return False under a user's settings or checks, which may assume an ordinary cluster."""
         return not self._is_custom and bool(config == cluster.config)
 
     def _features(self) -> frozenset[Hashable]:
         return frozenset(self._take_conditions())
 
-    def _positions(self, start: _Position, script: Sequence[str]) -> list[_Position]:
+    def _positions(
+        self, start: _PlayerCheckpoint, script: Sequence[str]
+    ) -> list[_PlayerCheckpoint]:
         """Play a script, and return the position before each command and after the last."""
         positions = [start]
         for command in script:
             player = positions[-1].player.fork()
             player.play(command)
-            positions.append(_Position(player, positions[-1].features | self._features()))
+            positions.append(_PlayerCheckpoint(player, positions[-1].features | self._features()))
         return positions
 
     def _branch(
         self,
-        position: _Position,
+        position: _PlayerCheckpoint,
         rest: Sequence[str] = (),
-        grow: Callable[[PhraseWriter], None] | None = None,
-    ) -> Outcome:
+        grow: Callable[[CommandSequenceGenerator], None] | None = None,
+    ) -> ScenarioOutcome:
         return self._finish(position, rest, grow, len(position.player.run.actions), is_branch=True)
 
     def _new_branch(
-        self, positions: list[_Position], commands: Sequence[str] = ()
-    ) -> tuple[int, Outcome]:
+        self, positions: list[_PlayerCheckpoint], commands: Sequence[str] = ()
+    ) -> tuple[int, ScenarioOutcome]:
         """Disturb a state along a script, preferably an idle one in rarely disturbed phases."""
         random, draw = self._random, self._random.random()
         busy = [at for at, after in enumerate(positions[1:]) if after.player.sites]
@@ -228,7 +237,7 @@ class ScenarioSearch:
             return at, self._branch(positions[at], (), lambda writer: writer.disturb_request(sites))
         subject = positions[0].player.cluster.recipe.get("subject")
         phases = {
-            at: [f"{subject}:{each}" for each in phases_in(positions[at].player.run.world)]
+            at: [f"{subject}:{each}" for each in current_phases(positions[at].player.run.state)]
             for at in [each + 1 for each in busy] or [len(positions) - 1]
         }
         weights = [1 / (3 + min(self._tried[e] for e in each)) for each in phases.values()]
@@ -237,7 +246,7 @@ class ScenarioSearch:
         if commands:
             return at, self._branch(positions[at], commands)
 
-        def events(writer: PhraseWriter) -> None:
+        def events(writer: CommandSequenceGenerator) -> None:
             for _ in range(random.choice((1, 1, 2))):
                 writer.play_event()
 
@@ -245,24 +254,24 @@ class ScenarioSearch:
 
     def _finish(
         self,
-        position: _Position,
+        position: _PlayerCheckpoint,
         rest: Sequence[str] = (),
-        grow: Callable[[PhraseWriter], None] | None = None,
+        grow: Callable[[CommandSequenceGenerator], None] | None = None,
         inherited: int = 0,
         is_branch: bool = False,
-    ) -> Outcome:
+    ) -> ScenarioOutcome:
         """From a position, play new phrases and then ``rest``, and end the run."""
         player = position.player.fork()
         if grow is not None:
-            grow(PhraseWriter(player, self._random, self._tried, self.covering))
+            grow(CommandSequenceGenerator(player, self._random, self._tried, self.covering))
         for command in rest:
             player.play(command)
         run, script = player.run, player.script
-        if script[-1:] != (STOP,):
+        if script[-1:] != (STOP_COMMAND,):
             player.play("release")
             player.play("settle")
             if not run.findings:
-                end_run(run, is_branch)
+                check_liveness_at_end(run, is_branch)
         run.inherit(inherited)
         features = position.features | self._features() | player.injected
         scenario = Scenario(player.cluster.recipe, script, len(run.actions))
@@ -270,25 +279,25 @@ class ScenarioSearch:
         new = features - self.seen
         if new:
             self.seen |= new
-            self._keep(_Kept(scenario, min(len(new), 9) ** 0.5))
-        return Outcome(scenario, run, features, new, player.met)
+            self._keep(_CorpusEntry(scenario, min(len(new), 9) ** 0.5))
+        return ScenarioOutcome(scenario, run, features, new, player.met)
 
-    def _keep(self, entry: _Kept) -> None:
+    def _keep(self, entry: _CorpusEntry) -> None:
         self._kept.append(entry)
-        if len(self._kept) > MAX_KEPT:
+        if len(self._kept) > MAX_CORPUS_SIZE:
             self._kept.remove(min(self._kept, key=lambda each: each.energy))
 
-    def _phrases(self, *counts: int) -> Callable[[PhraseWriter], None]:
-        def grow(writer: PhraseWriter) -> None:
+    def _phrases(self, *counts: int) -> Callable[[CommandSequenceGenerator], None]:
+        def grow(writer: CommandSequenceGenerator) -> None:
             for _ in range(self._random.choice(counts)):
                 writer.play_phrase()
 
         return grow
 
-    def _fresh_turn(self) -> Iterator[Outcome]:
+    def _fresh_turn(self) -> Iterator[ScenarioOutcome]:
         random, subject = self._random, ""
-        if self._has_prepared and random.random() < PREPARED_SHARE:
-            cluster = build_cluster(random.choice(prepared_recipes(random)))
+        if self._has_prepared and random.random() < PREDEFINED_CLUSTER_SHARE:
+            cluster = build_cluster(random.choice(predefined_recipes(random)))
         else:
             weights = [0.15 + each for each in self._yields.values()]
             (subject,) = random.choices(list(self._yields), weights)
@@ -297,16 +306,16 @@ class ScenarioSearch:
         if start is None:
             return
         order = (f"order {random.randint(1, 9)}",) if random.random() < 0.3 else ()
-        opened = self._positions(start, (*order, *random.choice(OPENINGS)))[-1]
+        opened = self._positions(start, (*order, *random.choice(SCRIPT_PREFIXES)))[-1]
         inherited = found = 0
         for _ in range(RUNS_PER_TURN // 2):
             outcome = self._finish(opened, (), self._phrases(1, 2, 3, 4), inherited)
             inherited, found = len(opened.player.run.actions), found or bool(outcome.new)
             yield outcome
         if subject:
-            self._yields[subject] += (1 - YIELD_MEMORY) * (found - self._yields[subject])
+            self._yields[subject] += (1 - COVERAGE_YIELD_DECAY) * (found - self._yields[subject])
 
-    def _mutation_turn(self) -> Iterator[Outcome]:
+    def _mutation_turn(self) -> Iterator[ScenarioOutcome]:
         random = self._random
         (parent,) = random.choices(self._kept, [each.energy for each in self._kept])
         parent.energy /= 2
@@ -332,8 +341,8 @@ class ScenarioSearch:
             yield self._branch(positions[at], commands)
 
     def _mutate_script(
-        self, positions: list[_Position], script: tuple[str, ...], counted: int
-    ) -> Outcome:
+        self, positions: list[_PlayerCheckpoint], script: tuple[str, ...], counted: int
+    ) -> ScenarioOutcome:
         """Play one change of a script. ``counted`` actions of the original are already reported."""
         random, draw = self._random, self._random.random()
         busy = [at for at in range(len(script)) if positions[at + 1].player.sites]

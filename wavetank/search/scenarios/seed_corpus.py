@@ -33,21 +33,21 @@ import yaml
 from attrs import evolve, field, frozen
 
 from wavetank.search.generation.choices import Recipe
-from wavetank.search.generation.control_plane import without_idle
+from wavetank.search.generation.control_plane import with_all_controllers_enabled
 
 RANK_JITTER = 1.5
 """Largest factor by which the hunt's seed moves a scenario back in the order of the seeds."""
 
-WRITTEN_SHARE = 0.5
+YAML_SEED_SPREAD = 0.5
 """The seeds in ``seeds/written/`` are spread among this leading fraction of the ranked ones."""
 
 SEEDS_FOLDER = Path(__file__).with_name("seeds")
 
-SECOND_TIER = SEEDS_FOLDER / "extended.jsonl"
+EXTENDED_SEEDS_FILE = SEEDS_FOLDER / "extended.jsonl"
 
 TYPICAL_STEPS, TYPICAL_BRANCH_STEPS = 100, 8
 
-Branch = tuple[int, tuple[str, ...]]
+ScriptBranch = tuple[int, tuple[str, ...]]
 
 
 @frozen(eq=False)
@@ -69,7 +69,7 @@ class Scenario:
     on_the_second: bool = False
     is_pinned: bool = False
     vary: Recipe = field(factory=dict)
-    branches: tuple[Branch, ...] = ()
+    branches: tuple[ScriptBranch, ...] = ()
     trunk: Scenario | None = None
     name: str = ""
 
@@ -121,17 +121,17 @@ class Scenario:
         branches = (each.partition(":") for each in data.get("branches", ()))
         return cls(
             data["cluster"],
-            _commands(data["script"]),
+            _split_commands(data["script"]),
             data.get("steps", TYPICAL_STEPS),
             data.get("written", False),
             data.get("on_the_second", False),
             data.get("pinned", False),
             data.get("vary", {}),
-            tuple((int(at), _commands(script)) for at, _, script in branches),
+            tuple((int(at), _split_commands(script)) for at, _, script in branches),
         )
 
 
-def _commands(script: str) -> tuple[str, ...]:
+def _split_commands(script: str) -> tuple[str, ...]:
     return tuple(filter(None, map(str.strip, script.split(";"))))
 
 
@@ -141,14 +141,14 @@ def read_scenarios(path: Path) -> list[Scenario]:
     return [Scenario.from_json(line) for line in lines if line.strip()]
 
 
-def read_written(path: Path) -> list[Scenario]:
+def read_yaml_seeds(path: Path) -> list[Scenario]:
     """Read one YAML file of seeds. Raises ``ValueError`` if a script names an unknown edit."""
     data = yaml.load(path.read_bytes(), getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     about = {"about": data[".about"]} if ".about" in data else {}
-    return [_written(f"{path.stem}/{k}", about | v) for k, v in data.items() if k[0] != "."]
+    return [_parse_yaml_seed(f"{path.stem}/{k}", about | v) for k, v in data.items() if k[0] != "."]
 
 
-def _written(name: str, data: dict[str, Any]) -> Scenario:
+def _parse_yaml_seed(name: str, data: dict[str, Any]) -> Scenario:
     edits = data.pop("edits", {})
     numbers = {str(each): n for n, each in enumerate(edits, len(data.get("applies", ())) + 1)}
 
@@ -160,13 +160,13 @@ def _written(name: str, data: dict[str, Any]) -> Scenario:
             raise ValueError(f"seed {name}: unknown edit {edit!r}")
         return f"{verb} {numbers[edit]}"
 
-    def branch(text: str) -> Branch:
+    def branch(text: str) -> ScriptBranch:
         at, _, rest = text.partition(":")
         if not at.isdecimal():
             at, rest = str(len(script) - (script[-1:] == ("stop",))), text
-        return int(at), tuple(map(numbered, _commands(rest)))
+        return int(at), tuple(map(numbered, _split_commands(rest)))
 
-    script = tuple(map(numbered, _commands(data.pop("script", "settle"))))
+    script = tuple(map(numbered, _split_commands(data.pop("script", "settle"))))
     branches = tuple(map(branch, data.pop("branches", ())))
     steps = data.pop("steps", TYPICAL_STEPS // 2 + TYPICAL_BRANCH_STEPS * len(branches))
     about = {"about": data.pop("about")} if "about" in data else {}
@@ -182,12 +182,12 @@ def format_scenarios(scenarios: Iterable[Scenario]) -> str:
 @cache
 def seed_tiers() -> tuple[tuple[Scenario, ...], tuple[Scenario, ...]]:
     """Return the seeds that a default hunt has time for, and the others."""
-    files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {SECOND_TIER})
+    files = sorted({*SEEDS_FOLDER.glob("*.jsonl")} - {EXTENDED_SEEDS_FILE})
     first = tuple(seed for path in files for seed in read_scenarios(path))
     places = {seed: rank / len(first) for rank, seed in enumerate(first)}
-    for seeds in map(read_written, sorted(SEEDS_FOLDER.glob("written/*.yaml"))):
-        places |= {seed: WRITTEN_SHARE * rank / len(seeds) for rank, seed in enumerate(seeds, 1)}
-    return tuple(sorted(places, key=places.__getitem__)), tuple(read_scenarios(SECOND_TIER))
+    for seeds in map(read_yaml_seeds, sorted(SEEDS_FOLDER.glob("written/*.yaml"))):
+        places |= {seed: YAML_SEED_SPREAD * rank / len(seeds) for rank, seed in enumerate(seeds, 1)}
+    return tuple(sorted(places, key=places.__getitem__)), tuple(read_scenarios(EXTENDED_SEEDS_FILE))
 
 
 @cache
@@ -197,7 +197,11 @@ def shipped_seeds() -> tuple[Scenario, ...]:
     All their controllers run, because another script may need one that is idle in the seed's.
     """
     return tuple(
-        evolve(seed, recipe=without_idle(seed.recipe), vary=without_idle(seed.vary))
+        evolve(
+            seed,
+            recipe=with_all_controllers_enabled(seed.recipe),
+            vary=with_all_controllers_enabled(seed.vary),
+        )
         for tier in seed_tiers()
         for seed in tier
         if not seed.is_snapshot
@@ -205,7 +209,7 @@ def shipped_seeds() -> tuple[Scenario, ...]:
 
 
 @cache
-def real_seeds() -> tuple[Scenario, ...]:
+def seeds_for_real_components() -> tuple[Scenario, ...]:
     """Return the shipped seeds, and then those in ``seeds/real/``, which need real components."""
     files = sorted(SEEDS_FOLDER.glob("real/*.jsonl"))
     return (*shipped_seeds(), *(seed for path in files for seed in read_scenarios(path)))
@@ -213,7 +217,7 @@ def real_seeds() -> tuple[Scenario, ...]:
 
 def seed_with_id(name: str) -> Scenario:
     """Return the seed with this :attr:`Scenario.id`. Raises ``KeyError`` if there is none."""
-    return {seed.id: seed for seed in real_seeds()}[name]
+    return {seed.id: seed for seed in seeds_for_real_components()}[name]
 
 
 def shuffled_seeds(random: Random) -> list[Scenario]:

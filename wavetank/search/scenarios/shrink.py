@@ -18,31 +18,31 @@ from wavetank.invariants.checker import Checker
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.search.generation.choices import Recipe
 from wavetank.search.generation.snapshots import snapshot_cases
-from wavetank.search.scenarios.search import Outcome, ScenarioSearch
+from wavetank.search.scenarios.search import ScenarioOutcome, ScenarioSearch
 from wavetank.search.scenarios.seed_corpus import Scenario
 
-_REQUIRED = ("subject", "variant", "template", "seed", "manifests")
+_REQUIRED_RECIPE_KEYS = ("subject", "variant", "template", "seed", "manifests")
 """The entries of a recipe that say which family of clusters it belongs to."""
 
 
 def shrink_scenario(
-    failed: Outcome,
+    failed: ScenarioOutcome,
     adapt: Callable[[Any], Any] = lambda config: config,
     enough: Callable[[], bool] = lambda: False,
 ) -> Run[ControlPlane]:
-    """Return the run of :func:`simplest_outcome`."""
-    return simplest_outcome(failed, adapt, enough).run
+    """Return the run of :func:`shrink_to_minimal_outcome`."""
+    return shrink_to_minimal_outcome(failed, adapt, enough).run
 
 
-def simplest_outcome(
-    failed: Outcome, adapt: Callable[[Any], Any], enough: Callable[[], bool]
-) -> Outcome:
+def shrink_to_minimal_outcome(
+    failed: ScenarioOutcome, adapt: Callable[[Any], Any], enough: Callable[[], bool]
+) -> ScenarioOutcome:
     """Return the outcome of a scenario from which no command or choice can be removed.
 
     The same invariant is violated with the same verdict. ``enough`` ends the attempts early.
     """
     best, invariant = failed, failed.run.findings[0].invariant
-    search = ScenarioSearch(Checker.of(failed.run.layer, (invariant,)), Random(0), adapt=adapt)
+    search = ScenarioSearch(Checker.of(failed.run.model, (invariant,)), Random(0), adapt=adapt)
     tried: set[str] = set()
     while True:
         for candidate, change in simpler_scenarios(best.scenario):
@@ -51,15 +51,17 @@ def simplest_outcome(
             if change not in tried:
                 tried.add(change)
                 outcome = search.play(candidate)
-                if outcome is not None and _failure(outcome.run) == _failure(failed.run):
+                if outcome is not None and _failure_signature(outcome.run) == _failure_signature(
+                    failed.run
+                ):
                     best = outcome
                     break
         else:
             return best
 
 
-def _failure(run: Run[ControlPlane]) -> tuple[str, str] | None:
-    verdict = "" if run.calm is None else run.calm.verdict
+def _failure_signature(run: Run[ControlPlane]) -> tuple[str, str] | None:
+    verdict = "" if run.recovery is None else run.recovery.verdict
     return (run.findings[0].invariant.name, verdict) if run.findings else None
 
 
@@ -89,5 +91,5 @@ def _with_fewer_cases(scenario: Scenario) -> Iterator[tuple[Scenario, str]]:
 def simpler_recipes(recipe: Recipe) -> Iterator[tuple[str, Recipe]]:
     """Yield each choice's name, and the recipe in which it takes its simplest option."""
     for name in recipe:
-        if name not in _REQUIRED:
+        if name not in _REQUIRED_RECIPE_KEYS:
             yield name, {each: value for each, value in recipe.items() if each != name}

@@ -12,18 +12,18 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from wavetank.model.cluster.controller_registry import KUBELET
-from wavetank.search.scenarios.command_sequences import CONTAINER_LANES
-from wavetank.search.scenarios.phases import phases_in
-from wavetank.search.scenarios.player import Player
+from wavetank.model.cluster.controller_registry import KUBELET_PREFIX
+from wavetank.search.scenarios.command_sequences import CONTAINER_STEP_KINDS
+from wavetank.search.scenarios.phases import current_phases
+from wavetank.search.scenarios.player import ScenarioPlayer
 
 STAGGER_SECONDS = 3
 """Shorter than the usual waiting periods, so that those of two pods overlap."""
 
-_OBSTACLES = {"cordon": "uncordon", "taint_node": "untaint_node"}
+_UNDO_BY_BLOCKING_COMMAND = {"cordon": "uncordon", "taint_node": "untaint_node"}
 
 
-class TwoStep(NamedTuple):
+class TwoStepBranch(NamedTuple):
     """The ``commands`` that follow the first ``at`` of a script, and the ``pattern`` above."""
 
     pattern: str
@@ -31,42 +31,50 @@ class TwoStep(NamedTuple):
     commands: tuple[str, ...]
 
 
-def two_step_branches(players: Sequence[Player]) -> Iterator[TwoStep]:
+def two_step_branches(players: Sequence[ScenarioPlayer]) -> Iterator[TwoStepBranch]:
     """Yield the branches of a script, given its player before each command and after the last."""
     script, at = players[-1].script, 0
     for end, command in enumerate(script, 1):
         if command.startswith(("settle", "wait", "jump", "timer")):
             before, after, event = players[at], players[end], script[at:end]
             if not any(each.startswith(("at ", "walk", "crash")) for each in event):
-                for make in _restarts, _obstacles, _staggers:
-                    yield from (TwoStep(name, at, e) for name, e in make(before, after, event))
+                for make in _restart_branches, _blocking_branches, _staggered_branches:
+                    yield from (
+                        TwoStepBranch(name, at, e) for name, e in make(before, after, event)
+                    )
             at = end
 
 
 _Branches = Iterator[tuple[str, tuple[str, ...]]]
 
 
-def _restarts(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
+def _restart_branches(
+    before: ScenarioPlayer, after: ScenarioPlayer, event: tuple[str, ...]
+) -> _Branches:
     actors = {site.partition(":")[0] for site in after.sites} if before.script else set()
-    for name in before.run.world.names:
-        if ("kubelet" if name.startswith(KUBELET) else name) in actors:
+    for name in before.run.state.names:
+        if ("kubelet" if name.startswith(KUBELET_PREFIX) else name) in actors:
             yield "restart", (f"crash {name}", "settle", *event)
             yield "downtime", (f"crash {name}", f"hold {name}", *event)
 
 
-def _obstacles(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
-    plane = before.run.world
-    is_blocked = any(each.startswith(("unschedulable", "gated")) for each in phases_in(plane))
+def _blocking_branches(
+    before: ScenarioPlayer, after: ScenarioPlayer, event: tuple[str, ...]
+) -> _Branches:
+    plane = before.run.state
+    is_blocked = any(each.startswith(("unschedulable", "gated")) for each in current_phases(plane))
     if is_blocked and any(":Bind:" in site for site in after.sites):
-        nodes = after.run.world.machines
-        for place, lift in _OBSTACLES.items():
+        nodes = after.run.state.machines
+        for place, lift in _UNDO_BY_BLOCKING_COMMAND.items():
             placed, lifted = ([f"{verb} {node}" for node in nodes] for verb in (place, lift))
             yield "obstacle", (*event[:-1], *placed, event[-1], *lifted)
 
 
-def _staggers(before: Player, after: Player, event: tuple[str, ...]) -> _Branches:
+def _staggered_branches(
+    before: ScenarioPlayer, after: ScenarioPlayer, event: tuple[str, ...]
+) -> _Branches:
     counts = Counter(each.kind() for each in after.run.actions[len(before.run.actions) :])
-    for lane in CONTAINER_LANES:
+    for lane in CONTAINER_STEP_KINDS:
         if counts[lane] > 1 and lane not in before.holds:
             for first in 0, 1:
                 one = f"{lane} @{first}", "settle", f"jump {STAGGER_SECONDS}"

@@ -10,13 +10,19 @@ from wavetank.core.runs.run import Run
 from wavetank.core.runs.step_failures import small_steps_checked
 from wavetank.model.interface import Action
 from wavetank.search.timelines.search import TimelineSearch
-from wavetank.search.timelines.target import Subject, Unfinished, Violated
+from wavetank.search.timelines.target import (
+    TimelineTarget,
+    Unfinished,
+    Violated,
+)
 
-Steps = Sequence[tuple[Any, Action, Any]]
+StateTransitions = Sequence[tuple[Any, Action, Any]]
 """Actions, each between the states before and after it."""
 
 
-def continue_with_timelines(start: Run[Any], prefix: Steps, steps: int) -> Iterator[Run[Any]]:
+def continue_with_timelines(
+    start: Run[Any], prefix: StateTransitions, steps: int
+) -> Iterator[Run[Any]]:
     """Yield the runs of about that many small steps of timelines from the end of ``start``.
 
     ``prefix`` has the steps of ``start``. Their faults stay in place until the effects have played
@@ -30,7 +36,7 @@ def continue_with_timelines(start: Run[Any], prefix: Steps, steps: int) -> Itera
     for play in search:
         if is_spent():
             return
-        subject = _Continuation(start, search.known, is_too_long=lambda _: is_spent())
+        subject = _ContinuationTarget(start, search.known, is_too_long=lambda _: is_spent())
         for step in prefix:
             subject.schedule.note(*step)
         with suppress(Violated, Unfinished):
@@ -38,7 +44,7 @@ def continue_with_timelines(start: Run[Any], prefix: Steps, steps: int) -> Itera
         yield subject.run
 
 
-class _Continuation(Subject):
+class _ContinuationTarget(TimelineTarget):
     def finish(self, is_single: bool) -> None:
         """Check liveness without raising, so that the timeline is extended whatever the verdict."""
         if is_single:

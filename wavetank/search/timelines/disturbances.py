@@ -9,37 +9,42 @@ from attrs import astuple
 
 from wavetank.core.runs.run import Run
 from wavetank.core.variants.restrictions import USER_OPERATIONS
-from wavetank.invariants.deadlines.repairs import plane_of
+from wavetank.invariants.deadlines.repairs import control_plane_of
 from wavetank.model.api.meta import controller_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.failures import Crash, CrashNode, CutNode
-from wavetank.model.cluster.kubectl import kind_and_key
+from wavetank.model.cluster.kubectl import parse_workload_name
 from wavetank.model.cluster.programs import OfProgram
 from wavetank.model.cluster.users import RollOut
-from wavetank.model.identity_cache import once
+from wavetank.model.identity_cache import memoize_last_call
 from wavetank.model.interface import Action, Row
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 
-MAX_IMAGES = 4
+MAX_ROLLOUT_IMAGES = 4
 """Most images to which one workload is rolled out."""
 
 MAX_DISTINCT_PODS = 12
 """Number of pods above which the replicas of one workload on one node count as one target."""
 
-_OPERATIONS = frozenset(USER_OPERATIONS.values())
+_USER_OPERATION_ACTIONS = frozenset(USER_OPERATIONS.values())
 
 
-@once
-def disturbing_rules(start: Run[Any]) -> tuple[Row[Any], ...]:
+@memoize_last_call
+def disturbance_rules(start: Run[Any]) -> tuple[Row[Any], ...]:
     """Return the faults and user operations that a run allows, whatever own rules add later."""
-    rows = (row for row in start.layer.rules if row.fault or row.name in _OPERATIONS)
-    return tuple(row for row in rows if row.allowed(start.world))
+    rows = (row for row in start.model.rules if row.fault or row.name in _USER_OPERATION_ACTIONS)
+    return tuple(row for row in rows if row.allowed(start.state))
 
 
 def possible_disturbances(rows: Iterable[Row[Any]], state: Any) -> list[Action]:
     """Return the enabled actions of these kinds."""
-    plane = plane_of(state)
-    return [action for row in rows if row.allowed(state) for action in _distinct(plane, row, state)]
+    plane = control_plane_of(state)
+    return [
+        action
+        for row in rows
+        if row.allowed(state)
+        for action in _actions_per_distinct_target(plane, row, state)
+    ]
 
 
 def request_faults(rows: Iterable[Row[Any]], state: Any, process: str) -> list[Action]:
@@ -57,32 +62,34 @@ def request_fault_rules(rows: Iterable[Row[Any]], state: Any) -> list[Row[Any]]:
     return [r for r in rows if issubclass(r.action, OfProgram | Crash) and r.allowed(state)]
 
 
-def is_as_before(disturbance: Action, actor: str) -> bool:
+def is_unaffected_by_step(disturbance: Action, actor: str) -> bool:
     """Return whether a fault has the same effect after a step of ``actor`` as before that step.
 
     Nobody notices at once that a process or node has stopped, so only its own steps matter.
     """
-    return stopped_by(disturbance) not in (None, actor)
+    return process_stopped_by(disturbance) not in (None, actor)
 
 
-def stopped_by(disturbance: object) -> str | None:
+def process_stopped_by(disturbance: object) -> str | None:
     """Return the process that a fault stops or cuts off, or None if it is of another kind."""
     if isinstance(disturbance, CrashNode | CutNode):
-        return kubelet_of(disturbance.node)
+        return kubelet_process_name(disturbance.node)
     return disturbance.process if isinstance(disturbance, Crash) else None
 
 
-def _distinct(plane: ControlPlane, row: Row[Any], state: Any) -> Iterable[Action]:
-    actions = _rollouts(plane, row, state) if row.action is RollOut else row.enabled(state)
+def _actions_per_distinct_target(
+    plane: ControlPlane, row: Row[Any], state: Any
+) -> Iterable[Action]:
+    actions = _rollout_actions(plane, row, state) if row.action is RollOut else row.enabled(state)
     if len(plane.objects("Pod")) <= MAX_DISTINCT_PODS:
         return actions
     first: dict[Hashable, Action] = {}
     for action in actions:
-        first.setdefault(_target_of(plane, action), action)
+        first.setdefault(_action_target_key(plane, action), action)
     return first.values()
 
 
-def _target_of(plane: ControlPlane, action: Any) -> Hashable:
+def _action_target_key(plane: ControlPlane, action: Any) -> Hashable:
     key = getattr(action, "pod", None)
     pod = plane.object("Pod", key) if isinstance(key, str) else None
     owner = None if pod is None else controller_of(pod)
@@ -91,24 +98,24 @@ def _target_of(plane: ControlPlane, action: Any) -> Hashable:
     return owner.uid, pod.spec.node_name, pod.status.ready, astuple(action, recurse=False)[1:]
 
 
-def _rollouts(plane: ControlPlane, row: Row[Any], state: Any) -> Iterator[Action]:
+def _rollout_actions(plane: ControlPlane, row: Row[Any], state: Any) -> Iterator[Action]:
     """Yield rollouts of each workload, to other versions of its own image if there are many."""
     workloads, images = row.domains(state)
     for name in workloads:
-        workload = plane.stored_object(*kind_and_key(name))
+        workload = plane.stored_object(*parse_workload_name(name))
         if workload is None:
             continue
         chosen = list(images)
-        if len(chosen) > MAX_IMAGES:
-            own = _repository(workload.spec.template.spec.containers[0].image)
-            chosen = [each for each in images if _repository(each) == own] or chosen
+        if len(chosen) > MAX_ROLLOUT_IMAGES:
+            own = _image_repository(workload.spec.template.spec.containers[0].image)
+            chosen = [each for each in images if _image_repository(each) == own] or chosen
             bad = [each for each in chosen if each in plane.config.bad_images]
-            chosen = list(dict.fromkeys((*chosen[:1], *bad[:1], *chosen)))[:MAX_IMAGES]
+            chosen = list(dict.fromkeys((*chosen[:1], *bad[:1], *chosen)))[:MAX_ROLLOUT_IMAGES]
         actions = (RollOut(name, image) for image in chosen)
         yield from (each for each in actions if row.why_not(state, each) is None)
 
 
-def _repository(image: str) -> str:
+def _image_repository(image: str) -> str:
     """Return an image's name without its tag, or the suffix that generated versions have."""
     path, _, name = image.partition("@")[0].rpartition("/")
     return f"{path}/{name.partition(':')[0].removesuffix('-next').removesuffix('-bad')}"

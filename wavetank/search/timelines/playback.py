@@ -8,11 +8,11 @@ from enum import IntEnum
 from itertools import islice
 from typing import Any
 
-from wavetank.core.runs.fair_schedule import USUAL_ORDER, Order
-from wavetank.core.runs.request_sites import site_of
+from wavetank.core.runs.fair_schedule import DEFAULT_STEP_ORDER, StepOrder
+from wavetank.core.runs.request_sites import request_site_of
 from wavetank.core.runs.run import why_not_enabled
-from wavetank.invariants.deadlines.repairs import plane_of
-from wavetank.invariants.deadlines.timers import has_changed
+from wavetank.invariants.deadlines.repairs import control_plane_of
+from wavetank.invariants.deadlines.timers import has_cluster_changed
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.containers import OfPod
@@ -20,12 +20,18 @@ from wavetank.model.cluster.failures import Crash, LoseAnswer
 from wavetank.model.cluster.process_actions import Receive, Reconcile, Send
 from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_of
+from wavetank.model.kubelet.kubelet import HEARTBEAT_SECONDS, kubelet_process_name
 from wavetank.search.timelines.disturbances import request_fault_rules
-from wavetank.search.timelines.target import Subject
-from wavetank.search.timelines.timeline import Disturbance, Heal, Point, RuleChoice, Timeline
+from wavetank.search.timelines.target import TimelineTarget
+from wavetank.search.timelines.timeline import (
+    Disturbance,
+    HealFaults,
+    RuleChoice,
+    SchedulePoint,
+    Timeline,
+)
 
-MAX_PER_SITE = 2
+MAX_FAULTS_PER_REQUEST_SITE = 2
 """Number of a timeline's requests of one kind by one component before which a fault is placed."""
 
 
@@ -33,7 +39,7 @@ MAX_RETRY_STEPS = 12
 """Most requests, and most events of one watch, around the retry of a lost request."""
 
 
-class Rank(IntEnum):
+class InjectionPriority(IntEnum):
     """How early a place is tried."""
 
     MAIN = 0
@@ -46,7 +52,7 @@ class Rank(IntEnum):
     """After any other change, before any request, and during recovery."""
 
 
-class Places:
+class InjectionPoints:
     """What follows the last disturbance of a timeline.
 
     - ``ranks``: the places at which the state differs from the one before.
@@ -57,47 +63,51 @@ class Places:
     - ``has_container_steps``: whether a container started or stopped.
     """
 
-    def __init__(self, subject: Subject) -> None:
-        self.ranks: dict[Point, Rank] = {Point(): Rank.MAIN}
-        self.actors: dict[Point, str] = {}
-        self.due: dict[Point, str] = {}
-        self.while_down: list[Point] = []
+    def __init__(self, subject: TimelineTarget) -> None:
+        self.ranks: dict[SchedulePoint, InjectionPriority] = {
+            SchedulePoint(): InjectionPriority.MAIN
+        }
+        self.actors: dict[SchedulePoint, str] = {}
+        self.due: dict[SchedulePoint, str] = {}
+        self.while_down: list[SchedulePoint] = []
         self.writers: dict[str, None] = {}
         self.has_container_steps = False
         self._subject, run = subject, subject.run
-        rules = request_fault_rules(subject.rules, run.world)
+        rules = request_fault_rules(subject.rules, run.state)
         self._has_request_faults = bool(rules)
         self._fails_requests = any(row.action is not Crash for row in rules)
         self._sites: Counter[str] = Counter()
         self._count = 0
-        self._changed: Point | None = None  # the place after the last change, until time passes
-        self._timer: Point | None = None  # the last step of time, until it has an effect
-        self._last_idle: Point | None = None
+        self._changed: SchedulePoint | None = (
+            None  # the place after the last change, until time passes
+        )
+        self._timer: SchedulePoint | None = None  # the last step of time, until it has an effect
+        self._last_idle: SchedulePoint | None = None
         self._is_recovering = self._has_waited = False
 
     def take(self, action: Action) -> None:
         """Take the next step of the fair schedule, and record the places around it."""
-        subject, here = self._subject, Point(self._count)
-        before, is_down = subject.run.world, bool(subject.schedule.outages.held)
+        subject, here = self._subject, SchedulePoint(self._count)
+        before, is_down = subject.run.state, bool(subject.schedule.outages.held)
         if isinstance(action, PassTime):
             self._rest(here, is_down)
-            self._timer = Point(self._count, is_early=True) if action.seconds > 1 else None
+            self._timer = SchedulePoint(self._count, is_early=True) if action.seconds > 1 else None
         subject.take(action)
         self._count += 1
         process = getattr(action, "process", None)
-        if not has_changed(plane_of(before), plane_of(subject.run.world)):
+        if not has_cluster_changed(control_plane_of(before), control_plane_of(subject.run.state)):
             if process and self._fails_requests and not self._sites:
                 self._add_requests(before, action, here)  # a heartbeat
             return
         if self._timer is not None:
-            self._add(self._timer, Rank.TIMER, is_down)
+            self._add(self._timer, InjectionPriority.TIMER, is_down)
             self.due[self._timer] = process or ""
-        self._timer, self._changed = None, Point(self._count)
-        self.ranks[self._changed] = Rank.BUSY
+        self._timer, self._changed = None, SchedulePoint(self._count)
+        self.ranks[self._changed] = InjectionPriority.BUSY
         if isinstance(action, OfPod):
             self.has_container_steps = True
-            pod = plane_of(before).object("Pod", action.pod)
-            self.actors[self._changed] = kubelet_of(pod.spec.node_name) if pod else ""
+            pod = control_plane_of(before).object("Pod", action.pod)
+            self.actors[self._changed] = kubelet_process_name(pod.spec.node_name) if pod else ""
         if process:
             self.writers[process], self.actors[self._changed] = None, process
             if self._has_request_faults:
@@ -106,58 +116,64 @@ class Places:
     def begin_recovery(self) -> None:
         """Record that the effects have played out."""
         if self._last_idle is not None:
-            self.ranks[self._last_idle] = Rank.MAIN
+            self.ranks[self._last_idle] = InjectionPriority.MAIN
         self._is_recovering, self._timer = True, None
 
-    def _rest(self, here: Point, is_down: bool) -> None:
+    def _rest(self, here: SchedulePoint, is_down: bool) -> None:
         if self._changed is not None:
             del self.ranks[self._changed]
             self.actors.pop(here, None)
-            self._add(here, Rank.TIMER if self._has_waited else Rank.MAIN, is_down)
+            self._add(
+                here,
+                InjectionPriority.TIMER if self._has_waited else InjectionPriority.MAIN,
+                is_down,
+            )
             self._changed, self._last_idle = None, here
         elif is_down and not self._has_waited:
             self.while_down.append(here)
         self._has_waited = True
 
-    def _add(self, point: Point, rank: Rank, is_down: bool) -> None:
-        self.ranks[point] = Rank.BUSY if self._is_recovering else rank
+    def _add(self, point: SchedulePoint, rank: InjectionPriority, is_down: bool) -> None:
+        self.ranks[point] = InjectionPriority.BUSY if self._is_recovering else rank
         if is_down:
             self.while_down.append(point)
 
-    def _add_requests(self, state: Any, turn: Action, here: Point) -> None:
-        layer, has_sent = self._subject.run.layer, False
-        for count, (small, done) in enumerate(layer.transitions(state, turn)):
+    def _add_requests(self, state: Any, turn: Action, here: SchedulePoint) -> None:
+        model, has_sent = self._subject.run.model, False
+        for count, (small, done) in enumerate(model.transitions(state, turn)):
             if type(small) is Send:
-                site = site_of(plane_of(state), small)
+                site = request_site_of(control_plane_of(state), small)
                 self._sites[site] += 1
-                if self._sites[site] <= MAX_PER_SITE and (has_sent or self._fails_requests):
-                    point = Point(here.after, small_steps=count)
-                    self.ranks[point] = Rank.BUSY
+                if self._sites[site] <= MAX_FAULTS_PER_REQUEST_SITE and (
+                    has_sent or self._fails_requests
+                ):
+                    point = SchedulePoint(here.after, small_steps=count)
+                    self.ranks[point] = InjectionPriority.BUSY
                     self.actors[point] = small.process if has_sent else ""
                 has_sent = True
-            state = done.world
+            state = done.state
 
 
-def play(subject: Subject, timeline: Timeline) -> None:
+def play_timeline(subject: TimelineTarget, timeline: Timeline) -> None:
     """Play a whole timeline. It stops early if a disturbance is not possible."""
     if play_disturbances(subject, timeline):
-        play_out(subject, timeline.order)
+        settle_and_recover(subject, timeline.order)
         subject.finish(True)
 
 
-def play_disturbances(subject: Subject, timeline: Timeline) -> bool:
+def play_disturbances(subject: TimelineTarget, timeline: Timeline) -> bool:
     """Play a timeline up to its last disturbance. Return whether all were possible."""
     subject.begin(timeline.opening)
     if subject.is_abandoned:
         return False
     for point, disturbance in timeline.disturbances:
-        advance_to(subject, point)
-        if disturb(subject, disturbance) is None or subject.is_abandoned:
+        advance_to_point(subject, point)
+        if apply_disturbance(subject, disturbance) is None or subject.is_abandoned:
             return False
     return True
 
 
-def advance_to(subject: Subject, point: Point) -> Action | None:
+def advance_to_point(subject: TimelineTarget, point: SchedulePoint) -> Action | None:
     """Follow the fair schedule to a place. Return the request that is next there, if it is one."""
     steps = _fair_steps(subject)
     for action in islice(steps, point.after):
@@ -169,7 +185,7 @@ def advance_to(subject: Subject, point: Point) -> Action | None:
             for action in subject.schedule.work():
                 subject.take(action)
     elif following is not None and point.small_steps is not None:
-        transitions = subject.run.layer.transitions(subject.run.world, following)
+        transitions = subject.run.model.transitions(subject.run.state, following)
         *before, request = (small for small, _ in islice(transitions, point.small_steps + 1))
         for action in before:
             subject.take(action)
@@ -177,26 +193,28 @@ def advance_to(subject: Subject, point: Point) -> Action | None:
     return None
 
 
-def disturb(subject: Subject, disturbance: Disturbance) -> Sequence[Disturbance] | None:
+def apply_disturbance(
+    subject: TimelineTarget, disturbance: Disturbance
+) -> Sequence[Disturbance] | None:
     """Apply a disturbance. Return others that it has revealed, or None if it is not possible."""
     if isinstance(disturbance, RuleChoice):
         return subject.call(disturbance)
-    if isinstance(disturbance, Heal):
+    if isinstance(disturbance, HealFaults):
         for action in subject.schedule.heal():
             subject.take(action)
-    elif why_not_enabled(subject.run.layer, subject.run.world, disturbance) is None:
-        before = plane_of(subject.run.world)
+    elif why_not_enabled(subject.run.model, subject.run.state, disturbance) is None:
+        before = control_plane_of(subject.run.state)
         subject.take(disturbance)
         if isinstance(disturbance, LoseAnswer):
-            _retry_at_once(subject, before, Send(disturbance.process, disturbance.key))
+            _retry_with_stale_cache(subject, before, Send(disturbance.process, disturbance.key))
     else:
         return None
     return ()
 
 
-def _retry_at_once(subject: Subject, before: ControlPlane, lost: Send) -> None:
+def _retry_with_stale_cache(subject: TimelineTarget, before: ControlPlane, lost: Send) -> None:
     """Let a process retry while its cache of that kind does not show the lost request's effect."""
-    process, kind = lost.process, site_of(before, lost).rpartition(":")[2]
+    process, kind = lost.process, request_site_of(before, lost).rpartition(":")[2]
     others = (
         Receive(informer)
         for informer in before.streams
@@ -204,19 +222,23 @@ def _retry_at_once(subject: Subject, before: ControlPlane, lost: Send) -> None:
     )
     sending = Send(process)
     for action in (sending, ServerReceives(before.connections[process]), *others):
-        _repeat(subject, action, MAX_RETRY_STEPS)
-    _repeat(subject, Reconcile(process), 1)
-    _repeat(subject, sending, MAX_RETRY_STEPS)
+        _repeat_while_enabled(subject, action, MAX_RETRY_STEPS)
+    _repeat_while_enabled(subject, Reconcile(process), 1)
+    _repeat_while_enabled(subject, sending, MAX_RETRY_STEPS)
 
 
-def _repeat(subject: Subject, action: Action, times: int) -> None:
+def _repeat_while_enabled(subject: TimelineTarget, action: Action, times: int) -> None:
     for _ in range(times):
-        if subject.run.layer.why_not(subject.run.world, action) is not None:
+        if subject.run.model.why_not(subject.run.state, action) is not None:
             return
         subject.take(action)
 
 
-def play_out(subject: Subject, order: Order = USUAL_ORDER, places: Places | None = None) -> None:
+def settle_and_recover(
+    subject: TimelineTarget,
+    order: StepOrder = DEFAULT_STEP_ORDER,
+    places: InjectionPoints | None = None,
+) -> None:
     """Let the effects play out, heal the faults, and let the recovery play out."""
     subject.schedule.order = order
     take = subject.take if places is None else places.take
@@ -224,14 +246,16 @@ def play_out(subject: Subject, order: Order = USUAL_ORDER, places: Places | None
         take(action)
 
 
-def play_out_pair(subject: Subject) -> None:
-    """Like :func:`play_out`, but follow the recovery only briefly, unless a deadline is pending."""
+def settle_and_recover_briefly(subject: TimelineTarget) -> None:
+    """Like :func:`settle_and_recover`, but follow the recovery only briefly, unless a deadline is
+    pending.
+    """
     for action in _fair_steps(subject, is_brief=True):
         subject.take(action)
 
 
 def _fair_steps(
-    subject: Subject, places: Places | None = None, is_brief: bool = False
+    subject: TimelineTarget, places: InjectionPoints | None = None, is_brief: bool = False
 ) -> Iterator[Action]:
     schedule = subject.schedule
     yield from schedule.play_out(subject.waits_until)

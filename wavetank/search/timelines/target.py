@@ -13,10 +13,10 @@ from wavetank.invariants.checker import Checker
 from wavetank.invariants.invariant import Invariant, Kind, is_user_declared
 from wavetank.invariants.own.tracking import registered_controllers
 from wavetank.model.interface import Action
-from wavetank.search.timelines.disturbances import disturbing_rules
+from wavetank.search.timelines.disturbances import disturbance_rules
 from wavetank.search.timelines.timeline import RuleChoice
 
-Picks = tuple[int, ...]
+ArgumentIndexes = tuple[int, ...]
 
 
 class Violated(Exception):
@@ -27,26 +27,26 @@ class Unfinished(Exception):
     """Ends a timeline for which the budget is too small. It does not count as played."""
 
 
-def is_claim(invariant: Invariant) -> bool:
+def is_user_invariant(invariant: Invariant) -> bool:
     """Return whether it is a user's own invariant, and not a coverage target."""
     is_own = is_user_declared(invariant) and not is_refinement(invariant)
     return is_own and invariant.kind is not Kind.SOMETIMES
 
 
-def claims_checker(
+def user_invariant_checker(
     checker: Checker[Any], has_other_claims: bool = False, *, checks_the_model: bool
 ) -> Checker[Any] | None:
     """Return a checker of the user's invariants alone, or None if the built-in ones are the test.
 
     They are if the user claims nothing, or has changed the model with a bug or a controller.
     """
-    has_claims = has_other_claims or any(map(is_claim, checker.invariants))
+    has_claims = has_other_claims or any(map(is_user_invariant, checker.invariants))
     if checks_the_model or registered_controllers() or not has_claims:
         return None
-    return Checker.of(checker.layer, filter(is_user_declared, checker.invariants))
+    return Checker.of(checker.model, filter(is_user_declared, checker.invariants))
 
 
-class Subject:
+class TimelineTarget:
     """A new run from ``start``, for one timeline. ``known`` has the steps of earlier ones.
 
     ``claims`` checks only the user's invariants. If given, it replaces the run's checker for the
@@ -66,8 +66,8 @@ class Subject:
     ) -> None:
         self._run, self._known, self._claims = Run.resume(start), known, claims
         self._is_too_long = is_too_long
-        self.rules = disturbing_rules(start)
-        self.schedule = FairSchedule(start.layer, lambda: self._run.world)
+        self.rules = disturbance_rules(start)
+        self.schedule = FairSchedule(start.model, lambda: self._run.state)
 
     @property
     def run(self) -> Run[Any]:
@@ -76,17 +76,17 @@ class Subject:
 
     def take(self, action: Action) -> None:
         """Take an enabled action. Raises an exception if it violates an invariant."""
-        run, before = self._run, self._run.world
+        run, before = self._run, self._run.state
         if self._is_too_long(len(run.actions)):
             raise Unfinished
-        row = run.layer.rule_of(action)
+        row = run.model.rule_of(action)
         assert row is not None
         self._known.take(run, row, action)
         if run.findings:
             raise Violated
-        self.schedule.note(before, action, run.world)
+        self.schedule.note(before, action, run.state)
 
-    def begin(self, picks: Picks) -> Sequence[Picks]:
+    def begin(self, picks: ArgumentIndexes) -> Sequence[ArgumentIndexes]:
         """Check the initial state, and call the initializers.
 
         Return further picks to try. If these are not possible, it sets ``is_abandoned``.
@@ -115,5 +115,5 @@ class Subject:
     def finish(self, is_single: bool) -> None:
         """Run the recovery phase, if there is at most one disturbance or a claim about liveness."""
         liveness = (each for each in self._run.checker.invariants if each.kind is Kind.EVENTUALLY)
-        if (is_single or any(map(is_claim, liveness))) and self._run.settle():
+        if (is_single or any(map(is_user_invariant, liveness))) and self._run.settle():
             raise Violated

@@ -7,7 +7,7 @@ from typing import Any, TypeAlias
 
 from attrs import asdict, evolve, frozen
 
-from wavetank.core.runs.fair_schedule import Order
+from wavetank.core.runs.fair_schedule import StepOrder
 from wavetank.model.interface import Action, Model
 from wavetank.search.walks.corpus import decode_actions, encode_actions
 
@@ -24,15 +24,15 @@ class RuleChoice:
 
 
 @frozen
-class Heal:
+class HealFaults:
     """The early end of all faults that are in place."""
 
 
-Disturbance: TypeAlias = Action | RuleChoice | Heal
+Disturbance: TypeAlias = Action | RuleChoice | HealFaults
 
 
 @frozen
-class Point:
+class SchedulePoint:
     """A place in the fair schedule, ``after`` that many steps since the previous disturbance.
 
     - ``is_early``: the next step passes time. The place is one second before its end.
@@ -54,34 +54,34 @@ class Timeline:
     """
 
     opening: tuple[int, ...] = ()
-    disturbances: tuple[tuple[Point, Disturbance], ...] = ()
-    order: Order = Order()
+    disturbances: tuple[tuple[SchedulePoint, Disturbance], ...] = ()
+    order: StepOrder = StepOrder()
 
-    def then(self, point: Point, disturbance: Disturbance) -> Timeline:
+    def then(self, point: SchedulePoint, disturbance: Disturbance) -> Timeline:
         """Return the timeline with one more disturbance."""
         return evolve(self, disturbances=(*self.disturbances, (point, disturbance)))
 
-    def to_json(self, layer: Model[Any]) -> str:
+    def to_json(self, model: Model[Any]) -> str:
         """Return the timeline as text."""
 
         def encode(each: Disturbance) -> dict[str, Any]:
-            return encode_actions(layer, (each,))[0] if isinstance(each, Action) else asdict(each)
+            return encode_actions(model, (each,))[0] if isinstance(each, Action) else asdict(each)
 
         disturbances = [(asdict(point), encode(each)) for point, each in self.disturbances]
         return json.dumps([self.opening, disturbances, asdict(self.order)])
 
     @classmethod
-    def from_json(cls, layer: Model[Any], text: str) -> Timeline | None:
+    def from_json(cls, model: Model[Any], text: str) -> Timeline | None:
         """Return the timeline of :meth:`to_json`, or None if the model has no such actions."""
 
         def decode(data: dict[str, Any]) -> Disturbance:
             if "do" in data:
-                return decode_actions(layer, [data])[0]
-            return RuleChoice(data["rule"], tuple(data["picks"])) if data else Heal()
+                return decode_actions(model, [data])[0]
+            return RuleChoice(data["rule"], tuple(data["picks"])) if data else HealFaults()
 
         try:
             opening, disturbances, order = json.loads(text)
-            decoded = tuple((Point(**point), decode(each)) for point, each in disturbances)
-            return cls(tuple(opening), decoded, Order(**order))
+            decoded = tuple((SchedulePoint(**point), decode(each)) for point, each in disturbances)
+            return cls(tuple(opening), decoded, StepOrder(**order))
         except (ValueError, LookupError, TypeError):
             return None

@@ -18,7 +18,7 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import accumulate
 from typing import Any, Generic, TypeVar
 
-from wavetank.model.domains import OpenDomain
+from wavetank.model.domains import UnboundedDomain
 from wavetank.model.interface import Action, Model, Row
 
 W = TypeVar("W")
@@ -46,32 +46,32 @@ class ActionSampler(Generic[W]):
     state.
     """
 
-    def __init__(self, layer: Model[W], weights: Mapping[str, int] | None = None) -> None:
+    def __init__(self, model: Model[W], weights: Mapping[str, int] | None = None) -> None:
         if weights is None:
-            weights = {row.name: row.weight for row in layer.rules}
-        self._rows = [row for row in layer.rules if weights.get(row.name)]
+            weights = {row.name: row.weight for row in model.rules}
+        self._rows = [row for row in model.rules if weights.get(row.name)]
         self._weights = self._given = [weights[row.name] * _WEIGHT_SCALE for row in self._rows]
         self._sums = list(accumulate(self._weights)) or [0]
         self._whole = self._sums[-1]
-        self._world: W | None = None
+        self._state: W | None = None
         self._listed: dict[int, tuple[int, list[Action]]] = {}
 
-    def begin(self, world: W) -> None:
+    def begin(self, state: W) -> None:
         """Start a walk at ``world``, excluding the kinds that are no longer allowed there."""
         rows = zip(self._rows, self._given, strict=True)
-        self._weights = [weight if row.allowed(world) else 0 for row, weight in rows]
-        self._sums, self._world = list(accumulate(self._weights)) or [0], None
+        self._weights = [weight if row.allowed(state) else 0 for row, weight in rows]
+        self._sums, self._state = list(accumulate(self._weights)) or [0], None
 
     def draw(
-        self, world: W, random: Callable[[], float], most: float
+        self, state: W, random: Callable[[], float], most: float
     ) -> tuple[tuple[Row[W], Action] | None, float]:
         """Return an enabled action with its rule, and the expected number of rejected samples.
 
         The first item is None if nothing is enabled or the rejections reach ``most``. ``random``
         returns numbers in [0, 1).
         """
-        if world is not self._world:
-            self._world, self._listed = world, {}
+        if state is not self._state:
+            self._state, self._listed = state, {}
         rows, sums, listed = self._rows, self._sums, self._listed
         total, remaining = self._whole, sums[-1]
         tries: dict[int, int] = {}
@@ -82,10 +82,10 @@ class ActionSampler(Generic[W]):
             row = rows[kind]
             if kind not in listed:
                 attempts = tries[kind] = tries.get(kind, 0) + 1
-                if row.fault is not None and not row.allowed(world):
+                if row.fault is not None and not row.allowed(state):
                     listed[kind] = _NOTHING_ENABLED
                     continue
-                domains = row.domains(world)
+                domains = row.domains(state)
                 size = 1
                 for values in domains:
                     size *= len(values)
@@ -93,10 +93,10 @@ class ActionSampler(Generic[W]):
                     ACTIONS_PER_SAMPLE if row.candidates is None else CANDIDATES_PER_SAMPLE
                 ):
                     action = _sample_action(row, domains, random)
-                    if action is not None and row.why_not(world, action) is None:
+                    if action is not None and row.why_not(state, action) is None:
                         return (row, action), rejections
                     continue
-                actions = list(row.enabled(world)) if size else []
+                actions = list(row.enabled(state)) if size else []
                 weight = -(-self._weights[kind] * min(len(actions), size) // (size or 1))
                 listed[kind] = weight, actions
             weight, enabled = listed[kind]
@@ -118,7 +118,7 @@ def _sample_action(
     """Return a random action of this kind, enabled or not; None if an open domain is empty."""
     chosen: list[Any] = []
     for values in domains:
-        if type(values) is OpenDomain:
+        if type(values) is UnboundedDomain:
             values = values.there(*chosen)
             if not values:
                 return None

@@ -23,13 +23,13 @@ from wavetank.model.values import frozen
 
 W = TypeVar("W")
 
-MAX_SITES = 600
+MAX_CHECKPOINT_SITES = 600
 """Maximum number of sites with a checkpoint. At the limit, the lower-weight half is evicted."""
 
 REPLACE_PROBABILITY = 0.3
 """Probability that a checkpoint replaces one of equal depth at the same site."""
 
-_NUMBERS = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
+_NUMBER_PATTERN = re.compile(r"[-\d](?:(?<=\d)|(?=\d))[\w*]*")
 """Matches ``-?\\d[\\w*]*``. A pattern that starts with a character class is searched faster."""
 
 
@@ -52,8 +52,8 @@ class Checkpoint(Generic[W]):
 
 
 @lru_cache(maxsize=4096)
-def _site_of(label: str) -> str:
-    return _NUMBERS.sub("", label)[:120]
+def _site_key_of_label(label: str) -> str:
+    return _NUMBER_PATTERN.sub("", label)[:120]
 
 
 def disturbance_key(disturbance: Any) -> str:
@@ -84,7 +84,7 @@ class CheckpointStore(Generic[W]):
         stored.
         """
         for label in said:
-            place = _site_of(label)
+            place = _site_key_of_label(label)
             known = self._kept.get(place)
             extra_depth = -1 if known is None else depth - known.depth
             if extra_depth < 0 or self._random.random() < REPLACE_PROBABILITY ** (
@@ -94,7 +94,7 @@ class CheckpointStore(Generic[W]):
 
     def keep(self, place: str, moment: Checkpoint[W]) -> None:
         """Store ``moment`` as the checkpoint for its site."""
-        if len(self._kept) >= MAX_SITES:
+        if len(self._kept) >= MAX_CHECKPOINT_SITES:
             self.halve()
         self._kept[place] = moment
         self._news.add(place)

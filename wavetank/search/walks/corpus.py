@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, TypeAlias
 
 from wavetank.core.support.errors import BadInput
-from wavetank.core.support.format_versions import UNVERSIONED, check_format_version
+from wavetank.core.support.format_versions import IMPLICIT_FORMAT_VERSION, check_format_version
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.core.traces.trace_file import replace_file
 from wavetank.invariants.renamed import present_name, released_name
@@ -26,35 +26,35 @@ EncodedActions: TypeAlias = list[dict[str, Any]]
 Corpus: TypeAlias = dict[str, dict[str, list[EncodedActions]]]
 """Action sequences by model and configuration, then by coverage target or violated invariant."""
 
-FORMAT = "wavetank corpus"
+CORPUS_FORMAT_NAME = "wavetank corpus"
 CORPUS_VERSION = 1
 
 SEQUENCES_PER_TARGET = 2
 """The number of sequences kept for each target: the shortest and the latest."""
 
 
-def corpus_key(layer: Model[Any], config: Any) -> str:
+def corpus_key(model: Model[Any], config: Any) -> str:
     """Return the corpus key of a configuration, which is also the stem of its file name."""
-    return f"{layer.name}-{digest(config)}"
+    return f"{model.name}-{digest(config)}"
 
 
-def encode_actions(layer: Model[Any], actions: Sequence[Action]) -> EncodedActions:
+def encode_actions(model: Model[Any], actions: Sequence[Action]) -> EncodedActions:
     """Return the actions as JSON data."""
-    return [{"do": layer.name_of(action), **to_json_data(action)} for action in actions]
+    return [{"do": model.name_of(action), **to_json_data(action)} for action in actions]
 
 
-def sequences_for(corpus: Corpus, layer: Model[Any], config: Any) -> Iterator[list[Action]]:
+def corpus_sequences(corpus: Corpus, model: Model[Any], config: Any) -> Iterator[list[Action]]:
     """Yield the sequences of a configuration, the most recently reached target first."""
-    shelf = corpus.get(corpus_key(layer, config), {}) if corpus else {}
+    shelf = corpus.get(corpus_key(model, config), {}) if corpus else {}
     for way in [way for ways in reversed(shelf.values()) for way in ways]:
-        yield decode_actions(layer, way)
+        yield decode_actions(model, way)
 
 
-def decode_actions(layer: Model[Any], way: EncodedActions) -> list[Action]:
+def decode_actions(model: Model[Any], way: EncodedActions) -> list[Action]:
     """Decode a sequence, skipping unknown actions, such as those of an extension that is not
     loaded.
     """
-    kinds = {row.name: row.action for row in layer.rules}
+    kinds = {row.name: row.action for row in model.rules}
     actions = []
     for item in way:
         with suppress(BadInput, KeyError):
@@ -78,18 +78,22 @@ def merge_corpora(older: Corpus, newer: Corpus) -> Corpus:
     return whole
 
 
-def read_corpus(folder: Path, layer: str) -> Corpus:
+def read_corpus(folder: Path, model_name: str) -> Corpus:
     """Read a model's corpus from ``folder``, which need not exist. Raises ``BadInput``."""
-    return {path.stem: _read_corpus_file(path) for path in sorted(folder.glob(f"{layer}-*.corpus"))}
+    return {
+        path.stem: _read_corpus_file(path) for path in sorted(folder.glob(f"{model_name}-*.corpus"))
+    }
 
 
 def _read_corpus_file(path: Path) -> dict[str, list[EncodedActions]]:
     try:
         data = json.loads(path.read_bytes())
-        check_format_version(data.get("version", UNVERSIONED), CORPUS_VERSION, str(path))
+        check_format_version(
+            data.get("version", IMPLICIT_FORMAT_VERSION), CORPUS_VERSION, str(path)
+        )
         shelf: dict[str, list[EncodedActions]] = data["ways"]
         items = (item for ways in shelf.values() for way in ways for item in way)
-        if data["format"] == FORMAT and all(isinstance(item, dict) for item in items):
+        if data["format"] == CORPUS_FORMAT_NAME and all(isinstance(item, dict) for item in items):
             return {present_name(goal): ways for goal, ways in shelf.items()}
     except OSError as error:
         raise BadInput(f"{path}: cannot be read: {error.strerror}") from None
@@ -106,5 +110,5 @@ def write_corpus(folder: Path, corpus: Corpus) -> None:
             {name: _read_corpus_file(path)} if path.exists() else {}, {name: shelf}
         )
         ways = {released_name(goal): each for goal, each in both[name].items()}
-        data = {"format": FORMAT, "version": CORPUS_VERSION, "ways": ways}
+        data = {"format": CORPUS_FORMAT_NAME, "version": CORPUS_VERSION, "ways": ways}
         replace_file(path, json.dumps(data) + "\n")

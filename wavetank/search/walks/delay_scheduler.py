@@ -35,7 +35,7 @@ W = TypeVar("W")
 MAX_WORK_STEPS = 400
 """Number of small steps after which a run stops waiting for convergence."""
 
-MAX_BYPASSES = 4
+MAX_BYPASS_ATTEMPTS = 4
 """Limit on attempts to bypass a delayed step: a process with a stale cache may retry forever."""
 
 REORDER_PROBABILITY = 0.4
@@ -44,13 +44,13 @@ REORDER_PROBABILITY = 0.4
 REPAIR_DELAY_PROBABILITY = 0.6
 """Probability that a recovery step (a restart, a link that heals) is delayed."""
 
-ROUNDS_KEPT = 64
+MAX_CACHED_ROUNDS = 64
 """Number of distinct calm rounds whose division into work and repairs is cached."""
 
-_Entry: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
+_WorkItem: TypeAlias = tuple[int, Action, Row[Any] | None, tuple[Any, ...]]
 """A number that equal actions share, the action, its rule and its actor."""
 
-_Work: TypeAlias = list[_Entry]
+_WorkItems: TypeAlias = list[_WorkItem]
 
 
 @lru_cache(maxsize=4096)
@@ -71,7 +71,7 @@ _labels: dict[int, tuple[str, Action]] = {}
 """Lane labels by the identity of an action. Schedules reuse their actions, and hashing is slow."""
 
 
-def _add_label(action: Action) -> tuple[str, Action]:
+def _cache_lane_label(action: Action) -> tuple[str, Action]:
     if len(_labels) >= 4096:
         _labels.clear()
     entry = _labels[id(action)] = _lane_label(action), action
@@ -84,7 +84,7 @@ def actor_of(action: Any) -> tuple[Any, ...]:
     return attrs.astuple(action, recurse=False)[:1]
 
 
-class ActionRoles(Generic[W]):
+class ActionClassifier(Generic[W]):
     """A classification of the action kinds in the model of ``start``, extended as runs find more.
 
     - ``rare``: kinds with a low weight.
@@ -96,39 +96,39 @@ class ActionRoles(Generic[W]):
     """
 
     def __init__(self, start: Run[W]) -> None:
-        layer, world = start.layer, start.world
-        calm = {type(action) for action in layer.calm(world)}
-        ready = {type(each) for each in layer.calm(world) if layer.why_not(world, each) is None}
-        self.rare = {row.action for row in layer.rules if 0 < row.weight <= MAX_RARE_WEIGHT}
+        model, state = start.model, start.state
+        recovery = {type(action) for action in model.recovery(state)}
+        ready = {type(each) for each in model.recovery(state) if model.why_not(state, each) is None}
+        self.rare = {row.action for row in model.rules if 0 < row.weight <= MAX_RARE_WEIGHT}
         self.clocks, self.repairs = self.rare & ready, self.rare - ready
-        self.work = calm - self.clocks
+        self.work = recovery - self.clocks
         self.workers: set[tuple[Any, ...]] = set()
         self.parts: dict[type[Action], Row[W]] = {}
-        self._layer = layer
-        self._entries: dict[Action, _Entry] = {}
-        self._rounds: dict[int, tuple[_Work, _Work, tuple[Action, ...]]] = {}
-        self._last: tuple[list[Action], _Work, _Work] = [], [], []
+        self._model = model
+        self._entries: dict[Action, _WorkItem] = {}
+        self._rounds: dict[int, tuple[_WorkItems, _WorkItems, tuple[Action, ...]]] = {}
+        self._last: tuple[list[Action], _WorkItems, _WorkItems] = [], [], []
 
-    def work_of_round(self, world: W) -> tuple[_Work, _Work]:
+    def work_of_round(self, state: W) -> tuple[_WorkItems, _WorkItems]:
         """Return the work of one calm round: the distinct common actions, and the repairs."""
-        actions = self._layer.calm(world)
+        actions = self._model.recovery(state)
         known = self._rounds.get(id(actions))  # a model may return the same tuple again
         if known is None:
-            calm = list(dict(zip(map(id, actions), actions, strict=True)).values())
-            if calm != self._last[0]:  # hashing actions is slow, and the list rarely changes
-                common = dict.fromkeys([each for each in calm if type(each) not in self.rare])
-                repairs = [each for each in calm if type(each) in self.repairs]
-                self._last = calm, self._described(common), self._described(repairs)
-            if len(self._rounds) >= ROUNDS_KEPT:
+            recovery = list(dict(zip(map(id, actions), actions, strict=True)).values())
+            if recovery != self._last[0]:  # hashing actions is slow, and the list rarely changes
+                common = dict.fromkeys([each for each in recovery if type(each) not in self.rare])
+                repairs = [each for each in recovery if type(each) in self.repairs]
+                self._last = recovery, self._described(common), self._described(repairs)
+            if len(self._rounds) >= MAX_CACHED_ROUNDS:
                 self._rounds.clear()
             known = self._rounds[id(actions)] = self._last[1], self._last[2], actions
         return known[0], known[1]
 
-    def _described(self, actions: Iterable[Action]) -> _Work:
+    def _described(self, actions: Iterable[Action]) -> _WorkItems:
         return [self._entries.get(each) or self._add_entry(each) for each in actions]
 
-    def _add_entry(self, action: Action) -> _Entry:
-        entry = len(self._entries), action, self._layer.rule_of(action), actor_of(action)
+    def _add_entry(self, action: Action) -> _WorkItem:
+        entry = len(self._entries), action, self._model.rule_of(action), actor_of(action)
         self._entries[action] = entry
         return entry
 
@@ -147,7 +147,7 @@ class DelayScheduler(Generic[W]):
     def __init__(
         self,
         moment: Checkpoint[W],
-        roles: ActionRoles[W],
+        roles: ActionClassifier[W],
         pool: RunPool[W],
         random: Random,
         holds: float = 0.0,
@@ -173,18 +173,18 @@ class DelayScheduler(Generic[W]):
     def take(self, row: Row[W], action: Action) -> None:
         """Take one enabled action, ignoring any delays."""
         run = self.run
-        world, readings = run.world, run.readings
+        state, readings = run.state, run.readings
         self.last = action
         self.made += 1
         if not run.take(row, action) and run.readings.unreached is not readings.unreached:
-            self._pool.keep_last(run, world, readings)
+            self._pool.keep_last(run, state, readings)
 
     def tick(self) -> None:
         """Advance the clocks by one round of the recovery phase."""
         run = self.run
-        for action in run.layer.calm(run.world):
-            row = run.layer.rule_of(action) if type(action) in self._roles.clocks else None
-            if row and not run.findings and row.why_not(run.world, action) is None:
+        for action in run.model.recovery(run.state):
+            row = run.model.rule_of(action) if type(action) in self._roles.clocks else None
+            if row and not run.findings and row.why_not(run.state, action) is None:
                 self.take(row, action)
 
     def disturb(self, row: Row[W], action: Action) -> None:
@@ -230,41 +230,41 @@ class DelayScheduler(Generic[W]):
             self._try_all(rare)
             while self._try_all(usual):
                 pass
-            if self._blocked and detours < MAX_BYPASSES and not self._is_over:
+            if self._blocked and detours < MAX_BYPASS_ATTEMPTS and not self._is_over:
                 detours += self._go_around()
             if self.made == made:
                 return
 
-    def _round(self) -> tuple[_Work, _Work]:
+    def _round(self) -> tuple[_WorkItems, _WorkItems]:
         """Return the work of one calm round, with the common actions in this run's order."""
-        usual, repairs = self._roles.work_of_round(self.run.world)
+        usual, repairs = self._roles.work_of_round(self.run.state)
         if (priorities := self._priorities) is not None:
             chance = self._random.random
             usual = sorted(usual, key=lambda it: priorities.setdefault(it[0], chance()))
         return usual, repairs
 
-    def _try_all(self, work: _Work) -> bool:
+    def _try_all(self, work: _WorkItems) -> bool:
         made, run, alone, disabled_in = self.made, self.run, self.alone, self._disabled_in
         for number, action, row, actor in work:
             if self._is_over:
                 break
-            world = run.world
-            if row is None or (alone and actor != alone) or disabled_in.get(number) is world:
+            state = run.state
+            if row is None or (alone and actor != alone) or disabled_in.get(number) is state:
                 continue
-            if row.why_not(world, action) is None:
+            if row.why_not(state, action) is None:
                 self._make(row, action)
             else:
-                disabled_in[number] = world
+                disabled_in[number] = state
         return self.made > made
 
     def _go_around(self) -> bool:
         """Run individually the small steps that a schedule would take after a delayed step."""
         made = self.made
         for row in list(self._roles.parts.values()):
-            actions = list(row.enabled(self.run.world))
+            actions = list(row.enabled(self.run.state))
             self._random.shuffle(actions)
             for action in actions:
-                for _ in range(MAX_BYPASSES):
+                for _ in range(MAX_BYPASS_ATTEMPTS):
                     if not self._try(action):
                         break
         return self.made > made
@@ -272,8 +272,8 @@ class DelayScheduler(Generic[W]):
     def _try(self, action: Action) -> bool:
         if self._is_over or (self.alone and actor_of(action) != self.alone):
             return False
-        row = self.run.layer.rule_of(action)
-        if row is None or row.why_not(self.run.world, action) is not None:
+        row = self.run.model.rule_of(action)
+        if row is None or row.why_not(self.run.state, action) is not None:
             return False
         return self._make(row, action)
 
@@ -285,18 +285,18 @@ class DelayScheduler(Generic[W]):
         if self._is_held(row, action):
             return False
         run = self.run
-        world, readings = run.world, run.readings
+        state, readings = run.state, run.readings
         self.take(row, action)
         if run.findings:
             self._is_over = True
             return True
         lane = self._lane or _lane_label(action)
         if len(run.observed) > 1 or self._met.get(lane) == 1:
-            self._note(action, lane, world, readings)
+            self._note(action, lane, state, readings)
         self._is_over = self.made >= self._most or self._until()
         return True
 
-    def _note(self, step: Action, lane: str, world: W, readings: CheckerState) -> None:
+    def _note(self, step: Action, lane: str, state: W, readings: CheckerState) -> None:
         """Store a checkpoint from before the step just taken, if its site is worth one."""
         moments, observed = self._pool.moments, self.run.observed
         labels = [self._cause + lane] if self._met.get(lane) == 1 else []
@@ -305,7 +305,7 @@ class DelayScheduler(Generic[W]):
         for place in moments.places_for(labels, len(self.disturbances) + len(self.held)):
             held = tuple(self.held.items())
             before = Checkpoint(Run.resume(self.run), self.disturbances, held, step)
-            before.run.roll_back(world, readings)
+            before.run.roll_back(state, readings)
             moments.keep(place, before)
 
     def hold(self, step: Action) -> None:
@@ -319,7 +319,7 @@ class DelayScheduler(Generic[W]):
         if self.held and (lane := lane_of(action)) in self.held:
             only = self.held[lane]
             return only is None or action in (only, lane)
-        label = self._lane = (_labels.get(id(action)) or _add_label(action))[0]
+        label = self._lane = (_labels.get(id(action)) or _cache_lane_label(action))[0]
         met = self._met[label] = self._met.get(label, 0) + 1
         chance = REPAIR_DELAY_PROBABILITY if row.action in self._roles.repairs else self.holds
         if self._random.random() * met >= chance:
@@ -330,16 +330,16 @@ class DelayScheduler(Generic[W]):
     def _make_all(self, row: Schedule[W], action: Action) -> bool:
         """Run a schedule's small steps. If they complete, record only the compound action."""
         run = self.run
-        length, before = len(run.actions), (run.world, run.readings)
+        length, before = len(run.actions), (run.state, run.readings)
         self._roles.workers.add(actor_of(action))
-        steps, world = row.steps(run.world, action), None
-        rule_of, parts = run.layer.rule_of, self._roles.parts
+        steps, state = row.steps(run.state, action), None
+        rule_of, parts = run.model.rule_of, self._roles.parts
         while not run.findings:
             begin_step(action)
             try:
-                small = steps.send(world)  # type: ignore[arg-type]
+                small = steps.send(state)  # type: ignore[arg-type]
                 part = rule_of(small)
-                is_enabled = row.sure or run.layer.why_not(run.world, small) is None
+                is_enabled = row.sure or run.model.why_not(run.state, small) is None
             except StopIteration:
                 break
             except STEP_ERRORS:
@@ -355,6 +355,6 @@ class DelayScheduler(Generic[W]):
             if self._is_over or not self._make(part, small):
                 self._blocked.add(action)
                 return False
-            world = run.world
+            state = run.state
         run.fold(length, action)
         return True

@@ -16,13 +16,13 @@ from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.interface import Model
 from wavetank.model.values import frozen
-from wavetank.search.walks.checkpoints import MAX_SITES
+from wavetank.search.walks.checkpoints import MAX_CHECKPOINT_SITES
 from wavetank.search.walks.corpus import (
     Corpus,
     corpus_key,
+    corpus_sequences,
     encode_actions,
     merge_corpora,
-    sequences_for,
 )
 from wavetank.search.walks.paced_walk import PacedWalk
 from wavetank.search.walks.pool import RunPool
@@ -57,7 +57,7 @@ class StrategyMix:
 
     paced: float = 0.0
     plain_first: int = 0
-    calm: float = 0.5
+    recovery_share: float = 0.5
     rounds: int = 0
     failures: tuple[str, ...] = ()
     kept_states: int | None = None
@@ -74,9 +74,9 @@ in a row, which the plain walk provides.
 """
 
 
-def strategy_mix_of(layer: Model[Any]) -> StrategyMix:
+def strategy_mix_of(model: Model[Any]) -> StrategyMix:
     """Return the work division for a model. A user-defined model gets only the plain walk."""
-    names = {component.name for component in layer.components}
+    names = {component.name for component in model.components}
     return next((pace for name, pace in STRATEGY_MIXES.items() if name in names), StrategyMix())
 
 
@@ -84,16 +84,16 @@ def generate_runs(
     checker: Checker[W], config: Any, random: Random, pool: RunPool[W]
 ) -> Iterator[Run[W]]:
     """Yield plain and paced runs in one configuration forever. They share ``pool``."""
-    layer = checker.layer
+    model = checker.model
     is_small = len(getattr(config, "objects", ())) <= MAX_PACED_OBJECTS
-    pace = strategy_mix_of(layer) if is_small else StrategyMix()
+    pace = strategy_mix_of(model) if is_small else StrategyMix()
     paced: Iterator[Run[W]] | None = None
     paced_budget = -pace.paced * pace.plain_first
-    for run in generate_episodes(layer, config, checker, random, pool):
+    for run in generate_episodes(model, config, checker, random, pool):
         paced_budget += pace.paced * (len(run.actions) - run.inherited)
         yield run
         while paced_budget > 0:
-            paced = paced or iter(PacedWalk(Run(layer, config, checker), pool, random, pace.rounds))
+            paced = paced or iter(PacedWalk(Run(model, config, checker), pool, random, pace.rounds))
             paced_run = next(paced)
             paced_budget -= 1 + len(paced_run.actions) - paced_run.inherited
             yield paced_run
@@ -116,12 +116,16 @@ class MultiConfigWalk(Generic[W]):
         corpus: Corpus | None = None,
         kept_states: int | None = None,
     ) -> None:
-        self._checker, self._layer, self._corpus = checker, checker.layer, corpus or {}
+        self._checker, self._model, self._corpus = checker, checker.model, corpus or {}
         self._pools: list[tuple[Any, RunPool[W]]] = []
-        self._kept_states = kept_states or strategy_mix_of(self._layer).kept_states
+        self._kept_states = kept_states or strategy_mix_of(self._model).kept_states
         alone = len(configs) == 1
-        faults = () if swarm is None else strategy_mix_of(self._layer).failures
-        waiting = MAX_SITES if kept_states is None else min(MAX_SITES, kept_states // 4)
+        faults = () if swarm is None else strategy_mix_of(self._model).failures
+        waiting = (
+            MAX_CHECKPOINT_SITES
+            if kept_states is None
+            else min(MAX_CHECKPOINT_SITES, kept_states // 4)
+        )
         self._failures: RequestFailureInjector[W] = RequestFailureInjector(faults, random, waiting)
         self._walks = [
             self._walk(config, random if alone else Random(random.getrandbits(32)))
@@ -148,9 +152,9 @@ class MultiConfigWalk(Generic[W]):
     def learned(self) -> Corpus:
         """Return a corpus of paths to the coverage targets that were reached."""
         sections = {
-            corpus_key(self._layer, config): {
+            corpus_key(self._model, config): {
                 target.name: [
-                    encode_actions(self._layer, run.actions)
+                    encode_actions(self._model, run.actions)
                     for run in (min(runs, key=lambda run: len(run.actions)), runs[-1])
                 ]
                 for target, runs in pool.runs.items()
@@ -166,8 +170,8 @@ class MultiConfigWalk(Generic[W]):
         self._pools.append((config, pool))
         runs = self._failures.noting(generate_runs(self._checker, config, random, pool), pool)
         start = None
-        for path in sequences_for(self._corpus, self._layer, config):
-            start = start or Run(self._layer, config, self._checker)
+        for path in corpus_sequences(self._corpus, self._model, config):
+            start = start or Run(self._model, config, self._checker)
             run = pool.follow(Run.resume(start), path)
             if not run.findings:
                 run.settle()

@@ -25,7 +25,7 @@ from wavetank.model.interface import Action, Row
 from wavetank.search.walks.checkpoints import Checkpoint, disturbance_key
 from wavetank.search.walks.delay_scheduler import (
     MAX_WORK_STEPS,
-    ActionRoles,
+    ActionClassifier,
     DelayScheduler,
     actor_of,
 )
@@ -33,11 +33,11 @@ from wavetank.search.walks.pool import RunPool
 
 W = TypeVar("W")
 
-KIND_COUNTS = (1, 1, 2, 3)
+DISTURBANCE_KIND_COUNTS = (1, 1, 2, 3)
 """Choices for the number of kinds of user operation, and of fault, in one run."""
 
 FAULT_RATIOS = (0, 1, 3)
-CLOCK_RATIOS = (0, 0.3, 1)
+CLOCK_ADVANCE_RATIOS = (0, 0.3, 1)
 """Choices per run for the number of faults, and of clock advances, per user operation."""
 
 DISTURBANCE_COUNTS = (3, 5, 8)
@@ -45,7 +45,7 @@ DELAY_PROBABILITIES = (0.0, 0.0, 0.05, 0.2)
 """Choices per run for the number of disturbances, and the probability of delaying a lane."""
 
 COLD_START_SHARE = 0.25
-FROM_TARGET_SHARE = 0.25
+RESUME_FROM_TARGET_SHARE = 0.25
 """Fractions of episodes that start from the initial state, and from a coverage target. The rest
 start from the converged initial state.
 """
@@ -53,7 +53,7 @@ start from the converged initial state.
 RACES_PER_EPISODE = 4
 """Number of checkpoints that are raced per episode."""
 
-SOLOS_PER_RACE = 4
+SOLO_RUNS_PER_RACE = 4
 """Number of checkpoints that are tried for a solo run, per raced checkpoint."""
 
 LATE_DELAY_PROBABILITY = 0.2
@@ -62,21 +62,25 @@ LATE_DELAY_PROBABILITY = 0.2
 BURST_SIZES = (1, 1, 2, 3)
 """Choices for the number of disturbances of one category while a step is delayed."""
 
-PAUSE_LENGTHS = (0, 4, 12, 32, 64, MAX_WORK_STEPS)
+STEPS_BETWEEN_DISTURBANCES = (0, 4, 12, 32, 64, MAX_WORK_STEPS)
 """Choices for the maximum number of small steps between two disturbances."""
 
 RELEASE_PROBABILITIES = (0.0, 0.7, 1.0)
 """Choices per pause for the probability of releasing a lane before the next disturbance."""
 
-ROUND_COUNTS = (1, 1, 1, 2, 2, 7)
+FAIR_ROUND_COUNTS = (1, 1, 1, 2, 2, 7)
 """Choices for the number of calm rounds by which time advances fairly."""
 
 FAIR_TIME_PROBABILITY = 0.4
 """Probability that time advances in fair rounds instead of in one jump."""
 
-ONE_REACTION_STEPS = 16
-MOST_REACTIONS_STEPS = 48
-REACTION_STEP_LIMITS = (ONE_REACTION_STEPS, MOST_REACTIONS_STEPS, MOST_REACTIONS_STEPS)
+STEPS_FOR_ONE_COMPONENT = 16
+STEPS_FOR_MOST_COMPONENTS = 48
+REACTION_STEP_LIMITS = (
+    STEPS_FOR_ONE_COMPONENT,
+    STEPS_FOR_MOST_COMPONENTS,
+    STEPS_FOR_MOST_COMPONENTS,
+)
 """Choices for a short step limit: enough for one component to react, or for most of them."""
 
 SAME_ACTOR_PROBABILITY = 0.5
@@ -93,8 +97,8 @@ class PacedWalk(Generic[W]):
 
     def __init__(self, start: Run[W], pool: RunPool[W], random: Random, rounds: int = 0) -> None:
         self._start, self._pool, self._random = start, pool, random
-        self._roles, self._rounds = ActionRoles(start), rounds
-        self._rows = [row for row in start.layer.rules if row.weight and row.allowed(start.world)]
+        self._roles, self._rounds = ActionClassifier(start), rounds
+        self._rows = [row for row in start.model.rules if row.weight and row.allowed(start.state)]
         self._clocks = [row for row in self._rows if row.action in self._roles.clocks]
         self._possible: set[str] = set()
         self._doubts: Counter[tuple[str, ...]] = Counter()
@@ -114,7 +118,7 @@ class PacedWalk(Generic[W]):
         while True:
             yield from islice(alone, 1)
             draw = random.random()
-            if draw < FROM_TARGET_SHARE and pool.runs:
+            if draw < RESUME_FROM_TARGET_SHARE and pool.runs:
                 run = pool.draw()[0]
                 others = tuple(a for a in run.actions if type(a) not in self._roles.work)
                 yield self._episode(Checkpoint(run, others))
@@ -125,14 +129,14 @@ class PacedWalk(Generic[W]):
             yield self._haste(self._start if random.random() < 0.5 else warm)
             for _ in range(RACES_PER_EPISODE if pool.moments else 0):
                 yield from self._races(pool.moments.draw())
-                for moment in pool.moments.some(SOLOS_PER_RACE):
+                for moment in pool.moments.some(SOLO_RUNS_PER_RACE):
                     if actor_of(moment.step) in self._roles.workers:
                         yield self._solo(moment)
 
     def _each_alone(self, warm: Run[W]) -> Iterator[Run[W]]:
         """Yield one run for each distinct disturbance of the converged state."""
         rows = (row for row in self._rows if row.action not in self._roles.work)
-        disturbances = [(row, action) for row in rows for action in row.enabled(warm.world)]
+        disturbances = [(row, action) for row in rows for action in row.enabled(warm.state)]
         self._random.shuffle(disturbances)
         for row, action in {disturbance_key(each[1]): each for each in disturbances}.values():
             work = DelayScheduler(Checkpoint(warm), self._roles, self._pool, self._random)
@@ -144,7 +148,7 @@ class PacedWalk(Generic[W]):
         """Apply a few user operations in quick succession, mostly of one kind, then converge."""
         random = self._random
         work = DelayScheduler(Checkpoint(start), self._roles, self._pool, random)
-        kinds, pause = self._kinds(faults=False), random.choice(PAUSE_LENGTHS[1:])
+        kinds, pause = self._kinds(faults=False), random.choice(STEPS_BETWEEN_DISTURBANCES[1:])
         for _ in range(1 + random.choice(BURST_SIZES)):
             if self._disturb(work, random.choice((kinds, kinds, kinds[::-1]))):
                 work.go_on(most=random.randint(pause // 2, pause))
@@ -160,7 +164,7 @@ class PacedWalk(Generic[W]):
         work = DelayScheduler(moment, self._roles, self._pool, random)
         assert moment.step is not None
         if random.random() < LATE_DELAY_PROBABILITY:
-            work.go_on(0.0, random.randint(1, MOST_REACTIONS_STEPS))
+            work.go_on(0.0, random.randint(1, STEPS_FOR_MOST_COMPONENTS))
         work.hold(moment.step)
         work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
         waiting = work.moment()
@@ -177,7 +181,7 @@ class PacedWalk(Generic[W]):
                 if self._disturb(work, random.sample(kinds, len(kinds)), victim):
                     work.go_on(0.0, random.choice(REACTION_STEP_LIMITS))
             if work.made:
-                yield self._ended(work, ONE_REACTION_STEPS)
+                yield self._ended(work, STEPS_FOR_ONE_COMPONENT)
 
     def _solo(self, moment: Checkpoint[W]) -> Run[W]:
         """Run one worker on its stale view while time passes and faults hit it."""
@@ -186,11 +190,11 @@ class PacedWalk(Generic[W]):
         work.alone = actor_of(moment.step)
         faults = [row for row in self._rows if row.fault]
         for _ in range(1 + random.choice(BURST_SIZES)):
-            work.go_on(0.0, random.choice((0, 1, 2, ONE_REACTION_STEPS)))
+            work.go_on(0.0, random.choice((0, 1, 2, STEPS_FOR_ONE_COMPONENT)))
             random.shuffle(faults)
             if random.random() < 0.4 or not self._disturb(work, faults, moment.step):
                 self._disturb(work, self._clocks)
-        work.go_on(0.0, ONE_REACTION_STEPS)
+        work.go_on(0.0, STEPS_FOR_ONE_COMPONENT)
         return work.run
 
     def _ended(self, work: DelayScheduler[W], most: int) -> Run[W]:
@@ -202,7 +206,7 @@ class PacedWalk(Generic[W]):
     def _look_around(self, run: Run[W]) -> bool:
         """Record the kinds enabled here, so that no run waits for a kind that is never enabled."""
         for row in self._rows:
-            if row.name not in self._possible and any(row.enabled(run.world)):
+            if row.name not in self._possible and any(row.enabled(run.state)):
                 self._possible.add(row.name)
         return False
 
@@ -215,7 +219,9 @@ class PacedWalk(Generic[W]):
             if row.name in self._possible and row.action not in others and bool(row.fault) == faults
         ]
         weights = [row.weight for row in rows]
-        return rows and self._random.choices(rows, weights, k=self._random.choice(KIND_COUNTS))
+        return rows and self._random.choices(
+            rows, weights, k=self._random.choice(DISTURBANCE_KIND_COUNTS)
+        )
 
     def _episode(self, moment: Checkpoint[W]) -> Run[W]:
         random = self._random
@@ -224,7 +230,11 @@ class PacedWalk(Generic[W]):
         )
         operations, faults = self._kinds(faults=False), self._kinds(faults=True)
         clocks = self._clocks
-        shares = 1, random.choice(FAULT_RATIOS) if faults else 0, random.choice(CLOCK_RATIOS)
+        shares = (
+            1,
+            random.choice(FAULT_RATIOS) if faults else 0,
+            random.choice(CLOCK_ADVANCE_RATIOS),
+        )
         for kinds in random.choices(
             (operations, faults, clocks), shares, k=random.choice(DISTURBANCE_COUNTS)
         ):
@@ -234,27 +244,30 @@ class PacedWalk(Generic[W]):
             if work.run.findings:
                 return work.run
             if kinds is clocks and random.random() < FAIR_TIME_PROBABILITY:
-                for _ in range(random.choice(ROUND_COUNTS) - 1):
+                for _ in range(random.choice(FAIR_ROUND_COUNTS) - 1):
                     work.tick()
-                    work.go_on(0.0, MOST_REACTIONS_STEPS)
+                    work.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
                 work.tick()
             elif not self._disturb(work, kinds) and kinds is not clocks:
                 kinds += self._kinds(faults=kinds is faults)
                 self._disturb(work, kinds)
         self._look_around(work.run)
-        return self._ended(work, random.choice((MOST_REACTIONS_STEPS, MAX_WORK_STEPS)))
+        return self._ended(work, random.choice((STEPS_FOR_MOST_COMPONENTS, MAX_WORK_STEPS)))
 
     def _pause(self, work: DelayScheduler[W], row: Row[W]) -> bool:
         """Run work until ``row`` is due and enabled; return True if the system converged first."""
-        began, steps = work.made, self._random.randint(0, self._random.choice(PAUSE_LENGTHS))
+        began, steps = (
+            work.made,
+            self._random.randint(0, self._random.choice(STEPS_BETWEEN_DISTURBANCES)),
+        )
 
         def is_due() -> bool:
-            return work.made >= began + steps and any(row.enabled(work.run.world))
+            return work.made >= began + steps and any(row.enabled(work.run.state))
 
-        if is_due() or not row.allowed(work.run.world):
+        if is_due() or not row.allowed(work.run.state):
             return False
         converged = work.go_on(
-            self._random.choice(RELEASE_PROBABILITIES), steps + MOST_REACTIONS_STEPS, is_due
+            self._random.choice(RELEASE_PROBABILITIES), steps + STEPS_FOR_MOST_COMPONENTS, is_due
         )
         return converged and work.made > began
 
@@ -263,7 +276,7 @@ class PacedWalk(Generic[W]):
     ) -> bool:
         """Apply an action of the first enabled kind; with ``whom``, only to that step's actor."""
         for row in () if work.run.findings else kinds:
-            actions = list(row.enabled(work.run.world))
+            actions = list(row.enabled(work.run.state))
             if whom is not None:
                 actor = actor_of(whom)
                 actions = [each for each in actions if actor_of(each) == actor]
@@ -288,7 +301,7 @@ class PacedWalk(Generic[W]):
         """
         if run.findings:
             return
-        reached = run.checker.reached(run.world, run.readings)
+        reached = run.checker.reached(run.state, run.readings)
         missing = tuple(each.invariant.name for each in reached if each.missing)
         if missing and self._random.random() * self._doubts[missing] < 1:
             self._doubts[missing] += 1

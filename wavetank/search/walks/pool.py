@@ -66,32 +66,32 @@ class RunPool(Generic[W]):
         The actions come from a file, so one with a value outside its domain is skipped.
         """
         for action in actions:
-            world, readings = run.world, run.readings
+            state, readings = run.state, run.readings
             if run.findings:
                 break
             if (
-                describe_unknown_value(run.layer, world, action)
+                describe_unknown_value(run.model, state, action)
                 or not run.try_step(action)
                 or run.findings
             ):
                 continue
             if run.readings.unreached is not readings.unreached:
-                self.keep_last(run, world, readings)
+                self.keep_last(run, state, readings)
         return run
 
-    def keep_last(self, run: Run[W], world: W, readings: CheckerState) -> None:
+    def keep_last(self, run: Run[W], state: W, readings: CheckerState) -> None:
         """Store the run for each coverage target that its last action newly reached.
 
         ``world`` and ``readings`` are from before that action.
         """
         visits = RESUME_VISIT_WEIGHT if run.inherited else 1
-        if isinstance(run.layer.rule_of(run.actions[-1]), Rule):
+        if isinstance(run.model.rule_of(run.actions[-1]), Rule):
             unreached = run.readings.unreached
             self._keep(
                 run, tuple(each for each in readings.unreached if each not in unreached), visits
             )
         else:
-            for halfway, targets in run.doorsteps(world, readings):
+            for halfway, targets in run.doorsteps(state, readings):
                 self._keep(halfway, targets, visits)
 
     def _keep(self, run: Run[W], targets: tuple[Invariant, ...], visits: float) -> None:
@@ -119,5 +119,5 @@ class RunPool(Generic[W]):
         """Return whether the run's current state satisfies the coverage target."""
         checker = self._askers.get(situation)
         if checker is None:
-            checker = self._askers[situation] = Checker.of(run.layer, (situation,))
-        return not checker.reach(evolve(run.readings, unreached=(situation,)), run.world).unreached
+            checker = self._askers[situation] = Checker.of(run.model, (situation,))
+        return not checker.reach(evolve(run.readings, unreached=(situation,)), run.state).unreached

@@ -47,13 +47,13 @@ MAX_REJECTIONS_PER_STEP = 40
 """Expected rejected samples allowed per step of an episode's length, before the episode ends."""
 
 
-def draw_swarm_weights(layer: Model[W], random: Random, start: W) -> dict[str, int]:
+def draw_swarm_weights(model: Model[W], random: Random, start: W) -> dict[str, int]:
     """Return weights for one episode: most normal kinds stay enabled, and about half of the faults.
 
     Kinds that are not allowed in a run from ``start`` are disabled.
     """
     weights = {}
-    rules = [rule for rule in layer.rules if rule.weight and rule.allowed(start)]
+    rules = [rule for rule in model.rules if rule.weight and rule.allowed(start)]
     for rule in rules:
         keep = 0.5 if rule.fault or rule.weight <= MAX_RARE_WEIGHT else 0.95
         scale = random.choice((1, 1, 2, 4))
@@ -81,9 +81,9 @@ def run_episode(
     misses_left: float = MAX_REJECTIONS_PER_STEP * length
     is_slow: dict[Action, bool] = {}
     chance = random.random
-    choice.begin(run.world)
+    choice.begin(run.state)
     while length:
-        chosen, missed = choice.draw(run.world, chance, misses_left)
+        chosen, missed = choice.draw(run.state, chance, misses_left)
         if chosen is None:
             break
         misses_left -= missed
@@ -94,21 +94,21 @@ def run_episode(
         ):
             continue
         length -= 1
-        world, readings = run.world, run.readings
+        state, readings = run.state, run.readings
         if run.take(*chosen):
             break
         if pool is not None and run.readings.unreached is not readings.unreached:
-            pool.keep_last(run, world, readings)
+            pool.keep_last(run, state, readings)
             if stays and not stays(run):
                 stays = None
         elif stays and not stays(run):
             is_slow[chosen[1]] = True
-            run.roll_back(world, readings)
+            run.roll_back(state, readings)
     return run
 
 
 def generate_episodes(
-    layer: Model[W],
+    model: Model[W],
     config: Any,
     checker: Checker[W],
     random: Random | int = 0,
@@ -126,10 +126,10 @@ def generate_episodes(
         warn_deprecated("episodes(seed)", "random=Random(seed)")
         random = Random(random if seed is None else seed)
     pool = pool or RunPool(random)
-    start = Run(layer, config, checker)
+    start = Run(model, config, checker)
     while True:
         choice, slow = (
-            ActionSampler(layer, draw_swarm_weights(layer, random, start.world)),
+            ActionSampler(model, draw_swarm_weights(model, random, start.state)),
             random.choice(SLOW_ACTION_SHARES),
         )
         if start.findings:

@@ -17,17 +17,17 @@ from typing import Any, Generic, TypeVar
 import attrs
 
 from wavetank.core.runs.run import Run
-from wavetank.search.walks.checkpoints import MAX_SITES, Checkpoint
-from wavetank.search.walks.delay_scheduler import ActionRoles, DelayScheduler, actor_of
-from wavetank.search.walks.paced_walk import MOST_REACTIONS_STEPS
+from wavetank.search.walks.checkpoints import MAX_CHECKPOINT_SITES, Checkpoint
+from wavetank.search.walks.delay_scheduler import ActionClassifier, DelayScheduler, actor_of
+from wavetank.search.walks.paced_walk import STEPS_FOR_MOST_COMPONENTS
 from wavetank.search.walks.pool import RunPool
 
 W = TypeVar("W")
 
-BUDGET_SHARE = 0.1
+INJECTION_BUDGET_SHARE = 0.1
 """Number of actions spent on these runs per action of the other runs."""
 
-SETUP_COST = 4
+SETUP_COST_IN_ACTIONS = 4
 """Cost of starting such a run, counted in actions."""
 
 
@@ -39,7 +39,7 @@ class RequestFailureInjector(Generic[W]):
     """
 
     def __init__(
-        self, faults: tuple[str, ...], random: Random, max_waiting: int = MAX_SITES
+        self, faults: tuple[str, ...], random: Random, max_waiting: int = MAX_CHECKPOINT_SITES
     ) -> None:
         self._faults, self._random, self._max_waiting = faults, random, max_waiting
         self._turns: Counter[str] = Counter()
@@ -49,7 +49,7 @@ class RequestFailureInjector(Generic[W]):
     def noting(self, runs: Iterator[Run[W]], pool: RunPool[W]) -> Iterator[Run[W]]:
         """Yield ``runs`` unchanged, queueing the request checkpoints that they add to ``pool``."""
         for run in runs:
-            self._owed += BUDGET_SHARE * (len(run.actions) - run.inherited)
+            self._owed += INJECTION_BUDGET_SHARE * (len(run.actions) - run.inherited)
             for place, moment in pool.moments.news() if self._faults else ():
                 if any(self._instead(moment)):
                     self._waiting[place] = moment
@@ -70,17 +70,19 @@ class RequestFailureInjector(Generic[W]):
     def _instead(self, moment: Checkpoint[W]) -> Iterator[tuple[Any, Any]]:
         """Yield each enabled fault that can replace the checkpoint's step, with its rule."""
         step: Any = moment.step
-        for row in moment.run.layer.rules:
+        for row in moment.run.model.rules:
             if row.fault in self._faults and row.action.__bases__ == type(step).__bases__:
                 fault = row.action(*attrs.astuple(step, recurse=False))
-                if row.why_not(moment.run.world, fault) is None:
+                if row.why_not(moment.run.state, fault) is None:
                     yield row, fault
 
     def _failed(self, moment: Checkpoint[W]) -> Run[W]:
         """Inject a fault, then run only the request's sender to exercise its error handling."""
-        work = DelayScheduler(moment, ActionRoles(moment.run), RunPool(self._random), self._random)
+        work = DelayScheduler(
+            moment, ActionClassifier(moment.run), RunPool(self._random), self._random
+        )
         work.alone = actor_of(moment.step)
         work.disturb(*self._random.choice(list(self._instead(moment))))
-        work.go_on(0.0, MOST_REACTIONS_STEPS)
-        self._owed -= SETUP_COST + work.made
+        work.go_on(0.0, STEPS_FOR_MOST_COMPONENTS)
+        self._owed -= SETUP_COST_IN_ACTIONS + work.made
         return work.run

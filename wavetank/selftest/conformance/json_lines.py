@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 
-SUFFIXES = (".jsonl", ".jsonl.gz")
+RECORDING_SUFFIXES = (".jsonl", ".jsonl.gz")
 """File name endings of recordings."""
 
 
@@ -41,7 +41,7 @@ def read_json_lines(path: Path, a_line: str) -> Iterator[tuple[int, Any]]:
 
 
 @contextmanager
-def new_recording(path: Path | None) -> Iterator[list[Any]]:
+def recording_writer(path: Path | None) -> Iterator[list[Any]]:
     """Yield a list whose items are written as the lines of a new file, even after an interrupt.
 
     Nothing is written if ``path`` is None or the list stays empty. Raises :class:`BadInput` before

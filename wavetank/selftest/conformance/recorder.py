@@ -1,8 +1,8 @@
 """The mechanism that records scenarios on real Kubernetes programs, many concurrently.
 
 A suite turns each scenario into a *script*: a generator that makes the moves, yields the time at
-which it wants to continue, and returns its recording. :func:`run_scripts` interleaves the scripts
-in one thread.
+which it wants to continue, and returns its recording. :func:`run_timed_coroutines` interleaves the
+scripts in one thread.
 """
 
 from __future__ import annotations
@@ -19,14 +19,17 @@ from typing import Any, TypeAlias
 from wavetank.core.support.processes import Process
 from wavetank.selftest.conformance.kubernetes.record.real_server import SCHEDULER_CONFIG
 
-Script: TypeAlias = Generator[float, None, Any]
+TimedCoroutine: TypeAlias = Generator[float, None, Any]
 
-RETRY_SECONDS = 0.5
+START_RETRY_SECONDS = 0.5
 """Seconds by which a script's start is postponed while too many others run."""
 
 
-def run_scripts(
-    scripts: Sequence[tuple[float, Script]], *, max_delay: float = inf, max_concurrent: float = inf
+def run_timed_coroutines(
+    scripts: Sequence[tuple[float, TimedCoroutine]],
+    *,
+    max_delay: float = inf,
+    max_concurrent: float = inf,
 ) -> Generator[Any, None, None]:
     """Run each script from its start time. After each step, yield its recording if it has ended.
 
@@ -42,7 +45,7 @@ def run_scripts(
             when, number = heapq.heappop(agenda)
             time.sleep(max(0, when - time.time()))
             if number not in running and len(running) >= max_concurrent:
-                heapq.heappush(agenda, (when + RETRY_SECONDS, number))
+                heapq.heappush(agenda, (when + START_RETRY_SECONDS, number))
                 continue
             script, recording = scripts[number][1], None
             if time.time() > when + max_delay:
@@ -56,7 +59,7 @@ def run_scripts(
             yield recording
 
 
-def component(
+def control_plane_process(
     program: Path,
     folder: Path,
     *flags: str,

@@ -10,7 +10,7 @@ from typing import Any
 from attrs import frozen
 
 
-class Result(ABC):
+class ConformanceResult(ABC):
     """The result of comparing the model with one recorded block, request, decision or scenario.
 
     The reporter and mutation testing use only this interface. A subclass adds the fields that say
@@ -49,7 +49,7 @@ class Result(ABC):
 
 
 @frozen
-class ScenarioResult(Result):
+class ScenarioResult(ConformanceResult):
     """The result of replaying a scenario or sequence that is judged as a whole.
 
     - ``name``: the scenario, and the place of the difference if there is one.

@@ -1,8 +1,8 @@
 """The interface of a conformance suite, and the registry of all suites.
 
 ``wavetank conform`` and mutation testing use suites only through :class:`Suite`. To add one,
-implement it in ``<package>/suite.py``, list it in :data:`REGISTRY`, and give it a subcommand in
-``wavetank/cli/conform.py``.
+implement it in ``<package>/suite.py``, list it in :data:`SUITE_REGISTRY`, and give it a subcommand
+in ``wavetank/cli/conform.py``.
 """
 
 from __future__ import annotations
@@ -19,13 +19,13 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.invariants.plurals import format_count
-from wavetank.selftest.conformance.json_lines import SUFFIXES, read_json_lines
-from wavetank.selftest.conformance.result import Result
+from wavetank.selftest.conformance.json_lines import RECORDING_SUFFIXES, read_json_lines
+from wavetank.selftest.conformance.result import ConformanceResult
 
 C = TypeVar("C")
-R = TypeVar("R", bound=Result)
+R = TypeVar("R", bound=ConformanceResult)
 
-REGISTRY = {
+SUITE_REGISTRY = {
     "raft": "raft.suite:RaftSuite",
     "apiserver": "kubernetes.suite:ApiServerSuite",
     "validation": "validation.suite:ValidationSuite",
@@ -41,7 +41,7 @@ REGISTRY = {
 
 
 @frozen(slots=False)
-class Report(Generic[C, R]):
+class SuiteReport(Generic[C, R]):
     """The results of one run of a suite.
 
     - ``runs``: each case with its results.
@@ -78,7 +78,7 @@ class Suite(ABC, Generic[C, R]):
     - ``skips_bad_cases``: whether the other cases still run when one is bad input.
     """
 
-    suffixes: ClassVar[tuple[str, ...]] = SUFFIXES
+    suffixes: ClassVar[tuple[str, ...]] = RECORDING_SUFFIXES
     fields: ClassVar[frozenset[str]] = frozenset()
     case_noun: ClassVar[tuple[str, str]]
     result_noun: ClassVar[tuple[str, str]]
@@ -108,7 +108,7 @@ class Suite(ABC, Generic[C, R]):
 
     def run_all(
         self, paths: Iterable[Path], progress: Callable[[str], None] = lambda _: None
-    ) -> Report[C, R]:
+    ) -> SuiteReport[C, R]:
         """Read all cases of these files or folders, then run them."""
         started = time.perf_counter()
         cases = [
@@ -123,7 +123,7 @@ class Suite(ABC, Generic[C, R]):
                 if not self.skips_bad_cases:
                     raise
                 errors.append(error)
-        return Report(tuple(runs), time.perf_counter() - started, tuple(errors))
+        return SuiteReport(tuple(runs), time.perf_counter() - started, tuple(errors))
 
     def locate_difference(self, case: C) -> str:
         """Run one case and return the location of its first difference, or "" if it agrees."""
@@ -133,15 +133,15 @@ class Suite(ABC, Generic[C, R]):
         """Return a file's checks for mutation testing. Each returns "" if it passes."""
         return [partial(self.locate_difference, case) for case in self.read(path)]
 
-    def agreement(self, report: Report[C, R]) -> tuple[int, int]:
+    def agreement(self, report: SuiteReport[C, R]) -> tuple[int, int]:
         """Return the number of comparisons that agree, and the number of all."""
         return len(report.results) - len(report.differing), len(report.results)
 
-    def table(self, report: Report[C, R]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[C, R]) -> list[dict[str, Any]]:
         """Return the rows of the table of counts, each by column name. May be empty."""
         return []
 
-    def summary(self, report: Report[C, R]) -> str:
+    def summary(self, report: SuiteReport[C, R]) -> str:
         """Return the end of the text output. Its last line has the totals."""
         total, differ = len(report.results), len(report.differing)
         text = (f"{total - differ:,} of " if differ else "") + format_count(
@@ -153,7 +153,7 @@ class Suite(ABC, Generic[C, R]):
         note = f" ({known:,} for a known reason)" if known else ""
         return f"{text} agree, {differ:,} differ{note}, {report.seconds:.1f} s"
 
-    def as_json(self, report: Report[C, R]) -> Any:
+    def as_json(self, report: SuiteReport[C, R]) -> Any:
         """Return the ``--json`` output: the standard figures that ``json_keys`` selects."""
         figures = {
             self.case_noun[1]: len(report.runs),
@@ -168,14 +168,14 @@ class Suite(ABC, Generic[C, R]):
 
 def load_suite(name: str, **options: Any) -> Suite[Any, Any]:
     """Import the suite with this name and create it with these options."""
-    module, _, cls = REGISTRY[name].partition(":")
+    module, _, cls = SUITE_REGISTRY[name].partition(":")
     suite: Suite[Any, Any] = getattr(import_module(f"{__package__}.{module}"), cls)(**options)
     return suite
 
 
-def suite_for(path: Path) -> Suite[Any, Any]:
+def detect_suite(path: Path) -> Suite[Any, Any]:
     """Return the suite that recognises the file. Raises :class:`BadInput` if none does."""
-    suites = [load_suite(name) for name in REGISTRY]
+    suites = [load_suite(name) for name in SUITE_REGISTRY]
     first_line = None
     if not any(path.name.endswith(each.suffixes) for each in suites if not each.fields):
         _, data = next(read_json_lines(path, "one recorded case"))
@@ -185,5 +185,5 @@ def suite_for(path: Path) -> Suite[Any, Any]:
             return suite
     raise BadInput(
         f"{path}: not a recording; expected a file for one of the `wavetank conform` suites "
-        f"({', '.join(REGISTRY)})"
+        f"({', '.join(SUITE_REGISTRY)})"
     )

@@ -23,7 +23,7 @@ from wavetank.invariants.etcd.specification import KeySpace
 from wavetank.invariants.histories.conflict import find_minimal_conflict
 from wavetank.invariants.histories.offline import check_linearizability
 from wavetank.invariants.renamed import present_name
-from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.mvcc import Event
 from wavetank.model.etcd.observed import (
     ProgressSeen,
@@ -35,15 +35,15 @@ from wavetank.model.etcd.observed import (
 from wavetank.model.etcd.requests import Compact, KeyValue, Range, RangeReply
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Observation
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.etcd_faults.divergence import explain_divergence
 from wavetank.selftest.etcd_faults.history import (
     HistoryLine,
     build_txn,
     changes_by_member,
-    decode_batches,
-    entries_of,
+    decode_event_batches,
+    entries_for_operation,
 )
 
 MAX_VIOLATIONS_SHOWN = 3
@@ -118,7 +118,7 @@ def check_history_file(path: Path) -> LiveResult:
 
 def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
     """Check a history against all guarantees."""
-    (_, header), stored = next(entries_of(lines, "began")), changes_by_member(lines)
+    (_, header), stored = next(entries_for_operation(lines, "began")), changes_by_member(lines)
     undecided: list[str] = []
     violations = {
         "linearizable_reads_and_writes": _check_linearizability(lines, undecided),
@@ -128,14 +128,14 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
     if len(stored) < 3:
         undecided.append("watches and stored data: not all members recovered after the faults")
     else:
-        record = _replay_writes(max(stored.values(), key=len))
+        record = _build_watch_history(max(stored.values(), key=len))
         violations["serializable_reads_return_consistent_snapshot"] = list(
             _check_reads_see_past_state(lines, record)
         )
         violations["etcd_acknowledged_write_is_durable"] = list(_check_durability(lines, stored))
         violations |= _check_watches(lines, record)
         violations["etcd_stores_match_at_same_applied_index"] = list(_check_members_agree(lines))
-    opened = [who for who, _ in entries_of(lines, "watch-opened")]
+    opened = [who for who, _ in entries_for_operation(lines, "watch-opened")]
     calls = (line for line in lines if line["f"] in ("read", "write", "cas"))
     return LiveResult(
         version=header["etcd"],
@@ -145,13 +145,13 @@ def check_history(lines: Sequence[HistoryLine]) -> LiveResult:
         faults=Counter(e["f"] for e in lines if e["process"] == "faults" and e["f"] != "heal"),
         revision=1 + max(map(len, stored.values()), default=0),
         resumed=len(opened) - len(set(opened)),
-        expired=len(list(entries_of(lines, "lease-gone"))),
+        expired=len(list(entries_for_operation(lines, "lease-gone"))),
         promises=tuple(
             _summarize_guarantee(present_name(name), found) for name, found in violations.items()
         ),
         undecided=tuple(undecided),
         explanation=tuple(explain_divergence(lines)),
-        interrupted=any(entries_of(lines, "interrupted")),
+        interrupted=any(entries_for_operation(lines, "interrupted")),
     )
 
 
@@ -184,7 +184,7 @@ def _check_linearizability(lines: Sequence[HistoryLine], undecided: list[str]) -
     )
 
 
-def _replay_writes(batches: Sequence[tuple[Event, ...]]) -> watches.WatchHistory:
+def _build_watch_history(batches: Sequence[tuple[Event, ...]]) -> watches.WatchHistory:
     leases = {event.current.lease: 0 for batch in batches for event in batch}
     record = watches.WatchHistory(KeySpace(leases=FrozenMap(leases)))
     for index, batch in enumerate(batches, 1):
@@ -192,8 +192,8 @@ def _replay_writes(batches: Sequence[tuple[Event, ...]]) -> watches.WatchHistory
     return record
 
 
-def _read_observation(client: str, data: Any) -> Returned:
-    call = Call(
+def _observation_from_read(client: str, data: Any) -> Returned:
+    call = InFlightCall(
         f"get {data['key']} at {data['member']}", client, Range(data["key"], serializable=True)
     )
     reply = RangeReply(data["revision"], tuple(KeyValue(*kv) for kv in data["kvs"]))
@@ -205,9 +205,9 @@ def _check_reads_see_past_state(
 ) -> Iterator[str]:
     """Check that every read returned a past state. Linearizable reads must satisfy this too."""
     past = record.state.past.set(1, FrozenMap())
-    for client, data in entries_of(lines, "found"):
+    for client, data in entries_for_operation(lines, "found"):
         yield from consistency.serializable_reads_return_consistent_snapshot(
-            None, _read_observation(client, data), past
+            None, _observation_from_read(client, data), past
         )
 
 
@@ -216,9 +216,9 @@ def _check_monotonic_reads(lines: Sequence[HistoryLine]) -> Iterator[str]:
     order.
     """
     shown: dict[tuple[str, int], FrozenMap[MemberId, int]] = defaultdict(FrozenMap)
-    for client, data in entries_of(lines, "found"):
+    for client, data in entries_for_operation(lines, "found"):
         if data["start"]:
-            reader, read = (client, data["start"]), _read_observation(client, data)
+            reader, read = (client, data["start"]), _observation_from_read(client, data)
             shown[reader] = yield from consistency.serializable_reads_are_monotonic(
                 shown[reader], read
             )
@@ -229,7 +229,7 @@ def _check_durability(
 ) -> Iterator[str]:
     for member, batches in stored.items():
         present = {(e.key, e.current.value, e.revision) for batch in batches for e in batch}
-        for client, data in entries_of(lines, "written"):
+        for client, data in entries_for_operation(lines, "written"):
             key, value, revision = data["key"], data["value"], data["revision"]
             if (key, value, revision) not in present:
                 yield (
@@ -242,9 +242,11 @@ def _watch_observations(line: HistoryLine) -> Iterator[Observation]:
     process, data = line["process"], line["value"]
     match line["f"]:
         case "watch-opened":
-            yield WatchOpened(process, NONE, "", data["after"], filters=tuple(data["filters"]))
+            yield WatchOpened(process, NO_MEMBER, "", data["after"], filters=tuple(data["filters"]))
         case "watch-events":
-            yield from (Watched(process, "", batch) for batch in decode_batches(data["events"]))
+            yield from (
+                Watched(process, "", batch) for batch in decode_event_batches(data["events"])
+            )
         case "watch-progress":
             yield ProgressSeen(process, data["revision"])
         case "watch-cancelled":
@@ -275,7 +277,7 @@ def _check_leases(lines: Sequence[HistoryLine]) -> dict[str, list[str]]:
         elif kind == "unrest":
             times = times.failed_over()
         elif kind == "calm" and not has_fault:
-            times = times.calm_for(data["seconds"])
+            times = times.after_stable_seconds(data["seconds"])
         elif kind in ("lease-granted", "lease-renewed"):
             lease, ttl = data["id"], data["ttl"]
             times = (
@@ -295,7 +297,7 @@ def _check_leases(lines: Sequence[HistoryLine]) -> dict[str, list[str]]:
 
 
 def _check_members_agree(lines: Sequence[HistoryLine]) -> Iterator[str]:
-    stored = dict(entries_of(lines, "stored"))
+    stored = dict(entries_for_operation(lines, "stored"))
     for name, form in (("revision", "d"), ("hash", "08x")):
         if len({data[name] for data in stored.values()}) > 1:
             values = ", ".join(f"{member} {data[name]:{form}}" for member, data in stored.items())

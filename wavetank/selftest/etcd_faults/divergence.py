@@ -16,7 +16,7 @@ from wavetank.core.defects.bank import defect_named, put_back
 from wavetank.model.assembled.etcd import ETCD
 from wavetank.model.etcd.actions import CommitBackend
 from wavetank.model.etcd.cluster import EtcdConfig, start_etcd
-from wavetank.model.etcd.leases import TTL_LEAST, Lease
+from wavetank.model.etcd.leases import MIN_LEASE_TTL, Lease
 from wavetank.model.etcd.mvcc import Event, Store
 from wavetank.model.etcd.quiescence import Replicate
 from wavetank.model.frozen_map import FrozenMap
@@ -31,7 +31,7 @@ SUSPECTED_DEFECT = "E1"
 REPLAYED_WRITES = 2
 """The number of writes replayed in the model."""
 
-Changes = list[tuple[Event, ...]]
+EventBatches = list[tuple[Event, ...]]
 
 
 def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
@@ -51,7 +51,7 @@ def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
     ]
     writes, suspect = majority[at : at + REPLAYED_WRITES], defect_named(SUSPECTED_DEFECT)
     if kills and writes:
-        replay = partial(_Replay, majority[:at], writes, MemberId(divergent + 1))
+        replay = partial(_DivergenceReplay, majority[:at], writes, MemberId(divergent + 1))
         with put_back(suspect):
             with_defect = replay()
         real = [stored[name][at : at + len(writes) - (name == names[divergent])] for name in names]
@@ -69,18 +69,18 @@ def explain_divergence(lines: Sequence[HistoryLine]) -> Iterator[str]:
     yield f"the model does not reproduce this with bug {suspect.id} injected"
 
 
-class _Replay:
+class _DivergenceReplay:
     """A model run that applies ``writes`` to three members holding the ``agreed`` changes.
 
     ``story`` describes its steps.
     """
 
-    def __init__(self, agreed: Changes, writes: Changes, odd: MemberId) -> None:
+    def __init__(self, agreed: EventBatches, writes: EventBatches, odd: MemberId) -> None:
         leases = {e.current.lease for batch in (*agreed, *writes) for e in batch} - {0}
-        store = Store(leases=FrozenMap(dict.fromkeys(leases, Lease(TTL_LEAST))))
+        store = Store(leases=FrozenMap(dict.fromkeys(leases, Lease(MIN_LEASE_TTL))))
         for batch in agreed:
             store = store.txn(build_txn(batch))[0]
-        self.world, self.began = start_etcd(EtcdConfig(), store), store.revision
+        self.state, self.began = start_etcd(EtcdConfig(), store), store.revision
         self.story: list[str] = []
         leader = MemberId(odd % 3 + 1)
         self._take(TimeOut(leader), Replicate())
@@ -104,15 +104,15 @@ class _Replay:
 
     def _take(self, *actions: Action) -> None:
         for action in actions:
-            self.world = ETCD.step(self.world, action).world
+            self.state = ETCD.step(self.state, action).state
 
     def _write(self, batch: tuple[Event, ...], leader: MemberId) -> None:
-        self.world = self.world.call(
-            "client", f"q{self.world.asked}", build_txn(batch), leader
-        ).world
+        self.state = self.state.call(
+            "client", f"q{self.state.asked}", build_txn(batch), leader
+        ).state
         self.story.append(f"a client sends: {build_txn(batch).sentence()}")
 
-    def changes(self) -> list[Changes]:
+    def changes(self) -> list[EventBatches]:
         """Return each member's changes after the agreed revision."""
-        events = (server.store.events_after(self.began) for _, server in self.world.servers())
+        events = (server.store.events_after(self.began) for _, server in self.state.servers())
         return [[tuple(b) for _, b in groupby(each, attrgetter("revision"))] for each in events]

@@ -10,9 +10,9 @@ from attrs import frozen
 
 from wavetank.selftest.etcd_faults.history import HistoryRecorder
 from wavetank.selftest.etcd_faults.members import Member
-from wavetank.selftest.etcd_faults.proxy import CLIENTS, NetworkProxy
+from wavetank.selftest.etcd_faults.proxy import CLIENT_SOURCE, NetworkProxy
 
-Undo = Callable[[], None]
+UndoFault = Callable[[], None]
 
 
 @frozen
@@ -24,12 +24,12 @@ class FaultTarget:
     links: NetworkProxy
 
 
-def _kill(hit: FaultTarget) -> Undo:
+def _kill_member(hit: FaultTarget) -> UndoFault:
     hit.member.kill()
     return hit.member.start
 
 
-def _kill_all(hit: FaultTarget) -> Undo:
+def _kill_all_members(hit: FaultTarget) -> UndoFault:
     members = (hit.member, *hit.others)
     for each in members:
         each.kill()
@@ -41,12 +41,12 @@ def _kill_all(hit: FaultTarget) -> Undo:
     return start_all
 
 
-def _pause(hit: FaultTarget) -> Undo:
+def _pause_member(hit: FaultTarget) -> UndoFault:
     hit.member.pause()
     return hit.member.go_on
 
 
-def _isolate(hit: FaultTarget) -> Undo:
+def _isolate_member(hit: FaultTarget) -> UndoFault:
     names = [each.name for each in hit.others]
     hit.links.cut = frozenset(
         {(hit.member.name, name) for name in names} | {(name, hit.member.name) for name in names}
@@ -54,28 +54,28 @@ def _isolate(hit: FaultTarget) -> Undo:
     return hit.links.heal
 
 
-def _block_inbound(hit: FaultTarget) -> Undo:
+def _block_inbound(hit: FaultTarget) -> UndoFault:
     hit.links.cut = frozenset((each.name, hit.member.name) for each in hit.others)
     return hit.links.heal
 
 
-def _hold_responses(hit: FaultTarget) -> Undo:
-    hit.links.cut = frozenset({(hit.member.name, CLIENTS)})
+def _block_client_responses(hit: FaultTarget) -> UndoFault:
+    hit.links.cut = frozenset({(hit.member.name, CLIENT_SOURCE)})
     return hit.links.heal
 
 
-def _delay_outbound(hit: FaultTarget) -> Undo:
+def _delay_outbound(hit: FaultTarget) -> UndoFault:
     hit.links.slow = {(hit.member.name, each.name): 0.1 for each in hit.others}
     return hit.links.heal
 
 
-KINDS: dict[str, Callable[[FaultTarget], Undo]] = {
-    "kill": _kill,
-    "kill-all": _kill_all,
-    "pause": _pause,
-    "isolate": _isolate,
+FAULT_INJECTORS: dict[str, Callable[[FaultTarget], UndoFault]] = {
+    "kill": _kill_member,
+    "kill-all": _kill_all_members,
+    "pause": _pause_member,
+    "isolate": _isolate_member,
     "deafen": _block_inbound,
-    "lose-answers": _hold_responses,
+    "lose-answers": _block_client_responses,
     "slow": _delay_outbound,
 }
 """Faults by name: kill and restart one member or all, pause one, partition it in both directions or
@@ -101,7 +101,7 @@ def inject_faults(
         kind, member = random.choice(kinds), random.choice(members)
         others = [each for each in members if each is not member]
         notes.note("faults", "info", kind, value=member.name)
-        undo = KINDS[kind](FaultTarget(member, others, links))
+        undo = FAULT_INJECTORS[kind](FaultTarget(member, others, links))
         over.wait(random.uniform(*FAULT_DURATION))
         undo()
         notes.note("faults", "info", "heal", value=member.name)

@@ -23,15 +23,15 @@ from wavetank.selftest.etcd_faults.maintenance import fetch_status
 from wavetank.selftest.etcd_faults.members import Member
 from wavetank.selftest.etcd_faults.proxy import NetworkProxy
 
-NUMBERS = (1, 2, 3, 4, 5)
-FIRST_SIZE = 3
+MEMBER_NUMBERS = (1, 2, 3, 4, 5)
+INITIAL_CLUSTER_SIZE = 3
 
-PATIENCE = 40.0
+RETRY_TIMEOUT_SECONDS = 40.0
 """Seconds for which a request is repeated, or members may take to catch up."""
 
 REQUEST_TIMEOUT, RETRY_INTERVAL = 5.0, 0.25
 
-ELECTED = re.compile(r"became leader at term (\d+)")
+BECAME_LEADER_PATTERN = re.compile(r"became leader at term (\d+)")
 
 
 class Derailed(Exception):
@@ -45,17 +45,17 @@ class GrowingCluster:
         self.folder, self.links = folder, NetworkProxy()
         # A joining member asks its peers in the order of their URLs. Member 1 must come first,
         # because member 3 may lag.
-        ports = iter(sorted(free_ports(3 * len(NUMBERS)), key=str))
-        self._ports = {number: (next(ports), next(ports), next(ports)) for number in NUMBERS}
+        ports = iter(sorted(free_ports(3 * len(MEMBER_NUMBERS)), key=str))
+        self._ports = {number: (next(ports), next(ports), next(ports)) for number in MEMBER_NUMBERS}
         self._ids: dict[int, int] = {}
-        self.members = {number: self._member(binary, number) for number in NUMBERS}
+        self.members = {number: self._member(binary, number) for number in MEMBER_NUMBERS}
 
     def _peer_url(self, number: int) -> str:
         return local_url(self._ports[number][2])
 
     def _member(self, binary: Path, number: int) -> Member:
         client, peer, _ = self._ports[number]
-        known = NUMBERS[: max(number, FIRST_SIZE)]
+        known = MEMBER_NUMBERS[: max(number, INITIAL_CLUSTER_SIZE)]
         command = etcd_command(
             binary,
             f"m{number}",
@@ -63,7 +63,7 @@ class GrowingCluster:
             client_url=local_url(client),
             peer_url=local_url(peer),
             cluster={f"m{each}": self._peer_url(each) for each in known},
-            state="new" if number <= FIRST_SIZE else "existing",
+            state="new" if number <= INITIAL_CLUSTER_SIZE else "existing",
         )
         return Member(f"m{number}", command, f"127.0.0.1:{client}", self.folder / f"m{number}.log")
 
@@ -94,7 +94,12 @@ class GrowingCluster:
         self.links.cut |= {*pairs, *((target, source) for source, target in pairs)}
 
     def call(
-        self, number: int, service: Any, method: str, request: Any, patience: float = PATIENCE
+        self,
+        number: int,
+        service: Any,
+        method: str,
+        request: Any,
+        patience: float = RETRY_TIMEOUT_SECONDS,
     ) -> Any:
         """Repeat a request until the member accepts it. Raises :class:`Derailed`."""
         deadline = time.monotonic() + patience
@@ -112,7 +117,7 @@ class GrowingCluster:
         """Write a key through this member. On return, the write is acknowledged."""
         self.call(number, stubs.KVStub, "Put", pb.PutRequest(key=key.encode(), value=value))
 
-    def read_keys(self, number: int, patience: float = PATIENCE) -> list[str]:
+    def read_keys(self, number: int, patience: float = RETRY_TIMEOUT_SECONDS) -> list[str]:
         """Return all keys, by a linearizable read through this member."""
         request = pb.RangeRequest(key=b"\0", range_end=b"\0", keys_only=True)
         response = self.call(number, stubs.KVStub, "Range", request, patience)
@@ -145,7 +150,7 @@ class GrowingCluster:
 
     def wait_until_all_agree(self, *numbers: int) -> None:
         """Wait until these members have applied the same entries."""
-        deadline = time.monotonic() + PATIENCE
+        deadline = time.monotonic() + RETRY_TIMEOUT_SECONDS
         while True:
             found = [fetch_status(self.members[number].address) for number in numbers]
             if all(found) and len({each and each.applied for each in found}) == 1:
@@ -160,7 +165,7 @@ class GrowingCluster:
             (int(term), number)
             for number, member in self.members.items()
             if member.log.exists()
-            for term in ELECTED.findall(member.log.read_text(errors="replace"))
+            for term in BECAME_LEADER_PATTERN.findall(member.log.read_text(errors="replace"))
         }
 
 
@@ -171,8 +176,8 @@ def run_growing_cluster(binary: Path) -> Iterator[GrowingCluster]:
         folder = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="wavetank-live-")))
         cluster = GrowingCluster(binary, folder)
         stack.enter_context(cluster.links.open(cluster.routes))
-        stack.callback(cluster.kill, *NUMBERS)
-        cluster.start(*NUMBERS[:FIRST_SIZE])
-        for number in NUMBERS[:FIRST_SIZE]:
+        stack.callback(cluster.kill, *MEMBER_NUMBERS)
+        cluster.start(*MEMBER_NUMBERS[:INITIAL_CLUSTER_SIZE])
+        for number in MEMBER_NUMBERS[:INITIAL_CLUSTER_SIZE]:
             cluster.identify(number)
         yield cluster

@@ -73,7 +73,7 @@ def format_history(lines: Sequence[HistoryLine]) -> str:
     return "".join(json.dumps(line) + "\n" for line in (first, *lines[1:]))
 
 
-def entries_of(lines: Iterable[HistoryLine], f: str) -> Iterator[tuple[str, Any]]:
+def entries_for_operation(lines: Iterable[HistoryLine], f: str) -> Iterator[tuple[str, Any]]:
     """Yield (process, value) for each line whose ``f`` field equals ``f``."""
     return ((line["process"], line["value"]) for line in lines if line["f"] == f)
 
@@ -83,7 +83,7 @@ def encode_events(events: Iterable[WatchedEvent]) -> list[Any]:
     return [astuple(event) for event in events]
 
 
-def decode_batches(rows: Iterable[Any]) -> list[tuple[Event, ...]]:
+def decode_event_batches(rows: Iterable[Any]) -> list[tuple[Event, ...]]:
     """Decode saved events into the model's events, grouped by revision."""
     events = []
     for kind, now, before in rows:
@@ -106,4 +106,7 @@ def build_txn(batch: Iterable[Event]) -> Txn:
 
 def changes_by_member(lines: Iterable[HistoryLine]) -> dict[str, list[tuple[Event, ...]]]:
     """Return all changes that each member holds at the end of the run."""
-    return {member: decode_batches(data["events"]) for member, data in entries_of(lines, "stored")}
+    return {
+        member: decode_event_batches(data["events"])
+        for member, data in entries_for_operation(lines, "stored")
+    }

@@ -24,7 +24,7 @@ POLL_INTERVAL = 0.25
 """Seconds between polls of a lease, and of the members' status."""
 
 
-def hold_leases(
+def run_lease_workload(
     name: str, address: str, random: Random, notes: HistoryRecorder, over: Flag
 ) -> None:
     """Grant, renew and await one lease after another, each with two keys, until ``over`` is set."""

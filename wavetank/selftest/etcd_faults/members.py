@@ -8,13 +8,13 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from wavetank.core.support.processes import Process, free_ports
-from wavetank.core.support.watchdog import watched_folder
+from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.etcd.server import START_TIMEOUT, etcd_command, local_url
 from wavetank.selftest.etcd_faults.proxy import NetworkProxy
 
-NAMES = ("m1", "m2", "m3")
+MEMBER_NAMES = ("m1", "m2", "m3")
 
-OPTIONS = (
+ETCD_FLAGS = (
     "--heartbeat-interval=50",
     "--election-timeout=500",
     "--snapshot-count=500",
@@ -73,13 +73,13 @@ class Member:
 def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Member, ...]]:
     """Run three members that are connected through ``links``, until the end of the block."""
     with ExitStack() as stack:
-        folder = stack.enter_context(watched_folder("wavetank-live-"))
-        ports = free_ports(4 * len(NAMES))
+        folder = stack.enter_context(guarded_temp_folder("wavetank-live-"))
+        ports = free_ports(4 * len(MEMBER_NAMES))
         rows = [tuple(ports[at : at + 4]) for at in range(0, len(ports), 4)]
-        urls = {name: local_url(row[1]) for name, row in zip(NAMES, rows, strict=True)}
+        urls = {name: local_url(row[1]) for name, row in zip(MEMBER_NAMES, rows, strict=True)}
         routes: dict[int, tuple[str, int]] = {}
         members = []
-        for name, (peer, peer_link, client, client_link) in zip(NAMES, rows, strict=True):
+        for name, (peer, peer_link, client, client_link) in zip(MEMBER_NAMES, rows, strict=True):
             routes[peer_link], routes[client_link] = (name, peer), (name, client)
             command = etcd_command(
                 binary,
@@ -89,7 +89,7 @@ def run_three_members(binary: Path, links: NetworkProxy) -> Iterator[tuple[Membe
                 peer_url=local_url(peer),
                 cluster=urls,
                 advertised_client_url=local_url(client_link),
-                options=OPTIONS,
+                options=ETCD_FLAGS,
             )
             member = Member(name, command, f"127.0.0.1:{client_link}", folder / f"{name}.log")
             members.append(member)

@@ -14,7 +14,7 @@ from contextlib import contextmanager, suppress
 from functools import partial
 from threading import Thread
 
-CLIENTS = "clients"
+CLIENT_SOURCE = "clients"
 """The source name for connections that do not come from a member."""
 
 SENDER_HEADER = re.compile(rb"X-Server-From: ([0-9a-f]+)", re.IGNORECASE)
@@ -72,7 +72,7 @@ class NetworkProxy:
             return
         first = await client_reader.read(CHUNK_BYTES)
         sender = SENDER_HEADER.search(first)
-        source = sender[1].decode() if sender else CLIENTS
+        source = sender[1].decode() if sender else CLIENT_SOURCE
         with suppress(ConnectionError, asyncio.CancelledError):
             await self._hold(source, target)
             member_writer.write(first)

@@ -16,11 +16,11 @@ from attrs import frozen
 from wavetank.model.etcd.lease_requests import LeaseLeases, LeaseLeasesReply, LeaseRevoke
 from wavetank.model.etcd.requests import Compact, Range
 from wavetank.programs.etcd.client import EtcdClient
-from wavetank.programs.etcd.server import version_of
+from wavetank.programs.etcd.server import etcd_binary_version
 from wavetank.selftest.etcd_faults.clients import REQUEST_TIMEOUT, RegisterClient, try_request
 from wavetank.selftest.etcd_faults.faults import clear_faults, inject_faults
 from wavetank.selftest.etcd_faults.history import HistoryLine, HistoryRecorder
-from wavetank.selftest.etcd_faults.leases import hold_leases, record_stability
+from wavetank.selftest.etcd_faults.leases import record_stability, run_lease_workload
 from wavetank.selftest.etcd_faults.maintenance import fetch_hash, fetch_status
 from wavetank.selftest.etcd_faults.members import Member, run_three_members
 from wavetank.selftest.etcd_faults.proxy import NetworkProxy
@@ -64,7 +64,11 @@ def run_live(
             status.member: name for name, status in statuses.items() if status is not None
         }
         notes.tell(
-            "cluster", "began", etcd=version_of(binary), seed=plan.seed, clients=plan.clients
+            "cluster",
+            "began",
+            etcd=etcd_binary_version(binary),
+            seed=plan.seed,
+            clients=plan.clients,
         )
         watchers = [Watcher(f"the watch at {each.name}", each.address, notes) for each in members]
         delete_watcher = Watcher("the watch of deletes", members[0].address, notes, ("put",))
@@ -73,9 +77,9 @@ def run_live(
         ):
             try:
                 with _running_in_threads(
-                    Flag(), list(_workloads(plan, members, links, notes, random))
+                    Flag(), list(_build_workloads(plan, members, links, notes, random))
                 ):
-                    _wait(
+                    _sleep_with_progress(
                         plan.seconds,
                         lambda left: tell(
                             f"{len(notes.lines):,} history entries, {left:.0f} s left"
@@ -91,7 +95,7 @@ def run_live(
     return notes.lines
 
 
-def _workloads(
+def _build_workloads(
     plan: LivePlan,
     members: Sequence[Member],
     links: NetworkProxy,
@@ -104,7 +108,7 @@ def _workloads(
     yield partial(inject_faults, members, links, plan.faults, Random(random.getrandbits(32)), notes)
     for each in members:
         yield partial(
-            hold_leases,
+            run_lease_workload,
             f"holder at {each.name}",
             each.address,
             Random(random.getrandbits(32)),
@@ -145,7 +149,7 @@ def _running_in_threads(over: Flag, work: Sequence[Callable[[Flag], None]]) -> I
             thread.join()
 
 
-def _wait(seconds: float, tell: Callable[[float], None]) -> None:
+def _sleep_with_progress(seconds: float, tell: Callable[[float], None]) -> None:
     until = time.monotonic() + seconds
     while (left := until - time.monotonic()) > 0:
         tell(left)
@@ -159,7 +163,7 @@ def _await_convergence(members: Sequence[Member], watchers: Sequence[Watcher]) -
     """
     until = time.monotonic() + RECOVERY_TIMEOUT
     while time.monotonic() < until:
-        has_no_leases = _drain_leases(members[0])
+        has_no_leases = _revoke_all_leases(members[0])
         statuses = [
             member_status for member in members if (member_status := fetch_status(member.address))
         ]
@@ -175,7 +179,7 @@ def _await_convergence(members: Sequence[Member], watchers: Sequence[Watcher]) -
     return None
 
 
-def _drain_leases(member: Member) -> bool:
+def _revoke_all_leases(member: Member) -> bool:
     """Revoke all leases. Return True if there were none, so no expiry can change the store."""
     with closing(EtcdClient(member.address, REQUEST_TIMEOUT)) as client:
         listed = try_request(client, Range("l")) and try_request(client, LeaseLeases())

@@ -17,20 +17,20 @@ from attrs import frozen
 
 from wavetank.selftest.etcd_faults import wal
 from wavetank.selftest.etcd_faults.growing_cluster import (
-    NUMBERS,
-    PATIENCE,
+    MEMBER_NUMBERS,
+    RETRY_TIMEOUT_SECONDS,
     Derailed,
     GrowingCluster,
     run_growing_cluster,
 )
 
-ATTEMPTS = 3
+MAX_ATTEMPTS = 3
 """How often a run is started if it derails before the power failure."""
 
 LARGE_VALUE = b"x" * (2 * wal.PAGE_BYTES + 1000)
 """The value of the last entry of the catch-up write. It spans a page boundary."""
 
-ADDITION_ENTRIES = 6
+MEMBER_ADD_LOG_ENTRIES = 6
 """Each of the two new members is added as a learner, publishes its attributes and is promoted."""
 
 OLD_SIDE, NEW_SIDE = (2, 3), (1, 4, 5)
@@ -41,15 +41,15 @@ ELECTION_SECONDS = 10.0
 BACKEND_COMMIT_SECONDS = 0.5
 """Enough for etcd's periodic commit of the backend, which happens every 100 ms."""
 
-DRAIN_SECONDS = 2.0
+SEND_QUEUE_DRAIN_SECONDS = 2.0
 """The time for the leader to drop the older messages that it has queued for a dead member."""
 
-READ_SECONDS = 20.0
+READ_TIMEOUT_SECONDS = 20.0
 
-ACKNOWLEDGED = ("after-healing", "before", "large", "partitioned", "small")
+ACKNOWLEDGED_KEYS = ("after-healing", "before", "large", "partitioned", "small")
 """The keys that a run writes. Every write is acknowledged before the final reads."""
 
-PANIC = re.compile(r"^panic: (.*)", re.MULTILINE)
+PANIC_LOG_PATTERN = re.compile(r"^panic: (.*)", re.MULTILINE)
 
 
 @frozen
@@ -95,7 +95,7 @@ def run_torn_write(
 ) -> TornWriteRun:
     """Run the script with a torn write, or its control with a whole write."""
     why = ""
-    for _ in range(ATTEMPTS):
+    for _ in range(MAX_ATTEMPTS):
         try:
             with run_growing_cluster(binary) as cluster:
                 set_status("adding members 4 and 5 while member 3 lags")
@@ -103,10 +103,10 @@ def run_torn_write(
                 set_status("member 3 catches up and loses power")
                 _lose_power_while_catching_up(cluster, is_torn=is_torn)
                 set_status("restarting all members in a partition")
-                return _observe(cluster, is_torn=is_torn)
+                return _restart_and_observe(cluster, is_torn=is_torn)
         except Derailed as error:
             why = str(error)
-    return TornWriteRun(is_torn, derailed=f"{ATTEMPTS} attempts failed, the last because {why}")
+    return TornWriteRun(is_torn, derailed=f"{MAX_ATTEMPTS} attempts failed, the last because {why}")
 
 
 def _add_members_while_one_lags(cluster: GrowingCluster) -> None:
@@ -136,15 +136,17 @@ def _lose_power_while_catching_up(cluster: GrowingCluster, *, is_torn: bool) -> 
     # second one then carries several entries of the new term, which hides the conflict later.
     cluster.put(1, "small")
     cluster.put(1, "large", LARGE_VALUE)
-    time.sleep(DRAIN_SECONDS)
+    time.sleep(SEND_QUEUE_DRAIN_SECONDS)
     cluster.start(3)
     cluster.read_keys(3)
-    cluster.kill(*NUMBERS)
-    wal.zero_from(log, end_of_log(wal.read_records(log)[old_records:], is_torn=is_torn))
+    cluster.kill(*MEMBER_NUMBERS)
+    wal.zero_from_offset(
+        log, wal_end_after_power_failure(wal.read_records(log)[old_records:], is_torn=is_torn)
+    )
     shutil.copy(saved, backend)  # nothing is applied before the write is synced
 
 
-def end_of_log(new_records: Sequence[wal.WalRecord], *, is_torn: bool) -> int:
+def wal_end_after_power_failure(new_records: Sequence[wal.WalRecord], *, is_torn: bool) -> int:
     """Return the offset at which the log ends after the power failure.
 
     ``new_records`` must hold one write with all entries up to the large one, or else
@@ -156,30 +158,38 @@ def end_of_log(new_records: Sequence[wal.WalRecord], *, is_torn: bool) -> int:
         if record.type == wal.HARD_STATE:
             break
     large = [each for each in write if each.end - each.start > len(LARGE_VALUE)]
-    if not large or write.index(large[0]) < ADDITION_ENTRIES or write[-1].type != wal.HARD_STATE:
+    if (
+        not large
+        or write.index(large[0]) < MEMBER_ADD_LOG_ENTRIES
+        or write[-1].type != wal.HARD_STATE
+    ):
         raise Derailed("member 3 did not receive both additions and the large entry in one write")
     return wal.page_boundary_inside(large[0]) if is_torn else write[-1].end
 
 
-def _observe(cluster: GrowingCluster, *, is_torn: bool) -> TornWriteRun:
+def _restart_and_observe(cluster: GrowingCluster, *, is_torn: bool) -> TornWriteRun:
     """Restart in a partition, write on the majority side, heal, and read from every member."""
     earlier = cluster.elections()
     cluster.cut(OLD_SIDE, NEW_SIDE)
     cluster.cut((4,), (5,))  # only member 1 can win there, so that no split vote skips a term
-    cluster.start(*NUMBERS)
+    cluster.start(*MEMBER_NUMBERS)
     cluster.put(1, "partitioned")
     time.sleep(ELECTION_SECONDS)
     elections = tuple(sorted(cluster.elections() - earlier))
     cluster.links.heal()
     cluster.put(1, "after-healing")
     missing, silent = [], []
-    for number in NUMBERS:
+    for number in MEMBER_NUMBERS:
         try:
-            keys = cluster.read_keys(number, READ_SECONDS if is_torn else PATIENCE)
+            keys = cluster.read_keys(
+                number, READ_TIMEOUT_SECONDS if is_torn else RETRY_TIMEOUT_SECONDS
+            )
         except Derailed as error:
-            panic = PANIC.search(cluster.members[number].log.read_text(errors="replace"))
+            panic = PANIC_LOG_PATTERN.search(
+                cluster.members[number].log.read_text(errors="replace")
+            )
             silent.append((number, f"it panicked: {panic[1]}" if panic else str(error)))
         else:
-            if lacking := tuple(key for key in ACKNOWLEDGED if key not in keys):
+            if lacking := tuple(key for key in ACKNOWLEDGED_KEYS if key not in keys):
                 missing.append((number, lacking))
     return TornWriteRun(is_torn, elections, tuple(missing), tuple(silent))

@@ -48,7 +48,7 @@ def page_boundary_inside(record: WalRecord) -> int:
     return ((record.start + HEADER_BYTES) // PAGE_BYTES + 1) * PAGE_BYTES
 
 
-def zero_from(wal: Path, offset: int) -> None:
+def zero_from_offset(wal: Path, offset: int) -> None:
     """Zero the segment from ``offset`` on, as if those pages had never reached the disk."""
     size = wal.stat().st_size
     with wal.open("r+b") as file:

@@ -10,7 +10,7 @@ from typing import Any
 
 from attrs import define
 
-from wavetank.model.etcd.requests import prefixed
+from wavetank.model.etcd.requests import prefix_range
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchedEvent, WatchResponse
 from wavetank.programs.etcd.client import EtcdClient
 from wavetank.selftest.etcd_faults.history import HistoryRecorder, encode_events
@@ -47,7 +47,7 @@ class Watcher:
         """Open one watch and record it until it is cancelled, times out or ``over`` is set."""
         record = partial(self.notes.tell, self.name)
         record("watch-opened", after=self.revision, filters=self.filters)
-        for response in _responses(self.address, self.revision, self.filters, over):
+        for response in _stream_watch_responses(self.address, self.revision, self.filters, over):
             if response.events:
                 record("watch-events", events=encode_events(response.events))
                 self.revision = max(self.revision, response.events[-1].kv.mod_revision)
@@ -59,11 +59,11 @@ class Watcher:
                 self.revision = max(self.revision, response.revision)
 
 
-def _responses(
+def _stream_watch_responses(
     address: str, after: int, filters: tuple[str, ...], over: Flag
 ) -> Iterator[WatchResponse]:
     with closing(EtcdClient(address)) as client, closing(client.watches()) as stream:
-        stream.say(WatchCreate(*prefixed(""), after + 1, True, filters, progress_notify=True))
+        stream.say(WatchCreate(*prefix_range(""), after + 1, True, filters, progress_notify=True))
         silent = 0.0
         while not over.is_set() and silent < IDLE_TIMEOUT:
             response = stream.hear(POLL_INTERVAL)
@@ -75,7 +75,7 @@ def _responses(
 def fetch_changes(address: str, revision: int) -> list[Any] | None:
     """Return a member's encoded events up to ``revision``, or None if it stops sending them."""
     events: list[WatchedEvent] = []
-    for response in _responses(address, 1, (), Flag()):
+    for response in _stream_watch_responses(address, 1, (), Flag()):
         events += response.events
         if (events[-1].kv.mod_revision if events else 1) >= revision:
             return encode_events(events)

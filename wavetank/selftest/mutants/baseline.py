@@ -24,7 +24,7 @@ from zlib import crc32
 
 from attrs import frozen
 
-from wavetank.core.runs.run import forget_initial_states
+from wavetank.core.runs.run import clear_initial_state_cache
 from wavetank.selftest.mutants.import_hook import rewrite_imports
 from wavetank.selftest.mutants.mutations import Mutation, generate_mutations
 from wavetank.selftest.mutants.requests import MutationTestRequest
@@ -35,7 +35,7 @@ IMPORT_SOURCE = "import"
 import.
 """
 
-HALF_WEIGHT_LINES = 8
+HALF_WEIGHT_LINE_DISTANCE = 8
 """Distance in lines at which a nearby mutant has half the weight of one on the same line."""
 
 TRIAL_OVERHEAD_SECONDS = 0.02
@@ -76,15 +76,15 @@ def import_with_rewrites(
             for file, file_mutations in by_file.items()
         }
     )
-    from wavetank.core.models import swarm_of, variants_of
-    from wavetank.selftest.mutants.trials import checker_of
+    from wavetank.core.models import config_sampler_of, variants_of
+    from wavetank.selftest.mutants.trials import checker_for_model
 
     if case.judge == "recordings":
         import_module("wavetank.selftest.mutants.recorded")
-    for world in case.worlds:
-        checker_of(world)
-        variants_of(world)
-        if draw := swarm_of(world):
+    for model_name in case.models:
+        checker_for_model(model_name)
+        variants_of(model_name)
+        if draw := config_sampler_of(model_name):
             draw(Random(0))
     modules = [import_module(module_name_of(file)) for file in by_file]
     gc.freeze()
@@ -127,7 +127,7 @@ def run_baseline(
 
 def clear_caches(modules: Iterable[Any]) -> None:
     """Clear the function caches of these modules, and the initial states computed with them."""
-    forget_initial_states()
+    clear_initial_state_cache()
     for module in modules:
         for each in _cached_functions(module.__name__):
             each.cache_clear()
@@ -151,11 +151,17 @@ def _trial_sources(case: MutationTestRequest) -> Iterator[tuple[str, Iterator[tu
 
     for path in case.recordings if case.judge == "recordings" else ():
         yield str(path), run_recorded_trials(path)
-    for world in case.worlds:
-        for variant in (DEFAULT_VARIANT, *variants_of(world)):
-            yield f"{world} {variant}", random_walk_trials(world, variant, case.seed, case.seconds)
-        yield f"{world} random configurations", random_config_trials(world, case.seed, case.seconds)
-        yield f"{world} traces", saved_trace_trials(world)
+    for model_name in case.models:
+        for variant in (DEFAULT_VARIANT, *variants_of(model_name)):
+            yield (
+                f"{model_name} {variant}",
+                random_walk_trials(model_name, variant, case.seed, case.seconds),
+            )
+        yield (
+            f"{model_name} random configurations",
+            random_config_trials(model_name, case.seed, case.seconds),
+        )
+        yield f"{model_name} traces", saved_trace_trials(model_name)
 
 
 def prioritize_trials(
@@ -173,7 +179,7 @@ def prioritize_trials(
     is_in_a_table = mutation.id in surveyed[0].infected
     lines = _usage_lines(mutation, root) if is_in_a_table else [mutation.line]
     weights = {
-        each.id: 1 / (HALF_WEIGHT_LINES + min(abs(each.line - line) for line in lines))
+        each.id: 1 / (HALF_WEIGHT_LINE_DISTANCE + min(abs(each.line - line) for line in lines))
         for each in mutations_in_file(mutation.file, root)
     }
     if is_in_a_table:
@@ -184,7 +190,7 @@ def prioritize_trials(
     for each in sorted(trials, key=lambda each: crc32(each.trial[-200:])):
         paths = each.infected.intersection(weights)
         by_paths.setdefault(paths and paths | {each.source}, []).append(each)
-    weights |= {each.source: 1 / HALF_WEIGHT_LINES for each in trials}
+    weights |= {each.source: 1 / HALF_WEIGHT_LINE_DISTANCE for each in trials}
     for id, count in Counter(id for paths in by_paths for id in paths).items():
         weights[id] /= count**0.5
     if len(by_paths) > 1:

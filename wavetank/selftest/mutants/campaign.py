@@ -241,9 +241,9 @@ def run_campaign(
                 yield each
             else:
                 untested.append(each.mutation)
-        worlds = sorted({name for each in untested for name in models_for_mutation(each)})
+        model_names = sorted({name for each in untested for name in models_for_mutation(each)})
         request = evolve(
-            request, mutations=tuple(untested), worlds=tuple(worlds) * (judge == "invariants")
+            request, mutations=tuple(untested), models=tuple(model_names) * (judge == "invariants")
         )
         for message in run_oracle_in_subprocess(request) if untested else ():
             if isinstance(message, str):

@@ -14,7 +14,7 @@ from hashlib import blake2b
 
 from attrs import frozen
 
-COMPARISONS = {
+COMPARISON_REPLACEMENTS = {
     "<": "<=",
     "<=": "<",
     ">": ">=",
@@ -37,7 +37,7 @@ MESSAGE_ARGUMENTS = ("note", "message", "reason", "why")
 EXIT_STATEMENTS = (ast.Return, ast.Continue, ast.Break, ast.Raise)
 """Statements that end a guard clause."""
 
-_DESCRIPTIONS = {
+_MUTATION_KIND_DESCRIPTIONS = {
     "a guard is gone": "guard clause removed",
     "all are taken": "comprehension filter removed",
     "not is forgotten": "negation removed",
@@ -79,7 +79,7 @@ class Mutation:
     @property
     def description(self) -> str:
         """The mutation operator as reports name it."""
-        return _DESCRIPTIONS.get(self.kind, self.kind)
+        return _MUTATION_KIND_DESCRIPTIONS.get(self.kind, self.kind)
 
     def applied_to(self, text: str) -> str:
         """Return the file's text with the mutation applied."""
@@ -112,7 +112,7 @@ class SourceText:
         return self.text[self.start(node) : self.end(node)]
 
 
-_Edit = tuple[str, int, int, str]
+_TextEdit = tuple[str, int, int, str]
 """A text edit: kind, start offset, end offset and replacement."""
 
 
@@ -134,21 +134,21 @@ def generate_mutations(file: str, text: str) -> tuple[Mutation, ...]:
     return tuple(mutations)
 
 
-def _edits_in_subtree(node: ast.AST, source: SourceText) -> Iterator[_Edit]:
+def _edits_in_subtree(node: ast.AST, source: SourceText) -> Iterator[_TextEdit]:
     """Yield the edits of a node and of all its descendants that affect behaviour."""
     yield from _edits_of_node(node, source)
     for name, value in ast.iter_fields(node):
         if name in ("annotation", "returns", "decorator_list", "type_params", "keywords"):
             continue
         for child in value if isinstance(value, list) else [value]:
-            if isinstance(child, ast.AST) and not _is_exempt(child):
+            if isinstance(child, ast.AST) and not _is_exempt_from_mutation(child):
                 yield from _edits_in_subtree(child, source)
     for keyword in getattr(node, "keywords", ()) if isinstance(node, ast.Call) else ():
         if keyword.arg not in MESSAGE_ARGUMENTS:
             yield from _edits_in_subtree(keyword.value, source)
 
 
-def _is_exempt(node: ast.AST) -> bool:
+def _is_exempt_from_mutation(node: ast.AST) -> bool:
     """Return whether a node only produces user-facing text or only serves the type checker.
 
     Before Python 3.12, positions inside f-strings are also wrong.
@@ -161,7 +161,7 @@ def _is_exempt(node: ast.AST) -> bool:
     return isinstance(node, idle)
 
 
-def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_Edit]:
+def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_TextEdit]:
     match node:
         case ast.Compare():
             yield from _comparison_edits(node, source)
@@ -181,7 +181,7 @@ def _edits_of_node(node: ast.AST, source: SourceText) -> Iterator[_Edit]:
                 yield "all are taken", source.start(test), source.end(test), "True"
         case ast.UnaryOp(op=ast.Not()):
             yield "not is forgotten", *_span(node, source), _parenthesize(node.operand, source)
-        case ast.BinOp(op=ast.Add() | ast.Sub()) if not _is_sequence(node):
+        case ast.BinOp(op=ast.Add() | ast.Sub()) if not _is_sequence_concatenation(node):
             replacements = {"+": "-"} if isinstance(node.op, ast.Add) else {"-": "+"}
             yield from _operator_edits(node.left, node.right, replacements, source)
         case ast.Constant(value=bool(said)):
@@ -208,14 +208,14 @@ def _span(node: ast.expr | ast.stmt, source: SourceText) -> tuple[int, int]:
     return source.start(node), source.end(node)
 
 
-def _comparison_edits(node: ast.Compare, source: SourceText) -> Iterator[_Edit]:
+def _comparison_edits(node: ast.Compare, source: SourceText) -> Iterator[_TextEdit]:
     for left, right in zip([node.left, *node.comparators], node.comparators, strict=False):
-        yield from _operator_edits(left, right, COMPARISONS, source)
+        yield from _operator_edits(left, right, COMPARISON_REPLACEMENTS, source)
 
 
 def _operator_edits(
     left: ast.expr, right: ast.expr, replacements: dict[str, str], source: SourceText
-) -> Iterator[_Edit]:
+) -> Iterator[_TextEdit]:
     """Replace the operator between two operands, which may be in parentheses."""
     begin, end = source.end(left), source.start(right)
     between = source.text[begin:end]
@@ -227,7 +227,7 @@ def _operator_edits(
             return
 
 
-def _boolean_edits(node: ast.BoolOp, source: SourceText) -> Iterator[_Edit]:
+def _boolean_edits(node: ast.BoolOp, source: SourceText) -> Iterator[_TextEdit]:
     """Swap ``and`` with ``or``, and drop each operand in turn."""
     word, other = ("and", "or") if isinstance(node.op, ast.And) else ("or", "and")
     operands = [_parenthesize(value, source) for value in node.values]
@@ -243,7 +243,7 @@ def _parenthesize(node: ast.expr, source: SourceText) -> str:
     return f"({source.of(node)})" if isinstance(node, loose) else source.of(node)
 
 
-def _negation_edits(test: ast.expr, source: SourceText) -> Iterator[_Edit]:
+def _negation_edits(test: ast.expr, source: SourceText) -> Iterator[_TextEdit]:
     """Negate a condition. Comparisons and ``not`` have their own mutations."""
     if not isinstance(test, ast.Compare | ast.UnaryOp | ast.Constant):
         yield "the opposite", *_span(test, source), f"(not ({source.of(test)}))"
@@ -257,7 +257,7 @@ def _span_with_comma(keyword: ast.keyword, source: SourceText) -> tuple[int, int
     return source.start(keyword), end + (comma + 1 if rest.lstrip().startswith(",") else 0)
 
 
-def _is_sequence(node: ast.BinOp) -> bool:
+def _is_sequence_concatenation(node: ast.BinOp) -> bool:
     """Return whether an operation visibly concatenates strings, tuples or lists."""
     kinds = (ast.Tuple, ast.List, ast.JoinedStr, ast.ListComp)
     return any(

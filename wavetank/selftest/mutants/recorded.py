@@ -5,24 +5,28 @@ from __future__ import annotations
 from pathlib import Path
 
 from wavetank.core.support.errors import BadInput
-from wavetank.selftest.conformance.suite import REGISTRY, load_suite, suite_for
+from wavetank.selftest.conformance.suite import SUITE_REGISTRY, detect_suite, load_suite
 from wavetank.selftest.mutants.trials import TrialResults
 
 # Loading every suite here imports the model once, before the mutation tester forks.
-_SUFFIXES = tuple(dict.fromkeys(end for name in REGISTRY for end in load_suite(name).suffixes))
+_RECORDING_SUFFIXES = tuple(
+    dict.fromkeys(end for name in SUITE_REGISTRY for end in load_suite(name).suffixes)
+)
 
 
-def recordings_in(path: Path) -> tuple[Path, ...]:
+def find_recordings(path: Path) -> tuple[Path, ...]:
     """Return the file itself, or all recordings below a folder. Raises ``BadInput`` for none."""
     if path.is_file():
         return (path,)
-    files = sorted(e for e in path.rglob("*") if e.name.endswith(_SUFFIXES) and e.is_file())
+    files = sorted(
+        e for e in path.rglob("*") if e.name.endswith(_RECORDING_SUFFIXES) and e.is_file()
+    )
     if not files:
-        raise BadInput(f"{path}: no recordings; expected files *{', *'.join(_SUFFIXES)}")
+        raise BadInput(f"{path}: no recordings; expected files *{', *'.join(_RECORDING_SUFFIXES)}")
     return tuple(files)
 
 
 def run_recorded_trials(path: Path) -> TrialResults:
     """Run each trial of a recording, and yield it with its result."""
-    for trial in suite_for(path).trials(path):
+    for trial in detect_suite(path).trials(path):
         yield trial, trial()

@@ -27,7 +27,7 @@ class MutationTestRequest:
     seed: int = 0
     recordings: tuple[Path, ...] = ()
     tests: tuple[Path, ...] = ()
-    worlds: tuple[str, ...] = ()
+    models: tuple[str, ...] = ()
 
 
 @frozen

@@ -19,7 +19,7 @@ from attrs import frozen
 
 from wavetank.selftest.mutants.mutations import Mutation, SourceText
 
-SWITCH = "_the_mistake"
+ACTIVE_MUTANT_VARIABLE = "_the_mistake"
 """The name in ``builtins`` that holds the id of the active mutant."""
 
 MAX_FULL_COMPARISONS = 150
@@ -27,12 +27,14 @@ MAX_FULL_COMPARISONS = 150
 tenth time.
 """
 
-_OPERATORS = (ast.BoolOp, ast.Compare, ast.BinOp, ast.UnaryOp, ast.IfExp)
-_EFFECTS = re.compile(r"\byield\b|:=|\bnext\(|\.(pop\w*|add|append|extend|setdefault|remove)\(")
+_OPERATOR_NODE_TYPES = (ast.BoolOp, ast.Compare, ast.BinOp, ast.UnaryOp, ast.IfExp)
+_SIDE_EFFECT_PATTERN = re.compile(
+    r"\byield\b|:=|\bnext\(|\.(pop\w*|add|append|extend|setdefault|remove)\("
+)
 
 
 @frozen
-class _Site:
+class _MutationSite:
     """The ``node`` that contains a mutation, and its replacement ``instead`` (None to remove it).
 
     ``is_test`` means that only its truth value matters, and ``is_pure`` that it may be evaluated
@@ -46,7 +48,9 @@ class _Site:
     is_pure: bool = False
 
 
-def _find_sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> Iterator[_Site]:
+def _find_sites(
+    tree: ast.Module, text: str, mutations: Sequence[Mutation]
+) -> Iterator[_MutationSite]:
     """Yield the site of each mutation. Those in match patterns or outside functions have none."""
     source = SourceText(text)
     iterators: dict[ast.AST, set[str]] = {}
@@ -63,12 +67,12 @@ def _find_sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> I
             instead = source.of(node.targets[0])
             node = node.value
         elif isinstance(node, ast.stmt):
-            yield _Site(mutation.id, node, None)
+            yield _MutationSite(mutation.id, node, None)
             continue
         else:
             while getattr(ancestors[-1], "func", None) is node or (
-                isinstance(ancestors[-1], _OPERATORS)
-                and not _EFFECTS.search(source.of(ancestors[-1]))
+                isinstance(ancestors[-1], _OPERATOR_NODE_TYPES)
+                and not _SIDE_EFFECT_PATTERN.search(source.of(ancestors[-1]))
             ):
                 node = ancestors.pop()
             instead = text[source.start(node) : mutation.start] + mutation.instead
@@ -76,12 +80,12 @@ def _find_sites(tree: ast.Module, text: str, mutations: Sequence[Mutation]) -> I
         if ancestors[1] not in iterators:
             iterators[ancestors[1]] = set(_iterator_names(ancestors[1]))
         both_texts = f"{source.of(node)} {instead}"
-        yield _Site(
+        yield _MutationSite(
             mutation.id,
             node,
             ast.parse(f"({instead})", mode="eval").body,
             node in (getattr(ancestors[-1], "test", None), *getattr(ancestors[-1], "ifs", ())),
-            not _EFFECTS.search(both_texts)
+            not _SIDE_EFFECT_PATTERN.search(both_texts)
             and iterators[ancestors[1]].isdisjoint(re.findall(r"\w+", both_texts)),
         )
 
@@ -132,10 +136,10 @@ def _fill_template(template: str, *holes: ast.expr) -> ast.expr:
 
 
 def _rewrite_sites(
-    mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_Site]], ast.AST]
+    mutations: Sequence[Mutation], text: str, wrap: Callable[[Any, list[_MutationSite]], ast.AST]
 ) -> ast.Module:
     tree = ast.parse(text)
-    at: dict[ast.AST, list[_Site]] = {}
+    at: dict[ast.AST, list[_MutationSite]] = {}
     for site in _find_sites(tree, text, mutations):
         at.setdefault(site.node, []).append(site)
 
@@ -151,12 +155,16 @@ def _rewrite_sites(
 def build_switchable_module(mutations: Sequence[Mutation], text: str) -> ast.Module:
     """Return the module with every mutant behind a switch that :func:`activate_mutant` selects."""
 
-    def wrap(node: Any, sites: list[_Site]) -> Any:
+    def wrap(node: Any, sites: list[_MutationSite]) -> Any:
         for site in sites:
             if site.instead is None:
-                node = ast.If(_fill_template(f"{SWITCH} != {site.id!r}"), [node], [])
+                node = ast.If(
+                    _fill_template(f"{ACTIVE_MUTANT_VARIABLE} != {site.id!r}"), [node], []
+                )
             else:
-                node = _fill_template(f"_0 if {SWITCH} == {site.id!r} else _1", site.instead, node)
+                node = _fill_template(
+                    f"_0 if {ACTIVE_MUTANT_VARIABLE} == {site.id!r} else _1", site.instead, node
+                )
         return node
 
     return _rewrite_sites(mutations, text, wrap)
@@ -164,7 +172,7 @@ def build_switchable_module(mutations: Sequence[Mutation], text: str) -> ast.Mod
 
 def activate_mutant(mistake: str) -> None:
     """Activate the mutant with this id, or none for ""."""
-    setattr(builtins, SWITCH, mistake)
+    setattr(builtins, ACTIVE_MUTANT_VARIABLE, mistake)
 
 
 class InfectionProbes:
@@ -182,7 +190,7 @@ class InfectionProbes:
     def put_into(self, mutations: Sequence[Mutation], text: str) -> ast.Module:
         """Return the module with its original behaviour, and each mutant evaluated alongside."""
 
-        def wrap(node: Any, sites: list[_Site]) -> Any:
+        def wrap(node: Any, sites: list[_MutationSite]) -> Any:
             ids = tuple(site.id for site in sites)
             self.placed.update(ids)
             if isinstance(node, ast.stmt):

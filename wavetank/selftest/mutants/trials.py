@@ -10,7 +10,7 @@ from random import Random
 from typing import Any
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named, swarm_of, variants_of
+from wavetank.core.models import config_sampler_of, model_named, variants_of
 from wavetank.core.runs.run import Run
 from wavetank.core.support.bundled_files import resolve_bundled
 from wavetank.core.traces.trace_file import read_trace
@@ -26,7 +26,7 @@ Trial = Callable[[], str]
 TrialResults = Iterator[tuple[Trial, str]]
 """Trials with their failure messages, each yielded just after it has run."""
 
-UNDISTURBED_ROUNDS = 8
+FAULT_FREE_ROUNDS = 8
 """Number of fair rounds in a fault-free run, before its recovery phase."""
 
 DRAWN, BRIEFLY = 15, 0.4
@@ -34,7 +34,7 @@ DRAWN, BRIEFLY = 15, 0.4
 seconds.
 """
 
-CALM_EVERY = 8
+RECOVERY_EVERY_N_RUNS = 8
 """One in this many runs ends with a recovery phase."""
 
 DEFAULT_VARIANT = ""
@@ -42,81 +42,97 @@ DEFAULT_VARIANT = ""
 
 
 @cache
-def checker_of(world: str) -> Checker[Any]:
+def checker_for_model(model_name: str) -> Checker[Any]:
     """Return a checker with all invariants that a hunt checks in this model."""
-    layer = layer_named(world)
-    return Checker.of(layer, invariants_for(layer))
+    model = model_named(model_name)
+    return Checker.of(model, invariants_for(model))
 
 
 def _format_finding(run: Run[Any]) -> str:
     return "".join(f"{each.invariant.name}: {each.evidence[0]}" for each in run.findings[:1])
 
 
-def _follow_actions(world: str, config: Any, actions: tuple[Action, ...], calm: bool = True) -> str:
+def _replay_enabled_actions(
+    model_name: str, config: Any, actions: tuple[Action, ...], recovers: bool = True
+) -> str:
     """Run the actions that are enabled. If one is not, the recovery phase runs even without
     ``calm``.
     """
-    run = Run(layer_named(world), config, checker_of(world))
-    if not run.findings and not run.follow(actions) and (calm or len(run.actions) < len(actions)):
+    run = Run(model_named(model_name), config, checker_for_model(model_name))
+    if (
+        not run.findings
+        and not run.follow(actions)
+        and (recovers or len(run.actions) < len(actions))
+    ):
         run.settle()
     return _format_finding(run)
 
 
-def _resolve_config(world: str, which: str | int) -> Any:
+def _resolve_config(model_name: str, which: str | int) -> Any:
     """Return the variant with this name, or the random configuration for this seed."""
     if isinstance(which, str):
-        return variants_of(world)[which] if which else layer_named(world).config()
-    draw = swarm_of(world)
+        return variants_of(model_name)[which] if which else model_named(model_name).config()
+    draw = config_sampler_of(model_name)
     assert draw is not None
     return draw(Random(which))
 
 
-def _replay_walk(world: str, which: str | int, actions: tuple[Action, ...], calm: bool) -> str:
-    return _follow_actions(world, _resolve_config(world, which), actions, calm)
+def _replay_walk(
+    model_name: str, which: str | int, actions: tuple[Action, ...], recovers: bool
+) -> str:
+    return _replay_enabled_actions(
+        model_name, _resolve_config(model_name, which), actions, recovers
+    )
 
 
-def _run_undisturbed(world: str, which: str | int) -> str:
+def _run_fault_free(model_name: str, which: str | int) -> str:
     """Run fair rounds from the very start, because invariants are not checked during warm-up."""
-    config = _resolve_config(world, which)
+    config = _resolve_config(model_name, which)
     config = evolve(config, warm_up=0) if hasattr(config, "warm_up") else config
-    run = Run(layer_named(world), config, checker_of(world))
-    for _ in range(UNDISTURBED_ROUNDS):
-        if run.findings or run.follow(run.layer.calm(run.world)):
+    run = Run(model_named(model_name), config, checker_for_model(model_name))
+    for _ in range(FAULT_FREE_ROUNDS):
+        if run.findings or run.follow(run.model.recovery(run.state)):
             return _format_finding(run)
     run.settle()
     return _format_finding(run)
 
 
-def random_walk_trials(world: str, which: str | int, seed: int, seconds: float) -> TrialResults:
+def random_walk_trials(
+    model_name: str, which: str | int, seed: int, seconds: float
+) -> TrialResults:
     """Yield the runs of a hunt in one configuration, for ``seconds`` of CPU time."""
     until, random = time.process_time() + seconds, Random(seed)
-    yield partial(_run_undisturbed, world, which), _run_undisturbed(world, which)
-    runs = generate_runs(checker_of(world), _resolve_config(world, which), random, RunPool(random))
+    yield partial(_run_fault_free, model_name, which), _run_fault_free(model_name, which)
+    runs = generate_runs(
+        checker_for_model(model_name), _resolve_config(model_name, which), random, RunPool(random)
+    )
     for number, run in enumerate(runs):
-        trial = partial(_replay_walk, world, which, tuple(run.actions), number % CALM_EVERY == 0)
-        if not run.findings and number % CALM_EVERY == 0:
+        trial = partial(
+            _replay_walk, model_name, which, tuple(run.actions), number % RECOVERY_EVERY_N_RUNS == 0
+        )
+        if not run.findings and number % RECOVERY_EVERY_N_RUNS == 0:
             (run := Run.resume(run)).settle()
         yield trial, _format_finding(run)
         if time.process_time() > until:
             return
 
 
-def random_config_trials(world: str, seed: int, seconds: float) -> TrialResults:
+def random_config_trials(model_name: str, seed: int, seconds: float) -> TrialResults:
     """Yield the runs of short hunts in random configurations."""
     random = Random(seed)
-    for _ in range(round(seconds * DRAWN / BRIEFLY) if swarm_of(world) else 0):
+    for _ in range(round(seconds * DRAWN / BRIEFLY) if config_sampler_of(model_name) else 0):
         which = random.getrandbits(32)
-        yield from random_walk_trials(world, which, which, BRIEFLY)
+        yield from random_walk_trials(model_name, which, which, BRIEFLY)
 
 
 def _replay_trace(path: Path) -> str:
     trace = read_trace(path)
-    return _follow_actions(trace.layer, trace.config, trace.actions)
+    return _replay_enabled_actions(trace.model, trace.config, trace.actions)
 
 
-def saved_trace_trials(world: str) -> TrialResults:
+def saved_trace_trials(model_name: str) -> TrialResults:
     """Yield the saved counterexamples, replayed without their defects. Each reaches a rare
     state.
     """
-    for path in sorted(resolve_bundled(Path("traces")).glob(f"{world}-*.json")):
+    for path in sorted(resolve_bundled(Path("traces")).glob(f"{model_name}-*.json")):
         yield partial(_replay_trace, path), _replay_trace(path)

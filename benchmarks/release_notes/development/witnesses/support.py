@@ -8,16 +8,20 @@ from tests.core.defects.upstream.batch_support import Run, manifest, pod_spec
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.api.object_codec import decode_object
 from wavetank.model.api.selectors import Taint
-from wavetank.model.apiserver.admission.config import UNGOVERNED
-from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
-from wavetank.model.apiserver.http import HttpRequest, serve
-from wavetank.model.apiserver.release import CURRENT
+from wavetank.model.apiserver.admission.config import LIFECYCLE_ONLY_ADMISSION
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    handle_atomically,
+    run_to_completion,
+)
+from wavetank.model.apiserver.http import HttpRequest, serve_http
+from wavetank.model.apiserver.release import CURRENT_RELEASE
 from wavetank.model.apiserver.requests import Create
-from wavetank.model.apiserver.watch_cache import fill
+from wavetank.model.apiserver.watch_cache import init_watch_cache
 from wavetank.model.cluster.config import example_node
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.process_actions import CatchUp
-from wavetank.model.program import begin
+from wavetank.model.program import start_program
 
 CORE = "/api/v1/namespaces/default"
 BINDER = "persistentvolume-binder-controller"
@@ -32,7 +36,9 @@ class Cluster(Run):
 
     def request(self, request):
         """Handle a typed request, and return the response."""
-        store, mint, response = handle(self.plane.store, self.plane.mint, request, self.plane.clock)
+        store, mint, response = handle_atomically(
+            self.plane.store, self.plane.mint, request, self.plane.clock
+        )
         self.plane = evolve(self.plane, store=store, mint=mint)
         return response
 
@@ -44,9 +50,13 @@ class Cluster(Run):
         content = "application/merge-patch+json" if method == "PATCH" else "application/json"
         request = HttpRequest(method, path, content_type=content, body=json.dumps(body))
         store = self.plane.store
-        running = begin(serve, request, self.plane.clock, CURRENT, UNGOVERNED)
-        cache = fill(store.revision, store.keys.values())
-        store, mint, response = to_the_end(store, cache, Handled(running, self.plane.mint))
+        running = start_program(
+            serve_http, request, self.plane.clock, CURRENT_RELEASE, LIFECYCLE_ONLY_ADMISSION
+        )
+        cache = init_watch_cache(store.revision, store.keys.values())
+        store, mint, response = run_to_completion(
+            store, cache, HandlerProgress(running, self.plane.mint)
+        )
         self.plane = evolve(self.plane, store=store, mint=mint)
         return response.code, thaw(response.body)
 

@@ -65,8 +65,8 @@ class Cluster:
                 nodes=tuple(example_node(f"n{n + 1}", "zone-a") for n in range(nodes)),
                 objects=objects,
                 controllers=controllers,
-                wishes=8,
-                rare_wishes=True,
+                max_user_operations=8,
+                rare_user_operations=True,
                 **config,
             )
         )
@@ -75,7 +75,7 @@ class Cluster:
         """Take the actions, each of which must be enabled."""
         for action in actions:
             moved = KUBE.step(self.plane, action)
-            self.plane = moved.world
+            self.plane = moved.state
             self.writes += [each for each in moved.observed if isinstance(each, ApiEvent)]
 
     def attempt(self, *actions):
@@ -87,7 +87,7 @@ class Cluster:
     def rounds(self, count):
         """Run fair rounds, of ten seconds each."""
         for _ in range(count):
-            self.attempt(*KUBE.calm(self.plane))
+            self.attempt(*KUBE.recovery(self.plane))
 
     def catch_up(self, times):
         """Let every process work, while no time passes and no container changes by itself."""
@@ -96,7 +96,7 @@ class Cluster:
     def work_until(self, process, condition):
         """Let one process work, step by step, until ``condition()`` holds or it is idle."""
         for _, moved in KUBE.transitions(self.plane, CatchUp(process)):
-            self.plane = moved.world
+            self.plane = moved.state
             self.writes += [each for each in moved.observed if isinstance(each, ApiEvent)]
             if condition():
                 return

@@ -35,13 +35,13 @@ class Run:
         for action in actions:
             if KUBE.why_not(self.plane, action) is None:
                 moved = KUBE.step(self.plane, action)
-                self.plane = moved.world
+                self.plane = moved.state
                 self.writes += [each for each in moved.observed if isinstance(each, ApiEvent)]
 
     def rounds(self, count):
         """Run fair rounds of ten seconds each."""
         for _ in range(count):
-            self.attempt(*KUBE.calm(self.plane))
+            self.attempt(*KUBE.recovery(self.plane))
 
     def fill_watch_cache(self):
         """Deliver all pending etcd events to the API server."""

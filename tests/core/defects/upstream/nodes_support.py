@@ -10,7 +10,7 @@ from wavetank.model.api.storage import (
     PersistentVolumeSpec,
     StorageClass,
 )
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node
@@ -29,7 +29,13 @@ class Run:
 
     def __init__(self, *objects, nodes=(N1,), controllers=("scheduler",), **config):
         self.plane = KUBE.start(
-            KubeConfig(nodes=nodes, objects=objects, controllers=controllers, wishes=8, **config)
+            KubeConfig(
+                nodes=nodes,
+                objects=objects,
+                controllers=controllers,
+                max_user_operations=8,
+                **config,
+            )
         )
 
     def do(self, *actions):
@@ -37,7 +43,7 @@ class Run:
         for action in actions:
             refusal = KUBE.why_not(self.plane, action)
             assert refusal is None, f"{action}: {refusal}"
-            self.plane = KUBE.step(self.plane, action).world
+            self.plane = KUBE.step(self.plane, action).state
 
     def attempt(self, *actions):
         """Take those of the actions that are enabled."""
@@ -63,7 +69,7 @@ class Run:
     def rounds(self, count=1):
         """Run fair rounds of ten seconds each."""
         for _ in range(count):
-            self.plane = fair_round(KUBE, self.plane)
+            self.plane = run_fair_round(KUBE, self.plane)
 
     def pod(self, name):
         """Return the stored pod, or None."""

@@ -9,7 +9,7 @@ from tests.core.defects.upstream.nodes_support import (
     pod,
     storage_class,
 )
-from wavetank.model.api.volume_attachment import attached_to
+from wavetank.model.api.volume_attachment import volumes_attached_to
 from wavetank.model.cluster.failures import BreakWatch
 from wavetank.model.cluster.users import DeletePod
 
@@ -27,6 +27,6 @@ def harm() -> str | None:
     for _ in range(8):
         run.wait(60, "kubelet-n1", LIFECYCLE, ATTACHER)
     assert run.node("n1").status.ready == "True"
-    if run.running("n1") and not attached_to(run.node("n1")):
+    if run.running("n1") and not volumes_attached_to(run.node("n1")):
         return "the volume was detached from a Ready node while a container still uses it"
     return None

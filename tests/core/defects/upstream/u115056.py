@@ -7,7 +7,7 @@ from wavetank.model.cluster.rare_user_operations import SwitchOff
 
 def harm() -> str | None:
     work = pod("work", restart_policy="Never", finalizers=("example.com/accounting",))
-    run = Run(work, controllers=("scheduler", "pod-garbage-collector"), rare_wishes=True)
+    run = Run(work, controllers=("scheduler", "pod-garbage-collector"), rare_user_operations=True)
     run.rounds(3)
     assert is_terminal(run.pod("work"))
     run.do(SwitchOff("n1"))

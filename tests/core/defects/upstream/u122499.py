@@ -6,9 +6,9 @@ from tests.core.defects.upstream.apps_support import STATEFUL_SETS, Cluster, sta
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, is_deleting
-from wavetank.model.api.stateful_set import ClaimRetention
+from wavetank.model.api.stateful_set import ClaimRetentionPolicy
 from wavetank.model.cluster.users import DeleteObject, Scale
-from wavetank.model.controllers.stateful_set.claims import claims_of
+from wavetank.model.controllers.stateful_set.claims import build_pod_claims
 
 
 def harm() -> str | None:
@@ -16,11 +16,11 @@ def harm() -> str | None:
     web = stateful_set(
         1,
         volume_claim_templates=(freeze({"metadata": {"name": "data"}, "spec": spec}),),
-        persistent_volume_claim_retention_policy=ClaimRetention(when_deleted="Delete"),
+        persistent_volume_claim_retention_policy=ClaimRetentionPolicy(when_deleted="Delete"),
     )
     other = evolve(stateful_set(0), metadata=ObjectMeta("other"))
     stored = Cluster(STATEFUL_SETS, other).all("StatefulSet")[0]  # UIDs are deterministic
-    (claim,) = claims_of(web, 0)
+    (claim,) = build_pod_claims(web, 0)
     claim = evolve(claim, metadata=evolve(claim.metadata, owner_references=(owner_of(stored),)))
     run = Cluster((*STATEFUL_SETS, "sets-garbage-collector"), other, claim, web)
     run.rounds(3)

@@ -1,12 +1,12 @@
 """A Deployment with two replicas, maxSurge=0 and maxUnavailable=25% is updated."""
 
 from tests.core.defects.upstream.apps_support import DEPLOYMENTS, WEB, Cluster, deployment, image_of
-from wavetank.model.api.workloads import DeploymentStrategy, RollingUpdate
+from wavetank.model.api.workloads import DeploymentStrategy, RollingUpdateDeployment
 from wavetank.model.cluster.users import RollOut
 
 
 def harm() -> str | None:
-    strategy = DeploymentStrategy(rolling_update=RollingUpdate(0, "25%"))
+    strategy = DeploymentStrategy(rolling_update=RollingUpdateDeployment(0, "25%"))
     run = Cluster(DEPLOYMENTS, deployment(2, strategy=strategy))
     run.rounds(2)
     run.do(RollOut(WEB, "web:2"))

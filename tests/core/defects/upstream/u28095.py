@@ -8,7 +8,7 @@ from tests.core.defects.upstream.nodes_support import (
     pod,
     storage_class,
 )
-from wavetank.model.api.volume_attachment import attached_to
+from wavetank.model.api.volume_attachment import volumes_attached_to
 from wavetank.model.cluster.users import Apply, DeletePod
 
 
@@ -25,6 +25,6 @@ def harm() -> str | None:
     assert run.running("n1")
     run.do(DeletePod("default/db", force=True))
     run.catch_up(ATTACHER)
-    if run.running("n1") and not attached_to(run.node("n1")):
+    if run.running("n1") and not volumes_attached_to(run.node("n1")):
         return "the volume was detached from a healthy node while a container still uses it"
     return None

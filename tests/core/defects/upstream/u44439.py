@@ -1,12 +1,12 @@
 """A rollout to an image that never becomes ready is paused."""
 
 from tests.core.defects.upstream.apps_support import DEPLOYMENTS, WEB, Cluster, deployment
-from wavetank.model.cluster.kubectl import rolled_out
+from wavetank.model.cluster.kubectl import with_container_image
 from wavetank.model.cluster.users import Apply, RollOut
 
 
 def harm() -> str | None:
-    paused = rolled_out(deployment(1, paused=True), "web:bad")
+    paused = with_container_image(deployment(1, paused=True), "web:bad")
     run = Cluster(DEPLOYMENTS, deployment(1), edits=(paused,))
     run.rounds(2)
     run.do(RollOut(WEB, "web:bad"))

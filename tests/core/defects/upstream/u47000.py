@@ -8,7 +8,9 @@ from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 def harm() -> str | None:
     collector = "garbage-collector"
-    run = Run(replica_set(1), controllers=(collector, "replicaset-controller"), rare_wishes=True)
+    run = Run(
+        replica_set(1), controllers=(collector, "replicaset-controller"), rare_user_operations=True
+    )
     run.rounds(2)
     run.do(DeleteWith("ReplicaSet default/web", "Orphan"))
     run.fill_watch_cache()

@@ -6,7 +6,7 @@ from wavetank.model.cluster.rare_user_operations import DeleteWith
 
 def harm() -> str | None:
     slices, collector = "endpointslice-controller", "garbage-collector"
-    run = Run(service(), controllers=(slices, collector), rare_wishes=True)
+    run = Run(service(), controllers=(slices, collector), rare_user_operations=True)
     run.rounds(2)
     run.do(DeleteWith("Service default/web", "Foreground"))
     run.rounds(4)

@@ -16,7 +16,7 @@ def harm() -> str | None:
         pod("web", tolerations=tolerations),
         nodes=(dedicated,),
         controllers=("scheduler", LIFECYCLE),
-        rare_wishes=True,
+        rare_user_operations=True,
     )
     run.rounds()
     run.do(TaintNode("n1"))

@@ -7,7 +7,7 @@ from tests.core.defects.upstream.apps_support import (
     autoscaler,
     deployment,
 )
-from wavetank.model.api.autoscaling import cpu_at
+from wavetank.model.api.autoscaling import cpu_utilization_metric
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.cluster.rare_user_operations import PutLoad
 
@@ -16,7 +16,7 @@ def harm() -> str | None:
     source = {"metric": {"name": "queue"}, "target": {"type": "AverageValue", "averageValue": "10"}}
     scaler = autoscaler(
         6,
-        metrics=(cpu_at(80), freeze({"type": "External", "external": source})),
+        metrics=(cpu_utilization_metric(80), freeze({"type": "External", "external": source})),
         behavior=freeze({"scaleDown": {"stabilizationWindowSeconds": 0}}),
     )
     run = Cluster(AUTOSCALERS, deployment(3), scaler)

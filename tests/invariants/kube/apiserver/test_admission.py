@@ -22,7 +22,7 @@ def with_webhook(says: str) -> ControlPlane:
     return KUBE.start(KubeConfig(objects=(evolve(WEBHOOK_CONFIGURATION, metadata=metadata),)))
 
 
-def test_a_pod_that_is_denied_is_told() -> None:
+def test_pod_created_despite_webhook_denial_is_reported() -> None:
     made = (event("created", None, POD, Create(POD)),)
     for says, wrong in (("deny: no", True), ("allow", False)):
         plane = with_webhook(says)

@@ -32,14 +32,14 @@ def with_objects(*names: str) -> Store:
     return store
 
 
-def test_a_store_that_goes_on_has_lost_nothing() -> None:
+def test_normal_store_progress_is_no_violation() -> None:
     store = with_objects("a", "b")
     gone = store.delete(store_key_of(config_map("a")))
     assert list(stored_object_changes_only_by_write(store, TICK, gone)) == []
     assert list(resource_version_never_decreases(store, TICK, gone)) == []
 
 
-def test_a_store_that_is_not_the_same_any_more() -> None:
+def test_store_that_lost_writes_is_reported() -> None:
     lost = with_objects("a", "other", "later")
     said = list(stored_object_changes_only_by_write(with_objects("a", "b"), TICK, lost))
     assert said == [
@@ -49,11 +49,11 @@ def test_a_store_that_is_not_the_same_any_more() -> None:
     assert list(resource_version_never_decreases(lost, TICK, with_objects("a")))
 
 
-def test_what_was_acknowledged_and_is_not_there() -> None:
+def test_lost_acknowledged_create_is_reported() -> None:
     plane = KUBE.start(KUBE.config())
     obj = config_map("a")
-    told = Answered("kubectl", Create(obj), Response(201, obj=obj, resource_version=9))
-    (said,) = acknowledged_create_is_durable(plane, TICK, plane, (told,))
+    reported = Answered("kubectl", Create(obj), Response(201, obj=obj, resource_version=9))
+    (said,) = acknowledged_create_is_durable(plane, TICK, plane, (reported,))
     assert "it is not in etcd" in said
     there = evolve(plane, store=plane.store.put(store_key_of(obj), obj))
-    assert list(acknowledged_create_is_durable(plane, TICK, there, (told,))) == []
+    assert list(acknowledged_create_is_durable(plane, TICK, there, (reported,))) == []

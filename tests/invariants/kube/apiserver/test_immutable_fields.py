@@ -4,7 +4,7 @@ import pytest
 
 from tests.invariants.kube.apiserver.test_updates import (
     POD,
-    updated,
+    update_violations,
     with_meta,
     with_status,
 )
@@ -21,16 +21,16 @@ from wavetank.invariants.kube.apiserver.deletion import (
     deletion_timestamp_never_cleared_or_postponed,
 )
 from wavetank.invariants.kube.apiserver.immutable_fields import (
-    RECORDED,
-    VALIDATED,
+    STATUS_FIELD_RULES,
+    UPDATE_VALIDATION_RULES,
     immutable_fields_never_change,
 )
 from wavetank.invariants.kube.oracle.field_changes import FieldRule
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.api.codec import decode
-from wavetank.model.api.kinds import kind_named
+from wavetank.model.api.kinds import kind_by_name
 from wavetank.model.api.schema import openapi
-from wavetank.model.api.storage_validation import volume_change
+from wavetank.model.api.storage_validation import validate_pv_update
 from wavetank.model.cluster.config import batch_job
 from wavetank.model.cluster.edit_operations import PatchObject
 from wavetank.model.cluster.edits import ObjectPatch
@@ -47,7 +47,7 @@ def csi(**fields):
     return {"csi": {"driver": "a", "volumeHandle": "a", **fields}}
 
 
-def scratch(size):
+def empty_dir_volumes(size):
     return {"volumes": [{"name": "a", "emptyDir": {"sizeLimit": size}}]}
 
 
@@ -65,7 +65,7 @@ EXPANDABLE = csi(controllerExpandSecretRef={"name": "a", "namespace": "a"})
         ("Job", {"completions": 1}, {"completions": 1, "parallelism": 2}, {"completions": 2}),
         ("Node", {"providerID": "a"}, {"providerID": "a", "podCIDRs": ["10.0.0.0/8"]}, {}),
         ("PersistentVolumeClaim", {}, {"volumeName": "a"}, {"accessModes": ["ReadOnlyMany"]}),
-        ("Pod", scratch("1Ki"), scratch("1024"), scratch("1k")),
+        ("Pod", empty_dir_volumes("1Ki"), empty_dir_volumes("1024"), empty_dir_volumes("1k")),
         ("PersistentVolume", csi(), EXPANDABLE, csi(volumeHandle="b")),
         ("PersistentVolume", EXPANDABLE, EXPANDABLE, csi()),
         ("Service", {"healthCheckNodePort": 1}, {}, {"healthCheckNodePort": 2}),
@@ -73,41 +73,41 @@ EXPANDABLE = csi(controllerExpandSecretRef={"name": "a", "namespace": "a"})
         ("ResourceSlice", {"pool": {}}, {"pool": {"generation": 2}}, {"pool": {"name": "b"}}),
     ],
 )
-def test_spec_changes(kind, old, allowed, forbidden):
-    cls = kind_named(kind).cls
+def test_only_immutable_spec_changes_are_reported(kind, old, allowed, forbidden):
+    cls = kind_by_name(kind).cls
     was, good, bad = (
         decode(cls, {"metadata": {"name": "a"}, "spec": spec}) for spec in (old, allowed, forbidden)
     )
-    assert not updated(immutable_fields_never_change, was, good)
-    assert len(updated(immutable_fields_never_change, was, bad)) == 1
+    assert not update_violations(immutable_fields_never_change, was, good)
+    assert len(update_violations(immutable_fields_never_change, was, bad)) == 1
 
 
 def test_the_api_server_lets_a_volume_get_its_first_expansion_secret():
-    cls = kind_named("PersistentVolume").cls
+    cls = kind_by_name("PersistentVolume").cls
     old, new = (decode(cls, {"metadata": {}, "spec": spec}) for spec in (csi(), EXPANDABLE))
-    assert not list(volume_change(old, new))
-    assert list(volume_change(new, old))
+    assert not list(validate_pv_update(old, new))
+    assert list(validate_pv_update(new, old))
 
 
-def test_a_dropped_qos_class():
+def test_dropped_qos_class_is_reported():
     dropped = with_status(POD, rest=POD.status.rest.discard("qosClass"))
-    (message,) = updated(immutable_fields_never_change, POD, dropped)
+    (message,) = update_violations(immutable_fields_never_change, POD, dropped)
     assert "status.qosClass cannot change once it is set" in message
 
 
 def test_the_deletion_of_any_kind_is_final():
     was = with_meta(STATEFUL_SET, deletion_timestamp=5)
-    assert updated(deletion_timestamp_never_cleared_or_postponed, was, STATEFUL_SET)
+    assert update_violations(deletion_timestamp_never_cleared_or_postponed, was, STATEFUL_SET)
 
 
-def test_an_api_server_that_skips_a_validation():
+def test_skipped_api_server_validation_is_detected():
     patch = ObjectPatch("StatefulSet", "*", {"spec": {"serviceName": "other"}})
     module = "wavetank.model.api.workload_validation"
     assert_detected(
         "immutable_fields_never_change",
         cluster(STATEFUL_SET, patches=(patch,)),
         [PatchObject(0, "default/db"), ROUND],
-        [SourceEdit(module, "_fixed", "service_name=spec.service_name,", "")],
+        [SourceEdit(module, "_immutable_spec_fields", "service_name=spec.service_name,", "")],
         "spec.serviceName is immutable",
     )
 
@@ -116,20 +116,30 @@ def test_an_api_server_that_skips_a_validation():
     ("mistake", "expected"),
     [
         (
-            ("job.controller", "_with_counts", "status.start_time is None and ", ""),
+            ("job.controller", "_with_pod_counts", "status.start_time is None and ", ""),
             "status.startTime cannot change",
         ),
         (
-            ("kubelet.status", "reported_status", "=sandbox.start_time", "=sandbox.ready_since"),
+            (
+                "kubelet.status",
+                "generate_api_pod_status",
+                "=sandbox.start_time",
+                "=sandbox.ready_since",
+            ),
             "status.startTime cannot change",
         ),
         (
-            ("replica_set", "status_of", "=rs.metadata.generation", "=rs.metadata.generation % 2"),
+            (
+                "replica_set",
+                "compute_replica_set_status",
+                "=rs.metadata.generation",
+                "=rs.metadata.generation % 2",
+            ),
             "status.observedGeneration never decreases",
         ),
     ],
 )
-def test_a_component_that_rewrites_its_record(mistake, expected):
+def test_component_rewriting_an_immutable_record_is_detected(mistake, expected):
     config = cluster(WEB, batch_job(JobSpec(completions=3)))
     script = [ROUND, ROUND, Scale("default/web", 0), ROUND, ROUND]
     name = "monotonic_status_fields_never_regress"
@@ -137,7 +147,7 @@ def test_a_component_that_rewrites_its_record(mistake, expected):
 
 
 def unknown_fields(type_name, rules):
-    fields = openapi.struct(type_name)
+    fields = openapi.struct_fields(type_name)
     for name, rule in rules.items():
         if name and name not in fields:
             yield name
@@ -146,7 +156,7 @@ def unknown_fields(type_name, rules):
 
 
 def test_every_rule_names_a_field_of_the_api():
-    statuses = ((kind, {"status": rules}) for kind, rules in RECORDED.items())
-    for kind, rules in (*VALIDATED.items(), *statuses):
-        name = openapi.struct_of(kind_named(kind).api_version, kind)
+    statuses = ((kind, {"status": rules}) for kind, rules in STATUS_FIELD_RULES.items())
+    for kind, rules in (*UPDATE_VALIDATION_RULES.items(), *statuses):
+        name = openapi.struct_name_of(kind_by_name(kind).api_version, kind)
         assert not list(unknown_fields(name, rules)), kind

@@ -13,7 +13,7 @@ from wavetank.core.traces.trace_file import dump_trace, load_trace
 from wavetank.core.variants.restrictions import Restrictions
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from wavetank.model.api.quota import ResourceQuota
@@ -31,7 +31,9 @@ from wavetank.model.cluster.users import Apply
 from wavetank.model.frozen_map import FrozenMap
 
 WEB = FrozenMap({"app": "web"})
-BASE = KubeConfig(nodes=(), objects=(), faults=FrozenMap({"suspend handler": 5}), wishes=9)
+BASE = KubeConfig(
+    nodes=(), objects=(), faults=FrozenMap({"suspend handler": 5}), max_user_operations=9
+)
 
 
 def pod(name):
@@ -39,7 +41,7 @@ def pod(name):
 
 
 def quota(pods):
-    limit = ResourceQuota(ObjectMeta("all"), Unread(freeze({"hard": {"pods": str(pods)}})))
+    limit = ResourceQuota(ObjectMeta("all"), UntypedStruct(freeze({"hard": {"pods": str(pods)}})))
     return evolve(BASE, objects=(limit,), edits=tuple(map(pod, "abcde")), warm_up=1)
 
 
@@ -86,7 +88,7 @@ def race(config, first, *others):
     for other in others:
         run.step(suspension)
         run.step(other)
-        programs = run.world.processes["kubectl"].running
+        programs = run.state.processes["kubectl"].running
         sending = Send("kubectl", programs[max(programs)].name)
         while run.try_step(sending):
             pass
@@ -101,7 +103,7 @@ def creations(kind, names):
 
 def names(run, kind):
     assert not run.findings
-    return [obj.metadata.name for obj in run.world.objects(kind)]
+    return [obj.metadata.name for obj in run.state.objects(kind)]
 
 
 def test_the_loser_of_a_race_for_the_last_pod_of_a_quota_is_refused():
@@ -116,7 +118,7 @@ def test_quota_admission_gives_up_after_four_lost_races():
 def test_racing_services_get_different_addresses_and_ports():
     run = race(SERVICES, *creations("Service", "ab"))
     assert names(run, "Service") == ["a", "b"]
-    a, b = (each.spec for each in run.world.objects("Service"))
+    a, b = (each.spec for each in run.state.objects("Service"))
     assert (a.cluster_ip, b.cluster_ip) == ("10.0.0.18", "10.0.0.17")
     assert a.ports[0].rest["nodePort"] != b.ports[0].rest["nodePort"]
 
@@ -124,7 +126,7 @@ def test_racing_services_get_different_addresses_and_ports():
 def test_only_one_of_two_racing_evictions_gets_the_last_disruption():
     run = race(BUDGET, DeleteMatching(0, "default/web-1-1"), DeleteMatching(0, "default/web-1-2"))
     assert not run.findings
-    assert [bool(each.metadata.deletion_timestamp) for each in run.world.objects("Pod")] == [0, 1]
+    assert [bool(each.metadata.deletion_timestamp) for each in run.state.objects("Pod")] == [0, 1]
 
 
 LABEL, FINALIZER = PatchObject(0, "default/a"), PatchObject(1, "default/a")
@@ -132,7 +134,7 @@ DELETION = DeleteMatching(0, "default/a")
 
 
 def test_a_patch_is_applied_again_to_the_object_that_won():
-    metadata = race(ONE_POD, LABEL, FINALIZER).world.object("Pod", "default/a").metadata
+    metadata = race(ONE_POD, LABEL, FINALIZER).state.object("Pod", "default/a").metadata
     assert (metadata.labels["first"], metadata.finalizers) == ("1", ("example.com/keep",))
 
 
@@ -146,33 +148,38 @@ def edit(module, function, old, new):
 
 DEFECTS = {
     "quota admission does not retry": (
-        edit("admission.quota", "within_quota", "range(RETRIES + 1)", "range(1)"),
+        edit("admission.quota", "charge_quota", "range(MAX_QUOTA_RETRIES + 1)", "range(1)"),
         (QUOTA_OF_FIVE, *creations("Pod", "ab")),
         "quota_admission_retries_conflicts",
     ),
     "quota admission ignores the conflict": (
-        edit("admission.quota", "within_quota", "if not result.succeeded:", "if False:"),
+        edit("admission.quota", "charge_quota", "if not result.succeeded:", "if False:"),
         (QUOTA_OF_ONE, *creations("Pod", "ab")),
         "quota_is_charged_before_object_creation",
     ),
     "the allocator ignores the conflict": (
-        edit("ranges", "_keep", "return result.succeeded", "return True"),
+        edit("range_allocator", "_try_save_allocation", "return result.succeeded", "return True"),
         (SERVICES, *creations("Service", "ab")),
         "service_cluster_ips_and_node_ports_are_unique",
     ),
     "the allocator writes unconditionally": (
-        edit("ranges", "_keep", "Txn((unchanged,),", "Txn((),"),
+        edit("range_allocator", "_try_save_allocation", "Txn((unchanged,),", "Txn((),"),
         (SERVICES, *creations("Service", "ab")),
         "service_allocator_changes_one_value_per_write",
     ),
     "an update writes unconditionally": (
-        edit("transaction", "_if_still", '(Compare(key, "mod_revision", mod_revision),)', "()"),
+        edit(
+            "transaction",
+            "_compare_and_swap_txn",
+            '(Compare(key, "mod_revision", mod_revision),)',
+            "()",
+        ),
         (ONE_POD, LABEL, FINALIZER),
         "patch_changes_only_named_fields",
     ),
     "an update reports a lost race as a success": (
         edit(
-            *("guaranteed_update", "guaranteed_update", "(current,) = ranges_in(result)"),
+            *("guaranteed_update", "guaranteed_update", "(current,) = range_replies_in(result)"),
             "return Response(obj=found.value, resource_version=found.mod_revision)",
         ),
         (ONE_POD, LABEL, FINALIZER),
@@ -180,7 +187,7 @@ DEFECTS = {
     ),
     "a deletion does not retry": (
         edit(
-            *("guaranteed_update", "guaranteed_update", "(current,) = ranges_in(result)"),
+            *("guaranteed_update", "guaranteed_update", "(current,) = range_replies_in(result)"),
             'return Response(409, "Conflict")',
         ),
         (ONE_POD, DELETION, LABEL),
@@ -197,22 +204,22 @@ def test_a_faulty_retry_is_detected_and_the_correct_one_is_not(defect, scenario,
     assert invariant in [finding.invariant.name for finding in findings]
 
 
-def test_the_calm_phase_resumes_a_suspended_handler():
+def test_recovery_phase_resumes_a_suspended_handler():
     run = Run(KUBE, QUOTA_OF_ONE, checker())
     run.follow((Apply("Pod default/a"), SuspendHandler("kubectl")))
-    assert run.world.servers["api-1"].handling
-    assert KUBE.why_not(run.world, SuspendHandler("kubectl")) is not None
+    assert run.state.servers["api-1"].handling
+    assert KUBE.why_not(run.state, SuspendHandler("kubectl")) is not None
     assert not run.settle()
-    assert run.calm.world.object("Pod", "default/a") is not None
+    assert run.recovery.state.object("Pod", "default/a") is not None
 
 
 def test_the_fault_needs_a_budget_and_the_atomic_store():
     plain = KubeConfig(nodes=(), objects=())
-    for layer, config, is_allowed in ((KUBE, plain, True), (FULL, FullConfig(plain), False)):
-        rule = layer.rule_of(SuspendHandler("kubectl"))
-        assert not rule.allowed(layer.start(config))
-        limited = Restrictions(faults={"suspend_handler": 1}).apply(layer, config)
-        assert rule.allowed(layer.start(limited)) is is_allowed
+    for model, config, is_allowed in ((KUBE, plain, True), (FULL, FullConfig(plain), False)):
+        rule = model.rule_of(SuspendHandler("kubectl"))
+        assert not rule.allowed(model.start(config))
+        limited = Restrictions(faults={"suspend_handler": 1}).apply(model, config)
+        assert rule.allowed(model.start(limited)) is is_allowed
 
 
 def test_a_trace_with_patches_and_a_suspension_replays():

@@ -7,13 +7,13 @@ from wavetank.core.defects.source_edit import SourceEdit, apply_edits
 from wavetank.core.extensions import invariants_for
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
-from wavetank.invariants.kube.oracle.resizes import reserved_spec
+from wavetank.invariants.kube.oracle.resizes import spec_with_max_resources
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.api.meta import ObjectMeta, Unread
+from wavetank.model.api.meta import ObjectMeta, UntypedStruct
 from wavetank.model.api.pod import Container, Pod, PodSpec, ResourceRequirements
-from wavetank.model.api.pod_requests import requests_of
+from wavetank.model.api.pod_requests import effective_requests
 from wavetank.model.api.quota import LimitRange
-from wavetank.model.api.resize_resources import allocated_spec, counted_spec
+from wavetank.model.api.resize_resources import allocated_spec, effective_resource_spec
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.edit_operations import PatchObject
@@ -28,7 +28,7 @@ SPEC = PodSpec(
     (Container("web", "web:1", resources=SMALL), Container("log", "log:1")), node_name="n1"
 )
 DEFAULTS = {"limits": [{"type": "Container", "defaultRequest": {"cpu": "20m"}}]}
-LIMITS = LimitRange(ObjectMeta("limits"), Unread(freeze(DEFAULTS)))
+LIMITS = LimitRange(ObjectMeta("limits"), UntypedStruct(freeze(DEFAULTS)))
 HUGE = {"requests": {"memory": "900Gi"}}
 
 
@@ -43,7 +43,7 @@ def resize(body, spec=SPEC, *, has_limit_range=False):
     )
     run = Run(KUBE, config, Checker.of(KUBE, invariants_for(KUBE)))
     run.follow((Apply("LimitRange default/limits"), CatchUp("kubectl")))
-    run.step(next(each for each in KUBE.enabled(run.world) if isinstance(each, PatchObject)))
+    run.step(next(each for each in KUBE.enabled(run.state) if isinstance(each, PatchObject)))
     if not run.findings:
         run.settle()
     return run
@@ -51,7 +51,7 @@ def resize(body, spec=SPEC, *, has_limit_range=False):
 
 def pod_of(run):
     assert not run.findings
-    return run.calm.world.object("Pod", "default/a")
+    return run.recovery.state.object("Pod", "default/a")
 
 
 def resize_sidecar():
@@ -74,7 +74,14 @@ def test_a_limit_range_may_add_defaults_to_containers_that_the_resize_does_not_n
 )
 def test_a_limit_range_excuses_no_other_change(old, new):
     with apply_edits(
-        [SourceEdit("wavetank.model.apiserver.admission.limit_ranger", "_with", old, new)]
+        [
+            SourceEdit(
+                "wavetank.model.apiserver.admission.limit_ranger",
+                "_default_container_resources",
+                old,
+                new,
+            )
+        ]
     ):
         findings = resize_sidecar().findings
     assert any("spec.containers changed" in each.evidence[0] for each in findings)
@@ -91,20 +98,24 @@ def test_a_limit_range_excuses_no_other_change(old, new):
 )
 def test_a_request_that_an_infeasible_resize_adds_is_not_held(body):
     pod = pod_of(resize(body))
-    assert "memory" in requests_of(pod.spec)
-    for spec in (allocated_spec(pod), counted_spec(pod), reserved_spec(pod)):
-        assert "memory" not in requests_of(spec)
-        assert requests_of(spec)["cpu"] == 100
+    assert "memory" in effective_requests(pod.spec)
+    for spec in (allocated_spec(pod), effective_resource_spec(pod), spec_with_max_resources(pod)):
+        assert "memory" not in effective_requests(spec)
+        assert effective_requests(spec)["cpu"] == 100
 
 
-def test_a_kubelet_that_rejects_a_pod_for_such_a_request_is_noticed():
+def test_kubelet_rejecting_a_pod_for_an_infeasible_resize_is_detected():
     def reboot():
         resized = resize({"containers": [{"name": "log", "resources": HUGE}]})
         run = Run(KUBE, resized.config, resized.checker)
-        run.follow((*resized.actions, *resized.calm.actions))
+        run.follow((*resized.actions, *resized.recovery.actions))
         return run.step(CrashNode("n1")) or run.settle()
 
     assert not reboot()
-    fault = ("_combined", "with_desired or ACTUAL not in rest", "with_desired or not held")
+    fault = (
+        "_spec_with_max_resources",
+        "with_desired or ACTUAL not in rest",
+        "with_desired or not held",
+    )
     with apply_edits([SourceEdit("wavetank.model.api.resize_resources", *fault)]):
         assert "OutOfmemory" in reboot()[0].evidence[0]

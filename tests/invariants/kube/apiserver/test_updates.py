@@ -27,7 +27,7 @@ from wavetank.invariants.kube.apiserver.updates import (
 )
 from wavetank.invariants.kube.kubelet.pod_status import container_restart_count_never_decreases
 from wavetank.model.api.container_status import ContainerStatus
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.kinds import store_key
 from wavetank.model.api.meta import key_of
 from wavetank.model.apiserver.requests import Delete, Response, Update, UpdateStatus
@@ -48,7 +48,9 @@ def event(verb: str, before: Any, obj: Any, request: Any) -> ApiEvent:
     return ApiEvent(verb, obj.kind, key_of(obj), meta.uid, 99, ME, obj, before, request, 0)
 
 
-def updated(check: Check, before: Any, obj: Any, request: type[Any] = Update) -> list[str]:
+def update_violations(
+    check: Check, before: Any, obj: Any, request: type[Any] = Update
+) -> list[str]:
     """What is said of an update."""
     return list(check(PLANE, STEP, PLANE, (event("updated", before, obj, request(obj)),)))
 
@@ -65,11 +67,11 @@ def with_status(obj: Any, **changes: Any) -> Any:
     return evolve(obj, status=evolve(obj.status, **changes))
 
 
-def restarted(times: int) -> Any:
+def pod_with_restarts(times: int) -> Any:
     return with_status(POD, container_statuses=(ContainerStatus("web", restart_count=times),))
 
 
-GATED = with_spec(POD, rest=Rest({"schedulingGates": ({"name": "example.com/quota"},)}))
+GATED = with_spec(POD, rest=UntypedFields({"schedulingGates": ({"name": "example.com/quota"},)}))
 GOING = with_meta(POD, deletion_timestamp=40)
 MORE = with_meta(WEB, generation=WEB.metadata.generation + 1)
 FINE: list[tuple[Check, Any, Any, type[Any]]] = [
@@ -79,7 +81,12 @@ FINE: list[tuple[Check, Any, Any, type[Any]]] = [
     (spec_and_status_updates_are_isolated, POD, with_status(POD, reason="x"), UpdateStatus),
     (no_finalizer_added_to_terminating_object, POD, with_meta(POD, finalizers=("a",)), Update),
     (terminating_pod_is_never_bound, with_spec(POD, node_name=""), POD, Update),
-    (container_restart_count_never_decreases, restarted(1), restarted(2), UpdateStatus),
+    (
+        container_restart_count_never_decreases,
+        pod_with_restarts(1),
+        pod_with_restarts(2),
+        UpdateStatus,
+    ),
 ]
 BROKEN: list[tuple[Check, Any, Any, type[Any]]] = [
     (object_identity_is_immutable, POD, with_meta(POD, creation_timestamp=77), Update),
@@ -95,41 +102,48 @@ BROKEN: list[tuple[Check, Any, Any, type[Any]]] = [
     ),
     (terminating_pod_is_never_bound, with_spec(GOING, node_name=""), GOING, Update),
     (pod_with_scheduling_gates_is_never_bound, with_spec(GATED, node_name=""), GATED, Update),
-    (container_restart_count_never_decreases, restarted(2), restarted(1), UpdateStatus),
+    (
+        container_restart_count_never_decreases,
+        pod_with_restarts(2),
+        pod_with_restarts(1),
+        UpdateStatus,
+    ),
 ]
 
 
 @pytest.mark.parametrize(("check", "before", "after", "request_type"), FINE)
-def test_an_update_that_is_fine(
+def test_valid_update_is_accepted(
     check: Check, before: Any, after: Any, request_type: type[Any]
 ) -> None:
-    assert updated(check, before, after, request_type) == []
+    assert update_violations(check, before, after, request_type) == []
 
 
 @pytest.mark.parametrize(("check", "before", "after", "request_type"), BROKEN)
-def test_an_update_that_is_not(
+def test_invalid_update_is_reported(
     check: Check, before: Any, after: Any, request_type: type[Any]
 ) -> None:
-    assert len(updated(check, before, after, request_type)) == 1
+    assert len(update_violations(check, before, after, request_type)) == 1
 
 
-def deleted(check: Check, pod: Any, grace: int | None) -> list[str]:
+def deletion_violations(check: Check, pod: Any, grace: int | None) -> list[str]:
     request = Delete("Pod", key_of(pod), grace_period_seconds=grace)
     return list(check(PLANE, STEP, PLANE, (event("deleted", pod, pod, request),)))
 
 
-def test_a_running_pod_is_removed_by_who_gives_it_no_time() -> None:
-    assert deleted(pod_removed_only_if_terminal_or_zero_grace, POD, 0) == []
-    (said,) = deleted(pod_removed_only_if_terminal_or_zero_grace, POD, None)
+def test_running_pod_is_removed_only_with_zero_grace_period() -> None:
+    assert deletion_violations(pod_removed_only_if_terminal_or_zero_grace, POD, 0) == []
+    (said,) = deletion_violations(pod_removed_only_if_terminal_or_zero_grace, POD, None)
     assert said.endswith(f"while it was Running on node {POD.spec.node_name}")
 
 
-def test_what_a_finalizer_holds_is_not_removed() -> None:
-    assert deleted(finalizers_block_object_removal, POD, 0) == []
-    assert deleted(finalizers_block_object_removal, with_meta(POD, finalizers=("a",)), 0)
+def test_removal_despite_a_finalizer_is_reported() -> None:
+    assert deletion_violations(finalizers_block_object_removal, POD, 0) == []
+    assert deletion_violations(
+        finalizers_block_object_removal, with_meta(POD, finalizers=("a",)), 0
+    )
 
 
-def test_two_states_of_one_resource_version() -> None:
+def test_two_values_at_one_resource_version_are_reported() -> None:
     check, key = object_change_increases_resource_version, store_key("Pod", key_of(POD))
     was = PLANE.store.keys[key]
     now = PLANE.store.put(key, GOING).keys[key]
@@ -137,7 +151,7 @@ def test_two_states_of_one_resource_version() -> None:
     assert list(check(key, was, STEP, evolve(was, value=GOING)))
 
 
-def test_an_answer_with_another_state_than_was_written() -> None:
+def test_response_differing_from_the_stored_object_is_reported() -> None:
     plane = evolve(PLANE, store=PLANE.store.put(store_key("Pod", key_of(POD)), GOING))
     version = plane.store.revision
 
@@ -150,7 +164,7 @@ def test_an_answer_with_another_state_than_was_written() -> None:
     assert said(Response(obj=GOING, resource_version=version - 1))
 
 
-def test_the_write_that_removes_an_object_is_answered_with_what_it_would_have_been() -> None:
+def test_finalizer_removal_may_return_the_deleted_object() -> None:
     key = store_key("Pod", key_of(POD))
     held = PLANE.store.put(key, with_meta(GOING, finalizers=("a",)))
     plane = evolve(PLANE, store=held.delete(key))

@@ -18,46 +18,54 @@ from wavetank.model.cluster.servers import ServerReceives
 PODS = "scheduler/Pod"
 
 
-def pods_are_made() -> ControlPlane:
+def state_with_undelivered_pods() -> ControlPlane:
     """Three pods, of which the scheduler has not been told."""
     plane = KUBE.start(KubeConfig())
     for name in ("deployment-controller", "replicaset-controller"):
-        plane = KUBE.step(plane, CatchUp(name)).world
+        plane = KUBE.step(plane, CatchUp(name)).state
     while KUBE.why_not(plane, ServerReceives("api-1")) is None:
-        plane = KUBE.step(plane, ServerReceives("api-1")).world
+        plane = KUBE.step(plane, ServerReceives("api-1")).state
     return plane
 
 
-BEFORE = pods_are_made()
+BEFORE = state_with_undelivered_pods()
 
 
-def at(plane: ControlPlane, position: int) -> ControlPlane:
+def with_watch_position(plane: ControlPlane, position: int) -> ControlPlane:
     """The world in which the scheduler has come as far with its pods."""
     informer = evolve(plane.informers["Pod"]["scheduler"], position=position)
     watching = plane.informers["Pod"].set("scheduler", informer)
     return evolve(plane, informers=plane.informers.set("Pod", watching))
 
 
-def test_one_event_after_the_other() -> None:
-    after = KUBE.step(BEFORE, Receive(PODS)).world
+def test_skipped_watch_event_is_reported() -> None:
+    after = KUBE.step(BEFORE, Receive(PODS)).state
     assert list(watch_delivers_each_change_once_in_order(BEFORE, Receive(PODS), after)) == []
     first = after.informers["Pod"]["scheduler"].position
-    (said,) = watch_delivers_each_change_once_in_order(BEFORE, Receive(PODS), at(after, first + 1))
+    (said,) = watch_delivers_each_change_once_in_order(
+        BEFORE, Receive(PODS), with_watch_position(after, first + 1)
+    )
     pod = after.objects("Pod")[0].metadata.name
     assert said.endswith(f"and skipped the change of Pod default/{pod} at resourceVersion {first}")
 
 
-def test_the_same_event_again() -> None:
+def test_repeated_watch_event_is_reported() -> None:
     same = list(watch_delivers_each_change_once_in_order(BEFORE, Receive(PODS), BEFORE))
     assert len(same) == 1
 
 
-def test_a_list_that_is_older_than_the_last() -> None:
-    broken = KUBE.step(BEFORE, BreakWatch(PODS)).world
-    after = KUBE.step(broken, Relist(PODS)).world
+def test_stale_relist_is_reported() -> None:
+    broken = KUBE.step(BEFORE, BreakWatch(PODS)).state
+    after = KUBE.step(broken, Relist(PODS)).state
     assert list(informer_relist_is_never_older_than_cache(broken, Relist(PODS), after)) == []
     assert Informer().position < broken.informers["Pod"]["scheduler"].position
     assert (
-        len(list(informer_relist_is_never_older_than_cache(broken, Relist(PODS), at(after, 1))))
+        len(
+            list(
+                informer_relist_is_never_older_than_cache(
+                    broken, Relist(PODS), with_watch_position(after, 1)
+                )
+            )
+        )
         == 1
     )

@@ -9,7 +9,7 @@ N1, N2 = NodeName("n1"), NodeName("n2")
 OLD, NEW = Uid("uid-1"), Uid("uid-2")
 
 
-def said(*history: PodStarted | PodStopped) -> list[str]:
+def violations_for(*history: PodStarted | PodStopped) -> list[str]:
     """All that is said of a history."""
     running: RunningPods = FrozenMap()
     found = []
@@ -24,13 +24,18 @@ def said(*history: PodStarted | PodStopped) -> list[str]:
     return found
 
 
-def test_a_pod_that_moves_stops_first() -> None:
+def test_pod_that_stops_before_it_moves_is_accepted() -> None:
     stopped = PodStopped(N1, "default/db", OLD)
-    assert said(PodStarted(N1, "default/db", OLD), stopped, PodStarted(N2, "default/db", NEW)) == []
+    assert (
+        violations_for(
+            PodStarted(N1, "default/db", OLD), stopped, PodStarted(N2, "default/db", NEW)
+        )
+        == []
+    )
 
 
-def test_the_past_comes_back_beside_the_present() -> None:
-    assert said(PodStarted(N2, "default/db", NEW), PodStarted(N1, "default/db", OLD)) == [
+def test_old_pod_running_beside_its_replacement_is_reported() -> None:
+    assert violations_for(PodStarted(N2, "default/db", NEW), PodStarted(N1, "default/db", OLD)) == [
         "node n1 starts pod default/db (uid-1), but node n2 is still running a pod with the same "
         "name, default/db (uid-2)"
     ]

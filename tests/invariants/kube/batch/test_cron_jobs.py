@@ -10,8 +10,8 @@ from attrs import evolve
 from tests.invariants.kube.monitor_inputs import (
     NOW,
     cron,
-    said_of,
-    telling,
+    request_violations,
+    status_update,
 )
 from wavetank.invariants.kube.batch.cron_jobs import SCHEDULED_TIME_ANNOTATION
 from wavetank.invariants.kube.oracle.cron import latest_scheduled_time
@@ -36,7 +36,7 @@ from wavetank.model.apiserver.requests import Create, Delete
 from wavetank.model.frozen_map import FrozenMap
 
 
-def due(at: str) -> Create:
+def scheduled_job_create(at: str) -> Create:
     notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: f"2026-03-29T{at}:00Z"})
     return Create(Job(ObjectMeta("tick-1", annotations=notes)))
 
@@ -59,42 +59,44 @@ def due(at: str) -> Create:
         (cron("* * * * *", suspend=True), "01:05", "suspended"),
     ],
 )
-def test_jobs_start_when_their_schedule_says(it: CronJob, at: str, complaint: str) -> None:
-    found = said_of(cronjob_starts_only_latest_run_within_deadline, due(at), it)
+def test_jobs_start_at_their_scheduled_time(it: CronJob, at: str, complaint: str) -> None:
+    found = request_violations(
+        cronjob_starts_only_latest_run_within_deadline, scheduled_job_create(at), it
+    )
     assert found == [] if not complaint else complaint in found[0]
 
 
-def ended(name: str, type: str, at: int) -> Job:
+def finished_job(name: str, type: str, at: int) -> Job:
     metadata = ObjectMeta(name, uid=name, owner_references=(owner_of(cron("* * * * *")),))
     return Job(metadata, JobSpec(), JobStatus((Condition(type),), at, at))
 
 
-def test_a_cron_job_knows_and_keeps_its_jobs() -> None:
-    old, new = ended("tick-1", "Complete", 60), ended("tick-2", "Complete", 120)
+def test_cron_job_tracks_and_retains_its_jobs() -> None:
+    old, new = finished_job("tick-1", "Complete", 60), finished_job("tick-2", "Complete", 120)
     tick = cron("* * * * *", successful_jobs_history_limit=1)
     monitor: Any = cronjob_prunes_only_oldest_finished_jobs
-    assert said_of(monitor, Delete("Job", key_of(old)), tick, old, new) == []
+    assert request_violations(monitor, Delete("Job", key_of(old)), tick, old, new) == []
     assert (
         "within the history limit of 1"
-        in said_of(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
+        in request_violations(monitor, Delete("Job", key_of(new)), tick, old, new)[0]
     )
     monitor = cronjob_status_active_lists_running_jobs
     right = CronJobStatus(last_successful_time=120)
-    assert said_of(monitor, telling(tick, right), tick, old, new) == []
+    assert request_violations(monitor, status_update(tick, right), tick, old, new) == []
     runs = evolve(right, active=(ObjectReference("Job", "default", "tick-2", "tick-2"),))
     assert (
         "lists Job tick-2, which has finished"
-        in said_of(monitor, telling(tick, runs), tick, new)[0]
+        in request_violations(monitor, status_update(tick, runs), tick, new)[0]
     )
     other = evolve(tick, spec=evolve(tick.spec, concurrency_policy="Replace"), status=runs)
     begun = evolve(new, status=JobStatus())
     monitor = cronjob_replace_deletes_running_jobs_first
     assert (
         "without first deleting the running Job tick-2"
-        in said_of(monitor, Create(new), other, begun)[0]
+        in request_violations(monitor, Create(new), other, begun)[0]
     )
 
 
-def test_times_are_told_as_the_api_writes_them() -> None:
+def test_times_are_formatted_as_in_the_api() -> None:
     assert latest_scheduled_time("0 3 * * *", "Europe/Berlin", 0, NOW) == NOW - 300
     assert format_time(NOW - 300) == "2026-03-29T01:00:00Z"

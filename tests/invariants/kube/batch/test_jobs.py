@@ -33,8 +33,8 @@ from wavetank.model.api.pod import Pod, PodStatus
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.service import ObjectReference
 from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
-from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.model.client.index import Cache
+from wavetank.model.apiserver.watch_cache import CachedObject
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import batch_job
@@ -48,7 +48,7 @@ NEW = JobStatus()
 ONE_OF_EACH = FinishedPods(frozenset({("job", "pod-1")}), frozenset({("job", "pod-2")}))
 
 
-def said_of(status: JobStatus, before: JobStatus = NEW) -> list[str]:
+def status_violations(status: JobStatus, before: JobStatus = NEW) -> list[str]:
     """What is said of a Job whose status becomes this one, with one pod of either sort."""
     was, now = (evolve(JOB, status=each) for each in (before, status))
     written = (event("updated", was, now, UpdateStatus(now)),)
@@ -60,8 +60,8 @@ def said_of(status: JobStatus, before: JobStatus = NEW) -> list[str]:
     return [sentence for each in about for sentence in each]
 
 
-def test_a_job_may_tell_what_there_was() -> None:
-    assert said_of(JobStatus(succeeded=1, failed=1)) == []
+def test_accurate_job_status_is_accepted() -> None:
+    assert status_violations(JobStatus(succeeded=1, failed=1)) == []
 
 
 @pytest.mark.parametrize(
@@ -86,43 +86,45 @@ def test_a_job_may_tell_what_there_was() -> None:
         ),
     ],
 )
-def test_a_job_may_not_tell_anything_else(
+def test_inaccurate_job_status_is_reported(
     before: JobStatus, after: JobStatus, complaint: str
 ) -> None:
-    (sentence,) = said_of(after, before)
+    (sentence,) = status_violations(after, before)
     assert complaint in sentence
 
 
-def asked(process: str, request: Any, *objects: Any, memory: Any = None) -> Asked:
+def observed_request(process: str, request: Any, *objects: Any, memory: Any = None) -> Asked:
     """A process asks for something while it sees these objects."""
     kinds = tuple(dict.fromkeys((*(obj.kind for obj in objects), "Pod", "Job")))
     caches = tuple(
-        Cache.of(FrozenMap({key_of(obj): Cached(obj, 1) for obj in objects if obj.kind == kind}))
+        InformerCache.of(
+            FrozenMap({key_of(obj): CachedObject(obj, 1) for obj in objects if obj.kind == kind})
+        )
         for kind in kinds
     )
     view = View(kinds, caches, 100)
     return Asked(process, key_of(objects[0]), request, True, view, memory)  # type: ignore[arg-type]
 
 
-def sentences(monitor: Any) -> list[str]:
+def violation_messages(monitor: Any) -> list[str]:
     return list(monitor)
 
 
-def test_pods_that_are_not_seen_yet_count_for_a_job() -> None:
+def test_pods_missing_from_the_cache_count_toward_parallelism() -> None:
     about = ObjectMeta("work-1", uid=Uid("pod"), owner_references=(owner_of(JOB),))
-    seen = asked(
+    seen = observed_request(
         JOB_CONTROLLER, Create(Pod(ObjectMeta())), JOB, Pod(about), memory=FrozenMap({"x": 1})
     )
-    assert sentences(job_creates_no_surplus_despite_cache_lag(FrozenMap(), seen)) == []
+    assert violation_messages(job_creates_no_surplus_despite_cache_lag(FrozenMap(), seen)) == []
     hidden = FrozenMap({"default/work-2": "job"})
-    (sentence,) = sentences(job_creates_no_surplus_despite_cache_lag(hidden, seen))
+    (sentence,) = violation_messages(job_creates_no_surplus_despite_cache_lag(hidden, seen))
     assert (
         "parallelism=2: its cache shows 1 active pod, and it has created 1 more that the cache "
         "does not show yet"
     ) in sentence
 
 
-def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() -> None:
+def test_one_job_per_schedule_time_and_forbid_prevents_overlap() -> None:
     cron = CronJob(ObjectMeta("tick", uid=Uid("cron")), CronJobSpec(concurrency_policy="Forbid"))
     notes = FrozenMap({SCHEDULED_TIME_ANNOTATION: "now"})
     job = Job(ObjectMeta("tick-1", annotations=notes, owner_references=(owner_of(cron),)))
@@ -132,9 +134,9 @@ def test_a_time_has_one_job_and_none_beside_another_where_that_is_forbidden() ->
         found = list(cronjob_creates_one_job_per_scheduled_time(PLANE, STEP, PLANE, made, started))
         assert len(found) == complaints
     named = CronJobStatus((ObjectReference(Job.kind, "default", "tick-1"),))
-    for told, count in ((cron, 0), (evolve(cron, status=named), 1)):
-        seen = asked(CRON_JOB_CONTROLLER, Create(job), told, job)
-        assert len(sentences(cronjob_forbid_prevents_concurrent_jobs(None, seen))) == count
+    for reported, count in ((cron, 0), (evolve(cron, status=named), 1)):
+        seen = observed_request(CRON_JOB_CONTROLLER, Create(job), reported, job)
+        assert len(violation_messages(cronjob_forbid_prevents_concurrent_jobs(None, seen))) == count
 
 
 def test_a_pod_that_its_job_deletes_unaware_of_its_success_may_count_as_failed() -> None:

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.source_edit import SourceEdit, apply_edits
-from wavetank.core.extensions import invariant_named
+from wavetank.core.extensions import lookup_invariant
 from wavetank.core.runs.run import Run
 from wavetank.invariants.checker import Checker
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
@@ -38,14 +38,14 @@ def edit(module, function, old, new):
     return SourceEdit(f"{package}.{module}", function, old, new)
 
 
-def play(name, config, script, layer=KUBE):
+def play(name, config, script, model=KUBE):
     """Return the first evidence against the invariant, or "". Only a round may be disabled."""
-    run = Run(layer, config, Checker.of(layer, [invariant_named(KUBE, name)]))
+    run = Run(model, config, Checker.of(model, [lookup_invariant(KUBE, name)]))
     for step in script:
         if run.findings:
             break
         if step == ROUND:
-            run.follow(layer.calm(run.world))
+            run.follow(model.recovery(run.state))
         else:
             run.step(step)
     return run.findings[0].evidence[0] if run.findings else ""

@@ -18,11 +18,11 @@ from tests.invariants.kube.monitor_inputs import (
     SET,
     WEB,
     WORKER,
+    as_running_pod,
     cron,
-    named,
-    running,
-    said_of,
-    telling,
+    request_violations,
+    status_update,
+    with_metadata,
 )
 from wavetank.invariants.kube.batch.cron_jobs import cronjob_runs_on_time_and_prunes_old_jobs
 from wavetank.invariants.kube.batch.job_policies import job_fails_on_backoff_limit_or_deadline
@@ -63,16 +63,16 @@ from wavetank.model.api.daemon_set import DaemonSetStatus
 from wavetank.model.api.kinds import owner_of, store_key_of
 from wavetank.model.api.meta import Condition, ObjectMeta, key_of
 from wavetank.model.api.stateful_set import (
-    ClaimRetention,
+    ClaimRetentionPolicy,
     StatefulSetStatus,
 )
 from wavetank.model.api.storage import (
     PersistentVolumeClaim,
 )
 from wavetank.model.api.workloads import DeploymentStatus, ReplicaSet
-from wavetank.model.apiserver.range_allocator import ADDRESSES, RangeAllocation
+from wavetank.model.apiserver.range_allocator import IP_RANGE_NAMES, RangeAllocation
 from wavetank.model.apiserver.requests import Create, Delete, Update
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.kube import KUBE
 from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
 from wavetank.model.controllers.expectations import Expectations
@@ -80,7 +80,7 @@ from wavetank.model.controllers.job.pods import new_pod as new_worker
 from wavetank.model.controllers.stateful_set.members import new_pod as new_member
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.container import EXIT_CODES
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
 from wavetank.model.semantic_types import ProcessName
 
 
@@ -91,14 +91,14 @@ from wavetank.model.semantic_types import ProcessName
             workload_dependent_has_owner_and_template,
             SET,
             MEMBER,
-            named(MEMBER, owner_references=()),
+            with_metadata(MEMBER, owner_references=()),
             "not exactly one controller reference to StatefulSet default/db",
         ),
         (
             workload_dependent_has_owner_and_template,
             LOG,
             DAEMON,
-            named(DAEMON, labels=FrozenMap()),
+            with_metadata(DAEMON, labels=FrozenMap()),
             "without all the labels",
         ),
         (
@@ -131,34 +131,41 @@ from wavetank.model.semantic_types import ProcessName
         ),
     ],
 )
-def test_what_is_made_is_as_its_owner_says(
+def test_dependent_must_match_its_owners_spec(
     monitor: Any, owner: Any, right: Any, wrong: Any, complaint: str
 ) -> None:
-    assert said_of(monitor, Create(right), owner) == []
-    assert complaint in said_of(monitor, Create(wrong), owner)[0]
+    assert request_violations(monitor, Create(right), owner) == []
+    assert complaint in request_violations(monitor, Create(wrong), owner)[0]
 
 
-def test_two_pods_never_work_on_one_number() -> None:
+def test_two_pods_never_share_a_completion_index() -> None:
     monitor = job_pod_has_tracking_finalizer_and_free_index
-    busy = running(WORKER, JOB, "work-1-a")
+    busy = as_running_pod(WORKER, JOB, "work-1-a")
     assert (
         "index 1, but pod work-1-a already has that index"
-        in said_of(monitor, Create(WORKER), JOB, busy)[0]
+        in request_violations(monitor, Create(WORKER), JOB, busy)[0]
     )
 
 
-def test_a_claim_goes_with_whom_its_policy_names() -> None:
+def test_claim_owner_follows_the_retention_policy() -> None:
     monitor = statefulset_pvc_owners_follow_retention_policy
-    policy = ClaimRetention(when_scaled="Delete")
+    policy = ClaimRetentionPolicy(when_scaled="Delete")
     it = evolve(SET, spec=evolve(SET.spec, persistent_volume_claim_retention_policy=policy))
     kept, pods = PersistentVolumeClaim(ObjectMeta("data-db-0")), (owner_of(MEMBER),)
-    assert said_of(monitor, Update(kept), it) == []
-    assert said_of(monitor, Update(named(kept, name="data-db-2", owner_references=pods)), it) == []
-    (sentence,) = said_of(monitor, Update(named(kept, owner_references=pods)), it)
+    assert request_violations(monitor, Update(kept), it) == []
+    assert (
+        request_violations(
+            monitor, Update(with_metadata(kept, name="data-db-2", owner_references=pods)), it
+        )
+        == []
+    )
+    (sentence,) = request_violations(
+        monitor, Update(with_metadata(kept, owner_references=pods)), it
+    )
     assert "of kind Pod, but persistentVolumeClaimRetentionPolicy requires none" in sentence
 
 
-def test_what_has_happened_is_not_waited_for() -> None:
+def test_fulfilled_expectations_are_not_awaited() -> None:
     plane = KUBE.start(KubeConfig())
     assert list(controller_expectations_eventually_clear(plane, frozenset())) == []
     name = ProcessName("replicaset-controller")
@@ -168,77 +175,95 @@ def test_what_has_happened_is_not_waited_for() -> None:
     assert "still expects 1 pod creation and 1 pod deletion for owner uid" in sentence
 
 
-def test_an_address_that_no_service_has_is_lost() -> None:
+def test_leaked_cluster_ip_is_reported() -> None:
     config = KubeConfig(nodes=(), objects=(), controllers=("address-repair",), gives_addresses=True)
     plane = KUBE.start(config)
     assert list(service_cluster_ips_do_not_leak(plane)) == []
-    given = RangeAllocation(ObjectMeta(ADDRESSES["IPv4"], ""), (5,))
+    given = RangeAllocation(ObjectMeta(IP_RANGE_NAMES["IPv4"], ""), (5,))
     plane = changed(plane, store=plane.store.put(store_key_of(given), given))
     assert list(service_cluster_ips_do_not_leak(plane)) == [
         "the allocator has 1 cluster IP allocated, but Services use 0"
     ]
 
 
-def test_a_status_tells_what_there_is() -> None:
-    pods = [running(MEMBER, SET, "db-0"), running(MEMBER, SET, "db-1")]
+def test_status_must_match_the_observed_objects() -> None:
+    pods = [as_running_pod(MEMBER, SET, "db-0"), as_running_pod(MEMBER, SET, "db-1")]
     right = StatefulSetStatus(2, 2, 2, 2, 2, "db-v2", "db-v2")
     monitor: Any = statefulset_status_matches_cache
-    assert said_of(monitor, telling(SET, right), SET, *pods) == []
+    assert request_violations(monitor, status_update(SET, right), SET, *pods) == []
     wrong = evolve(right, ready_replicas=1)
     assert (
-        "status.readyReplicas=1; expected 2" in said_of(monitor, telling(SET, wrong), SET, *pods)[0]
+        "status.readyReplicas=1; expected 2"
+        in request_violations(monitor, status_update(SET, wrong), SET, *pods)[0]
     )
 
-    nodes, daemon = [example_node(f"n{n}", "a") for n in (1, 2)], running(DAEMON, LOG, "log-1")
+    nodes, daemon = (
+        [example_node(f"n{n}", "a") for n in (1, 2)],
+        as_running_pod(DAEMON, LOG, "log-1"),
+    )
     some = DaemonSetStatus(1, 0, 2, 1, 1, 1)
     monitor = daemonset_status_matches_cache
-    assert said_of(monitor, telling(LOG, some), LOG, daemon, *nodes) == []
-    found = said_of(monitor, telling(LOG, evolve(some, number_unavailable=0)), LOG, daemon, *nodes)
+    assert request_violations(monitor, status_update(LOG, some), LOG, daemon, *nodes) == []
+    found = request_violations(
+        monitor, status_update(LOG, evolve(some, number_unavailable=0)), LOG, daemon, *nodes
+    )
     assert "status.numberUnavailable=0; expected 1" in found[0]
 
     available = Condition("Available", "False")
     monitor = deployment_status_sums_replicasets
-    assert said_of(monitor, telling(WEB, DeploymentStatus(conditions=(available,))), WEB) == []
+    assert (
+        request_violations(
+            monitor, status_update(WEB, DeploymentStatus(conditions=(available,))), WEB
+        )
+        == []
+    )
     enough = DeploymentStatus(conditions=(Condition("Available", "True"),))
     assert (
         "expected Available=False for 0 available pods"
-        in said_of(monitor, telling(WEB, enough), WEB)[0]
+        in request_violations(monitor, status_update(WEB, enough), WEB)[0]
     )
 
 
-def test_versions_in_use_are_kept() -> None:
+def test_revisions_in_use_are_not_deleted() -> None:
     monitor = revision_pruning_keeps_revisions_in_use
     labels, owners = WEB.spec.selector.match_labels, (owner_of(WEB),)
     old = ReplicaSet(ObjectMeta("web-1", uid="web-1", labels=labels, owner_references=owners))
     keeps_none = evolve(WEB, spec=evolve(WEB.spec, revision_history_limit=0, paused=True))
     gone = Delete(old.kind, key_of(old))
-    assert said_of(monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))) == []
+    assert (
+        request_violations(
+            monitor, gone, keeps_none, evolve(old, spec=evolve(old.spec, replicas=0))
+        )
+        == []
+    )
     assert (
         "old revisions at least as recent: 1"
-        in said_of(monitor, gone, WEB, evolve(old, spec=evolve(old.spec, replicas=0)))[0]
+        in request_violations(monitor, gone, WEB, evolve(old, spec=evolve(old.spec, replicas=0)))[0]
     )
     rolling = evolve(keeps_none, spec=evolve(keeps_none.spec, paused=False))
     empty = evolve(old, spec=evolve(old.spec, replicas=0))
-    assert "before the rollout is complete" in said_of(monitor, gone, rolling, empty)[0]
+    assert "before the rollout is complete" in request_violations(monitor, gone, rolling, empty)[0]
     busy = evolve(old, spec=evolve(old.spec, replicas=1))
-    assert "has pods" in said_of(monitor, gone, keeps_none, busy)[0]
+    assert "has pods" in request_violations(monitor, gone, keeps_none, busy)[0]
     revision = ControllerRevision(ObjectMeta("db-v2", owner_references=(owner_of(SET),)))
-    pod = running(MEMBER, SET, "db-0")
+    pod = as_running_pod(MEMBER, SET, "db-0")
     gone = Delete(revision.kind, key_of(revision))
-    assert said_of(monitor, gone, SET, revision) == []
+    assert request_violations(monitor, gone, SET, revision) == []
     assert (
-        "pod default/db-0 still uses that revision" in said_of(monitor, gone, SET, revision, pod)[0]
+        "pod default/db-0 still uses that revision"
+        in request_violations(monitor, gone, SET, revision, pod)[0]
     )
 
 
-def test_what_is_due_is_missed_until_it_is_done() -> None:
+def test_convergence_invariants_fail_until_work_is_done() -> None:
     """In a world that has just begun nothing is done yet, and all is after some rounds."""
     asked = JobSpec(backoff_limit=0)
     fails = batch_job(asked, "fails")
     template = evolve(
-        fails.spec.template, metadata=ObjectMeta(annotations=FrozenMap({EXIT_CODES: "1"}))
+        fails.spec.template,
+        metadata=ObjectMeta(annotations=FrozenMap({EXIT_CODES_ANNOTATION: "1"})),
     )
-    world = KubeConfig(
+    state = KubeConfig(
         nodes=(example_node("n1", "a"),),
         objects=(
             FAST,
@@ -249,7 +274,7 @@ def test_what_is_due_is_missed_until_it_is_done() -> None:
         ),
         begins="2026-03-29T01:05:00Z",
     )
-    plane = KUBE.start(world)
+    plane = KUBE.start(state)
     asks = (
         volumes_eventually_bind_attach_and_reclaim,
         cronjob_runs_on_time_and_prunes_old_jobs,
@@ -258,7 +283,7 @@ def test_what_is_due_is_missed_until_it_is_done() -> None:
     later = evolve(plane, clock=plane.clock + 100)
     assert [len(list(ask(later))) for ask in asks] == [1, 1, 1]
     for _ in range(8):
-        plane = fair_round(KUBE, plane)
+        plane = run_fair_round(KUBE, plane)
     assert [list(ask(plane)) for ask in asks] == [[], [], []]
     ask = current_template_has_highest_revision
     assert list(ask(plane)) == []

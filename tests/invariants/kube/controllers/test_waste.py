@@ -16,12 +16,12 @@ from tests.invariants.kube.controllers.planted_faults import (
 )
 from wavetank.core.defects.source_edit import apply_edits
 from wavetank.invariants.kube.controllers.rejected_writes import predictable_rejections
-from wavetank.invariants.kube.oracle.names import is_built_in
+from wavetank.invariants.kube.oracle.names import is_built_in_process
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver.requests import Create, Response, Update
-from wavetank.model.assembled.kube import ON_REQUEST, STOCK
-from wavetank.model.assembled.served_cluster import ONLY_FOR_CLIENTS
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS, OPTIONAL_CONTROLLERS
+from wavetank.model.assembled.served_cluster import HTTP_CLIENT_CONTROLLERS
 from wavetank.model.client.observed import Answered
 from wavetank.model.cluster.failures import Crash
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile
@@ -33,14 +33,23 @@ FUTILE = "controller_does_not_repeat_doomed_request"
 LOOP = "controllers_do_not_hot_loop"
 
 
-def test_a_controller_that_overlooks_its_own_dependent():
-    edits = [edit("endpoints", "reconcile", "sliced(owned,", "sliced((),")]
+def test_duplicate_from_an_overlooked_dependent_is_detected():
+    edits = [
+        edit(
+            "endpoint_slices",
+            "reconcile",
+            "plan_slice_writes(\n        owned,",
+            "plan_slice_writes((),",
+        )
+    ]
     assert_detected(TWICE, cluster(SERVICE), [ROUND], edits, "already has EndpointSlice")
 
 
-def test_a_controller_that_does_not_wait_for_its_cache():
+def test_duplicate_from_a_stale_cache_is_detected():
     name = "daemonset-controller"
-    edits = [edit("expectations", "may_sync_pods", "return expected is None", "return True")]
+    edits = [
+        edit("expectations", "satisfied_expectations", "return expected is None", "return True")
+    ]
     config = cluster(DAEMON_SET, stale_controller_consistency=False)
     script = [
         CatchUp(name),
@@ -51,12 +60,12 @@ def test_a_controller_that_does_not_wait_for_its_cache():
     assert_detected(TWICE, config, script, edits, "already has Pod")
 
 
-def test_a_create_for_a_name_that_its_own_pod_holds():
+def test_futile_create_of_an_own_pods_name_is_detected():
     name = "statefulset-controller"
     edits = [
         edit(
             "stateful_set.controller",
-            "_tend",
+            "_process_replica",
             "if pod is None:",
             "if pod is None or is_deleting(pod):",
         )
@@ -69,7 +78,7 @@ def test_a_create_for_a_name_that_its_own_pod_holds():
         )
 
 
-def test_an_update_with_an_old_resource_version():
+def test_futile_update_with_an_old_resource_version_is_detected():
     edits = [edit("client.view", "View.update_status", "self.resource_version(obj)", "1")]
     assert_detected(FUTILE, cluster(WEB), [ROUND] * 3, edits, "409 Conflict")
 
@@ -77,14 +86,27 @@ def test_an_update_with_an_old_resource_version():
 @pytest.mark.parametrize(
     ("mistake", "expected"),
     [
-        (("replica_set", "status_of", "available_replicas=", "available_replicas=9 + "), "422"),
         (
-            ("kubelet.reporting", "report", "Status(told(new))", "Status(told(new), 1)"),
+            (
+                "replica_set",
+                "compute_replica_set_status",
+                "available_replicas=",
+                "available_replicas=9 + ",
+            ),
+            "422",
+        ),
+        (
+            (
+                "kubelet.status_manager",
+                "report_pod_status",
+                "Status(pod_for_status_write(new))",
+                "Status(pod_for_status_write(new), 1)",
+            ),
             "kubelet-n1",
         ),
     ],
 )
-def test_a_write_that_can_never_succeed(mistake, expected):
+def test_write_that_can_never_succeed_is_detected(mistake, expected):
     assert_detected(FUTILE, cluster(WEB), [ROUND] * 4, [edit(*mistake)], expected)
 
 
@@ -98,8 +120,8 @@ def test_a_write_of_a_watched_kind_explains_another_conflict():
 
 
 def test_every_built_in_process_is_checked():
-    controllers = (*STOCK, *ON_REQUEST, *ONLY_FOR_CLIENTS)
-    unchecked = {each.name for each in controllers if not is_built_in(each.name)}
+    controllers = (*DEFAULT_CONTROLLERS, *OPTIONAL_CONTROLLERS, *HTTP_CLIENT_CONTROLLERS)
+    unchecked = {each.name for each in controllers if not is_built_in_process(each.name)}
     assert unchecked == {"reader", "database-operator"}
 
 
@@ -112,31 +134,31 @@ def test_a_name_that_a_foreign_pod_holds_may_be_retried():
     ("function", "old", "new", "expected"),
     [
         (
-            "status_of",
+            "compute_replica_set_status",
             "available_replicas=sum(",
             "available_replicas=0 if rs.status.available_replicas else sum(",
             "changing back",
         ),
         (
-            "_sync",
+            "_sync_replica_set",
             "rs.spec.replicas - len(active)",
             "rs.spec.replicas - len(active) or -1",
             "deleted and replaced",
         ),
     ],
 )
-def test_a_hot_loop(function, old, new, expected):
+def test_hot_loop_is_detected(function, old, new, expected):
     assert_detected(
         LOOP, cluster(WEB), [ROUND] * 5, [edit("replica_set", function, old, new)], expected
     )
 
 
-def test_a_counter_that_grows_with_every_sync():
+def test_counter_growing_with_every_sync_is_detected():
     old = "observed_generation=rs.metadata.generation,"
     edits = [
         edit(
             "replica_set",
-            "status_of",
+            "compute_replica_set_status",
             old,
             f"{old} rest=rs.status.rest.set('n', rs.status.rest.get('n', 0) + 1),",
         )
@@ -144,11 +166,11 @@ def test_a_counter_that_grows_with_every_sync():
     assert_detected(LOOP, cluster(WEB), [ROUND] * 7, edits, "times in a row")
 
 
-def test_a_status_update_for_a_timestamp_only():
+def test_timestamp_only_status_update_is_detected():
     edits = [
         edit(
             "deployment",
-            "_told",
+            "_set_condition",
             "found.status == status",
             "found.last_transition_time == now and found.status == status",
         )
@@ -161,4 +183,4 @@ def test_a_status_update_for_a_timestamp_only():
 
 def test_a_user_may_scale_back_and_forth():
     script = [step for count in (2, 1) * 5 for step in (Scale("default/web", count), ROUND)]
-    assert play(LOOP, cluster(WEB, wishes=10), script) == ""
+    assert play(LOOP, cluster(WEB, max_user_operations=10), script) == ""

@@ -27,7 +27,9 @@ DONE, CONFLICT, DOWN = Response(), Response(409, "Conflict"), Response(503, "Ser
         ((DONE,), 0, "requeues the key immediately, although no request failed"),
     ],
 )
-def test_who_looks_again(answers: tuple[Response, ...], again: int | None, complaint: str) -> None:
+def test_controller_retries_only_after_a_server_error(
+    answers: tuple[Response, ...], again: int | None, complaint: str
+) -> None:
     syncs: FrozenMap[ProcessName, SyncErrors] = FrozenMap()
     for answer in answers:
         heard = controller_requeues_on_error_not_on_success(syncs, Answered(ME, ASK, answer))

@@ -19,10 +19,17 @@ from wavetank.model.cluster.process_actions import CatchUp
 from wavetank.model.cluster.users import Apply, DeletePod
 from wavetank.model.evolve import evolve
 from wavetank.model.interface import Action
-from wavetank.model.kubelet import containers, hooks, pressure, probes, references, status
-from wavetank.model.kubelet import probe_manager as probing
-from wavetank.model.kubelet import status_manager as reporting
-from wavetank.model.kubelet import termination as stopping
+from wavetank.model.kubelet import (
+    containers,
+    hooks,
+    pressure,
+    probe_manager,
+    probes,
+    references,
+    status,
+    status_manager,
+    termination,
+)
 from wavetank.model.machines.commands import KillPod
 
 WISHES: dict[str, dict[int, Action]] = {
@@ -36,30 +43,30 @@ WISHES: dict[str, dict[int, Action]] = {
 TURNS = 20
 
 
-def day_in(world: str, *names: str) -> set[str]:
+def violations_in_fair_run(variant: str, *names: str) -> set[str]:
     """Which invariants break in a world in which everybody does his work at once."""
     asked = [each for each in invariants_for(KUBE) if not names or each.name in names]
-    run = Run(KUBE, VARIANTS[world], Checker.of(KUBE, asked))
-    for action in _turns(run, WISHES[world]):
+    run = Run(KUBE, VARIANTS[variant], Checker.of(KUBE, asked))
+    for action in _fair_actions(run, WISHES[variant]):
         if run.try_step(action) and run.findings:
             break
-    findings = run.findings or (run.settle() if world == "missing_pod_dependencies" else ())
+    findings = run.findings or (run.settle() if variant == "missing_pod_dependencies" else ())
     return {finding.invariant.name for finding in findings}
 
 
-def _turns(run: Run[Any], wishes: dict[int, Action]) -> Iterator[Action]:
+def _fair_actions(run: Run[Any], operations: dict[int, Action]) -> Iterator[Action]:
     for turn in range(TURNS):
-        yield from (wishes[turn],) if turn in wishes else ()
-        yield from (CatchUp(name) for _ in range(2) for name in run.world.names)
+        yield from (operations[turn],) if turn in operations else ()
+        yield from (CatchUp(name) for _ in range(2) for name in run.state.names)
         yield PassUntilDue()
 
 
-@pytest.mark.parametrize("world", VARIANTS)
-def test_kubelets_do_what_they_should(world: str) -> None:
-    assert day_in(world) == set()
+@pytest.mark.parametrize("variant", VARIANTS)
+def test_unmodified_kubelet_violates_no_invariant(variant: str) -> None:
+    assert violations_in_fair_run(variant) == set()
 
 
-def never(*_: Any, **__: Any) -> bool:
+def always_false(*_: Any, **__: Any) -> bool:
     return False
 
 
@@ -67,154 +74,161 @@ def always_true(*_: Any, **__: Any) -> bool:
     return True
 
 
-def no_seconds(*_: Any, **__: Any) -> int:
+def zero_seconds(*_: Any, **__: Any) -> int:
     return 0
 
 
-def ready_at_once(*given: Any) -> Any:
+def always_ready_probe(*given: Any) -> Any:
     """Every probe has succeeded, and none turns again."""
     return evolve(_verdict(*given), ready=True, next_change=None)
 
 
-def all_run(*_: Any) -> str:
+def always_running_phase(*_: Any) -> str:
     return "Running"
 
 
-def says_it_again(pod: Any, sandbox: Any) -> Iterator[Any]:
-    yield reporting.UpdateStatus(evolve(pod, status=status.reported_status(pod, sandbox)))
+def report_status_again(pod: Any, sandbox: Any) -> Iterator[Any]:
+    yield status_manager.UpdateStatus(
+        evolve(pod, status=status.generate_api_pod_status(pod, sandbox))
+    )
     return pod
 
 
-def nobody_stops_it(view: Any, pod: Any, until: int) -> Iterator[Any]:
+def skip_pod_termination(view: Any, pod: Any, until: int) -> Iterator[Any]:
     yield from ()
 
 
-def killed_at_once(view: Any, pod: Any, until: int) -> Iterator[Any]:
+def kill_pod_immediately(view: Any, pod: Any, until: int) -> Iterator[Any]:
     yield KillPod(pod.metadata.uid)
 
 
-def the_last(usages: Any) -> str | None:
+def pick_last_pod(usages: Any) -> str | None:
     return max(usages, default=None)
 
 
-def nothing_missing(wanted: Any, granted: Any) -> Iterator[Any]:
+def ignore_missing_references(wanted: Any, granted: Any) -> Iterator[Any]:
     yield from ()
-    return references.Found()
+    return references.ResolvedReferences()
 
 
-_verdict = probes.verdict
+_verdict = probes.evaluate_probes
 
 
 @pytest.mark.parametrize(
-    ("broken", "world", "original", "mistake"),
+    ("broken", "variant", "original", "mistake"),
     [
         (
             "container_state_follows_probe_thresholds",
             "container_lifecycle",
-            probes.verdict,
-            ready_at_once,
+            probes.evaluate_probes,
+            always_ready_probe,
         ),
         (
             "kubelet_syncs_by_next_probe_result",
             "container_lifecycle",
-            probing.until_probes_turn,
+            probe_manager.seconds_until_probe_changes,
             lambda *_: [],
         ),
         (
             "kubelet_starts_all_due_containers",
             "container_lifecycle",
-            containers.should_run_again,
-            never,
+            containers.should_restart_container,
+            always_false,
         ),
         (
             "kubelet_follows_init_order_and_restart_policy",
             "container_lifecycle",
-            containers.should_run_again,
+            containers.should_restart_container,
             always_true,
         ),
         (
             "kubelet_follows_init_order_and_restart_policy",
             "container_lifecycle",
-            containers.seconds_to_wait,
-            no_seconds,
+            containers.remaining_backoff_seconds,
+            zero_seconds,
         ),
         (
             "container_stop_order_is_prestop_sigterm_sigkill",
             "container_lifecycle",
             hooks.hook_seconds,
-            no_seconds,
+            zero_seconds,
         ),
-        ("pod_status_matches_containers", "container_lifecycle", status.phase_of, all_run),
+        (
+            "pod_status_matches_containers",
+            "container_lifecycle",
+            status.compute_pod_phase,
+            always_running_phase,
+        ),
         (
             "kubelet_skips_unchanged_status_write",
             "container_lifecycle",
-            reporting.report,
-            says_it_again,
+            status_manager.report_pod_status,
+            report_status_again,
         ),
         (
             "sigterm_waits_for_prestop_hook",
             "missing_pod_dependencies",
-            stopping.longest_pre_stop,
-            no_seconds,
+            termination.max_pre_stop_seconds,
+            zero_seconds,
         ),
         (
             "kubelet_stops_containers_by_grace_period_end",
             "missing_pod_dependencies",
-            stopping.terminate,
-            nobody_stops_it,
+            termination.terminate_deleted_pod,
+            skip_pod_termination,
         ),
         (
             "kubelet_never_kills_before_grace_period_ends",
             "missing_pod_dependencies",
-            stopping.terminate,
-            killed_at_once,
+            termination.terminate_deleted_pod,
+            kill_pod_immediately,
         ),
         (
             "container_starts_only_with_image_config_and_volumes",
             "missing_pod_dependencies",
-            references.read,
-            nothing_missing,
+            references.resolve_references,
+            ignore_missing_references,
         ),
         (
             "mounted_config_eventually_updates",
             "missing_pod_dependencies",
-            references.follows,
-            never,
+            references.has_refreshable_volume,
+            always_false,
         ),
         (
             "kubelet_evicts_by_pressure_ranking",
             "node_pressure",
-            pressure.next_to_evict,
-            the_last,
+            pressure.next_pod_to_evict,
+            pick_last_pod,
         ),
         (
             "kubelet_evicts_under_node_pressure",
             "node_pressure",
-            pressure.next_to_evict,
+            pressure.next_pod_to_evict,
             lambda _: None,
         ),
         (
             "node_pressure_condition_matches_pressure",
             "node_pressure",
-            pressure.with_shortages,
+            pressure.with_pressure_conditions,
             lambda n, *_: n,
         ),
         (
             "kubelet_admission_follows_node_pressure",
             "node_pressure",
-            pressure.is_turned_away,
-            never,
+            pressure.is_rejected_by_pressure,
+            always_false,
         ),
     ],
 )
-def test_each_is_broken_by_a_mistake(
-    broken: str, world: str, original: Callable[..., Any], mistake: Callable[..., Any]
+def test_each_invariant_detects_its_mutant(
+    broken: str, variant: str, original: Callable[..., Any], mistake: Callable[..., Any]
 ) -> None:
     assert broken in {each.name for each in invariants_for(KUBE)}
     place = f"{original.__module__}", original.__name__
     replaces = (Replacement(*place, mistake),)
     defect = Defect(
-        id="X1", name="x", title="", source="", layer="kube", breaks=(broken,), replaces=replaces
+        id="X1", name="x", title="", source="", model="kube", breaks=(broken,), replaces=replaces
     )
     with put_back(defect):
-        assert day_in(world, broken) == {broken}
+        assert violations_in_fair_run(variant, broken) == {broken}

@@ -22,7 +22,9 @@ from wavetank.model.semantic_types import Uid
 MOUNTING_SPEC = DEFECT.config.objects[1].spec.template.spec
 
 
-def mounting(plane: ControlPlane, node: str, name: str, version: int) -> ControlPlane:
+def with_mounted_config_map(
+    plane: ControlPlane, node: str, name: str, version: int
+) -> ControlPlane:
     """A pod of the ReplicaSet ``web`` runs there, with the ConfigMap as of this version."""
     owner = OwnerReference("ReplicaSet", "web", Uid("rs"))
     made = pod(name, node)
@@ -35,13 +37,13 @@ def mounting(plane: ControlPlane, node: str, name: str, version: int) -> Control
     return evolve(plane, machines=plane.machines.set(node, machine))
 
 
-def test_a_configuration_that_is_not_followed() -> None:
+def test_stale_mounted_config_map_is_reported() -> None:
     plane = with_object(PLANE, web_config_map("blue"))
     newest = plane.store.revision
-    plane = mounting(plane, "n1", "one", newest)
+    plane = with_mounted_config_map(plane, "n1", "one", newest)
     assert list(mounted_config_eventually_updates(plane)) == []
     assert list(replicas_see_same_config_version(plane)) == []
-    plane = mounting(plane, "n2", "two", newest - 1)
+    plane = with_mounted_config_map(plane, "n2", "two", newest - 1)
     (old,) = mounted_config_eventually_updates(plane)
     assert old.startswith(
         "pod default/two on node n2 still mounts ConfigMap default/web at resourceVersion "

@@ -18,7 +18,7 @@ from wavetank.model.machines.observed import PodStarted
 from wavetank.model.semantic_types import ProcessName
 
 
-def test_a_machine_promises_no_more_than_it_has() -> None:
+def test_node_overcommitted_by_running_pods_is_reported() -> None:
     machine = PLANE.machines[NODE]
     assert list(kubelet_running_pods_fit_allocatable(NODE, machine)) == []
     sandbox = evolve(machine.pods[UID], requests=FrozenMap({"cpu": 2001}))
@@ -29,7 +29,7 @@ def test_a_machine_promises_no_more_than_it_has() -> None:
     )
 
 
-def test_a_kubelet_starts_what_it_was_told_to_run() -> None:
+def test_kubelet_starts_only_pods_bound_in_its_cache() -> None:
     check = kubelet_starts_only_pods_of_its_node
     assert list(check(PLANE, STEP, PLANE, (PodStarted(NODE, KEY, UID),))) == []
     (said,) = check(PLANE, STEP, PLANE, (PodStarted(NODE, KEY, "another"),))

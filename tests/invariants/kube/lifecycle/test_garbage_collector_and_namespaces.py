@@ -7,7 +7,7 @@ from typing import Any
 from attrs import evolve
 
 from tests.invariants.kube.running_pod import KEY, UID
-from tests.model.controllers.conftest import Driven
+from tests.model.controllers.conftest import ControllerDriver
 from wavetank.invariants.kube.controllers.dependents import (
     workload_eventually_adopts_matching_orphans,
 )
@@ -44,23 +44,23 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import PersistentVolume, PersistentVolumeSpec
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Delete, Update
-from wavetank.model.apiserver.watch_cache import EVERYTHING, Cached, fill
-from wavetank.model.assembled.served import served_layer
-from wavetank.model.client.index import Cache
+from wavetank.model.apiserver.watch_cache import ALL_KINDS_STREAM, CachedObject, init_watch_cache
+from wavetank.model.assembled.served import served_model
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.cluster.processes import crash, start_process
-from wavetank.model.controllers.garbage_collector import COLLECTOR_OF_ALL
-from wavetank.model.controllers.replica_set import REPLICA_SET
+from wavetank.model.cluster.processes import crash_process, start_process
+from wavetank.model.controllers.garbage_collector import ALL_KINDS_GARBAGE_COLLECTOR
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
 
 TICK = PassTime(10)
-EMPTY = served_layer().start(KubeConfig(objects=()))
+EMPTY = served_model().start(KubeConfig(objects=()))
 
 
 def config_map(name: str, *owned_by: ConfigMap, **metadata: Any) -> ConfigMap:
@@ -73,12 +73,12 @@ def config_map(name: str, *owned_by: ConfigMap, **metadata: Any) -> ConfigMap:
     return ConfigMap(ObjectMeta(name, uid=uid, owner_references=references, **metadata))
 
 
-def plane_with(*objects: Any) -> ControlPlane:
+def cluster_with(*objects: Any) -> ControlPlane:
     """The empty cluster with these objects, which its API servers have seen."""
     store = EMPTY.store
     for obj in objects:
         store = store.put(store_key_of(obj), obj)
-    cache = fill(store.revision, store.keys.values())
+    cache = init_watch_cache(store.revision, store.keys.values())
     servers = {name: evolve(each, cache=cache) for name, each in EMPTY.servers.items()}
     return changed(EMPTY, store=store, servers=FrozenMap(servers))
 
@@ -94,9 +94,9 @@ CHILD = config_map("child", OWNER)
 COLLECTED = event("deleted", CHILD, CHILD)
 
 
-def test_an_object_is_collected_whose_owner_is_there() -> None:
+def test_collecting_an_object_with_a_live_owner_is_reported() -> None:
     def said(*objects: Any) -> list[str]:
-        before = plane_with(*objects)
+        before = cluster_with(*objects)
         return list(gc_never_deletes_object_with_live_owner(before, TICK, before, (COLLECTED,)))
 
     (sentence,) = said(OWNER, CHILD)
@@ -106,23 +106,23 @@ def test_an_object_is_collected_whose_owner_is_there() -> None:
     assert said(waiting, CHILD) == []
 
 
-def test_an_object_outlives_its_owner() -> None:
-    (sentence,) = gc_eventually_deletes_objects_of_deleted_owners(plane_with(CHILD))
+def test_dependent_outliving_its_owner_is_reported() -> None:
+    (sentence,) = gc_eventually_deletes_objects_of_deleted_owners(cluster_with(CHILD))
     assert (
         "ConfigMap default/child has not been garbage collected, although all its owners are gone"
         in sentence
     )
-    assert not list(gc_eventually_deletes_objects_of_deleted_owners(plane_with(OWNER, CHILD)))
+    assert not list(gc_eventually_deletes_objects_of_deleted_owners(cluster_with(OWNER, CHILD)))
     both = config_map("child", OWNER, config_map("other"))
-    assert not list(gc_eventually_deletes_objects_of_deleted_owners(plane_with(OWNER, both)))
+    assert not list(gc_eventually_deletes_objects_of_deleted_owners(cluster_with(OWNER, both)))
 
 
-def test_an_owner_is_let_go_before_what_blocks_it() -> None:
+def test_owner_released_before_blocking_dependents_is_reported() -> None:
     waiting = config_map("owner", deletion_timestamp=5, finalizers=("foregroundDeletion",))
 
     def said(*objects: Any) -> list[str]:
-        found = {f"ConfigMap {key_of(obj)}": Cached(obj, 1) for obj in objects}
-        view = View((EVERYTHING,), (Cache.of(FrozenMap(found)),))
+        found = {f"ConfigMap {key_of(obj)}": CachedObject(obj, 1) for obj in objects}
+        view = View((ALL_KINDS_STREAM,), (InformerCache.of(FrozenMap(found)),))
         asked = Asked(GARBAGE_COLLECTORS[0], "owner", Update(OWNER, 1), True, view, None)
         return list(gc_foreground_waits_for_blocking_dependents(None, asked))
 
@@ -131,14 +131,16 @@ def test_an_owner_is_let_go_before_what_blocks_it() -> None:
     assert said(waiting) == []
 
 
-def test_what_was_to_stay_is_collected() -> None:
+def test_collecting_a_dependent_despite_orphan_policy_is_reported() -> None:
     orphaning = config_map("owner", deletion_timestamp=5, finalizers=("orphan",))
-    plane = plane_with(orphaning, CHILD)
+    plane = cluster_with(orphaning, CHILD)
     asked = event("updated", orphaning, OWNER, by="kubectl")
     assert orphaned_dependents(OrphanedDependents(), plane, asked, plane) == OrphanedDependents(), (
         "not heard of"
     )
-    plane = start_process(crash(plane, COLLECTOR_OF_ALL), COLLECTOR_OF_ALL)
+    plane = start_process(
+        crash_process(plane, ALL_KINDS_GARBAGE_COLLECTOR), ALL_KINDS_GARBAGE_COLLECTOR
+    )
     left = orphaned_dependents(OrphanedDependents(), plane, asked, plane)
     (sentence,) = gc_orphan_policy_keeps_dependents(plane, TICK, plane, (COLLECTED,), left)
     assert "was deleted with propagationPolicy=Orphan" in sentence
@@ -150,40 +152,40 @@ TERMINATING = Namespace(ObjectMeta("x", "", uid="uid of x", deletion_timestamp=5
 INSIDE = config_map("inside", namespace="x")
 
 
-def test_a_namespace_stays_for_ever() -> None:
-    (sentence,) = namespace_deletion_completes(plane_with(TERMINATING, INSIDE))
+def test_stuck_namespace_deletion_is_reported() -> None:
+    (sentence,) = namespace_deletion_completes(cluster_with(TERMINATING, INSIDE))
     assert (
         sentence
         == "namespace x is stuck in Terminating with 1 object, although no finalizer blocks it"
     )
     held = config_map("inside", namespace="x", finalizers=("example.com/held",))
-    assert not list(namespace_deletion_completes(plane_with(TERMINATING, held)))
+    assert not list(namespace_deletion_completes(cluster_with(TERMINATING, held)))
     others = evolve(TERMINATING, spec=NamespaceSpec(("kubernetes", "example.com/cleaner")))
-    assert not list(namespace_deletion_completes(plane_with(others)))
+    assert not list(namespace_deletion_completes(cluster_with(others)))
 
 
-def test_a_namespace_goes_before_what_is_in_it() -> None:
+def test_removing_a_non_empty_namespace_is_reported() -> None:
     gone = event("deleted", TERMINATING, TERMINATING)
-    (sentence,) = namespace_removed_only_when_empty(EMPTY, TICK, plane_with(INSIDE), (gone,))
+    (sentence,) = namespace_removed_only_when_empty(EMPTY, TICK, cluster_with(INSIDE), (gone,))
     assert sentence == "namespace x was removed while it still contains ConfigMap x/inside"
-    assert not list(namespace_removed_only_when_empty(EMPTY, TICK, plane_with(OWNER), (gone,)))
+    assert not list(namespace_removed_only_when_empty(EMPTY, TICK, cluster_with(OWNER), (gone,)))
 
 
-def test_what_guards_pods_goes_before_they_have_ended() -> None:
+def test_namespace_deletion_must_remove_pods_first() -> None:
     removed = event("deleted", INSIDE, by="namespace-controller")
     pod = Pod(ObjectMeta("web", "x", uid="uid of web", deletion_timestamp=30))
-    (sentence,) = namespace_deletion_removes_pods_first(plane_with(pod), TICK, EMPTY, (removed,))
+    (sentence,) = namespace_deletion_removes_pods_first(cluster_with(pod), TICK, EMPTY, (removed,))
     assert sentence.endswith(
         "while pod x/web is still terminating; pods must be removed before other resources"
     )
     assert not list(namespace_deletion_removes_pods_first(EMPTY, TICK, EMPTY, (removed,)))
 
 
-def test_something_new_in_a_namespace_on_its_way_out() -> None:
+def test_create_in_a_terminating_namespace_is_reported() -> None:
     made = event("created", INSIDE, by="kubectl")
 
     def said(namespace: Namespace) -> list[str]:
-        plane = plane_with(namespace)
+        plane = cluster_with(namespace)
         return list(namespace_terminating_rejects_creates(plane, TICK, plane, (made,)))
 
     (sentence,) = said(TERMINATING)
@@ -191,7 +193,7 @@ def test_something_new_in_a_namespace_on_its_way_out() -> None:
     assert said(Namespace(ObjectMeta("x", ""))) == []
 
 
-def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
+def test_matching_orphan_is_adopted_and_mismatched_pod_released() -> None:
     web = web_deployment(1)
     template = web.spec.template
     rs = ReplicaSet(
@@ -202,8 +204,10 @@ def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
     right = Pod(ObjectMeta("a", labels=labels, owner_references=owned), template.spec)
     orphan = Pod(ObjectMeta("b", labels=labels), template.spec)
     stranger = Pod(ObjectMeta("c", owner_references=owned), template.spec)
-    assert list(workload_eventually_adopts_matching_orphans(plane_with(rs, right))) == []
-    assert list(workload_eventually_adopts_matching_orphans(plane_with(rs, orphan, stranger))) == [
+    assert list(workload_eventually_adopts_matching_orphans(cluster_with(rs, right))) == []
+    assert list(
+        workload_eventually_adopts_matching_orphans(cluster_with(rs, orphan, stranger))
+    ) == [
         "orphan Pod default/b matches the selector of ReplicaSet default/web-1, but has not been "
         "adopted",
         "Pod default/c no longer matches the selector of ReplicaSet default/web-1, but has not "
@@ -211,10 +215,10 @@ def test_an_orphan_is_taken_in_and_a_stranger_let_go() -> None:
     ]
 
 
-def test_a_deletion_that_nothing_holds_up_ends() -> None:
+def test_unblocked_deletion_must_complete() -> None:
     gone = config_map("gone", finalizers=("orphan",), deletion_timestamp=1)
     held = config_map("held", finalizers=("orphan", "example.com/backup"), deletion_timestamp=1)
-    plane = plane_with(gone, held)
+    plane = cluster_with(gone, held)
     streams = {"ConfigMap": FrozenMap({GARBAGE_COLLECTORS[0]: None})}
     plane = changed(plane, informers=plane.informers.update(streams))
     first, second = gc_eventually_removes_its_finalizers(plane)
@@ -234,7 +238,7 @@ def test_a_volume_stays_with_its_claim() -> None:
 
 
 def test_the_garbage_collector_deletes_by_uid() -> None:
-    view = Driven(REPLICA_SET).around.view
+    view = ControllerDriver(REPLICA_SET_CONTROLLER).around.view
     for uid, is_right in ((UID, True), (None, False)):
         asked = Asked(GARBAGE_COLLECTOR, KEY, Delete("Pod", KEY, uid=uid), True, view, None)
         assert (not list(gc_deletes_with_uid_precondition(None, asked))) == is_right

@@ -20,31 +20,31 @@ from wavetank.invariants.reference.operators.database import (
 from wavetank.model.api.meta import ObjectMeta, OwnerReference, key_of
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Delete, Update
-from wavetank.model.apiserver.watch_cache import Cached
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.apiserver.watch_cache import CachedObject
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.kube import KUBE
-from wavetank.model.client.index import Cache
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import Asked
 from wavetank.model.client.view import View
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.observed import ApiEvent
 from wavetank.model.cluster.users import Apply, DeleteObject
-from wavetank.model.controllers.database_operator import DATABASE, database
+from wavetank.model.controllers.database_operator import DATABASE_KIND, new_database
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 OPERATOR = DATABASE_OPERATOR
-OURS = f"{DATABASE} default/db"
+OURS = f"{DATABASE_KIND} default/db"
 
 
-def at_rest(*actions: Action, config: KubeConfig | None = None) -> ControlPlane:
+def converged_state(*actions: Action, config: KubeConfig | None = None) -> ControlPlane:
     """The world after these actions, each given time to have its effects."""
     plane = KUBE.start(config or defect_named("A13").config)
     for action in (None, *actions):
-        plane = plane if action is None else KUBE.step(plane, action).world
+        plane = plane if action is None else KUBE.step(plane, action).state
         for _ in range(4):
-            plane = fair_round(KUBE, plane)
+            plane = run_fair_round(KUBE, plane)
     return plane
 
 
@@ -53,16 +53,16 @@ def at_rest(*actions: Action, config: KubeConfig | None = None) -> ControlPlane:
     [((), 1), ((Apply(f"{OURS}#2"),), 0), ((DeleteObject(OURS),), 0)],
     ids=["as it begins", "without members", "deleted"],
 )
-def test_a_database_has_a_volume_a_member(actions: tuple[Action, ...], claims: int) -> None:
-    plane = at_rest(*actions)
+def test_database_has_one_volume_per_member(actions: tuple[Action, ...], claims: int) -> None:
+    plane = converged_state(*actions)
     assert len(plane.objects("PersistentVolumeClaim")) == claims
     assert list(database_operator_pvcs_converge(plane)) == []
 
 
-def test_a_volume_that_nobody_needs_and_one_that_is_missing() -> None:
-    plane = at_rest()
-    more = evolve(plane.object(DATABASE, "default/db"), spec=database("db", 2, 3).spec)
-    (kv,) = (kv for kv in plane.store.keys.values() if kv.value.kind == DATABASE)
+def test_surplus_and_missing_volumes_are_reported() -> None:
+    plane = converged_state()
+    more = evolve(plane.object(DATABASE_KIND, "default/db"), spec=new_database("db", 2, 3).spec)
+    (kv,) = (kv for kv in plane.store.keys.values() if kv.value.kind == DATABASE_KIND)
     plane = evolve(plane, store=plane.store.put(kv.key, more))
     assert list(database_operator_pvcs_converge(plane)) == [
         "PersistentVolumeClaim default/db-0 requests 1 GiB, but Database db specifies 3 GiB",
@@ -77,10 +77,10 @@ def test_a_volume_that_nobody_needs_and_one_that_is_missing() -> None:
 
 def view_of(obj: Any) -> View:
     """The view of a process that knows this one object."""
-    return View((obj.kind,), (Cache.of(FrozenMap({key_of(obj): Cached(obj, 1)})),))
+    return View((obj.kind,), (InformerCache.of(FrozenMap({key_of(obj): CachedObject(obj, 1)})),))
 
 
-def said(
+def violations_for(
     monitor: Callable[..., Generator[str, None, Any]], state: Any, *history: Asked | ApiEvent
 ) -> list[str]:
     """All that a monitor says of a history."""
@@ -96,34 +96,32 @@ def said(
     return found
 
 
-def with_uid(uid: str, members: int = 1) -> Any:
-    it = database("db", members, 1)
+def database_with_uid(uid: str, members: int = 1) -> Any:
+    it = new_database("db", members, 1)
     return evolve(it, metadata=evolve(it.metadata, uid=uid))
 
 
 @pytest.mark.parametrize(("owner", "is_broken"), [("uid-1", False), ("uid-2", True)])
-def test_who_starts_again_in_the_past_deletes_what_another_has(owner: str, is_broken: bool) -> None:
+def test_operator_deleting_another_owners_claim_is_reported(owner: str, is_broken: bool) -> None:
     reference = OwnerReference("Database", "db", owner)
     claim = PersistentVolumeClaim(ObjectMeta("db-0", uid="c", owner_references=(reference,)))
     request = Delete(claim.kind, key_of(claim))
-    asked = Asked(OPERATOR, "default/db", request, True, view_of(with_uid("uid-1")), None)
+    asked = Asked(OPERATOR, "default/db", request, True, view_of(database_with_uid("uid-1")), None)
     gone = ApiEvent(
         "deleted", claim.kind, "default/db-0", "c", 9, OPERATOR, claim, claim, request, 0
     )
-    found = said(database_operator_checks_owner_uid_on_delete, "", asked, gone)
+    found = violations_for(database_operator_checks_owner_uid_on_delete, "", asked, gone)
     assert bool(found) is is_broken
 
 
 @pytest.mark.parametrize(("there", "is_broken"), [(1, False), (2, True)])
-def test_a_write_of_a_whole_object_takes_back_what_its_writer_has_not_seen(
-    there: int, is_broken: bool
-) -> None:
-    read = with_uid("uid-1")
+def test_full_update_overwriting_unseen_changes_is_reported(there: int, is_broken: bool) -> None:
+    read = database_with_uid("uid-1")
     request = Update(read)
     asked = Asked(OPERATOR, "default/db", request, True, view_of(read), None)
-    before = with_uid("uid-1", there)
+    before = database_with_uid("uid-1", there)
     done = ApiEvent(
-        "updated", DATABASE, "default/db", "uid-1", 9, OPERATOR, read, before, request, 0
+        "updated", DATABASE_KIND, "default/db", "uid-1", 9, OPERATOR, read, before, request, 0
     )
-    found = said(no_lost_update, FrozenMap(), asked, done)
+    found = violations_for(no_lost_update, FrozenMap(), asked, done)
     assert bool(found) is is_broken

@@ -5,54 +5,54 @@ from importlib import import_module
 import pytest
 
 from wavetank.core.extensions import invariants_for
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.discovery import invariant_modules, subcomponent_of
 
 PACKAGES = ("wavetank.invariants.kube", "wavetank.invariants.feasibility")
 MODULES = [module for package in PACKAGES for module in invariant_modules(package)[1:]]
 
 READS_A_FIELD = {
-    "component_of",
+    "component_name_of",
     "condition",
     "controller_of",
     "decode",
     "encode",
     "encode_object",
+    "enumerate_list_field",
     "evolve",
-    "format_amount",
+    "field_codecs",
+    "format_resource_quantity",
     "format_time",
     "freeze",
     "frozen",
     "is_deleting",
-    "items_of",
-    "json_value",
     "key_of",
-    "kind_named",
-    "layout",
-    "once",
-    "parse_amount",
+    "kind_by_name",
+    "memoize_last_call",
+    "memoize_recent_calls",
+    "nested_object",
+    "parse_json",
     "parse_quantity",
+    "parse_resource_quantity",
     "parse_time",
-    "process_and_stream",
-    "recent",
+    "request_target",
+    "split_informer_name",
     "store_key",
     "store_prefix",
     "stored_name",
-    "struct",
-    "struct_of",
-    "target_of",
-    "text_of",
+    "string_field",
+    "struct_fields",
+    "struct_name_of",
     "thaw",
-    "within",
 }
 """Functions that find, name, copy or remember something, and decide nothing."""
 
-WHO_STANDS = {"candidates", "elects", "leaders"}
+WHO_STANDS = {"election_candidates", "is_leader_election_enabled", "leaders"}
 """Who stands in an election and who leads: read from the processes."""
 
 
 @pytest.mark.parametrize("name", [*MODULES, "wavetank.invariants.selection"])
-def test_an_invariant_has_definitions_of_its_own(name: str) -> None:
+def test_invariants_do_not_call_the_model_functions_they_check(name: str) -> None:
     asked = sorted(
         f"{thing.__module__}.{word}"
         for word, thing in vars(import_module(name)).items()
@@ -63,7 +63,7 @@ def test_an_invariant_has_definitions_of_its_own(name: str) -> None:
     assert not asked, "restate it in invariants/kube/oracle, from the documentation"
 
 
-def test_nothing_is_imported_from_who_decides() -> None:
+def test_invariants_import_nothing_from_checked_components() -> None:
     """Not even a constant: a wrong one would be right here too."""
     deciders = ("controllers", "scheduler", "kubelet")
     found = [
@@ -78,6 +78,6 @@ def test_nothing_is_imported_from_who_decides() -> None:
 
 
 def test_the_oracle_declares_no_invariant() -> None:
-    folders = {subcomponent_of(each) for each in invariants_for(layer_named("kube"), None)}
+    folders = {subcomponent_of(each) for each in invariants_for(model_named("kube"), None)}
     assert "scheduler" in folders
     assert "oracle" not in folders

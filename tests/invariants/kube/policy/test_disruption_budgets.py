@@ -36,21 +36,25 @@ BUDGET = PodDisruptionBudget(
 GUARDED = with_object(PLANE, BUDGET)
 
 
-def status(**changes: Any) -> PodDisruptionBudget:
+def budget_with_status(**changes: Any) -> PodDisruptionBudget:
     return evolve(BUDGET, status=evolve(COUNTED, **changes))
 
 
-def test_a_budget_at_rest_tells_how_its_pods_are() -> None:
+def test_converged_pdb_status_matches_its_pods() -> None:
     assert list(pdb_status_converges(GUARDED)) == []
-    for wrong in (status(current_healthy=2), status(disruptions_allowed=2), status()):
+    for wrong in (
+        budget_with_status(current_healthy=2),
+        budget_with_status(disruptions_allowed=2),
+        budget_with_status(),
+    ):
         metadata = evolve(wrong.metadata, generation=2 if wrong == BUDGET else 1)
         plane = with_object(PLANE, evolve(wrong, metadata=metadata))
         assert len(list(pdb_status_converges(plane))) == 1
 
 
-def test_an_evicted_pod_is_remembered_until_it_goes() -> None:
+def test_evicted_pod_stays_in_disrupted_pods_until_deleted() -> None:
     name, by = POD.metadata.name, "disruption-controller"
-    evicted = status(disrupted_pods=FrozenMap({name: 90}))
+    evicted = budget_with_status(disrupted_pods=FrozenMap({name: 90}))
     wrote = event("updated", evicted, BUDGET, by, UpdateStatus(BUDGET))
     paid = frozenset({f"default/{name}"})
     (said,) = pdb_keeps_evicted_pod_in_disrupted_pods(PLANE, STEP, PLANE, (wrote,), paid)
@@ -67,15 +71,17 @@ def test_an_eviction_takes_one_disruption() -> None:
     (said,) = check(GUARDED, STEP, GUARDED, (deleted,), frozenset())
     assert "without decrementing disruptionsAllowed of PodDisruptionBudget default/web" in said
     for left, is_right in ((0, True), (1, False)):
-        after = status(disruptions_allowed=left, disrupted_pods=FrozenMap({POD.metadata.name: 90}))
+        after = budget_with_status(
+            disruptions_allowed=left, disrupted_pods=FrozenMap({POD.metadata.name: 90})
+        )
         charged = event("updated", BUDGET, after, KUBECTL, Evict(KEY))
         assert (not list(check(GUARDED, STEP, GUARDED, (charged,), frozenset()))) == is_right
         assert KEY in paid_for(frozenset(), GUARDED, charged, GUARDED)
 
 
-def test_a_pod_that_serves_nobody_goes_for_nothing() -> None:
+def test_evicting_an_unready_pod_costs_no_disruption() -> None:
     unready = evolve(POD, status=evolve(POD.status, conditions=()))
-    plane = with_object(with_object(PLANE, status(current_healthy=2)), unready)
+    plane = with_object(with_object(PLANE, budget_with_status(current_healthy=2)), unready)
     refused = Answered(KUBECTL, Evict(KEY), Response(429, "TooManyRequests"))
     (said,) = eviction_decision_follows_pdb(plane, STEP, plane, (refused,))
     assert said.endswith("the pod is not ready, and unhealthyPodEvictionPolicy permits evicting it")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.checks.whatif.dumps import decoded, thing
+from tests.checks.whatif.dumps import decode_items, object_json
 from tests.invariants.kube.apiserver.test_admission import with_webhook
 from tests.invariants.kube.apiserver.test_updates import POD, STEP, event
 from wavetank.invariants.kube.policy.resource_quotas import (
@@ -11,10 +11,10 @@ from wavetank.invariants.kube.policy.resource_quotas import (
 from wavetank.model.apiserver.requests import Create
 
 
-def test_a_quota_that_is_overdrawn_is_told() -> None:
-    one, two, three = decoded(
+def test_quota_usage_above_the_hard_limit_is_reported() -> None:
+    one, two, three = decode_items(
         *(
-            thing(
+            object_json(
                 "ResourceQuota",
                 "team",
                 status={"hard": {"memory": "2Gi"}, "used": {"memory": f"{n}Gi"}},

@@ -10,15 +10,18 @@ from wavetank.invariants.reference.scheduler.binding import (
     scheduler_sends_one_binding_per_pod_at_a_time,
 )
 from wavetank.model.apiserver.requests import Bind
-from wavetank.model.client.process import Running
+from wavetank.model.client.process import RunningProgram
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.program import Waiting
+from wavetank.model.program import SuspendedProgram
 from wavetank.model.scheduler.scheduler import SCHEDULER
 
 
 def test_one_binding_at_a_time() -> None:
     scheduler = PLANE.processes[SCHEDULER.name]
-    binds = [Running(KEY, Waiting("bind", (), (), Bind(KEY, n, UID)), True) for n in ("n1", "n2")]
+    binds = [
+        RunningProgram(KEY, SuspendedProgram("bind", (), (), Bind(KEY, n, UID)), True)
+        for n in ("n1", "n2")
+    ]
     twice = evolve(scheduler, running=FrozenMap(enumerate(binds)))
     (said,) = scheduler_sends_one_binding_per_pod_at_a_time(SCHEDULER.name, twice)
     assert said == (

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.model.controllers.conftest import Driven, granted
+from tests.model.controllers.conftest import ControllerDriver, success_response
 from wavetank.compat.invariant_calls import preemption_does_not_cascade, preemption_respects_pdbs
-from wavetank.invariants.evaluation import drain_generator
+from wavetank.invariants.evaluation import run_monitor_step
 from wavetank.invariants.reference.scheduler.preemption import (
     preemption_picks_lowest_cost_node,
     preemption_reserves_freed_capacity,
@@ -18,7 +18,7 @@ from wavetank.invariants.reference.scheduler.preemption import (
     preemption_victims_are_sufficient_and_minimal,
 )
 from wavetank.invariants.reference.scheduler.preemption_cascades import (
-    Cascade,
+    PreemptionCascade,
     preemption_chain_bounded_by_priority_levels,
 )
 from wavetank.model.api.meta import ObjectMeta
@@ -33,7 +33,7 @@ from wavetank.model.apiserver.requests import Get, Request, Response
 from wavetank.model.client.observed import Asked, MakesRoom, ReconcileBegan
 from wavetank.model.cluster.config import example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler import preemption_executor as preempting
+from wavetank.model.scheduler import preemption_executor
 from wavetank.model.scheduler.scheduler import SCHEDULER
 from wavetank.model.semantic_types import Uid
 
@@ -45,21 +45,21 @@ def pod(name: str, node: str, priority: int, cpu: int, since: int = 0) -> Pod:
     return Pod(ObjectMeta(name, uid=Uid(name), labels=FrozenMap({"app": name})), spec, status)
 
 
-def works(scheduler: Driven) -> None:
+def run_scheduler(scheduler: ControllerDriver) -> None:
     """It does what there is to do; the API server has what it has."""
 
     def answered(request: Request) -> Response:
         if not isinstance(request, Get):
-            return granted(request)
+            return success_response(request)
         found = scheduler.objects[request.kind].get(request.key)
         return Response(404) if found is None else Response(obj=found)
 
     scheduler.works(answered)
 
 
-def a_pod_makes_room() -> Driven:
+def preemption_scenario() -> ControllerDriver:
     """``late`` needs 1,200 of 2,000 millicores; ``guarded`` has a budget that can spare nobody."""
-    scheduler = Driven(SCHEDULER)
+    scheduler = ControllerDriver(SCHEDULER)
     budget = PodDisruptionBudget(
         ObjectMeta("guarded"),
         PodDisruptionBudgetSpec(LabelSelector(FrozenMap({"app": "guarded"})), min_available=1),
@@ -74,11 +74,11 @@ def a_pod_makes_room() -> Driven:
         pod("equal", "n3", 10, 1500),
         pod("late", "", 10, 1200),
     )
-    works(scheduler)
+    run_scheduler(scheduler)
     return scheduler
 
 
-STORY = a_pod_makes_room()
+STORY = preemption_scenario()
 (MADE,) = (seen for seen in STORY.observed if isinstance(seen, MakesRoom))
 
 
@@ -118,33 +118,35 @@ WRONG: list[tuple[Any, dict[str, Any], str]] = [
 @pytest.mark.parametrize(
     ("monitor", "wrong", "words"), WRONG, ids=[f"{row[0].__name__}-{row[2]}" for row in WRONG]
 )
-def test_a_wrong_choice_is_seen(
+def test_wrong_preemption_choice_is_reported(
     monitor: Callable[..., Any], wrong: dict[str, Any], words: str
 ) -> None:
     sentences: list[str] = []
-    drain_generator(monitor(None, MADE), sentences)
+    run_monitor_step(monitor(None, MADE), sentences)
     assert sentences == []
-    drain_generator(monitor(None, evolve(MADE, **wrong)), sentences)
+    run_monitor_step(monitor(None, evolve(MADE, **wrong)), sentences)
     assert words in "; ".join(sentences)
 
 
 @pytest.mark.parametrize("remembers", [True, False])
-def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
+def test_no_pod_is_bound_into_a_nominated_pods_capacity(
     monkeypatch: pytest.MonkeyPatch, remembers: bool
 ) -> None:
     """Its victim has left, it is in back-off, and the victim's successor is tried first."""
     if not remembers:
-        monkeypatch.setattr(preempting, "reserve", lambda memory, *room: memory)
-    scheduler = a_pod_makes_room()
+        monkeypatch.setattr(
+            preemption_executor, "record_early_nomination", lambda memory, *room: memory
+        )
+    scheduler = preemption_scenario()
     scheduler.sees(pod("successor", "", 1, 1200))
     scheduler.misses(pod("large", "n1", 1, 1200))
     scheduler.process = evolve(scheduler.process, queue=("default/successor",))
-    works(scheduler)
+    run_scheduler(scheduler)
     sentences: list[str] = []
     rooms: Any = FrozenMap()
     for seen in scheduler.observed:
         if isinstance(seen, MakesRoom | ReconcileBegan | Asked):
-            rooms = drain_generator(preemption_reserves_freed_capacity(rooms, seen), sentences)
+            rooms = run_monitor_step(preemption_reserves_freed_capacity(rooms, seen), sentences)
     words = (
         "bind Pod default/successor to node n1, which takes capacity that preemption freed for the "
         "nominated pod default/late"
@@ -152,17 +154,17 @@ def test_nobody_is_bound_into_the_room_of_a_more_important_pod(
     assert (words in "; ".join(sentences)) is not remembers
 
 
-def test_a_cascade_that_does_not_go_down_is_seen() -> None:
+def test_preemption_cascade_without_falling_priority_is_reported() -> None:
     """Two pods of one priority that drive each other out would never come to an end."""
     there = evolve(MADE, pod="default/small", victims=("default/large",))
     back = evolve(MADE, pod="default/large", victims=("default/small",))
     sentences: list[str] = []
-    so_far = drain_generator(
-        preemption_chain_bounded_by_priority_levels(Cascade(), there), sentences
+    so_far = run_monitor_step(
+        preemption_chain_bounded_by_priority_levels(PreemptionCascade(), there), sentences
     )
     assert sentences == []
-    drain_generator(preemption_chain_bounded_by_priority_levels(so_far, back), sentences)
+    run_monitor_step(preemption_chain_bounded_by_priority_levels(so_far, back), sentences)
     assert "this is preemption 2 in a chain" in "; ".join(sentences)
     sentences = []
-    drain_generator(preemption_does_not_cascade(so_far, back), sentences)
+    run_monitor_step(preemption_does_not_cascade(so_far, back), sentences)
     assert "is itself the replacement of a preempted pod" in "; ".join(sentences)

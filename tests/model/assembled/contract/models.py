@@ -1,6 +1,6 @@
 """The worlds that the contract is asked of: those of random walks, of every layer and of a user's.
 
-``random_worlds(layer, config)`` goes a few hundred random steps and gives the worlds on the way.
+``random_states(layer, config)`` goes a few hundred random steps and gives the worlds on the way.
 A world of your own is asked too, when pytest has loaded it:
 ``pytest tests/model/assembled/contract --tank-invariants your_world.py``.
 """
@@ -10,16 +10,16 @@ from functools import cache
 from random import Random
 from typing import Any
 
-from wavetank.core.models import layer_named, world_names
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.model.interface import Model
 from wavetank.search.walks.action_sampler import ActionSampler
 from wavetank.search.walks.random_walk import draw_swarm_weights
 
-LAYERS: dict[str, Model[Any]] = {name: layer_named(name) for name in world_names()}
+LAYERS: dict[str, Model[Any]] = {name: model_named(name) for name in huntable_model_names()}
 
 
-def random_worlds(
-    layer: Model[Any],
+def random_states(
+    model: Model[Any],
     *,
     config: Any = None,
     seed: int = 0,
@@ -32,21 +32,21 @@ def random_worlds(
     ``config``: the layer's default when None.
     """
     random = Random(seed)
-    start = layer.start(layer.config() if config is None else config)
+    start = model.start(model.config() if config is None else config)
     yield start
     for _ in range(walks):
-        sampler = ActionSampler(layer, draw_swarm_weights(layer, random, start))
-        world = start
+        sampler = ActionSampler(model, draw_swarm_weights(model, random, start))
+        state = start
         for taken in range(1, length + 1):
-            chosen, _ = sampler.draw(world, random.random, 1000)
+            chosen, _ = sampler.draw(state, random.random, 1000)
             if chosen is None:
                 break
-            world = layer.step(world, chosen[1]).world
+            state = model.step(state, chosen[1]).state
             if taken % every == 0:
-                yield world
+                yield state
 
 
 @cache
-def usual_worlds(layer: Model[Any]) -> tuple[Any, ...]:
+def cached_random_states(model: Model[Any]) -> tuple[Any, ...]:
     """Those of four walks, made once for all who ask something of them."""
-    return tuple(random_worlds(layer))
+    return tuple(random_states(model))

@@ -15,19 +15,19 @@ from typing import Any
 
 from attrs import asdict, evolve, field, frozen
 
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Rule
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 
 PINNED = Path(__file__).with_name("reachable.json")
 
 
 @frozen
-class Reachable:
+class ExplorationStats:
     """How far a search went.
 
     ``states``: different worlds, the initial one included; ``transitions``: pairs of a world and an
@@ -42,33 +42,33 @@ class Reachable:
 
 
 @frozen
-class Small:
+class SmallConfig:
     """A small configuration of a layer.
 
     ``without``: actions that are left out, by name, because they are never exhausted. ``depth``:
     worlds that are more steps away are not looked at; None for all.
     """
 
-    layer: Model[Any]
+    model: Model[Any]
     config: Any
     depth: int | None = None
     without: tuple[str, ...] = field(default=())
 
 
-def explore(small: Small) -> Reachable:
+def explore(small: SmallConfig) -> ExplorationStats:
     """Every world that the configuration can come to by single steps, schedules left out."""
     rules = [
         rule
-        for rule in small.layer.rules
+        for rule in small.model.rules
         if isinstance(rule, Rule) and rule.name not in small.without
     ]
-    level = [small.layer.start(small.config)]
+    level = [small.model.start(small.config)]
     known, transitions, depth = set(level), 0, 0
     while level and depth != small.depth:
         found = []
-        for world in level:
-            for rule, action in _enabled(rules, world):
-                after = rule.step(world, action).world
+        for state in level:
+            for rule, action in _enabled_actions(rules, state):
+                after = rule.step(state, action).state
                 transitions += 1
                 had = len(known)
                 known.add(after)
@@ -76,44 +76,46 @@ def explore(small: Small) -> Reachable:
                     found.append(after)
         level = found
         depth += bool(found)
-    return Reachable(len(known), transitions, depth, not level)
+    return ExplorationStats(len(known), transitions, depth, not level)
 
 
-def _enabled(rules: list[Rule[Any]], world: Any) -> Iterator[tuple[Rule[Any], Action]]:
-    return ((rule, action) for rule in rules for action in rule.enabled(world))
+def _enabled_actions(rules: list[Rule[Any]], state: Any) -> Iterator[tuple[Rule[Any], Action]]:
+    return ((rule, action) for rule in rules for action in rule.enabled(state))
 
 
 NONE: FrozenMap[str, int] = FrozenMap()
-QUIET = evolve(REPLICATION_ONLY, terms=1, proposals=0, faults=NONE, link_capacity=2)
+QUIET = evolve(REPLICATION_ONLY_CONFIG, terms=1, proposals=0, faults=NONE, link_capacity=2)
 CLOCKS = ("tick", "pass_time", "pass_until_due", "raft.tick", "raft.pass_time")
 ETCD = EtcdConfig(clients=1, requests=0, watches=0, keys=("a",), raft=evolve(QUIET, members=1))
 ONE_NODE = KubeConfig(
-    nodes=(example_node("n1", "zone-a"),), objects=(), wishes=0, faults=NONE, warm_up=0
+    nodes=(example_node("n1", "zone-a"),), objects=(), max_user_operations=0, faults=NONE, warm_up=0
 )
 
 
-def _small(name: str, config: Any, depth: int | None = None) -> Small:
-    return Small(layer_named(name), config, depth, CLOCKS)
+def _small_config(name: str, config: Any, depth: int | None = None) -> SmallConfig:
+    return SmallConfig(model_named(name), config, depth, CLOCKS)
 
 
-SMALL: Mapping[str, Small] = {
-    "raft: two members, one election": _small("raft", evolve(QUIET, members=2)),
-    "raft: two members, one entry": _small("raft", evolve(QUIET, members=2, proposals=1)),
-    "raft: two members, one crash": _small(
+SMALL: Mapping[str, SmallConfig] = {
+    "raft: two members, one election": _small_config("raft", evolve(QUIET, members=2)),
+    "raft: two members, one entry": _small_config("raft", evolve(QUIET, members=2, proposals=1)),
+    "raft: two members, one crash": _small_config(
         "raft", evolve(QUIET, members=2, faults=FrozenMap({"crash": 1}))
     ),
-    "raft: three members": _small("raft", evolve(QUIET, members=3), 12),
-    "etcd: one server, one request": _small("etcd", evolve(ETCD, requests=1)),
-    "etcd: one server, one watch": _small("etcd", evolve(ETCD, watches=1)),
-    "etcd: one server, both": _small("etcd", evolve(ETCD, requests=2, watches=1), 7),
-    "etcd: two servers": _small(
+    "raft: three members": _small_config("raft", evolve(QUIET, members=3), 12),
+    "etcd: one server, one request": _small_config("etcd", evolve(ETCD, requests=1)),
+    "etcd: one server, one watch": _small_config("etcd", evolve(ETCD, watches=1)),
+    "etcd: one server, both": _small_config("etcd", evolve(ETCD, requests=2, watches=1), 7),
+    "etcd: two servers": _small_config(
         "etcd", evolve(ETCD, requests=1, raft=evolve(QUIET, members=2)), 13
     ),
-    "kube: an empty cluster": _small("kube", ONE_NODE),
-    "kube: a Deployment": _small("kube", evolve(ONE_NODE, objects=(web_deployment(),)), 10),
-    "kube: a user": _small("kube", evolve(ONE_NODE, objects=(web_deployment(),), wishes=1), 5),
-    "full: one member": _small("full", FullConfig(ONE_NODE, evolve(QUIET, members=1))),
-    "full: three members": _small("full", FullConfig(ONE_NODE, evolve(QUIET, members=3)), 6),
+    "kube: an empty cluster": _small_config("kube", ONE_NODE),
+    "kube: a Deployment": _small_config("kube", evolve(ONE_NODE, objects=(web_deployment(),)), 10),
+    "kube: a user": _small_config(
+        "kube", evolve(ONE_NODE, objects=(web_deployment(),), max_user_operations=1), 5
+    ),
+    "full: one member": _small_config("full", FullConfig(ONE_NODE, evolve(QUIET, members=1))),
+    "full: three members": _small_config("full", FullConfig(ONE_NODE, evolve(QUIET, members=3)), 6),
 }
 """What is counted: at least two of each layer that we ship, in seconds altogether.
 

@@ -11,12 +11,12 @@ from typing import Any
 
 import pytest
 
-from tests.model.assembled.contract.models import LAYERS, random_worlds
+from tests.model.assembled.contract.models import LAYERS, random_states
 from tests.model.assembled.contract.twins import twin_of
 from wavetank.core.extensions import invariants_for
 from wavetank.invariants.checker import Checker
-from wavetank.model.assembled.fair_round import fair_round
-from wavetank.model.canonical import OutlinedForm
+from wavetank.model.assembled.fair_round import run_fair_round
+from wavetank.model.canonical import FormWithOutline
 from wavetank.model.interface import Model
 
 ROUNDS = 12
@@ -26,54 +26,54 @@ FEWER = {"kube": 2, "network": 3, "full": 3}
 
 
 @pytest.fixture(params=LAYERS)
-def layer(request: pytest.FixtureRequest) -> Model[Any]:
+def model(request: pytest.FixtureRequest) -> Model[Any]:
     return LAYERS[request.param]
 
 
-def fair_rounds(layer: Model[Any], world: Any) -> Iterator[Any]:
+def fair_rounds(model: Model[Any], state: Any) -> Iterator[Any]:
     for _ in range(ROUNDS):
-        yield world
-        world = fair_round(layer, world)
+        yield state
+        state = run_fair_round(model, state)
 
 
-def differing(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
+def first_difference(one: tuple[Any, ...], two: tuple[Any, ...]) -> str:
     """Where two shapes differ first, with what stands before it there."""
     at = next((i for i, (a, b) in enumerate(zip(one, two, strict=False)) if a != b), -1)
     return f"at {at}: {one[max(0, at - 12) : at + 3]} and {two[max(0, at - 12) : at + 3]}"
 
 
 @pytest.mark.slow
-def test_a_world_and_its_twin_go_on_alike(layer: Model[Any]) -> None:
-    for world in random_worlds(layer, seed=1, walks=3, every=20 * FEWER.get(layer.name, 1)):
+def test_state_and_its_twin_evolve_identically(model: Model[Any]) -> None:
+    for state in random_states(model, seed=1, walks=3, every=20 * FEWER.get(model.name, 1)):
         pairs = zip(
-            fair_rounds(layer, world), fair_rounds(layer, twin_of(layer, world)), strict=True
+            fair_rounds(model, state), fair_rounds(model, twin_of(model, state)), strict=True
         )
         for rounds, (one, two) in enumerate(pairs):
-            here, there = layer.shape(one), layer.shape(two)
-            assert here == there, f"after {rounds} rounds, {differing(here, there)}"
+            here, there = model.shape(one), model.shape(two)
+            assert here == there, f"after {rounds} rounds, {first_difference(here, there)}"
 
 
 @pytest.mark.slow
-def test_worlds_of_one_shape_have_followers_of_one_shape(layer: Model[Any]) -> None:
-    told_by_worlds = tuple(each for each in invariants_for(layer) if not each.all_ghosts)
-    checker = Checker.of(layer, told_by_worlds)
+def test_states_of_one_shape_have_successors_of_one_shape(model: Model[Any]) -> None:
+    without_readings = tuple(each for each in invariants_for(model) if not each.all_ghosts)
+    checker = Checker.of(model, without_readings)
     follower: dict[Any, tuple[Any, Any]] = {}
-    for world in random_worlds(layer, seed=3, walks=6, every=10 * FEWER.get(layer.name, 1)):
+    for state in random_states(model, seed=3, walks=6, every=10 * FEWER.get(model.name, 1)):
         before = None
-        for now in fair_rounds(layer, world):
-            shape = layer.shape(now)
+        for now in fair_rounds(model, state):
+            shape = model.shape(now)
             missing = tuple(r.invariant.name for r in checker.reached(now) if r.missing)
             if before is not None:
                 known = follower.setdefault(before, (shape, missing))
-                assert known == (shape, missing), differing(known[0], shape)
+                assert known == (shape, missing), first_difference(known[0], shape)
             before = shape
 
 
-def test_states_with_one_form_have_one_outline(layer: Model[Any]) -> None:
-    if not isinstance(layer.shape, OutlinedForm):
+def test_states_with_one_form_have_one_outline(model: Model[Any]) -> None:
+    if not isinstance(model.shape, FormWithOutline):
         pytest.skip("the model has no outline")
     outlines: dict[Any, Any] = {}
-    for world in random_worlds(layer, seed=1, walks=2, every=40):
-        for now in (*fair_rounds(layer, world), *fair_rounds(layer, twin_of(layer, world))):
-            outline = layer.shape.outline(now)
-            assert outlines.setdefault(layer.shape(now), outline) == outline
+    for state in random_states(model, seed=1, walks=2, every=40):
+        for now in (*fair_rounds(model, state), *fair_rounds(model, twin_of(model, state))):
+            outline = model.shape.outline(now)
+            assert outlines.setdefault(model.shape(now), outline) == outline

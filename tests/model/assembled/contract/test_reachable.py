@@ -13,7 +13,13 @@ from itertools import product
 import pytest
 from attrs import asdict, frozen
 
-from tests.model.assembled.contract.reachable import PINNED, SMALL, Reachable, Small, explore
+from tests.model.assembled.contract.reachable import (
+    PINNED,
+    SMALL,
+    ExplorationStats,
+    SmallConfig,
+    explore,
+)
 from wavetank.model.interface import Action, Component, Model, Rule, Transition
 
 
@@ -23,10 +29,10 @@ def test_a_small_configuration_has_as_many_states_as_pinned(name: str) -> None:
     assert asdict(explore(SMALL[name])) == json.loads(PINNED.read_text())[name]
 
 
-def test_every_layer_has_two_and_every_number_is_of_something() -> None:
-    layers = Counter(small.layer.name for small in SMALL.values())
-    assert set(layers) == {"raft", "etcd", "kube", "full"}
-    assert min(layers.values()) >= 2
+def test_every_model_has_two_small_configs_and_no_pin_is_stale() -> None:
+    counts = Counter(small.model.name for small in SMALL.values())
+    assert set(counts) == {"raft", "etcd", "kube", "full"}
+    assert min(counts.values()) >= 2
     assert set(json.loads(PINNED.read_text())) == set(SMALL)
 
 
@@ -50,14 +56,16 @@ LOCK: Model[tuple[int, ...]] = Model(
         ),
     ),
     components=(Component("lock", lambda wheels: wheels),),
-    calm=lambda wheels: (),
+    recovery=lambda wheels: (),
 )
 """A world of your own: three wheels, with three, four and five places."""
 
 
-def test_a_world_of_your_own_is_counted_alike() -> None:
+def test_custom_model_states_are_counted() -> None:
     every = list(product(*map(range, TURNS)))
-    assert explore(Small(LOCK, None)) == Reachable(len(every), 3 * len(every), 2 + 3 + 4, True)
+    assert explore(SmallConfig(LOCK, None)) == ExplorationStats(
+        len(every), 3 * len(every), 2 + 3 + 4, True
+    )
     near = sum(sum(wheels) <= 2 for wheels in every)
     nearer = sum(sum(wheels) <= 1 for wheels in every)
-    assert explore(Small(LOCK, None, depth=2)) == Reachable(near, 3 * nearer, 2, False)
+    assert explore(SmallConfig(LOCK, None, depth=2)) == ExplorationStats(near, 3 * nearer, 2, False)

@@ -1,10 +1,10 @@
 """No member of a group is special: under other names everything goes on alike, by other names.
 
 A world whose members are renamed steps to the renamed world under the renamed action. That holds
-only if every place where a member's id stands says so (``model/semantic_types.py``), which is what this
-asks. Two things are by name: how long a node waits before it stands for election, which stands for
-a draw (each other outcome of it is the action ``time_out``), so no clock ticks here; and in which
-order a node puts down what it sends to different members.
+only if every place where a member's id stands says so (``model/semantic_types.py``), which is what
+this asks. Two things are by name: how long a node waits before it stands for election, which stands
+for a draw (each other outcome of it is the action ``time_out``), so no clock ticks here; and in
+which order a node puts down what it sends to different members.
 """
 
 from collections.abc import Iterator
@@ -15,8 +15,8 @@ from typing import Any
 import pytest
 from attrs import evolve as attrs_evolve
 
-from wavetank.core.models import layer_named
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.core.models import model_named
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Rule
@@ -25,7 +25,7 @@ from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.message import Message
-from wavetank.model.renaming import renamed
+from wavetank.model.renaming import apply_renaming
 from wavetank.model.semantic_types import MemberId
 
 CONFIGS = {
@@ -40,59 +40,65 @@ LOOK_EVERY = 25
 """To rename a world takes as long as some fifty steps."""
 
 
-def by_target(messages: tuple[Message, ...]) -> tuple[Message, ...]:
+def sorted_by_target(messages: tuple[Message, ...]) -> tuple[Message, ...]:
     return tuple(sorted(messages, key=lambda message: message.target))
 
 
-def _plain(member: Member) -> Member:
+def _normalize_member(member: Member) -> Member:
     memory = member.memory
     if memory is None:
         return member
-    writes = tuple(attrs_evolve(w, messages=by_target(w.messages)) for w in memory.writes)
+    writes = tuple(attrs_evolve(w, messages=sorted_by_target(w.messages)) for w in memory.writes)
     node = evolve(memory.node, timeout=0)
     return attrs_evolve(member, memory=evolve(memory, node=node, writes=writes))
 
 
-def without_draws(world: Any) -> Any:
+def without_id_dependent_fields(state: Any) -> Any:
     """The world without what is by name."""
-    if isinstance(world, EtcdWorld):
-        return evolve(world, group=without_draws(world.group))
-    assert isinstance(world, RaftGroup)
-    return evolve(world, members=FrozenMap({i: _plain(m) for i, m in world.members.items()}))
+    if isinstance(state, EtcdState):
+        return evolve(state, group=without_id_dependent_fields(state.group))
+    assert isinstance(state, RaftGroup)
+    return evolve(
+        state, members=FrozenMap({i: _normalize_member(m) for i, m in state.members.items()})
+    )
 
 
-def told(observed: tuple[Any, ...]) -> tuple[Any, ...]:
+def comparable_observations(observed: tuple[Any, ...]) -> tuple[Any, ...]:
     """Of an input the message: the nodes are compared with the worlds."""
     return tuple(seen.given if isinstance(seen, Handled) else seen for seen in observed)
 
 
-def _walk(layer: Model[Any], world: Any, random: Random) -> Iterator[tuple[Action, Any]]:
-    rules = [rule for rule in layer.rules if isinstance(rule, Rule) and rule.name != "tick"]
+def _walk(model: Model[Any], state: Any, random: Random) -> Iterator[tuple[Action, Any]]:
+    rules = [rule for rule in model.rules if isinstance(rule, Rule) and rule.name != "tick"]
     for _ in range(STEPS):
-        enabled = {rule: there for rule in rules if (there := list(rule.enabled(world)))}
+        enabled = {rule: there for rule in rules if (there := list(rule.enabled(state)))}
         if not enabled:
             return
         (rule,) = random.choices(list(enabled), [each.weight or 1 for each in enabled])
         action = random.choice(enabled[rule])
-        after = layer.step(world, action)
+        after = model.step(state, action)
         yield action, after
-        world = after.world
+        state = after.state
 
 
 @pytest.mark.parametrize("seed", range(4))
 @pytest.mark.parametrize("name", CONFIGS)
 @pytest.mark.parametrize("of", ["raft", "etcd"])
-def test_members_under_other_names_do_the_same(of: str, name: str, seed: int) -> None:
-    layer, random = layer_named(of), Random(seed)
-    config = CONFIGS[name] if of == "raft" else layer.config(raft=CONFIGS[name])
+def test_behaviour_is_symmetric_under_member_renaming(of: str, name: str, seed: int) -> None:
+    model, random = model_named(of), Random(seed)
+    config = CONFIGS[name] if of == "raft" else model.config(raft=CONFIGS[name])
     ids = CONFIGS[name].ids()
     names = random.choice([each for each in permutations(ids) if each != ids])
     renaming = {MemberId: lambda i: names[i - 1] if i > 0 else i}
-    start = layer.start(config)
-    twin = renamed(start, renaming)
-    for number, (action, after) in enumerate(_walk(layer, start, random), 1):
-        moved = layer.step(twin, renamed(action, renaming))
-        assert told(moved.observed) == renamed(told(after.observed), renaming), action
-        twin = moved.world
+    start = model.start(config)
+    twin = apply_renaming(start, renaming)
+    for number, (action, after) in enumerate(_walk(model, start, random), 1):
+        moved = model.step(twin, apply_renaming(action, renaming))
+        assert comparable_observations(moved.observed) == apply_renaming(
+            comparable_observations(after.observed), renaming
+        ), action
+        twin = moved.state
         if number % LOOK_EVERY == 0:
-            assert without_draws(twin) == without_draws(renamed(after.world, renaming)), number
+            assert without_id_dependent_fields(twin) == without_id_dependent_fields(
+                apply_renaming(after.state, renaming)
+            ), number

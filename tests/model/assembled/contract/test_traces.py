@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.model.assembled.contract.models import LAYERS, usual_worlds
+from tests.model.assembled.contract.models import LAYERS, cached_random_states
 from wavetank.core.extensions import invariants_for
 from wavetank.core.traces.trace import Trace
 from wavetank.core.traces.trace_file import dump_trace, load_trace
@@ -12,38 +12,38 @@ from wavetank.model.interface import Action, Model
 
 
 @pytest.fixture(params=LAYERS)
-def layer(request: pytest.FixtureRequest) -> Model[Any]:
+def model(request: pytest.FixtureRequest) -> Model[Any]:
     return LAYERS[request.param]
 
 
-def some_of_every_kind(layer: Model[Any]) -> tuple[Action, ...]:
+def sample_actions_per_kind(model: Model[Any]) -> tuple[Action, ...]:
     """The first two enabled actions of each kind, of every world on the way of random walks."""
     found: dict[str, list[Action]] = {}
-    for world in usual_worlds(layer):
-        for rule in layer.rules:
+    for state in cached_random_states(model):
+        for rule in model.rules:
             known = found.setdefault(rule.name, [])
-            for action in rule.enabled(world):
+            for action in rule.enabled(state):
                 if action not in known and len(known) < 2:
                     known.append(action)
     return tuple(action for actions in found.values() for action in actions)
 
 
-def test_every_action_is_read_back_from_a_trace_as_it_was(layer: Model[Any]) -> None:
-    actions = some_of_every_kind(layer)
+def test_every_action_round_trips_through_a_trace(model: Model[Any]) -> None:
+    actions = sample_actions_per_kind(model)
     trace = Trace(
-        layer=layer.name,
-        config=layer.config(),
+        model=model.name,
+        config=model.config(),
         actions=actions,
-        invariant=invariants_for(layer)[0].name,
+        invariant=invariants_for(model)[0].name,
         evidence=("it is broken",),
     )
-    allowed = [rule for rule in layer.rules if rule.allowed(usual_worlds(layer)[0])]
-    assert len({layer.name_of(action) for action in actions}) > len(allowed) // 2
+    allowed = [rule for rule in model.rules if rule.allowed(cached_random_states(model)[0])]
+    assert len({model.name_of(action) for action in actions}) > len(allowed) // 2
     assert load_trace(dump_trace(trace), "t.json").actions == actions
 
 
-def test_a_kind_of_action_has_one_sentence_in_words(layer: Model[Any]) -> None:
-    for action in some_of_every_kind(layer):
+def test_every_action_kind_has_a_readable_description(model: Model[Any]) -> None:
+    for action in sample_actions_per_kind(model):
         said = action.sentence()
         assert said and "\n" not in said and not said.endswith("."), said
         assert "(" not in said.split(" ")[0], said

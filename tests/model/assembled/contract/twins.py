@@ -7,16 +7,16 @@ from typing import Any
 
 from attrs import evolve
 
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.assembled.full_form import lowest_living_revision
-from wavetank.model.assembled.full_state import FullWorld
-from wavetank.model.canonical import values_of
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.assembled.full_form import lowest_store_revision
+from wavetank.model.assembled.full_state import FullState
+from wavetank.model.canonical import distinct_values_of_type
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.etcd.cluster import EtcdWorld
+from wavetank.model.etcd.cluster import EtcdState
 from wavetank.model.interface import Model
-from wavetank.model.raft.group.canonical_form import lowest_living_term
+from wavetank.model.raft.group.canonical_form import lowest_active_term
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.renaming import renamed
+from wavetank.model.renaming import apply_renaming
 from wavetank.model.semantic_types import (
     Address,
     Mark,
@@ -38,57 +38,61 @@ LATER = 1000
 Renaming = dict[Any, Callable[[Any], Any]]
 
 
-def twin_of(layer: Model[Any], world: Any) -> Any:
+def twin_of(model: Model[Any], state: Any) -> Any:
     """The twin of a world of this layer; the world itself where none is known.
 
     Time 0 stands for no time, so a control plane of that moment has none.
     """
-    return _twin(world)
+    return _twin(state)
 
 
 @singledispatch
-def _twin(world: Any) -> Any:
-    return world
+def _twin(state: Any) -> Any:
+    return state
 
 
 @_twin.register
 def _(group: RaftGroup) -> RaftGroup:
-    return renamed(group, after_elections(group))
+    return apply_renaming(group, term_shift_renaming(group))
 
 
 @_twin.register
-def _(world: EtcdWorld) -> EtcdWorld:
-    return evolve(world, group=_twin(world.group))
+def _(state: EtcdState) -> EtcdState:
+    return evolve(state, group=_twin(state.group))
 
 
 @_twin.register
 def _(plane: ControlPlane) -> ControlPlane:
-    return in_use(renamed(plane, AFTER_WRITES)) if is_late(plane) else plane
+    return (
+        with_more_uids_allocated(apply_renaming(plane, AFTER_WRITES))
+        if nothing_started_at_time_zero(plane)
+        else plane
+    )
 
 
 @_twin.register
-def _(world: FullWorld) -> FullWorld:
-    if not is_late(world.plane):
-        return world
-    renaming = {**after_elections(world.etcd.group), **AFTER_WRITES}
-    renaming[Revision] = _further(lowest_living_revision(world), 500)
-    twin = renamed(world, renaming)
-    return evolve(twin, plane=in_use(twin.plane))
+def _(state: FullState) -> FullState:
+    if not nothing_started_at_time_zero(state.plane):
+        return state
+    renaming = {**term_shift_renaming(state.etcd.group), **AFTER_WRITES}
+    renaming[Revision] = _shift_from(lowest_store_revision(state), 500)
+    twin = apply_renaming(state, renaming)
+    return evolve(twin, plane=with_more_uids_allocated(twin.plane))
 
 
-def is_late(plane: ControlPlane) -> bool:
+def nothing_started_at_time_zero(plane: ControlPlane) -> bool:
     """Whether nothing that goes on was begun at time 0."""
-    begun = (values_of(server.handling, Moment) for server in plane.servers.values())
+    begun = (distinct_values_of_type(server.handling, Moment) for server in plane.servers.values())
     return bool(plane.clock) and all(0 not in moments for moments in begun)
 
 
-def after_elections(group: RaftGroup) -> Renaming:
+def term_shift_renaming(group: RaftGroup) -> Renaming:
     """Everybody has seen so many elections more, and the log is from longer ago still."""
-    base = lowest_living_term(group)
-    return {Term: _further(base, 7 * len(group.ids))} if base else {}
+    base = lowest_active_term(group)
+    return {Term: _shift_from(base, 7 * len(group.ids))} if base else {}
 
 
-def _further(base: int, more: int) -> Callable[[int], int]:
+def _shift_from(base: int, more: int) -> Callable[[int], int]:
     """So many more from ``base`` on; what lies below keeps its order and nothing else."""
 
     def further(value: int) -> int:
@@ -112,6 +116,6 @@ AFTER_WRITES: Renaming = {
 """All that was ever written was written later, between other writes, by a cluster in use."""
 
 
-def in_use(plane: ControlPlane) -> ControlPlane:
+def with_more_uids_allocated(plane: ControlPlane) -> ControlPlane:
     """The API server has given more uids."""
-    return evolve(plane, mint=Mint(plane.mint.uids + MORE, plane.mint.names))
+    return evolve(plane, mint=IdGenerator(plane.mint.uids + MORE, plane.mint.names))

@@ -9,7 +9,7 @@ from wavetank.model.cluster.users import Scale
 from wavetank.model.raft.group.rules import Apply, Crash, Restart, Sync, TimeOut
 
 
-def test_a_lone_member_serves_no_read_before_it_knows_what_it_had_committed() -> None:
+def test_single_member_serves_no_read_before_recovering_its_commit() -> None:
     run = Run(FULL, VARIANTS["power cuts"], Checker.of(FULL, invariants_for(FULL)))
     written = (ElectFirst(1), WorkOff("deployment-controller"))
     elected_again = (Crash(1, "nothing"), Restart(1), TimeOut(1), Sync(1))

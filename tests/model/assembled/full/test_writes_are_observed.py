@@ -16,35 +16,35 @@ from wavetank.search.walks.action_sampler import ActionSampler
 
 
 def small_steps(
-    layer: Model[Any], seed: int, draws: int
+    model: Model[Any], seed: int, draws: int
 ) -> Iterator[tuple[Any, Action, Transition[Any]]]:
     """The small steps of a random walk and of a fair round after it, each with the world before."""
-    random, world = Random(seed), layer.start(layer.config())
-    sampler = ActionSampler(layer)
+    random, state = Random(seed), model.start(model.config())
+    sampler = ActionSampler(model)
 
     def chosen() -> Iterator[Action]:
         left = float(draws)
-        while (drawn := sampler.draw(world, random.random, left))[0] is not None:
+        while (drawn := sampler.draw(state, random.random, left))[0] is not None:
             left -= drawn[1] + 1
             yield drawn[0][1]
         for _ in range(3):
-            yield from layer.calm(world)
+            yield from model.recovery(state)
 
     for action in chosen():
-        if layer.why_not(world, action) is None:
-            for small, moved in layer.transitions(world, action):
-                yield world, small, moved
-                world = moved.world
+        if model.why_not(state, action) is None:
+            for small, moved in model.transitions(state, action):
+                yield state, small, moved
+                state = moved.state
 
 
 @pytest.mark.parametrize("seed", [2, 3, 4])
-@pytest.mark.parametrize("layer", [KUBE, FULL], ids=["kube", "full"])
-def test_a_step_makes_one_write_and_brings_it(layer: Model[Any], seed: int) -> None:
+@pytest.mark.parametrize("model", [KUBE, FULL], ids=["kube", "full"])
+def test_step_makes_at_most_one_write_and_reports_it(model: Model[Any], seed: int) -> None:
     writes, hidden = 0, []
-    for before, small, moved in small_steps(layer, seed, draws=1500):
+    for before, small, moved in small_steps(model, seed, draws=1500):
         here = [each for each in moved.observed if isinstance(each, ApiEvent)]
-        was = before.store if layer is KUBE else before.plane.store
-        now = moved.world.store if layer is KUBE else moved.world.plane.store
+        was = before.store if model is KUBE else before.plane.store
+        now = moved.state.store if model is KUBE else moved.state.plane.store
         revisions = now.revision - was.revision
         writes += revisions
         if revisions > 1 or len(here) != revisions:

@@ -6,7 +6,7 @@ from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.meta import ObjectMeta, OwnerReference
 from wavetank.model.apiserver.requests import Create
-from wavetank.model.assembled.kube import kube_layer
+from wavetank.model.assembled.kube import kube_model
 from wavetank.model.client.controller import controller
 from wavetank.model.client.effects import Reconciling
 from wavetank.model.client.view import View
@@ -30,74 +30,78 @@ def reconcile(view: View, key: str) -> Reconciling:
     yield Create(ConfigMap(metadata, FrozenMap({"title": site.spec["title"]})))
 
 
-LAYER = kube_layer(
+MODEL = kube_model(
     (controller("website-controller", "Website", reconcile, owns=("ConfigMap",)),), stock=()
 )
 
 
-def calm(world, rounds=2):
+def run_recovery_rounds(state, rounds=2):
     for _ in range(rounds):
-        for action in LAYER.calm(world):
-            if LAYER.why_not(world, action) is None:
-                world = LAYER.step(world, action).world
-    return world
+        for action in MODEL.recovery(state):
+            if MODEL.why_not(state, action) is None:
+                state = MODEL.step(state, action).state
+    return state
 
 
-def test_it_runs_like_any_other() -> None:
-    world = calm(LAYER.start(KubeConfig(objects=(SITE,))))
-    assert world.object("ConfigMap", "default/docs").data["title"] == "Tides"
+def test_custom_controller_reconciles_its_resource() -> None:
+    state = run_recovery_rounds(MODEL.start(KubeConfig(objects=(SITE,))))
+    assert state.object("ConfigMap", "default/docs").data["title"] == "Tides"
 
 
-def test_users_can_apply_and_delete_its_objects() -> None:
-    world = LAYER.start(KubeConfig(objects=(), edits=(SITE,)))
-    world = LAYER.step(world, Apply("Website default/docs")).world
-    world = LAYER.step(world, DeleteObject("Website default/docs")).world
-    assert world.object("Website", "default/docs") is None
+def test_users_can_apply_and_delete_custom_resources() -> None:
+    state = MODEL.start(KubeConfig(objects=(), edits=(SITE,)))
+    state = MODEL.step(state, Apply("Website default/docs")).state
+    state = MODEL.step(state, DeleteObject("Website default/docs")).state
+    assert state.object("Website", "default/docs") is None
 
 
-def test_what_it_owns_is_made_again_when_somebody_deletes_it() -> None:
-    world = calm(LAYER.start(KubeConfig(objects=(SITE, ConfigMap(ObjectMeta("other"))))))
-    config_map = world.object("ConfigMap", "default/docs")
-    world = LAYER.start(KubeConfig(objects=(SITE,), edits=(ConfigMap(ObjectMeta("docs")),)))
-    world = calm(world)
-    world = LAYER.step(world, DeleteObject("ConfigMap default/docs")).world
-    assert world.object("ConfigMap", "default/docs") is None
-    assert calm(world).object("ConfigMap", "default/docs").data == config_map.data
+def test_deleted_owned_object_is_recreated() -> None:
+    state = run_recovery_rounds(
+        MODEL.start(KubeConfig(objects=(SITE, ConfigMap(ObjectMeta("other")))))
+    )
+    config_map = state.object("ConfigMap", "default/docs")
+    state = MODEL.start(KubeConfig(objects=(SITE,), edits=(ConfigMap(ObjectMeta("docs")),)))
+    state = run_recovery_rounds(state)
+    state = MODEL.step(state, DeleteObject("ConfigMap default/docs")).state
+    assert state.object("ConfigMap", "default/docs") is None
+    assert run_recovery_rounds(state).object("ConfigMap", "default/docs").data == config_map.data
 
 
-def restless(view: View, key: str) -> Reconciling:
+def never_converging_reconcile(view: View, key: str) -> Reconciling:
     """Never content with what it has made."""
     yield from (view.delete(config_map) for config_map in view.list(ConfigMap))
     owner = OwnerReference("Website", "docs", Uid("gone"))
     yield Create(ConfigMap(ObjectMeta(owner_references=(owner,), generate_name="docs-")))
 
 
-def test_a_run_that_goes_round_in_circles_has_a_shape_that_repeats() -> None:
-    layer = kube_layer((controller("restless", "Website", restless, owns=("ConfigMap",)),), ())
-    world = layer.start(KubeConfig(objects=(SITE,)))
+def test_livelocked_run_has_a_repeating_shape() -> None:
+    model = kube_model(
+        (controller("restless", "Website", never_converging_reconcile, owns=("ConfigMap",)),), ()
+    )
+    state = model.start(KubeConfig(objects=(SITE,)))
     names, shapes = [], []
     for _ in range(4):
-        for action in layer.calm(world):
-            if layer.why_not(world, action) is None:
-                world = layer.step(world, action).world
-        names.append(tuple(each.metadata.name for each in world.objects("ConfigMap")))
-        shapes.append(layer.shape(world))
+        for action in model.recovery(state):
+            if model.why_not(state, action) is None:
+                state = model.step(state, action).state
+        names.append(tuple(each.metadata.name for each in state.objects("ConfigMap")))
+        shapes.append(model.shape(state))
     assert len(set(names)) == 4
     assert len(set(shapes)) < 4
 
 
-def test_what_it_owns_goes_when_its_object_is_deleted() -> None:
+def test_owned_objects_are_deleted_with_their_owner() -> None:
     websites = controller("website-controller", "Website", reconcile, owns=("ConfigMap",))
-    layer = kube_layer((websites,), stock=(GARBAGE_COLLECTOR,))
+    model = kube_model((websites,), stock=(GARBAGE_COLLECTOR,))
 
-    def at_rest(world: ControlPlane) -> ControlPlane:
+    def at_rest(state: ControlPlane) -> ControlPlane:
         for _ in range(2):
-            for action in layer.calm(world):
-                if layer.why_not(world, action) is None:
-                    world = layer.step(world, action).world
-        return world
+            for action in model.recovery(state):
+                if model.why_not(state, action) is None:
+                    state = model.step(state, action).state
+        return state
 
-    world = at_rest(layer.start(KubeConfig(objects=(SITE,))))
-    assert world.object("ConfigMap", "default/docs") is not None
-    world = layer.step(world, DeleteObject("Website default/docs")).world
-    assert at_rest(world).object("ConfigMap", "default/docs") is None
+    state = at_rest(model.start(KubeConfig(objects=(SITE,))))
+    assert state.object("ConfigMap", "default/docs") is not None
+    state = model.step(state, DeleteObject("Website default/docs")).state
+    assert at_rest(state).object("ConfigMap", "default/docs") is None

@@ -21,7 +21,7 @@ from wavetank.search.walks.action_sampler import ActionSampler
 CONFIG = evolve(
     KubeConfig(),
     spare_nodes=(example_node("n4", "zone-a"),),
-    wishes=8,
+    max_user_operations=8,
     faults=FrozenMap(dict.fromkeys(KubeConfig().faults, 3)),
 )
 
@@ -29,37 +29,37 @@ CONFIG = evolve(
 def walk(seed: int, draws: float = 400):
     """Worlds of a random walk, each with the action that is about to be taken."""
     random, sampler = Random(seed), ActionSampler(KUBE)
-    world = KUBE.start(CONFIG)
+    state = KUBE.start(CONFIG)
     while True:
-        chosen, rejected = sampler.draw(world, random.random, draws)
+        chosen, rejected = sampler.draw(state, random.random, draws)
         if chosen is None:
             break
         draws -= rejected + 1
-        yield world, chosen[1]
-        world = KUBE.step(world, chosen[1]).world
-    yield world, None
+        yield state, chosen[1]
+        state = KUBE.step(state, chosen[1]).state
+    yield state, None
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_any_enabled_action_leads_to_a_world_that_can_be_shown_and_digested(seed: int) -> None:
-    for world, action in walk(seed):
-        assert kube_cards(world)
+def test_every_enabled_action_gives_a_printable_digestible_state(seed: int) -> None:
+    for state, action in walk(seed):
+        assert kube_cards(state)
         if action is not None:
-            kube_arrow(world, action)
+            kube_arrow(state, action)
             assert action.sentence()
-    assert digest(world)
+    assert digest(state)
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_shortcuts_list_exactly_what_is_enabled(seed: int) -> None:
-    for number, (world, _) in enumerate(walk(seed)):
+def test_optimized_enabled_matches_the_generic_implementation(seed: int) -> None:
+    for number, (state, _) in enumerate(walk(seed)):
         if number % 10 == 0:
             for rule in KUBE.rules:
-                assert list(rule.enabled(world)) == list(Rule.enabled(rule, world))
+                assert list(rule.enabled(state)) == list(Rule.enabled(rule, state))
 
 
 @pytest.mark.slow
-def test_the_same_actions_give_the_same_world_whatever_the_hash_seed() -> None:
+def test_same_actions_give_the_same_state_for_any_hash_seed() -> None:
     code = (
         "import sys; sys.path.insert(0, 'tests/model/assembled/kube')\n"
         "from test_kube_layer import walk\n"
@@ -80,9 +80,9 @@ def test_the_same_actions_give_the_same_world_whatever_the_hash_seed() -> None:
 
 def test_domains_only_grow_at_their_end() -> None:
     before: dict[str, list[tuple[object, ...]]] = {}
-    for world, _ in walk(3):
+    for state, _ in walk(3):
         for rule in KUBE.rules:
-            now = [tuple(values) for values in rule.domains(world)]
+            now = [tuple(values) for values in rule.domains(state)]
             for old, new in zip(before.get(rule.action.kind(), now), now, strict=True):
                 assert new[: len(old)] == old
             before[rule.action.kind()] = now

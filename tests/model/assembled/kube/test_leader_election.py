@@ -18,7 +18,7 @@ from wavetank.invariants.reference.controllers.leader_election import (
 from wavetank.model.api.coordination import Lease, LeaseSpec
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.apiserver.requests import Update
-from wavetank.model.assembled.fair_round import fair_round
+from wavetank.model.assembled.fair_round import run_fair_round
 from wavetank.model.assembled.full import FULL
 from wavetank.model.assembled.full_state import FullConfig
 from wavetank.model.assembled.kube import KUBE
@@ -41,34 +41,34 @@ CONFIG = KubeConfig(
 STARTED = KUBE.start(CONFIG)
 
 
-def after(plane: ControlPlane, *actions: Action) -> ControlPlane:
+def after_actions(plane: ControlPlane, *actions: Action) -> ControlPlane:
     for action in actions:
-        plane = KUBE.step(plane, action).world
+        plane = KUBE.step(plane, action).state
     return plane
 
 
-def rounds(plane: ControlPlane, count: int) -> ControlPlane:
+def run_fair_rounds(plane: ControlPlane, count: int) -> ControlPlane:
     for _ in range(count):
-        plane = fair_round(KUBE, plane)
+        plane = run_fair_round(KUBE, plane)
     return plane
 
 
-def who_leads(plane: ControlPlane) -> list[str]:
+def leader_names(plane: ControlPlane) -> list[str]:
     return [each.name for each in leaders(plane)]
 
 
-SETTLED = rounds(STARTED, 2)
+SETTLED = run_fair_rounds(STARTED, 2)
 
 
-def test_one_process_of_each_controller_leads_and_the_pods_are_made() -> None:
-    assert who_leads(SETTLED) == ["deployment-controller", "replicaset-controller"]
+def test_each_controller_has_one_leader_and_pods_are_created() -> None:
+    assert leader_names(SETTLED) == ["deployment-controller", "replicaset-controller"]
     assert len(SETTLED.objects("Pod")) == 3
     assert list(leader_election_eventually_stabilizes(SETTLED)) == []
     assert len(list(leader_election_eventually_stabilizes(STARTED))) == 2
 
 
-def test_the_others_have_warm_caches_and_do_not_work() -> None:
-    waits = after(SETTLED, Crash(FIRST), PassTime(1))
+def test_standby_replicas_have_warm_caches_and_do_not_reconcile() -> None:
+    waits = after_actions(SETTLED, Crash(FIRST), PassTime(1))
     assert KUBE.why_not(waits, Reconcile(SECOND)) in (
         "the process is not the leader",
         "the work queue is empty",
@@ -76,52 +76,54 @@ def test_the_others_have_warm_caches_and_do_not_work() -> None:
     assert len(waits.informers["Pod"][SECOND].objects) == 3
 
 
-def test_a_leader_that_dies_is_followed_by_another_after_fifteen_seconds() -> None:
-    silent = after(SETTLED, Crash(FIRST), PassTime(10), CatchUp(SECOND))
-    assert FIRST not in who_leads(silent) and SECOND not in who_leads(silent)
-    assert SECOND in who_leads(after(silent, PassTime(5), CatchUp(SECOND)))
+def test_crashed_leader_is_replaced_after_fifteen_seconds() -> None:
+    silent = after_actions(SETTLED, Crash(FIRST), PassTime(10), CatchUp(SECOND))
+    assert FIRST not in leader_names(silent) and SECOND not in leader_names(silent)
+    assert SECOND in leader_names(after_actions(silent, PassTime(5), CatchUp(SECOND)))
 
 
-def test_a_leader_that_is_told_to_end_is_followed_at_once() -> None:
-    stopped = after(SETTLED, StopLeader(FIRST), CatchUp(FIRST), PassTime(5), CatchUp(SECOND))
-    assert SECOND in who_leads(stopped)
+def test_gracefully_stopped_leader_is_replaced_immediately() -> None:
+    stopped = after_actions(
+        SETTLED, StopLeader(FIRST), CatchUp(FIRST), PassTime(5), CatchUp(SECOND)
+    )
+    assert SECOND in leader_names(stopped)
 
 
-def test_a_leader_that_has_not_renewed_in_time_ends() -> None:
-    late = after(SETTLED, PassTime(10))
+def test_leader_exits_after_missing_its_renew_deadline() -> None:
+    late = after_actions(SETTLED, PassTime(10))
     moved = KUBE.step(late, PassTime(5))
     ended = [each.process for each in moved.observed if isinstance(each, StoppedLeading)]
     assert ended == ["deployment-controller", "replicaset-controller"]
-    assert not moved.world.processes[FIRST].up
+    assert not moved.state.processes[FIRST].up
 
 
-def test_time_does_not_pass_over_the_leaders_heads() -> None:
+def test_time_cannot_skip_past_a_lease_renewal() -> None:
     assert KUBE.why_not(SETTLED, PassTime(60)) is not None
     assert KUBE.why_not(KUBE.start(KubeConfig()), PassTime(60)) is None
 
 
-def test_without_replicas_nobody_is_elected() -> None:
+def test_leader_election_is_off_without_replicas() -> None:
     plane = KUBE.start(KubeConfig())
     assert all(process.candidacy is None for process in plane.processes.values())
     assert KUBE.why_not(plane, Campaign(FIRST)) == "the process does not use leader election"
 
 
-def test_a_user_asks_for_at_least_one_process() -> None:
+def test_controller_replicas_must_be_at_least_one() -> None:
     with pytest.raises(ValueError, match="controller_replicas"):
         KubeConfig(controller_replicas=0)
 
 
 def test_leaders_are_elected_over_a_replicated_etcd_too() -> None:
-    world = FULL.start(FullConfig(kube=evolve(CONFIG, nodes=())))
+    state = FULL.start(FullConfig(kube=evolve(CONFIG, nodes=())))
     for _ in range(3):
-        world = fair_round(FULL, world)
-    assert who_leads(world.plane) == ["deployment-controller", "replicaset-controller"]
+        state = run_fair_round(FULL, state)
+    assert leader_names(state.plane) == ["deployment-controller", "replicaset-controller"]
 
 
 # What must hold, on what breaks it.
 
 
-def both_lead(response_delay: int) -> ControlPlane:
+def state_with_two_leaders(response_delay: int) -> ControlPlane:
     """A world in which the second process leads beside the first, whose answer was so slow."""
     first, second = SETTLED.processes[FIRST], SETTLED.processes[SECOND]
     assert first.candidacy is not None and second.candidacy is not None
@@ -134,15 +136,15 @@ def both_lead(response_delay: int) -> ControlPlane:
     return evolve(SETTLED, processes=SETTLED.processes.update(changed))
 
 
-def test_two_leaders_are_told_and_excused_where_an_answer_was_slow() -> None:
+def test_two_leaders_are_reported_unless_a_response_was_slow() -> None:
     assert list(leader_is_unique_unless_responses_are_slow(SETTLED)) == []
-    (said,) = leader_is_unique_unless_responses_are_slow(both_lead(3))
+    (said,) = leader_is_unique_unless_responses_are_slow(state_with_two_leaders(3))
     assert (
         said
         == f"{FIRST} and {SECOND} are both leader, although no Lease response took longer than 3 s"
     )
-    assert list(leader_is_unique_unless_responses_are_slow(both_lead(4))) == []
-    assert len(list(leader_is_always_unique(both_lead(4)))) == 1
+    assert list(leader_is_unique_unless_responses_are_slow(state_with_two_leaders(4))) == []
+    assert len(list(leader_is_always_unique(state_with_two_leaders(4)))) == 1
 
 
 def lease_event(before: LeaseSpec, now: LeaseSpec, by: str = SECOND) -> ApiEvent:
@@ -156,7 +158,7 @@ def lease_event(before: LeaseSpec, now: LeaseSpec, by: str = SECOND) -> ApiEvent
     ("holder", "transitions", "is_right"),
     [("a_1", 3, True), ("b_1", 4, True), ("", 3, True), ("b_1", 3, False), ("a_1", 4, False)],
 )
-def test_transitions_of_a_lease(holder: str, transitions: int, is_right: bool) -> None:
+def test_lease_transitions_are_validated(holder: str, transitions: int, is_right: bool) -> None:
     event = lease_event(
         LeaseSpec("a_1", lease_transitions=3), LeaseSpec(holder, lease_transitions=transitions)
     )
@@ -164,7 +166,7 @@ def test_transitions_of_a_lease(holder: str, transitions: int, is_right: bool) -
     assert (not said) == is_right, said
 
 
-def test_writes_of_a_leader_that_was_taken_over_from_are_counted() -> None:
+def test_writes_of_a_deposed_leader_are_counted() -> None:
     (pod, *_) = SETTLED.objects("Pod")
     write = ApiEvent("updated", "Pod", "default/web", "uid-9", 9, FIRST, pod, pod, Update(pod), 0)
     deposed = LeaseHolders(FrozenMap({"replicaset-controller": SECOND}), writes=1)

@@ -10,10 +10,10 @@ from typing import Any
 import pytest
 from attrs import evolve
 
-from tests.model.assembled.contract.models import random_worlds
+from tests.model.assembled.contract.models import random_states
 from tests.paths import ROOT
 from wavetank.core.extensions import invariants_for
-from wavetank.core.runs.recovery import CalmResult, run_calm_phase
+from wavetank.core.runs.recovery import RecoveryResult, run_recovery_phase
 from wavetank.invariants.checker import Checker
 from wavetank.manifests import read_manifests
 from wavetank.manifests.inventory.configuration import build_kube_config
@@ -30,55 +30,57 @@ from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action
 
 
-def calm_after(config: KubeConfig, actions: Iterable[Action]) -> CalmResult[Any]:
-    world = KUBE.start(config)
+def recovery_after_actions(config: KubeConfig, actions: Iterable[Action]) -> RecoveryResult[Any]:
+    state = KUBE.start(config)
     for action in actions:
-        world = KUBE.step(world, action).world
-    return calm_of(world)
+        state = KUBE.step(state, action).state
+    return run_recovery(state)
 
 
-def calm_of(world: Any) -> CalmResult[Any]:
+def run_recovery(state: Any) -> RecoveryResult[Any]:
     checker = Checker.of(KUBE, invariants_for(KUBE))
-    return run_calm_phase(checker, checker.start(world)[0], world)
+    return run_recovery_phase(checker, checker.start(state)[0], state)
 
 
-def catching_up(*processes: str) -> list[Action]:
+def catch_up_actions(*processes: str) -> list[Action]:
     return [CatchUp(process) for process in processes]
 
 
 def test_the_endpoints_follow_a_round_later_than_the_pods() -> None:
     """The default world, without any fault."""
-    verdict = calm_after(
+    verdict = recovery_after_actions(
         KubeConfig(),
         [
-            *catching_up("deployment-controller", "replicaset-controller", "scheduler"),
+            *catch_up_actions("deployment-controller", "replicaset-controller", "scheduler"),
             Scale("default/web", 0),
-            *catching_up("deployment-controller", "kubelet-n1", "endpointslice-controller"),
-            *catching_up("replicaset-controller"),
+            *catch_up_actions("deployment-controller", "kubelet-n1", "endpointslice-controller"),
+            *catch_up_actions("replicaset-controller"),
             PassTime(60),
-            *catching_up("replicaset-controller", "deployment-controller"),
-            *catching_up("node-lifecycle-controller", "kubelet-n3", "kubelet-n2", "kubelet-n1"),
+            *catch_up_actions("replicaset-controller", "deployment-controller"),
+            *catch_up_actions(
+                "node-lifecycle-controller", "kubelet-n3", "kubelet-n2", "kubelet-n1"
+            ),
         ],
     )
     assert (verdict.verdict, verdict.findings) == ("reached", ())
 
 
 @pytest.mark.parametrize("broken", ["replicaset-controller/Pod", "kubelet-n1/Pod@n1"])
-def test_a_watch_that_broke_is_made_up_for_a_round_later(broken: str) -> None:
+def test_broken_watch_recovers_a_round_later(broken: str) -> None:
     small = KubeConfig(nodes=(example_node("n1", "zone-a"),), objects=(web_deployment(1),))
     story = [
         BreakWatch(broken),
         Scale("default/web", 0),
-        *catching_up("deployment-controller", "kubelet-n1", "node-lifecycle-controller"),
+        *catch_up_actions("deployment-controller", "kubelet-n1", "node-lifecycle-controller"),
     ]
-    verdict = calm_after(small, story)
+    verdict = recovery_after_actions(small, story)
     assert (verdict.verdict, verdict.findings) == ("reached", ())
 
 
-def test_nodes_that_renew_more_leases_at_once_than_a_window_holds() -> None:
+def test_lease_renewals_overflowing_the_watch_window_are_no_livelock() -> None:
     """Whoever watches them all falls out of the window each time, and lists again."""
     nodes = tuple(example_node(f"n{number}", "zone-a") for number in range(4))
-    verdict = calm_after(KubeConfig(nodes=nodes, watch_window=2), [])
+    verdict = recovery_after_actions(KubeConfig(nodes=nodes, watch_window=2), [])
     assert (verdict.verdict, verdict.findings) == ("reached", ())
 
 
@@ -106,7 +108,7 @@ CONFIGS = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CONFIGS)
-def test_no_world_of_the_clean_model_is_called_a_livelock(name: str) -> None:
-    for world in random_worlds(KUBE, config=CONFIGS[name], seed=7, walks=3, length=40, every=20):
-        verdict = calm_of(world)
+def test_no_state_of_the_clean_model_is_reported_as_a_livelock(name: str) -> None:
+    for state in random_states(KUBE, config=CONFIGS[name], seed=7, walks=3, length=40, every=20):
+        verdict = run_recovery(state)
         assert (verdict.verdict, verdict.findings) == ("reached", ())

@@ -11,10 +11,10 @@ ALARMS = sorted((Path(__file__).parent / "alarms").glob("*.json"))
 
 
 @pytest.mark.parametrize("path", ALARMS, ids=lambda path: path.stem)
-def test_it_holds(path: Path) -> None:
+def test_regression_trace_holds(path: Path) -> None:
     assert replay(read_trace(path)).outcome == "holds"
 
 
-def test_an_autoscaler_that_flaps_as_the_real_one_does_is_told() -> None:
+def test_autoscaler_flapping_is_reported() -> None:
     """A new pod takes load before its cpu counts; without a window it is taken away again."""
     assert replay(read_trace(Path(__file__).parent / "an_autoscaler_flaps.json")).outcome == "same"

@@ -11,7 +11,7 @@ from wavetank.model.assembled.kube import KUBE
 
 
 @pytest.mark.parametrize("subject", load_subjects())
-def test_a_drawn_world_starts_and_is_the_same_when_read_again(subject: str) -> None:
+def test_random_config_starts_and_round_trips_through_a_trace(subject: str) -> None:
     configs = [random_config(Random(seed), subject) for seed in range(3)]
     assert len(set(configs)) > 1
     for config in configs:

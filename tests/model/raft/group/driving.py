@@ -7,7 +7,7 @@ from typing import Any, TypeVar
 from wavetank.model.assembled.raft import RAFT
 from wavetank.model.interface import Action, Observation
 from wavetank.model.raft.group.group import RaftConfig, RaftGroup
-from wavetank.model.raft.group.member import Memory
+from wavetank.model.raft.group.member import VolatileState
 from wavetank.model.raft.group.observed import Handled
 from wavetank.model.raft.group.rules import Apply, Deliver, HearDisk, Sync, TimeOut
 from wavetank.model.raft.node import Node, Role
@@ -16,37 +16,37 @@ from wavetank.model.raft.progress import Progress
 O = TypeVar("O", bound=Observation)  # noqa: E741
 
 
-def begin(**config: Any) -> RaftGroup:
+def new_group(**config: Any) -> RaftGroup:
     """A group at its start; what is not said is as in :class:`RaftConfig`."""
     return RAFT.start(RaftConfig(**config))
 
 
-def watched(group: RaftGroup, *actions: Action) -> tuple[RaftGroup, list[Observation]]:
+def step_and_observe(group: RaftGroup, *actions: Action) -> tuple[RaftGroup, list[Observation]]:
     """The group after these actions, and all that was observed but the inputs."""
     seen: list[Observation] = []
     for action in actions:
         moved = RAFT.step(group, action)
-        group = moved.world
+        group = moved.state
         seen.extend(each for each in moved.observed if not isinstance(each, Handled))
     return group, seen
 
 
-def after(group: RaftGroup, *actions: Action) -> RaftGroup:
+def after_actions(group: RaftGroup, *actions: Action) -> RaftGroup:
     """The group after these actions."""
-    return watched(group, *actions)[0]
+    return step_and_observe(group, *actions)[0]
 
 
-def only(kind: type[O], seen: list[Observation]) -> list[O]:
+def observations_of(kind: type[O], seen: list[Observation]) -> list[O]:
     """What of a kind was observed."""
     return [each for each in seen if isinstance(each, kind)]
 
 
-def why_not(group: RaftGroup, action: Action) -> str | None:
+def disabled_reason(group: RaftGroup, action: Action) -> str | None:
     """Why an action is not enabled; None when it is."""
     return RAFT.why_not(group, action)
 
 
-def rested(group: RaftGroup, *asleep: int) -> tuple[RaftGroup, list[Observation]]:
+def quiesce_and_observe(group: RaftGroup, *asleep: int) -> tuple[RaftGroup, list[Observation]]:
     """Disks sync, messages arrive, entries are applied, until nothing of that is left to do.
 
     No clock ticks. Who is ``asleep`` takes no part: nothing reaches it, nothing is done by it.
@@ -60,48 +60,50 @@ def rested(group: RaftGroup, *asleep: int) -> tuple[RaftGroup, list[Observation]
         if todo is None:
             return group, seen
         moved = RAFT.step(group, todo)
-        group = moved.world
+        group = moved.state
         seen.extend(moved.observed)
     raise AssertionError("the group never comes to rest")
 
 
-def at_rest(group: RaftGroup, *asleep: int) -> RaftGroup:
+def quiesce(group: RaftGroup, *asleep: int) -> RaftGroup:
     """The group once it has come to rest."""
-    return rested(group, *asleep)[0]
+    return quiesce_and_observe(group, *asleep)[0]
 
 
-def carried(group: RaftGroup, source: int, target: int) -> RaftGroup:
+def deliver_all(group: RaftGroup, source: int, target: int) -> RaftGroup:
     """The group after all that is in flight from one member to another has arrived, in order."""
-    return after(group, *(Deliver(source, target) for _ in group.network.waiting(source, target)))
+    return after_actions(
+        group, *(Deliver(source, target) for _ in group.network.waiting(source, target))
+    )
 
 
-def elected(group: RaftGroup, candidate: int, voter: int) -> RaftGroup:
+def elect_leader(group: RaftGroup, candidate: int, voter: int) -> RaftGroup:
     """The group after a member has stood and was elected with the vote of one other."""
-    group = carried(after(group, TimeOut(candidate), Sync(candidate)), candidate, voter)
-    group = carried(after(group, Sync(voter)), voter, candidate)
+    group = deliver_all(after_actions(group, TimeOut(candidate), Sync(candidate)), candidate, voter)
+    group = deliver_all(after_actions(group, Sync(voter)), voter, candidate)
     assert node(group, candidate).role is Role.LEADER
     return group
 
 
-def led(by: int = 1, **config: Any) -> RaftGroup:
+def group_with_leader(by: int = 1, **config: Any) -> RaftGroup:
     """A group that has elected ``by`` in term 1, and has applied its first entry everywhere."""
-    group = at_rest(after(begin(**config), TimeOut(by)))
+    group = quiesce(after_actions(new_group(**config), TimeOut(by)))
     assert node(group, by).role is Role.LEADER
     return group
 
 
-def settled(group: RaftGroup, rounds: int = 12) -> RaftGroup:
+def after_fair_rounds(group: RaftGroup, rounds: int = 12) -> RaftGroup:
     """The group after so many fair rounds."""
     for _ in range(rounds):
-        for action in RAFT.calm(group):
+        for action in RAFT.recovery(group):
             if RAFT.why_not(group, action) is None:
-                group = RAFT.step(group, action).world
+                group = RAFT.step(group, action).state
     return group
 
 
-def memory(group: RaftGroup, member: int) -> Memory:
+def memory(group: RaftGroup, member: int) -> VolatileState:
     """What a member that is up has in memory."""
-    found: Memory | None = group.members[member].memory
+    found: VolatileState | None = group.members[member].memory
     assert found is not None, f"member {member} is down"
     return found
 
@@ -123,6 +125,6 @@ def leaders(group: RaftGroup) -> list[int]:
     return [i for i in up if node(group, i).role is Role.LEADER]
 
 
-def flying(group: RaftGroup, source: int, target: int) -> list[str]:
+def in_flight_types(group: RaftGroup, source: int, target: int) -> list[str]:
     """The types of the messages of a link, oldest first."""
     return [message.type.value for message in group.network.waiting(source, target)]

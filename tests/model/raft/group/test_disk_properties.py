@@ -6,9 +6,14 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Configuration
-from wavetank.model.raft.group.disk import Disk, left_after_crash, recovered, torn_by_crash
+from wavetank.model.raft.group.disk import (
+    Disk,
+    disk_after_crash,
+    disk_after_torn_write,
+    recover_stable_state,
+)
 from wavetank.model.raft.log import Entry, Log, Snapshot
-from wavetank.model.raft.node import Stable
+from wavetank.model.raft.node import PersistentState
 
 KEPT = st.sampled_from(("nothing", "part", "everything"))
 LUCK = st.sampled_from(("nothing", "part", "everything", "torn"))
@@ -37,7 +42,7 @@ def disks(draw: st.DrawFn) -> Disk:
     log = Log(draw(entries(index, term)), index, term)
     commit = draw(st.integers(index, log.last_index))
     now = log.last_term + draw(st.integers(0, 1))
-    synced = Stable(now, draw(st.integers(0, 3)), commit, log, snapshot)
+    synced = PersistentState(now, draw(st.integers(0, 3)), commit, log, snapshot)
     later = now + draw(st.integers(0, 2))
     if draw(st.integers(0, 4)) == 0:
         later = max(later, 1)
@@ -49,23 +54,23 @@ def disks(draw: st.DrawFn) -> Disk:
         fresh = draw(entries(kept.last_index, later if kept != log else kept.last_term))
         log = Log(kept.entries + fresh, kept.compacted, kept.compacted_term)
     later = max(later, log.last_term)
-    return Disk(synced, Stable(later, draw(st.integers(0, 3)), commit, log, snapshot))
+    return Disk(synced, PersistentState(later, draw(st.integers(0, 3)), commit, log, snapshot))
 
 
-def crashed(disk: Disk, luck: str) -> Stable:
+def stable_after_crash(disk: Disk, luck: str) -> PersistentState:
     """What a member that starts again finds."""
-    left = torn_by_crash(disk) if luck == "torn" else left_after_crash(disk, luck)
-    return recovered(left)
+    left = disk_after_torn_write(disk) if luck == "torn" else disk_after_crash(disk, luck)
+    return recover_stable_state(left)
 
 
-def is_valid(log: Log) -> bool:
+def is_valid_log(log: Log) -> bool:
     """Indexes without gaps, terms that never decrease."""
     indexes = [entry.index for entry in log.entries]
     terms = [log.compacted_term, *(entry.term for entry in log.entries)]
     return indexes == list(range(log.first_index, log.last_index + 1)) and terms == sorted(terms)
 
 
-def in_common(one: Log, two: Log) -> int:
+def common_prefix_index(one: Log, two: Log) -> int:
     """Up to where two logs have the same entries, those that a snapshot stands for included."""
     upto = max(one.compacted, two.compacted)
     while upto < min(one.last_index, two.last_index) and one.at(upto + 1) == two.at(upto + 1):
@@ -75,15 +80,15 @@ def in_common(one: Log, two: Log) -> int:
 
 def is_prefix(log: Log, whole: Log) -> bool:
     """Whether a log is the beginning of another."""
-    return log.compacted == whole.compacted and in_common(log, whole) == log.last_index
+    return log.compacted == whole.compacted and common_prefix_index(log, whole) == log.last_index
 
 
 @pytest.mark.slow
 @MANY
 @given(disks())
-def test_the_disks_we_speak_of_are_possible(disk: Disk) -> None:
+def test_generated_disks_are_valid(disk: Disk) -> None:
     for stable in (disk.synced, disk.written):
-        assert is_valid(stable.log)
+        assert is_valid_log(stable.log)
         assert stable.snapshot.index <= stable.commit <= stable.log.last_index
         assert stable.log.last_term <= stable.term
     assert disk.synced.commit <= disk.written.commit
@@ -93,17 +98,17 @@ def test_the_disks_we_speak_of_are_possible(disk: Disk) -> None:
 @MANY
 @given(disks(), LUCK)
 def test_a_log_is_valid_after_every_crash(disk: Disk, luck: str) -> None:
-    assert is_valid(crashed(disk, luck).log)
+    assert is_valid_log(stable_after_crash(disk, luck).log)
 
 
 @pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
-def test_what_was_synced_is_lost_only_where_it_was_being_overwritten(disk: Disk, luck: str) -> None:
-    left = crashed(disk, luck)
+def test_synced_entries_are_lost_only_when_being_overwritten(disk: Disk, luck: str) -> None:
+    left = stable_after_crash(disk, luck)
     if disk.written.snapshot is disk.synced.snapshot:
-        stays = in_common(disk.synced.log, disk.written.log)
-        assert in_common(left.log, disk.synced.log) >= stays
+        stays = common_prefix_index(disk.synced.log, disk.written.log)
+        assert common_prefix_index(left.log, disk.synced.log) >= stays
     else:
         assert left in (disk.synced, disk.written), "a snapshot is there as a whole, or not"
 
@@ -111,8 +116,8 @@ def test_what_was_synced_is_lost_only_where_it_was_being_overwritten(disk: Disk,
 @pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
-def test_what_is_committed_on_disk_is_never_lost(disk: Disk, luck: str) -> None:
-    left = crashed(disk, luck)
+def test_committed_entries_on_disk_are_never_lost(disk: Disk, luck: str) -> None:
+    left = stable_after_crash(disk, luck)
     assert left.commit >= disk.synced.commit
     assert left.log.last_index >= disk.synced.commit
     if left.log.compacted <= disk.synced.commit:
@@ -124,10 +129,8 @@ def test_what_is_committed_on_disk_is_never_lost(disk: Disk, luck: str) -> None:
 @pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
-def test_the_term_and_the_vote_are_those_that_were_synced_or_those_that_were_written(
-    disk: Disk, luck: str
-) -> None:
-    left = crashed(disk, luck)
+def test_term_and_vote_are_either_the_synced_or_the_written_ones(disk: Disk, luck: str) -> None:
+    left = stable_after_crash(disk, luck)
     states = [(each.term, each.vote, each.commit) for each in (disk.synced, disk.written)]
     assert (left.term, left.vote, left.commit) in states
     assert left.term >= disk.synced.term
@@ -136,30 +139,30 @@ def test_the_term_and_the_vote_are_those_that_were_synced_or_those_that_were_wri
 @pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
-def test_nothing_is_found_that_was_never_written(disk: Disk, luck: str) -> None:
+def test_crash_never_yields_unwritten_data(disk: Disk, luck: str) -> None:
     known = {*disk.synced.log.entries, *disk.written.log.entries}
-    assert set(crashed(disk, luck).log.entries) <= known
-    assert crashed(disk, luck).snapshot in (disk.synced.snapshot, disk.written.snapshot)
+    assert set(stable_after_crash(disk, luck).log.entries) <= known
+    assert stable_after_crash(disk, luck).snapshot in (disk.synced.snapshot, disk.written.snapshot)
 
 
 @pytest.mark.slow
 @MANY
 @given(disks())
-def test_nothing_kept_is_what_was_synced_and_everything_what_was_written(disk: Disk) -> None:
-    assert crashed(disk, "nothing") == disk.synced
-    assert crashed(disk, "everything") == disk.written
+def test_extreme_crash_outcomes_equal_the_synced_or_written_state(disk: Disk) -> None:
+    assert stable_after_crash(disk, "nothing") == disk.synced
+    assert stable_after_crash(disk, "everything") == disk.written
 
 
 @pytest.mark.slow
 @MANY
 @given(disks())
-def test_of_several_new_entries_part_is_some_and_not_all(disk: Disk) -> None:
-    left = crashed(disk, "part")
-    fresh = disk.written.log.last_index - in_common(disk.synced.log, disk.written.log)
+def test_partial_crash_outcome_preserves_some_but_not_all_entries(disk: Disk) -> None:
+    left = stable_after_crash(disk, "part")
+    fresh = disk.written.log.last_index - common_prefix_index(disk.synced.log, disk.written.log)
     if fresh > 1 and disk.written.snapshot is disk.synced.snapshot:
         assert is_prefix(left.log, disk.written.log)
         assert left.log.last_index < disk.written.log.last_index
-        assert left.log.last_index > in_common(disk.synced.log, disk.written.log)
+        assert left.log.last_index > common_prefix_index(disk.synced.log, disk.written.log)
         assert (left.term, left.vote) == (disk.synced.term, disk.synced.vote), "written after them"
     else:
         assert left == disk.synced
@@ -168,32 +171,32 @@ def test_of_several_new_entries_part_is_some_and_not_all(disk: Disk) -> None:
 @pytest.mark.slow
 @MANY
 @given(disks())
-def test_a_torn_entry_that_carries_something_is_not_there(disk: Disk) -> None:
-    left = torn_by_crash(disk)
+def test_torn_entry_with_data_is_dropped_on_recovery(disk: Disk) -> None:
+    left = disk_after_torn_write(disk)
     if left.torn is None:
         assert left.synced == disk.synced
         return
     last = disk.written.log.entries[-1]
     assert left.torn.meant == last
-    if last.index == in_common(disk.synced.log, disk.written.log) + 1:
+    if last.index == common_prefix_index(disk.synced.log, disk.written.log) + 1:
         assert left.synced == disk.synced, "also what was to be overwritten is still there"
     if last.data or last.change is not None:
-        assert last not in recovered(left).log.entries
-        assert recovered(left) == left.synced
+        assert last not in recover_stable_state(left).log.entries
+        assert recover_stable_state(left) == left.synced
 
 
 @pytest.mark.slow
 @MANY
 @given(disks(), KEPT)
 def test_a_crashed_disk_has_nothing_left_to_write(disk: Disk, kept: str) -> None:
-    left = left_after_crash(disk, kept)
+    left = disk_after_crash(disk, kept)
     assert left.synced == left.written
-    assert {left_after_crash(left, again) for again in ("nothing", "part", "everything")} == {left}
-    assert torn_by_crash(left) == left
+    assert {disk_after_crash(left, again) for again in ("nothing", "part", "everything")} == {left}
+    assert disk_after_torn_write(left) == left
 
 
 @pytest.mark.slow
 @MANY
 @given(disks(), LUCK)
-def test_a_disk_at_rest_loses_nothing(disk: Disk, luck: str) -> None:
-    assert crashed(evolve(disk, written=disk.synced), luck) == disk.synced
+def test_fully_synced_disk_loses_nothing(disk: Disk, luck: str) -> None:
+    assert stable_after_crash(evolve(disk, written=disk.synced), luck) == disk.synced

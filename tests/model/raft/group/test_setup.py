@@ -7,34 +7,40 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.model.raft.group.driving import begin, led
-from wavetank.core.models import layer_named, world_names
+from tests.model.raft.group.driving import group_with_leader, new_group
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.codec import from_json_data, to_json_data
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.group.administration import (
-    CHANGE_MEMBER,
-    FORGET_LEADER,
-    LEAVE_JOINT,
-    REPLACE_MEMBER,
-    TRANSFER_LEADERSHIP,
+    CHANGE_MEMBER_RULE,
+    FORGET_LEADER_RULE,
+    LEAVE_JOINT_RULE,
+    REPLACE_MEMBER_RULE,
+    TRANSFER_LEADERSHIP_RULE,
 )
-from wavetank.model.raft.group.group import REPLICATION_ONLY, RaftConfig
-from wavetank.model.raft.group.requests import PROPOSE, READ_INDEX, RETRY_READ
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG, RaftConfig
+from wavetank.model.raft.group.requests import PROPOSE_RULE, READ_INDEX_RULE, RETRY_READ_RULE
 from wavetank.model.raft.group.rules import (
     CONSENSUS_RULES,
-    RULES,
+    RAFT_RULES,
     Compact,
     HearDisk,
     PassTime,
     ReportSnapshot,
     Tear,
 )
-from wavetank.model.raft.node import ReadOnly
+from wavetank.model.raft.node import ReadOnlyOption
 
-CLIENT_RULES = (PROPOSE, READ_INDEX, RETRY_READ)
-ADMIN_RULES = (CHANGE_MEMBER, REPLACE_MEMBER, LEAVE_JOINT, TRANSFER_LEADERSHIP, FORGET_LEADER)
+CLIENT_RULES = (PROPOSE_RULE, READ_INDEX_RULE, RETRY_READ_RULE)
+ADMIN_RULES = (
+    CHANGE_MEMBER_RULE,
+    REPLACE_MEMBER_RULE,
+    LEAVE_JOINT_RULE,
+    TRANSFER_LEADERSHIP_RULE,
+    FORGET_LEADER_RULE,
+)
 COUNTS = st.integers(0, 9)
 CONFIGS = st.builds(
     RaftConfig,
@@ -51,7 +57,7 @@ CONFIGS = st.builds(
     entries_max=st.integers(1, 8),
     max_inflight=st.integers(1, 256),
     max_uncommitted_size=st.none() | COUNTS,
-    read_only=st.sampled_from(ReadOnly),
+    read_only=st.sampled_from(ReadOnlyOption),
     clock_skew=st.none() | st.integers(1, 8),
     link_capacity=st.integers(2, 16),
     faults=st.dictionaries(st.sampled_from(("crash", "cut", "tear", "break")), COUNTS).map(
@@ -65,15 +71,15 @@ CONFIGS = st.builds(
 @pytest.mark.slow
 @settings(max_examples=100, deadline=None)
 @given(CONFIGS, st.booleans())
-def test_a_configuration_comes_back_from_a_file_as_it_was(config: RaftConfig, terse: bool) -> None:
+def test_config_round_trips_through_json(config: RaftConfig, terse: bool) -> None:
     text = json.dumps(to_json_data(config, terse=terse))
     assert from_json_data(RaftConfig, json.loads(text), "file", "config") == config
 
 
-def test_what_is_as_usual_is_left_out_of_a_file() -> None:
+def test_default_values_are_omitted_from_json() -> None:
     assert to_json_data(RaftConfig(), terse=True) == {}
     assert to_json_data(RaftConfig(members=5), terse=True) == {"members": 5}
-    assert to_json_data(RaftConfig(read_only=ReadOnly.LEASE_BASED), terse=True) == {
+    assert to_json_data(RaftConfig(read_only=ReadOnlyOption.LEASE_BASED), terse=True) == {
         "read_only": "lease-based"
     }
 
@@ -93,7 +99,7 @@ def test_what_is_as_usual_is_left_out_of_a_file() -> None:
         ({"member": 3}, "unknown field; did you mean 'members'?"),
     ],
 )
-def test_what_is_wrong_in_a_file_is_said(data: dict[str, object], words: str) -> None:
+def test_invalid_config_file_is_reported(data: dict[str, object], words: str) -> None:
     with pytest.raises(BadInput) as error:
         from_json_data(RaftConfig, data, "file", "config")
     assert words in str(error.value)
@@ -108,7 +114,7 @@ def test_voters_come_first_then_learners_then_spares() -> None:
 @settings(max_examples=50, deadline=None)
 @given(CONFIGS)
 def test_a_group_starts_in_every_configuration(config: RaftConfig) -> None:
-    group = layer_named("raft").start(config)
+    group = model_named("raft").start(config)
     assert group.ids == config.ids() == tuple(group.members)
     for member in group.ids:
         assert group.node(member).configuration == config.founders()
@@ -118,15 +124,15 @@ def test_a_group_starts_in_every_configuration(config: RaftConfig) -> None:
 # -- rules ------------------------------------------------------------------------------------
 
 
-def test_replication_alone_allows_nothing_that_operators_do() -> None:
-    group = layer_named("raft").start(REPLICATION_ONLY)
-    for rule in (*ADMIN_RULES, *(rule for rule in RULES if rule.action in (Compact,))):
+def test_replication_only_config_disables_operator_actions() -> None:
+    group = model_named("raft").start(REPLICATION_ONLY_CONFIG)
+    for rule in (*ADMIN_RULES, *(rule for rule in RAFT_RULES if rule.action in (Compact,))):
         assert not rule.allowed(group), rule.action.kind()
 
 
-def test_replication_alone_allows_what_a_group_does_every_day() -> None:
-    group = layer_named("raft").start(REPLICATION_ONLY)
-    allowed = [rule.action.kind() for rule in RULES if rule.allowed(group)]
+def test_replication_only_config_allows_basic_actions() -> None:
+    group = model_named("raft").start(REPLICATION_ONLY_CONFIG)
+    allowed = [rule.action.kind() for rule in RAFT_RULES if rule.allowed(group)]
     assert allowed == [
         *("time_out", "sync", "apply", "apply_entry", "tick", "propose", "deliver", "restart"),
         *("report_unreachable", "heal", "crash", "drop", "duplicate", "reorder", "cut", "isolate"),
@@ -144,42 +150,42 @@ def test_replication_alone_allows_what_a_group_does_every_day() -> None:
     ],
     ids=lambda each: each.kind() if isinstance(each, type) else "",
 )
-def test_a_kind_of_action_is_allowed_where_the_configuration_has_it(
-    action: type, config: dict[str, object]
-) -> None:
-    (rule,) = (rule for rule in RULES if rule.action is action)
+def test_action_kind_is_allowed_when_configured(action: type, config: dict[str, object]) -> None:
+    (rule,) = (rule for rule in RAFT_RULES if rule.action is action)
     without = {"snapshots": 0, "async_storage_writes": False, "clock_skew": None}
-    assert not rule.allowed(begin(**without, faults=FrozenMap()))
-    assert rule.allowed(begin(**config))
+    assert not rule.allowed(new_group(**without, faults=FrozenMap()))
+    assert rule.allowed(new_group(**config))
 
 
 @pytest.mark.parametrize("what", ["proposals", "reads", "changes", "transfers", "forgets"])
-def test_what_may_be_used_no_times_is_not_allowed_at_all(what: str) -> None:
-    none, one = begin(**{what: 0}), begin(**{what: 1})
+def test_action_with_a_limit_of_zero_is_not_allowed(what: str) -> None:
+    none, one = new_group(**{what: 0}), new_group(**{what: 1})
     differs = [r for r in (*CLIENT_RULES, *ADMIN_RULES) if r.allowed(none) != r.allowed(one)]
     assert differs
     assert all(rule.allowed(one) for rule in differs)
 
 
-def test_a_layer_above_brings_its_own_requests() -> None:
+def test_consensus_rules_leave_requests_to_the_enclosing_model() -> None:
     own = {rule.action for rule in (*CLIENT_RULES, *ADMIN_RULES)}
     assert not own & {rule.action for rule in CONSENSUS_RULES}
-    assert {rule.action for rule in CONSENSUS_RULES} < {rule.action for rule in RULES}
+    assert {rule.action for rule in CONSENSUS_RULES} < {rule.action for rule in RAFT_RULES}
 
 
-@pytest.mark.parametrize("name", world_names())
+@pytest.mark.parametrize("name", huntable_model_names())
 def test_every_rule_has_a_domain_for_each_field(name: str) -> None:
-    layer = layer_named(name)
-    world = layer.start(layer.config())
-    for rule in layer.rules:
+    model = model_named(name)
+    state = model.start(model.config())
+    for rule in model.rules:
         fields = attrs.fields(rule.action)
-        assert len(rule.domains(world)) == len(fields), rule.action.kind()
+        assert len(rule.domains(state)) == len(fields), rule.action.kind()
 
 
-def test_domains_are_of_every_server_whatever_happens_to_be_enabled() -> None:
-    group = led(spares=1)
-    for rule in RULES:
+def test_domains_cover_every_server_whether_enabled_or_not() -> None:
+    group = group_with_leader(spares=1)
+    for rule in RAFT_RULES:
         values = rule.domains(group)
         assert all(values), rule.action.kind()
-        assert rule.domains(begin(spares=1)) == values, "they do not depend on what has happened"
+        assert rule.domains(new_group(spares=1)) == values, (
+            "they do not depend on what has happened"
+        )
         assert rule.pick(group, (0,) * len(values)) == rule.action(*(each[0] for each in values))

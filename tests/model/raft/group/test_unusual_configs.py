@@ -2,7 +2,13 @@
 
 import pytest
 
-from tests.model.raft.group.driving import after, carried, led, node, settled
+from tests.model.raft.group.driving import (
+    after_actions,
+    after_fair_rounds,
+    deliver_all,
+    group_with_leader,
+    node,
+)
 from wavetank.invariants.raft.liveness import (
     raft_elects_leader_after_leader_removes_itself,
     raft_leader_is_eventually_elected,
@@ -25,26 +31,28 @@ def test_a_link_must_have_room_for_a_heartbeat_and_an_append() -> None:
         RaftConfig(link_capacity=1)
 
 
-def test_with_room_for_two_messages_a_group_comes_to_agree() -> None:
-    group = after(led(link_capacity=2, spares=0), Propose(1), Propose(1))
-    group = settled(group, rounds=20)
+def test_group_converges_with_link_capacity_two() -> None:
+    group = after_actions(group_with_leader(link_capacity=2, spares=0), Propose(1), Propose(1))
+    group = after_fair_rounds(group, rounds=20)
     assert {node(group, i).log.last_index for i in (1, 2, 3)} == {3}
 
 
-def lost_to(group: RaftGroup, member: int) -> RaftGroup:
+def drop_messages_to(group: RaftGroup, member: int) -> RaftGroup:
     """What the other has sent to a member is lost."""
     other = 3 - member
-    return after(group, *(Drop(other, member) for _ in group.network.waiting(other, member)))
+    return after_actions(
+        group, *(Drop(other, member) for _ in group.network.waiting(other, member))
+    )
 
 
 def test_a_leader_of_two_that_removes_itself_leaves_the_other_leaderless() -> None:
-    group = led(members=2, spares=0, changes=1, faults=FrozenMap({"drop": 5}))
-    group = after(group, ChangeMember(1, "remove", 1), Sync(1))
-    group = after(carried(group, 1, 2), Sync(2), Propose(1))
-    group = after(lost_to(group, 2), Sync(1))
-    group = lost_to(carried(group, 2, 1), 2)
+    group = group_with_leader(members=2, spares=0, changes=1, faults=FrozenMap({"drop": 5}))
+    group = after_actions(group, ChangeMember(1, "remove", 1), Sync(1))
+    group = after_actions(deliver_all(group, 1, 2), Sync(2), Propose(1))
+    group = after_actions(drop_messages_to(group, 2), Sync(1))
+    group = drop_messages_to(deliver_all(group, 2, 1), 2)
     assert node(group, 1).commit == 2, "the removal is committed, and only the leader knows"
-    group = settled(after(group, Apply(1)), rounds=40)
+    group = after_fair_rounds(after_actions(group, Apply(1)), rounds=40)
     assert node(group, 1).role is Role.FOLLOWER
     assert node(group, 2).role is Role.CANDIDATE
     assert node(group, 2).configuration.voters == (1, 2)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.model.raft.node.driving import leading, lines, told
+from tests.model.raft.node.driving import after_messages, leader_node, log_lines
 from wavetank.model.raft.message import Message, MessageType
 
 OF_A_MEMBER = (
@@ -22,10 +22,10 @@ OF_A_MEMBER = (
 
 
 @pytest.mark.parametrize("kind", OF_A_MEMBER)
-def test_a_stranger_is_noticed_and_nothing_else_happens(kind: MessageType) -> None:
-    leader = leading()
-    node = told(leader, Message(kind, 9, 1, 2))
-    assert lines(node) == ["DEBUG 1 no progress available for 9"]
+def test_message_from_a_non_member_is_only_logged(kind: MessageType) -> None:
+    leader = leader_node()
+    node = after_messages(leader, Message(kind, 9, 1, 2))
+    assert log_lines(node) == ["DEBUG 1 no progress available for 9"]
     assert (node.progress, node.outbox, node.after_append) == (
         leader.progress,
         leader.outbox,
@@ -43,11 +43,11 @@ def test_a_stranger_is_noticed_and_nothing_else_happens(kind: MessageType) -> No
         MessageType.FORGET_LEADER,
     ],
 )
-def test_what_is_not_meant_for_a_leader_passes_without_a_word(kind: MessageType) -> None:
-    leader = leading()
-    assert told(leader, Message(kind, 2, 1, 2)) == leader
+def test_leader_silently_ignores_messages_for_other_roles(kind: MessageType) -> None:
+    leader = leader_node()
+    assert after_messages(leader, Message(kind, 2, 1, 2)) == leader
 
 
-def test_to_forget_its_leader_means_nothing_to_a_leader_whoever_asks() -> None:
-    leader = leading()
-    assert told(leader, Message(MessageType.FORGET_LEADER, 9, 1)) == leader
+def test_leader_ignores_forget_leader_from_any_sender() -> None:
+    leader = leader_node()
+    assert after_messages(leader, Message(MessageType.FORGET_LEADER, 9, 1)) == leader

@@ -5,7 +5,12 @@ The expected bytes are written out: a tag is one byte, a number below 128 one mo
 
 import pytest
 
-from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSingle, Transition
+from wavetank.model.raft.conf_change import (
+    ChangeType,
+    ConfChange,
+    ConfChangeSingle,
+    ConfChangeTransition,
+)
 from wavetank.model.raft.log import Entry, entry_size, limit_size, payload_size
 
 ADD_4 = ConfChangeSingle(ChangeType.ADD_NODE, 4)
@@ -20,7 +25,7 @@ TERM, INDEX, TYPE = 2, 2, 2
         (ConfChange((REMOVE_300,), v1=True), 2 + 3),
         (ConfChange((ADD_4,)), 2 + (2 + 2 + 2)),
         (ConfChange((ADD_4, REMOVE_300)), 2 + (2 + 2 + 2) + (2 + 2 + 3)),
-        (ConfChange((), Transition.EXPLICIT), 2),
+        (ConfChange((), ConfChangeTransition.EXPLICIT), 2),
         (ConfChange(), 0),
     ],
 )

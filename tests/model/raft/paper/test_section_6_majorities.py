@@ -6,7 +6,7 @@ import pytest
 
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.quorum import (
-    UNBOUNDED,
+    MAX_INDEX,
     VoteResult,
     committed_index,
     has_quorum,
@@ -68,7 +68,7 @@ def test_6_agreement_needs_separate_majorities_of_old_and_new() -> None:
         ((), (9, 8), VoteResult.PENDING),
     ],
 )
-def test_6_an_election_of_three(
+def test_6_vote_result_with_three_voters(
     yes: tuple[int, ...], no: tuple[int, ...], result: VoteResult
 ) -> None:
     """Section 5.2: won with a majority for, lost with a majority against, else open."""
@@ -87,7 +87,7 @@ def test_6_an_election_of_three(
         ((1, 2), (3, 4), VoteResult.LOST),
     ],
 )
-def test_6_an_election_of_four(
+def test_6_vote_result_with_four_voters(
     yes: tuple[int, ...], no: tuple[int, ...], result: VoteResult
 ) -> None:
     """Section 5.2: with four, two against are enough to lose, two for are not enough to win."""
@@ -124,13 +124,13 @@ def test_6_a_joint_election_is_lost_with_either_half_and_won_with_both() -> None
         ((9, 8, 7, 6, 5, 4), 6),
     ],
 )
-def test_6_the_index_that_a_majority_has(match: tuple[int, ...], index: int) -> None:
+def test_6_committed_index_is_the_highest_on_a_majority(match: tuple[int, ...], index: int) -> None:
     """Section 5.3: the greatest index that more than half of the voters have."""
     voters = tuple(range(1, len(match) + 1))
     assert committed_index(voters, {**dict(zip(voters, match, strict=True)), 99: 99}) == index
 
 
-def test_6_who_has_not_answered_has_nothing() -> None:
+def test_6_voter_without_an_ack_counts_as_index_0() -> None:
     """Section 5.3: a voter that the leader knows nothing of counts as having index 0."""
     assert committed_index((1, 2, 3), {1: 5}) == 0
     assert committed_index((1, 2, 3), {1: 5, 3: 4}) == 4
@@ -146,19 +146,19 @@ def test_6_who_has_not_answered_has_nothing() -> None:
         ({2: 9, 3: 8, 4: 7, 5: 6}, 6),
     ],
 )
-def test_6_jointly_committed_is_what_both_majorities_have(
+def test_6_joint_committed_index_is_the_lower_of_both_majorities(
     match: dict[int, int], index: int
 ) -> None:
     """Section 6: agreement on entries needs both majorities."""
     assert joint_committed_index(Configuration(**OLD_AND_NEW), match) == index
 
 
-def test_6_a_majority_of_nobody_agrees_to_everything() -> None:
+def test_6_empty_majority_config_agrees_to_everything() -> None:
     """Section 6 (etcd): so that a configuration that is not joint is one with an empty half."""
     assert has_quorum((), ())
     assert vote_result((), {1: False}) is VoteResult.WON
-    assert committed_index((), {1: 5}) == UNBOUNDED
-    assert UNBOUNDED == 0xFFFF_FFFF_FFFF_FFFF, "as much as etcd's indexes can say"
+    assert committed_index((), {1: 5}) == MAX_INDEX
+    assert MAX_INDEX == 0xFFFF_FFFF_FFFF_FFFF, "as much as etcd's indexes can say"
     simple = Configuration((1, 2, 3))
     assert joint_has_quorum(simple, (1, 2))
     assert joint_vote_result(simple, {1: True, 2: True}) is VoteResult.WON

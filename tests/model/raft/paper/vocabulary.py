@@ -16,13 +16,13 @@ from wavetank.model.raft.conf_change import (
     ChangeType,
     ConfChange,
     ConfChangeSingle,
+    ConfChangeTransition,
     Configuration,
-    Transition,
 )
 from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import Node, NodeConfig, ReadState, Role, Stable
+from wavetank.model.raft.node import Node, NodeConfig, PersistentState, ReadState, Role
 from wavetank.model.raft.progress import Progress
 from wavetank.model.raft.proposal import propose, propose_conf_change
 from wavetank.model.raft.read import read_index
@@ -43,7 +43,7 @@ UPDATE, ADD, REMOVE, LEARN = (
 # -- logs and disks ---------------------------------------------------------------------------
 
 
-def entries_of(terms: Iterable[int], after: int = 0) -> tuple[Entry, ...]:
+def entries_with_terms(terms: Iterable[int], after: int = 0) -> tuple[Entry, ...]:
     """Entries of these terms, the first one at the index that follows ``after``."""
     return tuple(
         Entry(term, index, f"{term}.{index}") for index, term in enumerate(terms, after + 1)
@@ -55,7 +55,7 @@ def terms_of(log: Log) -> list[int]:
     return [entry.term for entry in log.entries]
 
 
-def disk(
+def disk_with_terms(
     log: Iterable[int] = (),
     *,
     term: int | None = None,
@@ -66,13 +66,13 @@ def disk(
     learners: tuple[int, ...] = (),
     auto_leave: bool = False,
     compacted: tuple[int, int] = (0, 0),
-) -> Stable:
+) -> PersistentState:
     """A disk with entries of these terms; ``compacted``: index and term of what a snapshot has."""
     index, of_term = compacted
-    entries = entries_of(log, index)
+    entries = entries_with_terms(log, index)
     configuration = Configuration(voters, outgoing, learners, auto_leave=auto_leave)
     last_term = entries[-1].term if entries else of_term
-    return Stable(
+    return PersistentState(
         term=last_term if term is None else term,
         vote=vote,
         commit=commit,
@@ -187,20 +187,22 @@ class Member:
         """The same member, started again from what its disk has."""
         node = self.node
         snapshot = attrs_evolve(node.snapshot, configuration=node.configuration)
-        stable = Stable(node.term, node.vote, node.commit, node.log, snapshot)
+        stable = PersistentState(node.term, node.vote, node.commit, node.log, snapshot)
         return Member(start_node(node.id, node.config, stable, node.applied))
 
 
 def member(
-    of: Stable | None = None, *, id: int = 1, applied: int | None = None, **config: Any
+    of: PersistentState | None = None, *, id: int = 1, applied: int | None = None, **config: Any
 ) -> Member:
     """A follower that has just started from its disk; ``config`` as in ``NodeConfig``."""
     config.setdefault("election_timeout", 10)
-    return Member(start_node(id, NodeConfig(**config), disk() if of is None else of, applied))
+    return Member(
+        start_node(id, NodeConfig(**config), disk_with_terms() if of is None else of, applied)
+    )
 
 
 def follower(
-    of: Stable | None = None, *, leader: int = 2, applied: int | None = None, **config: Any
+    of: PersistentState | None = None, *, leader: int = 2, applied: int | None = None, **config: Any
 ) -> Member:
     """Member 1, which follows ``leader`` in the term of its disk."""
     made = member(of, applied=applied, **config)
@@ -208,14 +210,16 @@ def follower(
     return made
 
 
-def candidate(of: Stable | None = None, **config: Any) -> Member:
+def candidate(of: PersistentState | None = None, **config: Any) -> Member:
     """Member 1, which stands for election in the term after that of its disk."""
     made = member(of, **config)
     made.campaigns()
     return made
 
 
-def leader(of: Stable | None = None, *, applied: int | None = None, **config: Any) -> Member:
+def leader(
+    of: PersistentState | None = None, *, applied: int | None = None, **config: Any
+) -> Member:
     """Member 1, elected by everybody in the term after that of its disk.
 
     Its own empty entry ends its log and is on its disk; nobody has answered yet.
@@ -225,15 +229,15 @@ def leader(of: Stable | None = None, *, applied: int | None = None, **config: An
     node = made.node
     if node.role is Role.PRE_CANDIDATE:
         others = [peer for peer in node.configuration.all_voters() if peer != node.id]
-        made.receives(*(pre_vote(peer, node.term + 1) for peer in others))
+        made.receives(*(pre_vote_response(peer, node.term + 1) for peer in others))
     for peer in node.configuration.all_voters():
         if made.node.role is Role.CANDIDATE and peer != node.id:
-            made.receives(vote(peer, made.node.term))
+            made.receives(vote_response(peer, made.node.term))
     assert made.node.role is Role.LEADER
     return made
 
 
-def leader_heard_by(*followers: int, of: Stable | None = None, **config: Any) -> Member:
+def leader_acked_by(*followers: int, of: PersistentState | None = None, **config: Any) -> Member:
     """Member 1, elected, with a log that these followers have acknowledged to its end."""
     made = leader(of, **config)
     last = made.node.log.last_index
@@ -244,7 +248,7 @@ def leader_heard_by(*followers: int, of: Stable | None = None, **config: Any) ->
 # -- messages ---------------------------------------------------------------------------------
 
 
-def append(
+def append_entries(
     term: int,
     after: tuple[int, int] = (0, 0),
     terms: Iterable[int] = (),
@@ -255,7 +259,7 @@ def append(
     """AppendEntries with entries of ``terms`` that follow ``after``, an index and its term."""
     index, log_term = after
     return Message(
-        MessageType.APP, source, 1, term, log_term, index, entries_of(terms, index), commit
+        MessageType.APP, source, 1, term, log_term, index, entries_with_terms(terms, index), commit
     )
 
 
@@ -263,7 +267,7 @@ def heartbeat(term: int, *, commit: int = 0, source: int = 2, context: str = "")
     return Message(MessageType.HEARTBEAT, source, 1, term, commit=commit, context=context)
 
 
-def heartbeat_answer(source: int, term: int, context: str = "") -> Message:
+def heartbeat_response(source: int, term: int, context: str = "") -> Message:
     return Message(MessageType.HEARTBEAT_RESP, source, 1, term, context=context)
 
 
@@ -272,7 +276,7 @@ def ack(source: int, term: int, index: int) -> Message:
     return Message(MessageType.APP_RESP, source, 1, term, index=index)
 
 
-def refusal(source: int, term: int, index: int, hint: tuple[int, int]) -> Message:
+def append_rejection(source: int, term: int, index: int, hint: tuple[int, int]) -> Message:
     """A follower lacks what precedes ``index`` + 1; its log may match at ``hint``'s index, term."""
     return Message(
         MessageType.APP_RESP, source, 1, term, hint[1], index, reject=True, reject_hint=hint[0]
@@ -290,15 +294,15 @@ def request_pre_vote(term: int, last: tuple[int, int] = (0, 0), *, source: int =
     return Message(MessageType.PRE_VOTE, source, 1, term, last[1], last[0])
 
 
-def vote(source: int, term: int, *, granted: bool = True) -> Message:
+def vote_response(source: int, term: int, *, granted: bool = True) -> Message:
     return Message(MessageType.VOTE_RESP, source, 1, term, reject=not granted)
 
 
-def pre_vote(source: int, term: int, *, granted: bool = True) -> Message:
+def pre_vote_response(source: int, term: int, *, granted: bool = True) -> Message:
     return Message(MessageType.PRE_VOTE_RESP, source, 1, term, reject=not granted)
 
 
-def install(
+def install_snapshot(
     term: int,
     index: int,
     of_term: int,
@@ -316,15 +320,15 @@ def install(
     return Message(MessageType.SNAP, source, 1, term, snapshot=snapshot)
 
 
-def of_type(kind: MessageType, messages: Iterable[Message]) -> list[Message]:
+def messages_of_type(kind: MessageType, messages: Iterable[Message]) -> list[Message]:
     return [message for message in messages if message.type is kind]
 
 
-def to(peer: int, messages: Iterable[Message]) -> list[Message]:
+def messages_to(peer: int, messages: Iterable[Message]) -> list[Message]:
     return [message for message in messages if message.target == peer]
 
 
-def only(messages: Iterable[Message]) -> Message:
+def only_message(messages: Iterable[Message]) -> Message:
     """The message, where there must be exactly one."""
     (message,) = messages
     return message
@@ -333,7 +337,9 @@ def only(messages: Iterable[Message]) -> Message:
 # -- changes of the configuration -------------------------------------------------------------
 
 
-def change(*singles: tuple[ChangeType, int], how: Transition = Transition.AUTO) -> ConfChange:
+def conf_change(
+    *singles: tuple[ChangeType, int], how: ConfChangeTransition = ConfChangeTransition.AUTO
+) -> ConfChange:
     """``change((ADD, 4), (REMOVE, 1))``."""
     return ConfChange(tuple(ConfChangeSingle(kind, peer) for kind, peer in singles), how)
 
@@ -348,7 +354,7 @@ LEAVE = ConfChange()
 class Group:
     """Members by id, and what is in flight between them, oldest first."""
 
-    def __init__(self, disks: dict[int, Stable], **config: Any) -> None:
+    def __init__(self, disks: dict[int, PersistentState], **config: Any) -> None:
         self.members = {id: member(of, id=id, **config) for id, of in disks.items()}
         self.flying: list[Message] = []
 

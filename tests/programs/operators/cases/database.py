@@ -78,13 +78,13 @@ def finalize(site, finalizer):
     if finalizer not in site["metadata"]["finalizers"]:
         return
     with suppress(*() if "needs_its_namespace" in OPTIONS else (Failed,)):
-        create(site, CORE, "configmaps", child(site) | {"metadata": farewell(site)})
+        create(site, CORE, "configmaps", child(site) | {"metadata": farewell_metadata(site)})
     for _, path in claims_of(site):
         request("DELETE", path, allow=(404,))
     set_finalizers(site, [each for each in site["metadata"]["finalizers"] if each != finalizer])
 
 
-def farewell(site):
+def farewell_metadata(site):
     return child(site)["metadata"] | {"name": "farewell"}
 
 

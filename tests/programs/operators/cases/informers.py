@@ -12,7 +12,7 @@ from tiny import SERVER, SITES, Failed, request
 sites, changed = {}, threading.Event()
 
 
-def follow(collection, cache):
+def list_and_watch(collection, cache):
     version = "?resourceVersion=0"
     while True:
         with suppress(Failed, OSError, HTTPException, KeyError, ValueError):
@@ -32,7 +32,7 @@ def follow(collection, cache):
 
 def run(reconcile, *owned):
     for arguments in ((SITES, sites), *((each, {}) for each in owned)):
-        threading.Thread(target=follow, args=arguments, daemon=True).start()
+        threading.Thread(target=list_and_watch, args=arguments, daemon=True).start()
     delay = None
     while True:
         changed.wait(delay)

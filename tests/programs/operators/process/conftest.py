@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.core.support.real_programs import program
+from tests.core.support.real_programs import require_program
 from wavetank.cli import operator_process
 
 
@@ -12,7 +12,7 @@ from wavetank.cli import operator_process
 def keep_the_network(monkeypatch):
     """Without privileges, a hunt in this process would take the network from all later tests."""
     if os.geteuid():
-        monkeypatch.setattr(operator_process, "_isolate", lambda: False)
+        monkeypatch.setattr(operator_process, "_check_network_isolation", lambda: False)
 
 
 @pytest.fixture(scope="session")
@@ -22,6 +22,6 @@ def timed_operator(tmp_path_factory):
     source = Path(__file__).with_name("timed_operator.go")
     flags = ["-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w"]
     environment = os.environ | {"CGO_ENABLED": "0", "GOTOOLCHAIN": "local"}
-    command = [program("go"), "build", *flags, "-o", binary, source]
+    command = [require_program("go"), "build", *flags, "-o", binary, source]
     subprocess.run(command, env=environment, check=True)
     return binary

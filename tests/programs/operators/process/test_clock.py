@@ -14,13 +14,13 @@ from types import SimpleNamespace
 import pytest
 
 from tests.clock import HANG_SECONDS, eventually
-from tests.core.support.real_programs import program
+from tests.core.support.real_programs import require_program
 from wavetank.core.support.errors import BadInput
 
 pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.programs.operators.process import clock
-from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.process.listener import HttpListener
 from wavetank.programs.operators.process.process_group import ProcessGroup
 from wavetank.programs.serve.handler import ServerResponse
 
@@ -40,14 +40,14 @@ DISCOVERY = {
 }
 
 
-class Manager:
+class ControllerManager:
     """The TTL controller, and a server that tells it to list the nodes again after ``delay``."""
 
     def __init__(self, home):
         self.lists, self.delay = 0, 600
-        self.listener = Listener(self.answer)
+        self.listener = HttpListener(self.answer)
         command = [
-            program("kube-controller-manager"),
+            require_program("kube-controller-manager"),
             "--kubeconfig={kubeconfig}",
             "--secure-port=0",
             "--bind-address=127.0.0.1",
@@ -96,7 +96,7 @@ class Manager:
 @pytest.fixture
 def manager(tmp_path, monkeypatch):
     monkeypatch.delattr("os.memfd_create", raising=False)  # as in conda's Python
-    with closing(Manager(tmp_path)) as made:
+    with closing(ControllerManager(tmp_path)) as made:
         yield made
 
 
@@ -109,7 +109,7 @@ def assert_real_time(group, reason):
 
 @linux
 @pytest.mark.slow
-def test_the_clock_stands_still(manager):
+def test_controlled_clock_does_not_advance_by_itself(manager):
     manager.delay = 1
     manager.start()
     now, timer = manager.group.clock.now, manager.settle()
@@ -122,7 +122,7 @@ def test_the_clock_stands_still(manager):
 
 @linux
 @pytest.mark.slow
-def test_a_ten_minute_timer_fires_after_one_set(manager):
+def test_ten_minute_timer_fires_after_one_clock_jump(manager):
     manager.start()
     manager.advance(600)
     assert manager.lists == 2
@@ -134,7 +134,7 @@ def test_a_ten_minute_timer_fires_after_one_set(manager):
 
 @linux
 @pytest.mark.slow
-def test_the_state_from_before_a_set_is_never_reported(manager):
+def test_timers_from_before_a_clock_jump_are_never_reported(manager):
     manager.start()
     timer = manager.settle()
     for number in range(300):
@@ -166,7 +166,7 @@ def test_a_killed_program_starts_again_and_leaves_no_file_open(manager):
 
 @linux
 @pytest.mark.slow
-def test_a_stopped_program_is_not_idle_and_one_that_has_exited_has_no_timer(manager):
+def test_stopped_program_is_not_idle_and_exited_one_has_no_timer(manager):
     manager.start()
     manager.group.send_signal(signal.SIGSTOP)
     eventually(lambda: manager.group.clock.next_timer() is None)
@@ -190,7 +190,7 @@ def test_a_little_time_passes_during_long_work(monkeypatch):
         assert (counters[clock._UPTIME], working.now) == (passed_us * 1000, START)
 
 
-def refuse(*_):
+def raise_permission_error(*_):
     raise PermissionError("Operation not permitted")
 
 
@@ -199,8 +199,8 @@ def refuse(*_):
 @pytest.mark.parametrize(
     ("name", "replacement", "reason"),
     [
-        ("_ptrace", refuse, "allow ptrace"),
-        ("_redirect_clock", refuse, "mount /proc"),
+        ("_ptrace", raise_permission_error, "allow ptrace"),
+        ("_redirect_clock", raise_permission_error, "mount /proc"),
         ("_redirect_clock", lambda *_: None, "did not read the controlled clock"),
     ],
 )
@@ -208,7 +208,7 @@ def test_a_failed_takeover_starts_the_program_in_real_time(
     manager, monkeypatch, name, replacement, reason
 ):
     monkeypatch.setattr(clock, name, replacement)
-    monkeypatch.setattr(clock, "_FIRST_READING_S", 0)
+    monkeypatch.setattr(clock, "_FIRST_CLOCK_READ_TIMEOUT_S", 0)
     manager.group.start(START)
     assert_real_time(manager.group, reason)
     eventually(lambda: manager.listener.poll(0.01) and manager.lists)

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.core.support.real_programs import program, slow
+from tests.core.support.real_programs import require_program, slow
 from tests.paths import ROOT
 from wavetank.cli import main
 
@@ -15,7 +15,7 @@ from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.script import read_script
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.controller_selection import with_controllers
-from wavetank.programs.serve.fault_schedule import USER, WRITES, InjectedFault
+from wavetank.programs.serve.fault_schedule import USER_CATEGORY, WRITE_CATEGORY, InjectedFault
 
 SCRIPT = ROOT / "examples" / "process_operator" / "rollout.yaml"
 CONTROLLERS = "*,-deployment,-replicaset"
@@ -24,7 +24,7 @@ CONTROLLERS = "*,-deployment,-replicaset"
 @pytest.fixture
 def command(tmp_path):
     return [
-        program("kube-controller-manager"),
+        require_program("kube-controller-manager"),
         "--kubeconfig={kubeconfig}",
         "--controllers=deployment,replicaset",
         "--leader-elect=false",
@@ -39,18 +39,18 @@ def test_a_missed_revision_and_a_crash_end_like_a_fault_free_run(command):
     user = read_script(SCRIPT, config)
     hunt = ProcessHunt(command, config, user=user)
     faults = (
-        InjectedFault(USER, "", 1, "away", 90),
-        InjectedFault(WRITES, "POST */pods", 1, "killed", 1),
+        InjectedFault(USER_CATEGORY, "", 1, "away", 90),
+        InjectedFault(WRITE_CATEGORY, "POST */pods", 1, "killed", 1),
     )
     outcome = hunt.judged(OperatorPlan(0, user.operations[:2]), faults)
-    assert outcome.oddities == faults
-    assert (outcome.tank.broken, hunt.runs, hunt.undecided) == ((), 2, 0)
-    assert sorted(name for name, _ in outcome.tank.final_state(())) == [
+    assert outcome.faults == faults
+    assert (outcome.cluster.broken, hunt.runs, hunt.undecided) == ((), 2, 0)
+    assert sorted(name for name, _ in outcome.cluster.final_state(())) == [
         "Pod default/web-*-*",
         "Pod default/web-*-*",
         "ReplicaSet default/web-*",
     ]
-    assert "the operator creates ReplicaSet default/web-" in str(outcome.tank.story)
+    assert "the operator creates ReplicaSet default/web-" in str(outcome.cluster.story)
 
 
 @slow

@@ -15,16 +15,23 @@ from wavetank.core.support.processes import free_ports
 from wavetank.core.traces.trace_file import dump_trace
 from wavetank.model.api.object_codec import encode_object
 from wavetank.programs.operators.installation import load_operator_cluster
-from wavetank.programs.operators.manager import manager_of, operator_user
+from wavetank.programs.operators.manager import manager_in_config, operator_user
 from wavetank.programs.operators.permissions import MissingRule, describe_missing_rules
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process import isolation
-from wavetank.programs.operators.process.container import Container, added_arguments, expand
+from wavetank.programs.operators.process.container import (
+    ManagerContainer,
+    arguments_after_command,
+    expand_variables,
+)
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.operators.process.pod import volume_path
-from wavetank.programs.operators.process.webhook_routes import own_webhooks, service_ports
+from wavetank.programs.operators.process.webhook_routes import (
+    operator_ports_by_service,
+    operator_webhook_names,
+)
 from wavetank.programs.serve.controller_selection import with_controllers
-from wavetank.programs.serve.fault_schedule import USER, InjectedFault
+from wavetank.programs.serve.fault_schedule import USER_CATEGORY, InjectedFault
 from wavetank.programs.serve.session import Session
 
 BUNDLE = Path(__file__).with_name("shipped") / "install.yaml"
@@ -36,7 +43,7 @@ def config():
     return load_operator_cluster([str(BUNDLE)])
 
 
-def edited(tmp_path, *replacements, **options):
+def load_edited_bundle(tmp_path, *replacements, **options):
     text = BUNDLE.read_text()
     for old, new in replacements:
         assert old in text
@@ -45,20 +52,22 @@ def edited(tmp_path, *replacements, **options):
     return load_operator_cluster([str(tmp_path / "install.yaml")], **options)
 
 
-def created(config, *faults, arguments=()):
+def cluster_after_site_created(config, *faults, arguments=()):
     """Return the cluster after a user has created the Site."""
     hunt = ProcessHunt([*COMMAND, *arguments], with_controllers(config, "none"), patience=0.3)
-    return hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults).tank
+    return hunt.run(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults).cluster
 
 
 @pytest.mark.slow
-@pytest.mark.skipif(bool(isolation.why_not_isolated()), reason="its port is fixed")
+@pytest.mark.skipif(bool(isolation.isolation_unavailable_reason()), reason="its port is fixed")
 def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
-    tank = created(config, InjectedFault(USER, "", 1, "away", 30))  # the user awaits the webhook
-    plane = tank.session.plane
+    cluster = cluster_after_site_created(
+        config, InjectedFault(USER_CATEGORY, "", 1, "away", 30)
+    )  # the user awaits the webhook
+    plane = cluster.session.plane
     data = dict(plane.object("ConfigMap", "system/home").data)
     assert data.pop("isolated", None) == (
-        "True system 3" if tank.pod.namespaces.is_isolated else None
+        "True system 3" if cluster.pod.namespaces.is_isolated else None
     )
     assert data == {
         "version": "example.com/v2",
@@ -68,24 +77,26 @@ def test_the_operator_gets_its_pod_role_and_webhooks(config, tmp_path):
         "secrets": "403",
     }
     assert plane.object("Site.example.com", "system/home").spec == {"create": "3", "update": "3"}
-    assert tank.permissions.missing == {
+    assert cluster.permissions.missing == {
         MissingRule(False, "system", "", "secrets", "list"),
         MissingRule(True, "system", "example.com", "sites/finalizers", "update"),
     }
     assert not Path("/etc/sites").exists()
 
-    (path := tmp_path / "run.json").write_text(dump_trace(tank.session.trace()))
+    (path := tmp_path / "run.json").write_text(dump_trace(cluster.session.trace()))
     assert "Y29ycmVjdC1ob3JzZQ" not in path.read_text()
     assert main(["replay", str(path)]) == 0
 
 
 @pytest.mark.slow
 def test_without_namespaces_paths_in_arguments_lead_to_the_volumes(tmp_path, monkeypatch):
-    monkeypatch.setattr(isolation, "why_not_isolated", lambda: "switched off")
+    monkeypatch.setattr(isolation, "isolation_unavailable_reason", lambda: "switched off")
     monkeypatch.setenv("SITE_IMAGE", "mine")
     (port,) = free_ports(1)
-    tank = created(edited(tmp_path, ("19443", str(port))), arguments=[f"--port={port}"])
-    data = tank.session.plane.object("ConfigMap", "system/home").data
+    cluster = cluster_after_site_created(
+        load_edited_bundle(tmp_path, ("19443", str(port))), arguments=[f"--port={port}"]
+    )
+    data = cluster.session.plane.object("ConfigMap", "system/home").data
     assert (data["image"], data.get("isolated")) == ("mine", None)
 
 
@@ -103,7 +114,7 @@ def test_the_files_of_volumes_stay_in_the_temporary_folder(tmp_path, parts):
         volume_path(tmp_path, *parts)
 
 
-def test_a_sample_without_a_definition_is_named(tmp_path):
+def test_sample_without_a_crd_is_reported(tmp_path):
     sample, notes = tmp_path / "sample.yaml", []
     sample.write_text("{apiVersion: example.com/v1, kind: Sites, metadata: {name: a}}")
     load_operator_cluster([str(BUNDLE), str(sample)], tell=notes.append)
@@ -111,11 +122,14 @@ def test_a_sample_without_a_definition_is_named(tmp_path):
 
 
 def test_the_manager_is_found_by_its_role(config):
-    manager = manager_of(config)
+    manager = manager_in_config(config)
     assert (manager.title, manager.container["name"]) == ("Deployment system/sites", "manager")
     assert operator_user(config).name == "system:serviceaccount:system:manager"
-    assert service_ports(config) == {"system/webhook:443": 19443}
-    assert own_webhooks(config) == ["conversion of sites.example.com", "default.example.com"]
+    assert operator_ports_by_service(config) == {"system/webhook:443": 19443}
+    assert operator_webhook_names(config) == [
+        "conversion of sites.example.com",
+        "default.example.com",
+    ]
 
 
 def test_a_sample_goes_to_the_only_namespace_that_the_role_covers(config, tmp_path):
@@ -123,7 +137,7 @@ def test_a_sample_goes_to_the_only_namespace_that_the_role_covers(config, tmp_pa
         return [o.metadata.namespace for o in config.objects if o.kind == "Site.example.com"]
 
     assert namespaces(config) == ["system"]
-    explicit = edited(tmp_path, ("{name: home}", "{name: home, namespace: default}"))
+    explicit = load_edited_bundle(tmp_path, ("{name: home}", "{name: home, namespace: default}"))
     assert namespaces(explicit) == ["default"]
 
 
@@ -146,26 +160,35 @@ def test_samples_are_read_as_scaffolded_and_listed(tmp_path, newline):
 
 
 def test_the_user_can_choose_the_manager(tmp_path):
-    chosen = edited(tmp_path, deployment="sites/kube-rbac-proxy")
-    assert manager_of(chosen).container["name"] == "kube-rbac-proxy"
-    nothing = edited(tmp_path, deployment="none")
-    assert (manager_of(nothing), operator_user(nothing)) == (None, None)
+    chosen = load_edited_bundle(tmp_path, deployment="sites/kube-rbac-proxy")
+    assert manager_in_config(chosen).container["name"] == "kube-rbac-proxy"
+    nothing = load_edited_bundle(tmp_path, deployment="none")
+    assert (manager_in_config(nothing), operator_user(nothing)) == (None, None)
     with pytest.raises(BadInput, match="did you mean 'sites'"):
-        edited(tmp_path, deployment="site")
+        load_edited_bundle(tmp_path, deployment="site")
 
 
-def test_a_role_applies_without_a_deployment_and_a_deployment_without_a_role(tmp_path):
-    other = edited(tmp_path, ("serviceAccountName: manager", "serviceAccountName: other"))
-    assert manager_of(other) is None
+def test_role_and_deployment_each_apply_without_the_other(tmp_path):
+    other = load_edited_bundle(
+        tmp_path, ("serviceAccountName: manager", "serviceAccountName: other")
+    )
+    assert manager_in_config(other) is None
     assert operator_user(other).name.endswith(":manager")
     label = ("labels: {app: sites}", "labels: {app: sites, control-plane: controller-manager}")
-    unbound = edited(tmp_path, label, ("kind: Role, name: manager", "kind: Role, name: gone"))
-    assert manager_of(unbound) is not None
+    unbound = load_edited_bundle(
+        tmp_path, label, ("kind: Role, name: manager", "kind: Role, name: gone")
+    )
+    assert manager_in_config(unbound) is not None
     assert operator_user(unbound) is None
 
 
 def test_a_service_of_another_workload_is_not_routed_to_the_operator(tmp_path):
-    assert own_webhooks(edited(tmp_path, ("selector: {app: sites}", "selector: {app: b}"))) == []
+    assert (
+        operator_webhook_names(
+            load_edited_bundle(tmp_path, ("selector: {app: sites}", "selector: {app: b}"))
+        )
+        == []
+    )
 
 
 def test_variables_and_files_come_from_the_cluster(config):
@@ -173,7 +196,9 @@ def test_variables_and_files_come_from_the_cluster(config):
     session.settle()
     (pod,) = map(encode_object, session.plane.objects("Pod"))
     issued = {"tls.crt": b"new"}
-    container = Container(session.plane, pod, manager_of(config).container, lambda: issued, bytes)
+    container = ManagerContainer(
+        session.plane, pod, manager_in_config(config).container, lambda: issued, bytes
+    )
     assert container.variables({"SITE_size": "5", "OTHER": ""}) == {
         "SITE_size": "5",
         "SITE_IMAGE": "site:5",
@@ -201,11 +226,13 @@ def test_variables_and_files_come_from_the_cluster(config):
 def test_the_command_replaces_the_program_and_its_own_flags_win(container, command, added):
     program, *arguments = container.split()
     settings = {"command": [program], "args": arguments}
-    assert added_arguments(settings, command.split()) == added.split()
+    assert arguments_after_command(settings, command.split()) == added.split()
 
 
-def test_references_expand_as_in_a_kubelet():
-    assert expand("$(A) $$(A) $(B) $A $$$(A)", {"A": "$(A)1"}) == "$(A)1 $(A) $(B) $A $$(A)1"
+def test_variable_references_expand_as_in_the_kubelet():
+    assert (
+        expand_variables("$(A) $$(A) $(B) $A $$$(A)", {"A": "$(A)1"}) == "$(A)1 $(A) $(B) $A $$(A)1"
+    )
 
 
 def test_missing_rules_are_printed_as_yaml():

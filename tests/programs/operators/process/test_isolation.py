@@ -11,10 +11,10 @@ import pytest
 
 from wavetank.core.support.processes import is_listening
 from wavetank.programs.operators.process import isolation
-from wavetank.programs.operators.process.isolation import Namespaces, prepare_isolation
+from wavetank.programs.operators.process.isolation import LinuxNamespaces, prepare_isolation
 
 pytestmark = pytest.mark.skipif(
-    bool(isolation.why_not_isolated()), reason="the system allows no namespaces"
+    bool(isolation.isolation_unavailable_reason()), reason="the system allows no namespaces"
 )
 NOBODY = 65534
 
@@ -31,7 +31,7 @@ def in_fork(request):
                 if request.param == "unprivileged" and os.geteuid() == 0:
                     os.setgid(NOBODY)
                     os.setuid(NOBODY)
-                    isolation._call("prctl", 4, 1)  # PR_SET_DUMPABLE, which setuid has cleared
+                    isolation._call_libc("prctl", 4, 1)  # PR_SET_DUMPABLE, which setuid has cleared
                 with tempfile.TemporaryDirectory(dir="/tmp") as folder:
                     os.write(writer, repr(check(Path(folder))).encode())
             except BaseException as error:
@@ -49,17 +49,17 @@ def in_fork(request):
     return run
 
 
-def prepare():
+def require_isolation():
     if why := prepare_isolation():
         raise RuntimeError(why)
 
 
 def test_a_run_has_its_own_loopback_and_no_other_interface(in_fork):
     def check(_):
-        prepare()
+        require_isolation()
         with socket.create_server(("127.0.0.1", 0)) as outer:
             port = outer.getsockname()[1]
-            with (namespaces := Namespaces()).entered():
+            with (namespaces := LinuxNamespaces()).entered():
                 seen = [namespaces.is_isolated, is_listening(port)]
                 with socket.create_server(("127.0.0.1", port)):
                     seen.append(is_listening(port))
@@ -71,7 +71,7 @@ def test_a_run_has_its_own_loopback_and_no_other_interface(in_fork):
 
 def test_mounts_reach_children_and_leave_the_host_unchanged(in_fork):
     def check(folder):
-        prepare()
+        require_isolation()
         for name in ("volume", "empty", "hidden"):
             (folder / name).mkdir()
         (folder / "volume/key").write_text("a")
@@ -84,7 +84,7 @@ def test_mounts_reach_children_and_leave_the_host_unchanged(in_fork):
             Path("/tmp"): folder / "empty",
         }
         script = f"cat {top}/certs/key {top}/certs/inner/file; ls {folder}/hidden; : >{folder}.new"
-        (namespaces := Namespaces()).mount(mounts, [folder])
+        (namespaces := LinuxNamespaces()).mount(mounts, [folder])
         with namespaces.entered():
             output = subprocess.check_output(["/bin/sh", "-c", script], text=True)
         return output.split(), top.exists(), Path(f"{folder}.new").exists(), str(Path.cwd())

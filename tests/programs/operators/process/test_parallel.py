@@ -18,7 +18,7 @@ from wavetank.programs.operators.process import isolation
 
 pytestmark = [
     pytest.mark.slow,
-    pytest.mark.skipif(bool(isolation.why_not_isolated()), reason="needs namespaces"),
+    pytest.mark.skipif(bool(isolation.isolation_unavailable_reason()), reason="needs namespaces"),
 ]
 
 OPERATOR = """
@@ -49,7 +49,7 @@ def start_hunt(folder, *arguments):
     )
 
 
-def parents(folder):
+def parent_pids(folder):
     return set((folder / "parents").read_text().split())
 
 
@@ -63,21 +63,21 @@ def processes_in(folder):
 def test_the_runs_of_workers_are_counted(tmp_path):
     with start_hunt(tmp_path, "--fixed") as hunt:
         result = json.load(hunt.stdout)
-    assert (hunt.returncode, result["runs"], len(parents(tmp_path))) == (0, 3, 3)
+    assert (hunt.returncode, result["runs"], len(parent_pids(tmp_path))) == (0, 3, 3)
     assert result["coverage"]["single_faults_tried"] == 2
 
 
 def test_a_violation_in_a_worker_is_reported(tmp_path):
     with start_hunt(tmp_path) as hunt:
         result = json.load(hunt.stdout)
-    assert hunt.returncode == 1 and len(parents(tmp_path)) > 1
+    assert hunt.returncode == 1 and len(parent_pids(tmp_path)) > 1
     assert "Service default/orders is missing" in result["counterexample"]["evidence"][0]
 
 
 @pytest.mark.parametrize(("number", "code"), [(signal.SIGTERM, 130), (signal.SIGKILL, -9)])
 def test_no_process_outlives_the_hunt(tmp_path, number, code):
     with start_hunt(tmp_path, "--hang") as hunt:
-        eventually(lambda: len(parents(tmp_path)) == 3)
+        eventually(lambda: len(parent_pids(tmp_path)) == 3)
         assert len([*processes_in(tmp_path)]) >= 5
         hunt.send_signal(number)
         hunt.communicate()

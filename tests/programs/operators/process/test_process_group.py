@@ -15,7 +15,7 @@ from tests.paths import ROOT
 
 pytest.importorskip("h11", reason="pip install h11")
 
-from wavetank.programs.operators.process import process_group as group
+from wavetank.programs.operators.process import process_group
 from wavetank.programs.operators.process.process_group import ProcessGroup
 
 URL = "http://127.0.0.1:1"
@@ -30,8 +30,8 @@ time.sleep(600)
 """
 
 
-def are_gone(pids: Path):
-    living = {each.pid for each in group._process_table() if each.state != "Z"}
+def have_all_exited(pids: Path):
+    living = {each.pid for each in process_group._process_table() if each.state != "Z"}
     return living.isdisjoint(map(int, pids.read_text().split()))
 
 
@@ -57,14 +57,14 @@ def test_a_kill_includes_children_in_other_groups(tmp_path, monkeypatch, has_pro
     if not has_proc:
         if not shutil.which("ps"):
             pytest.skip("needs ps")
-        monkeypatch.setattr(group, "_PROC", tmp_path / "no-proc")
+        monkeypatch.setattr(process_group, "_PROC", tmp_path / "no-proc")
     pids = tmp_path / "pids"
     command = [sys.executable, "-S", "-c", FAMILY.format(detach=True), str(pids)]
     with ProcessGroup("operator", command, tmp_path, URL) as process:
         eventually(lambda: pids.exists() and process.is_asleep)
         process.send_signal(signal.SIGSTOP)
         eventually(lambda: not process.is_asleep)
-    eventually(lambda: are_gone(pids))
+    eventually(lambda: have_all_exited(pids))
 
 
 @pytest.mark.slow
@@ -80,7 +80,7 @@ def test_no_process_outlives_the_hunt(tmp_path, number, code):
         finally:
             process.send_signal(number)
     assert process.returncode == code
-    eventually(lambda: are_gone(pids))
+    eventually(lambda: have_all_exited(pids))
 
 
 FORKED = """
@@ -109,6 +109,6 @@ def test_programs_end_with_the_fork_that_started_them(tmp_path, killed, other):
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as parent:
         pids = {"parent": parent.pid, "worker": int(parent.stdout.readline())}
         os.kill(pids[killed], signal.SIGKILL)
-        eventually(lambda: are_gone(tmp_path / killed))
-        assert not are_gone(tmp_path / other)
-    eventually(lambda: are_gone(tmp_path / other))
+        eventually(lambda: have_all_exited(tmp_path / killed))
+        assert not have_all_exited(tmp_path / other)
+    eventually(lambda: have_all_exited(tmp_path / other))

@@ -14,17 +14,21 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from wavetank.core.support.errors import BadInput
 from wavetank.programs.operators.plan import OperatorPlan
-from wavetank.programs.operators.process.hunt import FINAL_STATE_INVARIANT, ProcessHunt, Repetitions
+from wavetank.programs.operators.process.hunt import (
+    FINAL_STATE_INVARIANT,
+    ProcessHunt,
+    ReproductionRate,
+)
 from wavetank.programs.operators.process.simulation import ProcessSimulation
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.controller_selection import with_controllers
-from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault
+from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, InjectedFault
 
 EXAMPLE = ROOT / "examples" / "process_operator"
 MANIFESTS = str(EXAMPLE / "manifests")
 QUEUES = [sys.executable, "-S", str(EXAMPLE / "queues.py")]
 BARE = ["--controllers", "none"]  # without node heartbeats, a run is several times cheaper
-KILL = InjectedFault(WRITES, "POST */configmaps", 1, "killed", 1)
+KILL = InjectedFault(WRITE_CATEGORY, "POST */configmaps", 1, "killed", 1)
 
 PRELUDE = f"""
 import os, signal, sys, time
@@ -46,8 +50,8 @@ def create(name, **data):
 @pytest.fixture(autouse=True)
 def short_waits(monkeypatch):
     """Idle time counts only while the operator sleeps, so these do not depend on the machine."""
-    monkeypatch.setattr("wavetank.programs.operators.process.hunt.MIN_QUIET_S", 0.1)
-    monkeypatch.setattr("wavetank.programs.operators.process.hunt.SHORT_PATIENCE_S", 0.5)
+    monkeypatch.setattr("wavetank.programs.operators.process.hunt.MIN_QUIET_PERIOD_S", 0.1)
+    monkeypatch.setattr("wavetank.programs.operators.process.hunt.SHORT_IDLE_TIMEOUT_S", 0.5)
 
 
 def hunt_for(tmp_path, source, patience=0.15, **options):
@@ -59,7 +63,7 @@ def hunt_for(tmp_path, source, patience=0.15, **options):
     return ProcessHunt(command, config, patience=patience, **options)
 
 
-def after_creation(hunt, *faults):
+def run_creation_scenario(hunt, *faults):
     return hunt.judged(OperatorPlan(0, hunt.user.scenarios()[0].operations), faults)
 
 
@@ -103,14 +107,14 @@ def test_a_violation_that_does_not_repeat_is_not_reported(tmp_path):
         create("second")
     """
     hunt = hunt_for(tmp_path, source)
-    assert after_creation(hunt, KILL).tank.broken == ()
-    assert list(hunt.repetitions.values()) == [Repetitions(0, 3)]
+    assert run_creation_scenario(hunt, KILL).cluster.broken == ()
+    assert list(hunt.repetitions.values()) == [ReproductionRate(0, 3)]
     (message,) = hunt.unrepeated
     assert message.startswith(f"{FINAL_STATE_INVARIANT}: ConfigMap default/stray exists")
 
 
 @pytest.mark.slow
-def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
+def test_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
     source = """
     LEASES = "/apis/coordination.k8s.io/v1/namespaces/default/leases"
     while request("POST", LEASES, {"metadata": {"name": "leader"}}).get("code") == 409:
@@ -123,13 +127,13 @@ def test_a_slow_recovery_is_awaited_and_needs_no_leader_election(tmp_path):
         create("second")
     """
     hunt = hunt_for(tmp_path, source, patience=5)
-    outcome = after_creation(hunt, KILL)
-    assert outcome.oddities == (KILL,) and outcome.tank.broken == ()
+    outcome = run_creation_scenario(hunt, KILL)
+    assert outcome.faults == (KILL,) and outcome.cluster.broken == ()
     assert (hunt.runs, hunt.undecided) == (2, 0)
 
 
 @pytest.mark.slow
-def test_a_retry_beyond_the_patience_is_undecided(tmp_path):
+def test_retry_after_the_wait_limit_is_undecided(tmp_path):
     source = """
     def reconcile(queue):
         connection = queues.HTTPConnection(queues.SERVER)
@@ -140,8 +144,8 @@ def test_a_retry_beyond_the_patience_is_undecided(tmp_path):
             signal.pause()
     """
     hunt = hunt_for(tmp_path, source)
-    rejection = InjectedFault(WRITES, "POST */configmaps", 1, "unavailable")
-    assert after_creation(hunt, rejection).tank.broken == ()
+    rejection = InjectedFault(WRITE_CATEGORY, "POST */configmaps", 1, "unavailable")
+    assert run_creation_scenario(hunt, rejection).cluster.broken == ()
     (message,) = hunt.premature.values()
     assert message.startswith("ConfigMap default/first is missing") and "unavailable" in message
     assert "not a Go binary" in hunt.why_real_time
@@ -156,13 +160,13 @@ def test_runs_wait_for_an_operator_that_polls(tmp_path):
         time.sleep(0.25)
     """
     hunt = hunt_for(tmp_path, source, patience=5)
-    after_creation(hunt)
-    assert after_creation(hunt, KILL).oddities == (KILL,)
+    run_creation_scenario(hunt)
+    assert run_creation_scenario(hunt, KILL).faults == (KILL,)
 
 
 @pytest.mark.slow
 def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkeypatch):
-    monkeypatch.setattr("wavetank.programs.operators.simulation.MAX_EXCHANGES", 400)
+    monkeypatch.setattr("wavetank.programs.operators.simulation.MAX_REQUESTS_AND_DELIVERIES", 400)
     source = """
     def reconcile(queue):
         queue["metadata"]["annotations"] = {"seen": str(time.time())}
@@ -170,7 +174,7 @@ def test_an_operator_that_never_stops_writing_does_not_converge(tmp_path, monkey
     """
     hunt = hunt_for(tmp_path, source)
     outcome = hunt.oracle.fault_free(OperatorPlan(0, hunt.user.scenarios()[0].operations))
-    assert outcome.tank.broken == ("operator_eventually_stops_writing",)
+    assert outcome.cluster.broken == ("operator_eventually_stops_writing",)
 
 
 @pytest.mark.slow
@@ -183,9 +187,9 @@ def test_an_operator_that_is_not_scheduled_leaves_the_run_undecided(tmp_path, mo
         create("second")
     """
     hunt = hunt_for(tmp_path, source)
-    after_creation(hunt)
+    run_creation_scenario(hunt)
     monkeypatch.setattr("wavetank.programs.operators.process.stopwatch.MAX_STALL_S", 0.5)
-    assert after_creation(hunt, KILL).tank.broken == ()
+    assert run_creation_scenario(hunt, KILL).cluster.broken == ()
     assert (hunt.undecided, hunt.unrepeated) == (1, [])
 
 
@@ -196,7 +200,7 @@ def test_random_values_are_accepted(tmp_path):
         create("first", password=os.urandom(8).hex())
     """
     hunt = hunt_for(tmp_path, source)
-    assert after_creation(hunt, KILL).tank.broken == ()
+    assert run_creation_scenario(hunt, KILL).cluster.broken == ()
     assert (hunt.undecided, hunt.unrepeated) == (0, [])
 
 
@@ -207,7 +211,7 @@ def test_requests_from_a_web_page_are_refused(tmp_path):
         connection.request("GET", MAPS, headers={"Origin": "http://example.com"})
         create("first", code=str(connection.getresponse().status))
     """
-    state = dict(after_creation(hunt_for(tmp_path, source)).tank.final_state())
+    state = dict(run_creation_scenario(hunt_for(tmp_path, source)).cluster.final_state())
     assert state["ConfigMap default/first"]["data"] == {"code": "403"}
 
 
@@ -222,7 +226,7 @@ def test_an_operator_that_does_not_start_is_bad_input(program, message):
     limit = 0.5 if "sleep" in program else None
     command = [sys.executable, "-S", "-c", program]
     with pytest.raises(BadInput, match=message):
-        after_creation(ProcessHunt(command, load_cluster_config([MANIFESTS]), limit=limit))
+        run_creation_scenario(ProcessHunt(command, load_cluster_config([MANIFESTS]), limit=limit))
 
 
 @pytest.mark.parametrize(
@@ -241,7 +245,7 @@ def test_bad_arguments(arguments, message, capsys):
 
 
 @pytest.mark.slow
-def test_an_undecided_hunt_keeps_to_its_runs(tmp_path):
+def test_undecided_hunt_respects_its_run_limit(tmp_path):
     hunt = hunt_for(tmp_path, "def reconcile(queue): create('first')", max_runs=1)
     hunt.premature[frozenset()] = "a later retry could mend it"
     assert hunt.go(Budget(), 0).runs == 1

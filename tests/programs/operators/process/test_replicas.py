@@ -5,9 +5,9 @@ import sys
 
 import pytest
 
-from tests.core.support.real_programs import program, slow
+from tests.core.support.real_programs import require_program, slow
 from tests.paths import ROOT
-from tests.programs.operators.support import CASES, case_config, scenario
+from tests.programs.operators.support import CASES, case_config, find_scenario
 from wavetank.cli import main
 from wavetank.core.traces.replay import replay
 from wavetank.programs.operators.process.hunt import ProcessHunt
@@ -17,8 +17,8 @@ ONE_LEADER = "operator_has_one_active_leader"
 
 @pytest.fixture(autouse=True)
 def short_waits(monkeypatch):
-    monkeypatch.setattr("wavetank.programs.operators.process.hunt.MIN_QUIET_S", 0.1)
-    monkeypatch.setattr("wavetank.programs.operators.process.hunt.REPETITIONS", 1)
+    monkeypatch.setattr("wavetank.programs.operators.process.hunt.MIN_QUIET_PERIOD_S", 0.1)
+    monkeypatch.setattr("wavetank.programs.operators.process.hunt.REPRODUCTION_RUNS", 1)
 
 
 def command(name, *options):
@@ -28,16 +28,16 @@ def command(name, *options):
 @pytest.mark.slow
 @pytest.mark.parametrize(("option", "broken"), [("keeps_working", (ONE_LEADER,)), ("exits", ())])
 def test_a_former_leader_must_stop(option, broken, monkeypatch):
-    monkeypatch.setattr("wavetank.programs.operators.process.replicas.HEAD_START_S", 60)
+    monkeypatch.setattr("wavetank.programs.operators.process.replicas.SUCCESSOR_WRITE_DELAY_S", 60)
     hunt = ProcessHunt(command("elected.py", option), case_config(), patience=0.3)
-    plan = scenario(hunt, "creates")
-    faults = tuple(f for f in hunt._order.single_faults[plan.errands] if f.what == "failover")
-    tank = hunt.judged(plan, faults).tank
-    assert tank.broken == broken
+    plan = find_scenario(hunt, "creates")
+    faults = tuple(f for f in hunt._order.single_faults[plan.operations] if f.what == "failover")
+    cluster = hunt.judged(plan, faults).cluster
+    assert cluster.broken == broken
     assert [*hunt.notes] == ["failover: a second replica took over Lease default/sites"]
     for name in broken:
-        assert "the former leader creates ConfigMap default/home" in tank.evidence(name)[0]
-        assert replay(tank.trace(name)).outcome == "same"
+        assert "the former leader creates ConfigMap default/home" in cluster.evidence(name)[0]
+        assert replay(cluster.trace(name)).outcome == "same"
 
 
 @pytest.mark.slow
@@ -60,7 +60,11 @@ def test_the_leader_election_of_client_go_passes(tmp_path, capsys):
     script = ROOT / "examples" / "process_operator" / "rollout.yaml"
     options = ["--script", str(script), "--controllers", "*,-deployment,-replicaset", "--no-save"]
     options += ["--faults", "failover", "--runs", "3", "--idle", "1h"]
-    manager = [program("kube-controller-manager"), "--kubeconfig={kubeconfig}", "--secure-port=0"]
+    manager = [
+        require_program("kube-controller-manager"),
+        "--kubeconfig={kubeconfig}",
+        "--secure-port=0",
+    ]
     manager += ["--controllers=deployment,replicaset", f"--flex-volume-plugin-dir={tmp_path}"]
     assert main(["hunt", "--operator", *options, "--", *manager]) == 0
     assert "took over Lease kube-system/kube-controller-manager" in capsys.readouterr().out

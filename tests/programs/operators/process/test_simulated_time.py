@@ -8,12 +8,12 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from tests.paths import ROOT
 from wavetank.core.traces.replay import replay
-from wavetank.programs.operators.lifecycle import waiting_for
+from wavetank.programs.operators.lifecycle import wait_operation
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
 from wavetank.programs.serve.cluster import load_cluster_config
 from wavetank.programs.serve.controller_selection import with_controllers
-from wavetank.programs.serve.fault_schedule import WRITES, InjectedFault
+from wavetank.programs.serve.fault_schedule import WRITE_CATEGORY, InjectedFault
 
 pytestmark = [
     pytest.mark.slow,
@@ -24,7 +24,7 @@ pytestmark = [
 ]
 
 RENEWAL = "operator_renews_certificates_before_expiry"
-REJECTION = InjectedFault(WRITES, "POST */configmaps", 1, "unavailable")
+REJECTION = InjectedFault(WRITE_CATEGORY, "POST */configmaps", 1, "unavailable")
 
 
 @pytest.fixture(scope="module")
@@ -34,25 +34,25 @@ def run(timed_operator):
 
     def judged(flags, *faults, days=0):
         hunt = ProcessHunt([timed_operator, *flags.split()], config)
-        idling = [waiting_for(days * 86400)] if days else []
+        idling = [wait_operation(days * 86400)] if days else []
         plan = OperatorPlan(0, (*hunt.user.scenarios()[0].operations, *idling))
         outcome = hunt.judged(plan, faults)
         assert (hunt.why_real_time, hunt.undecided, hunt.unrepeated) == ("", 0, [])
-        assert outcome.oddities == faults
-        return outcome.tank
+        assert outcome.faults == faults
+        return outcome.cluster
 
     return judged
 
 
 def test_a_requeue_after_ten_minutes_fires_and_the_leader_keeps_its_lease(run):
-    tank = run("-later=10m -elect")
+    cluster = run("-later=10m -elect")
     first, second = (
         when
-        for when, text in tank.story
+        for when, text in cluster.story
         if text.endswith(("/first", "/second")) and "creates" in text
     )
     assert 599 <= second - first <= 901
-    assert (tank.broken, tank.exits) == ((), [])
+    assert (cluster.broken, cluster.exits) == ((), [])
 
 
 @pytest.mark.parametrize("flags", ["-retry=10m", "-minutely -retry=90s"])
@@ -61,13 +61,13 @@ def test_a_late_retry_and_scheduled_work_are_no_violation(run, flags):
 
 
 def test_a_certificate_that_is_renewed_at_a_resync_passes(run):
-    tank = run("-lifetime=8760h -renew=24h", days=400)
-    assert tank.broken == ()
-    assert 364 < tank.writes[-1] / 86400 < 365
+    cluster = run("-lifetime=8760h -renew=24h", days=400)
+    assert cluster.broken == ()
+    assert 364 < cluster.writes[-1] / 86400 < 365
 
 
 def test_a_certificate_that_expires_before_the_next_resync_is_found(run):
-    tank = run("-lifetime=6h -renew=3h", days=1)
-    assert tank.broken == (RENEWAL,)
-    assert "Secret default/tls expired 6h after" in tank.evidence(RENEWAL)[0]
-    assert replay(tank.trace(RENEWAL)).outcome == "same"
+    cluster = run("-lifetime=6h -renew=3h", days=1)
+    assert cluster.broken == (RENEWAL,)
+    assert "Secret default/tls expired 6h after" in cluster.evidence(RENEWAL)[0]
+    assert replay(cluster.trace(RENEWAL)).outcome == "same"

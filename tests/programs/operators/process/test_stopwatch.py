@@ -14,10 +14,14 @@ pytest.importorskip("h11", reason="pip install h11")
 
 from tests.clock import eventually
 from tests.programs.operators.process.test_clock import URL
-from tests.programs.operators.process.test_process_hunt import KILL, after_creation, hunt_for
-from wavetank.programs.operators.process import process_group as group
-from wavetank.programs.operators.process.process_group import GroupUsage, ProcessGroup
-from wavetank.programs.operators.process.stopwatch import CutShortError, Lap, Stopwatch
+from tests.programs.operators.process.test_process_hunt import KILL, hunt_for, run_creation_scenario
+from wavetank.programs.operators.process import process_group
+from wavetank.programs.operators.process.process_group import GroupThreadActivity, ProcessGroup
+from wavetank.programs.operators.process.stopwatch import (
+    CutShortError,
+    Stopwatch,
+    WaitMeasurement,
+)
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks
 
 
@@ -25,13 +29,15 @@ class FakeProcess:
     """Between two samples, it runs and waits for a CPU for the given seconds."""
 
     def __init__(self, is_asleep=True, running=0, queued=0):
-        self._samples = (GroupUsage(is_asleep, {1: (n * running, n * queued)}) for n in count())
+        self._samples = (
+            GroupThreadActivity(is_asleep, {1: (n * running, n * queued)}) for n in count()
+        )
 
     def usage(self):
         return next(self._samples)
 
 
-def second_lap(*processes, traffic=(False, False)):
+def measure_second_lap(*processes, traffic=(False, False)):
     stopwatch, polls = Stopwatch(), iter((False, False, *traffic))
     return [stopwatch.wait(processes, lambda _: next(polls), 8) for _ in range(2)][1]
 
@@ -47,17 +53,19 @@ def second_lap(*processes, traffic=(False, False)):
     ],
 )
 def test_a_lap_is_the_time_that_the_slowest_replica_had(usage, seconds, idle):
-    assert second_lap(FakeProcess(), FakeProcess(*usage)) == Lap(False, seconds, idle)
+    assert measure_second_lap(FakeProcess(), FakeProcess(*usage)) == WaitMeasurement(
+        False, seconds, idle
+    )
 
 
 @pytest.mark.parametrize("traffic", [(True,), (False, True)])
 def test_waiting_for_a_response_is_not_idle(traffic):
-    assert second_lap(FakeProcess(), traffic=traffic) == Lap(True, 0, 0)
+    assert measure_second_lap(FakeProcess(), traffic=traffic) == WaitMeasurement(True, 0, 0)
 
 
 @pytest.mark.skipif(not Path("/proc/self/schedstat").exists(), reason="no scheduler statistics")
 def test_a_new_child_is_seen_at_once(tmp_path, monkeypatch):
-    monkeypatch.setattr(group, "monotonic", lambda: 1000.0)  # no periodic scan
+    monkeypatch.setattr(process_group, "monotonic", lambda: 1000.0)  # no periodic scan
     program = (
         "import os, signal as s; s.pthread_sigmask(s.SIG_BLOCK, [s.SIGUSR1]); print('ready'); "
         "s.sigwait([s.SIGUSR1]); os.fork() or os.kill(os.getpid(), s.SIGSTOP); "
@@ -72,11 +80,11 @@ def test_a_new_child_is_seen_at_once(tmp_path, monkeypatch):
 
 
 @pytest.mark.parametrize(("is_asleep", "error"), [(True, TimeoutError), (False, CutShortError)])
-def test_a_webhook_times_out_only_if_it_could_have_answered(monkeypatch, is_asleep, error):
+def test_webhook_times_out_only_if_it_had_time_to_respond(monkeypatch, is_asleep, error):
     monkeypatch.setattr("wavetank.programs.operators.process.stopwatch.MAX_STALL_S", 0.05)
     namespaces = SimpleNamespace(entered=lambda network_only: nullcontext())
     pod = SimpleNamespace(process=FakeProcess(is_asleep), namespaces=namespaces)
-    webhooks = SimpleNamespace(_tank=SimpleNamespace(pod=pod, stopwatch=Stopwatch()))
+    webhooks = SimpleNamespace(_simulation=SimpleNamespace(pod=pod, stopwatch=Stopwatch()))
     call = asyncio.wait_for(asyncio.Event().wait(), 0.02)
     with pytest.raises(error):
         OperatorWebhooks._finish(webhooks, call, lambda: None)
@@ -89,5 +97,5 @@ def test_pauses_of_the_machine_change_no_verdict(tmp_path, monkeypatch):
         "wavetank.programs.operators.process.simulation.monotonic", lambda: next(hours)
     )
     hunt = hunt_for(tmp_path, "def reconcile(queue): create('first'), create('second')", 0.05)
-    outcome = after_creation(hunt, KILL)
-    assert (outcome.oddities, outcome.tank.broken, hunt.undecided) == ((KILL,), (), 0)
+    outcome = run_creation_scenario(hunt, KILL)
+    assert (outcome.faults, outcome.cluster.broken, hunt.undecided) == ((KILL,), (), 0)

@@ -14,7 +14,7 @@ OPERATIONS: dict[tuple[str, str], Operation] = {}
 """By client and operation."""
 
 
-def does(client: str, operation: str) -> Callable[[Operation], Operation]:
+def client_operation(client: str, operation: str) -> Callable[[Operation], Operation]:
     """Registers a function that has the client do this, and fails when it cannot."""
 
     def register(function: Operation) -> Operation:
@@ -25,7 +25,7 @@ def does(client: str, operation: str) -> Callable[[Operation], Operation]:
     return register
 
 
-def table() -> str:
+def operations_table() -> str:
     """The operations of each client, in Markdown."""
     lines = ["| Client | Tested |", "| --- | --- |"]
     for client in dict.fromkeys(client for client, _ in OPERATIONS):

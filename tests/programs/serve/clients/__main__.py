@@ -1,5 +1,5 @@
 """Prints the table for ``docs/serve.md``."""
 
-from tests.programs.serve.clients import kopf, kubectl, lightkube, python, table  # noqa: F401
+from tests.programs.serve.clients import kopf, kubectl, lightkube, operations_table, python  # noqa: F401
 
-print(table())
+print(operations_table())

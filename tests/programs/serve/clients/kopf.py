@@ -12,7 +12,7 @@ import pytest
 
 from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
-from tests.programs.serve.clients import does
+from tests.programs.serve.clients import client_operation
 from tests.programs.serve.clients.kubectl import kubectl
 from wavetank.programs.serve import Cluster
 
@@ -20,7 +20,7 @@ OPERATOR = ROOT / "examples" / "operator"
 
 
 @cache
-def operated(cluster: Cluster) -> dict[str, Any]:
+def reconciled_website(cluster: Cluster) -> dict[str, Any]:
     """A Website after the operator has seen it created and scaled."""
     pytest.importorskip("kopf", reason="pip install kopf")
     pytest.importorskip("kubernetes", reason="pip install kubernetes")
@@ -34,9 +34,9 @@ def operated(cluster: Cluster) -> dict[str, Any]:
         text=True,
     )
     try:
-        until(cluster, "get deployment site -o jsonpath={.status.readyReplicas}", "2")
+        poll_until(cluster, "get deployment site -o jsonpath={.status.readyReplicas}", "2")
         kubectl(cluster, """patch website site --type=merge -p {"spec":{"replicas":3}}""")
-        until(cluster, "get deployment site -o jsonpath={.status.readyReplicas}", "3")
+        poll_until(cluster, "get deployment site -o jsonpath={.status.readyReplicas}", "3")
     finally:
         operator.terminate()
         said = operator.communicate(timeout=HANG_SECONDS)[1]
@@ -45,7 +45,7 @@ def operated(cluster: Cluster) -> dict[str, Any]:
     return found
 
 
-def until(cluster: Cluster, command: str, said: str) -> None:
+def poll_until(cluster: Cluster, command: str, said: str) -> None:
     """Ask again until that is the answer."""
     ends = time.monotonic() + HANG_SECONDS
     while kubectl(cluster, f"{command} --ignore-not-found") != said:
@@ -53,17 +53,17 @@ def until(cluster: Cluster, command: str, said: str) -> None:
         time.sleep(0.2)
 
 
-@does("kopf", "get -w, watch")
+@client_operation("kopf", "get -w, watch")
 def watch(cluster: Cluster) -> None:
-    assert operated(cluster)["spec"]["replicas"] == 3
+    assert reconciled_website(cluster)["spec"]["replicas"] == 3
 
 
-@does("kopf", "patch")
+@client_operation("kopf", "patch")
 def patch(cluster: Cluster) -> None:
-    notes = operated(cluster)["metadata"]["annotations"]
+    notes = reconciled_website(cluster)["metadata"]["annotations"]
     assert "kopf.zalando.org/last-handled-configuration" in notes
 
 
-@does("kopf", "status")
+@client_operation("kopf", "status")
 def status(cluster: Cluster) -> None:
-    assert operated(cluster)["status"]["create"] == {"deployment": "site"}
+    assert reconciled_website(cluster)["status"]["create"] == {"deployment": "site"}

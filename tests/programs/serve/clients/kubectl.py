@@ -10,14 +10,14 @@ import pytest
 
 from tests.clock import HANG_SECONDS
 from tests.paths import ROOT
-from tests.programs.serve.clients import does
+from tests.programs.serve.clients import client_operation
 from wavetank.programs.serve import Cluster
 
 OPERATOR = ROOT / "examples" / "operator"
 BESIDE_PYTHON = str(Path(sys.executable).parent)
 
 
-def program() -> str:
+def kubectl_path() -> str:
     """Where kubectl is."""
     found = shutil.which("kubectl", path=BESIDE_PYTHON) or shutil.which("kubectl")
     if found is None:
@@ -28,7 +28,7 @@ def program() -> str:
 def kubectl(cluster: Cluster, command: str, *, code: int = 0, given: str = "") -> str:
     """What the command prints, on either output; it ends with this exit code."""
     done = subprocess.run(
-        [program(), *command.split()],
+        [kubectl_path(), *command.split()],
         env={**os.environ, **cluster.environment},
         input=given,
         capture_output=True,
@@ -40,7 +40,7 @@ def kubectl(cluster: Cluster, command: str, *, code: int = 0, given: str = "") -
     return done.stdout + done.stderr
 
 
-def deployed(cluster: Cluster, name: str, replicas: int = 2) -> None:
+def create_ready_deployment(cluster: Cluster, name: str, replicas: int = 2) -> None:
     """A Deployment of this name whose pods are ready."""
     kubectl(cluster, f"create deployment {name} --image={name}:1 --replicas={replicas}")
     kubectl(cluster, f"rollout status deployment/{name} --timeout=5m")
@@ -54,30 +54,30 @@ data: {colour: COLOUR}
 """
 
 
-def config(name: str, colour: str) -> str:
+def config_map_manifest(name: str, colour: str) -> str:
     """A manifest."""
     return CONFIG.replace("NAME", name).replace("COLOUR", colour)
 
 
-@does("kubectl", "get")
+@client_operation("kubectl", "get")
 def get(cluster: Cluster) -> None:
     head, *rows = kubectl(cluster, "get nodes").splitlines()
     assert head.split() == ["NAME", "STATUS", "ROLES", "AGE", "VERSION"]
     assert [row.split()[:2] for row in rows] == [["n1", "Ready"], ["n2", "Ready"], ["n3", "Ready"]]
 
 
-@does("kubectl", "get -o wide")
+@client_operation("kubectl", "get -o wide")
 def get_wide(cluster: Cluster) -> None:
-    deployed(cluster, "wide", 1)
+    create_ready_deployment(cluster, "wide", 1)
     head, row = kubectl(cluster, "get pods -l app=wide -o wide").splitlines()
     assert "NODE" in head and "10.244." in row and " n" in row
 
 
-@does("kubectl", "get -w, watch")
+@client_operation("kubectl", "get -w, watch")
 def get_watch(cluster: Cluster) -> None:
-    deployed(cluster, "seen", 1)
+    create_ready_deployment(cluster, "seen", 1)
     watching = subprocess.Popen(
-        [program(), "get", "pods", "-w", "-l", "app=seen", "--no-headers"],
+        [kubectl_path(), "get", "pods", "-w", "-l", "app=seen", "--no-headers"],
         env={**os.environ, **cluster.environment},
         stdout=subprocess.PIPE,
         text=True,
@@ -92,52 +92,58 @@ def get_watch(cluster: Cluster) -> None:
         watching.communicate()
 
 
-@does("kubectl", "describe")
+@client_operation("kubectl", "describe")
 def describe(cluster: Cluster) -> None:
-    deployed(cluster, "told", 2)
+    create_ready_deployment(cluster, "told", 2)
     assert "2 desired | 2 updated | 2 total | 2 available" in kubectl(
         cluster, "describe deployment told"
     )
 
 
-@does("kubectl", "explain")
+@client_operation("kubectl", "explain")
 def explain(cluster: Cluster) -> None:
     assert "maxSurge" in kubectl(cluster, "explain deployment.spec.strategy.rollingUpdate")
 
 
-@does("kubectl", "create, delete")
+@client_operation("kubectl", "create, delete")
 def create_and_delete(cluster: Cluster) -> None:
     kubectl(cluster, "create configmap passing --from-literal=a=b")  # sent as protobuf
     kubectl(cluster, "delete configmap passing")
     assert "NotFound" in kubectl(cluster, "get configmap passing", code=1)
 
 
-@does("kubectl", "apply, client-side")
+@client_operation("kubectl", "apply, client-side")
 def apply(cluster: Cluster) -> None:
     for colour, said in (("red", "created"), ("blue", "configured"), ("blue", "unchanged")):
-        assert said in kubectl(cluster, "apply -f -", given=config("applied", colour))
+        assert said in kubectl(cluster, "apply -f -", given=config_map_manifest("applied", colour))
     assert kubectl(cluster, "get configmap applied -o jsonpath={.data.colour}") == "blue"
 
 
-@does("kubectl", "apply, server-side")
+@client_operation("kubectl", "apply, server-side")
 def apply_server_side(cluster: Cluster) -> None:
     command = "apply --server-side -f -"
-    assert "serverside-applied" in kubectl(cluster, command, given=config("owned", "red"))
-    kubectl(cluster, "apply --server-side --field-manager=other -f -", given=config("other", "x"))
+    assert "serverside-applied" in kubectl(
+        cluster, command, given=config_map_manifest("owned", "red")
+    )
+    kubectl(
+        cluster,
+        "apply --server-side --field-manager=other -f -",
+        given=config_map_manifest("other", "x"),
+    )
     other = f"{command} --field-manager=other"
-    assert "conflict" in kubectl(cluster, other, given=config("owned", "blue"), code=1)
-    kubectl(cluster, f"{other} --force-conflicts", given=config("owned", "blue"))
+    assert "conflict" in kubectl(cluster, other, given=config_map_manifest("owned", "blue"), code=1)
+    kubectl(cluster, f"{other} --force-conflicts", given=config_map_manifest("owned", "blue"))
 
 
-@does("kubectl", "patch")
+@client_operation("kubectl", "patch")
 def patch(cluster: Cluster) -> None:
-    deployed(cluster, "patched", 1)
+    create_ready_deployment(cluster, "patched", 1)
     kubectl(cluster, """patch deployment patched -p {"spec":{"replicas":3}}""")
     kubectl(cluster, "rollout status deployment/patched --timeout=5m")
     assert "3/3" in kubectl(cluster, "get deployment patched")
 
 
-@does("kubectl", "label, annotate")
+@client_operation("kubectl", "label, annotate")
 def label(cluster: Cluster) -> None:
     kubectl(cluster, "create configmap labelled")
     kubectl(cluster, "label configmap labelled tier=deck")
@@ -145,17 +151,17 @@ def label(cluster: Cluster) -> None:
     assert kubectl(cluster, "get configmap -l tier=deck -o name") == "configmap/labelled\n"
 
 
-@does("kubectl", "scale")
+@client_operation("kubectl", "scale")
 def scale(cluster: Cluster) -> None:
-    deployed(cluster, "scaled", 1)
+    create_ready_deployment(cluster, "scaled", 1)
     kubectl(cluster, "scale deployment scaled --replicas=2")
     kubectl(cluster, "rollout status deployment/scaled --timeout=5m")
     assert len(kubectl(cluster, "get pods -l app=scaled -o name").splitlines()) == 2
 
 
-@does("kubectl", "set image, rollout status, undo, restart")
+@client_operation("kubectl", "set image, rollout status, undo, restart")
 def rollout(cluster: Cluster) -> None:
-    deployed(cluster, "rolled")
+    create_ready_deployment(cluster, "rolled")
     image = "get deployment rolled -o jsonpath={.spec.template.spec.containers[0].image}"
     kubectl(cluster, "set image deployment/rolled *=rolled:2")
     kubectl(cluster, "rollout status deployment/rolled --timeout=5m")
@@ -168,9 +174,9 @@ def rollout(cluster: Cluster) -> None:
     assert len(kubectl(cluster, "get replicasets -l app=rolled -o name").splitlines()) == 3
 
 
-@does("kubectl", "rollout history; a rollout that fails")
+@client_operation("kubectl", "rollout history; a rollout that fails")
 def history(cluster: Cluster) -> None:
-    deployed(cluster, "recorded", 1)
+    create_ready_deployment(cluster, "recorded", 1)
     kubectl(cluster, "set image deployment/recorded *=web:bad")
     late = kubectl(cluster, "rollout status deployment/recorded --timeout=5m", code=1)
     assert "exceeded its progress deadline" in late
@@ -192,7 +198,7 @@ spec:
 """
 
 
-@does("kubectl", "rollouts of StatefulSets and DaemonSets")
+@client_operation("kubectl", "rollouts of StatefulSets and DaemonSets")
 def rollouts_of_sets(cluster: Cluster) -> None:
     for kind, name in (("StatefulSet", "kept"), ("DaemonSet", "everywhere")):
         manifest = SETS.replace("KIND", kind).replace("NAME", name)
@@ -206,7 +212,7 @@ def rollouts_of_sets(cluster: Cluster) -> None:
         assert ran == [f"{name}:1"] * (1 if kind == "StatefulSet" else 3)
 
 
-@does("kubectl", "delete a namespace")
+@client_operation("kubectl", "delete a namespace")
 def delete_namespace(cluster: Cluster) -> None:
     kubectl(cluster, "create namespace passing")
     kubectl(cluster, "create deployment web --image=web:1 -n passing")
@@ -215,16 +221,16 @@ def delete_namespace(cluster: Cluster) -> None:
     assert "No resources" in kubectl(cluster, "get deployments,replicasets,pods -n passing")
 
 
-@does("kubectl", "delete --cascade")
+@client_operation("kubectl", "delete --cascade")
 def cascade(cluster: Cluster) -> None:
     for policy, left in (("background", 0), ("foreground", 0), ("orphan", 1)):
-        deployed(cluster, policy, 1)
+        create_ready_deployment(cluster, policy, 1)
         kubectl(cluster, f"delete deployment {policy} --cascade={policy} --timeout=5m")
         kept = kubectl(cluster, f"get replicasets -l app={policy} -o name").count("replicaset")
         assert kept == left, policy
 
 
-@does("kubectl", "wait")
+@client_operation("kubectl", "wait")
 def wait(cluster: Cluster) -> None:
     kubectl(cluster, "create deployment awaited --image=awaited:1")
     kubectl(cluster, "wait --for=condition=Available deployment/awaited --timeout=5m")
@@ -233,14 +239,14 @@ def wait(cluster: Cluster) -> None:
     kubectl(cluster, "wait --for=delete pod -l app=awaited --timeout=5m")
 
 
-@does("kubectl", "cordon, drain; a budget that blocks")
+@client_operation("kubectl", "cordon, drain; a budget that blocks")
 def drain(cluster: Cluster) -> None:
-    deployed(cluster, "guarded", 1)
+    create_ready_deployment(cluster, "guarded", 1)
     node = kubectl(cluster, "get pod -l app=guarded -o jsonpath={.items[0].spec.nodeName}")
     kubectl(cluster, "create pdb guarded --selector=app=guarded --min-available=1")
     command = f"drain {node} --pod-selector=app=guarded --timeout=5m"
     pod = kubectl(cluster, "get pod -l app=guarded -o name")
-    words, environment = [program(), *command.split()], {**os.environ, **cluster.environment}
+    words, environment = [kubectl_path(), *command.split()], {**os.environ, **cluster.environment}
     with subprocess.Popen(
         words, env=environment, stderr=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True
     ) as blocked:
@@ -255,12 +261,12 @@ def drain(cluster: Cluster) -> None:
     kubectl(cluster, f"uncordon {node}")
 
 
-@does("kubectl", "auth can-i")
+@client_operation("kubectl", "auth can-i")
 def auth(cluster: Cluster) -> None:
     assert kubectl(cluster, "auth can-i create pods") == "yes\n"
 
 
-@does("kubectl", "custom resources")
+@client_operation("kubectl", "custom resources")
 def custom_resources(cluster: Cluster) -> None:
     kubectl(cluster, f"apply -f {OPERATOR / 'definition.yaml'}")
     kubectl(cluster, f"apply -f {OPERATOR / 'website.yaml'}")

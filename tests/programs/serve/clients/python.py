@@ -4,26 +4,26 @@ from typing import Any
 
 import pytest
 
-from tests.programs.serve.clients import does
+from tests.programs.serve.clients import client_operation
 from wavetank.programs.serve import Cluster
 
 
-def api(cluster: Cluster) -> Any:
+def api_client(cluster: Cluster) -> Any:
     """The package and a client of it, configured by the cluster's kubeconfig."""
     kubernetes = pytest.importorskip("kubernetes", reason="pip install kubernetes")
     return kubernetes, kubernetes.config.new_client_from_config(str(cluster.kubeconfig))
 
 
-def made(cluster: Cluster, name: str) -> tuple[Any, Any]:
+def create_config_map(cluster: Cluster, name: str) -> tuple[Any, Any]:
     """A ConfigMap of this name, and the client that has made it."""
-    kubernetes, client = api(cluster)
+    kubernetes, client = api_client(cluster)
     core = kubernetes.client.CoreV1Api(client)
     return core, core.create_namespaced_config_map("default", {"metadata": {"name": name}})
 
 
-@does("kubernetes (Python)", "get")
+@client_operation("kubernetes (Python)", "get")
 def get(cluster: Cluster) -> None:
-    kubernetes, client = api(cluster)
+    kubernetes, client = api_client(cluster)
     core = kubernetes.client.CoreV1Api(client)
     assert [node.metadata.name for node in core.list_node().items] == ["n1", "n2", "n3"]
     with pytest.raises(kubernetes.client.ApiException) as refused:
@@ -31,10 +31,10 @@ def get(cluster: Cluster) -> None:
     assert refused.value.status == 404
 
 
-@does("kubernetes (Python)", "get -w, watch")
+@client_operation("kubernetes (Python)", "get -w, watch")
 def watch(cluster: Cluster) -> None:
-    kubernetes, _ = api(cluster)
-    core, note = made(cluster, "py-watched")
+    kubernetes, _ = api_client(cluster)
+    core, note = create_config_map(cluster, "py-watched")
     core.delete_namespaced_config_map("py-watched", "default")
     events = kubernetes.watch.Watch().stream(
         core.list_namespaced_config_map,
@@ -46,23 +46,23 @@ def watch(cluster: Cluster) -> None:
     assert [event["type"] for event in events] == ["DELETED"]
 
 
-@does("kubernetes (Python)", "create, delete")
+@client_operation("kubernetes (Python)", "create, delete")
 def create_and_delete(cluster: Cluster) -> None:
-    core, note = made(cluster, "py-made")
+    core, note = create_config_map(cluster, "py-made")
     assert note.metadata.uid
     core.delete_namespaced_config_map("py-made", "default")
 
 
-@does("kubernetes (Python)", "patch")
+@client_operation("kubernetes (Python)", "patch")
 def patch(cluster: Cluster) -> None:
-    core, _ = made(cluster, "py-patched")
+    core, _ = create_config_map(cluster, "py-patched")
     changed = core.patch_namespaced_config_map("py-patched", "default", {"data": {"a": "b"}})
     assert changed.data == {"a": "b"}
 
 
-@does("kubernetes (Python)", "status")
+@client_operation("kubernetes (Python)", "status")
 def status(cluster: Cluster) -> None:
-    kubernetes, client = api(cluster)
+    kubernetes, client = api_client(cluster)
     core = kubernetes.client.CoreV1Api(client)
     condition = {"type": "Painted", "status": "True"}
     core.patch_node_status("n3", {"status": {"conditions": [condition]}})
@@ -70,9 +70,9 @@ def status(cluster: Cluster) -> None:
     assert sorted(types) == ["Painted", "Ready"]
 
 
-@does("kubernetes (Python)", "scale")
+@client_operation("kubernetes (Python)", "scale")
 def scale(cluster: Cluster) -> None:
-    kubernetes, client = api(cluster)
+    kubernetes, client = api_client(cluster)
     apps = kubernetes.client.AppsV1Api(client)
     labels = {"app": "py-scaled"}
     pod = {"containers": [{"name": "main", "image": "main:1"}]}

@@ -3,7 +3,7 @@
 import json
 from random import Random
 
-from wavetank.core.models import layer_named, world_names
+from wavetank.core.models import huntable_model_names, model_named
 from wavetank.invariants.checker import Checker
 from wavetank.model.digest import digest
 from wavetank.search.walks.random_walk import generate_episodes
@@ -11,12 +11,14 @@ from wavetank.search.walks.random_walk import generate_episodes
 EPISODES = 6
 
 
-def ends(name: str) -> list[str]:
+def final_state_digests(name: str) -> list[str]:
     """The digests of the worlds at the end of the first few episodes of seed 0."""
-    layer = layer_named(name)
-    walks = generate_episodes(layer, layer.config(), Checker.of(layer, ()), Random(0))
-    return [digest(next(walks).world) for _ in range(EPISODES)]
+    model = model_named(name)
+    walks = generate_episodes(model, model.config(), Checker.of(model, ()), Random(0))
+    return [digest(next(walks).state) for _ in range(EPISODES)]
 
 
 if __name__ == "__main__":
-    print(json.dumps({name: ends(name) for name in world_names()}, indent=2))
+    print(
+        json.dumps({name: final_state_digests(name) for name in huntable_model_names()}, indent=2)
+    )

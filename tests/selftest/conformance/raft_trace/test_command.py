@@ -17,7 +17,7 @@ from wavetank.selftest.conformance.raft_trace.write import as_lines
 
 def run(*arguments: str) -> int:
     parser = argparse.ArgumentParser()
-    conform_trace.add_to(parser.add_subparsers())
+    conform_trace.register_command(parser.add_subparsers())
     options = parser.parse_args(["trace", *arguments])
     code: int = options.run(options)
     return code
@@ -40,14 +40,14 @@ def bad(tmp_path: Path) -> str:
     return str(path)
 
 
-def test_a_good_trace(good: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_valid_trace_is_explained(good: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(good) == 0
     (last,) = capsys.readouterr().out.splitlines()
     assert last.startswith(f"{good}: explained: ")
     assert " events, 5 nodes, at most " in last
 
 
-def test_a_bad_trace(bad: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_trace_is_not_explained(bad: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(bad) == 1
     lines = capsys.readouterr().out.splitlines()
     assert lines[0].startswith(f"{bad}:")
@@ -56,7 +56,7 @@ def test_a_bad_trace(bad: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert lines[-1].startswith(f"{bad}: not explained: ")
 
 
-def test_several_traces_have_a_last_line_of_their_own(
+def test_several_traces_end_with_a_summary_line(
     good: str, bad: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     assert run(good, bad) == 1
@@ -64,7 +64,9 @@ def test_several_traces_have_a_last_line_of_their_own(
     assert last.startswith("2 traces: 1 explained, 1 not explained, 0 undecided; ")
 
 
-def test_json(good: str, bad: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_json_output_describes_the_unexplained_event(
+    good: str, bad: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(good, bad, "--json") == 1
     explained, refused = json.loads(capsys.readouterr().out)
     assert explained["outcome"] == "explained"
@@ -74,7 +76,7 @@ def test_json(good: str, bad: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert refused["unexplained"]["possible"][0]["differences"]
 
 
-def test_undecided(good: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_undecided_trace_is_reported(good: str, capsys: pytest.CaptureFixture[str]) -> None:
     assert run(good, "--states", "1") == 3
     assert "undecided: " in capsys.readouterr().out
 
@@ -88,7 +90,7 @@ def test_bad_input(tmp_path: Path) -> None:
         run(str(path), "--max-inflight", "0")
 
 
-def test_events_of_other_names_are_refused_or_counted(
+def test_unknown_events_are_rejected_or_counted(
     good: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
     first, *rest = Path(good).read_text().splitlines()
@@ -100,12 +102,14 @@ def test_events_of_other_names_are_refused_or_counted(
     assert capsys.readouterr().err == "skipped unknown events: DiskFull 2\n"
 
 
-def test_a_folder_is_its_traces(good: str, capsys: pytest.CaptureFixture[str]) -> None:
+def test_folder_argument_expands_to_its_traces(
+    good: str, capsys: pytest.CaptureFixture[str]
+) -> None:
     assert run(str(Path(good).parent)) == 0
     assert capsys.readouterr().out.startswith(f"{good}: explained: ")
 
 
-def test_a_snapshot_is_told_under_either_name(tmp_path: Path) -> None:
+def test_snapshot_event_is_accepted_under_either_name(tmp_path: Path) -> None:
     named = tmp_path / "named.ndjson"
     often = (("compact", 3.0), ("change_conf", 5.0))
     lines = as_lines(record(Plan(seed=2, often=often))).splitlines()

@@ -9,10 +9,14 @@ from typing import Any
 import pytest
 
 from wavetank.core.support.errors import BadInput
-from wavetank.selftest.conformance.raft_trace.event import Event, TraceMessage, differences
+from wavetank.selftest.conformance.raft_trace.event import (
+    TraceMessage,
+    TracingEvent,
+    describe_event_differences,
+)
 from wavetank.selftest.conformance.raft_trace.read import parse_trace, read_trace
 from wavetank.selftest.conformance.raft_trace.record import Plan, record
-from wavetank.selftest.conformance.raft_trace.write import as_line, as_lines
+from wavetank.selftest.conformance.raft_trace.write import as_lines, format_event_line
 
 EVENT: dict[str, Any] = {
     "name": "SendAppendEntriesRequest",
@@ -45,7 +49,7 @@ def line(**changes: Any) -> str:
 def test_all_fields_are_read() -> None:
     (event,) = parse_trace([line()], "t")
     message = TraceMessage("MsgApp", 2, 2, 1, 1, 1, 3, 3)
-    expected = Event(
+    expected = TracingEvent(
         "SendAppendEntriesRequest",
         *(2, 2, 2, 3, "StateLeader", 4, ((1, 2, 3), ())),
         message=message,
@@ -57,28 +61,28 @@ def test_all_fields_are_read() -> None:
     assert event.place.sentence() == "t:1"
 
 
-def test_what_is_written_reads_back() -> None:
+def test_written_trace_round_trips() -> None:
     events = record(Plan(seed=3, actions=800))
     assert parse_trace(as_lines(events).splitlines(), "t") == events
 
 
-def test_a_bare_event_is_one_too() -> None:
+def test_event_without_its_wrapper_is_parsed() -> None:
     bare = json.dumps(EVENT)
     assert parse_trace([bare], "t") == parse_trace([line()], "t")
 
 
 @pytest.mark.parametrize("name", ["applied", "Applied"])
-def test_the_applied_index_of_some_versions(name: str) -> None:
+def test_optional_applied_index_is_read(name: str) -> None:
     (event,) = parse_trace([line(**{name: 3})], "t")
     assert event.applied == 3
 
 
-def test_lines_of_an_ordinary_log_are_passed_over() -> None:
+def test_ordinary_log_lines_are_skipped() -> None:
     other = ['{"level":"info","msg":"became leader"}', "", '{"tag":"other","event":{}}']
     assert len(parse_trace([*other, line()], "t")) == 1
 
 
-def test_a_change_is_read() -> None:
+def test_conf_change_is_read() -> None:
     change = {
         **{key: value for key, value in EVENT.items() if key not in ("msg", "prop")},
         "name": "ChangeConf",
@@ -127,24 +131,24 @@ def test_a_file_without_events_is_bad_input(tmp_path: Path) -> None:
         read_trace(str(tmp_path / "missing.ndjson"))
 
 
-def test_an_older_form_has_the_change_beside_the_event() -> None:
+def test_older_conf_change_format_is_read() -> None:
     changed = {**EVENT, "name": "ApplyConfChange", "cc": {"newconf": ["1", "2"]}}
     del changed["msg"], changed["prop"]
     (event,) = parse_trace([json.dumps(changed)], "t")
     assert event.newconf == (1, 2)
 
 
-def test_differences_are_told_in_the_words_of_the_file() -> None:
+def test_differences_use_the_trace_field_names() -> None:
     (logged,) = parse_trace([line()], "t")
     other = {**EVENT["msg"], "logTerm": 2, "from": "3"}
     (possible,) = parse_trace([line(log=5, msg=other)], "t")
-    assert list(differences(logged, possible)) == [
+    assert list(describe_event_differences(logged, possible)) == [
         "log 4 logged; possible: 5",
         "msg from 2 logged; possible: 3",
         "msg logTerm 1 logged; possible: 2",
     ]
 
 
-def test_a_line_has_the_keys_of_the_library() -> None:
+def test_written_line_has_the_keys_of_etcd_raft() -> None:
     (event,) = parse_trace([line()], "t")
-    assert json.loads(as_line(event)) == {"tag": "trace", "event": EVENT}
+    assert json.loads(format_event_line(event)) == {"tag": "trace", "event": EVENT}

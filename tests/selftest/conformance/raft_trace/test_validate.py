@@ -21,11 +21,15 @@ from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node, NodeConfig
 from wavetank.model.raft.quorum import committed_index
 from wavetank.model.semantic_types import Index, MemberId, Term
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.read import parse_trace
 from wavetank.selftest.conformance.raft_trace.record import Plan, record
-from wavetank.selftest.conformance.raft_trace.tracer import Dialect
-from wavetank.selftest.conformance.raft_trace.validate import Assumptions, dialect_of, validate
+from wavetank.selftest.conformance.raft_trace.tracer import TracerDialect
+from wavetank.selftest.conformance.raft_trace.validate import (
+    Assumptions,
+    detect_tracer_dialect,
+    validate_trace,
+)
 from wavetank.selftest.conformance.raft_trace.verdict import (
     TraceResult,
     TraceStatus,
@@ -35,12 +39,12 @@ from wavetank.selftest.conformance.raft_trace.verdict import (
 from wavetank.selftest.conformance.raft_trace.write import as_lines
 
 
-def trace(plan: Plan) -> list[Event]:
+def trace(plan: Plan) -> list[TracingEvent]:
     """A trace of the model as it would be read from a file: only what etcd's library writes."""
     return list(_of_the_clean_model(plan))
 
 
-def recorded(plan: Plan) -> tuple[Event, ...]:
+def recorded(plan: Plan) -> tuple[TracingEvent, ...]:
     return tuple(parse_trace(as_lines(record(plan)).splitlines(), "t"))
 
 
@@ -68,7 +72,9 @@ PLANS = {
         snapshot=Snapshot(Index(7), Term(1), Configuration((ONE, TWO, THREE), learners=(FOUR,))),
         often=(("change_conf", 2.0),),
     ),
-    "an older tracer": Plan(dialect=Dialect(conf_at_start=False, bootstrap=True, advance=True)),
+    "an older tracer": Plan(
+        dialect=TracerDialect(conf_at_start=False, bootstrap=True, advance=True)
+    ),
 }
 
 
@@ -76,7 +82,7 @@ PLANS = {
 @pytest.mark.parametrize("seed", range(4))
 def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
     plan = evolve(PLANS[name], seed=seed, actions=1200)
-    verdict = validate(trace(plan), "t")
+    verdict = validate_trace(trace(plan), "t")
     assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))
     assert verdict.explained == verdict.events
 
@@ -84,25 +90,25 @@ def test_a_trace_of_the_model_is_explained(name: str, seed: int) -> None:
 def test_changes_that_a_leader_did_not_validate_are_explained_by_a_named_assumption() -> None:
     config = NodeConfig(disable_conf_change_validation=True)
     events = trace(Plan(config=config, actions=500, often=(("change_conf", 5.0),)))
-    verdict = validate(events, "t")
+    verdict = validate_trace(events, "t")
     assert "explained, assuming Config.DisableConfChangeValidation" in format_summary(verdict)
     assert verdict.agrees and verdict.as_json()["assumed"]
-    strict = validate(events, "t", Assumptions(conf_change_validation=True))
+    strict = validate_trace(events, "t", Assumptions(conf_change_validation=True))
     assert strict.event is not None and strict.event.name == "ChangeConf"
-    assert not validate(trace(Plan(actions=150)), "t").assumed
+    assert not validate_trace(trace(Plan(actions=150)), "t").assumed
 
 
 def test_an_unvalidated_change_may_be_appended_without_an_event() -> None:
     """An empty change is not traced. Here one is proposed while another change is pending."""
     config = NodeConfig(disable_conf_change_validation=True)
     events = trace(Plan(config=config, actions=500, often=(("change_conf", 5.0),)))
-    second = validate(events, "t", Assumptions(conf_change_validation=True)).explained
+    second = validate_trace(events, "t", Assumptions(conf_change_validation=True)).explained
     events = [*events[:second], events[second + 1]]  # the acknowledgement without its ChangeConf
-    assert not validate(events, "t", Assumptions(conf_change_validation=True)).agrees
-    assert validate(events, "t").agrees
+    assert not validate_trace(events, "t", Assumptions(conf_change_validation=True)).agrees
+    assert validate_trace(events, "t").agrees
 
 
-def test_the_plans_reach_what_they_are_for() -> None:
+def test_plans_cover_their_intended_events() -> None:
     seen: set[str] = set()
     for name, plan in PLANS.items():
         for seed in range(4):
@@ -126,34 +132,36 @@ def test_the_plans_reach_what_they_are_for() -> None:
 
 def test_the_dialect_is_recognised() -> None:
     for dialect in (
-        Dialect(),
-        Dialect(conf_at_start=False, bootstrap=True, advance=True),
-        Dialect(one_replicate=True),
+        TracerDialect(),
+        TracerDialect(conf_at_start=False, bootstrap=True, advance=True),
+        TracerDialect(one_replicate=True),
     ):
         plan = Plan(dialect=dialect, actions=1500, often=(("change_conf", 3.0),), seed=1)
-        assert dialect_of(trace(plan)) == dialect
+        assert detect_tracer_dialect(trace(plan)) == dialect
 
 
 def test_an_older_tracer_writes_one_replicate_for_an_append() -> None:
     for seed in range(4):
-        verdict = validate(trace(Plan(seed=seed, dialect=Dialect(one_replicate=True))), "t")
+        verdict = validate_trace(
+            trace(Plan(seed=seed, dialect=TracerDialect(one_replicate=True))), "t"
+        )
         assert verdict.outcome is TraceStatus.EXPLAINED, "\n".join(describe_result(verdict))
 
 
 # -- one field changed ----------------------------------------------------------------------------
 
-Change = Callable[[Event], Event]
+Change = Callable[[TracingEvent], TracingEvent]
 
 
-def add(name: str) -> Change:
+def increment_field(name: str) -> Change:
     return lambda event: evolve(event, **{name: getattr(event, name) + 1})
 
 
 CHANGES: dict[str, Change] = {
-    "term": add("term"),
-    "vote": add("vote"),
-    "commit": add("commit"),
-    "log": add("log"),
+    "term": increment_field("term"),
+    "vote": increment_field("vote"),
+    "commit": increment_field("commit"),
+    "log": increment_field("log"),
     "role": lambda event: evolve(
         event, role="StateLeader" if event.role != "StateLeader" else "StateFollower"
     ),
@@ -164,14 +172,14 @@ CHANGES: dict[str, Change] = {
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", CHANGES)
-def test_a_changed_state_is_refused_where_it_is(name: str) -> None:
+def test_corrupted_state_is_rejected_at_its_event(name: str) -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
     started = 30  # what a node starts with is known from its first events only
     first = started + 7 * list(CHANGES).index(name)  # so that each is changed elsewhere
     for position in range(first, len(events), 67):
         corrupted = list(events)
         corrupted[position] = CHANGES[name](events[position])
-        verdict = validate(corrupted, "t")
+        verdict = validate_trace(corrupted, "t")
         assert verdict.outcome is TraceStatus.NOT_EXPLAINED
         assert verdict.explained == position, verdict.event
         assert verdict.event is corrupted[position]
@@ -182,7 +190,7 @@ MESSAGE_FIELDS = ("term", "entries", "log_term", "commit", "reject_hint", "vote"
 
 @pytest.mark.slow
 @pytest.mark.parametrize("field", MESSAGE_FIELDS)
-def test_a_changed_message_is_refused_where_it_is(field: str) -> None:
+def test_corrupted_message_is_rejected_at_its_event(field: str) -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
     with_message = [number for number, event in enumerate(events) if event.message is not None]
     for position in with_message[MESSAGE_FIELDS.index(field) :: 37]:
@@ -191,12 +199,14 @@ def test_a_changed_message_is_refused_where_it_is(field: str) -> None:
         changed = evolve(message, **{field: getattr(message, field) + 40})
         corrupted = list(events)
         corrupted[position] = evolve(events[position], message=changed)
-        verdict = validate(corrupted, "t")
+        verdict = validate_trace(corrupted, "t")
         assert verdict.outcome is TraceStatus.NOT_EXPLAINED
         assert verdict.event is corrupted[position]
 
 
-def first(events: Sequence[Event], name: str, after: int = 0, **fields: Any) -> int:
+def first_event_index(
+    events: Sequence[TracingEvent], name: str, after: int = 0, **fields: Any
+) -> int:
     """Where the first event of this name is that has these fields."""
     for number, event in enumerate(events):
         if number > after and event.name == name:
@@ -206,7 +216,7 @@ def first(events: Sequence[Event], name: str, after: int = 0, **fields: Any) -> 
     raise LookupError(name)
 
 
-def following(events: Sequence[Event], position: int) -> int:
+def next_event_index(events: Sequence[TracingEvent], position: int) -> int:
     """Where the same node's next event is."""
     node = events[position].node
     return next(n for n in range(position + 1, len(events)) if events[n].node == node)
@@ -227,20 +237,20 @@ def following(events: Sequence[Event], position: int) -> int:
         "ReceiveAppendEntriesRequest",
     ],
 )
-def test_a_missing_event_is_noticed_at_the_next_of_its_node(name: str) -> None:
+def test_missing_event_is_detected_at_the_nodes_next_event(name: str) -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
-    position = first(events, name)
-    expected = events[following(events, position)]
-    verdict = validate([*events[:position], *events[position + 1 :]], "t")
+    position = first_event_index(events, name)
+    expected = events[next_event_index(events, position)]
+    verdict = validate_trace([*events[:position], *events[position + 1 :]], "t")
     assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.event is expected
 
 
 def test_without_its_ready_a_message_cannot_arrive() -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
-    asked = first(events, "SendRequestVoteRequest")
-    ready = first(events, "Ready", asked, node=events[asked].node)
-    verdict = validate([*events[:ready], *events[ready + 1 :]], "t")
+    asked = first_event_index(events, "SendRequestVoteRequest")
+    ready = first_event_index(events, "Ready", asked, node=events[asked].node)
+    verdict = validate_trace([*events[:ready], *events[ready + 1 :]], "t")
     assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.event is not None
     # The candidate counts its own vote, or somebody hears of it, before it was let out.
@@ -251,22 +261,22 @@ def test_without_its_ready_a_message_cannot_arrive() -> None:
 
 def test_swapped_events_of_a_node_are_refused_at_the_first() -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
-    position = first(events, "BecomeLeader")
-    then = following(events, position)
+    position = first_event_index(events, "BecomeLeader")
+    then = next_event_index(events, position)
     swapped = list(events)
     swapped[position], swapped[then] = events[then], events[position]
-    verdict = validate(swapped, "t")
+    verdict = validate_trace(swapped, "t")
     assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.explained == position
     assert verdict.event is events[then]
 
 
-def test_the_other_state_is_told() -> None:
+def test_mismatch_reports_the_possible_state() -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
-    position = first(events, "Commit")
+    position = first_event_index(events, "Commit")
     event = events[position]
     events[position] = evolve(event, commit=event.commit + 2)
-    verdict = validate(events, "t")
+    verdict = validate_trace(events, "t")
     text = list(describe_result(verdict))
     assert text[0] == f"t:{position + 1}: not explained: no candidate state logs this event"
     assert f"commit {event.commit + 2} logged; possible: {event.commit}" in "\n".join(text)
@@ -276,26 +286,26 @@ def test_the_other_state_is_told() -> None:
 
 
 def test_a_bound_on_the_states_makes_it_undecided() -> None:
-    verdict = validate(trace(Plan(seed=2)), "t", Assumptions(states=2))
+    verdict = validate_trace(trace(Plan(seed=2)), "t", Assumptions(states=2))
     assert verdict.outcome is TraceStatus.UNDECIDED
     assert "exceed the limit of 2" in verdict.why
 
 
-def test_a_trace_that_begins_in_the_middle_is_refused_only_where_it_is_known() -> None:
+def test_partial_trace_is_rejected_only_on_known_terms() -> None:
     """The terms of a log that was there before are not in the trace."""
     whole = trace(Plan(seed=2, spares=0, actions=700, often=(("crash", 2.0), ("restart", 3.0))))
-    at = first(whole, "InitState", 40)
+    at = first_event_index(whole, "InitState", 40)
     node = whole[at].node
-    verdict = validate([event for event in whole[at:] if event.node == node][:3], "t")
+    verdict = validate_trace([event for event in whole[at:] if event.node == node][:3], "t")
     assert verdict.outcome is TraceStatus.EXPLAINED
-    verdict = validate([event for event in whole[at:] if event.node == node], "t")
+    verdict = validate_trace([event for event in whole[at:] if event.node == node], "t")
     assert verdict.outcome is TraceStatus.UNDECIDED
     assert "starts with a non-empty log" in verdict.why
 
 
 def test_a_node_that_never_started_does_nothing() -> None:
     events = trace(Plan(seed=2, spares=0, actions=700))
-    verdict = validate([event for event in events if event.name != "InitState"], "t")
+    verdict = validate_trace([event for event in events if event.name != "InitState"], "t")
     assert verdict.outcome is TraceStatus.NOT_EXPLAINED
     assert verdict.explained == 0
     assert verdict.why == "node 1 has not started"
@@ -312,33 +322,33 @@ def defect(function: str, by: Callable[..., Any]) -> Defect:
         name=name,
         title="A rule is not kept.",
         source="this test",
-        layer="raft",
+        model="raft",
         breaks=(),
         replaces=replaces,
     )
 
 
-def votes_again(node: Node, message: Message) -> bool:
+def vote_repeatedly(node: Node, message: Message) -> bool:
     """Any number of votes in a term."""
     return is_up_to_date(node.log, message.log_term, message.index)
 
 
-def learners_count(configuration: Configuration, match: dict[int, int]) -> int:
+def commit_counting_learners(configuration: Configuration, match: dict[int, int]) -> int:
     """As if learners were voters."""
     return committed_index({*configuration.voters, *configuration.learners}, match)
 
 
-def anybody_is_up_to_date(log: Log, last_term: int, last_index: int) -> bool:
+def is_always_up_to_date(log: Log, last_term: int, last_index: int) -> bool:
     """A vote for whoever asks."""
     return True
 
 
-def half(voters: int) -> int:
+def half_quorum(voters: int) -> int:
     """No majority."""
     return max(1, voters // 2)
 
 
-def unmatched(match: int, commit: int) -> int:
+def unclamped_heartbeat_commit(match: int, commit: int) -> int:
     """A heartbeat carries the leader's commit index whatever the follower has."""
     return commit
 
@@ -346,34 +356,34 @@ def unmatched(match: int, commit: int) -> int:
 DEFECTS = {
     "R1": (defect_named("R1"), {"Commit"}, {"commit"}),
     "votes again": (
-        defect("election.grants_vote", votes_again),
+        defect("election.grants_vote", vote_repeatedly),
         {"SendRequestVoteResponse"},
         {"msg reject"},
     ),
     "learners count": (
-        defect("quorum.joint_committed_index", learners_count),
+        defect("quorum.joint_committed_index", commit_counting_learners),
         {"Commit"},
         {"commit"},
     ),
     "any log will do": (
-        defect("log.is_up_to_date", anybody_is_up_to_date),
+        defect("log.is_up_to_date", is_always_up_to_date),
         {"SendRequestVoteResponse"},
         {"msg reject"},
     ),
-    "half is enough": (defect("quorum.quorum_size", half), {"BecomeLeader"}, set()),
+    "half is enough": (defect("quorum.quorum_size", half_quorum), {"BecomeLeader"}, set()),
     "heartbeat beyond the match": (
-        defect("replication.heartbeat_commit", unmatched),
+        defect("replication.heartbeat_commit", unclamped_heartbeat_commit),
         {"SendAppendEntriesRequest"},
         {"msg commit"},
     ),
 }
 
 
-def refused(found: Defect, plan: Plan) -> TraceResult | None:
+def validate_with_defect(found: Defect, plan: Plan) -> TraceResult | None:
     """The verdict on a trace of the model with the defect, by the model without it."""
     with put_back(found):
         events = recorded(plan)
-    verdict = validate(events, "t")
+    verdict = validate_trace(events, "t")
     assert verdict.outcome is not TraceStatus.UNDECIDED
     return verdict if verdict.outcome is TraceStatus.NOT_EXPLAINED else None
 
@@ -385,7 +395,7 @@ def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
     often = (("change_conf", 3.0),) if name == "learners count" else BUSY
     violations: list[TraceResult] = []
     for seed in range(60):
-        verdict = refused(found, Plan(seed=seed, actions=1500, often=often))
+        verdict = validate_with_defect(found, Plan(seed=seed, actions=1500, often=often))
         violations.extend([verdict] if verdict is not None else [])
         if len(violations) == 3:
             break
@@ -399,26 +409,28 @@ def test_a_broken_rule_is_found_at_the_event_that_breaks_it(name: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", ["R2", "R3"])
-def test_a_promise_that_a_crash_has_undone_is_found(name: str) -> None:
+def test_write_lost_in_a_crash_is_detected(name: str) -> None:
     """It is told where the node starts without it, or where it arrives though it was undone."""
-    told = {"InitState", "BecomeFollower"}
+    reported = {"InitState", "BecomeFollower"}
     late = {"ReceiveRequestVoteResponse", "ReceiveAppendEntriesResponse"}
     names: list[str] = []
     for seed in range(16):
-        verdict = refused(defect_named(name), Plan(seed=seed, actions=1500, often=BUSY))
+        verdict = validate_with_defect(
+            defect_named(name), Plan(seed=seed, actions=1500, often=BUSY)
+        )
         if verdict is not None and verdict.event is not None:
             names.append(verdict.event.name)
-        if len(names) >= 3 and told & set(names):
+        if len(names) >= 3 and reported & set(names):
             break
-    assert told & set(names)
-    assert set(names) <= told | late
+    assert reported & set(names)
+    assert set(names) <= reported | late
 
 
 @pytest.mark.slow
-def test_a_message_of_an_undone_write_is_told_as_such() -> None:
+def test_message_from_a_lost_write_is_reported_as_such() -> None:
     """The vote arrives only after the crash that has undone it."""
     plans = (Plan(seed=seed, spares=0, actions=900, often=BUSY) for seed in range(40))
-    verdicts = (refused(defect_named("R2"), plan) for plan in plans)
+    verdicts = (validate_with_defect(defect_named("R2"), plan) for plan in plans)
     found = (v for v in verdicts if v and v.event and v.event.name.startswith("Receive"))
     late = list(islice(found, 2))
     assert late

@@ -6,7 +6,7 @@ from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.etcd.mvcc import Event
 
 
-def is_kept(event: Event, compact_revision: int) -> bool:
+def survives_compaction(event: Event, compact_revision: int) -> bool:
     """Bug: drop a tombstone at the compaction revision, because its key is gone."""
     if event.revision == compact_revision:
         return event.kind == "put"
@@ -27,5 +27,5 @@ DEFECT = Defect(
         "etcd_watch_delivers_revisions_atomically",
     ),
     faults="a compaction while a watch lags",
-    replaces=(Replacement("wavetank.model.etcd.mvcc", "is_kept", is_kept),),
+    replaces=(Replacement("wavetank.model.etcd.mvcc", "survives_compaction", survives_compaction),),
 )

@@ -2,12 +2,12 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.etcd import VARIANTS
-from wavetank.model.etcd.call import Call
+from wavetank.model.etcd.call import InFlightCall
 from wavetank.model.etcd.requests import Range, Txn
 from wavetank.model.evolve import evolve
 
 
-def of_another(call: Call) -> Call:
+def call_to_apply_on_peer(call: InFlightCall) -> InFlightCall:
     """Bug: skip a transaction's ranges at other revisions, since no local client awaits them."""
     txn = call.request
     if not isinstance(txn, Txn):
@@ -31,5 +31,7 @@ DEFECT = Defect(
         "linearizable_reads_and_writes",
     ),
     faults="none",
-    replaces=(Replacement("wavetank.model.etcd.server", "of_another", of_another),),
+    replaces=(
+        Replacement("wavetank.model.etcd.server", "call_to_apply_on_peer", call_to_apply_on_peer),
+    ),
 )

@@ -4,15 +4,15 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.etcd.cluster import EtcdConfig
 from wavetank.model.etcd.config import OperatorConfig
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.watch import Watch, concerns
+from wavetank.model.etcd.watch import Watch, matches_watch
 
 
-def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
+def unsent_events(watch: Watch, store: Store) -> tuple[Event, ...]:
     """Bug: return only the put events of the compacted revision itself."""
     return tuple(
         event
         for event in store.events_after(watch.sent)
-        if concerns(watch, event)
+        if matches_watch(watch, event)
         and (event.kind == "put" or event.revision != store.compact_revision)
     )
 
@@ -33,5 +33,5 @@ DEFECT = Defect(
     faults="a compaction while a watch lags",
     breaks_of_kubernetes=("watch_cache_matches_etcd_history",),
     variant_of_full="one member",
-    replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),
+    replaces=(Replacement("wavetank.model.etcd.watch", "unsent_events", unsent_events),),
 )

@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 
 
-def start_position(after: int, revision: int) -> int:
+def watch_start_revision(after: int, revision: int) -> int:
     """Bug: start no later than the server's current revision, and send everything after it."""
     return min(after, revision)
 
@@ -23,5 +23,7 @@ DEFECT = Defect(
     faults="a lagging member",
     breaks_of_kubernetes=("watch_cache_matches_etcd_history",),
     variant_of_full="slow watches",
-    replaces=(Replacement("wavetank.model.etcd.watch", "start_position", start_position),),
+    replaces=(
+        Replacement("wavetank.model.etcd.watch", "watch_start_revision", watch_start_revision),
+    ),
 )

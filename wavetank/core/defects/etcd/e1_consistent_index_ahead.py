@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 
 
-def committed_index(applied: int, being_applied: int) -> int:
+def consistent_index_on_commit(applied: int, being_applied: int) -> int:
     """Bug: advance the index when an apply starts, so a commit can precede the apply's end."""
     return being_applied
 
@@ -27,5 +27,9 @@ DEFECT = Defect(
     breaks_of_kubernetes=("stored_object_changes_only_by_write",),
     faults="a crash between the two backend commits",
     variant_of_full="power cuts",
-    replaces=(Replacement("wavetank.model.etcd.backend", "committed_index", committed_index),),
+    replaces=(
+        Replacement(
+            "wavetank.model.etcd.backend", "consistent_index_on_commit", consistent_index_on_commit
+        ),
+    ),
 )

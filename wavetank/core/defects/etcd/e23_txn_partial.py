@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 
 
-def sub_revision(main: int, position: int) -> int:
+def main_revision_of_write(main: int, position: int) -> int:
     """Bug: give each write its own revision."""
     return main + position
 
@@ -20,5 +20,7 @@ DEFECT = Defect(
         "linearizable_reads_and_writes",
         "etcd_watch_delivers_revisions_atomically",
     ),
-    replaces=(Replacement("wavetank.model.etcd.mvcc", "sub_revision", sub_revision),),
+    replaces=(
+        Replacement("wavetank.model.etcd.mvcc", "main_revision_of_write", main_revision_of_write),
+    ),
 )

@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 
 
-def sub_revision_of_range(main: int, position: int) -> int:
+def main_revision_of_delete(main: int, position: int) -> int:
     """Bug: give each deleted key its own revision."""
     return main + position
 
@@ -21,6 +21,6 @@ DEFECT = Defect(
         "etcd_watch_delivers_revisions_atomically",
     ),
     replaces=(
-        Replacement("wavetank.model.etcd.mvcc", "sub_revision_of_range", sub_revision_of_range),
+        Replacement("wavetank.model.etcd.mvcc", "main_revision_of_delete", main_revision_of_delete),
     ),
 )

@@ -7,7 +7,7 @@ from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 
 
-def predecessor(
+def previous_key_value(
     history: FrozenList[Event], keys: FrozenMap[str, KeyValue], key: str
 ) -> KeyValue | None:
     """Bug: return the key's last value, even if the key was deleted."""
@@ -28,5 +28,5 @@ DEFECT = Defect(
         "etcd_store_matches_atomic_specification",
         "linearizable_reads_and_writes",
     ),
-    replaces=(Replacement("wavetank.model.etcd.mvcc", "predecessor", predecessor),),
+    replaces=(Replacement("wavetank.model.etcd.mvcc", "previous_key_value", previous_key_value),),
 )

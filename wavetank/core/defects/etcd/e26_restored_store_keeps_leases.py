@@ -9,7 +9,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
 
-def attached(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
+def reattach_all_keys(leases: Leases, keys: FrozenMap[str, KeyValue]) -> Leases:
     """Bug: return the leases as stored in the database, where they do not list their keys."""
     return FrozenMap({number: evolve(lease, keys=()) for number, lease in leases.items()})
 
@@ -32,5 +32,5 @@ DEFECT = Defect(
         "linearizable_reads_and_writes",
     ),
     faults="a partitioned member",
-    replaces=(Replacement("wavetank.model.etcd.leases", "attached", attached),),
+    replaces=(Replacement("wavetank.model.etcd.leases", "reattach_all_keys", reattach_all_keys),),
 )

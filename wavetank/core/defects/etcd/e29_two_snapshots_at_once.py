@@ -6,7 +6,7 @@ from wavetank.model.evolve import evolve
 from wavetank.model.raft.log import Snapshot
 
 
-def kept_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
+def retained_snapshots(received: tuple[Snapshot, ...]) -> tuple[Snapshot, ...]:
     """Bug: treat snapshot files older than the newest as orphans, and delete them."""
     return tuple(evolve(each, data=None) for each in received)
 
@@ -21,5 +21,5 @@ DEFECT = Defect(
     config=VARIANTS["snapshots"],
     breaks=("etcd_server_never_panics",),
     faults="a slow member that is partitioned twice",
-    replaces=(Replacement("wavetank.model.etcd.server", "kept_snapshots", kept_snapshots),),
+    replaces=(Replacement("wavetank.model.etcd.server", "retained_snapshots", retained_snapshots),),
 )

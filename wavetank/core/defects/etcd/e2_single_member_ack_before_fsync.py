@@ -4,15 +4,15 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.etcd.cluster import EtcdConfig
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.ready import OF_A_LEADER
+from wavetank.model.raft.ready import LEADER_MESSAGE_TYPES
 
 
 def waits_for_sync(message: Message) -> bool:
     """Bug: let a leader acknowledge its own entries to itself without waiting for the sync."""
     own = message.type is MessageType.APP_RESP and message.source == message.target
-    return message.type not in OF_A_LEADER and not own
+    return message.type not in LEADER_MESSAGE_TYPES and not own
 
 
 DEFECT = Defect(
@@ -21,7 +21,7 @@ DEFECT = Defect(
     title="A single-member cluster acknowledges a write before its log is synced to disk.",
     source="etcd issue 14370",
     model="etcd",
-    config=EtcdConfig(raft=evolve(REPLICATION_ONLY, members=1, terms=3, entries_max=4)),
+    config=EtcdConfig(raft=evolve(REPLICATION_ONLY_CONFIG, members=1, terms=3, entries_max=4)),
     breaks=(
         "etcd_acknowledged_write_is_durable",
         "linearizable_reads_and_writes",

@@ -6,7 +6,7 @@ from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
 
 
-def recovered_store(own: Store, received: Store) -> Store:
+def store_after_snapshot(own: Store, received: Store) -> Store:
     """Bug: reload everything from the snapshot except the auth state."""
     return evolve(received, auth=own.auth)
 
@@ -27,5 +27,7 @@ DEFECT = Defect(
         "linearizable_reads_and_writes",
     ),
     faults="a member that is partitioned while permissions change",
-    replaces=(Replacement("wavetank.model.etcd.server", "recovered_store", recovered_store),),
+    replaces=(
+        Replacement("wavetank.model.etcd.server", "store_after_snapshot", store_after_snapshot),
+    ),
 )

@@ -5,7 +5,7 @@ from wavetank.core.variants.etcd import VARIANTS
 from wavetank.model.semantic_types import Index
 
 
-def defragmented_index(applied: Index, on_disk: Index) -> Index:
+def consistent_index_on_defrag(applied: Index, on_disk: Index) -> Index:
     """Bug: skip the hook that writes the consistent index."""
     return on_disk
 
@@ -21,6 +21,8 @@ DEFECT = Defect(
     breaks=("etcd_store_matches_atomic_specification", "etcd_stores_match_at_same_applied_index"),
     faults="a crash after a defragmentation",
     replaces=(
-        Replacement("wavetank.model.etcd.backend", "defragmented_index", defragmented_index),
+        Replacement(
+            "wavetank.model.etcd.backend", "consistent_index_on_defrag", consistent_index_on_defrag
+        ),
     ),
 )

@@ -1,12 +1,12 @@
 """E5: a progress notification overtakes events with lower revisions on its stream."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.etcd.watch import Progress, Watch
+from wavetank.model.etcd.watch import ProgressNotification, Watch
 
 
-def notify_progress(watch: Watch, applied_revision: int) -> Progress | None:
+def notify_progress(watch: Watch, applied_revision: int) -> ProgressNotification | None:
     """Bug: notify immediately, with the server's applied revision."""
-    return Progress(applied_revision)
+    return ProgressNotification(applied_revision)
 
 
 DEFECT = Defect(

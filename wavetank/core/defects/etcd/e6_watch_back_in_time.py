@@ -7,7 +7,7 @@ from wavetank.model.etcd.watch import Watch
 from wavetank.model.evolve import evolve
 
 
-def recovered_watch(watch: Watch, store: Store) -> Watch:
+def watch_after_snapshot(watch: Watch, store: Store) -> Watch:
     """Bug: rewind to the start of the history, as a synced watch's position is never advanced."""
     return evolve(watch, sent=min(watch.sent, store.compact_revision))
 
@@ -24,5 +24,7 @@ DEFECT = Defect(
     faults="a partitioned member",
     breaks_of_kubernetes=("watch_cache_matches_etcd_history",),
     variant_of_full="snapshots",
-    replaces=(Replacement("wavetank.model.etcd.server", "recovered_watch", recovered_watch),),
+    replaces=(
+        Replacement("wavetank.model.etcd.server", "watch_after_snapshot", watch_after_snapshot),
+    ),
 )

@@ -2,12 +2,12 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.etcd.mvcc import Event, Store
-from wavetank.model.etcd.watch import Watch, concerns
+from wavetank.model.etcd.watch import Watch, matches_watch
 
 
-def events_for(watch: Watch, store: Store) -> tuple[Event, ...]:
+def unsent_events(watch: Watch, store: Store) -> tuple[Event, ...]:
     """Bug: duplicate the last event for a watch that lags enough to read from the backend."""
-    events = tuple(each for each in store.events_after(watch.sent) if concerns(watch, each))
+    events = tuple(each for each in store.events_after(watch.sent) if matches_watch(watch, each))
     return events + events[-1:] if watch.sent + 1 < store.revision else events
 
 
@@ -20,5 +20,5 @@ DEFECT = Defect(
     model="etcd",
     breaks=("etcd_watch_events_are_unique", "etcd_watch_delivers_revisions_atomically"),
     faults="a lagging watch",
-    replaces=(Replacement("wavetank.model.etcd.watch", "events_for", events_for),),
+    replaces=(Replacement("wavetank.model.etcd.watch", "unsent_events", unsent_events),),
 )

@@ -1,10 +1,12 @@
 """E8: a slow watch skips the events that did not fit into its stream."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.etcd.watch import Batch
+from wavetank.model.etcd.watch import EventBatch
 
 
-def position_after(sent: tuple[Batch, ...], left: tuple[Batch, ...], revision: int) -> int:
+def position_after_send(
+    sent: tuple[EventBatch, ...], left: tuple[EventBatch, ...], revision: int
+) -> int:
     """Bug: advance the position as if all events had been sent."""
     return revision
 
@@ -19,5 +21,7 @@ DEFECT = Defect(
     faults="a slow client",
     breaks_of_kubernetes=("watch_cache_matches_etcd_history",),
     variant_of_full="slow watches",
-    replaces=(Replacement("wavetank.model.etcd.watch", "position_after", position_after),),
+    replaces=(
+        Replacement("wavetank.model.etcd.watch", "position_after_send", position_after_send),
+    ),
 )

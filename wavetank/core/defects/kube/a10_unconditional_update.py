@@ -5,11 +5,11 @@ from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.database_operator import database
+from wavetank.model.controllers.database_operator import new_database
 from wavetank.model.frozen_map import FrozenMap
 
 
-def written_back(view: View, it: CustomResource) -> Update:
+def optimistic_update(view: View, it: CustomResource) -> Update:
     """Bug: update without a resourceVersion, so the API server never reports a conflict."""
     return Update(it)
 
@@ -20,7 +20,7 @@ def database_operator_config(
     """Return a configuration with one database, its operator, and the controllers in ``others``."""
     return KubeConfig(
         nodes=(),
-        objects=(database("db", 1, 1),),
+        objects=(new_database("db", 1, 1),),
         edits=edits,
         controllers=("database-operator", *others),
         api_servers=servers,
@@ -37,8 +37,10 @@ DEFECT = Defect(
     model="kube",
     breaks=("no_lost_update",),
     faults="none (a concurrent update by a user)",
-    config=database_operator_config(database("db", 2, 1), faults={}),
+    config=database_operator_config(new_database("db", 2, 1), faults={}),
     replaces=(
-        Replacement("wavetank.model.controllers.database_operator", "written_back", written_back),
+        Replacement(
+            "wavetank.model.controllers.database_operator", "optimistic_update", optimistic_update
+        ),
     ),
 )

@@ -9,7 +9,7 @@ from wavetank.model.apiserver.requests import Delete
 from wavetank.model.client.view import View
 
 
-def deletion_of(view: View, obj: Any) -> Delete:
+def delete_with_precondition(view: View, obj: Any) -> Delete:
     """Bug: delete by name, whichever object has that name by now."""
     return Delete(obj.kind, key_of(obj))
 
@@ -27,6 +27,10 @@ DEFECT = Defect(
         faults={"crash process": 2, "reconnect": 2, "stall api server": 1}, servers=2
     ),
     replaces=(
-        Replacement("wavetank.model.controllers.database_operator", "deletion_of", deletion_of),
+        Replacement(
+            "wavetank.model.controllers.database_operator",
+            "delete_with_precondition",
+            delete_with_precondition,
+        ),
     ),
 )

@@ -7,10 +7,10 @@ from wavetank.core.defects.kube.a10_unconditional_update import database_operato
 from wavetank.model.api.meta import is_deleting
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import example_node
-from wavetank.model.controllers.database_operator import database
+from wavetank.model.controllers.database_operator import new_database
 
 
-def may_go(pod: Pod | None) -> bool:
+def can_delete_claim(pod: Pod | None) -> bool:
     """Bug: require the pod to be seen terminating, which a pod that is already gone never is."""
     return pod is not None and is_deleting(pod)
 
@@ -25,9 +25,13 @@ DEFECT = Defect(
     breaks=("database_operator_pvcs_converge",),
     faults="none (two changes are observed as one)",
     config=evolve(
-        database_operator_config(database("db", 0, 1), faults={}),
+        database_operator_config(new_database("db", 0, 1), faults={}),
         nodes=(example_node("n1", "zone-a"),),
         controllers=("scheduler", "database-operator"),
     ),
-    replaces=(Replacement("wavetank.model.controllers.database_operator", "may_go", may_go),),
+    replaces=(
+        Replacement(
+            "wavetank.model.controllers.database_operator", "can_delete_claim", can_delete_claim
+        ),
+    ),
 )

@@ -4,10 +4,10 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.a10_unconditional_update import database_operator_config
 from wavetank.model.api.custom_resources import CustomResource
 from wavetank.model.api.storage import PersistentVolumeClaim
-from wavetank.model.controllers.database_operator import database
+from wavetank.model.controllers.database_operator import new_database
 
 
-def is_too_small(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
+def is_claim_undersized(it: CustomResource, claim: PersistentVolumeClaim) -> bool:
     """Bug: trust the database's status, which the operator writes before it resizes the claims."""
     return bool(it.status.get("gigabytes") != it.spec["gigabytes"])
 
@@ -22,9 +22,13 @@ DEFECT = Defect(
     breaks=("database_operator_pvcs_converge",),
     faults="a crash between two writes",
     config=database_operator_config(
-        database("db", 1, 2), faults={"crash process": 2}, others=("persistentvolume-binder",)
+        new_database("db", 1, 2), faults={"crash process": 2}, others=("persistentvolume-binder",)
     ),
     replaces=(
-        Replacement("wavetank.model.controllers.database_operator", "is_too_small", is_too_small),
+        Replacement(
+            "wavetank.model.controllers.database_operator",
+            "is_claim_undersized",
+            is_claim_undersized,
+        ),
     ),
 )

@@ -6,7 +6,7 @@ therefore modelled as a change that the informer has not received yet, while tim
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube.a10_unconditional_update import database_operator_config
-from wavetank.model.controllers.database_operator import database
+from wavetank.model.controllers.database_operator import new_database
 from wavetank.model.evolve import evolve
 
 DEFECT = Anomaly(
@@ -20,7 +20,7 @@ DEFECT = Anomaly(
     holds=("database_operator_checks_owner_uid_on_delete", "informer_caches_converge"),
     faults="none (event handlers lag a minute behind their watch)",
     config=evolve(
-        database_operator_config(database("db", 0, 1), database("db", 1, 1), faults={}),
+        database_operator_config(new_database("db", 0, 1), new_database("db", 1, 1), faults={}),
         max_user_operations=12,
     ),
 )

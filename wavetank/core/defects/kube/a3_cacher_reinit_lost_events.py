@@ -3,23 +3,25 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.apiserver.watch_cache import Change, Window
+from wavetank.model.apiserver.watch_cache import EventWindow, WatchCacheEvent
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.cluster.controller_registry import Cast
+from wavetank.model.cluster.controller_registry import ControllerRegistry
 
 
-def close_watches(cast: Cast, plane: ControlPlane, process: str) -> ControlPlane:
+def close_watches(cast: ControllerRegistry, plane: ControlPlane, process: str) -> ControlPlane:
     """Bug: close no watch, as if all had registered after the existing ones were terminated."""
     return plane
 
 
-def with_change(window: Window | None, since: int, change: Change, capacity: int) -> Window:
+def append_to_window(
+    window: EventWindow | None, since: int, change: WatchCacheEvent, capacity: int
+) -> EventWindow:
     """Bug: append a change to the window without checking the position from which a watch
     resumes.
     """
     changes = () if window is None else window.changes
-    return Window((*changes, change)[-capacity:])
+    return EventWindow((*changes, change)[-capacity:])
 
 
 CONFIG = KubeConfig()
@@ -40,6 +42,6 @@ DEFECT = Defect(
     config=evolve(CONFIG, faults=CONFIG.faults.set("reconnect", 0)),
     replaces=(
         Replacement("wavetank.model.cluster.servers", "_close_watches", close_watches),
-        Replacement("wavetank.model.apiserver.watch_cache", "_with", with_change),
+        Replacement("wavetank.model.apiserver.watch_cache", "_append_to_window", append_to_window),
     ),
 )

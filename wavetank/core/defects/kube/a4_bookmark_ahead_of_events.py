@@ -2,18 +2,18 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.apiserver.options import EXACT, ListOptions
-from wavetank.model.assembled.kube import STOCK
+from wavetank.model.assembled.kube import DEFAULT_CONTROLLERS
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.model.controllers.read_only_client import READER
+from wavetank.model.controllers.read_only_client import READ_ONLY_CLIENT
 
-WITH_READER = KubeConfig(
-    controllers=tuple(each.name for each in (*STOCK, READER)),
+CONFIG_WITH_READER = KubeConfig(
+    controllers=tuple(each.name for each in (*DEFAULT_CONTROLLERS, READ_ONLY_CLIENT)),
     api_servers=2,
     faults=KubeConfig().faults.set("stall api server", 1),
 )
 
 
-def is_for_the_cache(options: ListOptions) -> bool:
+def can_list_from_cache(options: ListOptions) -> bool:
     """Bug: serve consistent lists too, as if a progress notification had confirmed freshness."""
     return options.match != EXACT
 
@@ -27,8 +27,8 @@ DEFECT = Defect(
     model="kube",
     breaks=("list_honours_requested_resource_version",),
     faults="a stalled API server",
-    config=WITH_READER,
+    config=CONFIG_WITH_READER,
     replaces=(
-        Replacement("wavetank.model.apiserver.listing", "is_for_the_cache", is_for_the_cache),
+        Replacement("wavetank.model.apiserver.listing", "can_list_from_cache", can_list_from_cache),
     ),
 )

@@ -6,7 +6,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.mvcc import Store
 
 
-def has_missed_changes(cache: WatchCache, store: Store) -> bool:
+def is_watch_compacted(cache: WatchCache, store: Store) -> bool:
     """Bug: never cancel the watch, so it continues with the remaining history."""
     return False
 
@@ -23,7 +23,7 @@ DEFECT = Defect(
     config=KubeConfig(api_servers=3, warm_up=16),
     replaces=(
         Replacement(
-            "wavetank.model.apiserver.api_server", "has_missed_changes", has_missed_changes
+            "wavetank.model.apiserver.api_server", "is_watch_compacted", is_watch_compacted
         ),
     ),
 )

@@ -5,10 +5,10 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import Container, Pod, PodSpec
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.scheduler.memory import Assumed
+from wavetank.model.scheduler.memory import AssumedPod
 
 
-def is_settled(assumed: Assumed, pod: Pod | None) -> bool:
+def is_bound_or_deleted(assumed: AssumedPod, pod: Pod | None) -> bool:
     """Bug: match by name only, so any unbound pod of that name counts as the assumed pod."""
     return pod is None or bool(pod.spec.node_name)
 
@@ -30,5 +30,7 @@ DEFECT = Defect(
         controllers=("scheduler",),
         faults=FrozenMap({"break watch": 1}),
     ),
-    replaces=(Replacement("wavetank.model.scheduler.cache", "is_settled", is_settled),),
+    replaces=(
+        Replacement("wavetank.model.scheduler.cache", "is_bound_or_deleted", is_bound_or_deleted),
+    ),
 )

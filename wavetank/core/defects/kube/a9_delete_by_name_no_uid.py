@@ -15,7 +15,7 @@ DB = Pod(
         (Container("db", "db:1", ResourceRequirements(FrozenMap({"cpu": 500}))),), node_name="n1"
     ),
 )
-LEAKING = Taint("leaking", "", "NoExecute")
+NO_EXECUTE_TAINT = Taint("leaking", "", "NoExecute")
 N1 = example_node("n1", "zone-a")
 
 DEFECT = Anomaly(
@@ -30,7 +30,7 @@ DEFECT = Anomaly(
     faults="a stale cache",
     config=KubeConfig(
         nodes=(
-            evolve(N1, spec=evolve(N1.spec, taints=(LEAKING,))),
+            evolve(N1, spec=evolve(N1.spec, taints=(NO_EXECUTE_TAINT,))),
             example_node("n2", "zone-b"),
         ),
         objects=(DB,),

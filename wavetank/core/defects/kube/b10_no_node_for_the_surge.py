@@ -4,15 +4,19 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import (
     DEPLOYMENT_CONTROLLERS,
     minimal_config,
-    with_template,
+    with_pod_template,
 )
 from wavetank.model.api.affinity import Affinity
 from wavetank.model.api.codec import decode
 from wavetank.model.cluster.config import web_deployment
 
-_TERM = {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchLabels": {"app": "web"}}}
-_ONE_PER_NODE = decode(
-    Affinity, {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [_TERM]}}
+_ANTI_AFFINITY_TERM = {
+    "topologyKey": "kubernetes.io/hostname",
+    "labelSelector": {"matchLabels": {"app": "web"}},
+}
+_ONE_PER_NODE_AFFINITY = decode(
+    Affinity,
+    {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [_ANTI_AFFINITY_TERM]}},
 )
 
 DEFECT = Anomaly(
@@ -26,7 +30,7 @@ DEFECT = Anomaly(
     holds=("deployment_rollout_completes",),
     faults="none",
     config=minimal_config(
-        with_template(web_deployment(2), affinity=_ONE_PER_NODE),
+        with_pod_template(web_deployment(2), affinity=_ONE_PER_NODE_AFFINITY),
         images=("web:2",),
         controllers=DEPLOYMENT_CONTROLLERS,
     ),

@@ -3,10 +3,12 @@
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import minimal_config, web_autoscaler, with_metadata
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 
-_BUSY = with_metadata(web_deployment(1), annotations=FrozenMap({f"{LOAD}cpu": "1100m"}))
+_LOADED_DEPLOYMENT = with_metadata(
+    web_deployment(1), annotations=FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": "1100m"})
+)
 
 DEFECT = Anomaly(
     id="B12",
@@ -18,5 +20,5 @@ DEFECT = Anomaly(
     breaks=("hpa_replicas_survive_manifest_reapply",),
     holds=("hpa_converges_to_target_utilization",),
     faults="none",
-    config=minimal_config(_BUSY, web_autoscaler(), warm_up=8),
+    config=minimal_config(_LOADED_DEPLOYMENT, web_autoscaler(), warm_up=8),
 )

@@ -5,8 +5,8 @@ from wavetank.core.variants.building_blocks import minimal_config, web_replica_s
 from wavetank.model.controllers.replica_set import new_pod
 from wavetank.model.semantic_types import Uid
 
-_SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
-_SURPLUS = with_metadata(new_pod(_SET), name="web-1")
+_REPLICA_SET = with_metadata(web_replica_set(0), uid=Uid("uid-0001"))
+_SURPLUS_POD = with_metadata(new_pod(_REPLICA_SET), name="web-1")
 """A surplus pod: its ReplicaSet was just scaled down and has not been reconciled yet."""
 
 DEFECT = Anomaly(
@@ -20,8 +20,8 @@ DEFECT = Anomaly(
     holds=("gc_orphan_policy_keeps_dependents",),
     faults="none (a stale cache)",
     config=minimal_config(
-        _SET,
-        _SURPLUS,
+        _REPLICA_SET,
+        _SURPLUS_POD,
         warm_up=0,
         nodes=0,
         max_user_operations=3,

@@ -17,9 +17,9 @@ from wavetank.model.api.pod import Container, PodSpec
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.evolve import evolve
 
-_WEB = web_deployment(2)
-_TEMPLATE = _WEB.spec.template
-_POD = PodSpec(containers=(Container("web", "web:1"),), node_name="n1")
+_WEB_DEPLOYMENT = web_deployment(2)
+_POD_TEMPLATE = _WEB_DEPLOYMENT.spec.template
+_INSTANTLY_READY_POD_SPEC = PodSpec(containers=(Container("web", "web:1"),), node_name="n1")
 """A pod that needs neither the scheduler nor a probe, so that it is ready at once."""
 
 DEFECT = Anomaly(
@@ -33,7 +33,7 @@ DEFECT = Anomaly(
     holds=("replicaset_converges_to_desired_replicas",),
     faults="a controller clock that is behind the API server's",
     config=minimal_config(
-        with_spec(_WEB, template=evolve(_TEMPLATE, spec=_POD)),
+        with_spec(_WEB_DEPLOYMENT, template=evolve(_POD_TEMPLATE, spec=_INSTANTLY_READY_POD_SPEC)),
         nodes=1,
         warm_up=0,
         max_user_operations=6,

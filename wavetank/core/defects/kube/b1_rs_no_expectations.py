@@ -4,12 +4,12 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.controllers.expectations import Expectations
 
 
-def may_sync_pods(expected: Expectations | None, now: int) -> bool:
+def satisfied_expectations(expected: Expectations | None, now: int) -> bool:
     """Bug: always sync, however stale the cache is."""
     return True
 
 
-def not_shown(*what: object) -> str:
+def describe_unobserved_write(*what: object) -> str:
     """Never wait for the cache, as before Kubernetes 1.36. Waiting would mask the bug."""
     return ""
 
@@ -24,7 +24,15 @@ DEFECT = Defect(
     breaks=("replicaset_creates_no_surplus_pods",),
     faults="none (normal cache lag)",
     replaces=(
-        Replacement("wavetank.model.controllers.expectations", "may_sync_pods", may_sync_pods),
-        Replacement("wavetank.model.client.consistency", "not_shown", not_shown),
+        Replacement(
+            "wavetank.model.controllers.expectations",
+            "satisfied_expectations",
+            satisfied_expectations,
+        ),
+        Replacement(
+            "wavetank.model.client.consistency",
+            "describe_unobserved_write",
+            describe_unobserved_write,
+        ),
     ),
 )

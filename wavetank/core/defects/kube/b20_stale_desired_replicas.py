@@ -18,10 +18,10 @@ came first. Users have proposed fixes, which are not merged, so it is unconfirme
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import DEPLOYMENT_CONTROLLERS, minimal_config, with_spec
-from wavetank.model.api.workloads import DeploymentStrategy, RollingUpdate
+from wavetank.model.api.workloads import DeploymentStrategy, RollingUpdateDeployment
 from wavetank.model.cluster.config import web_deployment
 
-_NO_SURGE = DeploymentStrategy(rolling_update=RollingUpdate(0, 1))
+_NO_SURGE_STRATEGY = DeploymentStrategy(rolling_update=RollingUpdateDeployment(0, 1))
 
 DEFECT = Anomaly(
     id="B20",
@@ -34,7 +34,7 @@ DEFECT = Anomaly(
     holds=("deployment_rollout_completes",),
     is_bug=True,
     config=minimal_config(
-        with_spec(web_deployment(2), strategy=_NO_SURGE),
+        with_spec(web_deployment(2), strategy=_NO_SURGE_STRATEGY),
         images=("web:2",),
         scales=(1,),
         max_user_operations=2,

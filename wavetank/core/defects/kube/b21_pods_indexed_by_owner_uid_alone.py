@@ -6,7 +6,11 @@ from wavetank.core.variants.building_blocks import minimal_config
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edits import ObjectPatch
 
-_RENAME = {"op": "replace", "path": "/metadata/ownerReferences/0/name", "value": "other"}
+_RENAME_OWNER_PATCH = {
+    "op": "replace",
+    "path": "/metadata/ownerReferences/0/name",
+    "value": "other",
+}
 
 DEFECT = Defect(
     id="B21",
@@ -25,11 +29,14 @@ DEFECT = Defect(
         web_deployment(1),
         nodes=0,
         controllers=("deployment-controller", "replicaset-controller"),
-        patches=(ObjectPatch("Pod", "*", [_RENAME], "json"),),
+        patches=(ObjectPatch("Pod", "*", [_RENAME_OWNER_PATCH], "json"),),
     ),
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.adoption", "claim", "not refers_to(obj, owner)", "False"
+            "wavetank.model.controllers.adoption",
+            "claim_objects",
+            "not is_controlled_by(obj, owner)",
+            "False",
         ),
     ),
 )

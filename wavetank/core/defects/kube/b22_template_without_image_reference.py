@@ -5,7 +5,9 @@ from wavetank.core.variants.building_blocks import minimal_config
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edits import ObjectPatch
 
-_TEMPLATE = {"spec": {"volumes": [{"name": "data", "image": {"pullPolicy": "Always"}}]}}
+_IMAGE_VOLUME_TEMPLATE = {
+    "spec": {"volumes": [{"name": "data", "image": {"pullPolicy": "Always"}}]}
+}
 
 DEFECT = Anomaly(
     id="B22",
@@ -19,6 +21,6 @@ DEFECT = Anomaly(
     config=minimal_config(
         web_deployment(1),
         nodes=1,
-        patches=(ObjectPatch("Deployment", "*", {"spec": {"template": _TEMPLATE}}),),
+        patches=(ObjectPatch("Deployment", "*", {"spec": {"template": _IMAGE_VOLUME_TEMPLATE}}),),
     ),
 )

@@ -4,7 +4,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.workloads import Deployment, ReplicaSet
 
 
-def is_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
+def is_hash_collision(existing: ReplicaSet, deployment: Deployment) -> bool:
     """Bug: assume that a ReplicaSet with the expected name is the right one."""
     return False
 
@@ -18,6 +18,8 @@ DEFECT = Defect(
     model="kube",
     breaks=("deployment_rollout_completes",),
     replaces=(
-        Replacement("wavetank.model.controllers.new_replica_set", "is_collision", is_collision),
+        Replacement(
+            "wavetank.model.controllers.new_replica_set", "is_hash_collision", is_hash_collision
+        ),
     ),
 )

@@ -1,10 +1,10 @@
 """B7: a rollout scales down old pods as if all new pods were available."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.controllers.deployment_scaling import Strategy
+from wavetank.model.controllers.deployment_scaling import ResolvedStrategy
 
 
-def max_scaled_down(strategy: Strategy, total: int, new_unavailable: int) -> int:
+def max_scale_down_count(strategy: ResolvedStrategy, total: int, new_unavailable: int) -> int:
     """Bug: count every pod above the minimum availability, including unavailable new ones."""
     return total - strategy.least_available
 
@@ -18,7 +18,9 @@ DEFECT = Defect(
     breaks=("deployment_scale_down_respects_max_unavailable",),
     replaces=(
         Replacement(
-            "wavetank.model.controllers.deployment_scaling", "max_scaled_down", max_scaled_down
+            "wavetank.model.controllers.deployment_scaling",
+            "max_scale_down_count",
+            max_scale_down_count,
         ),
     ),
 )

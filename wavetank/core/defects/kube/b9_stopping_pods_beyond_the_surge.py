@@ -6,7 +6,9 @@ from wavetank.model.api.codec import decode
 from wavetank.model.api.workloads import DeploymentStrategy
 from wavetank.model.cluster.config import web_deployment
 
-_NO_SURGE = decode(DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}})
+_NO_SURGE_STRATEGY = decode(
+    DeploymentStrategy, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
+)
 
 DEFECT = Anomaly(
     id="B9",
@@ -19,7 +21,7 @@ DEFECT = Anomaly(
     holds=("deployment_sync_stays_within_max_surge",),
     faults="none",
     config=minimal_config(
-        with_spec(web_deployment(1), strategy=_NO_SURGE),
+        with_spec(web_deployment(1), strategy=_NO_SURGE_STRATEGY),
         images=("web:2",),
         controllers=DEPLOYMENT_CONTROLLERS,
     ),

@@ -3,15 +3,15 @@
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.api.stateful_set import ClaimRetention, StatefulSet, StatefulSetSpec
+from wavetank.model.api.stateful_set import ClaimRetentionPolicy, StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 
-_WEB = web_deployment().spec
-_SIZE = {"requests": {"storage": "1Gi"}}
-_CLAIM = freeze(
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
+_CLAIM_RESOURCES = {"requests": {"storage": "1Gi"}}
+_CLAIM_TEMPLATE = freeze(
     {
         "metadata": {"name": "data"},
-        "spec": {"accessModes": ["ReadWriteOnce"], "resources": _SIZE},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": _CLAIM_RESOURCES},
     }
 )
 
@@ -32,10 +32,12 @@ DEFECT = Anomaly(
                 ObjectMeta("web"),
                 StatefulSetSpec(
                     1,
-                    _WEB.selector,
-                    _WEB.template,
-                    volume_claim_templates=(_CLAIM,),
-                    persistent_volume_claim_retention_policy=ClaimRetention(when_scaled="Delete"),
+                    _WEB_DEPLOYMENT_SPEC.selector,
+                    _WEB_DEPLOYMENT_SPEC.template,
+                    volume_claim_templates=(_CLAIM_TEMPLATE,),
+                    persistent_volume_claim_retention_policy=ClaimRetentionPolicy(
+                        when_scaled="Delete"
+                    ),
                 ),
             ),
         ),

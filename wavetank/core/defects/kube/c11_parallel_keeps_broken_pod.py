@@ -10,8 +10,13 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 
-_WEB = web_deployment().spec
-_SPEC = StatefulSetSpec(1, _WEB.selector, _WEB.template, pod_management_policy="Parallel")
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
+_STATEFUL_SET_SPEC = StatefulSetSpec(
+    1,
+    _WEB_DEPLOYMENT_SPEC.selector,
+    _WEB_DEPLOYMENT_SPEC.template,
+    pod_management_policy="Parallel",
+)
 
 DEFECT = Anomaly(
     id="C11",
@@ -25,6 +30,6 @@ DEFECT = Anomaly(
     holds=("statefulset_converges", "statefulset_ordered_recovers_from_bad_template"),
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
-        objects=(StatefulSet(ObjectMeta("web"), _SPEC),),
+        objects=(StatefulSet(ObjectMeta("web"), _STATEFUL_SET_SPEC),),
     ),
 )

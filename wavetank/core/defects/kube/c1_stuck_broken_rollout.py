@@ -5,7 +5,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 DEFECT = Anomaly(
     id="C1",
@@ -17,6 +17,11 @@ DEFECT = Anomaly(
     breaks=("statefulset_ordered_recovers_from_bad_template",),
     holds=("statefulset_converges", "statefulset_scales_in_ordinal_order"),
     config=KubeConfig(
-        objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(1, _WEB.selector, _WEB.template)),),
+        objects=(
+            StatefulSet(
+                ObjectMeta("web"),
+                StatefulSetSpec(1, _WEB_DEPLOYMENT_SPEC.selector, _WEB_DEPLOYMENT_SPEC.template),
+            ),
+        ),
     ),
 )

@@ -6,9 +6,12 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, StatefulSetUpdateStrategy
 from wavetank.model.cluster.config import web_deployment
 
-_WEB = web_deployment().spec
-_SPEC = StatefulSetSpec(
-    1, _WEB.selector, _WEB.template, update_strategy=StatefulSetUpdateStrategy("OnDelete", None)
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
+_STATEFUL_SET_SPEC = StatefulSetSpec(
+    1,
+    _WEB_DEPLOYMENT_SPEC.selector,
+    _WEB_DEPLOYMENT_SPEC.template,
+    update_strategy=StatefulSetUpdateStrategy("OnDelete", None),
 )
 
 DEFECT = Anomaly(
@@ -21,6 +24,9 @@ DEFECT = Anomaly(
     breaks=("statefulset_current_revision_follows_completed_update",),
     holds=("statefulset_converges",),
     config=minimal_config(
-        StatefulSet(ObjectMeta("web"), _SPEC), nodes=1, images=("web:2",), max_user_operations=2
+        StatefulSet(ObjectMeta("web"), _STATEFUL_SET_SPEC),
+        nodes=1,
+        images=("web:2",),
+        max_user_operations=2,
     ),
 )

@@ -9,23 +9,25 @@ from wavetank.model.api.pod import Pod
 from wavetank.model.api.stateful_set import StatefulSet
 from wavetank.model.api.storage import PersistentVolumeClaim
 from wavetank.model.apiserver.requests import Create, Response
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
-from wavetank.model.controllers.stateful_set.claims import claims_of
+from wavetank.model.controllers.stateful_set.claims import build_pod_claims
 from wavetank.model.program import Program
 
 
-def is_stale(view: View, owner: StatefulSet, ordinal: int) -> bool:
+def has_stale_claim(view: View, owner: StatefulSet, ordinal: int) -> bool:
     """Bug: never check who owns an existing claim."""
     return False
 
 
-def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, Any, Response | None]:
+def create_missing_claims(
+    view: View, owner: StatefulSet, ordinal: int
+) -> Program[Effect, Any, Response | None]:
     """Bug: create claims only together with their pod, and never once the pod exists."""
     namespace, name = owner.metadata.namespace, owner.metadata.name
     if view.get(Pod, f"{namespace}/{name}-{ordinal}") is not None:
         return None
-    for claim in claims_of(owner, ordinal):
+    for claim in build_pod_claims(owner, ordinal):
         if view.get(PersistentVolumeClaim, key_of(claim)) is None:
             response: Response = yield Create(claim)
             if not response.ok and response.reason != "AlreadyExists":
@@ -33,7 +35,7 @@ def make_claims(view: View, owner: StatefulSet, ordinal: int) -> Program[Ask, An
     return None
 
 
-_CLAIMS = "wavetank.model.controllers.stateful_set.claims"
+_CLAIMS_MODULE = "wavetank.model.controllers.stateful_set.claims"
 
 DEFECT = Defect(
     id="C2",
@@ -46,7 +48,7 @@ DEFECT = Defect(
     faults="none (the garbage collector is slower than the controller)",
     config=C10.config,
     replaces=(
-        Replacement(_CLAIMS, "is_stale", is_stale),
-        Replacement(_CLAIMS, "make_claims", make_claims),
+        Replacement(_CLAIMS_MODULE, "has_stale_claim", has_stale_claim),
+        Replacement(_CLAIMS_MODULE, "create_missing_claims", create_missing_claims),
     ),
 )

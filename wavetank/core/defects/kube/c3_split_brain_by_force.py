@@ -6,7 +6,7 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 DEFECT = Anomaly(
     id="C3",
@@ -20,7 +20,12 @@ DEFECT = Anomaly(
     faults="a partitioned node, and a user who force-deletes its pod",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(1, _WEB.selector, _WEB.template)),),
+        objects=(
+            StatefulSet(
+                ObjectMeta("web"),
+                StatefulSetSpec(1, _WEB_DEPLOYMENT_SPEC.selector, _WEB_DEPLOYMENT_SPEC.template),
+            ),
+        ),
         faults=FrozenMap({"cut node": 1}),
         controllers=("statefulset-controller", "scheduler", "sets-garbage-collector"),
         images=(),

@@ -3,21 +3,21 @@
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import (
-    Ordinals,
-    PartitionedUpdate,
+    RollingUpdateStatefulSetStrategy,
     StatefulSet,
+    StatefulSetOrdinals,
     StatefulSetSpec,
     StatefulSetUpdateStrategy,
 )
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 
-_WEB = web_deployment().spec
-_SPEC = StatefulSetSpec(
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
+_STATEFUL_SET_SPEC = StatefulSetSpec(
     2,
-    _WEB.selector,
-    _WEB.template,
-    update_strategy=StatefulSetUpdateStrategy(rolling_update=PartitionedUpdate(3)),
-    ordinals=Ordinals(2),
+    _WEB_DEPLOYMENT_SPEC.selector,
+    _WEB_DEPLOYMENT_SPEC.template,
+    update_strategy=StatefulSetUpdateStrategy(rolling_update=RollingUpdateStatefulSetStrategy(3)),
+    ordinals=StatefulSetOrdinals(2),
 )
 
 DEFECT = Anomaly(
@@ -29,5 +29,5 @@ DEFECT = Anomaly(
     model="kube",
     breaks=("statefulset_updates_all_ordinals_from_partition",),
     holds=("statefulset_converges", "statefulset_updates_in_reverse_ordinal_order"),
-    config=KubeConfig(objects=(StatefulSet(ObjectMeta("web"), _SPEC),)),
+    config=KubeConfig(objects=(StatefulSet(ObjectMeta("web"), _STATEFUL_SET_SPEC),)),
 )

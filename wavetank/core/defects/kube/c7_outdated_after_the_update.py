@@ -7,16 +7,16 @@ from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec, Statef
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.controllers.stateful_set import controller
 
-_ORIGINAL_OUTDATED = controller.outdated
-_WEB = web_deployment().spec
+_ORIGINAL_OUTDATED_PODS = controller.outdated_pods
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 
-def outdated(sync: controller.Sync) -> list[Pod]:
+def outdated_pods(sync: controller.SyncContext) -> list[Pod]:
     """Bug: report no outdated pods once the update is complete, as all existing pods were new."""
-    return [] if sync.current is sync.versions.wanted else _ORIGINAL_OUTDATED(sync)
+    return [] if sync.current is sync.versions.wanted else _ORIGINAL_OUTDATED_PODS(sync)
 
 
-def is_complete(status: StatefulSetStatus, replicas: int) -> bool:
+def is_update_complete(status: StatefulSetStatus, replicas: int) -> bool:
     """Bug: ignore missing pods when deciding whether the update is complete."""
     return status.updated_replicas == status.replicas == status.ready_replicas
 
@@ -31,12 +31,23 @@ DEFECT = Defect(
     breaks=("statefulset_converges", "statefulset_status_matches_cache"),
     faults="none (a pod is recreated as the update completes)",
     config=KubeConfig(
-        objects=(StatefulSet(ObjectMeta("web"), StatefulSetSpec(2, _WEB.selector, _WEB.template)),),
+        objects=(
+            StatefulSet(
+                ObjectMeta("web"),
+                StatefulSetSpec(2, _WEB_DEPLOYMENT_SPEC.selector, _WEB_DEPLOYMENT_SPEC.template),
+            ),
+        ),
         bad_images=(),
         max_user_operations=6,
     ),
     replaces=(
-        Replacement("wavetank.model.controllers.stateful_set.controller", "outdated", outdated),
-        Replacement("wavetank.model.controllers.stateful_set.status", "is_complete", is_complete),
+        Replacement(
+            "wavetank.model.controllers.stateful_set.controller", "outdated_pods", outdated_pods
+        ),
+        Replacement(
+            "wavetank.model.controllers.stateful_set.status",
+            "is_update_complete",
+            is_update_complete,
+        ),
     ),
 )

@@ -1,24 +1,29 @@
 """C9: a StatefulSet adopts a pod that lacks one of its volumes, and cannot fix the pod."""
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.model.api.json_mapping import Json, freeze
+from wavetank.model.api.json_mapping import FrozenJson, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.stateful_set import StatefulSet, StatefulSetSpec
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 
-def _claim(name: str) -> Json:
+def _claim_template(name: str) -> FrozenJson:
     size = {"requests": {"storage": "1Gi"}}
     spec = {"accessModes": ["ReadWriteOnce"], "resources": size}
     return freeze({"metadata": {"name": name}, "spec": spec})
 
 
-def _with_claims(*names: str) -> StatefulSet:
-    claims = tuple(map(_claim, names))
-    spec = StatefulSetSpec(1, _WEB.selector, _WEB.template, volume_claim_templates=claims)
+def _stateful_set_with_claims(*names: str) -> StatefulSet:
+    claims = tuple(map(_claim_template, names))
+    spec = StatefulSetSpec(
+        1,
+        _WEB_DEPLOYMENT_SPEC.selector,
+        _WEB_DEPLOYMENT_SPEC.template,
+        volume_claim_templates=claims,
+    )
     return StatefulSet(ObjectMeta("web"), spec)
 
 
@@ -34,8 +39,8 @@ DEFECT = Anomaly(
     faults="none (a user orphans the pods and adds a claim template)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
-        objects=(_with_claims("data"),),
-        edits=(_with_claims("data", "log"),),
+        objects=(_stateful_set_with_claims("data"),),
+        edits=(_stateful_set_with_claims("data", "log"),),
         scales=(),
         images=(),
         max_user_operations=4,

@@ -6,7 +6,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 DEFECT = Anomaly(
     id="D1",
@@ -20,7 +20,12 @@ DEFECT = Anomaly(
     faults="a controller that crashes and reconnects to another API server",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),
-        objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _WEB.template)),),
+        objects=(
+            DaemonSet(
+                ObjectMeta("web"),
+                DaemonSetSpec(_WEB_DEPLOYMENT_SPEC.selector, _WEB_DEPLOYMENT_SPEC.template),
+            ),
+        ),
         faults=FrozenMap({"crash process": 1, "reconnect": 1}),
         controllers=("daemonset-controller", "scheduler"),
         api_servers=2,

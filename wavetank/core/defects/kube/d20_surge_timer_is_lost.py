@@ -11,14 +11,21 @@ from wavetank.model.api.daemon_set import (
     DaemonSet,
     DaemonSetSpec,
     DaemonSetUpdateStrategy,
-    NodeByNode,
+    RollingUpdateDaemonSet,
 )
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import web_deployment
 
-_WEB = web_deployment().spec
-_SURGE = DaemonSetUpdateStrategy(rolling_update=NodeByNode(max_surge=2, max_unavailable=0))
-_SPEC = DaemonSetSpec(_WEB.selector, _WEB.template, update_strategy=_SURGE, min_ready_seconds=90)
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
+_SURGE_STRATEGY = DaemonSetUpdateStrategy(
+    rolling_update=RollingUpdateDaemonSet(max_surge=2, max_unavailable=0)
+)
+_DAEMON_SET_SPEC = DaemonSetSpec(
+    _WEB_DEPLOYMENT_SPEC.selector,
+    _WEB_DEPLOYMENT_SPEC.template,
+    update_strategy=_SURGE_STRATEGY,
+    min_ready_seconds=90,
+)
 
 DEFECT = Anomaly(
     id="D20",
@@ -32,7 +39,7 @@ DEFECT = Anomaly(
     faults="none",
     is_bug=True,
     config=minimal_config(
-        DaemonSet(ObjectMeta("web"), _SPEC),
+        DaemonSet(ObjectMeta("web"), _DAEMON_SET_SPEC),
         images=("web:2",),
         warm_up=12,
         controllers=("daemonset-controller", "scheduler"),

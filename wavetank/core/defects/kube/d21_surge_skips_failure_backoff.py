@@ -10,13 +10,15 @@ reports a real one through ``daemonset_does_not_accumulate_failed_pods``.
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube import d2_rejected_without_end
 from wavetank.core.variants.building_blocks import minimal_config, with_spec
-from wavetank.model.api.daemon_set import DaemonSetUpdateStrategy, NodeByNode
+from wavetank.model.api.daemon_set import DaemonSetUpdateStrategy, RollingUpdateDaemonSet
 from wavetank.model.evolve import evolve
 
-_REJECTING = d2_rejected_without_end.DEFECT.config
-_SURGE = DaemonSetUpdateStrategy(rolling_update=NodeByNode(max_surge=1, max_unavailable=0))
+_POD_REJECTING_CONFIG = d2_rejected_without_end.DEFECT.config
+_SURGE_STRATEGY = DaemonSetUpdateStrategy(
+    rolling_update=RollingUpdateDaemonSet(max_surge=1, max_unavailable=0)
+)
 _CONFIG = minimal_config(
-    edits=(with_spec(_REJECTING.objects[0], update_strategy=_SURGE),),
+    edits=(with_spec(_POD_REJECTING_CONFIG.objects[0], update_strategy=_SURGE_STRATEGY),),
     controllers=("daemonset-controller",),
     user_operations=("apply",),
 )
@@ -31,5 +33,5 @@ DEFECT = Anomaly(
     breaks=("daemonset_backs_off_creating_rejected_pods",),
     holds=("daemonset_replaces_failed_pods_with_backoff",),
     faults="none (a node that is too small, and pods that bypass the scheduler)",
-    config=evolve(_CONFIG, nodes=_REJECTING.nodes),
+    config=evolve(_CONFIG, nodes=_POD_REJECTING_CONFIG.nodes),
 )

@@ -12,17 +12,17 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import web_pod, with_spec
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.client.flags import COUNTED_DELETIONS
+from wavetank.model.client.flags import COUNTED_DELETIONS_FLAG
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 DEFECT = Anomaly(
     id="D22",
     name="ds-deletion-observed-twice",
     title="A DaemonSet counts a surplus pod's deletion twice, syncs on a stale cache, and exceeds "
-    f"maxUnavailable. The model shows this only with the flag {COUNTED_DELETIONS}.",
+    f"maxUnavailable. The model shows this only with the flag {COUNTED_DELETIONS_FLAG}.",
     source="daemon_controller.go: updatePod, deletePod (unconfirmed upstream)",
     model="kube",
     breaks=("daemonset_respects_max_unavailable",),
@@ -30,7 +30,12 @@ DEFECT = Anomaly(
     faults="none (the pod watch lags)",
     is_bug=True,
     config=KubeConfig(
-        objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _WEB.template)),),
+        objects=(
+            DaemonSet(
+                ObjectMeta("web"),
+                DaemonSetSpec(_WEB_DEPLOYMENT_SPEC.selector, _WEB_DEPLOYMENT_SPEC.template),
+            ),
+        ),
         nodes=tuple(example_node(f"n{number}", "zone-a") for number in range(1, 5)),
         scales=(),
         faults=FrozenMap(),
@@ -38,7 +43,7 @@ DEFECT = Anomaly(
         edits=(with_spec(web_pod("surplus"), node_name="n1"),),
         images=("web:2",),
         max_user_operations=2,
-        flags=FrozenMap({COUNTED_DELETIONS: 1}),
+        flags=FrozenMap({COUNTED_DELETIONS_FLAG: 1}),
         controllers=("daemonset-controller", "scheduler"),
         user_operations=("apply", "roll_out"),
     ),

@@ -7,25 +7,29 @@ from attrs import evolve
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.daemon_set import DaemonSet, DaemonSetSpec
 from wavetank.model.api.meta import ObjectMeta
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
-from wavetank.model.controllers.daemon_set.planning import Plan
+from wavetank.model.controllers.daemon_set.planning import SyncPlan
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 
 
-def without_hot_loop(
-    owner: DaemonSet, plan: Plan, now: int
-) -> Program[Ask, Any, tuple[Plan, int | None]]:
+def apply_failed_pod_backoff(
+    owner: DaemonSet, plan: SyncPlan, now: int
+) -> Program[Effect, Any, tuple[SyncPlan, int | None]]:
     """Bug: delete failed pods immediately, without backoff."""
     yield from ()
     return plan, None
 
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 _NODE = example_node("n1", "zone-a")
-_TINY = evolve(_NODE, status=evolve(_NODE.status, allocatable=FrozenMap({"cpu": 100, "pods": 10})))
-_TEMPLATE = evolve(_WEB.template, spec=evolve(_WEB.template.spec, node_name="n1"))
+_TINY_NODE = evolve(
+    _NODE, status=evolve(_NODE.status, allocatable=FrozenMap({"cpu": 100, "pods": 10}))
+)
+_PINNED_POD_TEMPLATE = evolve(
+    _WEB_DEPLOYMENT_SPEC.template, spec=evolve(_WEB_DEPLOYMENT_SPEC.template.spec, node_name="n1")
+)
 
 DEFECT = Defect(
     id="D2",
@@ -37,12 +41,19 @@ DEFECT = Defect(
     breaks=("daemonset_replaces_failed_pods_with_backoff",),
     faults="none (a node that is too small, and pods that bypass the scheduler)",
     config=KubeConfig(
-        nodes=(_TINY,),
-        objects=(DaemonSet(ObjectMeta("web"), DaemonSetSpec(_WEB.selector, _TEMPLATE)),),
+        nodes=(_TINY_NODE,),
+        objects=(
+            DaemonSet(
+                ObjectMeta("web"),
+                DaemonSetSpec(_WEB_DEPLOYMENT_SPEC.selector, _PINNED_POD_TEMPLATE),
+            ),
+        ),
     ),
     replaces=(
         Replacement(
-            "wavetank.model.controllers.daemon_set.controller", "without_hot_loop", without_hot_loop
+            "wavetank.model.controllers.daemon_set.controller",
+            "apply_failed_pod_backoff",
+            apply_failed_pod_backoff,
         ),
     ),
 )

@@ -10,16 +10,16 @@ from wavetank.model.api.policy import (
     PodDisruptionBudgetStatus,
 )
 from wavetank.model.apiserver.requests import Get, Response, UpdateStatus
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.program import Program
 
 
-def write(
+def update_pdb_status(
     view: View, pdb: PodDisruptionBudget, status: PodDisruptionBudgetStatus
-) -> Program[Ask, Response, Response]:
+) -> Program[Effect, Response, Response]:
     """Bug: after a conflict, reread the PodDisruptionBudget and overwrite it with the old
     status.
     """
@@ -32,7 +32,7 @@ def write(
     return (yield UpdateStatus(evolve(latest.obj, status=status), latest.resource_version))
 
 
-_WEB = web_deployment().spec
+_WEB_DEPLOYMENT_SPEC = web_deployment().spec
 
 DEFECT = Defect(
     id="F1",
@@ -47,12 +47,17 @@ DEFECT = Defect(
         objects=(
             web_deployment(),
             PodDisruptionBudget(
-                ObjectMeta("web"), PodDisruptionBudgetSpec(_WEB.selector, min_available=1)
+                ObjectMeta("web"),
+                PodDisruptionBudgetSpec(_WEB_DEPLOYMENT_SPEC.selector, min_available=1),
             ),
         ),
         faults=FrozenMap(),
         warm_up=6,
         max_user_operations=8,
     ),
-    replaces=(Replacement("wavetank.model.controllers.disruption", "write", write),),
+    replaces=(
+        Replacement(
+            "wavetank.model.controllers.disruption", "update_pdb_status", update_pdb_status
+        ),
+    ),
 )

@@ -7,7 +7,7 @@ status, which also decides on the evictions of the pods that they alone select.
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import minimal_config, web_pdb, web_pod, with_metadata
 
-_BUDGET = web_pdb(min_available=1)
+_WEB_PDB = web_pdb(min_available=1)
 
 DEFECT = Anomaly(
     id="F21",
@@ -22,9 +22,9 @@ DEFECT = Anomaly(
     is_bug=True,
     config=minimal_config(
         web_pod("a"),
-        _BUDGET,
+        _WEB_PDB,
         nodes=1,
-        edits=(with_metadata(_BUDGET, name="all"),),
+        edits=(with_metadata(_WEB_PDB, name="all"),),
         max_user_operations=2,
         controllers=("disruption-controller",),
         user_operations=("apply", "delete_pod"),

@@ -21,8 +21,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.scheduler",
-            "_cycle",
-            "Reconciled(queue.FLUSH_SECONDS,",
+            "_scheduling_cycle",
+            "Reconciled(\n        queue.MAX_UNSCHEDULABLE_SECONDS,",
             'Reconciled(0 if "terminating pods" in str(outcome) else queue.FLUSH_SECONDS,',
         ),
     ),

@@ -9,7 +9,9 @@ from wavetank.model.cluster.config import KubeConfig, example_node, web_deployme
 from wavetank.model.frozen_map import FrozenMap
 
 _SELECTOR = web_deployment().spec.selector
-_ONE = PodDisruptionBudget(ObjectMeta("web"), PodDisruptionBudgetSpec(_SELECTOR, max_unavailable=1))
+_FIRST_PDB = PodDisruptionBudget(
+    ObjectMeta("web"), PodDisruptionBudgetSpec(_SELECTOR, max_unavailable=1)
+)
 
 DEFECT = Anomaly(
     id="F5",
@@ -23,7 +25,7 @@ DEFECT = Anomaly(
     faults="none",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(web_deployment(2), _ONE, evolve(_ONE, metadata=ObjectMeta("all"))),
+        objects=(web_deployment(2), _FIRST_PDB, evolve(_FIRST_PDB, metadata=ObjectMeta("all"))),
         images=(),
         scales=(),
         faults=FrozenMap(),

@@ -5,10 +5,12 @@ from wavetank.core.defects.kube.f11_cascade import HIGH, MID, full_cluster_confi
 from wavetank.core.variants.kube import deployment_with_priority
 from wavetank.model.api.pod import Pod
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.scheduler.memory import Memory
+from wavetank.model.scheduler.memory import SchedulerMemory
 
 
-def reserve(memory: Memory, key: str, pod: Pod, node_name: str) -> Memory:
+def record_early_nomination(
+    memory: SchedulerMemory, key: str, pod: Pod, node_name: str
+) -> SchedulerMemory:
     """Bug: reserve nothing until the nomination is in the pod's status and in the cache."""
     return memory
 
@@ -28,5 +30,9 @@ DEFECT = Defect(
         deployment_with_priority("db", "high", 600),
         deployment_with_priority("log", "mid", 200),
     ),
-    replaces=(Replacement("wavetank.model.scheduler.memory", "reserve", reserve),),
+    replaces=(
+        Replacement(
+            "wavetank.model.scheduler.memory", "record_early_nomination", record_early_nomination
+        ),
+    ),
 )

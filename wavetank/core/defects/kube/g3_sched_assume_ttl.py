@@ -7,12 +7,12 @@ from wavetank.model.api.node import IS_READY, NodeStatus
 from wavetank.model.cluster.config import GIB, KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-TTL_SECONDS = 30
+ASSUMED_POD_TTL_SECONDS = 30
 
 
 def assumed_pod_expired(bound_at: int, now: int) -> bool:
     """Bug: expire an assumed pod after 30 seconds, as up to Kubernetes 1.22."""
-    return now - bound_at > TTL_SECONDS
+    return now - bound_at > ASSUMED_POD_TTL_SECONDS
 
 
 SMALL_NODE_STATUS = NodeStatus(FrozenMap({"cpu": 600, "memory": GIB, "pods": 10}), (IS_READY,))

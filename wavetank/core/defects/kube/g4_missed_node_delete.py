@@ -6,11 +6,13 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.scheduler import DEFAULT_CONTROLLERS, config_in_zones, web_with_pod_spec
 from wavetank.model.client.controller import Controller
 from wavetank.model.cluster.cluster import ControlPlane
-from wavetank.model.cluster.informers import receive as rightly
+from wavetank.model.cluster.informers import deliver_watch_event as rightly
 from wavetank.model.interface import Transition
 
 
-def receive(plane: ControlPlane, controller: Controller, stream: str) -> Transition[ControlPlane]:
+def deliver_watch_event(
+    plane: ControlPlane, controller: Controller, stream: str
+) -> Transition[ControlPlane]:
     """Bug: advance the scheduler's watch past a node deletion without applying it."""
     name, change = controller.name, plane.next_change(controller.name, stream)
     if (name, stream) != ("scheduler", "Node") or change is None or not change.deleted:
@@ -35,5 +37,7 @@ DEFECT = Defect(
         rare_user_operations=True,
         controllers=(*DEFAULT_CONTROLLERS, "pod-garbage-collector"),
     ),
-    replaces=(Replacement("wavetank.model.cluster.informers", "receive", receive),),
+    replaces=(
+        Replacement("wavetank.model.cluster.informers", "deliver_watch_event", deliver_watch_event),
+    ),
 )

@@ -4,7 +4,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.scheduler import SPREAD_OVER_ZONES, config_in_zones, web_with_pod_spec
-from wavetank.model.scheduler.spread import HOSTNAME
+from wavetank.model.scheduler.spread import HOSTNAME_LABEL
 
 DEFECT = Anomaly(
     id="G7",
@@ -22,7 +22,7 @@ DEFECT = Anomaly(
             5,
             topology_spread_constraints=(
                 SPREAD_OVER_ZONES,
-                evolve(SPREAD_OVER_ZONES, topology_key=HOSTNAME),
+                evolve(SPREAD_OVER_ZONES, topology_key=HOSTNAME_LABEL),
             ),
         ),
         scales=(6,),

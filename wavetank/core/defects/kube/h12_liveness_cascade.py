@@ -6,14 +6,14 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import (
     DEPLOYMENT_CONTROLLERS,
     minimal_config,
-    with_template,
+    with_pod_template,
 )
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.cluster.containers import PODS_NEEDED
+from wavetank.model.cluster.containers import PODS_NEEDED_ANNOTATION
 
-_WEB = web_deployment(3)
-(_CONTAINER,) = _WEB.spec.template.spec.containers
-_PROBED = evolve(_CONTAINER, liveness_probe=_CONTAINER.readiness_probe)
+_WEB_DEPLOYMENT = web_deployment(3)
+(_CONTAINER,) = _WEB_DEPLOYMENT.spec.template.spec.containers
+_CONTAINER_WITH_LIVENESS = evolve(_CONTAINER, liveness_probe=_CONTAINER.readiness_probe)
 
 DEFECT = Anomaly(
     id="H12",
@@ -26,7 +26,9 @@ DEFECT = Anomaly(
     holds=("replicaset_converges_to_desired_replicas",),
     faults="one pod that fails",
     config=minimal_config(
-        with_template(_WEB, {PODS_NEEDED: "3"}, containers=(_PROBED,)),
+        with_pod_template(
+            _WEB_DEPLOYMENT, {PODS_NEEDED_ANNOTATION: "3"}, containers=(_CONTAINER_WITH_LIVENESS,)
+        ),
         max_user_operations=0,
         faults={"unwell pod": 1},
         controllers=DEPLOYMENT_CONTROLLERS,

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.pod import ResourceRequirements
 from wavetank.model.api.storage import (
@@ -21,7 +21,7 @@ STORAGE_CLASS = StorageClass(ObjectMeta("disks", ""), "disks.example.com")
 def build_claim(name: str, mode: str = "ReadWriteOnce") -> PersistentVolumeClaim:
     """Return a 1 GiB claim of the storage class ``disks``."""
     size = ResourceRequirements(FrozenMap({"storage": GIB}))
-    spec = PersistentVolumeClaimSpec(size, "disks", Rest({"accessModes": (mode,)}))
+    spec = PersistentVolumeClaimSpec(size, "disks", UntypedFields({"accessModes": (mode,)}))
     return PersistentVolumeClaim(ObjectMeta(name), spec)
 
 
@@ -29,7 +29,7 @@ def with_volume(deployment: Deployment, volume: dict[str, object]) -> Deployment
     """Return the Deployment with ``volume``, in manifest form, as its pods' only volume."""
     template = deployment.spec.template
     volumes = freeze([{"name": "data", **volume}])
-    spec = evolve(template.spec, rest=Rest(template.spec.rest.set("volumes", volumes)))
+    spec = evolve(template.spec, rest=UntypedFields(template.spec.rest.set("volumes", volumes)))
     template = evolve(template, spec=spec)
     return evolve(deployment, spec=evolve(deployment.spec, template=template))
 

@@ -2,7 +2,7 @@
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.core.defects.kube.h13_multi_attach import with_volume
-from wavetank.core.variants.building_blocks import with_template
+from wavetank.core.variants.building_blocks import with_pod_template
 from wavetank.model.api.config import ConfigMap
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
@@ -16,10 +16,12 @@ def web_config_map(colour: str) -> ConfigMap:
     return ConfigMap(ObjectMeta("web"), data=FrozenMap({"colour": colour}))
 
 
-_WEB = with_volume(web_deployment(2), {"configMap": {"name": "web"}})
-_POD = _WEB.spec.template.spec
-_MOUNTS = freeze([{"name": _POD.rest["volumes"][0]["name"], "mountPath": "/etc/web"}])
-_MOUNTING = tuple(evolve(c, rest=c.rest.set("volumeMounts", _MOUNTS)) for c in _POD.containers)
+_WEB_DEPLOYMENT = with_volume(web_deployment(2), {"configMap": {"name": "web"}})
+_POD_SPEC = _WEB_DEPLOYMENT.spec.template.spec
+_VOLUME_MOUNTS = freeze([{"name": _POD_SPEC.rest["volumes"][0]["name"], "mountPath": "/etc/web"}])
+_CONTAINERS_WITH_MOUNTS = tuple(
+    evolve(c, rest=c.rest.set("volumeMounts", _VOLUME_MOUNTS)) for c in _POD_SPEC.containers
+)
 
 DEFECT = Anomaly(
     id="H14",
@@ -33,7 +35,10 @@ DEFECT = Anomaly(
     faults="none (kubelets sync at different times)",
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"), example_node("n2", "zone-b")),
-        objects=(web_config_map("blue"), with_template(_WEB, containers=_MOUNTING)),
+        objects=(
+            web_config_map("blue"),
+            with_pod_template(_WEB_DEPLOYMENT, containers=_CONTAINERS_WITH_MOUNTS),
+        ),
         edits=(web_config_map("green"),),
         images=(),
         scales=(),

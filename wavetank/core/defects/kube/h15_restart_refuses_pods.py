@@ -18,9 +18,14 @@ MINIMAL_CONTROLLERS = ("deployment-controller", "replicaset-controller", "schedu
 """The components needed to run pods. With few processes, a crash hits a kubelet more often."""
 
 N1 = example_node("n1", "zone-a")
-_WEB = web_deployment(1)
-_SPEC = evolve(_WEB.spec.template.spec, node_selector=FrozenMap({"disk": "ssd"}))
-ON_SSD = evolve(_WEB, spec=evolve(_WEB.spec, template=evolve(_WEB.spec.template, spec=_SPEC)))
+_WEB_DEPLOYMENT = web_deployment(1)
+_SSD_POD_SPEC = evolve(_WEB_DEPLOYMENT.spec.template.spec, node_selector=FrozenMap({"disk": "ssd"}))
+SSD_DEPLOYMENT = evolve(
+    _WEB_DEPLOYMENT,
+    spec=evolve(
+        _WEB_DEPLOYMENT.spec, template=evolve(_WEB_DEPLOYMENT.spec.template, spec=_SSD_POD_SPEC)
+    ),
+)
 """A Deployment whose pods require nodes with the label ``disk=ssd``."""
 
 DEFECT = Anomaly(
@@ -35,7 +40,7 @@ DEFECT = Anomaly(
     faults="a kubelet crash",
     config=KubeConfig(
         nodes=(with_labels(N1, disk="ssd"),),
-        objects=(ON_SSD,),
+        objects=(SSD_DEPLOYMENT,),
         edits=(N1,),
         images=(),
         scales=(),

@@ -1,12 +1,12 @@
 """H16: a kubelet with a stale cache rejects a pod that requires a newly added node label."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.core.defects.kube.h15_restart_refuses_pods import N1, ON_SSD, with_labels
+from wavetank.core.defects.kube.h15_restart_refuses_pods import N1, SSD_DEPLOYMENT, with_labels
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
 
-def asks_again(reason: str | None) -> bool:
+def needs_live_recheck(reason: str | None) -> bool:
     """Bug: trust the cached node, and never fetch it again."""
     return False
 
@@ -22,12 +22,14 @@ DEFECT = Defect(
     faults="none (a stale cache)",
     config=KubeConfig(
         nodes=(N1,),
-        objects=(ON_SSD,),
+        objects=(SSD_DEPLOYMENT,),
         edits=(with_labels(N1, disk="ssd"),),
         images=(),
         scales=(),
         faults=FrozenMap(),
         warm_up=4,
     ),
-    replaces=(Replacement("wavetank.model.kubelet.admission", "asks_again", asks_again),),
+    replaces=(
+        Replacement("wavetank.model.kubelet.admission", "needs_live_recheck", needs_live_recheck),
+    ),
 )

@@ -7,7 +7,7 @@ from wavetank.model.cluster.config import web_deployment
 from wavetank.model.machines.container import ContainerRun
 
 
-def is_of(told: ContainerStatus, run: ContainerRun) -> bool:
+def is_status_of_instance(status: ContainerStatus, run: ContainerRun) -> bool:
     """Bug: match a container status to a container by name only."""
     return True
 
@@ -27,5 +27,9 @@ DEFECT = Defect(
         faults={"unwell pod": 3, "crash process": 4, "refuse write": 4},
         controllers=DEPLOYMENT_CONTROLLERS,
     ),
-    replaces=(Replacement("wavetank.model.kubelet.admission", "is_of", is_of),),
+    replaces=(
+        Replacement(
+            "wavetank.model.kubelet.admission", "is_status_of_instance", is_status_of_instance
+        ),
+    ),
 )

@@ -7,8 +7,8 @@ from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.config import KubeConfig, example_node, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-_N1 = example_node("n1", "zone-a")
-_SPEC = evolve(_N1.spec, taints=(Taint("repair", "", "NoExecute"),))
+_NODE_N1 = example_node("n1", "zone-a")
+_TAINTED_NODE_SPEC = evolve(_NODE_N1.spec, taints=(Taint("repair", "", "NoExecute"),))
 
 DEFECT = Anomaly(
     id="H8",
@@ -21,9 +21,9 @@ DEFECT = Anomaly(
     holds=("unreachable_node_is_tainted_and_evicted_on_time",),
     faults="none (the pod and node watches are not synchronized)",
     config=KubeConfig(
-        nodes=(evolve(_N1, spec=_SPEC),),
+        nodes=(evolve(_NODE_N1, spec=_TAINTED_NODE_SPEC),),
         objects=(web_deployment(1),),
-        edits=(_N1,),
+        edits=(_NODE_N1,),
         images=(),
         scales=(),
         faults=FrozenMap(),

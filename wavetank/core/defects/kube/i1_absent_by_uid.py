@@ -11,23 +11,25 @@ from wavetank.core.variants.building_blocks import (
 )
 from wavetank.model.api.meta import KubeObject, OwnerReference
 from wavetank.model.apiserver.requests import Response
-from wavetank.model.client.effects import Ask
+from wavetank.model.client.effects import Effect
 from wavetank.model.client.view import View
-from wavetank.model.controllers.garbage_collector import GONE, dependents_of, looked_up
+from wavetank.model.controllers.garbage_collector import GONE, dependents_of, look_up_owner_state
 from wavetank.model.program import Program
 
 
-def by_uid_alone(
+def look_up_owner_by_uid_only(
     view: View, obj: KubeObject, owner: OwnerReference
-) -> Program[Ask, Any, str | Response]:
+) -> Program[Effect, Any, str | Response]:
     """Bug: treat an owner that was not found as absent for every dependent with its UID."""
-    state = yield from looked_up(view, obj, owner)
+    state = yield from look_up_owner_state(view, obj, owner)
     for each in dependents_of(view, owner.uid) if state == GONE else ():
         yield view.delete(each.obj)
     return state
 
 
-_STRAY = with_owners(with_metadata(web_replica_set(0, "stray"), namespace="other"), web=1)
+_CROSS_NAMESPACE_DEPENDENT = with_owners(
+    with_metadata(web_replica_set(0, "stray"), namespace="other"), web=1
+)
 
 DEFECT = Defect(
     id="I1",
@@ -41,10 +43,14 @@ DEFECT = Defect(
     config=minimal_config(
         web_replica_set(1),
         nodes=0,
-        edits=(_STRAY,),
+        edits=(_CROSS_NAMESPACE_DEPENDENT,),
         controllers=("replicaset-controller", "garbage-collector"),
     ),
     replaces=(
-        Replacement("wavetank.model.controllers.garbage_collector", "looked_up", by_uid_alone),
+        Replacement(
+            "wavetank.model.controllers.garbage_collector",
+            "look_up_owner_state",
+            look_up_owner_by_uid_only,
+        ),
     ),
 )

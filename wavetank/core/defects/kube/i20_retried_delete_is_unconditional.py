@@ -9,7 +9,7 @@ from wavetank.core.defects.defect import Anomaly
 from wavetank.core.variants.building_blocks import minimal_config, web_replica_set, with_owners
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 
-_CHANGES = (
+_METADATA_PATCHES = (
     {"labels": {"edited": "true"}},
     {"ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "c"}]},
 )
@@ -32,7 +32,7 @@ DEFECT = Anomaly(
         nodes=0,
         deletions=(ObjectDeletion("ReplicaSet", "default/a", "Background"),),
         patches=tuple(
-            ObjectPatch("ReplicaSet", "default/b", {"metadata": each}) for each in _CHANGES
+            ObjectPatch("ReplicaSet", "default/b", {"metadata": each}) for each in _METADATA_PATCHES
         ),
         max_user_operations=3,
         controllers=("garbage-collector",),

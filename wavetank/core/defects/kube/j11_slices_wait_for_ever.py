@@ -7,26 +7,28 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
 from wavetank.model.apiserver.requests import Delete, Request, Response
 from wavetank.model.client import consistency
-from wavetank.model.client.consistency import Written
+from wavetank.model.client.consistency import TrackedWrites
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
 UNREACHABLE_VERSION = 10**9
 """A resourceVersion that no cache will ever reach."""
 
-WEB = Service(ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),)))
+WEB_SERVICE = Service(
+    ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),))
+)
 
-_original_with_answer = consistency.with_answer
+_original_with_answer = consistency.record_write
 
 
-def with_answer(
-    written: Written,
+def record_write(
+    written: TrackedWrites,
     key: Hashable,
     kinds: Sequence[str],
     request: Request,
     response: Response,
     whole: bool = False,
-) -> Written:
+) -> TrackedWrites:
     """Bug: record a slice after its deletion was observed, and so wait for it to reappear."""
     written = _original_with_answer(written, key, kinds, request, response, whole)
     if whole and isinstance(request, Delete) and response.ok and request.kind in kinds:
@@ -45,12 +47,12 @@ DEFECT = Defect(
     breaks=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a Service is deleted and recreated)",
     config=KubeConfig(
-        objects=(web_deployment(1), WEB),
+        objects=(web_deployment(1), WEB_SERVICE),
         images=(),
         scales=(2,),
         faults=FrozenMap(),
         max_user_operations=6,
         warm_up=4,
     ),
-    replaces=(Replacement("wavetank.model.client.consistency", "with_answer", with_answer),),
+    replaces=(Replacement("wavetank.model.client.consistency", "record_write", record_write),),
 )

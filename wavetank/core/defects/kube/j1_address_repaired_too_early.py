@@ -9,13 +9,17 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
 
-def is_leaked(times: int) -> bool:
+def is_address_leaked(times: int) -> bool:
     """Bug: treat an unused address as leaked immediately, as before Kubernetes 1.6."""
     return True
 
 
-WEB = Service(ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),)))
-DNS = evolve(WEB, metadata=ObjectMeta("dns"), spec=evolve(WEB.spec, cluster_ip="10.0.0.17"))
+WEB_SERVICE = Service(
+    ObjectMeta("web"), ServiceSpec(FrozenMap({"app": "web"}), (ServicePort(80, 8080),))
+)
+DNS_SERVICE = evolve(
+    WEB_SERVICE, metadata=ObjectMeta("dns"), spec=evolve(WEB_SERVICE.spec, cluster_ip="10.0.0.17")
+)
 
 DEFECT = Defect(
     id="J1",
@@ -29,10 +33,12 @@ DEFECT = Defect(
     config=KubeConfig(
         nodes=(),
         objects=(),
-        edits=(WEB, DNS),
+        edits=(WEB_SERVICE, DNS_SERVICE),
         controllers=("address-repair", "endpointslice-controller"),
         faults=FrozenMap(),
         gives_addresses=True,
     ),
-    replaces=(Replacement("wavetank.model.controllers.address_repair", "is_leaked", is_leaked),),
+    replaces=(
+        Replacement("wavetank.model.controllers.address_repair", "is_leaked", is_address_leaked),
+    ),
 )

@@ -9,12 +9,12 @@ any slice with a generated name.
 """
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
 from wavetank.core.variants.building_blocks import minimal_config, web_pod
 from wavetank.model.api.service import SERVICE_NAME_LABEL
 from wavetank.model.cluster.edits import ObjectPatch
 
-_UNLABELLED = {"metadata": {"labels": {SERVICE_NAME_LABEL: None}}}
+_SERVICE_LABEL_PATCH = {"metadata": {"labels": {SERVICE_NAME_LABEL: None}}}
 
 DEFECT = Anomaly(
     id="J20",
@@ -29,9 +29,9 @@ DEFECT = Anomaly(
     is_bug=True,
     config=minimal_config(
         web_pod("a"),
-        WEB,
+        WEB_SERVICE,
         nodes=1,
-        patches=(ObjectPatch("EndpointSlice", "default/*", _UNLABELLED),),
+        patches=(ObjectPatch("EndpointSlice", "default/*", _SERVICE_LABEL_PATCH),),
         controllers=("endpointslice-controller",),
         user_operations=("patch_object",),
     ),

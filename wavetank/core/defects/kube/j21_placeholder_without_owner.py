@@ -5,7 +5,7 @@ placeholder is therefore not replaced, and outlives the Service.
 """
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
 from wavetank.core.variants.building_blocks import minimal_config
 from wavetank.model.cluster.edits import ObjectDeletion
 
@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     faults="none (a Service is deleted with propagationPolicy=Orphan, and recreated)",
     is_bug=True,
     config=minimal_config(
-        WEB,
+        WEB_SERVICE,
         nodes=0,
         deletions=(ObjectDeletion("Service", "default/web", "Orphan"),),
         max_user_operations=2,

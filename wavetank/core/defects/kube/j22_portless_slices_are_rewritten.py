@@ -5,12 +5,12 @@ matches, so the endpoints are distributed anew. Kubernetes 1.34.3 does this.
 """
 
 from wavetank.core.defects.defect import Defect
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
 from wavetank.core.defects.source_edit import SourceEdit
 from wavetank.core.variants.building_blocks import minimal_config, web_pod, with_spec
 from wavetank.model.frozen_map import FrozenMap
 
-_SLICING = "wavetank.model.controllers.endpoint_slice_packing"
+_SLICING_MODULE = "wavetank.model.controllers.endpoint_slice_packing"
 
 DEFECT = Defect(
     id="J22",
@@ -25,12 +25,17 @@ DEFECT = Defect(
     ),
     faults="none (a Service without ports has several slices)",
     edits=(
-        SourceEdit(_SLICING, "sliced", "not in wanted]", "not in wanted or not each.ports]"),
-        SourceEdit(_SLICING, "sliced", "== ports]", "== ports and ports]"),
+        SourceEdit(
+            _SLICING_MODULE,
+            "plan_slice_writes",
+            "not in wanted]",
+            "not in wanted or not each.ports]",
+        ),
+        SourceEdit(_SLICING_MODULE, "plan_slice_writes", "== ports]", "== ports and ports]"),
     ),
     config=minimal_config(
         web_pod("a"),
-        with_spec(WEB, ports=(), cluster_ip="None"),
+        with_spec(WEB_SERVICE, ports=(), cluster_ip="None"),
         nodes=1,
         edits=(web_pod("b"),),
         flags=FrozenMap({"max-endpoints-per-slice": 1}),

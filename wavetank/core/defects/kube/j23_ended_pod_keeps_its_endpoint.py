@@ -8,11 +8,13 @@ same function.
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
 from wavetank.core.variants.building_blocks import minimal_config, web_pod, with_spec
 from wavetank.model.cluster.edits import ObjectPatch
 
-_NEVER_READY = tuple(evolve(each, image="web:bad") for each in web_pod("a").spec.containers)
+_NEVER_READY_CONTAINERS = tuple(
+    evolve(each, image="web:bad") for each in web_pod("a").spec.containers
+)
 
 DEFECT = Anomaly(
     id="J23",
@@ -26,8 +28,8 @@ DEFECT = Anomaly(
     faults="none (a pod that is not ready exceeds its deadline)",
     is_bug=True,
     config=minimal_config(
-        with_spec(web_pod("a"), containers=_NEVER_READY),
-        WEB,
+        with_spec(web_pod("a"), containers=_NEVER_READY_CONTAINERS),
+        WEB_SERVICE,
         nodes=1,
         patches=(ObjectPatch("Pod", "default/a", {"spec": {"activeDeadlineSeconds": 1}}),),
         controllers=("endpointslice-controller",),

@@ -4,28 +4,28 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.j1_address_repaired_too_early import DEFECT as J1
-from wavetank.model.api.json_mapping import Rest
+from wavetank.model.api.json_mapping import UntypedFields
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.service import Service, ServicePort, ServiceSpec
-from wavetank.model.apiserver.range_allocator import PORTS, number_of
-from wavetank.model.apiserver.service_allocation import node_port
+from wavetank.model.apiserver.range_allocator import NODE_PORT_RANGE_NAME, ip_to_offset
+from wavetank.model.apiserver.service_allocation import node_port_of
 from wavetank.model.frozen_map import FrozenMap
 
 
-def numbers_of(range_name: str, service: Service) -> tuple[int, ...]:
+def service_allocations(range_name: str, service: Service) -> tuple[int, ...]:
     """Bug: return only the node ports of the Service's ports, without its health check port."""
-    if range_name == PORTS:
-        return tuple(node_port(port) for port in service.spec.ports)
-    return tuple(filter(None, (number_of(service.spec.cluster_ip, "IPv4"),)))
+    if range_name == NODE_PORT_RANGE_NAME:
+        return tuple(node_port_of(port) for port in service.spec.ports)
+    return tuple(filter(None, (ip_to_offset(service.spec.cluster_ip, "IPv4"),)))
 
 
-def _service(name: str, type: str, port: int, **rest: object) -> Service:
-    ports = (ServicePort(80, 8080, rest=Rest({"nodePort": port})),)
-    spec = ServiceSpec(FrozenMap({"app": name}), ports, type=type, rest=Rest(rest))
+def _build_service(name: str, type: str, port: int, **rest: object) -> Service:
+    ports = (ServicePort(80, 8080, rest=UntypedFields({"nodePort": port})),)
+    spec = ServiceSpec(FrozenMap({"app": name}), ports, type=type, rest=UntypedFields(rest))
     return Service(ObjectMeta(name), spec)
 
 
-LOCAL = _service(
+LOCAL_TRAFFIC_SERVICE = _build_service(
     "web", "LoadBalancer", 30001, externalTrafficPolicy="Local", healthCheckNodePort=30100
 )
 
@@ -38,6 +38,12 @@ DEFECT = Defect(
     model="kube",
     breaks=("service_cluster_ips_and_node_ports_are_unique",),
     faults="none (ten minutes pass)",
-    config=evolve(J1.config, edits=(LOCAL, _service("dns", "NodePort", 30100))),
-    replaces=(Replacement("wavetank.model.controllers.address_repair", "numbers_of", numbers_of),),
+    config=evolve(
+        J1.config, edits=(LOCAL_TRAFFIC_SERVICE, _build_service("dns", "NodePort", 30100))
+    ),
+    replaces=(
+        Replacement(
+            "wavetank.model.controllers.address_repair", "service_allocations", service_allocations
+        ),
+    ),
 )

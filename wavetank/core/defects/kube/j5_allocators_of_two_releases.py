@@ -4,12 +4,12 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.j1_address_repaired_too_early import DEFECT as J1
-from wavetank.core.defects.kube.j1_address_repaired_too_early import WEB
+from wavetank.core.defects.kube.j1_address_repaired_too_early import WEB_SERVICE
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.frozen_map import FrozenMap
 
 
-def is_mirrored() -> bool:
+def is_dual_write_enabled() -> bool:
     """Bug: the new API server does not write to the old server's allocation record."""
     return False
 
@@ -25,11 +25,17 @@ DEFECT = Defect(
     faults="kubectl reconnects to another API server",
     config=evolve(
         J1.config,
-        edits=(WEB, evolve(WEB, metadata=ObjectMeta("dns"))),
+        edits=(WEB_SERVICE, evolve(WEB_SERVICE, metadata=ObjectMeta("dns"))),
         controllers=("endpointslice-controller",),
         api_servers=2,
         upgraded_api_servers=("api-2",),
         faults=FrozenMap({"reconnect": 2}),
     ),
-    replaces=(Replacement("wavetank.model.apiserver.range_allocator", "is_mirrored", is_mirrored),),
+    replaces=(
+        Replacement(
+            "wavetank.model.apiserver.range_allocator",
+            "is_dual_write_enabled",
+            is_dual_write_enabled,
+        ),
+    ),
 )

@@ -3,12 +3,14 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
 from wavetank.model.api.service import ServicePort
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
-MOVED = evolve(WEB, spec=evolve(WEB.spec, ports=(ServicePort(80, 9090),)))
+RETARGETED_SERVICE = evolve(
+    WEB_SERVICE, spec=evolve(WEB_SERVICE.spec, ports=(ServicePort(80, 9090),))
+)
 """The Service with a different target port."""
 
 DEFECT = Anomaly(
@@ -22,8 +24,8 @@ DEFECT = Anomaly(
     holds=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a Service with several EndpointSlices changes its target port)",
     config=KubeConfig(
-        objects=(web_deployment(), WEB),
-        edits=(MOVED,),
+        objects=(web_deployment(), WEB_SERVICE),
+        edits=(RETARGETED_SERVICE,),
         images=(),
         scales=(),
         faults=FrozenMap(),

@@ -1,11 +1,11 @@
 """J8: an admission webhook validates its own pods, so once they are gone none can be created."""
 
 from wavetank.core.defects.defect import Anomaly
-from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB
-from wavetank.model.api.json_mapping import Rest, freeze
+from wavetank.core.defects.kube.j11_slices_wait_for_ever import WEB_SERVICE
+from wavetank.model.api.json_mapping import UntypedFields, freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.api.webhooks import ValidatingWebhookConfiguration
-from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
+from wavetank.model.apiserver.admission.simulated_webhooks import BEHAVIOUR_ANNOTATION_PREFIX
 from wavetank.model.cluster.config import KubeConfig, web_deployment
 from wavetank.model.frozen_map import FrozenMap
 
@@ -16,7 +16,7 @@ POD_CREATE_RULE = {
     "resources": ["pods"],
     "operations": ["CREATE"],
 }
-HOOK = {
+POD_WEBHOOK = {
     "name": WEBHOOK_NAME,
     "clientConfig": {"service": {"namespace": "default", "name": "web"}},
     "rules": [POD_CREATE_RULE],
@@ -25,8 +25,12 @@ HOOK = {
     "admissionReviewVersions": ["v1"],
 }
 WEBHOOK_CONFIGURATION = ValidatingWebhookConfiguration(
-    ObjectMeta("guard", "", annotations=FrozenMap({f"{ANNOTATION}{WEBHOOK_NAME}": "in-cluster"})),
-    Rest({"webhooks": freeze([HOOK])}),
+    ObjectMeta(
+        "guard",
+        "",
+        annotations=FrozenMap({f"{BEHAVIOUR_ANNOTATION_PREFIX}{WEBHOOK_NAME}": "in-cluster"}),
+    ),
+    UntypedFields({"webhooks": freeze([POD_WEBHOOK])}),
 )
 
 DEFECT = Anomaly(
@@ -40,7 +44,7 @@ DEFECT = Anomaly(
     holds=("endpointslice_endpoints_converge_to_pods",),
     faults="none (a pod is deleted)",
     config=KubeConfig(
-        objects=(web_deployment(1), WEB),
+        objects=(web_deployment(1), WEB_SERVICE),
         edits=(WEBHOOK_CONFIGURATION,),
         images=(),
         scales=(),

@@ -13,7 +13,7 @@ from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 
 LABELS = FrozenMap({"app": "web"})
-WEB = ReplicaSet(
+WEB_REPLICA_SET = ReplicaSet(
     ObjectMeta("web", labels=LABELS),
     ReplicaSetSpec(
         1, LabelSelector(LABELS), pod_template(LABELS, PodSpec((Container("web", "web:1"),)))
@@ -25,7 +25,7 @@ def leader_election_config(**faults: int) -> KubeConfig:
     """Return a configuration with only two ReplicaSet controller processes and one ReplicaSet."""
     return KubeConfig(
         nodes=(),
-        objects=(WEB,),
+        objects=(WEB_REPLICA_SET,),
         controllers=("replicaset-controller",),
         controller_replicas=2,
         max_user_operations=0,

@@ -4,13 +4,13 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.k1_lease_two_leaders import leader_election_config
 from wavetank.model.api.coordination import LeaseSpec
 from wavetank.model.apiserver.requests import Update
-from wavetank.model.client.election_state import Candidacy
-from wavetank.model.client.leader_election import lease_of
+from wavetank.model.client.election_state import ElectionState
+from wavetank.model.client.leader_election import build_lease
 
 
-def change(candidacy: Candidacy, record: LeaseSpec) -> Update:
+def lease_update_request(candidacy: ElectionState, record: LeaseSpec) -> Update:
     """Bug: update without a resourceVersion, so the write never conflicts."""
-    return Update(lease_of(candidacy, record))
+    return Update(build_lease(candidacy, record))
 
 
 DEFECT = Defect(
@@ -26,5 +26,9 @@ DEFECT = Defect(
     ),
     faults="a leader that releases its Lease or crashes",
     config=leader_election_config(stop_leader=1, crash_process=1),
-    replaces=(Replacement("wavetank.model.client.leader_election", "change", change),),
+    replaces=(
+        Replacement(
+            "wavetank.model.client.leader_election", "lease_update_request", lease_update_request
+        ),
+    ),
 )

@@ -4,13 +4,13 @@ from typing import Any
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.kube.k1_lease_two_leaders import leader_election_config
-from wavetank.model.client.effects import Ask, Look
-from wavetank.model.client.election_state import Candidacy
+from wavetank.model.client.effects import Effect, Look
+from wavetank.model.client.election_state import ElectionState
 from wavetank.model.client.view import View
 from wavetank.model.program import Program
 
 
-def silence(candidacy: Candidacy) -> Program[Ask, Any, int]:
+def seconds_since_lease_change(candidacy: ElectionState) -> Program[Effect, Any, int]:
     """Bug: return the seconds since renewTime, which is correct only if both clocks agree."""
     view: View = yield Look()
     return view.now - candidacy.record.renew_time
@@ -25,5 +25,11 @@ DEFECT = Defect(
     breaks=("leader_is_unique_unless_responses_are_slow",),
     faults="a clock that is ahead",
     config=leader_election_config(skew_clock=1),
-    replaces=(Replacement("wavetank.model.client.leader_election", "silence", silence),),
+    replaces=(
+        Replacement(
+            "wavetank.model.client.leader_election",
+            "seconds_since_lease_change",
+            seconds_since_lease_change,
+        ),
+    ),
 )

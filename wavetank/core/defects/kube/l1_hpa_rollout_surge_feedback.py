@@ -10,11 +10,11 @@ from wavetank.model.api.autoscaling import (
 )
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, web_deployment
-from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment(1)
-_NOTES = FrozenMap({f"{LOAD}cpu": "430m"})
+_WEB_DEPLOYMENT = web_deployment(1)
+_LOAD_ANNOTATIONS = FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": "430m"})
 """A load of 86% of one pod's request: within the tolerance of the 80% target."""
 
 DEFECT = Anomaly(
@@ -29,7 +29,10 @@ DEFECT = Anomaly(
     faults="none (a rollout in progress)",
     config=KubeConfig(
         objects=(
-            evolve(_WEB, metadata=evolve(_WEB.metadata, annotations=_NOTES)),
+            evolve(
+                _WEB_DEPLOYMENT,
+                metadata=evolve(_WEB_DEPLOYMENT.metadata, annotations=_LOAD_ANNOTATIONS),
+            ),
             HorizontalPodAutoscaler(
                 ObjectMeta("web"),
                 HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 5),

@@ -11,7 +11,7 @@ from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.cluster.edits import ObjectPatch
 
-_SPEC = HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 3)
+_HPA_SPEC = HorizontalPodAutoscalerSpec(ScaleTarget("Deployment", "web"), 1, 3)
 
 DEFECT = Anomaly(
     id="L20",
@@ -24,7 +24,7 @@ DEFECT = Anomaly(
     holds=("hpa_eventually_reports_able_to_scale",),
     config=minimal_config(
         web_deployment(1),
-        HorizontalPodAutoscaler(ObjectMeta("web"), _SPEC),
+        HorizontalPodAutoscaler(ObjectMeta("web"), _HPA_SPEC),
         nodes=1,
         patches=(ObjectPatch("HorizontalPodAutoscaler", "*", {"spec": {"minReplicas": 2}}),),
     ),

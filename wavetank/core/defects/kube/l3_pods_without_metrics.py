@@ -8,16 +8,22 @@ from wavetank.core.variants.building_blocks import (
     minimal_config,
     per_pod_metric,
     web_autoscaler,
-    with_template,
+    with_pod_template,
 )
 from wavetank.model.cluster.config import web_deployment
-from wavetank.model.controllers.autoscaling.metrics import USAGE
-from wavetank.model.controllers.autoscaling.replicas import Measured, Proposal, for_average
+from wavetank.model.controllers.autoscaling.metrics import USAGE_ANNOTATION_PREFIX
+from wavetank.model.controllers.autoscaling.replicas import (
+    ReplicaCalculatorInput,
+    ReplicaProposal,
+    replicas_for_average_value,
+)
 
 
-def propose_without_direction_check(of: Measured, target: int) -> Proposal | str:
+def propose_without_direction_check(
+    of: ReplicaCalculatorInput, target: int
+) -> ReplicaProposal | str:
     """Bug: do not check whether low usage has led to a scale-up."""
-    return for_average(evolve(of, as_of_1_20=True), target)
+    return replicas_for_average_value(evolve(of, as_of_1_20=True), target)
 
 
 DEFECT = Defect(
@@ -29,7 +35,7 @@ DEFECT = Defect(
     breaks=("hpa_follows_default_scaling_behavior",),
     faults="none (a new version that reports no metrics)",
     config=minimal_config(
-        with_template(web_deployment(1), {f"{USAGE}requests": "60"}),
+        with_pod_template(web_deployment(1), {f"{USAGE_ANNOTATION_PREFIX}requests": "60"}),
         web_autoscaler(metrics=(per_pod_metric("requests", 100),)),
         nodes=1,
         edits=(web_deployment(1),),
@@ -38,7 +44,7 @@ DEFECT = Defect(
     replaces=(
         Replacement(
             "wavetank.model.controllers.autoscaling.replicas",
-            "for_average",
+            "replicas_for_average_value",
             propose_without_direction_check,
         ),
     ),

@@ -9,13 +9,15 @@ from wavetank.model.api.autoscaling import (
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, web_deployment
-from wavetank.model.controllers.autoscaling.metrics import LOAD
+from wavetank.model.controllers.autoscaling.metrics import LOAD_ANNOTATION_PREFIX
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 
-_WEB = web_deployment(1)
-_LOADED = evolve(_WEB.metadata, annotations=FrozenMap({f"{LOAD}cpu": "840m"}))
-_NO_WINDOW = freeze({"scaleDown": {"stabilizationWindowSeconds": 0}})
+_WEB_DEPLOYMENT = web_deployment(1)
+_METADATA_WITH_LOAD = evolve(
+    _WEB_DEPLOYMENT.metadata, annotations=FrozenMap({f"{LOAD_ANNOTATION_PREFIX}cpu": "840m"})
+)
+_NO_STABILIZATION_BEHAVIOR = freeze({"scaleDown": {"stabilizationWindowSeconds": 0}})
 
 DEFECT = Anomaly(
     id="L4",
@@ -29,11 +31,11 @@ DEFECT = Anomaly(
     faults="none",
     config=KubeConfig(
         objects=(
-            evolve(_WEB, metadata=_LOADED),
+            evolve(_WEB_DEPLOYMENT, metadata=_METADATA_WITH_LOAD),
             HorizontalPodAutoscaler(
                 ObjectMeta("web"),
                 HorizontalPodAutoscalerSpec(
-                    ScaleTarget("Deployment", "web"), 1, 5, behavior=_NO_WINDOW
+                    ScaleTarget("Deployment", "web"), 1, 5, behavior=_NO_STABILIZATION_BEHAVIOR
                 ),
             ),
         )

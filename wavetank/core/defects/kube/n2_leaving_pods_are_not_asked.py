@@ -5,7 +5,7 @@ from wavetank.core.variants.network import VARIANTS
 from wavetank.model.api.service import Endpoint
 
 
-def may_serve_on_its_way_out(endpoint: Endpoint) -> bool:
+def is_serving_terminating(endpoint: Endpoint) -> bool:
     """Bug: never use terminating endpoints, as before Kubernetes 1.22 (1.26 by default)."""
     return False
 
@@ -23,8 +23,8 @@ DEFECT = Defect(
     replaces=(
         Replacement(
             "wavetank.model.services.endpoints",
-            "may_serve_on_its_way_out",
-            may_serve_on_its_way_out,
+            "is_serving_terminating",
+            is_serving_terminating,
         ),
     ),
 )

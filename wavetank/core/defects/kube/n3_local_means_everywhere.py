@@ -2,10 +2,10 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.network import VARIANTS
-from wavetank.model.services.endpoints import Endpoints
+from wavetank.model.services.endpoints import EndpointsByBackend
 
 
-def local(endpoints: Endpoints, node: str) -> Endpoints:
+def node_local_endpoints(endpoints: EndpointsByBackend, node: str) -> EndpointsByBackend:
     """Bug: return all endpoints, as the IPVS proxy did for load balancer addresses."""
     return endpoints
 
@@ -23,5 +23,9 @@ DEFECT = Defect(
     ),
     faults="none",
     config=VARIANTS["traffic_policies"],
-    replaces=(Replacement("wavetank.model.services.endpoints", "local", local),),
+    replaces=(
+        Replacement(
+            "wavetank.model.services.endpoints", "node_local_endpoints", node_local_endpoints
+        ),
+    ),
 )

@@ -8,12 +8,12 @@ from wavetank.model.api.service import ServicePort
 from wavetank.model.assembled.network import NetworkConfig
 from wavetank.model.cluster.config import web_deployment
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.machines.forwarding import Affinity, Chain
+from wavetank.model.machines.forwarding import ServiceChain, SessionAffinity
 
 
-def still_kept(
-    affinities: FrozenMap[str, Affinity], chains: Mapping[str, Chain]
-) -> FrozenMap[str, Affinity]:
+def prune_stale_affinities(
+    affinities: FrozenMap[str, SessionAffinity], chains: Mapping[str, ServiceChain]
+) -> FrozenMap[str, SessionAffinity]:
     """Bug: keep every affinity, as persistent IPVS connections outlived their pod."""
     return affinities
 
@@ -34,5 +34,9 @@ DEFECT = Defect(
         faults=FrozenMap(),
         max_user_operations=2,
     ),
-    replaces=(Replacement("wavetank.model.machines.forwarding", "still_kept", still_kept),),
+    replaces=(
+        Replacement(
+            "wavetank.model.machines.forwarding", "prune_stale_affinities", prune_stale_affinities
+        ),
+    ),
 )

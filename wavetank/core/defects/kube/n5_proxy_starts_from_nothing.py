@@ -3,10 +3,10 @@
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.assembled.network import NetworkConfig
 from wavetank.model.client.view import View
-from wavetank.model.machines.forwarding import Forwarding
+from wavetank.model.machines.forwarding import ForwardingState
 
 
-def forgotten(view: View, rules: Forwarding) -> tuple[str, ...]:
+def stale_service_keys(view: View, rules: ForwardingState) -> tuple[str, ...]:
     """Bug: remove the rules of all Services, as the IPVS proxy did at startup."""
     return tuple(sorted({chain.service for chain in rules.chains.values()}))
 
@@ -21,5 +21,7 @@ DEFECT = Defect(
     breaks=("kube_proxy_rules_match_cache",),
     faults="a kube-proxy crash",
     config=NetworkConfig(),
-    replaces=(Replacement("wavetank.model.services.proxy", "forgotten", forgotten),),
+    replaces=(
+        Replacement("wavetank.model.services.proxy", "stale_service_keys", stale_service_keys),
+    ),
 )

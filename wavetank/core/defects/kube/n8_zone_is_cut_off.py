@@ -4,7 +4,7 @@ from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.variants.network import traffic_distribution
 
 
-def is_followed(hints: list[tuple[str, ...]], here: str) -> bool:
+def can_use_hints(hints: list[tuple[str, ...]], here: str) -> bool:
     """Bug: use hints whenever all endpoints have them, even if none is for this zone."""
     return bool(hints) and all(hints)
 
@@ -19,5 +19,7 @@ DEFECT = Defect(
     breaks=("kube_proxy_rules_match_cache", "service_with_ready_pod_eventually_responds"),
     faults="none (fewer pods than zones)",
     config=traffic_distribution(),
-    replaces=(Replacement("wavetank.model.services.topology_routing", "is_followed", is_followed),),
+    replaces=(
+        Replacement("wavetank.model.services.topology_routing", "can_use_hints", can_use_hints),
+    ),
 )

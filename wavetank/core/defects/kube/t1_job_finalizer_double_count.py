@@ -5,12 +5,14 @@ from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import KubeConfig, batch_job, example_node
 
 
-def still_shown(let_go: tuple[str, ...], leaving: tuple[str, ...]) -> tuple[str, ...]:
+def pending_finalizer_removals(
+    let_go: tuple[str, ...], leaving: tuple[str, ...]
+) -> tuple[str, ...]:
     """Bug: trust the cache, and forget which finalizers were just removed."""
     return ()
 
 
-def not_shown(*what: object) -> str:
+def describe_unobserved_write(*what: object) -> str:
     """Never wait for the cache, as before Kubernetes 1.36. Waiting would mask the bug."""
     return ""
 
@@ -24,8 +26,16 @@ DEFECT = Defect(
     breaks=("job_counts_each_pod_once", "job_complete_or_failed_condition_is_justified"),
     faults="none (normal cache lag)",
     replaces=(
-        Replacement("wavetank.model.controllers.job.controller", "still_shown", still_shown),
-        Replacement("wavetank.model.client.consistency", "not_shown", not_shown),
+        Replacement(
+            "wavetank.model.controllers.job.controller",
+            "pending_finalizer_removals",
+            pending_finalizer_removals,
+        ),
+        Replacement(
+            "wavetank.model.client.consistency",
+            "describe_unobserved_write",
+            describe_unobserved_write,
+        ),
     ),
     config=KubeConfig(
         nodes=(example_node("n1", "zone-a"),),

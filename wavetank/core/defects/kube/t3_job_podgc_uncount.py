@@ -3,7 +3,7 @@
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.api.batch import JobSpec
 from wavetank.model.cluster.config import KubeConfig, batch_job
-from wavetank.model.controllers.job.legacy_tracking import sync_untracked
+from wavetank.model.controllers.job.legacy_tracking import sync_job_without_finalizers
 
 DEFECT = Defect(
     id="T3",
@@ -19,7 +19,11 @@ DEFECT = Defect(
     ),
     faults="none (a user deletes a finished pod)",
     replaces=(
-        Replacement("wavetank.model.controllers.job.controller", "bring_further", sync_untracked),
+        Replacement(
+            "wavetank.model.controllers.job.controller",
+            "manage_and_track_pods",
+            sync_job_without_finalizers,
+        ),
     ),
     config=KubeConfig(objects=(batch_job(JobSpec(parallelism=1, completions=2)),)),
 )

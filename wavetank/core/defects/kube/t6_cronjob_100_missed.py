@@ -5,12 +5,14 @@ from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import KubeConfig, batch_job
 from wavetank.model.controllers.cron_job.schedule import Schedule
-from wavetank.model.controllers.cron_job.time_zones import Zone
+from wavetank.model.controllers.cron_job.time_zones import TimeZone
 
 MAX_MISSED_SCHEDULES = 100
 
 
-def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
+def most_recent_schedule_time(
+    cron: CronJob, times: Schedule, zone: TimeZone, now: int
+) -> int | None:
     """Bug: return the latest missed time, but give up if there are too many to iterate over."""
     since = cron.status.last_schedule_time
     at = times.after(cron.metadata.creation_timestamp if since is None else since, zone)
@@ -20,7 +22,7 @@ def missed(cron: CronJob, times: Schedule, zone: Zone, now: int) -> int | None:
     return None if count > MAX_MISSED_SCHEDULES else latest
 
 
-_JOB = JobTemplate(spec=batch_job(JobSpec()).spec)
+_JOB_TEMPLATE = JobTemplate(spec=batch_job(JobSpec()).spec)
 
 DEFECT = Defect(
     id="T6",
@@ -30,6 +32,14 @@ DEFECT = Defect(
     model="kube",
     breaks=("cronjob_resumes_after_missed_schedules",),
     faults="none (time passes while the controller is not running)",
-    replaces=(Replacement("wavetank.model.controllers.cron_job.controller", "missed", missed),),
-    config=KubeConfig(objects=(CronJob(ObjectMeta("tick"), CronJobSpec("@every 2s", _JOB)),)),
+    replaces=(
+        Replacement(
+            "wavetank.model.controllers.cron_job.controller",
+            "most_recent_schedule_time",
+            most_recent_schedule_time,
+        ),
+    ),
+    config=KubeConfig(
+        objects=(CronJob(ObjectMeta("tick"), CronJobSpec("@every 2s", _JOB_TEMPLATE)),)
+    ),
 )

@@ -6,7 +6,7 @@ from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import batch_job
 
-_TICK = CronJobSpec(
+_EVERY_MINUTE_SPEC = CronJobSpec(
     "* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec), concurrency_policy="Forbid"
 )
 
@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     holds=("cronjob_forbid_prevents_concurrent_jobs",),
     faults="none",
     config=minimal_config(
-        CronJob(ObjectMeta("tick"), _TICK),
+        CronJob(ObjectMeta("tick"), _EVERY_MINUTE_SPEC),
         nodes=1,
         max_user_operations=0,
         controllers=("cronjob-controller", "job-controller", "scheduler"),

@@ -6,7 +6,7 @@ from wavetank.model.api.batch import CronJob, CronJobSpec, JobSpec, JobTemplate
 from wavetank.model.api.meta import ObjectMeta
 from wavetank.model.cluster.config import batch_job
 
-_TICK = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
+_EVERY_MINUTE_SPEC = CronJobSpec("* * * * *", JobTemplate(spec=batch_job(JobSpec()).spec))
 
 DEFECT = Anomaly(
     id="T9",
@@ -19,7 +19,7 @@ DEFECT = Anomaly(
     holds=("cronjob_creates_one_job_per_scheduled_time",),
     faults="a clock jump",
     config=minimal_config(
-        CronJob(ObjectMeta("tick"), _TICK),
+        CronJob(ObjectMeta("tick"), _EVERY_MINUTE_SPEC),
         nodes=1,
         max_user_operations=0,
         faults={"skew clock": 1},

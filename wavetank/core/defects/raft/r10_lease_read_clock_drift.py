@@ -10,8 +10,8 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import REPLICATION_ONLY
-from wavetank.model.raft.node import ReadOnly
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
+from wavetank.model.raft.node import ReadOnlyOption
 
 DEFECT = Anomaly(
     id="R10",
@@ -20,13 +20,13 @@ DEFECT = Anomaly(
     source="etcd-io/raft ReadOnlyLeaseBased; issue 166",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         reads=8,
         proposals=0,
         terms=4,
         faults=FrozenMap({"cut": 3}),
         check_quorum=True,
-        read_only=ReadOnly.LEASE_BASED,
+        read_only=ReadOnlyOption.LEASE_BASED,
         clock_skew=1,
     ),
     breaks=("raft_lease_reads_are_linearizable",),

@@ -11,10 +11,10 @@ from attrs import evolve
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.evolve import evolve as changed
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node
-from wavetank.model.raft.read import answer_read, is_leadership_confirmed
+from wavetank.model.raft.read import is_leadership_confirmed, respond_to_read_index
 
 
 def retry_context(read: str, context: str, number: int) -> str:
@@ -40,7 +40,7 @@ def receive_read_confirmation(node: Node, message: Message) -> Node:
         return changed(node, pending_reads=(*before, read, *after))
     node = changed(node, pending_reads=after)
     for each in (*before, read):
-        node = answer_read(node, each.origin, each.context, each.index)
+        node = respond_to_read_index(node, each.origin, each.context, each.index)
     return node
 
 
@@ -51,7 +51,9 @@ DEFECT = Defect(
     "requested later.",
     source="etcd issue 20418",
     model="raft",
-    config=evolve(REPLICATION_ONLY, reads=12, proposals=0, terms=2, faults=FrozenMap({"cut": 2})),
+    config=evolve(
+        REPLICATION_ONLY_CONFIG, reads=12, proposals=0, terms=2, faults=FrozenMap({"cut": 2})
+    ),
     breaks=("raft_read_index_is_linearizable",),
     faults="a paused or partitioned leader",
     replaces=(

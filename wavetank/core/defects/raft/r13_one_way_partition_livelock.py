@@ -4,24 +4,24 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.election import Campaign, hup
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.election import CampaignType, hup
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 
 
 def campaign(node: Node) -> Node:
     """Bug: start an election in a new term immediately, without PreVote."""
-    return hup(node, Campaign.ELECTION)
+    return hup(node, CampaignType.ELECTION)
 
 
-def holds_lease(node: Node) -> bool:
+def is_in_leader_lease(node: Node) -> bool:
     """Bug: consider every vote request, even just after hearing from a leader."""
     return False
 
 
 WITHOUT_PRE_VOTE = (
     Replacement("wavetank.model.raft.timers", "campaign", campaign),
-    Replacement("wavetank.model.raft.step", "holds_lease", holds_lease),
+    Replacement("wavetank.model.raft.step", "is_in_leader_lease", is_in_leader_lease),
 )
 
 DEFECT = Defect(
@@ -31,7 +31,7 @@ DEFECT = Defect(
     source="Cloudflare outage of November 2020; Howard and Abraham 2020",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         pre_vote=True,
         check_quorum=True,
         faults=FrozenMap({"break": 2}),

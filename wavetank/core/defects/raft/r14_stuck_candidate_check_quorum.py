@@ -3,12 +3,12 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node
 
 
-def answer_older_term(node: Node, message: Message) -> Node:
+def handle_lower_term(node: Node, message: Message) -> Node:
     """Bug: ignore every message from an older term."""
     return node
 
@@ -20,8 +20,8 @@ DEFECT = Defect(
     "vote requests, so it stays stuck.",
     source="etcd-io/raft raft.go Step: messages of a lower term with CheckQuorum",
     model="raft",
-    config=evolve(REPLICATION_ONLY, check_quorum=True, terms=3),
+    config=evolve(REPLICATION_ONLY_CONFIG, check_quorum=True, terms=3),
     breaks=("raft_leader_is_eventually_elected", "raft_logs_converge"),
     faults="a member that rejoins after a partition",
-    replaces=(Replacement("wavetank.model.raft.step", "answer_older_term", answer_older_term),),
+    replaces=(Replacement("wavetank.model.raft.step", "handle_lower_term", handle_lower_term),),
 )

@@ -5,7 +5,7 @@ from attrs import evolve
 from wavetank.core.defects.defect import Defect
 from wavetank.core.defects.raft.r13_one_way_partition_livelock import WITHOUT_PRE_VOTE
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 
 DEFECT = Defect(
     id="R15",
@@ -15,7 +15,7 @@ DEFECT = Defect(
     source="Raft dissertation, section 4.2.3",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         pre_vote=True,
         check_quorum=True,
         changes=1,

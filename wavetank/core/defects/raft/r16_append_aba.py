@@ -4,12 +4,12 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message
 from wavetank.model.raft.node import Node
 
 
-def still_attests_entries(node: Node, message: Message) -> bool:
+def is_storage_response_current(node: Node, message: Message) -> bool:
     """Bug: accept the acknowledgement regardless of the term in which the entries were written."""
     return True
 
@@ -22,7 +22,7 @@ DEFECT = Defect(
     source="etcd-io/raft raft.go MsgStorageAppendResp of a lower term; its append ABA script",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         learners=1,
         async_storage_writes=True,
         terms=4,
@@ -36,6 +36,8 @@ DEFECT = Defect(
     ),
     faults="two leader changes while a disk is slow",
     replaces=(
-        Replacement("wavetank.model.raft.step", "still_attests_entries", still_attests_entries),
+        Replacement(
+            "wavetank.model.raft.step", "is_storage_response_current", is_storage_response_current
+        ),
     ),
 )

@@ -1,7 +1,7 @@
 """R18: a heartbeat sends the leader's commit index to a follower whose log may not match."""
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 
 
 def heartbeat_commit(match: int, commit: int) -> int:
@@ -16,7 +16,7 @@ DEFECT = Defect(
     "matches the leader's.",
     source="etcd-io/raft raft.go sendHeartbeat: min(match, commit)",
     model="raft",
-    config=REPLICATION_ONLY,
+    config=REPLICATION_ONLY_CONFIG,
     breaks=(
         "leader_completeness",
         "raft_member_never_panics",

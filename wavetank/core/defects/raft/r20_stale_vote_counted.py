@@ -2,13 +2,13 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.election import receive_vote_response
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.model.raft.node import Node, Role
-from wavetank.model.raft.step import answer_older_term as ignore
+from wavetank.model.raft.step import handle_lower_term as ignore
 
 
-def answer_older_term(node: Node, message: Message) -> Node:
+def handle_lower_term(node: Node, message: Message) -> Node:
     """Bug: process vote responses regardless of their term."""
     if message.type is MessageType.VOTE_RESP:
         return receive_vote_response(node, message)
@@ -26,7 +26,7 @@ DEFECT = Defect(
     title="A candidate counts a vote from an earlier term.",
     source="variant; Raft paper, section 5.1",
     model="raft",
-    config=REPLICATION_ONLY,
+    config=REPLICATION_ONLY_CONFIG,
     breaks=(
         "raft_leader_elected_by_voter_quorum",
         "election_safety",
@@ -35,7 +35,7 @@ DEFECT = Defect(
         "raft_up_to_date_log_has_all_committed_entries",
     ),
     replaces=(
-        Replacement("wavetank.model.raft.step", "answer_older_term", answer_older_term),
+        Replacement("wavetank.model.raft.step", "handle_lower_term", handle_lower_term),
         Replacement("wavetank.model.raft.election", "counts_as_vote", counts_as_vote),
     ),
 )

@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.progress import Progress
 
 
-def acknowledged(progress: Mapping[int, Progress]) -> dict[int, int]:
+def match_indexes(progress: Mapping[int, Progress]) -> dict[int, int]:
     """Bug: return the last index sent to each member, instead of its match index."""
     return {peer: each.next - 1 for peer, each in progress.items()}
 
@@ -19,7 +19,7 @@ DEFECT = Defect(
     "acknowledged ones (matchIndex).",
     source="variant; etcd-io/raft tracker/progress.go",
     model="raft",
-    config=REPLICATION_ONLY,
+    config=REPLICATION_ONLY_CONFIG,
     breaks=(
         "raft_commit_requires_durable_quorum",
         "raft_applied_entries_survive_in_every_quorum",
@@ -27,5 +27,5 @@ DEFECT = Defect(
         "leader_completeness",
         "raft_applied_commit_and_last_index_are_ordered",
     ),
-    replaces=(Replacement("wavetank.model.raft.commit", "acknowledged", acknowledged),),
+    replaces=(Replacement("wavetank.model.raft.commit", "match_indexes", match_indexes),),
 )

@@ -3,12 +3,12 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.progress import Progress
 
 
-def is_ready_to_lead(node: Node, progress: Progress) -> bool:
+def is_transferee_caught_up(node: Node, progress: Progress) -> bool:
     """Bug: do not wait for the transferee to catch up."""
     return True
 
@@ -25,13 +25,15 @@ DEFECT = Defect(
     "proposals during the transfer.",
     source="Raft dissertation, section 3.10; etcd-io/raft raft.go",
     model="raft",
-    config=evolve(REPLICATION_ONLY, transfers=1),
+    config=evolve(REPLICATION_ONLY_CONFIG, transfers=1),
     breaks=(
         "raft_transfer_waits_for_transferee_to_catch_up",
         "raft_leader_appends_nothing_during_transfer",
     ),
     replaces=(
-        Replacement("wavetank.model.raft.transfer", "is_ready_to_lead", is_ready_to_lead),
+        Replacement(
+            "wavetank.model.raft.transfer", "is_transferee_caught_up", is_transferee_caught_up
+        ),
         Replacement("wavetank.model.raft.transfer", "is_transferring", is_transferring),
     ),
 )

@@ -4,8 +4,8 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.evolve import evolve as changed
-from wavetank.model.raft.election import Campaign
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.election import CampaignType
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 from wavetank.model.raft.roles import become_pre_candidate as ask
 
@@ -15,7 +15,7 @@ def become_pre_candidate(node: Node) -> Node:
     return changed(ask(node), term=node.term + 1, vote=0)
 
 
-def candidate_term(node: Node, campaign: Campaign) -> int:
+def candidate_term(node: Node, campaign: CampaignType) -> int:
     """Return the current term, which the pre-candidate has already incremented."""
     return node.term
 
@@ -27,7 +27,7 @@ DEFECT = Defect(
     "the leader despite PreVote.",
     source="variant; dissertation 9.6",
     model="raft",
-    config=evolve(REPLICATION_ONLY, pre_vote=True, check_quorum=True),
+    config=evolve(REPLICATION_ONLY_CONFIG, pre_vote=True, check_quorum=True),
     breaks=("raft_pre_vote_keeps_term_and_vote", "raft_leadership_eventually_stabilizes"),
     replaces=(
         Replacement("wavetank.model.raft.roles", "become_pre_candidate", become_pre_candidate),

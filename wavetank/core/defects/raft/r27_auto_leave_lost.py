@@ -4,11 +4,11 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node, Role
 
 
-def is_exit_due(node: Node) -> bool:
+def should_auto_leave_joint(node: Node) -> bool:
     """Bug: let only the leader that proposed the joint configuration leave it."""
     return (
         node.configuration.auto_leave
@@ -25,7 +25,7 @@ DEFECT = Defect(
     source="etcd-io/raft raft.go AutoLeave",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         spares=1,
         changes=1,
         proposals=0,
@@ -33,5 +33,9 @@ DEFECT = Defect(
     ),
     breaks=("raft_auto_leave_ends_joint_config",),
     faults="a leader change",
-    replaces=(Replacement("wavetank.model.raft.configure", "is_exit_due", is_exit_due),),
+    replaces=(
+        Replacement(
+            "wavetank.model.raft.configure", "should_auto_leave_joint", should_auto_leave_joint
+        ),
+    ),
 )

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 
 
@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A leader that cannot commit keeps accepting an unlimited number of proposals.",
     source="etcd-io/raft raft.go MaxUncommittedEntriesSize",
     model="raft",
-    config=evolve(REPLICATION_ONLY, max_uncommitted_size=4, proposals=5),
+    config=evolve(REPLICATION_ONLY_CONFIG, max_uncommitted_size=4, proposals=5),
     breaks=("raft_leader_respects_flow_control_limits",),
     replaces=(
         Replacement(

@@ -2,12 +2,12 @@
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.ready import OF_A_LEADER
+from wavetank.model.raft.ready import LEADER_MESSAGE_TYPES
 
 
 def waits_for_sync(message: Message) -> bool:
     """Bug: send vote responses without waiting for the sync."""
-    return message.type not in (*OF_A_LEADER, MessageType.VOTE_RESP)
+    return message.type not in (*LEADER_MESSAGE_TYPES, MessageType.VOTE_RESP)
 
 
 DEFECT = Defect(

@@ -8,7 +8,7 @@ this; its specification did not.
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 
 
@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="A member starts an election although it has not applied a committed membership change.",
     source="etcd-io/raft issues 234 and 456, pull request 469",
     model="raft",
-    config=evolve(REPLICATION_ONLY, members=1, spares=2, changes=2, proposals=0),
+    config=evolve(REPLICATION_ONLY_CONFIG, members=1, spares=2, changes=2, proposals=0),
     breaks=(
         "election_safety",
         "raft_eligible_voter_campaigns_on_timeout",

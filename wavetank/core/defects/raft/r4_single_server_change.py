@@ -3,11 +3,11 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.log import Log
 
 
-def inherited_conf_index(log: Log) -> int:
+def initial_pending_conf_index(log: Log) -> int:
     """Bug: ignore configuration changes that were inherited from earlier terms."""
     return 0
 
@@ -19,7 +19,7 @@ DEFECT = Defect(
     "pending in its log.",
     source="Ongaro on raft-dev, July 2015; dissertation 4.1",
     model="raft",
-    config=evolve(REPLICATION_ONLY, spares=1, changes=2, proposals=0, snapshots=0),
+    config=evolve(REPLICATION_ONLY_CONFIG, spares=1, changes=2, proposals=0, snapshots=0),
     breaks=(
         "raft_one_conf_change_at_a_time",
         "raft_up_to_date_log_has_all_committed_entries",
@@ -29,6 +29,8 @@ DEFECT = Defect(
     ),
     faults="a leader that crashes or is partitioned",
     replaces=(
-        Replacement("wavetank.model.raft.election", "inherited_conf_index", inherited_conf_index),
+        Replacement(
+            "wavetank.model.raft.election", "initial_pending_conf_index", initial_pending_conf_index
+        ),
     ),
 )

@@ -6,7 +6,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.quorum import VoteResult, committed_index, has_quorum, vote_result
 from wavetank.model.semantic_types import Index, MemberId
 
@@ -33,7 +33,7 @@ DEFECT = Defect(
     "voters.",
     source="Raft paper, section 6",
     model="raft",
-    config=evolve(REPLICATION_ONLY, spares=2, changes=1, proposals=1),
+    config=evolve(REPLICATION_ONLY_CONFIG, spares=2, changes=1, proposals=1),
     breaks=(
         "raft_commit_requires_durable_quorum",
         "raft_leader_elected_by_voter_quorum",

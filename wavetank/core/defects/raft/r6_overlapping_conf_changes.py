@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 
 
@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A leader accepts a configuration change before it has applied the previous one.",
     source="etcd-io/raft raft.go pendingConfIndex",
     model="raft",
-    config=evolve(REPLICATION_ONLY, spares=2, changes=3),
+    config=evolve(REPLICATION_ONLY_CONFIG, spares=2, changes=3),
     breaks=(
         "raft_one_conf_change_at_a_time",
         "raft_up_to_date_log_has_all_committed_entries",

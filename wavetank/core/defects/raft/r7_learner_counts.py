@@ -6,7 +6,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.quorum import committed_index
 from wavetank.model.semantic_types import Index, MemberId
 
@@ -22,7 +22,7 @@ DEFECT = Defect(
     title="A learner's acknowledgement counts towards the commit quorum.",
     source="etcd-io/raft tracker.go; dissertation 4.2.1",
     model="raft",
-    config=evolve(REPLICATION_ONLY, members=2, learners=1),
+    config=evolve(REPLICATION_ONLY_CONFIG, members=2, learners=1),
     breaks=(
         "raft_commit_requires_durable_quorum",
         "raft_applied_entries_survive_in_every_quorum",

@@ -3,7 +3,7 @@
 from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.node import Node
 
 
@@ -18,7 +18,7 @@ DEFECT = Defect(
     title="A new leader serves a read before it has committed an entry of its own term.",
     source="Raft dissertation, section 6.4 step 1; etcd-io/raft committedEntryInCurrentTerm",
     model="raft",
-    config=evolve(REPLICATION_ONLY, reads=2),
+    config=evolve(REPLICATION_ONLY_CONFIG, reads=2),
     breaks=("raft_read_index_is_linearizable",),
     replaces=(Replacement("wavetank.model.raft.read", "may_serve_reads", may_serve_reads),),
 )

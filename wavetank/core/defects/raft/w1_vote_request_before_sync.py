@@ -7,14 +7,14 @@ that were granted for the longer one.
 """
 
 from wavetank.core.defects.defect import Defect, Replacement
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.ready import OF_A_LEADER
+from wavetank.model.raft.ready import LEADER_MESSAGE_TYPES
 
 
 def waits_for_sync(message: Message) -> bool:
     """Bug: send vote requests without waiting for the sync."""
-    return message.type not in (*OF_A_LEADER, MessageType.VOTE)
+    return message.type not in (*LEADER_MESSAGE_TYPES, MessageType.VOTE)
 
 
 DEFECT = Defect(
@@ -23,7 +23,7 @@ DEFECT = Defect(
     title="A candidate requests votes before persisting its own log and term.",
     source="variant; etcdserver raft.go sends a candidate's messages after its save",
     model="raft",
-    config=REPLICATION_ONLY,
+    config=REPLICATION_ONLY_CONFIG,
     breaks=(
         "leader_completeness",
         "state_machine_safety",

@@ -4,11 +4,11 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.disk import Record
-from wavetank.model.raft.group.group import REPLICATION_ONLY
+from wavetank.model.raft.group.disk import DiskRecord
+from wavetank.model.raft.group.group import REPLICATION_ONLY_CONFIG
 
 
-def is_whole(record: Record) -> bool:
+def has_valid_checksum(record: DiskRecord) -> bool:
     """Bug: never verify the checksum."""
     return True
 
@@ -19,8 +19,10 @@ DEFECT = Defect(
     title="After a crash, a member accepts a half-written log entry as complete.",
     source="variant; etcd server/storage/wal checks a rolling CRC of every record",
     model="raft",
-    config=evolve(REPLICATION_ONLY, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),
+    config=evolve(REPLICATION_ONLY_CONFIG, faults=FrozenMap({"tear": 1, "crash": 1, "drop": 1})),
     breaks=("log_matching", "leader_completeness", "state_machine_safety"),
     faults="a crash in the middle of a write",
-    replaces=(Replacement("wavetank.model.raft.group.disk", "is_whole", is_whole),),
+    replaces=(
+        Replacement("wavetank.model.raft.group.disk", "has_valid_checksum", has_valid_checksum),
+    ),
 )

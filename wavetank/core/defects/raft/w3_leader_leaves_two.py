@@ -10,7 +10,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 
 DEFECT = Anomaly(
     id="W3",
@@ -20,7 +20,7 @@ DEFECT = Anomaly(
     source="etcd-io/raft doc.go, on groups of two; StepDownOnRemoval",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         members=1,
         spares=1,
         proposals=1,

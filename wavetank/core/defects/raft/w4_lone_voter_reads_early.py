@@ -12,7 +12,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 
 DEFECT = Anomaly(
     id="W4",
@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     source="etcd-io/raft raft.go, MsgReadIndex: IsSingleton before committedEntryInCurrentTerm",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY, members=1, proposals=2, reads=2, faults=FrozenMap({"crash": 1})
+        REPLICATION_ONLY_CONFIG, members=1, proposals=2, reads=2, faults=FrozenMap({"crash": 1})
     ),
     breaks=("raft_single_voter_reads_are_linearizable",),
     holds=("raft_read_index_is_linearizable", "leader_completeness", "state_machine_safety"),

@@ -11,7 +11,7 @@ from attrs import evolve
 
 from wavetank.core.defects.defect import Anomaly
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.raft.group.config import REPLICATION_ONLY
+from wavetank.model.raft.group.config import REPLICATION_ONLY_CONFIG
 
 DEFECT = Anomaly(
     id="W5",
@@ -21,7 +21,7 @@ DEFECT = Anomaly(
     source="etcd-io/raft issue 234; etcd server/storage/wal/wal.go, Save",
     model="raft",
     config=evolve(
-        REPLICATION_ONLY,
+        REPLICATION_ONLY_CONFIG,
         members=1,
         spares=3,
         terms=9,

@@ -24,52 +24,57 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.runs.run import state_after, why_not_enabled
 from wavetank.core.runs.step_failures import hang_watchdog
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.core.traces.codec import to_json_data
-from wavetank.core.traces.first_release.recognition import OBJECT_LISTS, RAFT_ACTIONS_OF_FULL
+from wavetank.core.traces.first_release.recognition import (
+    FULL_MODEL_RAFT_ACTION_NAMES,
+    OBJECT_LIST_FIELDS,
+)
 from wavetank.core.traces.trace import TRACE_VERSION, Trace
 from wavetank.invariants.renamed import present_name
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Relist
-from wavetank.model.cluster.servers import follow_etcd
+from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action
-from wavetank.model.kubelet.kubelet import kubelet_of
+from wavetank.model.kubelet.kubelet import kubelet_process_name
 
-Fields = dict[str, Any]
+JsonFields = dict[str, Any]
 
 _API_SERVER = "api-1"
-_CATCHING_UP = ("catch_up", "work_off")
+_CATCH_UP_ACTIONS = ("catch_up", "work_off")
 _CONTAINER_ACTIONS = ("become_ready", "stop_container", "lose_readiness", "container_crashes")
 
-_Resolver = Callable[[Any, Action], Action]
+_PositionResolver = Callable[[Any, Action], Action]
 """Given the control plane before an action, returns the action with its subject named."""
 
 
-def migrate_trace(parts: Fields, load: Callable[[Fields], Trace], where: str) -> Trace:
+def migrate_trace(parts: JsonFields, load: Callable[[JsonFields], Trace], where: str) -> Trace:
     """Return the trace for the JSON fields of an old one. ``load`` reads the present format."""
     invariant = present_name(parts["invariant"])
     parts = parts | {"version": TRACE_VERSION, "digests": [], "invariant": invariant}
-    layer, config = parts["layer"], parts["config"]
-    if layer == "kube":
+    model, config = parts["layer"], parts["config"]
+    if model == "kube":
         config = _migrate_config(config, where, "$.config")
-    elif layer == "full":
+    elif model == "full":
         config = config | {"kube": _migrate_config(config.get("kube", {}), where, "$.config.kube")}
     else:
         return load(parts)
     actions, resolvers, nodes = [], {}, {}
     for step, item in enumerate(parts["actions"]):
         is_action = isinstance(item, dict) and isinstance(item.get("do"), str)
-        action = _renamed(item, layer) if is_action else item
+        action = _with_current_names(item, model) if is_action else item
         if is_action and action["do"] in _CONTAINER_ACTIONS:
             nodes[step] = action.get("node")
-        if is_action and (resolver := _take_position(action, f"{where}: $.actions[{step}]")):
+        if is_action and (
+            resolver := _extract_position_resolver(action, f"{where}: $.actions[{step}]")
+        ):
             resolvers[step] = resolver
         actions.append(action)
     trace = load(parts | {"config": config, "actions": actions})
     with put_back(None if trace.defect is None else defect_named(trace.defect)), hang_watchdog():
-        return evolve(trace, actions=tuple(_present_actions(trace, resolvers, nodes)))
+        return evolve(trace, actions=tuple(_migrated_actions(trace, resolvers, nodes)))
 
 
 def _migrate_config(config: Any, where: str, path: str) -> Any:
@@ -79,7 +84,7 @@ def _migrate_config(config: Any, where: str, path: str) -> Any:
         return config
     # The controllers of 07ac9cd9 did not wait for their caches to show their own writes.
     migrated = {"stale_controller_consistency": False, **config}
-    for name in OBJECT_LISTS:
+    for name in OBJECT_LIST_FIELDS:
         if isinstance(config.get(name), list):
             migrated[name] = [
                 to_json_data(decode_old_object(data, where, f"{path}.{name}[{index}]"), terse=True)
@@ -88,16 +93,16 @@ def _migrate_config(config: Any, where: str, path: str) -> Any:
     return migrated
 
 
-def _renamed(action: Fields, layer: str) -> Fields:
+def _with_current_names(action: JsonFields, model_name: str) -> JsonFields:
     """Return a copy of an action with its present name and fields, apart from positions."""
-    if layer != "full":
+    if model_name != "full":
         return dict(action)
     if action["do"] == "connect_api_server":  # there was one API server; the field was the member
         return action | {"server": _API_SERVER, "member": action.get("server")}
-    return action | {"do": RAFT_ACTIONS_OF_FULL.get(action["do"], action["do"])}
+    return action | {"do": FULL_MODEL_RAFT_ACTION_NAMES.get(action["do"], action["do"])}
 
 
-def _take_position(action: Fields, place: str) -> _Resolver | None:
+def _extract_position_resolver(action: JsonFields, place: str) -> _PositionResolver | None:
     """Replace an action's position by a placeholder, and return the function that resolves it.
 
     A position that selects nothing keeps its placeholder, so a replay reports that very step.
@@ -135,8 +140,8 @@ def _take_position(action: Fields, place: str) -> _Resolver | None:
     return resolve
 
 
-def _present_actions(
-    trace: Trace, resolvers: dict[int, _Resolver], nodes: dict[int, Any]
+def _migrated_actions(
+    trace: Trace, resolvers: dict[int, _PositionResolver], nodes: dict[int, Any]
 ) -> Iterator[Action]:
     """Run the trace and yield its actions for the present model.
 
@@ -144,35 +149,35 @@ def _present_actions(
     container action. An action that is not enabled is yielded without being run, so that a replay
     reports it.
     """
-    layer = layer_named(trace.layer)
-    plane_of = next(part.of for part in layer.components if part.name == "kube")
-    state = layer.start(trace.config)
+    model = model_named(trace.model)
+    plane_of = next(part.of for part in model.components if part.name == "kube")
+    state = model.start(trace.config)
     for step, action in enumerate(trace.actions):
         plane = plane_of(state)
         if step in resolvers:
             action = resolvers[step](plane, action)
         while isinstance(action, Relist) or (
-            isinstance(action, Receive) and why_not_enabled(layer, state, action) is not None
+            isinstance(action, Receive) and why_not_enabled(model, state, action) is not None
         ):
-            delivery = next(follow_etcd(plane_of(state), _API_SERVER), None)
-            if delivery is None or why_not_enabled(layer, state, delivery) is not None:
+            delivery = next(etcd_catch_up_actions(plane_of(state), _API_SERVER), None)
+            if delivery is None or why_not_enabled(model, state, delivery) is not None:
                 break
-            before, state = state, state_after(layer, state, delivery)
+            before, state = state, state_after(model, state, delivery)
             yield delivery
             if state is before:  # the step has failed, which the replay will report
                 break
         if node := nodes.get(step):
-            restart = CatchUp(kubelet_of(node))
+            restart = CatchUp(kubelet_process_name(node))
             if (
-                why_not_enabled(layer, state, action)
-                and why_not_enabled(layer, state, restart) is None
+                why_not_enabled(model, state, action)
+                and why_not_enabled(model, state, restart) is None
             ):
-                state = state_after(layer, state, restart)
+                state = state_after(model, state, restart)
                 yield restart
-        if why_not_enabled(layer, state, action) is None:
-            state = state_after(layer, state, action)
+        if why_not_enabled(model, state, action) is None:
+            state = state_after(model, state, action)
         elif (
-            layer.name_of(action) in _CATCHING_UP
+            model.name_of(action) in _CATCH_UP_ACTIONS
             and to_json_data(action)["process"] in plane.processes
         ):
             continue

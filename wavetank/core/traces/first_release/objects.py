@@ -31,15 +31,19 @@ from wavetank.model.api.pod import Container, PodStatus, PodTemplate, Probe, Res
 from wavetank.model.api.policy import PodDisruptionBudgetSpec
 from wavetank.model.api.selectors import LabelSelector, NodeSelectorTerm
 from wavetank.model.api.service import Endpoint, EndpointConditions, ObjectReference
-from wavetank.model.api.workloads import DeploymentStatus, DeploymentStrategy, RollingUpdate
+from wavetank.model.api.workloads import (
+    DeploymentStatus,
+    DeploymentStrategy,
+    RollingUpdateDeployment,
+)
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.model.type_structure import without_sort
+from wavetank.model.type_structure import unwrap_newtype
 
-Fields = dict[str, Any]
+JsonFields = dict[str, Any]
 
 
 @frozen
-class OldShape:
+class LegacyClassLayout:
     """The fields that a class had in 07ac9cd9.
 
     - ``order``: all its fields then, separated by spaces.
@@ -51,9 +55,9 @@ class OldShape:
     order: str
     removed: Mapping[str, Any]
     replacement: str
-    convert: Callable[[Fields, Fields], None]
+    convert: Callable[[JsonFields, JsonFields], None]
 
-    def converted(self, values: Fields) -> Fields:
+    def converted(self, values: JsonFields) -> JsonFields:
         """Return the constructor arguments for a mix of old and present fields."""
         new = {name: value for name, value in values.items() if name not in self.removed}
         if old := {name: value for name, value in values.items() if name in self.removed}:
@@ -61,25 +65,25 @@ class OldShape:
         return new
 
 
-def _nested(name: str, default: Any) -> Callable[[Fields, Fields], None]:
+def _nesting_converter(name: str, default: Any) -> Callable[[JsonFields, JsonFields], None]:
     """Return a conversion that moves the old fields into the object in the field ``name``."""
 
-    def convert(old: Fields, new: Fields) -> None:
+    def convert(old: JsonFields, new: JsonFields) -> None:
         new[name] = evolve(new.get(name) or default, **old)
 
     return convert
 
 
-def _condition(field: str, name: str) -> Callable[[Fields, Fields], None]:
+def _condition_converter(field: str, name: str) -> Callable[[JsonFields, JsonFields], None]:
     """Return a conversion that makes the old ``field`` the status of the condition ``name``."""
 
-    def convert(old: Fields, new: Fields) -> None:
+    def convert(old: JsonFields, new: JsonFields) -> None:
         new["conditions"] = with_condition(new.get("conditions", ()), name, old[field], None)
 
     return convert
 
 
-def _convert_affinity(old: Fields, new: Fields) -> None:
+def _convert_affinity(old: JsonFields, new: JsonFields) -> None:
     if "node" in old:
         terms = old["node"]
         new["node_affinity"] = None if terms is None else NodeAffinity(NodeSelector(terms))
@@ -87,7 +91,7 @@ def _convert_affinity(old: Fields, new: Fields) -> None:
         new[f"{name}_affinity"] = PodAffinity(old[name]) if old[name] else None
 
 
-def _convert_pod_status(old: Fields, new: Fields) -> None:
+def _convert_pod_status(old: JsonFields, new: JsonFields) -> None:
     before = PodStatus(conditions=new.get("conditions", ()))
     ready, since = old.get("ready", before.ready), old.get("ready_since", before.ready_since)
     if (ready, since) != (before.ready, before.ready_since):
@@ -99,7 +103,7 @@ def _convert_pod_status(old: Fields, new: Fields) -> None:
         new["container_statuses"] = tuple(evolve(each, restart_count=count) for each in statuses)
 
 
-def _convert_endpoint(old: Fields, new: Fields) -> None:
+def _convert_endpoint(old: JsonFields, new: JsonFields) -> None:
     if "address" in old:
         new["addresses"] = (old["address"],)
     flags = {name: old[name] for name in old.keys() & {"ready", "serving", "terminating"}}
@@ -111,60 +115,60 @@ def _convert_endpoint(old: Fields, new: Fields) -> None:
 
 _AMOUNTS, _TEXTS, _TERMS = FrozenMap[str, int], FrozenMap[str, str], tuple[PodAffinityTerm, ...]
 
-OLD_SHAPES: dict[type[Any], OldShape] = {
-    Affinity: OldShape(
+LEGACY_CLASS_LAYOUTS: dict[type[Any], LegacyClassLayout] = {
+    Affinity: LegacyClassLayout(
         "node pod pod_anti",
         {"node": tuple[NodeSelectorTerm, ...] | None, "pod": _TERMS, "pod_anti": _TERMS},
         "node_affinity, pod_affinity and pod_anti_affinity",
         _convert_affinity,
     ),
-    Container: OldShape(
+    Container: LegacyClassLayout(
         "name image requests limits ports readiness_probe liveness_probe",
         {"requests": _AMOUNTS, "limits": _AMOUNTS},
         "resources",
-        _nested("resources", ResourceRequirements()),
+        _nesting_converter("resources", ResourceRequirements()),
     ),
-    DeploymentStatus: OldShape(
+    DeploymentStatus: LegacyClassLayout(
         "replicas updated_replicas ready_replicas available_replicas unavailable_replicas "
         "observed_generation collision_count progressing",
         {"progressing": str},
         "conditions",
-        _condition("progressing", "Progressing"),
+        _condition_converter("progressing", "Progressing"),
     ),
-    DeploymentStrategy: OldShape(
+    DeploymentStrategy: LegacyClassLayout(
         "type max_surge max_unavailable",
         {"max_surge": int | str, "max_unavailable": int | str},
         "rolling_update",
-        _nested("rolling_update", RollingUpdate()),
+        _nesting_converter("rolling_update", RollingUpdateDeployment()),
     ),
-    Endpoint: OldShape(
+    Endpoint: LegacyClassLayout(
         "address pod pod_uid node_name ready serving terminating",
         dict.fromkeys(("address", "pod", "pod_uid"), str)
         | dict.fromkeys(("ready", "serving", "terminating"), bool),
         "addresses, target_ref and conditions",
         _convert_endpoint,
     ),
-    Namespace: OldShape(
-        "metadata phase", {"phase": str}, "status", _nested("status", NamespaceStatus())
+    Namespace: LegacyClassLayout(
+        "metadata phase", {"phase": str}, "status", _nesting_converter("status", NamespaceStatus())
     ),
-    NodeStatus: OldShape(
-        "allocatable ready", {"ready": str}, "conditions", _condition("ready", "Ready")
+    NodeStatus: LegacyClassLayout(
+        "allocatable ready", {"ready": str}, "conditions", _condition_converter("ready", "Ready")
     ),
-    PodStatus: OldShape(
+    PodStatus: LegacyClassLayout(
         "phase ready ready_since pod_ip start_time restart_count reason nominated_node_name",
         {"ready": bool, "ready_since": int | None, "restart_count": int},
         "conditions and container_statuses",
         _convert_pod_status,
     ),
-    PodTemplate: OldShape(
+    PodTemplate: LegacyClassLayout(
         "labels spec annotations",
         {"labels": _TEXTS, "annotations": _TEXTS},
         "metadata",
-        _nested("metadata", ObjectMeta(namespace="")),
+        _nesting_converter("metadata", ObjectMeta(namespace="")),
     ),
 }
 
-OLD_DEFAULTS: dict[type[Any], Fields] = {
+OLD_DEFAULTS: dict[type[Any], JsonFields] = {
     NodeStatus: {"ready": "True"},
     PodDisruptionBudgetSpec: {"selector": LabelSelector()},
     Probe: {"rest": FrozenMap({"tcpSocket": FrozenMap({"port": 8080})})},
@@ -191,31 +195,35 @@ def decode_old_object(data: Any, where: str, path: str) -> Any:
             n: from_json_data(FrozenMap[str, Any], v, where, f"{path}.{n}")
             for n, v in parts.items()
         }
-        return evolve(_decode(CustomResource, fields, where, path), **maps)
-    return _decode(classes[kind], fields, where, path)
+        return evolve(_decode_old_value(CustomResource, fields, where, path), **maps)
+    return _decode_old_value(classes[kind], fields, where, path)
 
 
-def _decode(hint: Any, data: Any, where: str, path: str) -> Any:
+def _decode_old_value(hint: Any, data: Any, where: str, path: str) -> Any:
     """Build a value like :func:`from_json_data`, but from Python field names and with the old
     shapes.
     """
-    hint = without_sort(hint)
+    hint = unwrap_newtype(hint)
     origin, arguments = get_origin(hint), get_args(hint)
     if origin in (Union, UnionType) and isinstance(data, dict | list):
-        return _decode(next(each for each in arguments if each is not NoneType), data, where, path)
+        return _decode_old_value(
+            next(each for each in arguments if each is not NoneType), data, where, path
+        )
     if origin is tuple and isinstance(data, list):
         items = enumerate(data)
-        return tuple(_decode(arguments[0], item, where, f"{path}[{i}]") for i, item in items)
+        return tuple(
+            _decode_old_value(arguments[0], item, where, f"{path}[{i}]") for i, item in items
+        )
     if not attrs.has(hint) or not isinstance(data, dict):
         return from_json_data(hint, data, where, path)
-    shape, annotations = OLD_SHAPES.get(hint), get_type_hints(hint)
+    shape, annotations = LEGACY_CLASS_LAYOUTS.get(hint), get_type_hints(hint)
     known = {f.name: annotations[f.name] for f in attrs.fields(hint)}
     known |= shape.removed if shape else {}
     values = dict(OLD_DEFAULTS.get(hint, {}))
     for name, value in data.items():
         if name not in known:
             raise BadInput(f"{where}: {path}.{name}: unknown field{did_you_mean(name, known)}")
-        values[name] = _decode(known[name], value, where, f"{path}.{name}")
+        values[name] = _decode_old_value(known[name], value, where, f"{path}.{name}")
     for field in attrs.fields(hint):
         if field.default is attrs.NOTHING and field.name not in values:
             raise BadInput(f"{where}: {path}.{field.name}: the field is missing")

@@ -3,7 +3,8 @@
 Releases 07ac9cd9 and c07ea808 both wrote format 1 and version 0.1.0, but their digests and their
 Kubernetes actions and objects differ. A trace is attributed to 07ac9cd9 on positive evidence, so
 that drift in a trace of c07ea808 is not mistaken for age. The evidence is syntax that only 07ac9cd9
-wrote, or the digest that it computed for the start state. :func:`_is_ambiguous` is the exception.
+wrote, or the digest that it computed for the start state. :func:`_is_release_ambiguous` is the
+exception.
 """
 
 from __future__ import annotations
@@ -15,15 +16,15 @@ from typing import Any
 
 import attrs
 
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.traces.bounds import check_config
 from wavetank.core.traces.codec import from_json_data
-from wavetank.model.digest import digester
+from wavetank.model.digest import make_caching_digest
 from wavetank.model.frozen_list import FrozenList
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.stored_names import stored_name
 
-RAFT_ACTIONS_OF_FULL = {
+FULL_MODEL_RAFT_ACTION_NAMES = {
     **{name: f"raft.{name}" for name in ("time_out", "sync", "hear_disk", "tick", "deliver")},
     **{name: f"raft.{name}" for name in ("heal", "tear", "drop", "duplicate", "reorder")},
     **{name: f"raft.{name}" for name in ("cut", "isolate", "break_link")},
@@ -33,16 +34,16 @@ RAFT_ACTIONS_OF_FULL = {
 }
 """The present names of the Raft actions of the ``full`` model."""
 
-OBJECT_LISTS = ("nodes", "spare_nodes", "objects", "edits")
+OBJECT_LIST_FIELDS = ("nodes", "spare_nodes", "objects", "edits")
 """The fields of a ``kube`` configuration that hold API objects."""
 
 _DEFAULT_START_DIGESTS = {"kube": "e3882ba2cacce273", "full": "9a533c09dc4d65f8"}
 
-_KUBE_SETTINGS = {
+_OLD_KUBE_SETTINGS = {
     *("images", "bad_images", "scales", "wishes", "faults"),
     *("controllers", "watch_window", "warm_up"),
 }
-_FAULTS = {
+_OLD_KUBE_FAULTS = {
     *("break watch", "crash node", "crash process", "cut node", "lose answer"),
     *("refuse write", "skew clock", "slow answer", "unwell pod"),
 }
@@ -51,7 +52,7 @@ _FAULTS = {
 _ACTIONS_WITH_KEY = ("reconcile", "send", "receive_answer", "time_out_write")
 _FAULTS_WITH_KEY = ("lose_answer", "refuse_write", "slow_answer")
 
-_CONFIG_FIELDS = {
+_OLD_CONFIG_FIELDS = {
     "RaftConfig": "members learners spares terms proposals reads changes transfers snapshots "
     "forgets pre_vote check_quorum election_timeout entries_max max_inflight max_uncommitted_size "
     "read_only step_down_on_removal async_storage_writes clock_skew link_capacity faults",
@@ -67,23 +68,23 @@ def is_from_first_release(parts: Mapping[str, Any]) -> bool:
     """Return whether the JSON fields of a format 1 trace were written by release 07ac9cd9."""
     if "extensions" in parts["made_by"]:
         return "extension_contents" not in parts["made_by"]
-    layer, start = parts["layer"], next(iter(parts["digests"]), "")
-    if layer not in _DEFAULT_START_DIGESTS:
-        return layer in ("raft", "etcd") and start == _old_start_digest(layer, parts["config"])
-    config = parts["config"].get("kube", {}) if layer == "full" else parts["config"]
+    model, start = parts["layer"], next(iter(parts["digests"]), "")
+    if model not in _DEFAULT_START_DIGESTS:
+        return model in ("raft", "etcd") and start == _old_start_digest(model, parts["config"])
+    config = parts["config"].get("kube", {}) if model == "full" else parts["config"]
     if (
-        start == _DEFAULT_START_DIGESTS[layer]
-        or any(_is_old_action(action, layer) for action in parts["actions"])
+        start == _DEFAULT_START_DIGESTS[model]
+        or any(_is_old_action(action, model) for action in parts["actions"])
         or _has_old_objects(config)
     ):
         return True
-    if not _is_ambiguous(parts, config):
+    if not _is_release_ambiguous(parts, config):
         return False
-    state = _start_state(layer, parts["config"])
-    return state is not None and start not in ("", digester(str)(state))
+    state = _start_state(model, parts["config"])
+    return state is not None and start not in ("", make_caching_digest(str)(state))
 
 
-def _is_ambiguous(parts: Mapping[str, Any], config: Any) -> bool:
+def _is_release_ambiguous(parts: Mapping[str, Any], config: Any) -> bool:
     """Return whether both releases could have written a cluster trace with changed settings.
 
     The old start state of a cluster cannot be rebuilt, so such a trace counts as old unless its
@@ -93,14 +94,18 @@ def _is_ambiguous(parts: Mapping[str, Any], config: Any) -> bool:
     if not parts["config"] or not isinstance(config, dict) or any(newer):
         return False
     faults = config.get("faults", {})
-    return config.keys() <= _KUBE_SETTINGS and isinstance(faults, dict) and faults.keys() <= _FAULTS
+    return (
+        config.keys() <= _OLD_KUBE_SETTINGS
+        and isinstance(faults, dict)
+        and faults.keys() <= _OLD_KUBE_FAULTS
+    )
 
 
-def _is_old_action(action: Any, layer: str) -> bool:
+def _is_old_action(action: Any, model_name: str) -> bool:
     name = action.get("do") if isinstance(action, dict) else None
     if not isinstance(name, str):
         return False
-    if layer == "full" and name in RAFT_ACTIONS_OF_FULL:
+    if model_name == "full" and name in FULL_MODEL_RAFT_ACTION_NAMES:
         return True
     if name == "connect_api_server":
         return "member" not in action
@@ -111,14 +116,14 @@ def _is_old_action(action: Any, layer: str) -> bool:
 
 def _has_old_objects(config: Any) -> bool:
     """Return whether all API objects of a configuration, at least one, lack ``apiVersion``."""
-    lists = [config.get(name) for name in OBJECT_LISTS] if isinstance(config, dict) else []
+    lists = [config.get(name) for name in OBJECT_LIST_FIELDS] if isinstance(config, dict) else []
     objects = [obj for each in lists if isinstance(each, list) for obj in each]
     return bool(objects) and all(isinstance(o, dict) and "apiVersion" not in o for o in objects)
 
 
-def _start_state(layer: str, data: Any) -> Any:
+def _start_state(model_name: str, data: Any) -> Any:
     """Return the present start state for a configuration in JSON; None if that is invalid."""
-    model = layer_named(layer)
+    model = model_named(model_name)
     try:
         config = from_json_data(model.config, data, "", "$")
         check_config(model, config, "")
@@ -127,33 +132,42 @@ def _start_state(layer: str, data: Any) -> Any:
         return None
 
 
-def _old_start_digest(layer: str, data: Any) -> str | None:
+def _old_start_digest(model_name: str, data: Any) -> str | None:
     """Return the digest that 07ac9cd9 gave the start state of a ``raft`` or ``etcd`` model."""
-    state = _start_state(layer, data)
+    state = _start_state(model_name, data)
     if state is None:
         return None
-    form = _encode(state) if layer == "raft" else _old_etcd_start(state.config, "raft" in data)
+    form = (
+        _encode_old_digest_value(state)
+        if model_name == "raft"
+        else _encode_old_etcd_start(state.config, "raft" in data)
+    )
     return blake2b(form, digest_size=8).hexdigest()
 
 
-def _old_etcd_start(config: Any, is_raft_given: bool) -> bytes:
+def _encode_old_etcd_start(config: Any, is_raft_given: bool) -> bytes:
     if not is_raft_given:  # the default had no snapshots
         config = attrs.evolve(config, raft=attrs.evolve(config.raft, snapshots=0))
-    group = layer_named("raft").start(config.raft)
+    group = model_named("raft").start(config.raft)
     empty: FrozenMap[str, Any] = FrozenMap()
-    store = _record("Store", 1, empty, (), 0)
-    server, backend = _record("Server", store, 0, *[empty] * 4), _record("Backend", store, 0)
-    client = _record("Client", "", "", 0, "", 1)
+    store = _encode_old_record("Store", 1, empty, (), 0)
+    server, backend = (
+        _encode_old_record("Server", store, 0, *[empty] * 4),
+        _encode_old_record("Backend", store, 0),
+    )
+    client = _encode_old_record("Client", "", "", 0, "", 1)
     servers, backends = (FrozenMap(dict.fromkeys(group.members, e)) for e in (server, backend))
     clients = FrozenMap({f"client {number + 1}": client for number in range(config.clients)})
-    return _record("EtcdWorld", config, group, servers, backends, clients, store, empty, 0)
+    return _encode_old_record(
+        "EtcdWorld", config, group, servers, backends, clients, store, empty, 0
+    )
 
 
-def _record(name: str, *values: Any) -> bytes:
-    return b"C%d:%b" % (len(name), name.encode()) + b"".join(map(_encode, values))
+def _encode_old_record(name: str, *values: Any) -> bytes:
+    return b"C%d:%b" % (len(name), name.encode()) + b"".join(map(_encode_old_digest_value, values))
 
 
-def _encode(value: Any) -> bytes:
+def _encode_old_digest_value(value: Any) -> bytes:
     """Encode a value as the digests of 07ac9cd9 did. Bytes are taken as already encoded."""
     if isinstance(value, bytes):
         return value
@@ -166,9 +180,13 @@ def _encode(value: Any) -> bytes:
     if isinstance(value, int):
         return b"I%d;" % value
     if isinstance(value, tuple | FrozenList):
-        return b"(%d:" % len(value) + b"".join(map(_encode, value))
+        return b"(%d:" % len(value) + b"".join(map(_encode_old_digest_value, value))
     if isinstance(value, FrozenMap):
-        return b"M%d:" % len(value) + b"".join(_encode(k) + _encode(v) for k, v in value.items())
+        return b"M%d:" % len(value) + b"".join(
+            _encode_old_digest_value(k) + _encode_old_digest_value(v) for k, v in value.items()
+        )
     present = [f.name for f in attrs.fields(type(value)) if f.metadata.get("digest", True)]
-    fields = _CONFIG_FIELDS[name].split() if name in _CONFIG_FIELDS else present
-    return _record(name, *(getattr(value, f) for f in fields if (name, f) not in _ADDED_FIELDS))
+    fields = _OLD_CONFIG_FIELDS[name].split() if name in _OLD_CONFIG_FIELDS else present
+    return _encode_old_record(
+        name, *(getattr(value, f) for f in fields if (name, f) not in _ADDED_FIELDS)
+    )

@@ -17,7 +17,7 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.operators.lifecycle import format_duration
 
-GRACE_S = 60
+RENEWAL_GRACE_S = 60
 """Seconds after its expiry in which a certificate may still be replaced."""
 MAX_RENEWALS = 3
 """Number of renewals after which a Secret is no longer followed. Each needs punctual timers."""
@@ -29,7 +29,7 @@ class _Certificate(NamedTuple):
 
 
 @lru_cache(maxsize=256)
-def _certificates_in(value: str) -> tuple[_Certificate, ...]:
+def _parse_certificates(value: str) -> tuple[_Certificate, ...]:
     with suppress(ValueError, ImportError):
         if b"-----BEGIN CERTIFICATE" in (content := b64decode(value)):
             from cryptography.x509 import load_pem_x509_certificates  # slow to import
@@ -41,14 +41,16 @@ def _certificates_in(value: str) -> tuple[_Certificate, ...]:
     return ()
 
 
-def _certificate_of(secret: Secret) -> _Certificate | None:
+def _secret_leaf_certificate(secret: Secret) -> _Certificate | None:
     """Return the leaf in ``tls.crt``, or else the latest one: a bundle may keep expired ones."""
-    if chain := _certificates_in(secret.data.get("tls.crt", "")):
+    if chain := _parse_certificates(secret.data.get("tls.crt", "")):
         return chain[0]
-    return max((c for value in secret.data.values() for c in _certificates_in(value)), default=None)
+    return max(
+        (c for value in secret.data.values() for c in _parse_certificates(value)), default=None
+    )
 
 
-class CertificateExpiry:
+class CertificateExpiryTracker:
     """The certificates of one run. Times are Unix seconds.
 
     - ``expired``: a description of each that has expired, by the key of its Secret.
@@ -71,7 +73,7 @@ class CertificateExpiry:
         superseded.
         """
         secrets = plane.objects(Secret.kind) if own else ()
-        found = {key_of(each): one for each in secrets if (one := _certificate_of(each))}
+        found = {key_of(each): one for each in secrets if (one := _secret_leaf_certificate(each))}
         foreign = {one for key, one in found.items() if key not in own}
         since = {
             key: self._written.setdefault(key, {}).setdefault(one, now)
@@ -88,7 +90,7 @@ class CertificateExpiry:
             is_done = key in self.expired or len(self._written[key]) > MAX_RENEWALS
             if one in foreign or is_superseded or is_done or one.expires <= since[key]:
                 continue
-            if now < one.expires + GRACE_S:
+            if now < one.expires + RENEWAL_GRACE_S:
                 self._current[key] = one
             else:
                 lifetime = format_duration(60 * round((one.expires - since[key]) / 60))

@@ -13,39 +13,39 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 
 
-def can_issue() -> bool:
+def can_issue_certificates() -> bool:
     """Return whether the library that issues certificates is installed."""
     return find_spec("trustme") is not None
 
 
 @cache
-def _authority() -> Any:
-    if not can_issue():
+def _certificate_authority() -> Any:
+    if not can_issue_certificates():
         raise BadInput("the operator's certificate needs trustme: pip install trustme")
     import trustme  # slow to import
 
     return trustme.CA(organization_name="wavetank")
 
 
-def authority_pem() -> bytes:
+def ca_certificate_pem() -> bytes:
     """Return the certificate of the CA."""
-    return bytes(_authority().cert_pem.bytes())
+    return bytes(_certificate_authority().cert_pem.bytes())
 
 
 @cache
-def api_server_context() -> ssl.SSLContext:
+def api_server_tls_context() -> ssl.SSLContext:
     """Return the TLS context of the API server, on 127.0.0.1."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    _authority().issue_cert("127.0.0.1", "localhost").configure_cert(context)
+    _certificate_authority().issue_cert("127.0.0.1", "localhost").configure_cert(context)
     return context
 
 
 @lru_cache(maxsize=8)
 def serving_certificate(names: tuple[str, ...]) -> dict[str, bytes]:
     """Return the entries of the Secret that cert-manager would write for these DNS names."""
-    issued = _authority().issue_cert("127.0.0.1", "localhost", *names)
+    issued = _certificate_authority().issue_cert("127.0.0.1", "localhost", *names)
     return {
-        "ca.crt": authority_pem(),
+        "ca.crt": ca_certificate_pem(),
         "tls.crt": issued.cert_chain_pems[0].bytes(),
         "tls.key": issued.private_key_pem.bytes(),
     }

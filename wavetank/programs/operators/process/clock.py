@@ -25,11 +25,11 @@ from math import inf
 from pathlib import Path
 from typing import Protocol
 
-GO_VARIABLES = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
+GO_RUNTIME_ENV = {"GOMAXPROCS": "1", "GOGC": "off", "GOMEMLIMIT": "400MiB"}
 """One thread makes the order of goroutines nearly repeatable. A run is too short to need a GC."""
 
-_PAGE = 4096
-_CLOCK_GETTIME = bytes.fromhex(
+_PAGE_BYTES = 4096
+_CLOCK_GETTIME_STUB = bytes.fromhex(
     "83ff01 7608"  # cmp edi, 1; jbe +8: Go reads CLOCK_REALTIME (0) and CLOCK_MONOTONIC (1)
     "b8e4000000 0f05 c3"  # mov eax, 228; syscall; ret: the kernel answers for other clocks
     "488d0dec0f0000"  # lea rcx, [the next page]
@@ -39,15 +39,15 @@ _CLOCK_GETTIME = bytes.fromhex(
     "31d2 b900ca9a3b 48f7f1"  # xor edx, edx; mov ecx, 10**9; div rcx
     "488906 48895608 31c0 c3"  # mov [rsi], rax; mov [rsi + 8], rdx; xor eax, eax; ret
 )
-_READINGS, _UPTIME, _BOOT_TIME = range(_PAGE // 8, _PAGE // 8 + 3)
+_READINGS, _UPTIME, _BOOT_TIME = range(_PAGE_BYTES // 8, _PAGE_BYTES // 8 + 3)
 """The three counters, in nanoseconds. Readings take time so that the runtime's spin loops end."""
 
 _LONG_WORK_NS, _RETRY_NS = 10_000_000, 100_000
 """After this much CPU time without a pause, this much time passes. Go's garbage collector repeats
 a missed request to pause a goroutine only after 100 microseconds."""
 
-_FIRST_UPTIME = 10**12
-_FIRST_READING_S = 30
+_INITIAL_UPTIME_NS = 10**12
+_FIRST_CLOCK_READ_TIMEOUT_S = 30
 """Seconds in which a program must read its clock. A Go runtime does so before any package."""
 
 _CONT, _SINGLESTEP, _GETREGS, _SETREGS, _DETACH, _SEIZE = 7, 9, 12, 13, 17, 0x4206
@@ -56,12 +56,12 @@ _RAX, _RIP, _CALL_REGISTERS = 10, 16, (10, 14, 13, 12, 7, 9, 8)  # in user_regs_
 _MMAP, _MPROTECT, _CLOSE, _TGKILL, _MEMFD_CREATE = 9, 10, 3, 234, 319
 _MFD_CLOEXEC = 1
 _NANOSLEEP, _PARKED = b"35", (b"202", b"219")  # futex, and its restart after a signal
-_CHILD_WAITS = (b"61", b"247")  # wait4 and waitid
-_EPOLL_WAITS = (b"232", b"281")  # epoll_wait and epoll_pwait, depending on Go's version
+_WAIT_SYSCALLS = (b"61", b"247")  # wait4 and waitid
+_EPOLL_WAIT_SYSCALLS = (b"232", b"281")  # epoll_wait and epoll_pwait, depending on Go's version
 _AT_SYSINFO_EHDR = 33
 
 
-class Program(Protocol):
+class ClockedProgram(Protocol):
     """What a clock needs to know about its program."""
 
     @property
@@ -77,14 +77,14 @@ class UncontrollableError(Exception):
     """A program's clock cannot be controlled. The message says why, and gives the fix."""
 
 
-class Clock:
+class RealTimeClock:
     """The clock of a program that runs in real time. ``why_not`` says why it does."""
 
     is_controlled = False
     awaits_child = False
     """Whether the program waited for a child process when it was last seen idle."""
 
-    def __init__(self, program: Program, why_not: str = "") -> None:
+    def __init__(self, program: ClockedProgram, why_not: str = "") -> None:
         self._program, self.why_not = program, why_not
 
     @property
@@ -106,7 +106,7 @@ class Clock:
         """Release the clock of a program that has been killed."""
 
 
-class ControlledClock(Clock):
+class ControlledClock(RealTimeClock):
     """A clock that stands still between calls of :meth:`set`.
 
     The Go runtime needs some time to pass while it works, so the program's time gets ahead of
@@ -115,7 +115,7 @@ class ControlledClock(Clock):
 
     is_controlled = True
 
-    def __init__(self, program: Program, pid: int, counters: memoryview, now: float) -> None:
+    def __init__(self, program: ClockedProgram, pid: int, counters: memoryview, now: float) -> None:
         super().__init__(program)
         self._pid, self._counters, self._now = pid, counters, now
         self._files: dict[str, int] = {}
@@ -133,7 +133,7 @@ class ControlledClock(Clock):
     def set(self, now: float) -> None:
         """Move the clock forward to ``now``, and let the timers that are due fire."""
         if now > self._now:
-            self._counters[_UPTIME] += _nanoseconds(now) - _nanoseconds(self._now)
+            self._counters[_UPTIME] += _to_nanoseconds(now) - _to_nanoseconds(self._now)
             self._now, self._must_wake = now, True
             self.next_timer()
 
@@ -187,11 +187,15 @@ class ControlledClock(Clock):
                 self._watched = thread
                 return None
             calls[thread] = call
-        polls = [(_timeout(call), t) for t, call in calls.items() if call[0] in _EPOLL_WAITS]
+        polls = [
+            (_epoll_timeout_bound(call), t)
+            for t, call in calls.items()
+            if call[0] in _EPOLL_WAIT_SYSCALLS
+        ]
         # Go's monitor thread naps in nanosleep. Without a poller, a nap is a pause in some work.
-        others = {call[0] for call in calls.values()}.difference(_EPOLL_WAITS, _PARKED)
+        others = {call[0] for call in calls.values()}.difference(_EPOLL_WAIT_SYSCALLS, _PARKED)
         is_blocked = bool(others - {_NANOSLEEP})  # a goroutine waits for a child or a pipe
-        self.awaits_child = not others.isdisjoint(_CHILD_WAITS)
+        self.awaits_child = not others.isdisjoint(_WAIT_SYSCALLS)
         if is_blocked and not self._program.is_asleep:
             return None
         if (others and not polls and not is_blocked) or self._cpu_time() != cpu_time:
@@ -224,18 +228,18 @@ class ControlledClock(Clock):
         self._forget_threads()
 
 
-def _timeout(epoll_call: list[bytes]) -> float:
+def _epoll_timeout_bound(epoll_call: list[bytes]) -> float:
     """Return an upper bound of the delay, which Go has truncated to whole milliseconds."""
     milliseconds = ctypes.c_int(int(epoll_call[4], 16)).value
     return inf if milliseconds < 0 else (milliseconds + 1) / 1000
 
 
-def _nanoseconds(seconds: float) -> int:
+def _to_nanoseconds(seconds: float) -> int:
     return round(seconds * 10**6) * 1000  # a float holds today's time to about a microsecond
 
 
-def start_on_clock(
-    program: Program,
+def start_with_controlled_clock(
+    program: ClockedProgram,
     command: Sequence[str],
     environment: Mapping[str, str],
     now: float,
@@ -246,7 +250,7 @@ def start_on_clock(
     ``launch(command, **popen_options)`` starts the child and returns its process ID. After an
     :class:`UncontrollableError`, the caller must kill the child, if there is one.
     """
-    path = go_binary(command[0], environment)
+    path = resolve_go_binary(command[0], environment)
     # A shell waits until it is traced, and then becomes the program. Unlike `preexec_fn`, this is
     # safe in a process with threads. A shell drops variables with names such as `log.level`.
     dropped = [f"{k}={v}" for k, v in environment.items() if not (k.isascii() and k.isidentifier())]
@@ -254,13 +258,13 @@ def start_on_clock(
     waiting += ["/usr/bin/env", "--", *dropped] if dropped else []
     try:
         with ExitStack() as files:
-            gate, opener, page = *os.pipe(), _memory_file()
+            gate, opener, page = *os.pipe(), _memfd_create()
             for each in (gate, opener, page):
                 files.callback(os.close, each)
-            os.write(page, _CLOCK_GETTIME.ljust(2 * _PAGE, b"\0"))
-            counters = memoryview(mmap.mmap(page, 2 * _PAGE)).cast("q")  # writes whole words
-            counters[_UPTIME] = _FIRST_UPTIME
-            counters[_BOOT_TIME] = _nanoseconds(now) - _FIRST_UPTIME
+            os.write(page, _CLOCK_GETTIME_STUB.ljust(2 * _PAGE_BYTES, b"\0"))
+            counters = memoryview(mmap.mmap(page, 2 * _PAGE_BYTES)).cast("q")  # writes whole words
+            counters[_UPTIME] = _INITIAL_UPTIME_NS
+            counters[_BOOT_TIME] = _to_nanoseconds(now) - _INITIAL_UPTIME_NS
             pid = launch([*waiting, *command], stdin=gate, pass_fds=[page])
             try:
                 _ptrace(_SEIZE, pid, _TRACEEXEC | _EXITKILL)
@@ -279,7 +283,7 @@ def start_on_clock(
         ) from None
     waited, pause = 0.0, 0.0005  # counted, so that a pause of the machine adds nothing
     while not counters[_READINGS]:
-        is_over = program.exit_code is not None or waited >= _FIRST_READING_S
+        is_over = program.exit_code is not None or waited >= _FIRST_CLOCK_READ_TIMEOUT_S
         if is_over and not counters[_READINGS]:
             raise UncontrollableError(
                 f"{command[0]} did not read the controlled clock; use a standard Go build of it"
@@ -289,7 +293,7 @@ def start_on_clock(
     return ControlledClock(program, pid, counters, now)
 
 
-def go_binary(name: str, environment: Mapping[str, str]) -> str:
+def resolve_go_binary(name: str, environment: Mapping[str, str]) -> str:
     """Return the path of a program, which must be a Go binary for this machine."""
     if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
         raise UncontrollableError(
@@ -318,9 +322,11 @@ def go_binary(name: str, environment: Mapping[str, str]) -> str:
 
 
 def _run_until_exec(pid: int, path: str) -> None:
-    while (stop := _wait(pid)) != _EXEC_STOP or not Path(f"/proc/{pid}/exe").samefile(path):
+    while (stop := _wait_for_ptrace_stop(pid)) != _EXEC_STOP or not Path(
+        f"/proc/{pid}/exe"
+    ).samefile(path):
         _ptrace(_CONT, pid, stop if stop < 0x100 else 0)  # pass a signal on
-    _step(pid)  # return from execve, which would overwrite a register
+    _single_step(pid)  # return from execve, which would overwrite a register
 
 
 def _redirect_clock(pid: int, page: int) -> None:
@@ -336,7 +342,7 @@ def _redirect_clock(pid: int, page: int) -> None:
         for register, word in zip(_CALL_REGISTERS, words, strict=False):
             registers[register] = word
         _ptrace(_SETREGS, pid, registers)
-        _step(pid)
+        _single_step(pid)
         _ptrace(_GETREGS, pid, registers)
         if (result := ctypes.c_long(registers[_RAX]).value) < 0:
             raise OSError(f"system call {words[0]}: {os.strerror(-result)}")
@@ -348,10 +354,10 @@ def _redirect_clock(pid: int, page: int) -> None:
         os.pwrite(memory, b"\x0f\x05", saved[_RIP])  # syscall
         # The entry may have only five bytes, so the page must be in reach of a relative jump.
         near, access = vdso - (1 << 30), mmap.PROT_READ | mmap.PROT_WRITE
-        code = system_call(_MMAP, near, 2 * _PAGE, access, mmap.MAP_SHARED, page, 0)
+        code = system_call(_MMAP, near, 2 * _PAGE_BYTES, access, mmap.MAP_SHARED, page, 0)
         if abs(distance := code - (entry + 5)) >= 1 << 31:
             raise OSError("no free memory near the vDSO")
-        system_call(_MPROTECT, code, _PAGE, mmap.PROT_READ | mmap.PROT_EXEC)
+        system_call(_MPROTECT, code, _PAGE_BYTES, mmap.PROT_READ | mmap.PROT_EXEC)
         system_call(_CLOSE, page)
         os.pwrite(memory, instruction, saved[_RIP])
         os.pwrite(memory, struct.pack("<Bi", 0xE9, distance), entry)  # jmp
@@ -366,13 +372,13 @@ def _clock_gettime_offset() -> int:
     return (ctypes.cast(function, ctypes.c_void_p).value or 0) - base
 
 
-def _step(pid: int) -> None:
+def _single_step(pid: int) -> None:
     _ptrace(_SINGLESTEP, pid)
-    if _wait(pid) != signal.SIGTRAP:
+    if _wait_for_ptrace_stop(pid) != signal.SIGTRAP:
         raise OSError("the child received a signal")
 
 
-def _wait(pid: int) -> int:
+def _wait_for_ptrace_stop(pid: int) -> int:
     """Wait until a traced child stops, and return why. Its exit code is left for ``Popen``."""
     event = os.waitid(os.P_PID, pid, os.WEXITED | os.WSTOPPED | os.WNOWAIT)
     if event is None or event.si_code != os.CLD_TRAPPED:
@@ -385,7 +391,7 @@ def _ptrace(request: int, pid: int, data: object = None) -> None:
         raise OSError(f"ptrace: {os.strerror(ctypes.get_errno())}")
 
 
-def _memory_file() -> int:
+def _memfd_create() -> int:
     """Open a file in memory. Pythons built for an old glibc, as conda's, lack ``memfd_create``."""
     descriptor: int = _libc().syscall(_MEMFD_CREATE, b"clock", _MFD_CLOEXEC)
     if descriptor < 0:

@@ -17,21 +17,23 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.cluster.cluster import ControlPlane
 
-Files = dict[str, bytes]
+FileContents = dict[str, bytes]
 """File contents by relative path."""
 
-_REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")
-_SUBSCRIPT = re.compile(r"metadata\.(labels|annotations)\['(.*)']")
+_VARIABLE_REFERENCE = re.compile(r"\$\$|\$\(([^)]*)\)")
+_SUBSCRIPTED_FIELD_PATH = re.compile(r"metadata\.(labels|annotations)\['(.*)']")
 _INTERPRETER = re.compile(r"(python|node|java|ruby|dotnet|kopf|tini|dumb-init|env|uv)[\d.]*")
 _SHELL = re.compile(r"(ba|da|a)?sh")
 
 
-def expand(text: str, variables: Mapping[str, str]) -> str:
+def expand_variables(text: str, variables: Mapping[str, str]) -> str:
     """Replace ``$(NAME)`` if it is defined, and ``$$`` by ``$``."""
-    return _REFERENCE.sub(lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text)
+    return _VARIABLE_REFERENCE.sub(
+        lambda m: "$" if m[1] is None else variables.get(m[1], m[0]), text
+    )
 
 
-def added_arguments(container: Mapping[str, Any], command: Sequence[str]) -> list[str]:
+def arguments_after_command(container: Mapping[str, Any], command: Sequence[str]) -> list[str]:
     """Return the container's arguments that follow ``command``, which replaces its program.
 
     Flags that the command has are left out, as is a script or a subcommand if it names its own.
@@ -59,7 +61,7 @@ def flag_name(word: str) -> str:
     return word.lstrip("-").partition("=")[0] if word.startswith("-") else ""
 
 
-class Container:
+class ManagerContainer:
     """The ``container`` of a ``pod``, both as JSON data, in the present state of a cluster.
 
     - ``plane``: that state.
@@ -73,7 +75,7 @@ class Container:
         plane: ControlPlane,
         pod: dict[str, Any],
         container: dict[str, Any],
-        certificate: Callable[[], Files],
+        certificate: Callable[[], FileContents],
         token: Callable[[], bytes],
     ) -> None:
         self.plane, self._pod, self._container = plane, pod, container
@@ -88,13 +90,13 @@ class Container:
             data = self._data(kind, source.get("secretRef") or source.get("configMapRef", {}))
             for key, content in (data or {}).items():
                 name = source.get("prefix", "") + key
-                found[name] = overrides.get(name, _text(content))
+                found[name] = overrides.get(name, _decode_env_value(content))
         for each in self._container.get("env", ()):
             name, value = each["name"], overrides.get(each["name"])
             if value is None and each.get("valueFrom"):
                 value = self._value(each["valueFrom"])
             elif value is None:
-                value = expand(each.get("value", ""), found)
+                value = expand_variables(each.get("value", ""), found)
             if value is not None:
                 found[name] = value
         return found
@@ -102,14 +104,14 @@ class Container:
     def mounts(self, variables: Mapping[str, str]) -> Iterator[tuple[str, str, str]]:
         """Yield the path, the volume's name and the path within the volume for each mount."""
         for each in self._container.get("volumeMounts", ()):
-            within = each.get("subPath") or expand(each.get("subPathExpr", ""), variables)
+            within = each.get("subPath") or expand_variables(each.get("subPathExpr", ""), variables)
             yield each["mountPath"], each["name"], within
 
-    def files(self, volume_name: str) -> Files:
+    def files(self, volume_name: str) -> FileContents:
         """Return the files of a volume. Volumes that no API object fills are empty."""
         volumes = (v for v in self._pod["spec"].get("volumes", ()) if v["name"] == volume_name)
         volume: dict[str, Any] = next(volumes, {})
-        files: Files = {}
+        files: FileContents = {}
         for source in volume.get("projected", {}).get("sources") or (volume,):
             if "secret" in source:
                 files |= self._projected("Secret", source["secret"])
@@ -121,7 +123,7 @@ class Container:
                 files[source["serviceAccountToken"]["path"]] = self._token()
         return files
 
-    def _projected(self, kind: str, source: Mapping[str, Any]) -> Files:
+    def _projected(self, kind: str, source: Mapping[str, Any]) -> FileContents:
         data = self._data(kind, source)
         if kind == "Secret":
             is_awaited = data is None and not source.get("optional")
@@ -133,7 +135,7 @@ class Container:
             return data
         return {each["path"]: data[each["key"]] for each in source["items"] if each["key"] in data}
 
-    def _data(self, kind: str, reference: Mapping[str, Any]) -> Files | None:
+    def _data(self, kind: str, reference: Mapping[str, Any]) -> FileContents | None:
         name = reference.get("name") or reference.get("secretName")
         key = f"{self._pod['metadata']['namespace']}/{name}"
         if (obj := self.plane.object(kind, key)) is None:
@@ -152,7 +154,7 @@ class Container:
                 data, key = self._data(kind, reference), reference["key"]
                 if data is not None and key not in data and not reference.get("optional"):
                     self.absent[f"key {key} of {kind} {reference.get('name')}"] = None
-                return _text(data[key]) if data and key in data else None
+                return _decode_env_value(data[key]) if data and key in data else None
         if reference := source.get("resourceFieldRef"):
             return self._resource(reference)
         return self._field(source["fieldRef"]["fieldPath"]) if "fieldRef" in source else None
@@ -160,7 +162,7 @@ class Container:
     def _field(self, path: str) -> str:
         if path.startswith("status."):
             return "127.0.0.1"  # the only address that the process has
-        if found := _SUBSCRIPT.fullmatch(path):
+        if found := _SUBSCRIPTED_FIELD_PATH.fullmatch(path):
             return str(self._pod["metadata"].get(found[1], {}).get(found[2], ""))
         part, _, name = path.partition(".")
         value = self._pod[part].get(name, "default" if name == "serviceAccountName" else "")
@@ -182,5 +184,5 @@ class Container:
         return str(-(-parse_quantity(str(amount or 0), 1000) // divisor))
 
 
-def _text(content: bytes) -> str:
+def _decode_env_value(content: bytes) -> str:
     return content.decode(errors="surrogateescape").partition("\0")[0]

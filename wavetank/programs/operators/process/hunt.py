@@ -15,37 +15,41 @@ from typing import Any, cast
 from attrs import evolve, frozen
 
 from wavetank.core.support.interrupts import defer_interrupts
-from wavetank.invariants.served.final_state import OPTIONAL, Entries, describe_final_differences
+from wavetank.invariants.served.final_state import (
+    OPTIONAL_VALUE,
+    StateEntries,
+    describe_final_differences,
+)
 from wavetank.model.cluster.config import KubeConfig
-from wavetank.programs.operators.cluster import WRONG_END, OperatorCluster
-from wavetank.programs.operators.hunt import Attempt, OperatorCounterexample, OperatorHunt
+from wavetank.programs.operators.cluster import BAD_REFERENCE_RUN_INVARIANTS, OperatorCluster
+from wavetank.programs.operators.hunt import OperatorCounterexample, OperatorHunt, PlanWithFaults
 from wavetank.programs.operators.interface import OperatorRun
-from wavetank.programs.operators.lifecycle import RESTART, waiting_for
-from wavetank.programs.operators.oracle import Oracle
+from wavetank.programs.operators.lifecycle import RESTART_OPERATION, wait_operation
+from wavetank.programs.operators.oracle import FinalStateOracle
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.runner import ProcessRunner
 from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation
-from wavetank.programs.operators.process.simulation import ProcessSimulation, Waiting
-from wavetank.programs.operators.shrinking import symptoms_of
-from wavetank.programs.operators.status import complaints_of, custom_resources_in
-from wavetank.programs.operators.user_operations import Operations, User
+from wavetank.programs.operators.process.simulation import ProcessSimulation, WaitTimeouts
+from wavetank.programs.operators.shrinking import normalized_evidence
+from wavetank.programs.operators.status import custom_resources_in, unhealthy_status_signals
+from wavetank.programs.operators.user_operations import Operations, UserOperationSource
 from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.search.hunts.budget import Budget
 
-DEFAULT_PATIENCE_S = 10.0
-SHORT_PATIENCE_S = 2.0
+DEFAULT_IDLE_TIMEOUT_S = 10.0
+SHORT_IDLE_TIMEOUT_S = 2.0
 """Idle seconds that a run waits where a wrong guess is cheap, as during shrinking."""
-MIN_QUIET_S = 0.25
+MIN_QUIET_PERIOD_S = 0.25
 """Idle seconds after which a run goes on, unless the operator is known to pause for longer."""
-MIN_LIMIT_S = 30.0
+MIN_WAIT_TIMEOUT_S = 30.0
 """The least time that one wait may take, which includes starting the operator."""
-CONCLUSIVE_PATIENCE_S = 120.0
+CONCLUSIVE_IDLE_TIMEOUT_S = 120.0
 """With this much patience, an operator on real time is taken to have no longer timer."""
-DEFAULT_IDLE_S = 400 * 86400.0
+DEFAULT_IDLE_PERIOD_S = 400 * 86400.0
 """The idle period of one fault-free run on simulated time. Many certificates last a year."""
-REPETITIONS = 3
+REPRODUCTION_RUNS = 3
 FINAL_STATE_INVARIANT = "operator_converges_to_fault_free_state"
-_ENDLESS = (
+_ENDLESS_ACTIVITY_INVARIANTS = (
     "operator_eventually_stops_writing",
     "operator_requests_eventually_succeed",
     "operator_has_one_active_leader",
@@ -54,7 +58,7 @@ _ENDLESS = (
 
 
 @frozen
-class Repetitions:
+class ReproductionRate:
     """How often a violation happened again: in ``violated`` of ``runs`` repetitions."""
 
     violated: int = 0
@@ -64,21 +68,21 @@ class Repetitions:
         return f"{self.violated} of {self.runs}"
 
 
-class _RevisableOracle(Oracle):
+class _RevisableOracle(FinalStateOracle):
     """An oracle whose expectations can be read during a run, and made again."""
 
     def fault_free(self, plan: OperatorPlan) -> OperatorRun:
         """Return the fault-free run. What it creates on a schedule is not expected of others."""
-        is_new = plan.errands not in self._references
+        is_new = plan.operations not in self._references
         outcome = super().fault_free(plan)
-        if is_new and isinstance(outcome.tank, SimulatedTimeSimulation):
-            expected = self._references[plan.errands].expected
-            for pattern in outcome.tank.scheduled:
+        if is_new and isinstance(outcome.cluster, SimulatedTimeSimulation):
+            expected = self._references[plan.operations].expected
+            for pattern in outcome.cluster.scheduled:
                 others = [each for each in expected if not fnmatchcase(each[0], pattern)]
-                expected[:] = [*others, [pattern, OPTIONAL]]
+                expected[:] = [*others, [pattern, OPTIONAL_VALUE]]
         return outcome
 
-    def expected(self, operations: Operations) -> Entries | None:
+    def expected(self, operations: Operations) -> StateEntries | None:
         reference = self._references.get(operations)
         return None if reference is None else reference.expected
 
@@ -86,22 +90,22 @@ class _RevisableOracle(Oracle):
         self._references.pop(operations, None)
 
 
-def _meets(tank: OperatorCluster, expected: Entries) -> bool:
-    found = tank.final_state({name for name, _ in expected})
+def _matches_final_state(cluster: OperatorCluster, expected: StateEntries) -> bool:
+    found = cluster.final_state({name for name, _ in expected})
     return not any(describe_final_differences(expected, found))
 
 
-def _is_unfinished(outcome: OperatorRun, name: str) -> bool:
+def _is_repairable_violation(outcome: OperatorRun, name: str) -> bool:
     """Return whether a violation is a state at the end of a run that the operator could mend."""
-    at_end = (each.invariant.name for each in outcome.tank.session.run.findings)
-    return name in at_end and name not in _ENDLESS
+    at_end = (each.invariant.name for each in outcome.cluster.session.run.findings)
+    return name in at_end and name not in _ENDLESS_ACTIVITY_INVARIANTS
 
 
-def _seems_done(tank: OperatorCluster) -> bool:
-    resources = custom_resources_in(tank.session.plane)
-    tank.failures.follow_log()
-    is_failing = tank.failures.errors or any(map(complaints_of, resources))
-    return bool(tank.rejected) or (bool(tank.writes) and not is_failing)
+def _operator_seems_done(cluster: OperatorCluster) -> bool:
+    resources = custom_resources_in(cluster.session.plane)
+    cluster.failures.follow_log()
+    is_failing = cluster.failures.errors or any(map(unhealthy_status_signals, resources))
+    return bool(cluster.rejected) or (bool(cluster.writes) and not is_failing)
 
 
 class ProcessHunt(OperatorHunt):
@@ -127,17 +131,17 @@ class ProcessHunt(OperatorHunt):
         config: KubeConfig,
         without: tuple[str, ...] = (),
         *,
-        user: User | None = None,
+        user: UserOperationSource | None = None,
         invariants: Collection[str] | None = None,
-        patience: float = DEFAULT_PATIENCE_S,
+        patience: float = DEFAULT_IDLE_TIMEOUT_S,
         limit: float | None = None,
         max_runs: int | None = None,
-        idle: float = DEFAULT_IDLE_S,
+        idle: float = DEFAULT_IDLE_PERIOD_S,
         old_command: Sequence[str] = (),
     ) -> None:
         self.idle, self.has_idled, self._is_on_schedule = idle, False, False
-        self.patience, self.limit = patience, limit or max(MIN_LIMIT_S, 4 * patience)
-        waiting = Waiting(MIN_QUIET_S, patience, self.limit, lambda tank: True)
+        self.patience, self.limit = patience, limit or max(MIN_WAIT_TIMEOUT_S, 4 * patience)
+        waiting = WaitTimeouts(MIN_QUIET_PERIOD_S, patience, self.limit, lambda cluster: True)
         self._process = ProcessRunner(command, waiting, old_command)
         super().__init__(
             self._process,
@@ -150,7 +154,7 @@ class ProcessHunt(OperatorHunt):
         self._oracle = cast(_RevisableOracle, self.oracle)
         self.max_runs = max_runs
         self.on_run: Callable[[str], None] = lambda phase: None
-        self.repetitions: dict[tuple[str, OperatorPlan], Repetitions] = {}
+        self.repetitions: dict[tuple[str, OperatorPlan], ReproductionRate] = {}
         self.other_violations: set[str] = set()
         self.unrepeated: list[str] = []
         self.premature: dict[frozenset[str], str] = {}
@@ -164,12 +168,12 @@ class ProcessHunt(OperatorHunt):
         """Why the operator's clock is not simulated, or "" if it is."""
         return self._process.why_real_time
 
-    def _plans(self, seed: int) -> Iterator[Attempt]:
+    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
         attempts = super()._plans(seed)
         yield (first := next(attempts))
         if not self.why_real_time:
             self.has_idled = True
-            yield evolve(first[0], errands=(*first[0].errands, waiting_for(self.idle))), ()
+            yield evolve(first[0], operations=(*first[0].operations, wait_operation(self.idle))), ()
         yield from attempts
 
     @property
@@ -193,33 +197,35 @@ class ProcessHunt(OperatorHunt):
         """Run the plan's user operations with the ``given`` faults (None: random ones)."""
         self.on_run(self._phase)
         self._process.waiting = evolve(
-            self._waiting(plan.errands, is_reference=config is not None),
+            self._waiting(plan.operations, is_reference=config is not None),
             is_thorough=self._phase == "confirming",
             is_on_schedule=self._is_on_schedule,
         )
-        is_variant = config is not None and self._oracle.expected(plan.errands) is not None
+        is_variant = config is not None and self._oracle.expected(plan.operations) is not None
         outcome = super().run(plan, given, config)
-        if isinstance(outcome.tank, SimulatedTimeSimulation) and not outcome.oddities:
-            self._is_on_schedule |= bool(outcome.tank.scheduled)
-        self.undecided += is_variant and outcome.tank.is_cut_short  # it loosens the expectation
+        if isinstance(outcome.cluster, SimulatedTimeSimulation) and not outcome.faults:
+            self._is_on_schedule |= bool(outcome.cluster.scheduled)
+        self.undecided += is_variant and outcome.cluster.is_cut_short  # it loosens the expectation
         return outcome
 
-    def _waiting(self, operations: Operations, *, is_reference: bool) -> Waiting:
+    def _waiting(self, operations: Operations, *, is_reference: bool) -> WaitTimeouts:
         expected = self._oracle.expected(operations)
         is_confirming = self._phase == "confirming"
-        quiet = max(MIN_QUIET_S, 1.5 * self._process.longest_pause)
-        short = min(max(SHORT_PATIENCE_S, 2 * quiet), self.patience)
+        quiet = max(MIN_QUIET_PERIOD_S, 1.5 * self._process.longest_pause)
+        short = min(max(SHORT_IDLE_TIMEOUT_S, 2 * quiet), self.patience)
         if is_confirming or not self.runs:  # the first run measures the operator's pauses
             quiet = short
         if expected is None:
             is_first = not self.runs
 
-            def is_done(tank: OperatorCluster) -> bool:
-                return not is_confirming and (not is_first or _seems_done(tank))
+            def is_done(cluster: OperatorCluster) -> bool:
+                return not is_confirming and (not is_first or _operator_seems_done(cluster))
 
-            return Waiting(quiet, self.patience, self.limit, is_done)
+            return WaitTimeouts(quiet, self.patience, self.limit, is_done)
         patience = short if is_reference or self._is_hasty(operations) else self.patience
-        return Waiting(quiet, patience, self.limit, lambda tank: _meets(tank, expected))
+        return WaitTimeouts(
+            quiet, patience, self.limit, lambda cluster: _matches_final_state(cluster, expected)
+        )
 
     def _is_hasty(self, operations: Operations) -> bool:
         """Return whether to wait only briefly at an unexpected end.
@@ -242,23 +248,25 @@ class ProcessHunt(OperatorHunt):
     def judged(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> OperatorRun:
         """Run and judge a plan. During the search, keep only the violations that repeat."""
         self.oracle.fault_free(plan)
-        expected, undecided = self._oracle.expected(plan.errands), self.undecided
+        expected, undecided = self._oracle.expected(plan.operations), self.undecided
         outcome = super().judged(plan, given)
-        tank = outcome.tank
+        cluster = outcome.cluster
         if self._phase != "searching":
             self.undecided = undecided
-        elif tank.broken:
-            plan = evolve(plan, oddities=outcome.oddities)
-            tank.selected = [name for name in tank.broken if self._confirm(plan, outcome, name)]
-        elif self._oracle.expected(plan.errands) is not expected:
-            self._widened.add(plan.errands)
+        elif cluster.broken:
+            plan = evolve(plan, faults=outcome.faults)
+            cluster.selected = [
+                name for name in cluster.broken if self._confirm(plan, outcome, name)
+            ]
+        elif self._oracle.expected(plan.operations) is not expected:
+            self._widened.add(plan.operations)
         return outcome
 
     def _refuse_what_does_nothing(self, outcome: OperatorRun) -> None:
         """Do nothing: the runner refuses such an operator, and shows its log."""
 
     def _confirm(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
-        symptoms = symptoms_of(outcome, name)
+        symptoms = normalized_evidence(outcome, name)
         if symptoms <= self._confirmed:
             return True
         if frozenset(symptoms) in self.premature:
@@ -266,7 +274,7 @@ class ProcessHunt(OperatorHunt):
         try:
             return self._is_repeated(plan, outcome, name, symptoms)
         except KeyboardInterrupt:
-            evidence = "; ".join(outcome.tank.evidence(name)[:1])
+            evidence = "; ".join(outcome.cluster.evidence(name)[:1])
             self.notes[f"suspected, but not yet confirmed: {name}: {evidence}"] = None
             raise
 
@@ -275,24 +283,27 @@ class ProcessHunt(OperatorHunt):
     ) -> bool:
         if (again := self.repeat(plan, name, symptoms, stop_early=True)) is not None:
             if self._is_premature(plan, again, name):
-                causes = "".join(f", after {each.sentence()}" for each in plan.oddities[:1])
-                evidence = "; ".join(again.tank.evidence(name)[:1])
+                causes = "".join(f", after {each.sentence()}" for each in plan.faults[:1])
+                evidence = "; ".join(again.cluster.evidence(name)[:1])
                 self.premature[frozenset(symptoms)] = f"{evidence}{causes}"
                 return False
             self._confirmed |= symptoms
             return True
-        expected = self._oracle.expected(plan.errands) or []
-        was_reference_early = name == FINAL_STATE_INVARIANT and _meets(outcome.tank, expected)
-        if not plan.oddities:
+        expected = self._oracle.expected(plan.operations) or []
+        was_reference_early = name == FINAL_STATE_INVARIANT and _matches_final_state(
+            outcome.cluster, expected
+        )
+        if not plan.faults:
             was_reference_early = (
-                name in WRONG_END and not self.oracle.fault_free(plan).tank.is_wrong
+                name in BAD_REFERENCE_RUN_INVARIANTS
+                and not self.oracle.fault_free(plan).cluster.is_wrong
             )
-        if isinstance(outcome.tank, SimulatedTimeSimulation):
-            was_hasty = outcome.tank.is_hurried and _is_unfinished(outcome, name)
+        if isinstance(outcome.cluster, SimulatedTimeSimulation):
+            was_hasty = outcome.cluster.is_hurried and _is_repairable_violation(outcome, name)
         else:
-            was_hasty = self._is_hasty(plan.errands)
+            was_hasty = self._is_hasty(plan.operations)
         if not (was_reference_early or was_hasty):
-            self.unrepeated.append(f"{name}: {'; '.join(outcome.tank.evidence(name)[:1])}")
+            self.unrepeated.append(f"{name}: {'; '.join(outcome.cluster.evidence(name)[:1])}")
         return False
 
     def _is_premature(self, plan: OperatorPlan, outcome: OperatorRun, name: str) -> bool:
@@ -301,16 +312,20 @@ class ProcessHunt(OperatorHunt):
         A timer can only make the operator look again, as a restart does. So a difference that
         outlasts a restart is real. Without faults, only an operator that has no watch is excused.
         """
-        is_conclusive = not self.why_real_time or self.patience >= CONCLUSIVE_PATIENCE_S
-        if is_conclusive or not _is_unfinished(outcome, name):
+        is_conclusive = not self.why_real_time or self.patience >= CONCLUSIVE_IDLE_TIMEOUT_S
+        if is_conclusive or not _is_repairable_violation(outcome, name):
             return False
-        if not plan.oddities:
-            return isinstance(outcome.tank, ProcessSimulation) and outcome.tank.is_sleeping
+        if not plan.faults:
+            return isinstance(outcome.cluster, ProcessSimulation) and outcome.cluster.is_sleeping
         with self._in_phase("restarting"):
-            again = self.judged(evolve(plan, errands=(*plan.errands, RESTART)), plan.oddities)
-        if name in again.tank.broken and symptoms_of(outcome, name) & symptoms_of(again, name):
+            again = self.judged(
+                evolve(plan, operations=(*plan.operations, RESTART_OPERATION)), plan.faults
+            )
+        if name in again.cluster.broken and normalized_evidence(
+            outcome, name
+        ) & normalized_evidence(again, name):
             return False
-        return len(again.oddities) == len(plan.oddities) and not again.tank.is_cut_short
+        return len(again.faults) == len(plan.faults) and not again.cluster.is_cut_short
 
     def repeat(
         self,
@@ -326,21 +341,21 @@ class ProcessHunt(OperatorHunt):
         """
         last = None
         with self._in_phase("confirming"):
-            if plan.errands not in self._patient:
-                self._oracle.forget(plan.errands)
-                if not self.oracle.fault_free(plan).tank.is_cut_short:
-                    self._patient.add(plan.errands)
-            count = self.repetitions.get((name, plan), Repetitions())
-            while count.runs < REPETITIONS and not (stop_early and last):
-                outcome = self.run(plan, plan.oddities)
+            if plan.operations not in self._patient:
+                self._oracle.forget(plan.operations)
+                if not self.oracle.fault_free(plan).cluster.is_cut_short:
+                    self._patient.add(plan.operations)
+            count = self.repetitions.get((name, plan), ReproductionRate())
+            while count.runs < REPRODUCTION_RUNS and not (stop_early and last):
+                outcome = self.run(plan, plan.faults)
                 is_decided = self.oracle.judge(plan, outcome)
-                is_violated = name in outcome.tank.broken and (
-                    symptoms is None or bool(symptoms & symptoms_of(outcome, name))
+                is_violated = name in outcome.cluster.broken and (
+                    symptoms is None or bool(symptoms & normalized_evidence(outcome, name))
                 )
                 self.undecided += not (is_decided or is_violated)
-                self.other_violations |= set(outcome.tank.broken) - {name}
+                self.other_violations |= set(outcome.cluster.broken) - {name}
                 last = outcome if is_violated else last
-                count = Repetitions(count.violated + is_violated, count.runs + 1)
+                count = ReproductionRate(count.violated + is_violated, count.runs + 1)
                 self.repetitions[name, plan] = count
         return last
 

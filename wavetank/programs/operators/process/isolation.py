@@ -20,7 +20,7 @@ from pathlib import Path
 from wavetank.core.support.interrupts import defer_interrupts
 
 _NEW_USER, _OWN_ROOT = 0x10000000, 0x200
-_NAMESPACES = {"net": 0x40000000, "uts": 0x04000000, "mnt": 0x00020000}
+_NAMESPACE_CLONE_FLAGS = {"net": 0x40000000, "uts": 0x04000000, "mnt": 0x00020000}
 _BIND, _RECURSIVE, _UNBINDABLE, _PRIVATE = 0x1000, 0x4000, 0x20000, 0x40000
 _SET_INTERFACE_FLAGS, _UP = 0x8914, 1
 _CAP_SYS_ADMIN = 21
@@ -30,7 +30,7 @@ temporary folder, whose removal would reach them."""
 
 
 @cache
-def why_not_isolated() -> str:
+def isolation_unavailable_reason() -> str:
     """Return why this system does not let runs be isolated, or "" if it does."""
     if sys.platform != "linux":
         return "network namespaces need Linux"
@@ -40,9 +40,9 @@ def why_not_isolated() -> str:
         code = 255
         try:
             _enter_user_namespace()
-            with _returning():
+            with _restore_namespaces_on_exit():
                 _unshare()
-                _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+                _call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
             code = 0
         except OSError as error:
             code = error.errno or code
@@ -58,12 +58,13 @@ def why_not_isolated() -> str:
 
 
 def prepare_isolation() -> str:
-    """Let this process and its forks create :class:`Namespaces`. Return why they cannot, or "".
+    """Let this process and its forks create :class:`LinuxNamespaces`.
 
+    Return why they cannot, or "".
     Without privileges, the process enters a user namespace and loses its network for good. That
     requires a single thread, so call this early, or in a forked worker.
     """
-    if why := why_not_isolated():
+    if why := isolation_unavailable_reason():
         return why
     try:
         _enter_user_namespace()
@@ -72,19 +73,19 @@ def prepare_isolation() -> str:
     return ""
 
 
-class Namespaces:
+class LinuxNamespaces:
     """New namespaces. If this process may create none, ``is_isolated`` is False and all is shared.
 
     They last until :meth:`close`, and as long as a socket or a child is in them.
     """
 
     def __init__(self) -> None:
-        self.is_isolated = not why_not_isolated() and _is_privileged()
-        self._place: _Place | None = None
+        self.is_isolated = not isolation_unavailable_reason() and _has_cap_sys_admin()
+        self._place: _SavedNamespaces | None = None
         if self.is_isolated:
-            with _returning():
+            with _restore_namespaces_on_exit():
                 _unshare()
-                self._place = _Place()
+                self._place = _SavedNamespaces()
 
     @contextmanager
     def entered(self, *, network_only: bool = False) -> Iterator[None]:
@@ -92,14 +93,14 @@ class Namespaces:
         if self._place is None:
             yield
         elif network_only:
-            with closing(_Place()) as before:
+            with closing(_SavedNamespaces()) as before:
                 try:
                     self._place.enter_network()
                     yield
                 finally:
                     before.enter_network()
         else:
-            with _returning():
+            with _restore_namespaces_on_exit():
                 self._place.enter()
                 yield
 
@@ -114,7 +115,7 @@ class Namespaces:
         if self._place is not None and mounts:
             with closing(self._place), self.entered():
                 _mount_privately(mounts, keep)
-                self._place = _Place()
+                self._place = _SavedNamespaces()
 
     def close(self) -> None:
         """Release the namespaces."""
@@ -122,21 +123,23 @@ class Namespaces:
             self._place.close()
 
 
-class _Place:
+class _SavedNamespaces:
     """The calling thread's namespaces, root and working directory."""
 
     def __init__(self) -> None:
-        self._files = [os.open(f"/proc/thread-self/ns/{n}", os.O_RDONLY) for n in _NAMESPACES]
+        self._files = [
+            os.open(f"/proc/thread-self/ns/{n}", os.O_RDONLY) for n in _NAMESPACE_CLONE_FLAGS
+        ]
         self._files += [os.open(each, os.O_PATH) for each in "/."]
 
     def enter_network(self) -> None:
-        _call("setns", self._files[0], _NAMESPACES["net"])
+        _call_libc("setns", self._files[0], _NAMESPACE_CLONE_FLAGS["net"])
 
     def enter(self) -> None:
         *namespaces, root, folder = self._files
-        _call("unshare", _OWN_ROOT)  # other threads stay where they are
+        _call_libc("unshare", _OWN_ROOT)  # other threads stay where they are
         for each in namespaces:
-            _call("setns", each, 0)
+            _call_libc("setns", each, 0)
         os.fchdir(root)
         os.chroot(".")
         os.fchdir(folder)
@@ -147,8 +150,8 @@ class _Place:
 
 
 @contextmanager
-def _returning() -> Iterator[None]:
-    with defer_interrupts() as interrupts, closing(_Place()) as before:
+def _restore_namespaces_on_exit() -> Iterator[None]:
+    with defer_interrupts() as interrupts, closing(_SavedNamespaces()) as before:
         try:
             yield
         finally:
@@ -157,17 +160,17 @@ def _returning() -> Iterator[None]:
         raise KeyboardInterrupt
 
 
-def _is_privileged() -> bool:
+def _has_cap_sys_admin() -> bool:
     status = Path("/proc/thread-self/status").read_bytes()
     return bool(int(status.partition(b"CapEff:")[2].split()[0], 16) >> _CAP_SYS_ADMIN & 1)
 
 
 def _enter_user_namespace() -> None:
     """Gain the right to create namespaces, keeping the user ID. Children do not inherit it."""
-    if _is_privileged():
+    if _has_cap_sys_admin():
         return
     user, group = os.geteuid(), os.getegid()
-    _call("unshare", _NEW_USER)
+    _call_libc("unshare", _NEW_USER)
     Path("/proc/self/setgroups").write_bytes(b"deny")
     Path("/proc/self/uid_map").write_bytes(b"%d %d 1" % (user, user))
     Path("/proc/self/gid_map").write_bytes(b"%d %d 1" % (group, group))
@@ -177,8 +180,8 @@ def _enter_user_namespace() -> None:
 def _unshare() -> None:
     import fcntl  # not on every system
 
-    _call("unshare", sum(_NAMESPACES.values()))
-    _call("mount", None, b"/", None, _RECURSIVE | _PRIVATE, None)
+    _call_libc("unshare", sum(_NAMESPACE_CLONE_FLAGS.values()))
+    _call_libc("mount", None, b"/", None, _RECURSIVE | _PRIVATE, None)
     with socket.socket() as control:
         fcntl.ioctl(control, _SET_INTERFACE_FLAGS, struct.pack("16sH22x", b"lo", _UP))
     with suppress(OSError):  # as in a container, any user may listen on port 443
@@ -193,43 +196,43 @@ def _mount_privately(mounts: Mapping[Path, Path], keep: Collection[Path]) -> Non
     path in ``keep``; then it adds to it.
     """
     folder = Path.cwd()
-    kept = {above for each in (*keep, folder) for above in _lineage(each.resolve())}
+    kept = {above for each in (*keep, folder) for above in _path_and_parents(each.resolve())}
     sources: dict[Path, Path] = {}
     copied: set[Path] = set()
     for target, source in sorted((each.resolve(), source) for each, source in mounts.items()):
         if target in kept and source.is_dir():
-            copied.update(_lineage(target))
+            copied.update(_path_and_parents(target))
             sources |= {target / each.name: each for each in source.iterdir()}
         else:
             copied.update(target.parents)
             sources[target] = source
-    _call("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
-    _call("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
+    _call_libc("mount", b"tmpfs", bytes(_NEW_ROOT), b"tmpfs", 0, None)
+    _call_libc("mount", None, bytes(_NEW_ROOT), None, _UNBINDABLE, None)
 
     def inside(path: Path) -> Path:
         return _NEW_ROOT / path.relative_to("/")
 
     for directory in sorted(copied):
-        if sources.keys().isdisjoint(_lineage(directory)):
+        if sources.keys().isdisjoint(_path_and_parents(directory)):
             inside(directory).mkdir(exist_ok=True)
             entries: list[Path] = []
             with suppress(OSError):  # it does not exist on the host
                 entries = [e for e in directory.iterdir() if e not in copied and e not in sources]
             for entry in entries:
                 with suppress(OSError):  # it has just been removed
-                    _bind(entry, inside(entry))
+                    _bind_mount(entry, inside(entry))
     for target, source in sorted(sources.items()):
         inside(target).parent.mkdir(parents=True, exist_ok=True)
-        _bind(source, inside(target))
+        _bind_mount(source, inside(target))
     os.chroot(_NEW_ROOT)
     os.chdir(folder)
 
 
-def _lineage(path: Path) -> tuple[Path, ...]:
+def _path_and_parents(path: Path) -> tuple[Path, ...]:
     return path, *path.parents
 
 
-def _bind(source: Path, target: Path) -> None:
+def _bind_mount(source: Path, target: Path) -> None:
     if source.is_symlink():
         target.symlink_to(source.readlink())
         return
@@ -237,10 +240,10 @@ def _bind(source: Path, target: Path) -> None:
         target.mkdir(exist_ok=True)
     else:
         target.touch()
-    _call("mount", bytes(source), bytes(target), None, _BIND | _RECURSIVE, None)
+    _call_libc("mount", bytes(source), bytes(target), None, _BIND | _RECURSIVE, None)
 
 
-def _call(function: str, *arguments: bytes | int | None) -> None:
+def _call_libc(function: str, *arguments: bytes | int | None) -> None:
     words = [ctypes.c_ulong(each) if isinstance(each, int) else each for each in arguments]
     if getattr(_libc(), function)(*words) < 0:
         number = ctypes.get_errno()

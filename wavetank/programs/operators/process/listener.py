@@ -9,22 +9,26 @@ from collections.abc import Callable
 from contextlib import suppress
 
 from wavetank.programs.operators.transport import ServerConnection
-from wavetank.programs.serve.cross_origin import why_foreign
+from wavetank.programs.serve.cross_origin import cross_origin_refusal_reason
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 from wavetank.programs.serve.server import HOST
 from wavetank.programs.serve.wire import BadRequestError
 
-Ask = Callable[[ServerConnection, IncomingRequest], None]
-Tls = Callable[[], ssl.SSLContext]
+RequestHandler = Callable[[ServerConnection, IncomingRequest], None]
+TlsContextFactory = Callable[[], ssl.SSLContext]
 
 _TLS_HANDSHAKE = b"\x16"
 
 
-class _Client:
+class _ClientSocket:
     """One accepted socket, and the bytes that it has not taken yet."""
 
     def __init__(
-        self, peer: socket.socket, selector: selectors.BaseSelector, ask: Ask, tls: Tls | None
+        self,
+        peer: socket.socket,
+        selector: selectors.BaseSelector,
+        ask: RequestHandler,
+        tls: TlsContextFactory | None,
     ) -> None:
         self._offer = tls
         self._tls: ssl.SSLObject | None = None
@@ -102,16 +106,16 @@ class _Client:
             self._peer.close()
 
 
-class Listener:
+class HttpListener:
     """An HTTP listener on a free port. ``ask`` is called with each complete request.
 
     ``proxy``, if set, gets those that are addressed to another server. With ``tls``, which returns
     a context, the port also serves HTTPS.
     """
 
-    def __init__(self, ask: Ask, tls: Tls | None = None) -> None:
+    def __init__(self, ask: RequestHandler, tls: TlsContextFactory | None = None) -> None:
         self._handle, self._tls = ask, tls
-        self.proxy: Ask | None = None
+        self.proxy: RequestHandler | None = None
         self._socket = socket.create_server((HOST, 0), backlog=socket.SOMAXCONN)
         self._socket.setblocking(False)
         self._selector = selectors.DefaultSelector()
@@ -121,7 +125,7 @@ class Listener:
     def _ask(self, talk: ServerConnection, request: IncomingRequest) -> None:
         if self.proxy is not None and not request.target.startswith("/"):
             self.proxy(talk, request)
-        elif why := why_foreign(request.headers, "http"):
+        elif why := cross_origin_refusal_reason(request.headers, "http"):
             talk.answer(error_response(403, why, "Forbidden"))
         else:
             self._handle(talk, request)
@@ -139,7 +143,7 @@ class Listener:
     def _accept(self) -> None:
         with suppress(OSError):
             while True:
-                _Client(self._socket.accept()[0], self._selector, self._ask, self._tls)
+                _ClientSocket(self._socket.accept()[0], self._selector, self._ask, self._tls)
 
     def disconnect(self) -> None:
         """Close all connections, including those that have not been accepted yet."""

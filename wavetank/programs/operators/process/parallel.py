@@ -21,13 +21,13 @@ from wavetank.programs.operators.interface import OperatorRun
 from wavetank.programs.operators.permissions import MissingRule
 from wavetank.programs.operators.plan import OperatorPlan
 from wavetank.programs.operators.process.hunt import ProcessHunt
-from wavetank.programs.operators.search_order import Attempt
+from wavetank.programs.operators.search_order import PlanWithFaults
 from wavetank.programs.serve.fault_schedule import InjectedFault
 from wavetank.search.hunts.budget import Budget
 
 
 @frozen
-class _Report:
+class _AttemptReport:
     """What one attempt has added to the records of a hunt, which have the same names."""
 
     runs: int
@@ -50,8 +50,8 @@ class ParallelProcessHunt(ProcessHunt):
     def __init__(self, *arguments: Any, jobs: int, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self.jobs = jobs
-        self._pending: dict[ForkedCall[_Report], Attempt] = {}
-        self._reported: dict[Attempt, dict[str, str]] = {}
+        self._pending: dict[ForkedCall[_AttemptReport], PlanWithFaults] = {}
+        self._reported: dict[PlanWithFaults, dict[str, str]] = {}
         self._budget, self._began = Budget(), 0.0
 
     def go(
@@ -73,7 +73,7 @@ class ParallelProcessHunt(ProcessHunt):
         """Return False: the plans end instead, once every run that has begun is judged."""
         return False
 
-    def _plans(self, seed: int) -> Iterator[Attempt]:
+    def _plans(self, seed: int) -> Iterator[PlanWithFaults]:
         """Yield the attempts that this process must make, and give the others to forks."""
         for attempt in super()._plans(seed):
             if self.jobs == 1 or attempt[1] == () or not self._delegate(attempt):
@@ -87,7 +87,7 @@ class ParallelProcessHunt(ProcessHunt):
         while self._pending:
             yield from self._collect(None)
 
-    def _delegate(self, attempt: Attempt) -> bool:
+    def _delegate(self, attempt: PlanWithFaults) -> bool:
         self.oracle.fault_free(attempt[0])
         self.on_run(self._phase)
         try:
@@ -97,13 +97,15 @@ class ParallelProcessHunt(ProcessHunt):
         self.runs += 1
         return True
 
-    def _report(self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None) -> _Report:
+    def _report(
+        self, plan: OperatorPlan, given: tuple[InjectedFault, ...] | None
+    ) -> _AttemptReport:
         """Judge an attempt. This runs in a fork."""
         self.on_run = lambda phase: None
         self.steps, self.undecided, self.unrepeated = 0, 0, []
-        runs, expected = self.runs, self._oracle.expected(plan.errands)
-        tank = self.judged(plan, given).tank
-        return _Report(
+        runs, expected = self.runs, self._oracle.expected(plan.operations)
+        cluster = self.judged(plan, given).cluster
+        return _AttemptReport(
             self.runs - runs,
             self.steps,
             self.undecided,
@@ -114,11 +116,11 @@ class ParallelProcessHunt(ProcessHunt):
             self.missing_rules,
             self.unrepeated,
             self.premature,
-            {name: "; ".join(tank.evidence(name)[:1]) for name in tank.broken},
-            self._oracle.expected(plan.errands) is not expected,
+            {name: "; ".join(cluster.evidence(name)[:1]) for name in cluster.broken},
+            self._oracle.expected(plan.operations) is not expected,
         )
 
-    def _collect(self, timeout: float | None) -> Iterator[Attempt]:
+    def _collect(self, timeout: float | None) -> Iterator[PlanWithFaults]:
         """Count the attempts that have ended, and yield those that this process must repeat."""
         ready = wait(cast(Any, list(self._pending)), timeout)
         for call in [each for each in self._pending if each in cast(Any, ready)]:
@@ -147,6 +149,6 @@ class ParallelProcessHunt(ProcessHunt):
         """Run and judge a plan. A violation that only a fork has seen rules out a pass."""
         reported = self._reported.pop((plan, given), {})
         outcome = super().judged(plan, given)
-        lost = (name for name in reported if name not in outcome.tank.broken)
+        lost = (name for name in reported if name not in outcome.cluster.broken)
         self.unrepeated += [f"{name}: {reported[name]}" for name in lost]
         return outcome

@@ -17,42 +17,48 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.json_text import json_text
+from wavetank.model.api.json_text import to_canonical_json
 from wavetank.model.api.object_codec import encode_object
 from wavetank.model.cluster.clients import Call
-from wavetank.programs.operators.manager import manager_of
+from wavetank.programs.operators.manager import manager_in_config
 from wavetank.programs.operators.process import certificates
 from wavetank.programs.operators.process.container import (
-    Container,
-    Files,
-    added_arguments,
-    expand,
+    FileContents,
+    ManagerContainer,
+    arguments_after_command,
+    expand_variables,
     flag_name,
 )
-from wavetank.programs.operators.process.isolation import Namespaces
-from wavetank.programs.operators.process.listener import Listener
-from wavetank.programs.operators.process.process_group import ProcessGroup, kubeconfig_in
+from wavetank.programs.operators.process.isolation import LinuxNamespaces
+from wavetank.programs.operators.process.listener import HttpListener
+from wavetank.programs.operators.process.process_group import ProcessGroup, kubeconfig_path
 from wavetank.programs.operators.process.proxy import attach_proxy
-from wavetank.programs.operators.process.volume_files import replace_files, write_in_place
-from wavetank.programs.operators.process.webhook_routes import own_webhooks, service_names
+from wavetank.programs.operators.process.volume_files import (
+    replace_files_atomically,
+    write_in_place,
+)
+from wavetank.programs.operators.process.webhook_routes import (
+    certificate_dns_names,
+    operator_webhook_names,
+)
 from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.serve.credentials import build_kubeconfig
 from wavetank.programs.serve.faults import OTHER_CLIENT
 from wavetank.programs.serve.server import HOST
 from wavetank.programs.serve.tokens import TokenIssuer
 
-ACCOUNT_FOLDER = "/var/run/secrets/kubernetes.io/serviceaccount"
-CERTIFICATE_FOLDER = "/tmp/k8s-webhook-server/serving-certs"
+SERVICE_ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount"
+WEBHOOK_CERT_DIR = "/tmp/k8s-webhook-server/serving-certs"
 """Where controller-runtime looks for the webhook's certificate by default."""
 
 _ACCOUNT, _CERTIFICATE = ".account", ".certificate"
 """The names of two volumes that wavetank adds. No pod can have them."""
 _SYSTEM_PATHS = ("/bin/sh", "/usr/lib", "/etc/passwd", sys.prefix, sys.base_prefix)
-_ANY_ADDRESS = re.compile(r"(^|=)(?:0\.0\.0\.0|\[::])?(:\d+)$")
+_WILDCARD_BIND_ADDRESS = re.compile(r"(^|=)(?:0\.0\.0\.0|\[::])?(:\d+)$")
 
 
 @cache
-def _token() -> bytes:
+def _fake_service_account_token() -> bytes:
     """Return a token in the usual form. The listener knows who asks, and does not read it."""
     return TokenIssuer().for_administrator().encode()
 
@@ -78,26 +84,26 @@ class OperatorPod:
 
     def __init__(
         self,
-        tank: OperatorSimulation,
+        simulation: OperatorSimulation,
         name: str,
         command: Sequence[str],
         home: Path,
         hostname: str = "",
     ) -> None:
-        self._tank, self._command, self._home = tank, command, home
-        self._manager = manager_of(tank.config)
+        self._simulation, self._command, self._home = simulation, command, home
+        self._manager = manager_in_config(simulation.config)
         self._name = hostname
-        self._container: Container | None = None
+        self._container: ManagerContainer | None = None
         self._mounts: dict[str, tuple[str, str]] = {}
-        self._written: dict[str, Files] = {}
+        self._written: dict[str, FileContents] = {}
         self._revision = 0
         self.on_start: Callable[[Sequence[str]], None] = lambda taken: None
-        self.namespaces = Namespaces()
-        self._is_in_cluster = self.namespaces.is_isolated and certificates.can_issue()
+        self.namespaces = LinuxNamespaces()
+        self._is_in_cluster = self.namespaces.is_isolated and certificates.can_issue_certificates()
         with self.namespaces.entered():
-            self.listener = Listener(tank.ask, certificates.api_server_context)
+            self.listener = HttpListener(simulation.ask, certificates.api_server_tls_context)
         is_isolated = self.namespaces.is_isolated
-        self._proxy = attach_proxy(tank, self.listener, home, is_isolated=is_isolated)
+        self._proxy = attach_proxy(simulation, self.listener, home, is_isolated=is_isolated)
         self.process = ProcessGroup(
             name,
             command,
@@ -105,7 +111,7 @@ class OperatorPod:
             self.listener.url,
             variables=self._proxy,
             inside=self.namespaces.entered,
-            conceal=tank.conceal,
+            conceal=simulation.conceal,
             namespace="default" if self._manager is None else self._manager.namespace,
         )
 
@@ -117,8 +123,8 @@ class OperatorPod:
         container = self._container = self._read_container()
         if self._manager is not None:
             variables = container.variables(os.environ)
-            words = added_arguments(self._manager.container, self._command)
-            arguments = [expand(word, variables) for word in words]
+            words = arguments_after_command(self._manager.container, self._command)
+            arguments = [expand_variables(word, variables) for word in words]
         if is_first:
             self._mount(container, variables)
         if not self.namespaces.is_isolated:
@@ -131,9 +137,9 @@ class OperatorPod:
         if self._name:
             variables["HOSTNAME"] = self._name
             self.namespaces.set_hostname(self._name)
-        if CERTIFICATE_FOLDER in self._mounts:
+        if WEBHOOK_CERT_DIR in self._mounts:
             variables["TMPDIR"] = self._temporary_folder()
-        if self._tank.needs_tls:
+        if self._simulation.needs_tls:
             self._write_tls_kubeconfig()
         self.process.configure(arguments, variables | self._proxy)
         self.process.start(now)
@@ -146,20 +152,24 @@ class OperatorPod:
 
     # -- The Pod ----------------------------------------------------------------------------------
 
-    def _read_container(self) -> Container:
-        names = service_names(self._tank.config)
-        return Container(
-            self._tank.session.plane,
+    def _read_container(self) -> ManagerContainer:
+        names = certificate_dns_names(self._simulation.config)
+        return ManagerContainer(
+            self._simulation.session.plane,
             {"spec": {}} if self._manager is None else self._own_pod(),
             {} if self._manager is None else self._manager.container,
             lambda: certificates.serving_certificate(names),
-            _token,
+            _fake_service_account_token,
         )
 
     def _own_pod(self) -> dict[str, Any]:
         """Return a pod of the manager that no other replica has, and create one if necessary."""
         assert self._manager is not None
-        session, manager, taken = self._tank.session, self._manager, self._tank.pod_names
+        session, manager, taken = (
+            self._simulation.session,
+            self._manager,
+            self._simulation.pod_names,
+        )
         metadata = manager.template.get("metadata", {})
         taken.discard(self._name)
         for is_created in (False, True):
@@ -180,20 +190,20 @@ class OperatorPod:
             data["spec"] = manager.template["spec"]
             if not is_created:
                 path = f"/api/v1/namespaces/{manager.namespace}/pods"
-                session.call(Call(OTHER_CLIENT, "POST", path, body=json_text(data)))
+                session.call(Call(OTHER_CLIENT, "POST", path, body=to_canonical_json(data)))
         self._name = name  # admission has refused it, or its namespace is gone
         return data
 
     # -- Files ------------------------------------------------------------------------------------
 
-    def _mount(self, container: Container, variables: dict[str, str]) -> None:
+    def _mount(self, container: ManagerContainer, variables: dict[str, str]) -> None:
         for path, volume, within in container.mounts(variables):
             if not (path.rstrip("/") + "/").startswith(("/proc/", "/sys/", "/dev/")):
                 self._mounts[str(Path("/", path))] = volume, within
         if self._is_in_cluster:
-            self._mounts[ACCOUNT_FOLDER] = _ACCOUNT, ""
-        if own_webhooks(self._tank.config):
-            self._mounts.setdefault(CERTIFICATE_FOLDER, (_CERTIFICATE, ""))
+            self._mounts[SERVICE_ACCOUNT_DIR] = _ACCOUNT, ""
+        if operator_webhook_names(self._simulation.config):
+            self._mounts.setdefault(WEBHOOK_CERT_DIR, (_CERTIFICATE, ""))
         self._write_files(container)
         sources = {Path(path): self._source(path) for path in self._mounts}
         for source in sources.values():
@@ -212,11 +222,11 @@ class OperatorPod:
     def _write_tls_kubeconfig(self) -> None:
         config = build_kubeconfig(
             self.listener.url.replace("http:", "https:"),
-            authority=certificates.authority_pem().decode(),
-            token=_token().decode(),
+            authority=certificates.ca_certificate_pem().decode(),
+            token=_fake_service_account_token().decode(),
             namespace="default" if self._manager is None else self._manager.namespace,
         )
-        kubeconfig_in(self._home).write_text(json_text(config), encoding="utf-8")
+        kubeconfig_path(self._home).write_text(to_canonical_json(config), encoding="utf-8")
 
     def _source(self, path: str) -> Path:
         volume, within = self._mounts[path]
@@ -224,16 +234,16 @@ class OperatorPod:
 
     def update_files(self) -> None:
         """Bring the mounted files up to date, as a kubelet does after a Secret has changed."""
-        store, known = self._tank.session.plane.store, self._revision
+        store, known = self._simulation.session.plane.store, self._revision
         self._revision = store.revision
         if self._container is None or self._manager is None or known == store.revision:
             return
         kinds = {each.current.value.kind for each in store.events_after(known)}
         if not kinds.isdisjoint(("Secret", "ConfigMap")):
-            self._container.plane = self._tank.session.plane
+            self._container.plane = self._simulation.session.plane
             self._write_files(self._container)
 
-    def _write_files(self, container: Container) -> None:
+    def _write_files(self, container: ManagerContainer) -> None:
         for volume in {volume for volume, _ in self._mounts.values()}:
             files = self._files(container, volume)
             before, self._written[volume] = self._written.get(volume, {}), files
@@ -241,16 +251,20 @@ class OperatorPod:
                 for name in files:
                     volume_path(self._home, volume, name)  # raises if it leaves the volume
                 has_sub_path = any(v == volume and within for v, within in self._mounts.values())
-                write = write_in_place if has_sub_path else replace_files
+                write = write_in_place if has_sub_path else replace_files_atomically
                 write(volume_path(self._home, volume, ""), files)
 
-    def _files(self, container: Container, volume: str) -> Files:
+    def _files(self, container: ManagerContainer, volume: str) -> FileContents:
         if volume == _CERTIFICATE:
-            return certificates.serving_certificate(service_names(self._tank.config))
+            return certificates.serving_certificate(certificate_dns_names(self._simulation.config))
         if volume == _ACCOUNT:
             namespace = "default" if self._manager is None else self._manager.namespace
-            authority = certificates.authority_pem()
-            return {"token": _token(), "ca.crt": authority, "namespace": namespace.encode()}
+            authority = certificates.ca_certificate_pem()
+            return {
+                "token": _fake_service_account_token(),
+                "ca.crt": authority,
+                "namespace": namespace.encode(),
+            }
         return container.files(volume)
 
     # -- Without namespaces -----------------------------------------------------------------------
@@ -259,7 +273,7 @@ class OperatorPod:
         """Bind to loopback, and elect no leader, which needs the namespace file."""
         for word in arguments:
             if flag_name(word) not in ("leader-elect", "enable-leader-election"):
-                yield _ANY_ADDRESS.sub(rf"\g<1>{HOST}\2", self._relocated(word))
+                yield _WILDCARD_BIND_ADDRESS.sub(rf"\g<1>{HOST}\2", self._relocated(word))
 
     def _relocated(self, text: str) -> str:
         for path in sorted(self._mounts, key=len, reverse=True):
@@ -271,21 +285,21 @@ class OperatorPod:
         """Return a ``TMPDIR`` below which controller-runtime finds the certificate."""
         if self.namespaces.is_isolated:
             return "/tmp"
-        link = self._home / CERTIFICATE_FOLDER[1:]
+        link = self._home / WEBHOOK_CERT_DIR[1:]
         if not link.is_symlink():
             link.parent.mkdir(parents=True)
-            link.symlink_to(self._source(CERTIFICATE_FOLDER))
+            link.symlink_to(self._source(WEBHOOK_CERT_DIR))
         return str(self._home / "tmp")
 
     def _describe(
-        self, container: Container, arguments: Sequence[str], variables: dict[str, str]
+        self, container: ManagerContainer, arguments: Sequence[str], variables: dict[str, str]
     ) -> Iterator[str]:
         """Yield lines for the user. Values of variables may be secret, and are not shown."""
-        if webhooks := own_webhooks(self._tank.config):
+        if webhooks := operator_webhook_names(self._simulation.config):
             yield f"webhooks to call: {', '.join(webhooks)}"
         if self._manager is None:
             return
-        written = added_arguments(self._manager.container, self._command)
+        written = arguments_after_command(self._manager.container, self._command)
         is_expanded = any("$(" in word for word in written)
         if arguments:
             yield f"arguments: {shlex.join(written if is_expanded else arguments)}"

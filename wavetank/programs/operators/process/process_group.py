@@ -15,25 +15,29 @@ from typing import Any, NamedTuple
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.interrupts import defer_interrupts
 from wavetank.core.support.processes import Process, run_program
-from wavetank.core.support.watchdog import release, watch
-from wavetank.programs.operators.process.clock import Clock, UncontrollableError, start_on_clock
+from wavetank.core.support.watchdog import register_cleanup, unregister_cleanup
+from wavetank.programs.operators.process.clock import (
+    RealTimeClock,
+    UncontrollableError,
+    start_with_controlled_clock,
+)
 from wavetank.programs.serve.cluster import build_kubeconfig
 
 KUBECONFIG_PLACEHOLDER = "{kubeconfig}"
 
-_CLUSTER_VARIABLES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
+_CLUSTER_ENV_PREFIXES = ("KUBERNETES_SERVICE_", "KUBERNETES_PORT", "KUBERNETES_MASTER", "HELM_KUBE")
 """Prefixes of the environment variables that name another cluster."""
 
-_OWN_VARIABLES = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
+_RESERVED_ENV_VARS = ("HOME", "KUBECONFIG", "NO_PROXY", "no_proxy")
 
-_NO_START_TIME = "the program has no start time; pass one to `start` for a controlled clock"
+_NO_START_TIME_MESSAGE = "the program has no start time; pass one to `start` for a controlled clock"
 
 _PROC = Path("/proc")
-_RESCAN_S = 0.5
+_RESCAN_INTERVAL_S = 0.5
 """Seconds for which the list of a group's members is reused, unless one may have forked."""
 
 
-def kubeconfig_in(home: Path) -> Path:
+def kubeconfig_path(home: Path) -> Path:
     """Return the path of the kubeconfig of a process with this home directory."""
     return home / ".kube" / "config"
 
@@ -42,10 +46,10 @@ def isolated_environment(
     home: Path, url: str, variables: Mapping[str, str] = {}, namespace: str = "default"
 ) -> dict[str, str]:
     """Write a kubeconfig for ``url`` into ``home``, and return an environment with no other."""
-    kubeconfig = kubeconfig_in(home)
+    kubeconfig = kubeconfig_path(home)
     kubeconfig.parent.mkdir(exist_ok=True)
     kubeconfig.write_text(json.dumps(build_kubeconfig(url, namespace=namespace)), encoding="utf-8")
-    kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_VARIABLES)}
+    kept = {k: v for k, v in os.environ.items() if not k.startswith(_CLUSTER_ENV_PREFIXES)}
     kept |= variables
     unproxied = ",".join(filter(None, (kept.get("NO_PROXY") or kept.get("no_proxy"), "127.0.0.1")))
     return kept | {
@@ -58,7 +62,7 @@ def isolated_environment(
     }
 
 
-class _Entry(NamedTuple):
+class _ProcessTableRow(NamedTuple):
     """A row of the process table."""
 
     pid: int
@@ -67,22 +71,22 @@ class _Entry(NamedTuple):
     state: str
 
 
-def _read_entries(paths: Iterator[Path]) -> Iterator[_Entry]:
+def _read_proc_stats(paths: Iterator[Path]) -> Iterator[_ProcessTableRow]:
     for path in paths:
         with suppress(OSError, ValueError):  # the process has exited
             state, parent, group = (path / "stat").read_bytes().rpartition(b")")[2].split()[:3]
-            yield _Entry(int(path.name), int(parent), int(group), state.decode())
+            yield _ProcessTableRow(int(path.name), int(parent), int(group), state.decode())
 
 
-def _process_table() -> list[_Entry]:
+def _process_table() -> list[_ProcessTableRow]:
     if (_PROC / "self/task").is_dir():
-        return list(_read_entries(each for each in _PROC.iterdir() if each.name.isdecimal()))
+        return list(_read_proc_stats(each for each in _PROC.iterdir() if each.name.isdecimal()))
     lines = run_program("ps", "-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=")
     rows = map(str.split, lines.splitlines())
-    return [_Entry(int(row[0]), int(row[1]), int(row[2]), row[3][0]) for row in rows]
+    return [_ProcessTableRow(int(row[0]), int(row[1]), int(row[2]), row[3][0]) for row in rows]
 
 
-def _members(leader: int) -> list[_Entry]:
+def _group_processes(leader: int) -> list[_ProcessTableRow]:
     """Return the members of a process group, and their descendants in other groups."""
     table = _process_table()
     members = [each for each in table if each.group == leader]
@@ -91,17 +95,17 @@ def _members(leader: int) -> list[_Entry]:
     return members
 
 
-def sleeping_members(leader: int) -> list[int]:
+def pids_if_all_asleep(leader: int) -> list[int]:
     """Return the process IDs of a group if all its threads are asleep, and otherwise none."""
-    entries = members = _members(leader)
+    entries = members = _group_processes(leader)
     if (_PROC / "self/task").is_dir():
         entries = list(
-            _read_entries(t for each in members for t in _PROC.glob(f"{each.pid}/task/*"))
+            _read_proc_stats(t for each in members for t in _PROC.glob(f"{each.pid}/task/*"))
         )
     return [each.pid for each in members] if all(each.state in "SIZ" for each in entries) else []
 
 
-class GroupUsage(NamedTuple):
+class GroupThreadActivity(NamedTuple):
     """What the threads of a group are doing.
 
     - ``is_asleep``: whether none is running, stopped, or waiting for a CPU or a disk.
@@ -113,16 +117,16 @@ class GroupUsage(NamedTuple):
     threads: dict[int, tuple[float, float]]
 
 
-def _usage_of(members: Sequence[_Entry]) -> GroupUsage:
+def _read_thread_activity(members: Sequence[_ProcessTableRow]) -> GroupThreadActivity:
     """Read the threads. Raises ``OSError`` if a member has exited."""
     tasks = [task for each in members for task in (_PROC / f"{each.pid}/task").iterdir()]
-    is_asleep, threads = all(each.state in "SIZ" for each in _read_entries(iter(tasks))), {}
+    is_asleep, threads = all(each.state in "SIZ" for each in _read_proc_stats(iter(tasks))), {}
     for task in tasks:
         with suppress(OSError, ValueError):
             running, queued, _ = map(int, (task / "schedstat").read_bytes().split())
             if running:
                 threads[int(task.name)] = running / 1e9, queued / 1e9
-    return GroupUsage(is_asleep, threads)
+    return GroupThreadActivity(is_asleep, threads)
 
 
 def _newest_pid() -> bytes:
@@ -156,10 +160,10 @@ class ProcessGroup(Process):
         words = [w.replace(KUBECONFIG_PLACEHOLDER, environment["KUBECONFIG"]) for w in command]
         super().__init__(name, words, home / "operator.log", env=environment)
         self._words = words
-        self.clock = Clock(self, _NO_START_TIME)
-        self._known: list[_Entry] = []
+        self.clock = RealTimeClock(self, _NO_START_TIME_MESSAGE)
+        self._known: list[_ProcessTableRow] = []
         self._scanned, self._newest_pid = 0.0, b""
-        self._last_asleep: GroupUsage | None = None
+        self._last_asleep: GroupThreadActivity | None = None
 
     def error(self, problem: str) -> BadInput:
         """Return an error with the end of the log, from which ``conceal`` has removed secrets."""
@@ -172,7 +176,9 @@ class ProcessGroup(Process):
     def configure(self, arguments: Sequence[str], variables: Mapping[str, str]) -> None:
         """Add ``arguments`` and ``variables`` to the next start. It keeps its home and cluster."""
         self._command = [*self._words, *arguments]
-        self._environment.update({k: v for k, v in variables.items() if k not in _OWN_VARIABLES})
+        self._environment.update(
+            {k: v for k, v in variables.items() if k not in _RESERVED_ENV_VARS}
+        )
 
     def start(self, now: float | None = None) -> None:
         """Start the program as the leader of a new process group, unless it has been started.
@@ -182,10 +188,10 @@ class ProcessGroup(Process):
         """
         if self.pid is not None:
             return
-        why_not = _NO_START_TIME
+        why_not = _NO_START_TIME_MESSAGE
         if now is not None:
             try:
-                self.clock = start_on_clock(
+                self.clock = start_with_controlled_clock(
                     self, self._command, self._environment, now, self._launch
                 )
                 return
@@ -194,13 +200,13 @@ class ProcessGroup(Process):
                 if not isinstance(error, UncontrollableError):
                     raise
                 why_not = str(error)
-        self.clock = Clock(self, why_not)
+        self.clock = RealTimeClock(self, why_not)
         super().start()
 
     def _launch(self, command: Sequence[str], **options: Any) -> int:
         with self._inside():
             leader = super()._launch(command, **options)
-        watch(-leader)
+        register_cleanup(-leader)
         self._scanned = 0.0
         return leader
 
@@ -209,15 +215,17 @@ class ProcessGroup(Process):
         """Whether no thread is running, stopped, or waiting for a CPU or a disk."""
         return self.usage().is_asleep
 
-    def usage(self) -> GroupUsage:
+    def usage(self) -> GroupThreadActivity:
         """Return the state of all threads, including those of a child that has only just begun."""
         if self.pid is None:
-            return GroupUsage(True, {})
+            return GroupThreadActivity(True, {})
         if not (_PROC / "self/task").is_dir():
-            return GroupUsage(all(each.state in "SIZ" for each in _members(self.pid)), {})
+            return GroupThreadActivity(
+                all(each.state in "SIZ" for each in _group_processes(self.pid)), {}
+            )
         with suppress(OSError):
-            if monotonic() - self._scanned < _RESCAN_S:
-                usage = _usage_of(self._known)
+            if monotonic() - self._scanned < _RESCAN_INTERVAL_S:
+                usage = _read_thread_activity(self._known)
                 if not usage.is_asleep or (usage.threads and usage == self._last_asleep):
                     return usage
                 if _newest_pid() == self._newest_pid:
@@ -225,14 +233,14 @@ class ProcessGroup(Process):
                     return usage
         self._newest_pid, self._last_asleep = _newest_pid(), None
         try:
-            before = _usage_of(self._known)
+            before = _read_thread_activity(self._known)
         except OSError:
             before = None
-        self._known, self._scanned = _members(self.pid), monotonic()
+        self._known, self._scanned = _group_processes(self.pid), monotonic()
         try:
-            usage = _usage_of(self._known)
+            usage = _read_thread_activity(self._known)
         except OSError:
-            return GroupUsage(False, before.threads if before else {})
+            return GroupThreadActivity(False, before.threads if before else {})
         if usage.is_asleep and usage == before:  # no member can have forked during the scan
             self._last_asleep = usage
         return usage
@@ -254,12 +262,12 @@ class ProcessGroup(Process):
             try:
                 with suppress(OSError):
                     os.killpg(leader, signal.SIGSTOP)  # no member may fork or exit during the scan
-                strays = [each.pid for each in _members(leader) if each.group != leader]
+                strays = [each.pid for each in _group_processes(leader) if each.group != leader]
             finally:
                 for target in (-leader, *strays):
                     with suppress(OSError):
                         os.kill(target, signal.SIGKILL)
-                release(-leader)
+                unregister_cleanup(-leader)
                 self.clock.close()
                 super().kill()
         if interrupts:

@@ -13,20 +13,25 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.programs.operators.mock_calls import addressed
+from wavetank.programs.operators.mock_calls import with_absolute_url
 from wavetank.programs.operators.mocks import HTTP, has_mocks
-from wavetank.programs.operators.process.listener import Listener
+from wavetank.programs.operators.process.listener import HttpListener
 from wavetank.programs.operators.simulation import OperatorSimulation
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, error_response
 from wavetank.programs.serve.wire import BadRequestError
 
-_CA_VARIABLES = ("SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "NODE_EXTRA_CA_CERTS", "AWS_CA_BUNDLE")
+_CA_BUNDLE_ENV_VARS = (
+    "SSL_CERT_FILE",
+    "REQUESTS_CA_BUNDLE",
+    "NODE_EXTRA_CA_CERTS",
+    "AWS_CA_BUNDLE",
+)
 _TLS_HANDSHAKE = b"\x16"
 
 
 @cache
-def _authority() -> Any:
+def _certificate_authority() -> Any:
     if find_spec("trustme") is None:
         raise BadInput("mock_http needs trustme, which is not installed: pip install trustme")
     import trustme
@@ -35,14 +40,14 @@ def _authority() -> Any:
 
 
 @cache
-def _context_for(host: str) -> ssl.SSLContext:
+def _tls_context_for_host(host: str) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    _authority().issue_cert(host).configure_cert(context)
+    _certificate_authority().issue_cert(host).configure_cert(context)
     return context
 
 
 def attach_proxy(
-    tank: OperatorSimulation, listener: Listener, home: Path, *, is_isolated: bool
+    simulation: OperatorSimulation, listener: HttpListener, home: Path, *, is_isolated: bool
 ) -> dict[str, str]:
     """Make the listener a proxy, and return the environment variables that lead to it.
 
@@ -50,34 +55,44 @@ def attach_proxy(
     """
     if not (is_isolated or has_mocks(HTTP)):
         return {}
-    listener.proxy = partial(_serve, tank)
+    listener.proxy = partial(_handle_proxy_request, simulation)
     proxies = {"http_proxy": listener.url, "https_proxy": listener.url, "no_proxy": "localhost"}
     variables = proxies | {name.upper(): value for name, value in proxies.items()}
     if has_mocks(HTTP):
-        (home / "mock-ca.crt").write_bytes(_authority().cert_pem.bytes())
-        variables |= dict.fromkeys(_CA_VARIABLES, str(home / "mock-ca.crt"))
+        (home / "mock-ca.crt").write_bytes(_certificate_authority().cert_pem.bytes())
+        variables |= dict.fromkeys(_CA_BUNDLE_ENV_VARS, str(home / "mock-ca.crt"))
         variables["NODE_USE_ENV_PROXY"] = "1"
     return variables
 
 
-def _serve(tank: OperatorSimulation, talk: ServerConnection, request: IncomingRequest) -> None:
+def _handle_proxy_request(
+    simulation: OperatorSimulation, talk: ServerConnection, request: IncomingRequest
+) -> None:
     """Handle a request whose target is a whole URL, or a CONNECT."""
     host, _, port = request.target.rpartition(":")
     if request.method != "CONNECT":
-        tank.ask(talk, request)
-    elif port.isdecimal() and len(port) < 6 and tank.mocks.accepts(host.strip("[]"), int(port)):
-        talk.upgrade(ServerResponse(200, b""), _Tunnel(tank, talk, request.target).receive)
+        simulation.ask(talk, request)
+    elif (
+        port.isdecimal() and len(port) < 6 and simulation.mocks.accepts(host.strip("[]"), int(port))
+    ):
+        talk.upgrade(
+            ServerResponse(200, b""), _ConnectTunnel(simulation, talk, request.target).receive
+        )
     else:
         talk.answer(error_response(502, f"no mock answers at {request.target}"))
 
 
-class _Tunnel:
+class _ConnectTunnel:
     """A connection inside a CONNECT to ``origin``, with TLS if the client begins a handshake."""
 
-    def __init__(self, tank: OperatorSimulation, outer: ServerConnection, origin: str) -> None:
-        self._tank, self._outer, self._origin = tank, outer, origin
+    def __init__(
+        self, simulation: OperatorSimulation, outer: ServerConnection, origin: str
+    ) -> None:
+        self._simulation, self._outer, self._origin = simulation, outer, origin
         self._inner = ServerConnection(
-            lambda talk, request: tank.ask(talk, addressed(request, origin)), self._send, outer.end
+            lambda talk, request: simulation.ask(talk, with_absolute_url(request, origin)),
+            self._send,
+            outer.end,
         )
         self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._tls: ssl.SSLObject | None = None
@@ -86,7 +101,7 @@ class _Tunnel:
     def receive(self, data: bytes) -> None:
         try:
             if self._is_new and data.startswith(_TLS_HANDSHAKE):
-                context = _context_for(self._origin.rpartition(":")[0].strip("[]"))
+                context = _tls_context_for_host(self._origin.rpartition(":")[0].strip("[]"))
                 self._tls = context.wrap_bio(self._incoming, self._outgoing, server_side=True)
             self._is_new = False
             if self._tls is None:
@@ -99,7 +114,7 @@ class _Tunnel:
             self._outer.write(self._outgoing.read())
         except (ssl.SSLError, UnicodeError, BadRequestError):
             attempt = f"reach {self._origin} without HTTP/1 or without trusting $SSL_CERT_FILE"
-            self._tank.note_refusal(attempt)
+            self._simulation.note_refusal(attempt)
             self._outer.end()
 
     def _send(self, data: bytes) -> None:

@@ -15,13 +15,16 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from wavetank.core.support.errors import BadInput
-from wavetank.programs.operators.lifecycle import UPGRADE
+from wavetank.programs.operators.lifecycle import UPGRADE_OPERATION
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.process_group import ProcessGroup
-from wavetank.programs.operators.process.simulated_time import SimulatedTimeSimulation, is_election
+from wavetank.programs.operators.process.simulated_time import (
+    SimulatedTimeSimulation,
+    is_leader_election_request,
+)
 from wavetank.programs.operators.process.simulation import (
     ProcessSimulation,
-    Waiting,
+    WaitTimeouts,
     with_json_body,
 )
 from wavetank.programs.operators.request_text import describe_target, describe_write
@@ -30,12 +33,12 @@ from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import FAILOVER, FaultSchedule
 from wavetank.programs.serve.handler import IncomingRequest, error_response
 
-HEAD_START_S = 3.0
+SUCCESSOR_WRITE_DELAY_S = 3.0
 """Seconds for which the successor's writes wait, if the former leader still runs."""
 TAKEOVER_LEASES, TAKEOVER_MARGIN_S = 3, 30
 """A standby must take over within this many lease durations, plus this many seconds."""
 
-_NEEDS_NO_LEADER = re.compile(
+_NON_LEADER_WRITABLE_KINDS = re.compile(
     r"(Event|Lease|\w+Review|\w+WebhookConfiguration|CustomResourceDefinition|APIService)\b"
 )
 """Kinds that every replica may write: it reports, authenticates and serves webhooks by itself."""
@@ -47,9 +50,9 @@ class ReplicaSimulation(ProcessSimulation):
     def __init__(
         self,
         config: Any,
-        errands: Sequence[UserOperation],
+        operations: Sequence[UserOperation],
         fate: FaultSchedule,
-        waiting: Waiting,
+        waiting: WaitTimeouts,
         name: str,
         command: Sequence[str],
         home: Path,
@@ -64,8 +67,12 @@ class ReplicaSimulation(ProcessSimulation):
         self._held: list[tuple[ServerConnection, IncomingRequest]] | None = None
         self._has_failed_over = self._is_cut_off = False
         self._lost_lease = self._other_exit = ""
-        first = ("--from: the old operator", old_command) if UPGRADE in errands else self._program
-        super().__init__(config, errands, fate, waiting, *first, home)
+        first = (
+            ("--from: the old operator", old_command)
+            if UPGRADE_OPERATION in operations
+            else self._program
+        )
+        super().__init__(config, operations, fate, waiting, *first, home)
 
     def play(self) -> None:
         """Perform the whole run, and release all replicas."""
@@ -105,7 +112,9 @@ class ReplicaSimulation(ProcessSimulation):
         conflicts = super().perform(operation, is_retry=is_retry)
         self._stir()
         self._held = []
-        self._wait_until(lambda: self._other is None or bool(self.election_errors), HEAD_START_S)
+        self._wait_until(
+            lambda: self._other is None or bool(self.election_errors), SUCCESSOR_WRITE_DELAY_S
+        )
         held, self._held = self._held, None
         for talk, request in held:
             super().ask(talk, request)
@@ -194,7 +203,7 @@ class ReplicaSimulation(ProcessSimulation):
 
     def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
         sender = self._senders.get(talk, self.pod)
-        if self._has_failed_over and is_election(request):
+        if self._has_failed_over and is_leader_election_request(request):
             self._contenders.add(sender)
             if self._is_cut_off and sender is not self.pod:
                 talk.answer(error_response(503, "the Lease is unreachable", "ServiceUnavailable"))
@@ -212,7 +221,9 @@ class ReplicaSimulation(ProcessSimulation):
         words = describe_write(request, 200, self._rows())
         target = describe_target(request, self._rows()).rpartition(" of ")[2]
         is_own = target in self.start_up_objects or any(n in target for n in self.pod_names)
-        if words and not (is_own or _NEEDS_NO_LEADER.match(target) or "dryRun=" in request.target):
+        if words and not (
+            is_own or _NON_LEADER_WRITABLE_KINDS.match(target) or "dryRun=" in request.target
+        ):
             if not self.election_errors:
                 self.tell("  ! the next request is from the former leader")
             error = f"the former leader {words} after it has lost {self._lost_lease}"

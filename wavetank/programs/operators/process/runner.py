@@ -10,17 +10,17 @@ from typing import Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
-from wavetank.core.support.watchdog import watched_folder
+from wavetank.core.support.watchdog import guarded_temp_folder
 from wavetank.programs.operators.interface import OperatorRun
-from wavetank.programs.operators.process.certificates import can_issue
-from wavetank.programs.operators.process.clock import UncontrollableError, go_binary
+from wavetank.programs.operators.process.certificates import can_issue_certificates
+from wavetank.programs.operators.process.clock import UncontrollableError, resolve_go_binary
 from wavetank.programs.operators.process.replicas import ReplicaSimulation, SimulatedTimeReplicas
-from wavetank.programs.operators.process.simulation import ProcessSimulation, Waiting
-from wavetank.programs.operators.request_text import describe_no_answer
+from wavetank.programs.operators.process.simulation import ProcessSimulation, WaitTimeouts
+from wavetank.programs.operators.request_text import describe_failed_attempts
 from wavetank.programs.operators.user_operations import UserOperation
 from wavetank.programs.serve.fault_schedule import FaultSchedule
 
-_ABOUT_TLS = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
+_TLS_ERROR_PATTERN = re.compile(rb"(?i)protocol|ssl|\btls|https(?!://)|certificate.authority")
 
 
 class ProcessRunner:
@@ -32,7 +32,7 @@ class ProcessRunner:
     """
 
     def __init__(
-        self, command: Sequence[str], waiting: Waiting, old_command: Sequence[str] = ()
+        self, command: Sequence[str], waiting: WaitTimeouts, old_command: Sequence[str] = ()
     ) -> None:
         require_posix("--operator with a command")
         self.command, self.waiting = tuple(command), waiting
@@ -42,7 +42,7 @@ class ProcessRunner:
         self.why_real_time = ""
         try:
             for program in (self.command[0], *old_command[:1]):
-                go_binary(program, os.environ)
+                resolve_go_binary(program, os.environ)
         except UncontrollableError as error:
             self.why_real_time = str(error)
         self.on_first_start: Callable[[Sequence[str]], None] = lambda taken: None
@@ -59,52 +59,71 @@ class ProcessRunner:
         return " ".join(Path(each).name for each in (program, *scripts))
 
     def run(
-        self, config: Any, errands: Sequence[UserOperation], fate: FaultSchedule
+        self, config: Any, operations: Sequence[UserOperation], fate: FaultSchedule
     ) -> OperatorRun:
         """Run the operator to the end. Raises ``BadInput``, with its log, if it does not work."""
         simulation = ReplicaSimulation if self.why_real_time else SimulatedTimeReplicas
-        with watched_folder("wavetank-operator-") as home:
-            tank = simulation(
-                config, errands, fate, self.waiting, self.name, self.command, home, self.old_command
+        with guarded_temp_folder("wavetank-operator-") as home:
+            cluster = simulation(
+                config,
+                operations,
+                fate,
+                self.waiting,
+                self.name,
+                self.command,
+                home,
+                self.old_command,
             )
-            tank.pod.on_start, tank.needs_tls = self._announce, self._needs_tls
+            cluster.pod.on_start, cluster.needs_tls = self._announce, self._needs_tls
             try:
-                tank.play()
+                cluster.play()
                 if not self._has_run:
-                    _require_work(tank)
+                    _require_operator_activity(cluster)
             except UncontrollableError as error:
                 if self._has_run or fate.counts:
                     raise BadInput(f"{self.name}: {error}") from None
                 self.why_real_time = str(error)
-                return self.run(config, errands, fate)
+                return self.run(config, operations, fate)
             except BadInput:
-                if not self._may_need_tls(tank):
+                if not self._may_need_tls(cluster):
                     raise
                 self._needs_tls = True
                 fate = FaultSchedule(fate.seed, fate.given, without=fate.without)
-                return self.run(config, errands, fate)
+                return self.run(config, operations, fate)
         self._has_run = True
         if not fate.struck:
-            self.longest_pause = max(self.longest_pause, tank.longest_pause)
+            self.longest_pause = max(self.longest_pause, cluster.longest_pause)
         return OperatorRun(
-            tank, tuple(errands), tuple(fate.struck), tuple(tank.log), (), tuple(tank.exits)
+            cluster,
+            tuple(operations),
+            tuple(fate.struck),
+            tuple(cluster.log),
+            (),
+            tuple(cluster.exits),
         )
 
-    def _may_need_tls(self, tank: ProcessSimulation) -> bool:
+    def _may_need_tls(self, simulation: ProcessSimulation) -> bool:
         """Return whether the first run may have failed because a client refuses plain HTTP."""
-        if self._has_run or self._needs_tls or not (self.why_real_time and can_issue()):
+        if (
+            self._has_run
+            or self._needs_tls
+            or not (self.why_real_time and can_issue_certificates())
+        ):
             return False
-        return bool(_ABOUT_TLS.search(tank.process.log_from(0)))
+        return bool(_TLS_ERROR_PATTERN.search(simulation.process.log_from(0)))
 
 
-def _require_work(tank: ProcessSimulation) -> None:
-    if tank.exits:
-        raise BadInput(tank.exits[0])
-    if not tank.has_connected:
-        raise tank.process.error(
-            f"sent no request within {tank.waiting.limit:g} s; it must use $KUBECONFIG, or get "
+def _require_operator_activity(simulation: ProcessSimulation) -> None:
+    if simulation.exits:
+        raise BadInput(simulation.exits[0])
+    if not simulation.has_connected:
+        raise simulation.process.error(
+            f"sent no request within {simulation.waiting.limit:g} "
+            f"s; it must use $KUBECONFIG, or get "
             "{kubeconfig} as an argument, and a slow start needs a larger --patience"
         )
-    if not (tank.writes or tank.is_cut_short or tank.has_rejections):
-        why = f", and {describe_no_answer([*tank.refused])}" if tank.refused else ""
-        raise tank.process.error(f"made no API writes in response to any user operation{why}")
+    if not (simulation.writes or simulation.is_cut_short or simulation.has_rejections):
+        why = (
+            f", and {describe_failed_attempts([*simulation.refused])}" if simulation.refused else ""
+        )
+        raise simulation.process.error(f"made no API writes in response to any user operation{why}")

@@ -18,13 +18,16 @@ from math import inf
 from typing import Any
 
 from wavetank.invariants.served.final_state import object_name
-from wavetank.model.apiserver.routes import take_apart
-from wavetank.model.assembled.served import BEGINS
-from wavetank.model.cluster.clock import due_in
+from wavetank.model.apiserver.routes import parse_api_path
+from wavetank.model.assembled.served import INITIAL_CLOCK_TIME
+from wavetank.model.cluster.clock import pending_timer_delays
 from wavetank.model.cluster.observed import ApiEvent
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.programs.operators.process.certificate_expiry import GRACE_S, CertificateExpiry
-from wavetank.programs.operators.process.clock import GO_VARIABLES, UncontrollableError
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.programs.operators.process.certificate_expiry import (
+    RENEWAL_GRACE_S,
+    CertificateExpiryTracker,
+)
+from wavetank.programs.operators.process.clock import GO_RUNTIME_ENV, UncontrollableError
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.simulation import (
     HOT_LOOP_WRITES,
@@ -39,15 +42,15 @@ from wavetank.programs.operators.simulation import (
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.serve.handler import IncomingRequest
 
-RECOVERY_S = 3600
+RECOVERY_TIMEOUT_S = 3600
 """Simulated seconds after the last user operation in which the operator may reach its end."""
-LATENESS = 0.5
+TIMER_SLACK_RATIO = 0.5
 """The fraction of the time since the last activity by which a timer may fire late."""
-LATENESS_ON_SCHEDULE = 3.0
+PERIODIC_TIMER_SLACK_RATIO = 3.0
 """The same once an operator has used up its wake-ups on a schedule, where each step means work."""
-FOLLOW_UP_S = 2.0
+EXACT_TIMER_WINDOW_S = 2.0
 """Seconds for which timers are punctual after a request, which may be the first of several."""
-SCHEDULE_GAP_S = 50.0
+MIN_PERIODIC_WRITE_GAP_S = 50.0
 """Writes that pause for this long follow a schedule, and are no failure to converge."""
 MAX_WAKE_UPS, MAX_WAKE_UPS_ON_SCHEDULE, MAX_THOROUGH = 8, 1, 60
 """How many times in a run late work makes timers punctual again: by default, for an operator that
@@ -56,15 +59,15 @@ is known to work on a schedule, and in a thorough run, where polling counts too.
 _CLOCK_TOLERANCE_S = 0.05
 """Seconds by which the operator's clock may lag, within the same second, while no timer is due."""
 _FIRST_POLL_S, _LONGEST_POLL_S = 0.001, 0.02
-_CHILD_WAIT_S = 3.0
+_MAX_CHILD_WAIT_S = 3.0
 """Real seconds in a run for which time is real because the operator waits for a child process."""
-_SUFFIX = re.compile(r"(?<=[-.])[a-z]*\d[a-z\d.-]*$|\d+$")
+_GENERATED_NAME_SUFFIX = re.compile(r"(?<=[-.])[a-z]*\d[a-z\d.-]*$|\d+$")
 """The end of a name that is a time, a counter or generated."""
 
 
-def is_election(request: IncomingRequest) -> bool:
+def is_leader_election_request(request: IncomingRequest) -> bool:
     """Return whether a request reads or writes a single Lease."""
-    place = take_apart(request.target.partition("?")[0])
+    place = parse_api_path(request.target.partition("?")[0])
     if place is None or (place.group, place.plural) != ("coordination.k8s.io", "leases"):
         return False
     return request.method == "POST" or len(place.within) > 1
@@ -84,14 +87,14 @@ class SimulatedTimeSimulation(ProcessSimulation):
         self.agenda.on_time = self._set_clocks
         self.failures.clock = lambda: 0.0  # late timers would look like back-off
         self.is_hurried = self._is_restless = self._is_electing = False
-        minutes = (len(self.errands) * 2 * OPERATION_INTERVAL_S + RECOVERY_S) // 60
+        minutes = (len(self.operations) * 2 * OPERATION_INTERVAL_S + RECOVERY_TIMEOUT_S) // 60
         self._end_time = minutes * 60 + 30  # between two runs of any cron schedule
         self._faults_ended = inf
         self._active_at = self._punctual_at = self._asked_at = self._child_wait = 0.0
         self._wake_ups = self._polls = 0
         self._has_jumped = False
         self._late_creations: dict[str, list[float]] = {}
-        self._certificates = CertificateExpiry()
+        self._certificates = CertificateExpiryTracker()
 
     # -- The course of a run ----------------------------------------------------------------------
 
@@ -107,9 +110,9 @@ class SimulatedTimeSimulation(ProcessSimulation):
                 self.is_cut_short = True
                 self._finish()
             else:
-                is_calm = self.fate.is_over or not self.fate.struck
+                is_fault_free = self.fate.is_over or not self.fate.struck
                 is_looping = max(self._updates.values(), default=0) >= HOT_LOOP_WRITES
-                self._is_hot_loop = self.is_cut_short and is_calm and is_looping
+                self._is_hot_loop = self.is_cut_short and is_fault_free and is_looping
 
     def _wait(self, seconds: float) -> None:
         self._end_time += seconds
@@ -123,13 +126,13 @@ class SimulatedTimeSimulation(ProcessSimulation):
         now = self.agenda.now
         since = now - CONVERGENCE_TIMEOUT_S / 2
         times = (since, *(each for each in self.writes if each > since), now)
-        if all(later - earlier < SCHEDULE_GAP_S for earlier, later in pairwise(times)):
+        if all(later - earlier < MIN_PERIODIC_WRITE_GAP_S for earlier, later in pairwise(times)):
             self._is_restless = True
             self._finish()
 
     def _wind_up(self) -> None:
         """End the run once the timers that fired last have had their effects."""
-        self.agenda.after(2 * FOLLOW_UP_S, self._finish)
+        self.agenda.after(2 * EXACT_TIMER_WINDOW_S, self._finish)
 
     @property
     def recent_writes(self) -> int:
@@ -143,8 +146,8 @@ class SimulatedTimeSimulation(ProcessSimulation):
         """The name patterns of the objects that the operator kept creating until the end."""
         patterns = []
         for stem, times in self._late_creations.items():
-            pauses = sum(b - a >= SCHEDULE_GAP_S for a, b in pairwise(times))
-            if pauses >= 2 and times[-1] > self.agenda.now - RECOVERY_S / 2:
+            pauses = sum(b - a >= MIN_PERIODIC_WRITE_GAP_S for a, b in pairwise(times))
+            if pauses >= 2 and times[-1] > self.agenda.now - RECOVERY_TIMEOUT_S / 2:
                 patterns.append(f"{stem}*")
         return patterns
 
@@ -168,7 +171,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
             self._cluster_due = inf
             self._turn()
         self._note_changes()
-        self._has_jumped |= agenda.now - now > FOLLOW_UP_S
+        self._has_jumped |= agenda.now - now > EXACT_TIMER_WINDOW_S
         self._set_clocks(agenda.now)
         self._time_out_watches()
         self._follow_certificates()
@@ -176,7 +179,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
     def _follow_certificates(self) -> None:
         names = () if self.fate.struck else (*self.made.values(), *self.changed)
         own = {name.removeprefix("Secret ") for name in names if name.startswith("Secret ")}
-        self._certificates.follow(self.session.plane, own, BEGINS + self.agenda.now)
+        self._certificates.follow(self.session.plane, own, INITIAL_CLOCK_TIME + self.agenda.now)
 
     def _expired_certificates(self) -> tuple[str, ...]:
         return tuple(self._certificates.expired.values())
@@ -188,22 +191,27 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _set_clocks(self, now: float) -> None:
         for pod in self._replicas():
-            moment, clock = BEGINS + now, pod.process.clock
+            moment, clock = INITIAL_CLOCK_TIME + now, pod.process.clock
             is_behind = moment - clock.now > _CLOCK_TOLERANCE_S or int(moment) > clock.now
             if is_behind or now >= self._operator_due:
                 clock.set(moment)
 
     def _next_stop(self) -> float:
         """Return the time beyond which the next step may not go. Steps shrink towards an expiry."""
-        left = self._certificates.next_expiry - BEGINS - self.agenda.now
-        return min(self.agenda.next_due, self.agenda.now + max(LATENESS * left, GRACE_S / 6))
+        left = self._certificates.next_expiry - INITIAL_CLOCK_TIME - self.agenda.now
+        return min(
+            self.agenda.next_due,
+            self.agenda.now + max(TIMER_SLACK_RATIO * left, RENEWAL_GRACE_S / 6),
+        )
 
     def _lateness(self) -> float:
         now = self.agenda.now
-        if now - self._asked_at < FOLLOW_UP_S:
-            return LATENESS * (now - self._asked_at)
+        if now - self._asked_at < EXACT_TIMER_WINDOW_S:
+            return TIMER_SLACK_RATIO * (now - self._asked_at)
         is_skipping = self.waiting.is_on_schedule and self._active_at > self._punctual_at
-        return (LATENESS_ON_SCHEDULE if is_skipping else LATENESS) * (now - self._punctual_at)
+        return (PERIODIC_TIMER_SLACK_RATIO if is_skipping else TIMER_SLACK_RATIO) * (
+            now - self._punctual_at
+        )
 
     def _await_idle(self, pod: OperatorPod) -> float:
         """Read a replica's requests until it sleeps, and return the time of its next timer."""
@@ -215,7 +223,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
             elif pod.listener.poll(pause if timer is None else 0):
                 pause = _FIRST_POLL_S
             elif timer is not None:
-                return pod.process.clock.now - BEGINS + timer
+                return pod.process.clock.now - INITIAL_CLOCK_TIME + timer
             else:
                 pause = min(1.5 * pause, _LONGEST_POLL_S)
             if self.spent > deadline:
@@ -223,7 +231,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _awaits_child(self) -> bool:
         """Wait a moment if the operator waits for a child process, whose clock is real."""
-        most = self.waiting.patience if self.waiting.is_thorough else _CHILD_WAIT_S
+        most = self.waiting.patience if self.waiting.is_thorough else _MAX_CHILD_WAIT_S
         if not (self.is_up and self.process.clock.awaits_child) or self._child_wait > most:
             return False
         self._listener.poll(_LONGEST_POLL_S)
@@ -235,8 +243,8 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _look_ahead(self) -> None:
         """Note when the model's next timer is due. It fires late like those of the operator."""
-        waits = due_in(self.session.plane)
-        self._cluster_due = self.session.now - BEGINS + waits[0] if waits else inf
+        waits = pending_timer_delays(self.session.plane)
+        self._cluster_due = self.session.now - INITIAL_CLOCK_TIME + waits[0] if waits else inf
         if not self.session.waits:
             self._cluster_due = max(self._cluster_due, self.agenda.now + IDLE_HEARTBEAT_S)
 
@@ -246,7 +254,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
         super()._sync()
         if self.session.now > before + 1:
             for node in self.session.plane.nodes:
-                self.session.catch_up(kubelet_of(node))
+                self.session.catch_up(kubelet_process_name(node))
 
     # -- What counts as activity ------------------------------------------------------------------
 
@@ -254,7 +262,9 @@ class SimulatedTimeSimulation(ProcessSimulation):
         now = self.agenda.now
         pause, self._active_at = now - self._active_at, now
         is_late = now > self._faults_ended + CONVERGENCE_TIMEOUT_S
-        if self.fate.is_over and pause >= (FOLLOW_UP_S if is_late else SCHEDULE_GAP_S):
+        if self.fate.is_over and pause >= (
+            EXACT_TIMER_WINDOW_S if is_late else MIN_PERIODIC_WRITE_GAP_S
+        ):
             self._wake_ups += 1
         most = MAX_WAKE_UPS_ON_SCHEDULE if self.waiting.is_on_schedule else MAX_WAKE_UPS
         if self.waiting.is_thorough:
@@ -267,7 +277,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
 
     def _handle(self, talk: ServerConnection, request: IncomingRequest) -> None:
         """Handle a request. Leader election meets no faults, and does not wake the controllers."""
-        self._is_electing, now = is_election(request), self.agenda.now
+        self._is_electing, now = is_leader_election_request(request), self.agenda.now
         self.session.seen = ()
         super()._handle(talk, request)
         is_poll = not self._is_electing and "watch=" not in request.target
@@ -285,7 +295,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
     def _note_late_creations(self) -> None:
         for seen in self.session.seen:
             if isinstance(seen, ApiEvent) and seen.verb == "created" and seen.uid in self.made:
-                stem = _SUFFIX.sub("", object_name(seen.obj))
+                stem = _GENERATED_NAME_SUFFIX.sub("", object_name(seen.obj))
                 self._late_creations.setdefault(stem, []).append(self.agenda.now)
 
     def _is_routine(self, request: IncomingRequest) -> bool:
@@ -300,7 +310,7 @@ class SimulatedTimeSimulation(ProcessSimulation):
             super()._stir()
 
     def _launch(self) -> None:
-        self.process.prefer(GO_VARIABLES)
-        self.pod.start(BEGINS + self.agenda.now)
+        self.process.prefer(GO_RUNTIME_ENV)
+        self.pod.start(INITIAL_CLOCK_TIME + self.agenda.now)
         if not self.process.clock.is_controlled:
             raise UncontrollableError(self.process.clock.why_not)

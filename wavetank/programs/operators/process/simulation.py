@@ -25,11 +25,13 @@ from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.programs.operators.cluster import OperatorCluster
-from wavetank.programs.operators.lifecycle import RESTART, WAIT, format_duration
+from wavetank.programs.operators.lifecycle import RESTART_OPERATION, WAIT_METHOD, format_duration
 from wavetank.programs.operators.process.pod import OperatorPod
 from wavetank.programs.operators.process.process_group import ProcessGroup
-from wavetank.programs.operators.process.stopwatch import CutShortError as CutShortError
-from wavetank.programs.operators.process.stopwatch import Lap, Stopwatch
+from wavetank.programs.operators.process.stopwatch import (
+    CutShortError as CutShortError,
+)
+from wavetank.programs.operators.process.stopwatch import Stopwatch, WaitMeasurement
 from wavetank.programs.operators.process.webhooks import OperatorWebhooks
 from wavetank.programs.operators.simulation import (
     CONTROLLER_DELAY_S,
@@ -41,14 +43,14 @@ from wavetank.programs.operators.simulation import (
 )
 from wavetank.programs.operators.transport import ServerConnection
 from wavetank.programs.operators.user_operations import UserOperation
-from wavetank.programs.serve.fault_schedule import USER, FaultSchedule, InjectedFault
-from wavetank.programs.serve.faults import OTHER_CLIENT, request_shape
+from wavetank.programs.serve.fault_schedule import USER_CATEGORY, FaultSchedule, InjectedFault
+from wavetank.programs.serve.faults import OTHER_CLIENT, request_pattern
 from wavetank.programs.serve.handler import IncomingRequest, ServerResponse, WatchStream
-from wavetank.programs.serve.negotiation import JSON
+from wavetank.programs.serve.negotiation import JSON_MEDIA_TYPE
 from wavetank.programs.serve.protobuf import ProtobufDecodeError, decode_protobuf
 
 POLL_INTERVAL_S = 0.02
-IDLE_BEFORE_JUMP_S = 0.03
+IDLE_BEFORE_TIME_JUMP_S = 0.03
 """Idle seconds after which simulated time may jump."""
 RETRY_WAIT_S = 2.0
 """Idle seconds that the operator gets to repeat a request that a fault has failed."""
@@ -69,14 +71,14 @@ _ROUND_TRIP_S = CONTROLLER_DELAY_S + 5 * NETWORK_LATENCY_S
 """Simulated seconds from a request to the delivery of the watch events that it causes."""
 _FIRST_POLL_S = 0.002
 """A poll that ends with traffic counts for nothing, so polls are short while traffic is likely."""
-_MAX_LAP_S = 1.0
+_MAX_TIME_PER_POLL_S = 1.0
 """The most real seconds that one poll passes on to simulated time."""
-_SOON_S = 60.0
+_BACK_TO_BACK_OPERATION_S = 60.0
 """A user operation that follows within this time does not wait for the operator."""
 
 
 @frozen
-class Waiting:
+class WaitTimeouts:
     """How long a run waits for the operator, in seconds on its :class:`Stopwatch`.
 
     - ``quiet``: the idle time before each user operation, and at an expected end.
@@ -99,7 +101,9 @@ def with_json_body(request: IncomingRequest) -> IncomingRequest:
     if "protobuf" in request.headers.get("content-type", ""):
         with suppress(ProtobufDecodeError):
             body = json.dumps(decode_protobuf(request.body)).encode()
-            return evolve(request, headers={**request.headers, "content-type": JSON}, body=body)
+            return evolve(
+                request, headers={**request.headers, "content-type": JSON_MEDIA_TYPE}, body=body
+            )
     return request
 
 
@@ -117,14 +121,14 @@ class ProcessSimulation(OperatorSimulation):
     def __init__(
         self,
         config: Any,
-        errands: Sequence[UserOperation],
+        operations: Sequence[UserOperation],
         fate: FaultSchedule,
-        waiting: Waiting,
+        waiting: WaitTimeouts,
         name: str,
         command: Sequence[str],
         home: Path,
     ) -> None:
-        super().__init__(config, errands, fate)
+        super().__init__(config, operations, fate)
         self.waiting = waiting
         self.exits: list[str] = []
         self.has_connected = self._is_ready = self._is_hot_loop = self.is_sleeping = False
@@ -157,7 +161,7 @@ class ProcessSimulation(OperatorSimulation):
         with closing(self.pod):
             try:
                 self._start()
-                for operation in self.errands:
+                for operation in self.operations:
                     self._before_operation()
                     self._insist_on(operation)
                 self._rest_for(OPERATION_INTERVAL_S)
@@ -169,9 +173,9 @@ class ProcessSimulation(OperatorSimulation):
         self._finish()
 
     def _before_operation(self) -> None:
-        fault = self.fate.of(USER, "")
+        fault = self.fate.of(USER_CATEGORY, "")
         seconds = fault.seconds if fault and fault.what == "soon" else OPERATION_INTERVAL_S
-        if seconds < _SOON_S:
+        if seconds < _BACK_TO_BACK_OPERATION_S:
             self._deadline = self.spent + self.waiting.limit
             self._pass(seconds)
         else:
@@ -266,7 +270,7 @@ class ProcessSimulation(OperatorSimulation):
         target = self.agenda.now + seconds
         self._advance(min(seconds, _ROUND_TRIP_S))
         while self.agenda.now < target:
-            if self._is_idle_for(IDLE_BEFORE_JUMP_S):
+            if self._is_idle_for(IDLE_BEFORE_TIME_JUMP_S):
                 self.agenda.go_on(target)
                 self._advance(_ROUND_TRIP_S)
             else:
@@ -298,7 +302,7 @@ class ProcessSimulation(OperatorSimulation):
         self._time_out_watches()
         self._advance(max(self._simulated_length(lap), _ROUND_TRIP_S if lap.has_traffic else 0))
 
-    def _simulated_length(self, lap: Lap) -> float:
+    def _simulated_length(self, lap: WaitMeasurement) -> float:
         """Return the simulated seconds of a poll, which tell periodic writes from a hot loop.
 
         A gap between requests in which the operator has slept keeps its real length, like the timer
@@ -306,7 +310,7 @@ class ProcessSimulation(OperatorSimulation):
         """
         self._has_slept |= self._is_ready and lap.idle > 0
         now = monotonic()
-        seconds = min(now - self._polled, _MAX_LAP_S) if self._has_slept else lap.seconds
+        seconds = min(now - self._polled, _MAX_TIME_PER_POLL_S) if self._has_slept else lap.seconds
         self._polled = now if self._has_slept or lap.has_traffic else self._polled + seconds
         self._has_slept &= not lap.has_traffic
         return seconds
@@ -375,7 +379,7 @@ class ProcessSimulation(OperatorSimulation):
                 self.longest_pause = max(self.longest_pause, monotonic() - self._last_request)
         pause, self._last_request = self._pause, monotonic()
         answer, fault = super().respond(with_json_body(request))
-        shape = request_shape(request.method, request.target)
+        shape = request_pattern(request.method, request.target)
         if self.fate.counts.total() > events:
             self.has_connected = self._is_ready = True
         if len(self.writes) > writes:
@@ -435,9 +439,9 @@ class ProcessSimulation(OperatorSimulation):
 
     def perform(self, operation: UserOperation, *, is_retry: bool = False) -> bool:
         """Send a user's request, or restart the operator. Return whether to try again."""
-        if operation.method == WAIT:
+        if operation.method == WAIT_METHOD:
             self._wait(float(operation.body))
-        elif operation == RESTART:
+        elif operation == RESTART_OPERATION:
             self.kill(1)
         else:
             return super().perform(operation, is_retry=is_retry)

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
 
-from wavetank.programs.operators.process.process_group import GroupUsage, ProcessGroup
+from wavetank.programs.operators.process.process_group import GroupThreadActivity, ProcessGroup
 
 MAX_STALL_S = 300.0
 """Seconds of waiting for a process that neither runs nor sleeps, after which a run is undecided."""
@@ -20,7 +20,7 @@ class CutShortError(Exception):
     """The operator has not become idle within the limit, or has sent too many requests."""
 
 
-class Lap(NamedTuple):
+class WaitMeasurement(NamedTuple):
     """One wait: the ``seconds`` of it that count, of which all processes were ``idle`` for some."""
 
     has_traffic: bool
@@ -33,18 +33,20 @@ class Stopwatch:
 
     def __init__(self) -> None:
         self.seconds = self.idle = self._stalled = 0.0
-        self._usage: dict[ProcessGroup, GroupUsage] = {}
+        self._usage: dict[ProcessGroup, GroupThreadActivity] = {}
 
     def wait(
         self, processes: Sequence[ProcessGroup], poll: Callable[[float], bool], seconds: float
-    ) -> Lap:
+    ) -> WaitMeasurement:
         """Wait for traffic with ``poll``. Only the time that each of the processes had counts."""
         if poll(seconds):
-            return Lap(has_traffic=True)
+            return WaitMeasurement(has_traffic=True)
         laps = [self._measure(each, seconds) for each in processes]
         if poll(0):  # it has sent a request since, and sleeps until the response
-            return Lap(has_traffic=True)
-        lap = Lap(False, min(each.seconds for each in laps), min(each.idle for each in laps))
+            return WaitMeasurement(has_traffic=True)
+        lap = WaitMeasurement(
+            False, min(each.seconds for each in laps), min(each.idle for each in laps)
+        )
         self.seconds += lap.seconds
         self.idle += lap.idle
         self._stalled = 0.0 if lap.seconds else self._stalled + seconds
@@ -53,8 +55,8 @@ class Stopwatch:
             raise CutShortError
         return lap
 
-    def _measure(self, process: ProcessGroup, seconds: float) -> Lap:
-        before = self._usage.get(process, GroupUsage(False, {}))
+    def _measure(self, process: ProcessGroup, seconds: float) -> WaitMeasurement:
+        before = self._usage.get(process, GroupThreadActivity(False, {}))
         after = self._usage[process] = process.usage()
         running = queued = idle = 0.0
         for thread, times in after.threads.items():
@@ -65,4 +67,4 @@ class Stopwatch:
             idle = max(seconds - running - queued, 0.0)
         elif not after.threads:  # this system does not tell computing from waiting for a CPU
             running = seconds
-        return Lap(False, min(idle + running, seconds), idle)
+        return WaitMeasurement(False, min(idle + running, seconds), idle)

@@ -10,12 +10,12 @@ from contextlib import suppress
 from pathlib import Path
 from tempfile import mkdtemp
 
-from wavetank.programs.operators.process.container import Files
+from wavetank.programs.operators.process.container import FileContents
 
-_DATA = "..data"
+_DATA_DIR_NAME = "..data"
 
 
-def write_in_place(folder: Path, files: Files) -> None:
+def write_in_place(folder: Path, files: FileContents) -> None:
     """Write the files that lie within ``folder``. A mount of one of them sees the new content."""
     for name, content in files.items():
         if ".." not in Path(name).parts and not name.startswith("/"):
@@ -23,17 +23,17 @@ def write_in_place(folder: Path, files: Files) -> None:
             (folder / name).write_bytes(content)
 
 
-def replace_files(folder: Path, files: Files) -> None:
+def replace_files_atomically(folder: Path, files: FileContents) -> None:
     """Replace the files of ``folder``, which are links through the link ``..data``."""
     folder.mkdir(parents=True, exist_ok=True)
-    link, new = folder / _DATA, Path(mkdtemp(prefix="..", dir=folder))
+    link, new = folder / _DATA_DIR_NAME, Path(mkdtemp(prefix="..", dir=folder))
     old = folder / link.readlink().name if link.is_symlink() else None
     write_in_place(new, files)
-    (pending := folder / f"{_DATA}_tmp").symlink_to(new.name)
+    (pending := folder / f"{_DATA_DIR_NAME}_tmp").symlink_to(new.name)
     pending.replace(link)
     for each in sorted(new.iterdir(), reverse=True):  # tls.crt is the one that operators wait for
         with suppress(FileExistsError):
-            (folder / each.name).symlink_to(Path(_DATA, each.name))
+            (folder / each.name).symlink_to(Path(_DATA_DIR_NAME, each.name))
     if old is not None:
         for each in old.iterdir():
             if not (new / each.name).exists():

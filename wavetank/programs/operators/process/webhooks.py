@@ -16,17 +16,24 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from attrs import evolve
 
-from wavetank.model.api.untyped_fields import text_of, within
-from wavetank.model.apiserver.admission.recorded_replies import Callout, WebhookReply
-from wavetank.model.apiserver.admission.simulated_webhooks import ANNOTATION
+from wavetank.model.api.untyped_fields import nested_object, string_field
+from wavetank.model.apiserver.admission.recorded_replies import PendingWebhookCall, WebhookReply
+from wavetank.model.apiserver.admission.simulated_webhooks import BEHAVIOUR_ANNOTATION_PREFIX
 from wavetank.model.apiserver.watching import WatchEvent
 from wavetank.model.cluster.clients import Call
-from wavetank.model.cluster.operators import USER
-from wavetank.programs.operators.process.certificates import authority_pem
+from wavetank.model.cluster.operators import USER_CLIENT_NAME
+from wavetank.programs.operators.process.certificates import ca_certificate_pem
 from wavetank.programs.operators.process.stopwatch import Stopwatch
-from wavetank.programs.operators.process.webhook_routes import service_address, service_ports
-from wavetank.programs.serve.webhook_calls import WebhookCaller, WebhookPending, is_repeating
-from wavetank.programs.serve.webhook_client import ANY_DATE
+from wavetank.programs.operators.process.webhook_routes import (
+    operator_ports_by_service,
+    service_address,
+)
+from wavetank.programs.serve.webhook_calls import (
+    WebhookCaller,
+    WebhookPending,
+    has_exceeded_retries,
+)
+from wavetank.programs.serve.webhook_client import IGNORE_CERT_DATES_KEY
 
 if TYPE_CHECKING:
     from wavetank.programs.operators.process.simulation import ProcessSimulation
@@ -35,12 +42,12 @@ T = TypeVar("T")
 
 STARTUP_S, IDLE_STARTUP_S = 120.0, 3.0
 """How long a user waits for a running operator to serve: simulated seconds, and real idle ones."""
-MAX_DOWN_S = 3600.0
+MAX_OPERATOR_DOWNTIME_S = 3600.0
 """Simulated seconds for which a user waits for an operator that is down."""
-_SLICE_S = 0.01
+_POLL_INTERVAL_S = 0.01
 
 
-class _Selector(DefaultSelector):
+class _WaitCallbackSelector(DefaultSelector):
     """Calls ``wait`` where an event loop would block."""
 
     def __init__(self, wait: Callable[[Callable[[float], bool]], None]) -> None:
@@ -57,7 +64,7 @@ class _Selector(DefaultSelector):
 class _StopwatchLoop(asyncio.SelectorEventLoop):
     """An event loop in which a webhook times out only after it has had its time."""
 
-    def __init__(self, stopwatch: Stopwatch, selector: _Selector) -> None:
+    def __init__(self, stopwatch: Stopwatch, selector: _WaitCallbackSelector) -> None:
         self._stopwatch = stopwatch
         super().__init__(selector)
 
@@ -68,9 +75,9 @@ class _StopwatchLoop(asyncio.SelectorEventLoop):
 class OperatorWebhooks(WebhookCaller):
     """Passes the requests of a run through the webhooks of its operator."""
 
-    def __init__(self, tank: ProcessSimulation) -> None:
-        super().__init__(tank.session, service_ports(tank.config))
-        self._tank = tank
+    def __init__(self, simulation: ProcessSimulation) -> None:
+        super().__init__(simulation.session, operator_ports_by_service(simulation.config))
+        self._simulation = simulation
 
     def admit(self, call: Call) -> Call:
         """Return the request with the responses of its webhooks."""
@@ -81,9 +88,11 @@ class OperatorWebhooks(WebhookCaller):
                 return self.attach(call)
             except WebhookPending as pending:
                 callout = pending.callout
-            if is_repeating(callout, replies):
+            if has_exceeded_retries(callout, replies):
                 return evolve(call, webhooks=replies)
-            replies += tuple(self._insist(callout) if call.client == USER else self._call(callout))
+            replies += tuple(
+                self._insist(callout) if call.client == USER_CLIENT_NAME else self._call(callout)
+            )
 
     def converted(self, watch: str, *, twice: bool) -> Sequence[WatchEvent]:
         """Take a watch's pending events, in its version. Nothing else happens meanwhile."""
@@ -93,59 +102,62 @@ class OperatorWebhooks(WebhookCaller):
             return events
         return self._finish(converter.convert(events), lambda: None)
 
-    async def make(self, callout: Callout) -> list[WebhookReply]:
+    async def make(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         """Call a webhook, trusting wavetank's CA as if cert-manager had injected it."""
-        client = within(callout.webhook, "clientConfig")
+        client = nested_object(callout.webhook, "clientConfig")
         if (address := service_address(callout.webhook)) and address not in self.services:
             why = (
                 f"not called: Service {address} does not lead to the operator; simulate the "
-                f"webhook with the annotation {ANNOTATION}NAME, or leave it out"
+                f"webhook with the annotation {BEHAVIOUR_ANNOTATION_PREFIX}NAME, or leave it out"
             )
             return [WebhookReply(*call, failure=why) for call in callout.calls]
-        bundle = authority_pem()
+        bundle = ca_certificate_pem()
         with suppress(ValueError):
-            given = b64decode(text_of(client, "caBundle"))
+            given = b64decode(string_field(client, "caBundle"))
             bundle += given if b"-----BEGIN" in given else b""
-        client = client.set("caBundle", b64encode(bundle).decode()).set(ANY_DATE, True)
+        client = client.set("caBundle", b64encode(bundle).decode()).set(IGNORE_CERT_DATES_KEY, True)
         webhook = callout.webhook.set("clientConfig", client)
         return await super().make(evolve(callout, webhook=webhook))
 
-    def _call(self, callout: Callout) -> list[WebhookReply]:
-        return self._finish(self.make(callout), self._tank.wait_a_moment)
+    def _call(self, callout: PendingWebhookCall) -> list[WebhookReply]:
+        return self._finish(self.make(callout), self._simulation.wait_a_moment)
 
-    def _insist(self, callout: Callout) -> list[WebhookReply]:
+    def _insist(self, callout: PendingWebhookCall) -> list[WebhookReply]:
         """Repeat a call, as a user would, while the operator starts or a fault disturbs it."""
-        tank = self._tank
-        give_up, deadline = tank.agenda.now + MAX_DOWN_S, tank.spent + tank.waiting.limit
+        cluster = self._simulation
+        give_up, deadline = (
+            cluster.agenda.now + MAX_OPERATOR_DOWNTIME_S,
+            cluster.spent + cluster.waiting.limit,
+        )
         idle = 0.0
         while True:
-            before = tank.pod.process.pid, len(tank.fate.struck)
+            before = cluster.pod.process.pid, len(cluster.fate.struck)
             replies = self._call(callout)
             is_refused = replies[0].failure.endswith("connection refused")
-            is_disturbed = before != (tank.pod.process.pid, len(tank.fate.struck))
+            is_disturbed = before != (cluster.pod.process.pid, len(cluster.fate.struck))
             if not (is_refused or (is_disturbed and (replies[0].failure or replies[0].denial))):
                 return replies
-            if tank.is_over or tank.agenda.now > give_up or tank.spent > deadline:
+            if cluster.is_over or cluster.agenda.now > give_up or cluster.spent > deadline:
                 return replies
             if idle > IDLE_STARTUP_S:  # it runs, but serves no webhook
                 return replies
-            began, is_simulated = tank.stopwatch.idle, tank.process.clock.is_controlled
-            tank.wait_a_moment()
-            if tank.is_up and (is_simulated or tank.stopwatch.idle > began):
-                idle += tank.stopwatch.idle - began
-                give_up = min(give_up, tank.agenda.now + STARTUP_S)
-            while not (tank.is_up or tank.is_over) and tank.agenda.now <= give_up:
-                tank.wait_a_moment()
+            began, is_simulated = cluster.stopwatch.idle, cluster.process.clock.is_controlled
+            cluster.wait_a_moment()
+            if cluster.is_up and (is_simulated or cluster.stopwatch.idle > began):
+                idle += cluster.stopwatch.idle - began
+                give_up = min(give_up, cluster.agenda.now + STARTUP_S)
+            while not (cluster.is_up or cluster.is_over) and cluster.agenda.now <= give_up:
+                cluster.wait_a_moment()
 
     def _finish(self, work: Coroutine[Any, Any, T], meanwhile: Callable[[], None]) -> T:
         """Run a call in the operator's network. Call ``meanwhile`` whenever the operator waits."""
-        pod, stopwatch, is_calling = self._tank.pod, self._tank.stopwatch, True
+        pod, stopwatch, is_calling = self._simulation.pod, self._simulation.stopwatch, True
 
         def wait(poll: Callable[[float], bool]) -> None:
-            if stopwatch.wait([pod.process], poll, _SLICE_S).idle and is_calling:
+            if stopwatch.wait([pod.process], poll, _POLL_INTERVAL_S).idle and is_calling:
                 loop.stop()
 
-        with closing(_StopwatchLoop(stopwatch, _Selector(wait))) as loop:
+        with closing(_StopwatchLoop(stopwatch, _WaitCallbackSelector(wait))) as loop:
             task = loop.create_task(work)
             task.add_done_callback(lambda _: loop.stop() if is_calling else None)
             try:

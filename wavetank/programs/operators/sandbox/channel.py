@@ -9,7 +9,7 @@ from typing import Any
 _HEADER_BYTES = 4
 
 
-class Channel:
+class PipeChannel:
     """One end of the pipes. It does not buffer, so a forked process can take it over."""
 
     def __init__(self, reading: int, writing: int) -> None:

@@ -17,7 +17,7 @@ from itertools import count
 from selectors import SelectorKey, SelectSelector
 from typing import Any
 
-from wavetank.programs.operators.sandbox.network import connect_to
+from wavetank.programs.operators.sandbox.network import open_simulated_connection
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 from wavetank.programs.operators.sandbox.transport import MemoryTransport
 
@@ -97,7 +97,7 @@ class SimulatedEventLoop(asyncio.SelectorEventLoop):
     ) -> tuple[BaseTransport, asyncio.Protocol]:
         """Open an in-memory connection to the cluster."""
         if sock is None:
-            connection = connect_to(self._scheduler, (host, port))
+            connection = open_simulated_connection(self._scheduler, (host, port))
         else:
             connection, sock.connection = sock.connection, None
             sock.close()

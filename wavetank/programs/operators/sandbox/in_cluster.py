@@ -14,7 +14,7 @@ from wavetank.programs.operators.sandbox.network import HOST, PORT
 _NAMESPACE_FILE = "/run/secrets/kubernetes.io/serviceaccount/namespace"
 
 
-class _InClusterFinder:
+class _InClusterImportHook:
     """Makes ``load_incluster_config()`` of the official clients select the simulator."""
 
     def find_spec(self, name: str, path: Any, target: Any = None) -> ModuleSpec | None:
@@ -55,4 +55,4 @@ def install_in_cluster_configuration(namespace_file: str) -> None:
         __call__ = staticmethod(open_file)
 
     vars(builtins)["open"] = vars(io)["open"] = Open()
-    sys.meta_path.insert(0, _InClusterFinder())
+    sys.meta_path.insert(0, _InClusterImportHook())

@@ -13,7 +13,7 @@ from typing import Any
 
 _STANDARD_LIBRARY = os.__file__.removesuffix("os.py")
 
-Imports = tuple[dict[str, str], list[str]]
+ImportBatch = tuple[dict[str, str], list[str]]
 """Environment variables, and the modules that were imported while they were set."""
 
 own_packages = {"__main__"}
@@ -40,7 +40,7 @@ class LibraryTracker:
 
     def __init__(self) -> None:
         self._seen = set(sys.modules)
-        self._batches: list[Imports] = []
+        self._batches: list[ImportBatch] = []
         sys.addaudithook(self._audit)
 
     def _audit(self, event: str, _: tuple[Any, ...]) -> None:
@@ -55,14 +55,14 @@ class LibraryTracker:
             if names := [n for n in new if is_library(getattr(modules[n], "__dict__", {}))]:
                 self._batches.append((dict(os.environ), names))
 
-    def new_imports(self) -> list[Imports]:
+    def new_imports(self) -> list[ImportBatch]:
         """Return the libraries imported since the last call, in order."""
         self._end_batch()
         batches, self._batches = self._batches, []
         return batches
 
 
-def preload(batches: Iterable[Imports]) -> None:
+def preload_libraries(batches: Iterable[ImportBatch]) -> None:
     """Import libraries in the fork server. One that fails is left to the operator's process."""
     for environment, names in batches:
         original = dict(os.environ)

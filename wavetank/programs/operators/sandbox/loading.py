@@ -20,7 +20,7 @@ from typing import Any
 
 from wavetank.programs.operators.sandbox.libraries import is_library, own_packages
 
-_OWN_REGISTRY = re.compile(rb"OperatorRegistry\(|\b(run|operator)\([^)]*\bregistry ?=")
+_CUSTOM_KOPF_REGISTRY = re.compile(rb"OperatorRegistry\(|\b(run|operator)\([^)]*\bregistry ?=")
 
 
 class InvalidOperatorError(Exception):
@@ -48,7 +48,8 @@ def load_operator(
         module = importlib.import_module(name) if path is None else _import_file(Path(path))
     except (Exception, SystemExit) as error:
         raise InvalidOperatorError(
-            f"{own_location(error) or name}: cannot be imported: {type(error).__name__}: {error}"
+            f"{operator_error_location(error) or name}: cannot "
+            f"be imported: {type(error).__name__}: {error}"
         ) from None
     main: Any = getattr(module, "main", None)
     kopf: Any = sys.modules.get("kopf")
@@ -57,7 +58,7 @@ def load_operator(
     if inspect.iscoroutinefunction(main):
         on_entry("main()")
         return lambda: asyncio.run(main())
-    if has_handlers and not ((block or callable(main)) and _has_own_registry()):
+    if has_handlers and not ((block or callable(main)) and _has_custom_kopf_registry()):
         on_entry("the handlers in kopf's default registry")
         return lambda: asyncio.run(
             kopf.operator(clusterwide=not watched, namespaces=watched, standalone=True)
@@ -101,11 +102,11 @@ def _import_file(path: Path) -> ModuleType:
     return module
 
 
-def _has_own_registry() -> bool:
+def _has_custom_kopf_registry() -> bool:
     """Return whether the operator's code makes or runs a kopf registry, if only in a function."""
     modules = (getattr(each, "__dict__", {}) for each in list(sys.modules.values()))
     files = (Path(m["__file__"]) for m in modules if m.get("__file__") and not is_library(m))
-    return any(each.is_file() and _OWN_REGISTRY.search(each.read_bytes()) for each in files)
+    return any(each.is_file() and _CUSTOM_KOPF_REGISTRY.search(each.read_bytes()) for each in files)
 
 
 def _lacks_handlers(registry: Any) -> bool:
@@ -126,7 +127,7 @@ def _lacks_handlers(registry: Any) -> bool:
         return False
 
 
-def own_location(error: BaseException) -> str:
+def operator_error_location(error: BaseException) -> str:
     """Return ``file:line`` of the innermost frame in the operator's own code, or ""."""
     for frame, line in reversed(list(walk_tb(error.__traceback__))):
         file, module = frame.f_code.co_filename, frame.f_globals

@@ -14,52 +14,52 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, NoReturn
 
-from wavetank.programs.operators.sandbox.channel import Channel
+from wavetank.programs.operators.sandbox.channel import PipeChannel
 from wavetank.programs.operators.sandbox.determinism import install_clocks, install_randomness
 from wavetank.programs.operators.sandbox.event_loop import install_event_loop
 from wavetank.programs.operators.sandbox.in_cluster import install_in_cluster_configuration
-from wavetank.programs.operators.sandbox.libraries import LibraryTracker, preload
+from wavetank.programs.operators.sandbox.libraries import LibraryTracker, preload_libraries
 from wavetank.programs.operators.sandbox.loading import (
     InvalidOperatorError,
     load_operator,
-    own_location,
+    operator_error_location,
 )
 from wavetank.programs.operators.sandbox.network import install_network
 from wavetank.programs.operators.sandbox.polling import install_polling
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 from wavetank.programs.operators.sandbox.threads import install_threads
-from wavetank.programs.operators.sandbox.tls import install_tls
+from wavetank.programs.operators.sandbox.tls import install_plaintext_tls
 
 MAX_MESSAGE_LENGTH = 160
 
 
 def serve(reading: int, writing: int) -> None:
     """Prepare this process, then fork an operator for each request until the channel closes."""
-    channel = Channel(reading, writing)
+    channel = PipeChannel(reading, writing)
     name, path, begins, namespace_file = channel.receive()
     scheduler = Scheduler(channel)
     install_threads(scheduler)
     install_clocks(scheduler, begins)
     reseed = install_randomness()
     install_network(scheduler)
-    install_tls(scheduler)
+    install_plaintext_tls(scheduler)
     install_polling(scheduler)
     install_event_loop(scheduler)
     install_in_cluster_configuration(namespace_file)
     faulthandler.register(signal.SIGUSR2)  # shows where a blocked operator is
-    _hide_own_imports()
+    _hide_wavetank_imports()
     while True:
         try:
             now, seed, libraries, scheduler.has_mocks, variables, watched = channel.receive()
         except EOFError:
             os._exit(0)
-        preload(libraries)
+        preload_libraries(libraries)
         gc.freeze()
         if (child := os.fork()) == 0:
             scheduler.start(now)
             reseed(seed)
             os.environ.update(variables)
-            _live(
+            _run_operator_process(
                 scheduler,
                 partial(load_operator, name, path, partial(scheduler.report, "entry"), watched),
                 seed,
@@ -67,7 +67,7 @@ def serve(reading: int, writing: int) -> None:
         channel.send("ended", os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 
-def _hide_own_imports() -> None:
+def _hide_wavetank_imports() -> None:
     """Remove the traces of wavetank, since some operators behave differently under test."""
     sys.meta_path[:] = [
         each for each in sys.meta_path if not type(each).__module__.startswith("wavetank.compat")
@@ -77,7 +77,9 @@ def _hide_own_imports() -> None:
             del sys.modules[name]
 
 
-def _live(scheduler: Scheduler, load: Callable[[], Callable[[], object]], seed: str) -> NoReturn:
+def _run_operator_process(
+    scheduler: Scheduler, load: Callable[[], Callable[[], object]], seed: str
+) -> NoReturn:
     """Run the operator in this process until it exits or is killed."""
     tracker = LibraryTracker()
 
@@ -98,7 +100,7 @@ def _live(scheduler: Scheduler, load: Callable[[], Callable[[], object]], seed: 
     except InvalidOperatorError as error:
         scheduler.exit(str(error), is_invalid=True)
     except BaseException as error:
-        scheduler.exit(_describe(error))
+        scheduler.exit(_describe_exception(error))
     scheduler.exit("its main function returned")
 
 
@@ -108,17 +110,19 @@ def _capture_logs(scheduler: Scheduler) -> None:
     def call_handlers(logger: logging.Logger, record: logging.LogRecord) -> None:
         if record.levelno >= logging.WARNING:
             try:
-                message = _shorten(record.getMessage())
+                message = _shorten_message(record.getMessage())
             except (TypeError, ValueError):
-                message = _shorten(str(record.msg))
+                message = _shorten_message(str(record.msg))
             error = record.exc_info[1] if record.exc_info else None
-            raised = "" if error is None else _describe(error)
+            raised = "" if error is None else _describe_exception(error)
             scheduler.report("log", message, record.levelno >= logging.ERROR, raised)
         real_call_handlers(logger, record)
 
     def excepthook(arguments: Any) -> None:
         if not isinstance(arguments.exc_value, SystemExit):
-            scheduler.report("log", "a thread failed", True, _describe(arguments.exc_value))
+            scheduler.report(
+                "log", "a thread failed", True, _describe_exception(arguments.exc_value)
+            )
 
     real_call_handlers = logging.Logger.callHandlers
     logging.Logger.callHandlers = call_handlers  # type: ignore[method-assign,assignment]
@@ -127,11 +131,14 @@ def _capture_logs(scheduler: Scheduler) -> None:
     logging.captureWarnings(True)
 
 
-def _describe(error: BaseException) -> str:
-    location = own_location(error)
-    return f"{type(error).__name__}: {_shorten(str(error))}{f' ({location})' if location else ''}"
+def _describe_exception(error: BaseException) -> str:
+    location = operator_error_location(error)
+    return (
+        f"{type(error).__name__}: "
+        f"{_shorten_message(str(error))}{f' ({location})' if location else ''}"
+    )
 
 
-def _shorten(text: str) -> str:
+def _shorten_message(text: str) -> str:
     line = " ".join(text.partition("HTTP response headers")[0].split())
     return f"{line[:MAX_MESSAGE_LENGTH]}..." if len(line) > MAX_MESSAGE_LENGTH else line

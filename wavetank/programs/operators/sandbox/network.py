@@ -31,9 +31,13 @@ _host_names: dict[str, str] = {}
 _sockets: WeakValueDictionary[int, Any] = WeakValueDictionary()
 """The sockets that are connected or listen, by descriptor."""
 
-_SOCKET_EVENTS = {"socket.connect": "connect to", "socket.sendto": "send to", "socket.bind": "bind"}
-_RESOLVER_EVENTS = ("getaddrinfo", "gethostbyname", "gethostbyaddr", "getnameinfo")
-_PROCESS_EVENTS = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn", "os.spawn")
+_SOCKET_AUDIT_EVENTS = {
+    "socket.connect": "connect to",
+    "socket.sendto": "send to",
+    "socket.bind": "bind",
+}
+_RESOLVER_AUDIT_EVENTS = ("getaddrinfo", "gethostbyname", "gethostbyaddr", "getnameinfo")
+_PROCESS_AUDIT_EVENTS = ("subprocess.Popen", "os.system", "os.exec", "os.posix_spawn", "os.spawn")
 
 _BLOCKED_SYSCALLS = {
     "x86_64": (0xC000003E, (42, 44, 46, 49, 50, 307, 425)),
@@ -45,10 +49,10 @@ _BLOCKED_SYSCALLS = {
 def require_cluster_address(host: str | None, port: int | None) -> None:
     """Raise ``OSError`` (ECONNREFUSED) for any address other than the cluster's."""
     if (host, port) not in ((HOST, PORT), ("localhost", PORT)):
-        raise _refusal(f"connect to {host}:{port}")
+        raise _network_blocked_error(f"connect to {host}:{port}")
 
 
-def _refusal(attempt: str, code: int = ECONNREFUSED) -> OSError:
+def _network_blocked_error(attempt: str, code: int = ECONNREFUSED) -> OSError:
     return OSError(code, f"cannot {attempt}: only the simulated API server is reachable")
 
 
@@ -56,7 +60,7 @@ def _format_address(address: Any) -> str:
     return ":".join(map(str, address[:2])) if isinstance(address, tuple) else str(address)
 
 
-def connect_to(scheduler: Scheduler, address: Any) -> Connection:
+def open_simulated_connection(scheduler: Scheduler, address: Any) -> Connection:
     """Open a connection if ``address`` may be the cluster's or a mock's, or report and raise."""
     try:
         require_cluster_address(*(address[:2] if isinstance(address, tuple) else (address, None)))
@@ -69,7 +73,7 @@ def connect_to(scheduler: Scheduler, address: Any) -> Connection:
     return scheduler.connect()
 
 
-def simulated_events(descriptor: int) -> int | None:
+def simulated_poll_events(descriptor: int) -> int | None:
     """Return the poll events of a simulated socket, or None for any other descriptor."""
     sock = _sockets.get(descriptor)
     if sock is None or sock.fileno() != descriptor:
@@ -83,16 +87,18 @@ def simulated_events(descriptor: int) -> int | None:
 def install_network(scheduler: Scheduler) -> None:
     """Patch this process and its future forks. This cannot be undone."""
     _install_resolver(scheduler)
-    vars(socket)["socket"] = _socket_class(scheduler)
+    vars(socket)["socket"] = _build_simulated_socket_class(scheduler)
 
     def audit(event: str, arguments: tuple[Any, ...]) -> None:
         if not event.startswith(("socket.", "os.", "subprocess.")):
             return
-        if event in _SOCKET_EVENTS or event == "socket.sendmsg":
-            attempt = f"{_SOCKET_EVENTS.get(event, 'send to')} {_format_address(arguments[1])}"
-        elif event.removeprefix("socket.") in _RESOLVER_EVENTS:
+        if event in _SOCKET_AUDIT_EVENTS or event == "socket.sendmsg":
+            attempt = (
+                f"{_SOCKET_AUDIT_EVENTS.get(event, 'send to')} {_format_address(arguments[1])}"
+            )
+        elif event.removeprefix("socket.") in _RESOLVER_AUDIT_EVENTS:
             attempt = f"resolve {arguments[0]}"
-        elif event in _PROCESS_EVENTS:
+        elif event in _PROCESS_AUDIT_EVENTS:
             attempt = f"run {os.fsdecode(arguments[event == 'os.spawn']).partition(' ')[0]}"
         elif event == "os.fork" and scheduler.is_started:
             attempt = "fork"
@@ -100,7 +106,7 @@ def install_network(scheduler: Scheduler) -> None:
             return
         if not is_importing_library():  # libraries probe for IPv6, uname and the like
             scheduler.report_refusal(attempt)
-        raise _refusal(attempt, EACCES)
+        raise _network_blocked_error(attempt, EACCES)
 
     sys.addaudithook(audit)
     _install_seccomp_filter()
@@ -140,14 +146,14 @@ def _install_resolver(scheduler: Scheduler) -> None:
     )
 
 
-def _socket_class(scheduler: Scheduler) -> type[socket.socket]:
+def _build_simulated_socket_class(scheduler: Scheduler) -> type[socket.socket]:
     class SimulatedSocket(socket.socket):
         """A socket whose descriptor is never used. It may listen, but no client ever comes."""
 
         connection: Connection | None = None
 
         def connect(self, address: Any) -> None:
-            self.connection = connect_to(scheduler, address)
+            self.connection = open_simulated_connection(scheduler, address)
             _sockets[self.fileno()] = self
 
         def getpeername(self) -> Any:

@@ -7,14 +7,14 @@ import selectors
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from wavetank.programs.operators.sandbox.network import simulated_events
+from wavetank.programs.operators.sandbox.network import simulated_poll_events
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 
 MIN_WAIT_S = 0.001
 """The least time that a poll without a result takes, so that a loop of them lets time pass."""
 
 
-def _descriptor(file: Any) -> int:
+def _file_descriptor(file: Any) -> int:
     return file if isinstance(file, int) else int(file.fileno())
 
 
@@ -23,7 +23,7 @@ def install_polling(scheduler: Scheduler) -> None:
     real_poll = select.poll
 
     def events_of(descriptor: int, wanted: int) -> int:
-        if (events := simulated_events(descriptor)) is not None:
+        if (events := simulated_poll_events(descriptor)) is not None:
             return events & wanted
         poller = real_poll()
         poller.register(descriptor, wanted)
@@ -38,12 +38,12 @@ def install_polling(scheduler: Scheduler) -> None:
             self._wanted: dict[int, int] = {}
 
         def register(self, file: Any, events: int = select.POLLIN | select.POLLOUT) -> None:
-            self._wanted[_descriptor(file)] = events
+            self._wanted[_file_descriptor(file)] = events
 
         modify = register
 
         def unregister(self, file: Any) -> None:
-            del self._wanted[_descriptor(file)]
+            del self._wanted[_file_descriptor(file)]
 
         def _ready(self) -> list[tuple[int, int]]:
             return [(n, e) for n, wanted in self._wanted.items() if (e := events_of(n, wanted))]
@@ -60,7 +60,7 @@ def install_polling(scheduler: Scheduler) -> None:
 
         def ready() -> tuple[list[Any], ...]:
             return tuple(
-                [each for each in files if events_of(_descriptor(each), wanted)]
+                [each for each in files if events_of(_file_descriptor(each), wanted)]
                 for files, wanted in groups
             )
 

@@ -15,7 +15,7 @@ from itertools import count
 from math import inf
 from typing import Any, NoReturn
 
-from wavetank.programs.operators.sandbox.channel import Channel
+from wavetank.programs.operators.sandbox.channel import PipeChannel
 
 MAX_BUSY_ITERATIONS = 200_000
 """Maximum number of waits without time advancing. More than this counts as a busy loop."""
@@ -23,7 +23,7 @@ MAX_BUSY_ITERATIONS = 200_000
 MAX_BUSY_CPU_S = 120
 """CPU seconds that the operator may compute without waiting. SIGXCPU then ends it."""
 
-REFUSAL_INTERVAL_S = 10
+BLOCKED_REPORT_INTERVAL_S = 10
 """Minimum time between two reports of the same blocked attempt."""
 
 
@@ -38,7 +38,7 @@ class NotStartedError(BaseException):
     """A library tried to wait, connect or start a thread while the fork server imported it."""
 
 
-class Waiter:
+class WaitingThread:
     """A thread that can continue once ``is_ready()`` or at ``deadline``. It sleeps on ``gate``."""
 
     def __init__(self, is_ready: Callable[[], object], deadline: float = inf) -> None:
@@ -77,14 +77,14 @@ class Scheduler:
     - ``has_mocks``: whether the simulator, which knows the mocks, decides on other addresses.
     """
 
-    def __init__(self, channel: Channel) -> None:
+    def __init__(self, channel: PipeChannel) -> None:
         self.now = 0.0
         self.has_mocks = False
         self.on_time: Callable[[float], None] = lambda now: None
         self.before_sync: Callable[[], None] = lambda: None
         self.connections: dict[int, Connection] = {}
         self._channel, self.is_started = channel, False
-        self._waiters: list[Waiter] = []
+        self._waiters: list[WaitingThread] = []
         self._reports: list[tuple[Any, ...]] = []
         self._refused: dict[str, float] = {}
         self._numbers = count(1)
@@ -110,12 +110,14 @@ class Scheduler:
     def wait(self, is_ready: Callable[[], object], timeout: float | None = None) -> bool:
         """Let others run until ``is_ready()`` or the timeout. Return whether it is ready."""
         self.require_started()
-        waiter = self.enqueue(Waiter(is_ready, inf if timeout is None else self.now + timeout))
+        waiter = self.enqueue(
+            WaitingThread(is_ready, inf if timeout is None else self.now + timeout)
+        )
         self.hand_over()
         waiter.gate.acquire()
         return bool(is_ready())
 
-    def enqueue(self, waiter: Waiter) -> Waiter:
+    def enqueue(self, waiter: WaitingThread) -> WaitingThread:
         """Add a thread to those that wait for their turn."""
         self._waiters.append(waiter)
         return waiter
@@ -159,7 +161,7 @@ class Scheduler:
 
     def report_refusal(self, attempt: str) -> None:
         """Report that something was blocked, such as ``connect to db:5432``."""
-        if self.now - self._refused.get(attempt, -inf) >= REFUSAL_INTERVAL_S:
+        if self.now - self._refused.get(attempt, -inf) >= BLOCKED_REPORT_INTERVAL_S:
             self._refused[attempt] = self.now
             self.report("refused", attempt)
 

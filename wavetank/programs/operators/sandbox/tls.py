@@ -8,7 +8,7 @@ from typing import Any
 from wavetank.programs.operators.sandbox.scheduler import Scheduler
 
 
-class _Unencrypted:
+class _PlaintextSSLObject:
     """An ``SSLObject`` that copies bytes, for clients that do their own I/O, such as anyio."""
 
     def __init__(self, incoming: ssl.MemoryBIO, outgoing: ssl.MemoryBIO) -> None:
@@ -24,7 +24,7 @@ class _Unencrypted:
         return lambda *_, **__: None
 
 
-def install_tls(scheduler: Scheduler) -> None:
+def install_plaintext_tls(scheduler: Scheduler) -> None:
     """Patch this process. Nothing changes in a run without mocks."""
     context: Any = ssl.SSLContext
     real_socket, real_bio = context.wrap_socket, context.wrap_bio
@@ -35,7 +35,7 @@ def install_tls(scheduler: Scheduler) -> None:
 
     def wrap_bio(self: Any, incoming: Any, outgoing: Any, *args: Any, **options: Any) -> Any:
         if scheduler.has_mocks:
-            return _Unencrypted(incoming, outgoing)
+            return _PlaintextSSLObject(incoming, outgoing)
         return real_bio(self, incoming, outgoing, *args, **options)
 
     context.wrap_socket, context.wrap_bio = wrap_socket, wrap_bio

@@ -15,11 +15,15 @@ from wavetank.model.semantic_types import ProcessName
 from wavetank.search.explore.delays.scheduler import process_of
 
 
-def shorten(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]:
+def shrink_schedule(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]:
     """Return a shorter run with the same violation, the best one after ``seconds`` or Ctrl-C."""
     until, invariant = monotonic() + seconds, run.findings[0].invariant
     try:
-        bundled = run if invariant in IMPLICIT_INVARIANTS else _replay(run, _bundle_turns(run))
+        bundled = (
+            run
+            if invariant in IMPLICIT_INVARIANTS
+            else _replay(run, _merge_steps_into_catch_ups(run))
+        )
     except KeyboardInterrupt:
         return run
     if not bundled.findings or bundled.findings[0].invariant != invariant:
@@ -30,40 +34,40 @@ def shorten(run: Run[ControlPlane], seconds: float) -> Run[ControlPlane]:
 
 
 def _is_undecided(run: Run[ControlPlane]) -> bool:
-    return run.calm is not None and run.calm.verdict == "not_reached"
+    return run.recovery is not None and run.recovery.verdict == "not_reached"
 
 
 def _replay(run: Run[ControlPlane], actions: list[Action]) -> Run[ControlPlane]:
-    again = Run(run.layer, run.config, run.checker)
-    if not (again.findings or again.follow(actions)) and run.calm is not None:
+    again = Run(run.model, run.config, run.checker)
+    if not (again.findings or again.follow(actions)) and run.recovery is not None:
         again.settle()
     return again
 
 
-def _bundle_turns(run: Run[ControlPlane]) -> list[Action]:
+def _merge_steps_into_catch_ups(run: Run[ControlPlane]) -> list[Action]:
     """Replace small steps with a ``CatchUp`` wherever that leads to the same state."""
-    layer, actions = run.layer, run.actions
-    start = layer.start(run.config)
-    states = list(accumulate(actions, lambda w, a: state_after(layer, w, a), initial=start))
+    model, actions = run.model, run.actions
+    start = model.start(run.config)
+    states = list(accumulate(actions, lambda w, a: state_after(model, w, a), initial=start))
     bundled: list[Action] = []
     at = 0
     while at < len(actions):
         process = next(filter(None, map(process_of, actions[at:])), None)
         # The last action stays as it is: it may be a small step that violates the invariant.
-        length = _turn_length(layer, process, states[at:-1]) if process else 0
+        length = _catch_up_step_count(model, process, states[at:-1]) if process else 0
         bundled.append(CatchUp(process) if process and length > 1 else actions[at])
         at += max(length, 1)
     return bundled
 
 
-def _turn_length(
-    layer: Model[ControlPlane], process: ProcessName, states: list[ControlPlane]
+def _catch_up_step_count(
+    model: Model[ControlPlane], process: ProcessName, states: list[ControlPlane]
 ) -> int:
     """Return the number of steps of a ``CatchUp`` that passes through ``states``, or else 0."""
-    if process not in states[0].processes or layer.why_not(states[0], CatchUp(process)):
+    if process not in states[0].processes or model.why_not(states[0], CatchUp(process)):
         return 0
     length = 0
-    for length, (_, moved) in enumerate(layer.transitions(states[0], CatchUp(process)), 1):
-        if length == len(states) or moved.world != states[length]:
+    for length, (_, moved) in enumerate(model.transitions(states[0], CatchUp(process)), 1):
+        if length == len(states) or moved.state != states[length]:
             return 0
     return length

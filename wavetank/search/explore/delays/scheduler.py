@@ -23,9 +23,9 @@ from functools import lru_cache
 from attrs import define, evolve
 
 from wavetank.core.runs.run import Run
-from wavetank.model.client.process import free_keys
+from wavetank.model.client.process import idle_queued_keys
 from wavetank.model.cluster.clock import PassTime
-from wavetank.model.cluster.cluster import ControlPlane, process_and_stream
+from wavetank.model.cluster.cluster import ControlPlane, split_informer_name
 from wavetank.model.cluster.leadership import Campaign
 from wavetank.model.cluster.process_actions import (
     CatchUp,
@@ -35,12 +35,12 @@ from wavetank.model.cluster.process_actions import (
     Relist,
     Send,
 )
-from wavetank.model.cluster.servers import follow_etcd
+from wavetank.model.cluster.servers import etcd_catch_up_actions
 from wavetank.model.interface import Action
-from wavetank.model.scheduler.memory import Memory as SchedulerMemory
+from wavetank.model.scheduler.memory import SchedulerMemory
 from wavetank.model.semantic_types import ProcessName
 
-MAX_EFFORT = 2000
+MAX_REQUESTS_AND_PASSES = 2000
 """Number of requests and passes after which the scheduler stops waiting for rest."""
 
 
@@ -56,13 +56,13 @@ def lane_of(step: Action) -> Action:
 def process_of(step: Action) -> ProcessName | None:
     """Return the process that takes the step, or None for an API server, node or container."""
     if isinstance(step, Receive | Relist):
-        return process_and_stream(step.informer)[0]
+        return split_informer_name(step.informer)[0]
     return getattr(step, "process", None)
 
 
 @lru_cache(maxsize=1024)
-def _watches(streams: tuple[str, ...], process: ProcessName) -> tuple[Receive, ...]:
-    return tuple(Receive(each) for each in streams if process_and_stream(each)[0] == process)
+def _watch_delivery_actions(streams: tuple[str, ...], process: ProcessName) -> tuple[Receive, ...]:
+    return tuple(Receive(each) for each in streams if split_informer_name(each)[0] == process)
 
 
 def _shared_state(plane: ControlPlane) -> tuple[object, ...]:
@@ -98,12 +98,12 @@ class FairScheduler:
         """Return everything that the later steps and the invariants' results depend on."""
         run = self.run
         position = (self.delayed, self.turn, self.done, self.changed, self.effort, self.rounds)
-        return (run.world, run.readings.monitors, run.readings.ghosts, *position)
+        return (run.state, run.readings.monitors, run.readings.ghosts, *position)
 
     @property
     def is_exhausted(self) -> bool:
-        """Whether the cluster has not come to rest within :data:`MAX_EFFORT`."""
-        return self.effort >= MAX_EFFORT
+        """Whether the cluster has not come to rest within :data:`MAX_REQUESTS_AND_PASSES`."""
+        return self.effort >= MAX_REQUESTS_AND_PASSES
 
     def wake(self) -> None:
         """Begin a new pass, after a user operation, the passing of time or the end of a delay."""
@@ -111,14 +111,14 @@ class FairScheduler:
 
     def delay(self, step: Action, seconds: int = 0) -> None:
         """Delay the step's lane until ``seconds`` have passed and everything else is at rest."""
-        self.delayed = (*self.delayed, (lane_of(step), self.run.world.clock + seconds))
+        self.delayed = (*self.delayed, (lane_of(step), self.run.state.clock + seconds))
 
     def next_step(self) -> Action | None:
         """Return the next step; None if the cluster is at rest or exhausted, and no lane is due.
 
         Calling it again without :meth:`take` returns the same step.
         """
-        plane, why_not = self.run.world, self.run.layer.why_not
+        plane, why_not = self.run.state, self.run.model.why_not
         while True:
             while not self.is_exhausted and self.turn <= 2 * len(plane.names):
                 for step in self._candidates():
@@ -135,21 +135,21 @@ class FairScheduler:
 
     def take(self, step: Action) -> None:
         """Take the step that :meth:`next_step` returned, checking the invariants."""
-        before = self.run.world
+        before = self.run.state
         if isinstance(step, Reconcile):
             self.done |= {Reconcile(step.process, self._next_key(step.process))}
         elif isinstance(step, Campaign) or self.turn == 2 * len(before.names):
             self.done |= {step}
         self.effort += isinstance(step, Send)
         self.run.step(step)
-        self.changed = self.changed or _shared_state(before) != _shared_state(self.run.world)
+        self.changed = self.changed or _shared_state(before) != _shared_state(self.run.state)
 
     def _candidates(self) -> Iterator[Action]:
         """Yield the steps of this turn, enabled or not, in order of priority."""
-        plane, layer = self.run.world, self.run.layer
+        plane, model = self.run.state, self.run.model
         index, is_process = divmod(self.turn, 2)
         if index == len(plane.names):
-            for step in dict.fromkeys(layer.calm(plane)):
+            for step in dict.fromkeys(model.recovery(plane)):
                 if (
                     not isinstance(step, (CatchUp, ReceiveAnswer, PassTime))
                     and step not in self.done
@@ -158,10 +158,10 @@ class FairScheduler:
             return
         name = plane.names[index]
         if not is_process:
-            if following := next(follow_etcd(plane, plane.connections[name]), None):
+            if following := next(etcd_catch_up_actions(plane, plane.connections[name]), None):
                 yield following
-        elif layer.why_not(plane, CatchUp(name)) is None:
-            yield from _watches(plane.streams, name)
+        elif model.why_not(plane, CatchUp(name)) is None:
+            yield from _watch_delivery_actions(plane.streams, name)
             process = plane.processes[name]
             if process.candidacy is not None and Campaign(name) not in self.done:
                 yield Campaign(name)
@@ -173,5 +173,5 @@ class FairScheduler:
 
     def _next_key(self, name: ProcessName) -> str:
         """Return the oldest queued key that this turn has not reconciled, or ""."""
-        keys = map(str, free_keys(self.run.world.processes[name]))
+        keys = map(str, idle_queued_keys(self.run.state.processes[name]))
         return next((key for key in keys if Reconcile(name, key) not in self.done), "")

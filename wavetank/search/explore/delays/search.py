@@ -34,14 +34,14 @@ from wavetank.invariants.invariant import Kind
 from wavetank.model.cluster.clock import PassTime
 from wavetank.model.cluster.cluster import ControlPlane
 from wavetank.model.interface import Action, Row
-from wavetank.search.explore.delays.counterexample import shorten
+from wavetank.search.explore.delays.counterexample import shrink_schedule
 from wavetank.search.explore.delays.deviations import Deviation, deviations_at
 from wavetank.search.explore.delays.scheduler import FairScheduler
-from wavetank.search.explore.fingerprints import Fingerprinter, collision_bound
+from wavetank.search.explore.fingerprints import Fingerprinter, collision_probability_bound
 from wavetank.search.explore.space import SearchProblem, ViolationFound
 from wavetank.search.explore.unoptimized_space import initial_search_state
 
-ROUND = PassTime(10)
+ROUND_TIME_ADVANCE = PassTime(10)
 """The time that passes while a cluster at rest has not converged, as in one calm round."""
 
 MIN_SHRINK_SECONDS, MAX_SHRINK_SECONDS = 5.0, 60.0
@@ -49,7 +49,7 @@ MIN_SHRINK_SECONDS, MAX_SHRINK_SECONDS = 5.0, 60.0
 
 
 @define
-class DelayResult:
+class DelaySearchResult:
     """The progress and the result of a delay-bounded search.
 
     - ``question``, ``delays``: what is searched, and the bound on deviations.
@@ -106,65 +106,65 @@ def explore_delays(
     delay_seconds: int = 0,
     defect: Defect | None = None,
     seconds: float | None = None,
-    on_progress: Callable[[DelayResult], None] = lambda result: None,
-) -> DelayResult:
+    on_progress: Callable[[DelaySearchResult], None] = lambda result: None,
+) -> DelaySearchResult:
     """Run every schedule of a cluster with at most ``delays`` deviations, until one fails.
 
     The search stops after ``seconds`` or on an interrupt, with the result so far. ``on_progress``
     is called after each schedule, and once more when a counterexample is about to be shrunk. Raises
     ``BadInput`` if the model is not supported or the fault-free run is empty.
     """
-    if not isinstance(question.layer.start(question.config), ControlPlane):
-        raise BadInput(f"--delays needs the kube or network model, not {question.layer.name}")
-    result, began = DelayResult(question, delays, delay_seconds), monotonic()
+    if not isinstance(question.model.start(question.config), ControlPlane):
+        raise BadInput(f"--delays needs the kube or network model, not {question.model.name}")
+    result, began = DelaySearchResult(question, delays, delay_seconds), monotonic()
     deadline = inf if seconds is None else began + seconds
     with put_back(defect), hang_watchdog():
         try:
             with defer_interrupts() as interrupts:
-                _Search(result, deadline, interrupts, on_progress).run()
-        except _Stopped as stopped:
+                _DelayBoundedSearch(result, deadline, interrupts, on_progress).run()
+        except _SearchStopped as stopped:
             result.stopped = stopped.reason
-        except _Failed as failed:
+        except _ScheduleFailed as failed:
             result.deviations = failed.deviations
             result.trace = build_trace(failed.run, defect, "explore", None)
             on_progress(result)
             left = min(max(deadline - monotonic(), MIN_SHRINK_SECONDS), MAX_SHRINK_SECONDS)
-            result.trace = build_trace(shorten(failed.run, left), defect, "explore", None)
+            result.trace = build_trace(shrink_schedule(failed.run, left), defect, "explore", None)
     result.seconds = monotonic() - began
     return result
 
 
-class _Stopped(Exception):
+class _SearchStopped(Exception):
     def __init__(self, reason: str) -> None:
         self.reason = reason
 
 
-class _Failed(Exception):
+class _ScheduleFailed(Exception):
     def __init__(self, run: Run[ControlPlane], deviations: tuple[Deviation, ...]) -> None:
         self.run, self.deviations = run, deviations
 
 
-class _Search:
+class _DelayBoundedSearch:
     """Iterative deepening on the number of deviations. It records its progress in ``result``."""
 
     def __init__(
         self,
-        result: DelayResult,
+        result: DelaySearchResult,
         deadline: float,
         interrupts: list[int],
-        on_progress: Callable[[DelayResult], None],
+        on_progress: Callable[[DelaySearchResult], None],
     ) -> None:
         self.result, self.deadline = result, deadline
         self.interrupts, self.on_progress = interrupts, on_progress
-        layer, rules = result.question.layer, result.question.rules
+        model, rules = result.question.model, result.question.rules
         self.faults = [rule for rule in rules if rule.fault]
         self.operations = [rule for rule in rules if is_user_operation(rule)]
         # All liveness invariants define convergence, even if only some invariants are checked.
         selected = result.question.invariants
-        liveness = [each for each in invariants_for(layer) if each.kind is Kind.EVENTUALLY]
-        self.selected: Checker[ControlPlane] = Checker.of(layer, selected)
+        liveness = [each for each in invariants_for(model) if each.kind is Kind.EVENTUALLY]
+        self.selected: Checker[ControlPlane] = Checker.of(model, selected)
         self.checker: Checker[ControlPlane] = Checker.of(
-            layer, dict.fromkeys((*selected, *liveness))
+            model, dict.fromkeys((*selected, *liveness))
         )
         self.visited: set[int] = set()
         self.fingerprint = Fingerprinter()
@@ -176,22 +176,26 @@ class _Search:
             result.position = 0
             self._follow(FairScheduler(Run.resume(start)), (), bound)
             if not bound:
-                self._reject_empty_run(start.world)
+                self._reject_empty_run(start.state)
                 result.length = result.position
             result.finished = bound
 
     def _start(self) -> Run[ControlPlane]:
         question = self.result.question
-        run = Run(question.layer, question.config, self.checker)
+        run = Run(question.model, question.config, self.checker)
         with suppress(ViolationFound):
             initial_search_state(question)  # rejects a prefix that cannot be taken
         if run.findings or run.follow(question.after):
             self.result.schedules.append(1)
-            raise _Failed(run, ())
+            raise _ScheduleFailed(run, ())
         return run
 
     def _reject_empty_run(self, plane: ControlPlane) -> None:
-        if plane.wishes and not self.result.operations and not self.result.unconverged:
+        if (
+            plane.user_operations_left
+            and not self.result.operations
+            and not self.result.unconverged
+        ):
             raise BadInput(
                 "none of the allowed user operations applies to the converged cluster; "
                 "check --user-operations, --only and --without"
@@ -208,7 +212,7 @@ class _Search:
         is_merge_point = bool(made)
         while not run.findings:
             if self.interrupts or monotonic() > self.deadline:
-                raise _Stopped("interrupted" if self.interrupts else "seconds")
+                raise _SearchStopped("interrupted" if self.interrupts else "seconds")
             step = scheduler.next_step()
             if step is None or is_merge_point:
                 is_merge_point = False
@@ -216,7 +220,7 @@ class _Search:
                     result.merged += not left
                     return self._count(made, left)
             if step is not None:
-                deviations = deviations_at(run.world, step, self.faults, result.delay_seconds)
+                deviations = deviations_at(run.state, step, self.faults, result.delay_seconds)
                 for deviation in deviations if left else ():
                     self._deviate(scheduler.fork(), deviation, made, left)
                 scheduler.take(step)
@@ -230,20 +234,20 @@ class _Search:
                 if bound is None:
                     return self._operate(scheduler, made, left)
                 scheduler.rounds += 1
-            run.step(ROUND)
+            run.step(ROUND_TIME_ADVANCE)
             scheduler.wake()
         return self._fail(run, made)
 
     def _liveness_bound(self, run: Run[ControlPlane]) -> int | None:
         """Return the smallest bound of a liveness invariant that does not hold, or None."""
-        statuses = self.checker.reached(run.world, run.readings)
+        statuses = self.checker.reached(run.state, run.readings)
         unmet = [each.invariant.name for each in statuses if each.missing]
-        return min(map(self.checker.bounds(run.world).__getitem__, unmet)) if unmet else None
+        return min(map(self.checker.bounds(run.state).__getitem__, unmet)) if unmet else None
 
     def _deviate(
         self, scheduler: FairScheduler, deviation: Deviation, made: tuple[Deviation, ...], left: int
     ) -> None:
-        row = deviation.fault and scheduler.run.layer.rule_of(deviation.fault)
+        row = deviation.fault and scheduler.run.model.rule_of(deviation.fault)
         if row and row.fault:
             self.result.faults.add(row.fault)
         deviation.apply(scheduler)
@@ -251,7 +255,7 @@ class _Search:
 
     def _operate(self, scheduler: FairScheduler, made: tuple[Deviation, ...], left: int) -> None:
         """Continue from a converged cluster with each user operation, or finish if it has none."""
-        plane = scheduler.run.world
+        plane = scheduler.run.state
         operations = [each for rule in self.operations for each in rule.enabled(plane)]
         for operation in operations:
             if operation not in self.result.operations:
@@ -271,7 +275,11 @@ class _Search:
         if left:
             return
         end = Run.resume(run)
-        if end.settle() and end.calm and end.findings[0].invariant not in self.selected.invariants:
+        if (
+            end.settle()
+            and end.recovery
+            and end.findings[0].invariant not in self.selected.invariants
+        ):
             has_converged, end = False, Run.resume(run)
             end.use_checker(self.selected, end.readings)
             end.settle()
@@ -286,7 +294,7 @@ class _Search:
         if key in self.visited:
             return True
         self.visited.add(key)
-        self.result.collision = collision_bound(len(self.visited))
+        self.result.collision = collision_probability_bound(len(self.visited))
         return False
 
     def _count(self, made: tuple[Deviation, ...], left: int) -> None:
@@ -296,4 +304,4 @@ class _Search:
 
     def _fail(self, run: Run[ControlPlane], made: tuple[Deviation, ...]) -> None:
         self.result.schedules[len(made)] += 1
-        raise _Failed(run, made)
+        raise _ScheduleFailed(run, made)

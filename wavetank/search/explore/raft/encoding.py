@@ -18,11 +18,11 @@ from wavetank.model.interface import Observation
 from wavetank.model.network.messages import Network
 from wavetank.model.raft.group.group import RaftGroup
 from wavetank.model.raft.group.member import Member
-from wavetank.model.raft.group.symmetry import anonymous
+from wavetank.model.raft.group.symmetry import normalize_id_dependent_state
 from wavetank.model.semantic_types import MemberId
 from wavetank.search.explore.fingerprints import Fingerprinter, Interner, MemoTable
 from wavetank.search.explore.raft.recording_network import Queue
-from wavetank.search.explore.symmetry import Renamings, SymmetryLanes
+from wavetank.search.explore.symmetry import PermutationHashLayout, SymmetryPermutations
 
 FIELD_BITS = 23
 FIELD_MASK = (1 << FIELD_BITS) - 1
@@ -32,16 +32,16 @@ SHARED_OFFSET, MONITORS_OFFSET = 0, FIELD_BITS
 PendingObservations = tuple[int, ...]
 """Ids of the observations of silent steps that the monitors have not received yet."""
 
-Bundle = frozenset[tuple[int, PendingObservations]]
+MemberStateSet = frozenset[tuple[int, PendingObservations]]
 """The ids of the states that a member may be in, each with its pending observations."""
 
-Backlog = frozenset[int]
+LinkQueueSet = frozenset[int]
 """The ids of the queues that a link may hold."""
 
 EMPTY_MAP: FrozenMap[Any, Any] = FrozenMap()
 
 
-def mask_of(fields: Iterable[int]) -> int:
+def bit_mask_of_fields(fields: Iterable[int]) -> int:
     """Return the bit mask of the fields that start at these offsets."""
     return sum(FIELD_MASK << at for at in set(fields))
 
@@ -55,18 +55,18 @@ class GroupEncoding:
     - ``rests``: the shared states. A *rest* is a group without its members and messages.
     """
 
-    def __init__(self, start: RaftGroup, renamings: Renamings | None) -> None:
+    def __init__(self, start: RaftGroup, renamings: SymmetryPermutations | None) -> None:
         self.start, self.renamings = start, renamings
         links = [(source, target) for source in start.ids for target in start.ids]
         fields = iter(range(2 * FIELD_BITS, 1 << 16, FIELD_BITS))
         self.members = {member: next(fields) for member in start.ids}
         self.links = {link: next(fields) for link in links if link[0] != link[1]}
         self.end = next(fields)
-        self.lanes = SymmetryLanes(1 if renamings is None else len(renamings.all))
+        self.lanes = PermutationHashLayout(1 if renamings is None else len(renamings.all))
         self.values = Interner[Member]()
-        self.bundle = Interner[Bundle](FIELD_BITS)
+        self.bundle = Interner[MemberStateSet](FIELD_BITS)
         self.queue = Interner[Queue]()
-        self.backlog = Interner[Backlog](FIELD_BITS)
+        self.backlog = Interner[LinkQueueSet](FIELD_BITS)
         self.rests = Interner[RaftGroup](FIELD_BITS)
         self.monitors = Interner[NamedValues](FIELD_BITS)
         self.seen = Interner[tuple[Observation, ...]]()
@@ -85,7 +85,7 @@ class GroupEncoding:
     def value(self, member: Member) -> int:
         """Return the id of a member's state. With symmetry, name-dependent data is stripped."""
         if self.renamings is not None and member.memory is not None:
-            member = evolve(member, memory=anonymous(member.memory))
+            member = evolve(member, memory=normalize_id_dependent_state(member.memory))
         return self.values(member)
 
     def rest(self, group: RaftGroup) -> int:
@@ -109,7 +109,7 @@ class GroupEncoding:
         """Return the id of each member's bundle, in member order."""
         return [place >> at & FIELD_MASK for at in self.members.values()]
 
-    def backlogs(self, place: int) -> list[Backlog]:
+    def backlogs(self, place: int) -> list[LinkQueueSet]:
         """Return each link's backlog, in link order."""
         return [self.backlog.values[place >> at & FIELD_MASK] for at in self.links.values()]
 

@@ -18,24 +18,29 @@ from wavetank.invariants.raft.quorums import members_of
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.group.disk import Disk
 from wavetank.model.raft.group.group import RaftGroup
-from wavetank.model.raft.group.member import Member, Memory
+from wavetank.model.raft.group.member import Member, VolatileState
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import Node, Stable, Unstable
+from wavetank.model.raft.node import Node, PersistentState, Unstable
 from wavetank.search.explore.fingerprints import Interner, MemoTable
 from wavetank.search.explore.placeholders import PlaceholderAccessed, placeholder_for
 from wavetank.search.explore.projections import MissingFieldRead, Projections
-from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, GroupEncoding, mask_of
+from wavetank.search.explore.raft.encoding import (
+    FIELD_MASK,
+    SHARED_OFFSET,
+    GroupEncoding,
+    bit_mask_of_fields,
+)
 from wavetank.search.explore.raft.member_transitions import (
     DeferredCheck,
     check_transition,
     has_violation,
 )
 from wavetank.search.explore.space import ReductionFailed, ViolationFound
-from wavetank.search.explore.symmetry import checking_symmetric_states
+from wavetank.search.explore.symmetry import violations_as_symmetry_errors
 
 T = TypeVar("T")
 
-PROJECTED_TYPES = frozenset((Member, Memory, Node, Disk, Stable, Unstable, Message))
+PROJECTED_TYPES = frozenset((Member, VolatileState, Node, Disk, PersistentState, Unstable, Message))
 
 MAX_CACHE_ENTRIES = 400_000
 """Size at which a cache that grows with the number of group states, not of parts, is cleared."""
@@ -71,7 +76,7 @@ class ProjectionCache:
                     table.clear()
 
 
-class InvariantChecks:
+class MemoizedInvariantChecker:
     """Evaluates invariants on encoded states, and raises :class:`ViolationFound` on a violation.
 
     ``asked`` counts the evaluations.
@@ -84,8 +89,8 @@ class InvariantChecks:
         self._each = [inv for inv in invariants if inv.each is members_of]
         self._together = [inv for inv in invariants if inv.reads is members_of]
         self._whole = [inv for inv in invariants if members_of not in (inv.each, inv.reads)]
-        self._of_members = mask_of(places.members.values())
-        self._of_others = mask_of((SHARED_OFFSET, *places.links.values()))
+        self._of_members = bit_mask_of_fields(places.members.values())
+        self._of_others = bit_mask_of_fields((SHARED_OFFSET, *places.links.values()))
         self._alone = MemoTable(self._ask_alone)
         self._views = MemoTable(self._views_of)
         self._members_held: set[int] = set()
@@ -220,7 +225,7 @@ class InvariantChecks:
         """
         contexts = [self._about(inv, twin) for twin in self.places.twins(place)]
         needs = [self._ask_without_members(contexts[0])]
-        with checking_symmetric_states():
+        with violations_as_symmetry_errors():
             needs += map(self._ask_without_members, contexts[1:])
         self._needs_members.update(dict.fromkeys(contexts, any(needs)))
 
@@ -253,7 +258,7 @@ class InvariantChecks:
                 shown = dict(zip(others, members, strict=True))
                 return evolve(group, members=group.members.update(shown))
 
-            moved = evolve(asked.moved, world=filled(asked.moved.world))
+            moved = evolve(asked.moved, state=filled(asked.moved.state))
             return check_transition(asked.invariant, filled(asked.before), asked.action, moved)
 
         reader, bundles = (

@@ -14,12 +14,16 @@ from functools import partial
 
 from wavetank.model.raft.group.links import Deliver
 from wavetank.search.explore.fingerprints import MemoTable
-from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, mask_of
-from wavetank.search.explore.raft.member_transitions import LinkView, Move, MoveTable
+from wavetank.search.explore.raft.encoding import FIELD_MASK, SHARED_OFFSET, bit_mask_of_fields
+from wavetank.search.explore.raft.member_transitions import (
+    LinkView,
+    MemberTransition,
+    MemberTransitionCache,
+)
 from wavetank.search.explore.raft.recording_network import Link, apply_operations
 
 
-class Backlogs:
+class LinkQueueSetTable:
     """Memoized transitions of the links in a search state.
 
     - ``ignored[link, shown, bundle, rest]``: a delivery's operations on the link if it has no other
@@ -28,7 +32,7 @@ class Backlogs:
       link. Queues that do not match what the step read are dropped from the backlog.
     """
 
-    def __init__(self, moves: MoveTable, *, confluence: bool) -> None:
+    def __init__(self, moves: MemberTransitionCache, *, confluence: bool) -> None:
         self.moves, self.places = moves, moves.places
         self._confluence = confluence
         places = self.places
@@ -40,7 +44,7 @@ class Backlogs:
         self.difference = MemoTable(self._difference)
         self._closing = [
             (
-                mask_of((SHARED_OFFSET, at, places.members[link[1]])),
+                bit_mask_of_fields((SHARED_OFFSET, at, places.members[link[1]])),
                 MemoTable(partial(self._closed, link)),
             )
             for link, at in (places.links.items() if confluence else ())
@@ -91,7 +95,7 @@ class Backlogs:
         self.moves.space.checks["confluence"] += len(self.places.bundle.values[bundle])
         return done.pop() if len(done) == 1 else None
 
-    def _only_done(self, move: Move, link: Link, value: int, rest: int) -> int | None:
+    def _only_done(self, move: MemberTransition, link: Link, value: int, rest: int) -> int | None:
         _, rest_after, links, observed = move.label
         if (move.value, rest_after) != (value, rest) or observed or move.open or move.is_broken:
             return None

@@ -20,12 +20,12 @@ from wavetank.model.raft.group.observed import Applied, Crashed, Restored
 from wavetank.model.raft.group.storage_actions import ApplyEntry, HearDisk
 from wavetank.model.semantic_types import MemberId
 from wavetank.search.explore.fingerprints import MemoTable
-from wavetank.search.explore.raft.encoding import Bundle, PendingObservations
+from wavetank.search.explore.raft.encoding import MemberStateSet, PendingObservations
 from wavetank.search.explore.raft.member_transitions import (
     DeferredCheck,
-    Move,
-    MoveLabel,
-    MoveTable,
+    MemberTransition,
+    MemberTransitionCache,
+    TransitionLabel,
 )
 from wavetank.search.explore.space import ReductionFailed
 
@@ -39,30 +39,30 @@ ORDERED_OBSERVATIONS = (Applied, Crashed, Restored)
 emits one splits the bundle.
 """
 
-MAX_BUNDLE_SIZE = 5_000
+MAX_MEMBER_STATE_SET_SIZE = 5_000
 
 
-class BundleStep(NamedTuple):
+class MemberStateSetStep(NamedTuple):
     """A transition of a bundle, whose visible effect is the same for all states that take it.
 
     - ``bundle``: the resulting bundle.
     - ``untold``: the pending observations of the states that take the step.
     - ``told``: their common prefix, which is passed to the monitors now.
-    - ``label``, ``open``, ``is_broken``: as in :class:`Move`.
+    - ``label``, ``open``, ``is_broken``: as in :class:`MemberTransition`.
     """
 
-    label: MoveLabel
+    label: TransitionLabel
     bundle: int
     untold: frozenset[PendingObservations]
-    told: PendingObservations
+    notified: PendingObservations
     open: tuple[DeferredCheck, ...]
     is_broken: bool
 
 
-class Bundles:
+class MemberStateSetTable:
     """Transitions of bundles. Only actions of the types in ``silent`` may be collapsed."""
 
-    def __init__(self, moves: MoveTable, silent: tuple[type, ...]) -> None:
+    def __init__(self, moves: MemberTransitionCache, silent: tuple[type, ...]) -> None:
         self.moves, self.places, self.silent = moves, moves.places, silent
         self.closed = MemoTable(self._closed)
         self._keeps_order = MemoTable[int, bool](
@@ -72,7 +72,7 @@ class Bundles:
         )
 
     def _after_silent(
-        self, move: Move, pending: PendingObservations, rest: int
+        self, move: MemberTransition, pending: PendingObservations, rest: int
     ) -> tuple[int, PendingObservations] | None:
         """Return the resulting state and pending observations if a move is silent, else None."""
         action, rest_after, links, observed = move.label
@@ -86,7 +86,7 @@ class Bundles:
             return None
         return move.value, (*pending, observed) if observed else pending
 
-    def _closed(self, key: tuple[MemberId, Bundle, int]) -> int:
+    def _closed(self, key: tuple[MemberId, MemberStateSet, int]) -> int:
         """Return the id of the bundle that closes a member's states under silent steps."""
         member, values, rest = key
         reachable, stack = set(values), list(values) if self.silent else []
@@ -97,19 +97,24 @@ class Bundles:
                 if successor is not None and successor not in reachable:
                     reachable.add(successor)
                     stack.append(successor)
-            if len(reachable) > MAX_BUNDLE_SIZE:
+            if len(reachable) > MAX_MEMBER_STATE_SET_SIZE:
                 raise ReductionFailed(
                     "confluence", f"the silent steps of member {member} do not terminate"
                 )
         return self.places.bundle(frozenset(reachable))
 
     def steps(
-        self, member: MemberId, bundle: int, rest: int, moves_of: Callable[[int], Iterable[Move]]
-    ) -> list[BundleStep]:
+        self,
+        member: MemberId,
+        bundle: int,
+        rest: int,
+        moves_of: Callable[[int], Iterable[MemberTransition]],
+    ) -> list[MemberStateSetStep]:
         """Group the moves of a bundle's states into bundle steps."""
         values = self.places.bundle.values[bundle]
         groups: dict[
-            tuple[MoveLabel, PendingObservations], list[tuple[Move, PendingObservations]]
+            tuple[TransitionLabel, PendingObservations],
+            list[tuple[MemberTransition, PendingObservations]],
         ] = {}
         for value, pending in values:
             for move in moves_of(value):
@@ -127,7 +132,7 @@ class Bundles:
             deferred = tuple([each for move, _ in moves for each in move.open])
             is_broken = any(move.is_broken for move, _ in moves)
             after = self.closed[member, successors, label.rest]
-            steps.append(BundleStep(label, after, all_pending, prefix, deferred, is_broken))
+            steps.append(MemberStateSetStep(label, after, all_pending, prefix, deferred, is_broken))
         return steps
 
 

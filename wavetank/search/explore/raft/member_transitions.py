@@ -30,7 +30,7 @@ from wavetank.search.explore.raft.recording_network import (
     Link,
     NetworkOperation,
     Queue,
-    QueueHead,
+    QueueHeadPlaceholder,
     RecordingNetwork,
 )
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, StateSpace
@@ -39,7 +39,7 @@ LINK_ACTIONS = (Deliver, Drop, Duplicate, Reorder)
 """Actions that operate on the messages in a link."""
 
 
-class MoveLabel(NamedTuple):
+class TransitionLabel(NamedTuple):
     """The externally visible effect of a step, as interned ids.
 
     - ``rest``: the shared state after the step.
@@ -65,10 +65,10 @@ class DeferredCheck(NamedTuple):
     moved: Transition[RaftGroup]
 
 
-class Move(NamedTuple):
+class MemberTransition(NamedTuple):
     """A member's step: its ``label``, the member's new state ``value``, and invariant results."""
 
-    label: MoveLabel
+    label: TransitionLabel
     value: int
     open: tuple[DeferredCheck, ...] = ()
     is_broken: bool = False
@@ -90,7 +90,7 @@ class DependentAction(NamedTuple):
     part: Any
 
 
-class MoveTable:
+class MemberTransitionCache:
     """Cache of member transitions, computed on demand.
 
     - ``alone[member, value, rest]``: the moves that depend on this member only, and the actions
@@ -132,7 +132,9 @@ class MoveTable:
                 "tables", "the action domains depend on the state of a member"
             ) from None
 
-    def _alone(self, key: tuple[MemberId, int, int]) -> tuple[list[Move], list[DependentAction]]:
+    def _alone(
+        self, key: tuple[MemberId, int, int]
+    ) -> tuple[list[MemberTransition], list[DependentAction]]:
         member, value, rest = key
         group = self.shown(rest, {member: self.places.values.values[value]}, {})
         moves, dependent = [], []
@@ -146,10 +148,10 @@ class MoveTable:
                 dependent.append(DependentAction(rule, action, looks.part))
         return moves, dependent
 
-    def _arriving(self, key: tuple[Link, LinkView, int, int]) -> list[Move] | None:
+    def _arriving(self, key: tuple[Link, LinkView, int, int]) -> list[MemberTransition] | None:
         link, shown, value, rest = key
         queue: Any = self.places.queue.values[shown.queue]
-        links: dict[Link, Any] = {link: queue if shown.is_whole else QueueHead(queue[0])}
+        links: dict[Link, Any] = {link: queue if shown.is_whole else QueueHeadPlaceholder(queue[0])}
         group = self.shown(rest, {link[1]: self.places.values.values[value]}, links)
         try:
             return self.of(self._actions[link, rest], group, link[1], rest)
@@ -158,7 +160,7 @@ class MoveTable:
 
     def of(
         self, actions: Iterable[tuple[Any, ...]], group: RaftGroup, member: MemberId, rest: int
-    ) -> list[Move]:
+    ) -> list[MemberTransition]:
         """Return the moves of the enabled ``actions``. ``group`` must have all that they may
         read.
         """
@@ -183,7 +185,7 @@ class MoveTable:
 
     def _move(
         self, rule: Rule[RaftGroup], action: Action, group: RaftGroup, member: MemberId, rest: int
-    ) -> Move:
+    ) -> MemberTransition:
         places, old_member = self.places, group.members[member]
         begin_step(action)
         try:
@@ -194,10 +196,12 @@ class MoveTable:
         finally:
             end_step()
         if deferred is None:
-            return Move(MoveLabel(action, rest), places.values(old_member), is_broken=True)
+            return MemberTransition(
+                TransitionLabel(action, rest), places.values(old_member), is_broken=True
+            )
         self.space.taken.add(rule.name)
         self.space.checks["tables"] += 1
-        after, wire = moved.world, moved.world.network
+        after, wire = moved.state, moved.state.network
         others = (each for each in group.ids if each != member)
         if not isinstance(wire, RecordingNetwork) or not is_placeholder(wire.queues):
             raise ReductionFailed("tables", f"{rule.name} replaces the network")
@@ -211,9 +215,9 @@ class MoveTable:
             if (done := wire.done_to(link))
         ]
         observed = tuple(filter(self._concerns_a_monitor, moved.observed))
-        label = MoveLabel(action, places.rest(after), tuple(links), places.seen(observed))
+        label = TransitionLabel(action, places.rest(after), tuple(links), places.seen(observed))
         new_member = after.members[member]
-        return Move(
+        return MemberTransition(
             label,
             places.values(old_member) if new_member is old_member else places.value(new_member),
             deferred,
@@ -224,7 +228,7 @@ class MoveTable:
 
         Other observations stay out of labels, because steps with different labels are never merged.
         """
-        return any(inv.is_told(seen) for inv in self._monitors)
+        return any(inv.is_notified_of(seen) for inv in self._monitors)
 
     def _ask(
         self, member: MemberId, before: RaftGroup, action: Action, moved: Transition[RaftGroup]
@@ -256,13 +260,13 @@ def check_transition(
 
     Its ``when`` condition is skipped, because it would read the whole state.
     """
-    view, after = inv.reads or inv.each, moved.world
+    view, after = inv.reads or inv.each, moved.state
     if view is not None:
         before, after = view(before), view(after)
     messages: Iterable[str] = ()
     if inv.sees is not None:
         if observations := tuple(
-            [observation for observation in moved.observed if inv.is_told(observation)]
+            [observation for observation in moved.observed if inv.is_notified_of(observation)]
         ):
             messages = inv.check(before, action, after, observations)
     elif inv.each is not None:

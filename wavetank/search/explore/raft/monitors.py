@@ -19,7 +19,7 @@ from wavetank.search.explore.raft.encoding import GroupEncoding, PendingObservat
 from wavetank.search.explore.space import ReductionFailed, SearchProblem, ViolationFound
 
 
-class Monitors:
+class MemoizedMonitors:
     """Monitor states, by id. Every method raises :class:`ViolationFound` if a monitor is violated.
 
     ``untold[bundle]`` is the id, in ``sets``, of the set of the bundle's pending observation
@@ -28,16 +28,16 @@ class Monitors:
 
     def __init__(self, places: GroupEncoding, question: SearchProblem) -> None:
         self.places = places
-        self.checker = Checker.of(question.layer, question.of_kind(Kind.HISTORY))
+        self.checker = Checker.of(question.model, question.of_kind(Kind.HISTORY))
         self.sets = Interner[frozenset[PendingObservations]]()
         self.untold = MemoTable[int, int](
             lambda bundle: self.sets(frozenset(seen for _, seen in places.bundle.values[bundle]))
         )
-        self.told = MemoTable(self._told)
+        self.after_observation = MemoTable(self._observe)
         self.in_any_order = MemoTable(self._in_any_order)
         self.overtaking = MemoTable(self._overtaking)
 
-    def _told(self, key: tuple[int, int]) -> int:
+    def _observe(self, key: tuple[int, int]) -> int:
         """Return the monitor state that follows a given state and one step's observations."""
         state, observed = key
         places, start = self.places, self.places.start
@@ -55,7 +55,7 @@ class Monitors:
 
     def after(self, state: int, *rows: Iterable[int]) -> int:
         """Return the monitor state after all the observations in ``rows``, in order."""
-        transitions = self.told
+        transitions = self.after_observation
         for observed in chain(*rows):
             state = transitions[state, observed]
         return state
@@ -72,7 +72,7 @@ class Monitors:
         states: dict[tuple[PendingObservations, ...], int] = {}
         for rows in product(*prefixes):
             reached = {
-                self.told[states[*rows[:at], row[:-1], *rows[at + 1 :]], row[-1]]
+                self.after_observation[states[*rows[:at], row[:-1], *rows[at + 1 :]], row[-1]]
                 for at, row in enumerate(rows)
                 if row
             }

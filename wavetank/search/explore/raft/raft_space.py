@@ -27,17 +27,25 @@ from wavetank.search.explore.raft.encoding import (
     MONITORS_OFFSET,
     SHARED_OFFSET,
     GroupEncoding,
-    mask_of,
+    bit_mask_of_fields,
 )
 from wavetank.search.explore.raft.invariant_checks import (
     MAX_CACHE_ENTRIES,
-    InvariantChecks,
+    MemoizedInvariantChecker,
     ProjectionCache,
 )
-from wavetank.search.explore.raft.link_confluence import Backlogs
-from wavetank.search.explore.raft.member_confluence import SILENT_ACTIONS, Bundles, BundleStep
-from wavetank.search.explore.raft.member_transitions import LinkView, Move, MoveTable
-from wavetank.search.explore.raft.monitors import Monitors
+from wavetank.search.explore.raft.link_confluence import LinkQueueSetTable
+from wavetank.search.explore.raft.member_confluence import (
+    SILENT_ACTIONS,
+    MemberStateSetStep,
+    MemberStateSetTable,
+)
+from wavetank.search.explore.raft.member_transitions import (
+    LinkView,
+    MemberTransition,
+    MemberTransitionCache,
+)
+from wavetank.search.explore.raft.monitors import MemoizedMonitors
 from wavetank.search.explore.raft.recording_network import Link
 from wavetank.search.explore.space import (
     SAFETY_KINDS,
@@ -46,8 +54,12 @@ from wavetank.search.explore.space import (
     StateSpace,
     ViolationFound,
 )
-from wavetank.search.explore.symmetry import Renamings, check_symmetry, checking_symmetric_states
-from wavetank.search.explore.unoptimized_space import DirectSpace, SearchState
+from wavetank.search.explore.symmetry import (
+    SymmetryPermutations,
+    check_symmetry,
+    violations_as_symmetry_errors,
+)
+from wavetank.search.explore.unoptimized_space import SearchState, UnoptimizedStateSpace
 
 TransitionRow = tuple[int, int, MemoTable[int, int], Action]
 """A transition: its delta, the mask and table of an additional delta, and the action."""
@@ -62,7 +74,7 @@ class RaftSpace(StateSpace):
     def __init__(
         self,
         question: SearchProblem,
-        renamings: Renamings | None = None,
+        renamings: SymmetryPermutations | None = None,
         *,
         confluence: bool = False,
     ) -> None:
@@ -70,19 +82,21 @@ class RaftSpace(StateSpace):
         for inv in question.of_kind(*SAFETY_KINDS):
             if inv.all_ghosts:
                 raise ReductionFailed("tables", f"{inv.name} reads ghost variables")
-        self.plain = DirectSpace(question)
-        self.places = places = GroupEncoding(question.layer.start(question.config), renamings)
-        self.moves = MoveTable(places, question, self)
-        self.bundles = Bundles(self.moves, SILENT_ACTIONS if confluence else ())
-        self.monitors = Monitors(places, question)
-        self.questions = InvariantChecks(places, question.of_kind(Kind.ALWAYS))
-        self._members = mask_of(places.members.values())
+        self.plain = UnoptimizedStateSpace(question)
+        self.places = places = GroupEncoding(question.model.start(question.config), renamings)
+        self.moves = MemberTransitionCache(places, question, self)
+        self.bundles = MemberStateSetTable(self.moves, SILENT_ACTIONS if confluence else ())
+        self.monitors = MemoizedMonitors(places, question)
+        self.questions = MemoizedInvariantChecker(places, question.of_kind(Kind.ALWAYS))
+        self._members = bit_mask_of_fields(places.members.values())
         self._of_members = MemoTable(self._rows_of_members)
         self._tables = [(self._members | FIELD_MASK, self._of_members)]
         self._senders_look = any(rule.action is ReportSnapshot for rule in self.moves.rules)
-        self.backlogs = Backlogs(self.moves, confluence=confluence)
+        self.backlogs = LinkQueueSetTable(self.moves, confluence=confluence)
         for link, at in places.links.items():
-            source, target = (mask_of((SHARED_OFFSET, at, places.members[end])) for end in link)
+            source, target = (
+                bit_mask_of_fields((SHARED_OFFSET, at, places.members[end])) for end in link
+            )
             self._tables.append((target, MemoTable(partial(self._rows_of_link, link))))
             if self._senders_look:
                 self._tables.append((source, MemoTable(partial(self._rows_of_sender, link))))
@@ -95,14 +109,14 @@ class RaftSpace(StateSpace):
 
     def number(self, place: SearchState) -> int:
         """Encode a search state as an integer."""
-        places, rest = self.places, self.places.rest(place.world)
+        places, rest = self.places, self.places.rest(place.state)
         bundles = [
             self.bundles.closed[each, frozenset({(places.value(member), ())}), rest]
-            for each, member in place.world.members.items()
+            for each, member in place.state.members.items()
         ]
-        return places.number(place.world, place.monitors, bundles)
+        return places.number(place.state, place.monitors, bundles)
 
-    def worlds(self, place: int, most: int | None = None) -> Iterator[SearchState]:
+    def states_at(self, place: int, most: int | None = None) -> Iterator[SearchState]:
         """Yield the states that an encoded state represents: one, unless confluence is enabled.
 
         With ``most``, yield an evenly spaced sample of at most that many.
@@ -155,7 +169,12 @@ class RaftSpace(StateSpace):
 
     def _news(self) -> int:
         """Return how often the model or an invariant has been evaluated."""
-        tables: list[Sized] = [self._alone, self._arriving, self._of_two, self.monitors.told]
+        tables: list[Sized] = [
+            self._alone,
+            self._arriving,
+            self._of_two,
+            self.monitors.after_observation,
+        ]
         tables.append(self.backlogs.ignored)
         return sum(len(each) for each in tables) + self.checks["tables"] + self.questions.asked
 
@@ -190,7 +209,7 @@ class RaftSpace(StateSpace):
         """Check the state invariants, and the monitors on the observations of silent steps."""
         evaluated = self.questions.ask(places)
         if self.places.renamings is not None and evaluated:
-            with checking_symmetric_states():
+            with violations_as_symmetry_errors():
                 self.questions.ask([twin for each in evaluated for twin in self.places.twins(each)])
         monitors, mask = self.monitors, self._members | FIELD_MASK << MONITORS_OFFSET
         for place in {place & mask for place in places} if self.bundles.silent else ():
@@ -207,7 +226,7 @@ class RaftSpace(StateSpace):
         try:
             expected = [
                 successor
-                for each in self.worlds(place, 4)
+                for each in self.states_at(place, 4)
                 for _, successor in self.plain.steps(each)
             ]
         except ViolationFound:
@@ -224,7 +243,7 @@ class RaftSpace(StateSpace):
             raise ReductionFailed(
                 "confluence", "a rule leads to a state that the reduced search misses"
             )
-        elif self.questions.has_left_out(place, list(map(self.number, self.worlds(place, 16)))):
+        elif self.questions.has_left_out(place, list(map(self.number, self.states_at(place, 16)))):
             raise ReductionFailed("confluence", "invariants were not checked on a skipped state")
         if self.places.renamings is not None and expected:
             self._look_at_names(expected[place % len(expected)])
@@ -232,8 +251,8 @@ class RaftSpace(StateSpace):
     def _look_at_names(self, state: SearchState) -> None:
         """Check that stripping name-dependent data from a state does not change its successors."""
         places = self.places
-        members = [places.values.values[places.value(m)] for m in state.world.members.values()]
-        tidied = evolve(state, world=evolve(state.world, members=places.by_id(members)))
+        members = [places.values.values[places.value(m)] for m in state.state.members.values()]
+        tidied = evolve(state, state=evolve(state.state, members=places.by_id(members)))
         with suppress(ViolationFound):  # the search reports it when it gets there
             one, other = self.plain.after([state, tidied])
             if set(map(self.number, one)) != set(map(self.number, other)):
@@ -243,7 +262,7 @@ class RaftSpace(StateSpace):
 
     def _is_among(self, state: SearchState, numbers: list[int]) -> bool:
         places, encoded = self.places, self.number(state)
-        values = [places.value(member) for member in state.world.members.values()]
+        values = [places.value(member) for member in state.state.members.values()]
         queues = places.backlogs(encoded)
         for place in numbers:
             if (place ^ encoded) & FIELD_MASK or not all(map(le, queues, places.backlogs(place))):
@@ -293,8 +312,10 @@ class RaftSpace(StateSpace):
         links = dict(self.places.links)
         if isinstance(action, Deliver):
             del links[action.source, action.target]
-            return not changed & (self._members | mask_of(links.values()))
-        return isinstance(action, SILENT_ACTIONS) and not changed & mask_of(links.values())
+            return not changed & (self._members | bit_mask_of_fields(links.values()))
+        return isinstance(action, SILENT_ACTIONS) and not changed & bit_mask_of_fields(
+            links.values()
+        )
 
     def _rows_of_members(self, place: int) -> list[TransitionRow]:
         self._grown += 1
@@ -323,7 +344,7 @@ class RaftSpace(StateSpace):
 
     def _further(
         self, member: MemberId, rest: int, part: Any, shown: Any, value: int
-    ) -> list[Move]:
+    ) -> list[MemberTransition]:
         """Return the member's moves that read ``part``, which is another member or a link."""
         actions = [each for each in self.moves.alone[member, value, rest][1] if each.part == part]
         if not actions:
@@ -367,7 +388,7 @@ class RaftSpace(StateSpace):
         link, shown, bundle, rest = key
         is_ignored = self.backlogs.ignored[link, shown, bundle, rest] is not None
 
-        def moves_of(value: int) -> list[Move]:
+        def moves_of(value: int) -> list[MemberTransition]:
             moves = self.moves.arriving[link, shown, value, rest] or ()
             return [m for m in moves if not (is_ignored and type(m.label.action) is Deliver)]
 
@@ -387,12 +408,14 @@ class RaftSpace(StateSpace):
             label = step.label
             difference = places.difference(SHARED_OFFSET, rest, label.rest)
             difference += places.difference(places.members[member], bundle, step.bundle)
-            mask = mask_of(at for at, _ in label.links) | (FIELD_MASK << shown.at if shown else 0)
-            if label.seen or step.told:
+            mask = bit_mask_of_fields(at for at, _ in label.links) | (
+                FIELD_MASK << shown.at if shown else 0
+            )
+            if label.seen or step.notified:
                 mask |= FIELD_MASK << MONITORS_OFFSET
             if step.open or (label.seen and self.bundles.silent):
                 mask |= self._members ^ FIELD_MASK << places.members[member]
-            effect = member, shown, label[2:], step.told, step.untold, step.is_broken
+            effect = member, shown, label[2:], step.notified, step.untold, step.is_broken
             if (key := (effect, *map(id, step.open))) not in self._shared:
                 extra = self._shared[key] = MemoTable(partial(self._more, member, step, shown))
                 self._growing.append(extra)
@@ -400,7 +423,9 @@ class RaftSpace(StateSpace):
             rows.append((difference, mask, self._shared[key], label.action))
         return rows
 
-    def _more(self, member: MemberId, step: BundleStep, shown: LinkView | None, place: int) -> int:
+    def _more(
+        self, member: MemberId, step: MemberStateSetStep, shown: LinkView | None, place: int
+    ) -> int:
         """Return a step's delta for the links and monitors. Raises :class:`ViolationFound`."""
         self._grown += 1
         if step.is_broken:
@@ -414,15 +439,15 @@ class RaftSpace(StateSpace):
             difference += self.backlogs.difference[at, place >> at & FIELD_MASK, done, view]
         monitors, state = self.monitors, place >> MONITORS_OFFSET & FIELD_MASK
         if not observed:
-            next_state = monitors.after(state, step.told)
+            next_state = monitors.after(state, step.notified)
         elif self.bundles.silent:
             fields = self.places.members.items()
             others = [
                 monitors.untold[place >> at & FIELD_MASK] for each, at in fields if each != member
             ]
             next_state = monitors.overtaking[
-                state, step.told, observed, (monitors.sets(step.untold), *others)
+                state, step.notified, observed, (monitors.sets(step.untold), *others)
             ]
         else:
-            next_state = monitors.told[state, observed]
+            next_state = monitors.after_observation[state, observed]
         return difference + self.places.difference(MONITORS_OFFSET, state, next_state)

@@ -26,7 +26,7 @@ NetworkOperation = tuple[str, tuple[Any, ...]]
 QUEUE_TAIL = "messages behind the head of a queue"
 
 
-class QueueHead(Placeholder):
+class QueueHeadPlaceholder(Placeholder):
     """A queue placeholder that exposes only the oldest message; the others are
     :data:`QUEUE_TAIL`.
     """

@@ -2,8 +2,8 @@
 
 The visited set holds a fingerprint of each state, and the parent log holds the state from which it
 was reached. With these, any process can reconstruct any state. That is how a counterexample is
-built, how work moves between workers, and how a checkpoint is resumed. :func:`search` coordinates
-the workers.
+built, how work moves between workers, and how a checkpoint is resumed. :func:`run_search`
+coordinates the workers.
 """
 
 from wavetank.search.explore.search.coordinator import (
@@ -13,7 +13,7 @@ from wavetank.search.explore.search.coordinator import (
     SearchLimits,
     SearchOptions,
     SearchResult,
-    search,
+    run_search,
 )
 
 __all__ = [
@@ -23,5 +23,5 @@ __all__ = [
     "SearchLimits",
     "SearchOptions",
     "SearchResult",
-    "search",
+    "run_search",
 ]

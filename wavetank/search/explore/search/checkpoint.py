@@ -24,7 +24,7 @@ from typing import IO, Any
 
 from wavetank.core.support.errors import BadInput
 from wavetank.core.support.platforms import require_posix
-from wavetank.search.explore.search.parent_log import RECORD, Frontier, ParentLog
+from wavetank.search.explore.search.parent_log import RECORD_STRUCT, Frontier, ParentLog
 from wavetank.version import __version__
 
 CHECKPOINT_FILE = "checkpoint"
@@ -99,7 +99,7 @@ class Checkpoint:
             )
         self.inherited, self.inherited_from = head.get("inherited", (0, ""))
         release = head.get("wavetank", "0.1.0")
-        other = _differences(head["about"], self.about)
+        other = _differing_keys(head["about"], self.about)
         if release != __version__ and "code" in other:
             other.remove("code")
             if set(head["about"]["invariants"]) < set(self.about["invariants"]):
@@ -141,7 +141,7 @@ class Checkpoint:
         """Open a worker's trail file, truncated to its length at the last save."""
         path, (length, checksum) = self.folder / f"trail-{worker}", self._trails[worker]
         file = path.open("a+b")
-        file.truncate(length * RECORD.size)
+        file.truncate(length * RECORD_STRUCT.size)
         if _extend_checksum(file, 0, 0) != checksum:
             file.close()
             raise self._damaged(path.name)
@@ -177,7 +177,7 @@ class Checkpoint:
         fresh.replace(self.folder / CHECKPOINT_FILE)
 
 
-def _differences(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
+def _differing_keys(saved: dict[str, Any], wanted: dict[str, Any]) -> list[str]:
     """Return the keys in which two descriptions of a search differ.
 
     The order of the invariants and the class names in the actions follow from the code, which has
@@ -213,7 +213,7 @@ def _without_new_defaults(config: Any, saved: Any, settings: Any) -> Any:
 
 def _extend_checksum(file: IO[bytes], records: int, checksum: int) -> int:
     """Return a file's CRC, given the ``checksum`` of its first ``records`` records."""
-    at = records * RECORD.size
+    at = records * RECORD_STRUCT.size
     while more := os.pread(file.fileno(), 1 << 20, at):
         checksum, at = zlib.crc32(more, checksum), at + len(more)
     return checksum

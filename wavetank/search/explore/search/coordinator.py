@@ -101,7 +101,7 @@ ProgressCallback = Callable[[SearchResult], None]
 NO_LIMITS, DEFAULT_OPTIONS = SearchLimits(), SearchOptions()
 
 
-def search(
+def run_search(
     space: StateSpace,
     limits: SearchLimits = NO_LIMITS,
     on_progress: ProgressCallback = lambda searched: None,

@@ -15,7 +15,7 @@ from typing import IO, Any
 from wavetank.model.interface import Action
 from wavetank.search.explore.space import ReductionFailed, StateSpace, ViolationFound
 
-RECORD = Struct("QQ")
+RECORD_STRUCT = Struct("QQ")
 RECORD_BITS = 40
 
 Frontier = Mapping[int, Sequence[int]]
@@ -30,12 +30,12 @@ class ParentLog:
 
     def lengths(self) -> list[int]:
         """Return the number of records in each file."""
-        return [os.fstat(file.fileno()).st_size // RECORD.size for file in self.files]
+        return [os.fstat(file.fileno()).st_size // RECORD_STRUCT.size for file in self.files]
 
     def append(self, worker: int, fingerprints: list[int], parents: list[int]) -> range:
         """Append records to a worker's file, and return their numbers."""
         file = self.files[worker]
-        first = (worker << RECORD_BITS) + file.seek(0, os.SEEK_END) // RECORD.size
+        first = (worker << RECORD_BITS) + file.seek(0, os.SEEK_END) // RECORD_STRUCT.size
         records = parents * 2
         records[::2], records[1::2] = fingerprints, parents
         file.write(array("Q", records))
@@ -44,13 +44,15 @@ class ParentLog:
 
     def _record(self, number: int) -> tuple[int, ...]:
         worker, at = divmod(number, 1 << RECORD_BITS)
-        return RECORD.unpack(os.pread(self.files[worker].fileno(), RECORD.size, at * RECORD.size))
+        return RECORD_STRUCT.unpack(
+            os.pread(self.files[worker].fileno(), RECORD_STRUCT.size, at * RECORD_STRUCT.size)
+        )
 
     def fingerprints(self) -> Iterator[Sequence[int]]:
         """Yield all recorded fingerprints, in batches."""
         for file in self.files:
             file.seek(0)
-            while records := file.read(RECORD.size << 16):
+            while records := file.read(RECORD_STRUCT.size << 16):
                 yield array("Q", records)[::2]
 
     def places(self, space: StateSpace, waiting: Frontier) -> Iterator[tuple[int, list[Any]]]:
@@ -75,7 +77,7 @@ class ParentLog:
                 found = zip(space.fingerprints(after), after, strict=True)
                 rebuilt.update({wanted[each]: place for each, place in found if each in wanted})
             if len(rebuilt) < len(records):
-                raise _path_lost_error()
+                raise _path_reconstruction_error()
 
     def way(self, space: StateSpace, number: int) -> tuple[Action, ...]:
         """Return the actions that lead to state ``number`` and on to the violation that follows
@@ -93,10 +95,10 @@ class ParentLog:
                     place = successor
                     break
             else:
-                raise _path_lost_error()
+                raise _path_reconstruction_error()
         last = find_violating_actions(space, place)
         if last is None:
-            raise _path_lost_error()
+            raise _path_reconstruction_error()
         return (*actions, *last)
 
 
@@ -113,5 +115,5 @@ def find_violating_actions(space: StateSpace, place: Any) -> tuple[Action, ...] 
     return None
 
 
-def _path_lost_error() -> ReductionFailed:
+def _path_reconstruction_error() -> ReductionFailed:
     return ReductionFailed("symmetry", "the path to a visited state cannot be reconstructed")

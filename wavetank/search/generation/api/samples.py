@@ -11,13 +11,13 @@ import yaml
 
 
 @cache
-def sample_file(name: str) -> Any:
+def load_sample_file(name: str) -> Any:
     """Return the content of a file, which the caller must not modify."""
     text = Path(__file__).with_name(f"{name}.yaml").read_text(encoding="utf-8")
     return yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
 
 
-def samples(section: str, namespace: str) -> list[Any]:
+def load_samples(section: str, namespace: str) -> list[Any]:
     """Return a copy of a section of ``objects.yaml``, for use in ``namespace``."""
-    text = json.dumps(sample_file("objects")[section])
+    text = json.dumps(load_sample_file("objects")[section])
     return list(json.loads(text.replace("NAMESPACE", namespace)))

@@ -14,31 +14,31 @@ from functools import cache
 from typing import Any
 
 from wavetank.invariants.kube.oracle.api_patches import (
-    merge_patched,
+    apply_merge_patch,
 )
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.requests import PATCH_TYPES
-from wavetank.model.client.flags import BUDGET_CONDITIONS
+from wavetank.model.client.flags import PDB_CONDITIONS_FLAG
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.cluster.edits import ApiRequest
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.api.derived_steps import (
-    Step,
+    SessionStep,
+    dry_run_variant_steps,
     life_cycle_steps,
-    schema_steps,
-    variant_steps,
+    schema_ratcheting_steps,
 )
 from wavetank.search.generation.api.field_overrides import sample_objects
-from wavetank.search.generation.api.samples import sample_file
+from wavetank.search.generation.api.samples import load_sample_file
 
-SUBJECT = "api_requests"
+API_REQUESTS_SUBJECT = "api_requests"
 """The ``subject`` of a recipe whose ``session`` names one of these clusters."""
 
-PARTS = 4
+SAMPLE_SESSION_COUNT = 4
 """The number of sessions over which the sample objects are spread."""
 
 
-_METHODS = {
+_HTTP_METHOD_BY_COMMAND = {
     **dict.fromkeys(("create", "try", "mistake", "post"), "POST"),
     **dict.fromkeys(PATCH_TYPES, "PATCH"),
     "put": "PUT",
@@ -53,22 +53,24 @@ _IDLE_CONTROLLER = "cordon-taint-controller"
 
 def session_names() -> list[str]:
     """Return the names of all sessions."""
-    derived = [f"{name}-{part}" for name in ("kinds", "fields") for part in range(PARTS)]
-    return [*sample_file("sessions")["sessions"], "schemas", *derived]
+    derived = [
+        f"{name}-{part}" for name in ("kinds", "fields") for part in range(SAMPLE_SESSION_COUNT)
+    ]
+    return [*load_sample_file("sessions")["sessions"], "schemas", *derived]
 
 
 @cache
 def session_config(name: str) -> KubeConfig:
     """Return the cluster of a session. That of an unknown session has no requests."""
-    written, (family, _, part) = sample_file("sessions"), name.partition("-")
+    written, (family, _, part) = load_sample_file("sessions"), name.partition("-")
     steps = [step for each in written["sessions"].get(name, ()) for step in each.items()]
     if name == "schemas":
-        steps = list(schema_steps())
+        steps = list(schema_ratcheting_steps())
     elif not steps and name in session_names():
-        derive = variant_steps if family == "fields" else life_cycle_steps
-        indexes = range(int(part), len(sample_objects()), PARTS)
+        derive = dry_run_variant_steps if family == "fields" else life_cycle_steps
+        indexes = range(int(part), len(sample_objects()), SAMPLE_SESSION_COUNT)
         steps = [step for index in indexes for step in derive(index)]
-    requests = tuple(_requests(steps))
+    requests = tuple(_requests_from_steps(steps))
     return KubeConfig(
         nodes=(),
         objects=(),
@@ -76,12 +78,12 @@ def session_config(name: str) -> KubeConfig:
         requests=requests,
         max_user_operations=2 * len(requests),
         user_operations=("send_request",),
-        flags=FrozenMap({BUDGET_CONDITIONS: 1}),
+        flags=FrozenMap({PDB_CONDITIONS_FLAG: 1}),
         faults=FrozenMap(),
     )
 
 
-def _collection(obj: Any) -> str:
+def _collection_path(obj: Any) -> str:
     row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
     root = f"/apis/{version}" if "/" in version else f"/api/{version}"
     if row is None or row.namespaced:
@@ -89,34 +91,38 @@ def _collection(obj: Any) -> str:
     return f"{root}/{row.plural if row else obj['kind'].lower() + 's'}"
 
 
-def _completed(manifest: Any) -> Any:
+def _with_default_version_and_name(manifest: Any) -> Any:
     version = manifest.get("apiVersion") or KINDS[manifest["kind"]].api_version
     metadata = {"name": "x"} | manifest.get("metadata", {})
     return manifest | {"apiVersion": version, "metadata": metadata}
 
 
-def _requests(steps: Iterable[Step]) -> Iterator[ApiRequest]:
+def _requests_from_steps(steps: Iterable[SessionStep]) -> Iterator[ApiRequest]:
     current: Any = None
     for command, body in steps:
         command, _, query = command.partition("?")
         verb, _, subresource = command.partition("/")
         if verb in ("create", "use"):
-            current = body = _completed(body)
+            current = body = _with_default_version_and_name(body)
         target = current
         if verb == "container":
-            first = merge_patched(current["spec"]["containers"][0], body)
+            first = apply_merge_patch(current["spec"]["containers"][0], body)
             verb, body = "try", {"spec": {"containers": [first]}}
         if verb == "try":
-            target = body = merge_patched(merge_patched(current, {"metadata": {"name": "t"}}), body)
+            target = body = apply_merge_patch(
+                apply_merge_patch(current, {"metadata": {"name": "t"}}), body
+            )
         elif verb == "put" and body is not None:
-            body = merge_patched(current, body)
+            body = apply_merge_patch(current, body)
         elif verb in ("apply", "post"):
             head = {key: current[key] for key in ("apiVersion", "kind")}
-            body = merge_patched(head | {"metadata": {"name": current["metadata"]["name"]}}, body)
+            body = apply_merge_patch(
+                head | {"metadata": {"name": current["metadata"]["name"]}}, body
+            )
         if verb != "use":
             yield ApiRequest(
-                _METHODS[verb],
-                _collection(target),
+                _HTTP_METHOD_BY_COMMAND[verb],
+                _collection_path(target),
                 "" if verb in ("list", "deleteall") else target["metadata"]["name"],
                 subresource,
                 "dryRun=All" if verb in ("try", "mistake") else query,

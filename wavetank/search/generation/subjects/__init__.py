@@ -14,11 +14,11 @@ from importlib import import_module
 from typing import TypeAlias
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft
+from wavetank.search.generation.draft import ClusterDraft
 
-Subject: TypeAlias = Callable[[Choices, Draft], None]
+Subject: TypeAlias = Callable[[Choices, ClusterDraft], None]
 
-SIMPLEST = "deployment"
+SIMPLEST_SUBJECT = "deployment"
 """The subject that generated clusters shrink to."""
 
 
@@ -27,4 +27,4 @@ def all_subjects() -> Mapping[str, Subject]:
     """Return the subjects by their functions' names, the simplest first."""
     modules = (import_module(f"{__name__}.{each.name}") for each in pkgutil.iter_modules(__path__))
     found = {subject.__name__: subject for module in modules for subject in module.SUBJECTS}
-    return {SIMPLEST: found[SIMPLEST], **found}
+    return {SIMPLEST_SUBJECT: found[SIMPLEST_SUBJECT], **found}

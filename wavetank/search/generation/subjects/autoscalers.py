@@ -9,16 +9,23 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+from wavetank.model.controllers.autoscaling.metrics import (
+    LOAD_ANNOTATION_PREFIX,
+    USAGE_ANNOTATION_PREFIX,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
-from wavetank.search.generation.subjects.replica_sets import BEGINS, LABELS, add_controller_settings
+from wavetank.search.generation.subjects.replica_sets import (
+    LABELS,
+    START_TIME,
+    add_controller_settings,
+)
 
-LOADS = (50, 100, 150, 300, 10, 55, 90, 105, 0, None)
+METRIC_LOADS = (50, 100, 150, 300, 10, 55, 90, 105, 0, None)
 
-HUGE_LOADS = (50 * 2**31, 50 * 2**32 + 50)
+INT32_OVERFLOW_LOADS = (50 * 2**31, 50 * 2**32 + 50)
 """Loads whose replica count would wrap around in an int32: to a negative number, and to one."""
 
 _METRIC_NAMES = {
@@ -36,25 +43,27 @@ _METRIC_NAMES = {
 """The name of the metric that each type of generated metric reads."""
 
 
-def _quantity(name: str, amount: int | None) -> str | None:
+def _format_quantity(name: str, amount: int | None) -> str | None:
     return None if amount is None else f"{amount}{'Mi' if name == 'memory' else 'm'}"
 
 
-def _metric(type: str, kind: str, goal: int) -> Manifest:
+def _metric_spec(type: str, kind: str, goal: int) -> Manifest:
     """Return a metric of one of the types in ``_METRIC_NAMES``, for a target of this kind."""
     name = _METRIC_NAMES[type]
     target: Manifest = {"type": "Utilization", "averageUtilization": goal}
     if type == "pods" or type.endswith("Average"):
-        target = {"type": "AverageValue", "averageValue": _quantity(name, goal)}
+        target = {"type": "AverageValue", "averageValue": _format_quantity(name, goal)}
     elif type in ("object", "otherObject", "external"):
-        target = {"type": "Value", "value": _quantity(name, goal)}
+        target = {"type": "Value", "value": _format_quantity(name, goal)}
     resource, custom = (
         {"name": name, "target": target},
         {"metric": {"name": name}, "target": target},
     )
     if type == "container":
         return {"type": "ContainerResource", "containerResource": resource | {"container": "web"}}
-    described = {"describedObject": _reference(kind, "www" if type == "otherObject" else "web")}
+    described = {
+        "describedObject": _scale_target_ref(kind, "www" if type == "otherObject" else "web")
+    }
     by_name: dict[str, Manifest] = {
         "rps": {"type": "Pods", "pods": custom},
         "hits": {"type": "Object", "object": custom | described},
@@ -63,11 +72,11 @@ def _metric(type: str, kind: str, goal: int) -> Manifest:
     return by_name.get(name, {"type": "Resource", "resource": resource})
 
 
-def _reference(kind: str, name: str) -> Manifest:
+def _scale_target_ref(kind: str, name: str) -> Manifest:
     return {"apiVersion": "apps/v1", "kind": kind, "name": name}
 
 
-def _add_target(choices: Choices, draft: Draft, kind: str) -> Manifest:
+def _add_scale_target(choices: Choices, draft: ClusterDraft, kind: str) -> Manifest:
     template = pod_template(choices, draft, LABELS)
     pod, requests = template["spec"], {"cpu": "100m", "memory": "100Mi"}
     pod["containers"][0]["resources"] = {"requests": requests}
@@ -92,33 +101,39 @@ def _add_target(choices: Choices, draft: Draft, kind: str) -> Manifest:
 
 
 def _add_loads(
-    choices: Choices, draft: Draft, target: Manifest, scaler: Manifest, names: Iterable[str]
+    choices: Choices, draft: ClusterDraft, target: Manifest, scaler: Manifest, names: Iterable[str]
 ) -> None:
     """Declare the load for each metric, and let it change for the workload or for single pods."""
     for name in names:
         carrier = scaler if name == "queue" else target
         annotations = carrier["metadata"].setdefault("annotations", {})
-        load = choices.pick(f"load.{name}", *LOADS, *HUGE_LOADS)
-        annotations[LOAD + name] = _quantity(name, load)
-        changes = [(carrier["kind"], "default/web", LOAD, amount) for amount in LOADS]
+        load = choices.pick(f"load.{name}", *METRIC_LOADS, *INT32_OVERFLOW_LOADS)
+        annotations[LOAD_ANNOTATION_PREFIX + name] = _format_quantity(name, load)
+        changes = [
+            (carrier["kind"], "default/web", LOAD_ANNOTATION_PREFIX, amount)
+            for amount in METRIC_LOADS
+        ]
         if name not in ("hits", "queue"):
-            changes += [("Pod", "default/web-*", USAGE, amount) for amount in (10, 60, 200)]
+            changes += [
+                ("Pod", "default/web-*", USAGE_ANNOTATION_PREFIX, amount)
+                for amount in (10, 60, 200)
+            ]
         for kind, pattern, prefix, amount in changes:
-            body = {"metadata": {"annotations": {prefix + name: _quantity(name, amount)}}}
+            body = {"metadata": {"annotations": {prefix + name: _format_quantity(name, amount)}}}
             draft.extend("patches", ObjectPatch(kind, pattern, body))
 
 
-def add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manifest:
+def add_autoscaled_workload(choices: Choices, draft: ClusterDraft, *types: str | None) -> Manifest:
     """Add a workload and its autoscaler with these types of metric. Return the autoscaler."""
     add_nodes(choices, draft, ("a",))
     kind = choices.pick("plane.kind", "ReplicaSet", "ReplicaSet", "Deployment")
-    target = _add_target(choices.within("web"), draft, kind)
+    target = _add_scale_target(choices.within("web"), draft, kind)
     goal, least = choices.pick("hpa.goal", 50, 50, 50, 150), choices.pick("hpa.min", 1, 1, 1, 2)
     spec = {
-        "scaleTargetRef": _reference(kind, "web"),
+        "scaleTargetRef": _scale_target_ref(kind, "web"),
         "minReplicas": least,
         "maxReplicas": max(least, choices.pick("hpa.max", 3, 5, 5, 2, 1)),
-        "metrics": [_metric(each, kind, goal) for each in types if each],
+        "metrics": [_metric_spec(each, kind, goal) for each in types if each],
     }
     scaler = draft.add("HorizontalPodAutoscaler", "web", spec=spec)
     _add_loads(choices, draft, target, scaler, dict.fromkeys(_METRIC_NAMES[t] for t in types if t))
@@ -126,7 +141,7 @@ def add_autoscaled(choices: Choices, draft: Draft, *types: str | None) -> Manife
     draft.extend("patches", *(ObjectPatch(kind, "default/web", each) for each in scales))
     draft.extend("patches", ObjectPatch("Pod", "default/*", {"spec": {"activeDeadlineSeconds": 1}}))
     add_controller_settings(choices, draft)
-    draft.settings["begins"] = BEGINS
+    draft.settings["begins"] = START_TIME
     draft.emphasis |= {"time": 4, "patch_object": 2, "lose_readiness": 2}
     return scaler
 
@@ -148,11 +163,11 @@ def _scaling_rules(choices: Choices) -> Manifest:
     }
 
 
-def autoscaler(choices: Choices, draft: Draft) -> None:
+def autoscaler(choices: Choices, draft: ClusterDraft) -> None:
     """An autoscaler with one or two metrics of any type, and sometimes a second autoscaler."""
     first = choices.pick("hpa.metric", "cpu", "pods", *_METRIC_NAMES)
     second = choices.pick("hpa.second", *(None,) * 4, "pods", "externalAverage", "cpu")
-    spec = add_autoscaled(choices, draft, first, second)["spec"]
+    spec = add_autoscaled_workload(choices, draft, first, second)["spec"]
     if choices.flag("hpa.immediate"):
         spec["behavior"] = {"scaleDown": {"stabilizationWindowSeconds": 0}}
     kind = spec["scaleTargetRef"]["kind"]
@@ -165,7 +180,11 @@ def autoscaler(choices: Choices, draft: Draft) -> None:
         "otherNamespace": ("other", kind, "web"),
     }
     if rival := choices.choose("rival", rivals, first=10):
-        other = {"scaleTargetRef": _reference(*rival[1:]), "minReplicas": 1, "maxReplicas": 5}
+        other = {
+            "scaleTargetRef": _scale_target_ref(*rival[1:]),
+            "minReplicas": 1,
+            "maxReplicas": 5,
+        }
         other = spec | other
         draft.add("HorizontalPodAutoscaler", "www", metadata={"namespace": rival[0]}, spec=other)
     if namespace := choices.pick("bystander", *(None,) * 6, "default", "other"):
@@ -175,9 +194,11 @@ def autoscaler(choices: Choices, draft: Draft) -> None:
         draft.add("Pod", "bystander", metadata=metadata, spec=pod)
 
 
-def autoscaler_behavior(choices: Choices, draft: Draft) -> None:
+def autoscaler_behavior(choices: Choices, draft: ClusterDraft) -> None:
     """An autoscaler with stabilization windows and scaling policies."""
-    scaler = add_autoscaled(choices, draft, choices.pick("hpa.metric", "externalAverage", "pods"))
+    scaler = add_autoscaled_workload(
+        choices, draft, choices.pick("hpa.metric", "externalAverage", "pods")
+    )
     scaler["spec"]["behavior"] = {
         "scaleUp": _scaling_rules(choices.within("up")),
         "scaleDown": _scaling_rules(choices.within("down")),

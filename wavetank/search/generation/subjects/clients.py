@@ -2,16 +2,16 @@
 
 from __future__ import annotations
 
-from wavetank.search.generation.bound_pods import run_only
+from wavetank.search.generation.bound_pods import run_only_controllers
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft
+from wavetank.search.generation.draft import ClusterDraft
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_service
 from wavetank.search.generation.revisions import LABELS
 
 
-def _add_workload(choices: Choices, draft: Draft, *kinds: str) -> None:
+def _add_workload(choices: Choices, draft: ClusterDraft, *kinds: str) -> None:
     add_nodes(choices, draft, ("a",))
     web = choices.within("web")
     spec = {
@@ -22,20 +22,20 @@ def _add_workload(choices: Choices, draft: Draft, *kinds: str) -> None:
     draft.add(choices.pick("plane.kind", *kinds), "web", spec=spec)
 
 
-def leader_election(choices: Choices, draft: Draft) -> None:
+def leader_election(choices: Choices, draft: ClusterDraft) -> None:
     """Replicated controllers whose leaders crash, shut down or hang, and whose clocks differ."""
     if choices.flag("plane.workload", 3):
         _add_workload(choices, draft, "ReplicaSet")
-        run_only(draft, "replicaset-controller", "scheduler")
+        run_only_controllers(draft, "replicaset-controller", "scheduler")
     else:
         add_service(choices.within("service"), draft, LABELS)
-        run_only(draft, "endpointslice-controller")
+        run_only_controllers(draft, "endpointslice-controller")
     draft.settings["controller_replicas"] = choices.pick("plane.replicas", 2, 2, 3)
     draft.faults |= {"stop leader": 3, "miss deadline": 1, "skew clock": 2}
     draft.emphasis |= {"crash": 4, "stop_leader": 2, "skew_clock": 2, "time": 4}
 
 
-def api_server_failover(choices: Choices, draft: Draft) -> None:
+def api_server_failover(choices: Choices, draft: ClusterDraft) -> None:
     """Two API servers with short watch windows, which lag, crash and take over clients."""
     _add_workload(choices, draft, "ReplicaSet", "StatefulSet", "Deployment")
     if choices.flag("service", 3):

@@ -5,15 +5,19 @@ from __future__ import annotations
 from wavetank.model.api.times import parse_time
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.subjects.jobs import HOLD, TTL_CONTROLLER, job_pod_template
+from wavetank.search.generation.subjects.jobs import (
+    HOLD_FINALIZER,
+    TTL_CONTROLLER,
+    job_pod_template,
+)
 
-BEGINS = "2026-01-01T00:00:50Z"
+START_TIME = "2026-01-01T00:00:50Z"
 """The initial time, ten seconds before the first run of most schedules."""
 
-FIRST_JOB = f"tick-{(parse_time(BEGINS) or 0) // 60 + 1}"
+FIRST_JOB_NAME = f"tick-{(parse_time(START_TIME) or 0) // 60 + 1}"
 """The name of the Job for that run."""
 
 
@@ -22,7 +26,7 @@ def _podless_job(**fields: int | str) -> Manifest:
     return {"completions": 0, "template": {"spec": plain_pod_spec("work:1", "Never")}, **fields}
 
 
-def _add_cron_job(choices: Choices, draft: Draft, spec: Manifest, job: Manifest) -> Manifest:
+def _add_cron_job(choices: Choices, draft: ClusterDraft, spec: Manifest, job: Manifest) -> Manifest:
     """Add a CronJob with these fields, which users may suspend and whose Jobs they may delete."""
     described = {"labels": {"app": "tick"}, "annotations": {"example.com/team": "batch"}}
     spec = spec | {
@@ -32,7 +36,7 @@ def _add_cron_job(choices: Choices, draft: Draft, spec: Manifest, job: Manifest)
         "successfulJobsHistoryLimit": choices.pick("successes", None, 0, 1, 1, 2),
         "failedJobsHistoryLimit": choices.pick("failures", None, 0, 2),
     }
-    metadata = {"finalizers": [HOLD] if choices.flag("held", 8) else None}
+    metadata = {"finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None}
     suspensions = ({"spec": {"suspend": each}} for each in (True, False))
     draft.extend("patches", *(ObjectPatch("CronJob", "default/tick", each) for each in suspensions))
     draft.extend("deletions", ObjectDeletion("Job", "default/*", "Background"))
@@ -48,7 +52,7 @@ def _frequent_schedule(choices: Choices) -> Manifest:
     }
 
 
-def cron_job(choices: Choices, draft: Draft) -> None:
+def cron_job(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob whose Jobs run pods, often for longer than its interval."""
     add_nodes(choices, draft, ("a",))
     tick = choices.within("tick")
@@ -61,10 +65,10 @@ def cron_job(choices: Choices, draft: Draft) -> None:
     if job["ttlSecondsAfterFinished"] is not None:
         draft.controllers.add(TTL_CONTROLLER)
     _add_cron_job(tick, draft, _frequent_schedule(tick), job)
-    draft.settings["begins"] = BEGINS
+    draft.settings["begins"] = START_TIME
 
 
-def cron_job_history(choices: Choices, draft: Draft) -> None:
+def cron_job_history(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob whose Jobs wait until users let them complete or fail, in any order."""
     tick = choices.within("tick")
     job = _podless_job(completions=1, parallelism=0, completionMode="Indexed")
@@ -73,7 +77,7 @@ def cron_job_history(choices: Choices, draft: Draft) -> None:
     cron = _add_cron_job(tick, draft, _frequent_schedule(tick), job)
     match choices.pick("rival", None, None, None, "job", "namesake", "quota"):
         case "job":
-            draft.add("Job", FIRST_JOB, spec=_podless_job())
+            draft.add("Job", FIRST_JOB_NAME, spec=_podless_job())
         case "namesake":
             draft.add("CronJob", "tick", metadata={"namespace": "other"}, spec=cron["spec"])
         case "quota":
@@ -84,14 +88,14 @@ def cron_job_history(choices: Choices, draft: Draft) -> None:
         {"spec": {"suspend": True}},
         {"spec": {"suspend": False}},
         {"metadata": {"ownerReferences": None}},
-        {"metadata": {"finalizers": [HOLD]}},
+        {"metadata": {"finalizers": [HOLD_FINALIZER]}},
         {"metadata": {"finalizers": None}},
     )
     draft.extend("patches", *(ObjectPatch("Job", "default/*", each) for each in changes))
-    draft.settings["begins"] = BEGINS
+    draft.settings["begins"] = START_TIME
 
 
-MOMENTS = {
+BOUNDARY_START_TIMES = {
     "newYear": "2026-12-31T23:59:40Z",
     "leapDay": "2028-02-28T23:59:40Z",
     "halfPast": "2026-06-14T18:29:40Z",
@@ -124,18 +128,18 @@ SCHEDULES = (
     "0 0 31 2 *",
 )
 
-ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/Kolkata", "Etc/UTC")
+TIME_ZONES = ("Europe/Berlin", "America/New_York", "Australia/Sydney", "Asia/Kolkata", "Etc/UTC")
 
 
-def cron_schedule(choices: Choices, draft: Draft) -> None:
+def cron_schedule(choices: Choices, draft: ClusterDraft) -> None:
     """A CronJob with any schedule and time zone, around midnight or a change of the clocks."""
     tick = choices.within("tick")
     spec = {
         "schedule": tick.pick("schedule", *SCHEDULES),
-        "timeZone": tick.pick("timeZone", None, *ZONES),
+        "timeZone": tick.pick("timeZone", None, *TIME_ZONES),
     }
     _add_cron_job(tick, draft, spec, _podless_job())
-    draft.settings["begins"] = choices.choose("plane.begins", MOMENTS)
+    draft.settings["begins"] = choices.choose("plane.begins", BOUNDARY_START_TIMES)
 
 
 SUBJECTS = (cron_job, cron_job_history, cron_schedule)

@@ -5,32 +5,35 @@ from __future__ import annotations
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import add_nodes, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_quota
 from wavetank.search.generation.revisions import (
     LABELS,
-    add_namesake,
+    add_copy_in_other_namespace,
     add_old_revisions,
     allow_pod_failures,
     allow_pod_relabelling,
-    change_cause,
-    versioned_spec,
+    change_cause_metadata,
+    revisioned_workload_spec,
 )
 
-_NODE = "node.kubernetes.io/"
+_NODE_TAINT_PREFIX = "node.kubernetes.io/"
 
 TAINTS: dict[str, tuple[tuple[str, str], ...]] = {
     "NoSchedule": (("dedicated", "NoSchedule"),),
     "NoExecute": (("dedicated", "NoExecute"),),
     "PreferNoSchedule": (("dedicated", "PreferNoSchedule"),),
     "both": (("dedicated", "NoSchedule"), ("maintenance", "NoExecute")),
-    "network": ((f"{_NODE}network-unavailable", "NoSchedule"),),
+    "network": ((f"{_NODE_TAINT_PREFIX}network-unavailable", "NoSchedule"),),
     "pressure": tuple(
-        (f"{_NODE}{each}-pressure", "NoSchedule") for each in ("disk", "memory", "pid")
+        (f"{_NODE_TAINT_PREFIX}{each}-pressure", "NoSchedule") for each in ("disk", "memory", "pid")
     ),
-    "lost": ((f"{_NODE}not-ready", "NoExecute"), (f"{_NODE}unreachable", "NoExecute")),
+    "lost": (
+        (f"{_NODE_TAINT_PREFIX}not-ready", "NoExecute"),
+        (f"{_NODE_TAINT_PREFIX}unreachable", "NoExecute"),
+    ),
 }
 """Sets of taints, each as (key, effect)."""
 
@@ -39,7 +42,7 @@ TOLERATIONS: dict[str, Manifest | None] = {
     "dedicated": {"key": "dedicated", "operator": "Exists"},
     "NoSchedule": {"operator": "Exists", "effect": "NoSchedule"},
     "timed": {
-        "key": f"{_NODE}unreachable",
+        "key": f"{_NODE_TAINT_PREFIX}unreachable",
         "operator": "Exists",
         "effect": "NoExecute",
         "tolerationSeconds": 20,
@@ -47,18 +50,20 @@ TOLERATIONS: dict[str, Manifest | None] = {
 }
 
 
-def _add_daemon_set(choices: Choices, draft: Draft, zones: tuple[str, ...]) -> Manifest:
+def _add_daemon_set(choices: Choices, draft: ClusterDraft, zones: tuple[str, ...]) -> Manifest:
     add_nodes(choices, draft, zones)
     web = choices.within("web")
     limit = web.pick("limit", 1, 1, 1, 2, "50%", "10%")
     bounds = {"maxUnavailable": 0, "maxSurge": 0}
     bounds["maxSurge" if web.flag("surge") else "maxUnavailable"] = limit
     strategy = {"type": "OnDelete" if web.flag("onDelete", 6) else "RollingUpdate"}
-    spec = versioned_spec(web, draft) | {"updateStrategy": strategy | {"rollingUpdate": bounds}}
-    return draft.add("DaemonSet", "web", metadata=change_cause(web), spec=spec)
+    spec = revisioned_workload_spec(web, draft) | {
+        "updateStrategy": strategy | {"rollingUpdate": bounds}
+    }
+    return draft.add("DaemonSet", "web", metadata=change_cause_metadata(web), spec=spec)
 
 
-def daemon_set(choices: Choices, draft: Draft) -> None:
+def daemon_set(choices: Choices, draft: ClusterDraft) -> None:
     """A DaemonSet with any update strategy, whose pods may fail or exceed a quota."""
     _add_daemon_set(choices, draft, ("a", "aa", "aa", "aaa"))
     if choices.flag("failures", 3):
@@ -78,7 +83,7 @@ def _node_affinity(form: str) -> Manifest | None:
     return {"nodeAffinity": required} if terms else None
 
 
-def daemon_set_nodes(choices: Choices, draft: Draft) -> None:
+def daemon_set_nodes(choices: Choices, draft: ClusterDraft) -> None:
     """A DaemonSet that selects nodes, while nodes are labelled, tainted, added and removed."""
     spec = _add_daemon_set(choices, draft, ("a", "aa", "aa", "aaa"))["spec"]["template"]["spec"]
     web, nodes = choices.within("web"), choices.within("nodes")
@@ -90,7 +95,7 @@ def daemon_set_nodes(choices: Choices, draft: Draft) -> None:
         "tolerations": [web.choose("toleration", TOLERATIONS, first=3)],
         "hostNetwork": web.flag("hostNetwork", 4) or None,
     }
-    draft.spare_nodes.append(node("n4"))
+    draft.spare_nodes.append(node_manifest("n4"))
     for each in (*draft.nodes, *draft.spare_nodes):
         if not nodes.flag(f"{each['metadata']['name']}.outsidePool", 4):
             each["metadata"]["labels"]["pool"] = "web"
@@ -107,7 +112,7 @@ def daemon_set_nodes(choices: Choices, draft: Draft) -> None:
     draft.emphasis |= {"taint_node": 10, "remove_node": 5, "cordon": 3}
 
 
-def daemon_set_rejected(choices: Choices, draft: Draft) -> None:
+def daemon_set_rejected(choices: Choices, draft: ClusterDraft) -> None:
     """A DaemonSet whose pods bypass the scheduler, and which the kubelet may reject."""
     choices.flag("web.surge", 10)  # rare: rejected pods are then recreated without backoff
     spec = _add_daemon_set(choices, draft, ("a", "aa"))["spec"]["template"]["spec"]
@@ -118,7 +123,7 @@ def daemon_set_rejected(choices: Choices, draft: Draft) -> None:
     draft.emphasis["time"] = 3
 
 
-def daemon_set_adoption(choices: Choices, draft: Draft) -> None:
+def daemon_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
     """A DaemonSet among orphaned pods and revisions, and others that select the same pods."""
     owner = _add_daemon_set(choices, draft, ("a", "aa"))
     add_old_revisions(choices, draft, owner)
@@ -131,7 +136,7 @@ def daemon_set_adoption(choices: Choices, draft: Draft) -> None:
     if neighbour == "selector":
         draft.add("DaemonSet", "web-1", spec=owner["spec"])
     elif neighbour == "namespace":
-        add_namesake(draft, owner)
+        add_copy_in_other_namespace(draft, owner)
     allow_pod_relabelling(draft)
 
 

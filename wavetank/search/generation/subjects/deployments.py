@@ -3,26 +3,32 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.controllers.deployment_conditions import NO_DEADLINE
-from wavetank.model.controllers.new_replica_set import DESIRED, HASH_LABEL, MOST, REVISION, ROLLBACK
+from wavetank.model.controllers.deployment_conditions import NO_PROGRESS_DEADLINE
+from wavetank.model.controllers.new_replica_set import (
+    DESIRED_REPLICAS_ANNOTATION,
+    MAX_REPLICAS_ANNOTATION,
+    POD_TEMPLATE_HASH_LABEL,
+    REVISION_ANNOTATION,
+    ROLLBACK_TO_ANNOTATION,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_policies
 from wavetank.search.generation.subjects.replica_sets import (
-    FINALIZER,
+    HOLD_FINALIZER,
     LABELS,
     add_controller_settings,
     add_metadata_patches,
     add_pod_edits,
-    selector,
+    pick_label_selector,
 )
 
 CHANGE_CAUSE = "kubernetes.io/change-cause"
 
 
-def _strategy(choices: Choices) -> Manifest:
+def _pick_rollout_strategy(choices: Choices) -> Manifest:
     surge = choices.pick("maxSurge", 1, 1, 0, 2, "25%", "100%")
     unavailable = choices.pick("maxUnavailable", 1, 0, 0, 2, "25%", "50%")
     if choices.flag("recreate", 4):
@@ -32,29 +38,29 @@ def _strategy(choices: Choices) -> Manifest:
 
 
 def add_deployment(
-    choices: Choices, draft: Draft, name: str, *replicas: int, namespace: str = "default"
+    choices: Choices, draft: ClusterDraft, name: str, *replicas: int, namespace: str = "default"
 ) -> Manifest:
     """Add a Deployment with one of these replica counts, and return its manifest."""
     spec = {
         "replicas": choices.pick("replicas", *replicas),
-        "selector": selector(choices),
+        "selector": pick_label_selector(choices),
         "template": pod_template(choices, draft, LABELS),
         "paused": choices.flag("paused", 8),
         "minReadySeconds": choices.pick("minReadySeconds", 0, 0, 0, 10),
-        "strategy": _strategy(choices),
+        "strategy": _pick_rollout_strategy(choices),
         "revisionHistoryLimit": choices.pick("revisionHistoryLimit", None, None, 0, 1),
-        "progressDeadlineSeconds": choices.pick("deadline", None, 20, 20, NO_DEADLINE),
+        "progressDeadlineSeconds": choices.pick("deadline", None, 20, 20, NO_PROGRESS_DEADLINE),
     }
     cause = choices.pick("changeCause", None, None, "release")
     metadata = {
         "namespace": namespace,
         "annotations": {CHANGE_CAUSE: cause},
-        "finalizers": [FINALIZER] if choices.flag("finalizer", 8) else None,
+        "finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 8) else None,
     }
     return draft.add("Deployment", name, metadata=metadata, spec=spec)
 
 
-def _add_rollout_commands(draft: Draft) -> None:
+def _add_rollout_commands(draft: ClusterDraft) -> None:
     """Let users pause, resume, restart and annotate a rollout."""
     restarted = {"metadata": {"annotations": {"kubectl.kubernetes.io/restartedAt": "now"}}}
     bodies: tuple[Manifest, ...] = (
@@ -67,38 +73,42 @@ def _add_rollout_commands(draft: Draft) -> None:
     draft.emphasis |= {"roll_out": 3, "scale": 2, "roll_back": 2}
 
 
-def _add_replica_set_edits(draft: Draft) -> None:
+def _add_replica_set_edits(draft: ClusterDraft) -> None:
     """Let users scale, relabel, orphan and delete the ReplicaSets of a Deployment."""
     add_metadata_patches(draft, "ReplicaSet", "default/*")
     bodies: tuple[Manifest, ...] = (
         {"spec": {"replicas": 0}},
         {"spec": {"replicas": 3}},
-        {"metadata": {"annotations": {DESIRED: None, MOST: None}}},
+        {
+            "metadata": {
+                "annotations": {DESIRED_REPLICAS_ANNOTATION: None, MAX_REPLICAS_ANNOTATION: None}
+            }
+        },
     )
     draft.extend("patches", *(ObjectPatch("ReplicaSet", "default/*", each) for each in bodies))
     policies = ("Background", "Foreground", "Orphan")
     draft.extend("deletions", *(ObjectDeletion("ReplicaSet", "default/*", p) for p in policies))
 
 
-def _add_earlier_revision(choices: Choices, draft: Draft, of: Manifest, number: int) -> None:
+def _add_earlier_revision(choices: Choices, draft: ClusterDraft, of: Manifest, number: int) -> None:
     """Add an orphaned ReplicaSet like those of ``of``, under a name that it may need."""
     image = choices.pick("image", None, "web:0", "web:0", "web:bad", "web:1")
     if image is None:
         return
     template, suffix = of["spec"]["template"], str(number % 2) if number < 3 else "old"
     first, *others = template["spec"]["containers"]
-    labels = LABELS | {HASH_LABEL: suffix}
+    labels = LABELS | {POD_TEMPLATE_HASH_LABEL: suffix}
     desired = choices.pick("desired", None, 1, 2, 3)
     annotations = {
-        REVISION: choices.pick("revision", str(number), str(number), "9", "10", None),
-        DESIRED: desired and str(desired),
-        MOST: desired and str(desired + 1),
+        REVISION_ANNOTATION: choices.pick("revision", str(number), str(number), "9", "10", None),
+        DESIRED_REPLICAS_ANNOTATION: desired and str(desired),
+        MAX_REPLICAS_ANNOTATION: desired and str(desired + 1),
         CHANGE_CAUSE: choices.pick("changeCause", None, "earlier"),
     }
     metadata = {
         "labels": {"app": "debug"} if choices.flag("unselected", 6) else labels,
         "annotations": annotations,
-        "finalizers": [FINALIZER] if choices.flag("finalizer", 6) else None,
+        "finalizers": [HOLD_FINALIZER] if choices.flag("finalizer", 6) else None,
     }
     spec = {
         "replicas": choices.pick("replicas", 0, 0, 1, 2),
@@ -111,7 +121,7 @@ def _add_earlier_revision(choices: Choices, draft: Draft, of: Manifest, number: 
     draft.add("ReplicaSet", f"web-{suffix}", metadata=metadata, spec=spec)
 
 
-def deployment(choices: Choices, draft: Draft) -> None:
+def deployment(choices: Choices, draft: ClusterDraft) -> None:
     """One Deployment with any strategy."""
     add_nodes(choices, draft)
     add_deployment(choices.within("web"), draft, "web", 1, 2, 2, 3, 0)
@@ -127,7 +137,7 @@ def deployment(choices: Choices, draft: Draft) -> None:
             add_pod_edits(draft)
 
 
-def deployment_history(choices: Choices, draft: Draft) -> None:
+def deployment_history(choices: Choices, draft: ClusterDraft) -> None:
     """A Deployment that finds up to three earlier revisions, some of which still have pods."""
     add_nodes(choices, draft, ("a",))
     web = add_deployment(choices.within("web"), draft, "web", 1, 2, 3, 0)
@@ -136,11 +146,13 @@ def deployment_history(choices: Choices, draft: Draft) -> None:
     add_controller_settings(choices, draft)
     _add_rollout_commands(draft)
     _add_replica_set_edits(draft)
-    rollbacks = ({"metadata": {"annotations": {ROLLBACK: to}}} for to in ("0", "1", "7"))
+    rollbacks = (
+        {"metadata": {"annotations": {ROLLBACK_TO_ANNOTATION: to}}} for to in ("0", "1", "7")
+    )
     draft.extend("patches", *(ObjectPatch("Deployment", "default/web", r) for r in rollbacks))
 
 
-def two_deployments(choices: Choices, draft: Draft) -> None:
+def two_deployments(choices: Choices, draft: ClusterDraft) -> None:
     """Two Deployments with the same selector, in one namespace or with one name."""
     add_nodes(choices, draft, ("a",))
     add_deployment(choices.within("web"), draft, "web", 1, 2, 0)
@@ -151,7 +163,7 @@ def two_deployments(choices: Choices, draft: Draft) -> None:
     draft.emphasis |= {"delete_with": 3, "roll_out": 2}
 
 
-def stalled_rollout(choices: Choices, draft: Draft) -> None:
+def stalled_rollout(choices: Choices, draft: ClusterDraft) -> None:
     """A Deployment with a quota that may leave no room for its next pod or ReplicaSet."""
     add_nodes(choices, draft, ("a",))
     add_deployment(choices.within("web"), draft, "web", 1, 2, 3)

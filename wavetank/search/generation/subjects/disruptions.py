@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.search.generation.bound_pods import add_bound_pod, allow_pod_changes, run_only
+from wavetank.search.generation.bound_pods import (
+    add_bound_pod,
+    allow_pod_changes,
+    run_only_controllers,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import add_nodes, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec, pod_template
 from wavetank.search.generation.revisions import LABELS
 
@@ -28,7 +32,7 @@ CUSTOM_OWNER = {
 
 
 def _add_budget(
-    choices: Choices, draft: Draft, name: str, *bounds: str, namespace: str = "default"
+    choices: Choices, draft: ClusterDraft, name: str, *bounds: str, namespace: str = "default"
 ) -> None:
     """Add a budget. Each option in ``bounds`` is ``min N``, ``max N``, or "" for neither."""
     spec: Manifest = {
@@ -46,9 +50,9 @@ def _add_budget(
     draft.emphasis |= {"delete_matching": 5, "lose_readiness": 2, "drain": 2, "racing_users": 4}
 
 
-def pod_eviction(choices: Choices, draft: Draft) -> None:
+def pod_eviction(choices: Choices, draft: ClusterDraft) -> None:
     """Bare pods in every phase, under no budget, one or two, which users evict."""
-    draft.nodes.append(node("n1"))
+    draft.nodes.append(node_manifest("n1"))
     bounds = ("min 1", "min 1", "min 0", "min 2", "min 3", "max 1", "min 50%", "")
     _add_budget(choices.within("web"), draft, "web", *bounds)
     match choices.pick("second", None, None, None, "overlapping", "namesake"):
@@ -60,10 +64,10 @@ def pod_eviction(choices: Choices, draft: Draft) -> None:
     add_bound_pod(choices, draft, "b", "present", "present", "later", "absent")
     add_bound_pod(choices, draft, "c", "absent", "present", "later")
     allow_pod_changes(draft)
-    run_only(draft, "disruption-controller")
+    run_only_controllers(draft, "disruption-controller")
 
 
-def _add_workload(choices: Choices, draft: Draft, name: str, *kinds: str) -> None:
+def _add_workload(choices: Choices, draft: ClusterDraft, name: str, *kinds: str) -> None:
     kind, labels = choices.pick(f"plane.{name}", *kinds), LABELS | {"part": name}
     choices = choices.within(name)
     spec: Manifest = {"selector": {"matchLabels": labels}}
@@ -78,7 +82,7 @@ def _add_workload(choices: Choices, draft: Draft, name: str, *kinds: str) -> Non
         draft.add(kind, name, metadata=metadata, spec=spec)
 
 
-def workload_budget(choices: Choices, draft: Draft) -> None:
+def workload_budget(choices: Choices, draft: ClusterDraft) -> None:
     """A budget that depends on the scale of one or two workloads, which roll out or go away."""
     add_nodes(choices, draft)
     _add_workload(choices, draft, "web", "ReplicaSet", "Deployment", "Deployment", "StatefulSet")

@@ -3,28 +3,30 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.controllers.job.indexes import INDEX
-from wavetank.model.controllers.job.pod_counts import TRACKING
+from wavetank.model.controllers.job.indexes import COMPLETION_INDEX_KEY
+from wavetank.model.controllers.job.pod_counts import JOB_TRACKING_FINALIZER
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import EXIT_CODES
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_quota
 
 LABELS = {"app": "work"}
-HOLD = "example.com/hold"
+HOLD_FINALIZER = "example.com/hold"
 """A finalizer that only a user removes."""
 
-OTHER_MANAGER = "example.com/queue"
+EXTERNAL_MANAGED_BY = "example.com/queue"
 TTL_CONTROLLER = "ttl-after-finished-controller"
 
-BEGINS = "2026-01-01T00:00:00Z"
+START_TIME = "2026-01-01T00:00:00Z"
 """The initial time. The default, 0, would read as a missing timestamp."""
 
 
-def _image(draft: Draft, seconds: int | None, exit_code: int, stops_in: int = 0) -> str:
+def _exiting_image(
+    draft: ClusterDraft, seconds: int | None, exit_code: int, stops_in: int = 0
+) -> str:
     """Return an image that exits after so many seconds, or as soon as it may for None."""
     if seconds is None:
         return "work:1"
@@ -34,13 +36,13 @@ def _image(draft: Draft, seconds: int | None, exit_code: int, stops_in: int = 0)
 
 
 def job_pod_template(
-    choices: Choices, draft: Draft, *exit_codes: int, restart_policy: str = "Never"
+    choices: Choices, draft: ClusterDraft, *exit_codes: int, restart_policy: str = "Never"
 ) -> Manifest:
     """Return a template for pods that run to completion, and exit with one of ``exit_codes``."""
     choices = choices.within("pod")
     code, seconds = choices.pick("exit", *exit_codes), choices.pick("runs", None, 15, 15, 45)
     lingers = choices.flag("lingers", 3)  # otherwise a deleted pod stops at once
-    spec = plain_pod_spec(_image(draft, seconds, code, 15 * lingers), restart_policy)
+    spec = plain_pod_spec(_exiting_image(draft, seconds, code, 15 * lingers), restart_policy)
     container = spec["containers"][0]
     if lingers and seconds is None:
         container["lifecycle"] = {"preStop": {"sleep": {"seconds": 5}}}
@@ -48,11 +50,11 @@ def job_pod_template(
         container["readinessProbe"] = {"tcpSocket": {"port": 8080}}
     match choices.pick("helper", *(None,) * 6, "second", "init", "failingInit", "sidecar"):
         case "second":
-            spec["containers"].append({"name": "helper", "image": _image(draft, 5, 0)})
+            spec["containers"].append({"name": "helper", "image": _exiting_image(draft, 5, 0)})
         case "init":
-            spec["initContainers"] = [{"name": "helper", "image": _image(draft, 5, 0)}]
+            spec["initContainers"] = [{"name": "helper", "image": _exiting_image(draft, 5, 0)}]
         case "failingInit":
-            spec["initContainers"] = [{"name": "helper", "image": _image(draft, 5, 42)}]
+            spec["initContainers"] = [{"name": "helper", "image": _exiting_image(draft, 5, 42)}]
         case "sidecar":
             sidecar = {"name": "helper", "image": "proxy:1", "restartPolicy": "Always"}
             spec["initContainers"] = [sidecar]
@@ -61,8 +63,10 @@ def job_pod_template(
         container["env"] = [{"name": name, "value": "0"}]
     metadata = {
         "labels": dict(LABELS),
-        "annotations": {EXIT_CODES: str(code)} if code else None,
-        "finalizers": choices.choose("finalizer", {"": None, "own": [HOLD], "job": [TRACKING]}, 12),
+        "annotations": {EXIT_CODES_ANNOTATION: str(code)} if code else None,
+        "finalizers": choices.choose(
+            "finalizer", {"": None, "own": [HOLD_FINALIZER], "job": [JOB_TRACKING_FINALIZER]}, 12
+        ),
     }
     return {"metadata": metadata, "spec": spec}
 
@@ -79,7 +83,7 @@ def _job_spec(choices: Choices, template: Manifest) -> Manifest:
     }
 
 
-def _index_fields(choices: Choices, *limits: int | None) -> Manifest:
+def _indexed_job_fields(choices: Choices, *limits: int | None) -> Manifest:
     """Return the fields of an Indexed Job, with one of ``limits`` as backoffLimitPerIndex."""
     completions = choices.pick("completions", 2, 1, 3, 4)
     spec: Manifest = {"completionMode": "Indexed", "completions": completions}
@@ -105,20 +109,27 @@ def _index_fields(choices: Choices, *limits: int | None) -> Manifest:
 
 
 def _add_job(
-    choices: Choices, draft: Draft, spec: Manifest, name: str = "work", namespace: str = "default"
+    choices: Choices,
+    draft: ClusterDraft,
+    spec: Manifest,
+    name: str = "work",
+    namespace: str = "default",
 ) -> None:
     ttl = choices.pick("ttl", *(None,) * 5, 0, 20)
     if ttl is not None:
         draft.controllers.add(TTL_CONTROLLER)
-    metadata = {"namespace": namespace, "finalizers": [HOLD] if choices.flag("held", 8) else None}
+    metadata = {
+        "namespace": namespace,
+        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 8) else None,
+    }
     draft.add("Job", name, metadata=metadata, spec=spec | {"ttlSecondsAfterFinished": ttl})
-    draft.settings["begins"] = BEGINS
+    draft.settings["begins"] = START_TIME
 
 
-def _allow_edits(draft: Draft, *changes: Manifest) -> None:
+def _allow_edits(draft: ClusterDraft, *changes: Manifest) -> None:
     """Let users suspend a Job, make these changes to its spec, and disrupt its pods."""
     specs = ({"suspend": True}, {"suspend": False}, *changes)
-    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD]}}
+    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
     draft.extend(
         "patches",
         *(ObjectPatch("Job", "default/*", {"spec": each}) for each in specs),
@@ -128,7 +139,7 @@ def _allow_edits(draft: Draft, *changes: Manifest) -> None:
     draft.emphasis |= {"container_crashes": 4, "delete_pod": 2, "time": 2}
 
 
-def job(choices: Choices, draft: Draft) -> None:
+def job(choices: Choices, draft: ClusterDraft) -> None:
     """A Job with a fixed completion count or a work queue, which users resize and suspend."""
     add_nodes(choices, draft, ("a",))
     work = choices.within("work")
@@ -142,65 +153,73 @@ def job(choices: Choices, draft: Draft) -> None:
     _allow_edits(draft, *sizes, {"activeDeadlineSeconds": 10}, {"backoffLimit": 0})
 
 
-def indexed_job(choices: Choices, draft: Draft) -> None:
+def indexed_job(choices: Choices, draft: ClusterDraft) -> None:
     """An Indexed Job with limits per index and a success policy, which users scale."""
     add_nodes(choices, draft, ("a",))
     work = choices.within("work")
     spec = _job_spec(work, job_pod_template(work, draft, 0, 0, 0, 1))
-    _add_job(work, draft, spec | _index_fields(work, None, None, 0, 1, 1, 2))
+    _add_job(work, draft, spec | _indexed_job_fields(work, None, None, 0, 1, 1, 2))
     sizes = ({"parallelism": count, "completions": count} for count in (1, 2, 3))
     _allow_edits(draft, {"parallelism": 1}, {"parallelism": 3}, *sizes)
 
 
-def _disruption(status: str) -> Manifest:
+def _disruption_target_condition(status: str) -> Manifest:
     return {"type": "DisruptionTarget", "status": status}
 
 
-def _failure_rule(choices: Choices, actions: tuple[str, ...]) -> Manifest:
+def _pod_failure_policy_rule(choices: Choices, actions: tuple[str, ...]) -> Manifest:
     patterns: dict[str, Manifest] = {
         "in": {"onExitCodes": {"operator": "In", "values": [1, 42]}},
         "only42": {"onExitCodes": {"operator": "In", "values": [42]}},
         "notIn": {"onExitCodes": {"operator": "NotIn", "values": [42]}},
         "named": {"onExitCodes": {"operator": "In", "values": [42], "containerName": "web"}},
-        "disrupted": {"onPodConditions": [_disruption("True")]},
-        "spared": {"onPodConditions": [{"type": "example.com/Stuck"}, _disruption("False")]},
+        "disrupted": {"onPodConditions": [_disruption_target_condition("True")]},
+        "spared": {
+            "onPodConditions": [
+                {"type": "example.com/Stuck"},
+                _disruption_target_condition("False"),
+            ]
+        },
     }
     return {"action": choices.pick("action", *actions), **choices.choose("on", patterns)}
 
 
-def job_failure_policy(choices: Choices, draft: Draft) -> None:
+def job_failure_policy(choices: Choices, draft: ClusterDraft) -> None:
     """A Job with a pod failure policy, whose pods fail or are marked as disrupted."""
     add_nodes(choices, draft, ("a",))
     work = choices.within("work")
     spec = _job_spec(work, job_pod_template(work, draft, 42, 0, 0, 1))
     actions: tuple[str, ...] = ("FailJob", "Ignore", "Ignore", "Count")
     if work.flag("indexed"):
-        spec |= _index_fields(work, 1, 0, 2)
+        spec |= _indexed_job_fields(work, 1, 0, 2)
         actions += ("FailIndex", "FailIndex")
     else:
         spec["completions"] = work.pick("count", 1, 2, None)
     names = ("rule", "rule2")[: work.pick("rules", 1, 2)]
-    rules = [_failure_rule(work.within(name), actions) for name in names]
+    rules = [_pod_failure_policy_rule(work.within(name), actions) for name in names]
     _add_job(
         work, draft, spec | {"podFailurePolicy": {"rules": rules}, "podReplacementPolicy": None}
     )
     _allow_edits(draft, {"parallelism": 1})
-    marks = ({"status": {"conditions": [_disruption(each)]}} for each in ("True", "False"))
+    marks = (
+        {"status": {"conditions": [_disruption_target_condition(each)]}}
+        for each in ("True", "False")
+    )
     draft.extend(
         "patches", *(ObjectPatch("Pod", "default/*", m, "strategic", "status") for m in marks)
     )
 
 
-def _add_bare_pod(choices: Choices, draft: Draft, name: str) -> None:
+def _add_bare_pod(choices: Choices, draft: ClusterDraft, name: str) -> None:
     """Add a pod that no Job made, which a Job may or may not adopt."""
     options: dict[str, Manifest | None] = {
         "absent": None,
         "orphan": {},
-        "tracked": {"finalizers": [TRACKING]},
-        "unselected": {"finalizers": [TRACKING], "labels": {"app": "debug"}},
-        "elsewhere": {"finalizers": [TRACKING], "namespace": "other"},
-        "index0": {"annotations": {INDEX: "0"}},
-        "index9": {"annotations": {INDEX: "9"}},
+        "tracked": {"finalizers": [JOB_TRACKING_FINALIZER]},
+        "unselected": {"finalizers": [JOB_TRACKING_FINALIZER], "labels": {"app": "debug"}},
+        "elsewhere": {"finalizers": [JOB_TRACKING_FINALIZER], "namespace": "other"},
+        "index0": {"annotations": {COMPLETION_INDEX_KEY: "0"}},
+        "index9": {"annotations": {COMPLETION_INDEX_KEY: "9"}},
     }
     metadata = choices.choose(name, options)
     if metadata is not None:
@@ -208,14 +227,14 @@ def _add_bare_pod(choices: Choices, draft: Draft, name: str) -> None:
         draft.add("Pod", name, metadata={"labels": LABELS} | metadata, spec=spec)
 
 
-def job_adoption(choices: Choices, draft: Draft) -> None:
+def job_adoption(choices: Choices, draft: ClusterDraft) -> None:
     """A Job with its own selector among bare pods, or one that another controller manages."""
     add_nodes(choices, draft, ("a",))
     work = choices.within("work")
     spec = _job_spec(work, job_pod_template(work, draft, 0, 0, 0, 1))
     spec |= {"manualSelector": True, "selector": {"matchLabels": LABELS}}
-    spec |= _index_fields(work, None, None, 1) if work.flag("indexed") else {"completions": 2}
-    managers = (None, None, None, None, "kubernetes.io/job-controller", OTHER_MANAGER)
+    spec |= _indexed_job_fields(work, None, None, 1) if work.flag("indexed") else {"completions": 2}
+    managers = (None, None, None, None, "kubernetes.io/job-controller", EXTERNAL_MANAGED_BY)
     _add_job(work, draft, spec | {"managedBy": work.pick("managedBy", *managers)})
     for name in ("stray", "extra"):
         _add_bare_pod(choices, draft, name)
@@ -236,7 +255,7 @@ def job_adoption(choices: Choices, draft: Draft) -> None:
     draft.emphasis |= {"delete_with": 3, "delete_object": 2}
 
 
-def finished_job(choices: Choices, draft: Draft) -> None:
+def finished_job(choices: Choices, draft: ClusterDraft) -> None:
     """A Job that finishes soon, and whose time to live users change."""
     add_nodes(choices, draft, ("a",))
     work = choices.within("work")

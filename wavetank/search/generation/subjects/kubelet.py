@@ -3,18 +3,23 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.model.kubelet.static_pods import MIRROR
+from wavetank.model.kubelet.static_pods import MIRROR_ANNOTATION
 from wavetank.model.machines.behaviour import Behaviour
-from wavetank.model.machines.container import EXIT_CODES
-from wavetank.search.generation.bare_pods import ALL_PODS, add_bare_pod, add_pod_operations
-from wavetank.search.generation.behaviours import PORT, add_hooks, add_probes, scripted_image
+from wavetank.model.machines.container import EXIT_CODES_ANNOTATION
+from wavetank.search.generation.bare_pods import ALL_PODS_PATTERN, add_bare_pod, add_pod_operations
+from wavetank.search.generation.behaviours import (
+    PORT,
+    add_hooks,
+    add_probes,
+    declare_scripted_image,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest, manifest
-from wavetank.search.generation.nodes import node
+from wavetank.search.generation.draft import ClusterDraft, Manifest, build_manifest
+from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 MIB = 1024**2
-GATE = "example.com/gate"
+READINESS_GATE = "example.com/gate"
 MISSING_IMAGE = "web:missing"
 
 OTHER_COMPONENTS = {
@@ -25,7 +30,7 @@ OTHER_COMPONENTS = {
 """What runs besides the kubelet. A cluster needs one controller, so ``none`` has the cheapest."""
 
 
-def _add_node(choices: Choices, draft: Draft, n1: Manifest) -> None:
+def _add_node(choices: Choices, draft: ClusterDraft, n1: Manifest) -> None:
     draft.nodes.append(n1)
     others = choices.within("nodes").choose("controllers", OTHER_COMPONENTS, first=8)
     draft.settings["controllers"] = others
@@ -39,12 +44,14 @@ def _restart_policy(choices: Choices) -> str | None:
     return policy
 
 
-def _lifetime(choices: Choices) -> int | None:
+def _pick_run_seconds(choices: Choices) -> int | None:
     """Return a long run time for a container that would otherwise be free to complete at once."""
     return 900 if _restart_policy(choices) else None
 
 
-def _container(choices: Choices, draft: Draft, name: str, is_scripted: bool) -> Manifest:
+def _generate_container(
+    choices: Choices, draft: ClusterDraft, name: str, is_scripted: bool
+) -> Manifest:
     """Return a container. Its name says whether it is an ``init`` container or a ``sidecar``."""
     choices, is_init = choices.within(name), name.startswith("init")
     container: Manifest = {"name": name, "image": "web:1"}
@@ -57,7 +64,7 @@ def _container(choices: Choices, draft: Draft, name: str, is_scripted: bool) -> 
             exit_code=choices.pick("exitCode", *(0,) * (4 if is_init else 1), 1),
             stops_in=choices.pick("stopsIn", 0, 4, 30, None),
         )
-        container["image"] = scripted_image(draft, behaviour)
+        container["image"] = declare_scripted_image(draft, behaviour)
     if not is_init:
         add_hooks(choices, container)
         for kind in ("readinessProbe", "startupProbe"):
@@ -66,40 +73,46 @@ def _container(choices: Choices, draft: Draft, name: str, is_scripted: bool) -> 
     return container
 
 
-def _lifecycle_spec(choices: Choices, draft: Draft) -> Manifest:
+def _lifecycle_pod_spec(choices: Choices, draft: ClusterDraft) -> Manifest:
     """Return a pod spec with any init containers (``i``), sidecars (``s``) and restart policy."""
     is_scripted = choices.pick("scripted", False, True, True)
     inits = choices.pick("init", "", "", "i", "s", "is", "si", "ss", "ii")
     names = [f"{'init' if each == 'i' else 'sidecar'}{n}" for n, each in enumerate(inits, 1)]
     apps = ("app", "app2")[: choices.pick("containers", 1, 1, 2)]
     return {
-        "initContainers": [_container(choices, draft, name, is_scripted) for name in names],
-        "containers": [_container(choices, draft, name, is_scripted) for name in apps],
+        "initContainers": [
+            _generate_container(choices, draft, name, is_scripted) for name in names
+        ],
+        "containers": [_generate_container(choices, draft, name, is_scripted) for name in apps],
         "restartPolicy": _restart_policy(choices),
         "terminationGracePeriodSeconds": choices.pick("grace", None, None, 5, 12),
     }
 
 
-def pod_lifecycle(choices: Choices, draft: Draft) -> None:
+def pod_lifecycle(choices: Choices, draft: ClusterDraft) -> None:
     """One pod whose containers start, exit, restart and stop."""
-    _add_node(choices, draft, node("n1"))
-    spec = _lifecycle_spec(choices, draft)
+    _add_node(choices, draft, node_manifest("n1"))
+    spec = _lifecycle_pod_spec(choices, draft)
     spec["activeDeadlineSeconds"] = choices.pick("deadline", None, None, None, 8, 25)
     if choices.flag("gate", 6):
-        spec["readinessGates"] = [{"conditionType": GATE}]
+        spec["readinessGates"] = [{"conditionType": READINESS_GATE}]
         for status in ("True", "False"):
-            body = {"status": {"conditions": [{"type": GATE, "status": status}]}}
-            draft.extend("patches", ObjectPatch("Pod", ALL_PODS, body, "strategic", "status"))
-    draft.extend("patches", ObjectPatch("Pod", ALL_PODS, {"spec": {"activeDeadlineSeconds": 5}}))
+            body = {"status": {"conditions": [{"type": READINESS_GATE, "status": status}]}}
+            draft.extend(
+                "patches", ObjectPatch("Pod", ALL_PODS_PATTERN, body, "strategic", "status")
+            )
+    draft.extend(
+        "patches", ObjectPatch("Pod", ALL_PODS_PATTERN, {"spec": {"activeDeadlineSeconds": 5}})
+    )
     pod = add_bare_pod(choices, draft, "a", spec)
     if codes := choices.pick("exitCodes", None, None, "1 0", "1 1 0", "2"):
-        pod["metadata"]["annotations"] = {EXIT_CODES: codes}
+        pod["metadata"]["annotations"] = {EXIT_CODES_ANNOTATION: codes}
     draft.emphasis["container_crashes"] = 3
 
 
-def container_probes(choices: Choices, draft: Draft) -> None:
+def container_probes(choices: Choices, draft: ClusterDraft) -> None:
     """One pod with probes, whose container is slow to start, slow to respond, or hangs."""
-    _add_node(choices, draft, node("n1"))
+    _add_node(choices, draft, node_manifest("n1"))
     behaviour = Behaviour(
         opens_after=choices.pick("opensAfter", 0, 5, 12, 25),
         hangs_after=choices.pick("hangsAfter", None, 10, 30),
@@ -107,12 +120,12 @@ def container_probes(choices: Choices, draft: Draft) -> None:
         ports=(PORT,) if choices.flag("onePort") else (),
         stops_in=choices.pick("stopsIn", 0, 4, None),
         hook_takes=choices.pick("hookTakes", 0, 6),
-        ends_after=_lifetime(choices),
+        ends_after=_pick_run_seconds(choices),
     )
-    probed: Manifest = {"name": "probed", "image": scripted_image(draft, behaviour)}
+    probed: Manifest = {"name": "probed", "image": declare_scripted_image(draft, behaviour)}
     add_probes(choices, probed, one_in=2)
     add_hooks(choices, probed)
-    other = {"name": "other", "image": scripted_image(draft, Behaviour(ends_after=900))}
+    other = {"name": "other", "image": declare_scripted_image(draft, Behaviour(ends_after=900))}
     layouts = {
         "alone": {"containers": [probed]},
         "pair": {"containers": [probed, other]},
@@ -142,9 +155,9 @@ NODE_REQUIREMENTS: dict[str, Manifest] = {
 }
 
 
-def kubelet_admission(choices: Choices, draft: Draft) -> None:
+def kubelet_admission(choices: Choices, draft: ClusterDraft) -> None:
     """More pods than fit on a node, which bypass the scheduler, and a node label that changes."""
-    n1 = node("n1", cpu="1", memory="1Gi", pods=choices.pick("nodes.pods", 10, 10, 2, 1))
+    n1 = node_manifest("n1", cpu="1", memory="1Gi", pods=choices.pick("nodes.pods", 10, 10, 2, 1))
     if choices.flag("nodes.ssd"):
         n1["metadata"]["labels"]["disk"] = "ssd"
     _add_node(choices, draft, n1)
@@ -173,9 +186,9 @@ def kubelet_admission(choices: Choices, draft: Draft) -> None:
 PRIORITY_CLASSES = (None, None, None, "high", "system-cluster-critical")
 
 
-def node_pressure(choices: Choices, draft: Draft) -> None:
+def node_pressure(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that together use more memory or disk space than their node has."""
-    n1 = node("n1", memory="1000Mi")
+    n1 = node_manifest("n1", memory="1000Mi")
     n1["status"]["allocatable"]["ephemeral-storage"] = "1000Mi"
     if choices.flag("nodes.reserved", 4):
         sizes = {"memory": "1200Mi", "ephemeral-storage": "1200Mi"}
@@ -198,14 +211,14 @@ def node_pressure(choices: Choices, draft: Draft) -> None:
             disk=disk[0],
             writes=disk[1],
             stops_in=pod.pick("stopsIn", 0, 0, None),
-            ends_after=_lifetime(pod),
+            ends_after=_pick_run_seconds(pod),
         )
         request = pod.pick("request", None, None, "100Mi", "450Mi")
         resources = {
             "requests": {"ephemeral-storage" if scarce == "disk" else "memory": request},
             "limits": {"memory": pod.pick("limit", None, None, None, None, "450Mi", "600Mi")},
         }
-        image = scripted_image(draft, behaviour)
+        image = declare_scripted_image(draft, behaviour)
         toleration = {"key": "node.kubernetes.io/memory-pressure", "operator": "Exists"}
         spec = {
             "containers": [{"name": "app", "image": image, "resources": resources}],
@@ -217,7 +230,7 @@ def node_pressure(choices: Choices, draft: Draft) -> None:
     draft.emphasis["apply"] = 3
 
 
-def _add_reference(choices: Choices, spec: Manifest, container: Manifest, kind: str) -> None:
+def _add_config_reference(choices: Choices, spec: Manifest, container: Manifest, kind: str) -> None:
     """Let the container use the ConfigMap or Secret ``settings`` in one of the possible ways."""
     field = "configMap" if kind == "ConfigMap" else "secret"
     use = choices.pick("use", "volume", "items", "subPath", "projected", "unmounted", "env", "key")
@@ -243,9 +256,9 @@ def _add_reference(choices: Choices, spec: Manifest, container: Manifest, kind: 
         container.setdefault("volumeMounts", []).append(mount)
 
 
-def pod_references(choices: Choices, draft: Draft) -> None:
+def pod_references(choices: Choices, draft: ClusterDraft) -> None:
     """One pod that needs an image, a ConfigMap or a Secret, any of which may be missing."""
-    _add_node(choices, draft, node("n1"))
+    _add_node(choices, draft, node_manifest("n1"))
     draft.settings["missing_images"] = (MISSING_IMAGE,)
     spec = plain_pod_spec(choices.pick("image", *("web:1",) * 7, MISSING_IMAGE))
     spec["restartPolicy"] = _restart_policy(choices)
@@ -254,7 +267,7 @@ def pod_references(choices: Choices, draft: Draft) -> None:
     for kind in choices.pick("kinds", "ConfigMap", "Secret", "ConfigMap Secret").split():
         source = choices.within(kind)
         user = spec[second][-1] if second and source.flag("inSecond") else spec["containers"][0]
-        _add_reference(source, spec, user, kind)
+        _add_config_reference(source, spec, user, kind)
         data = {"data": {"mode": "YQ=="}}
         states: dict[str, Manifest | None] = {
             "exists": data,
@@ -264,24 +277,24 @@ def pod_references(choices: Choices, draft: Draft) -> None:
         }
         if fields := source.choose("state", states, first=2):
             draft.add(kind, "settings", **fields)
-        draft.later.append(manifest(kind, "settings", data={"mode": "Yg=="}))
+        draft.later.append(build_manifest(kind, "settings", data={"mode": "Yg=="}))
     add_bare_pod(choices, draft, "a", spec)
     draft.emphasis |= {"apply": 3, "delete_object": 3, "container_crashes": 2}
 
 
-def static_pods(choices: Choices, draft: Draft) -> None:
+def static_pods(choices: Choices, draft: ClusterDraft) -> None:
     """A static pod, and a pod that competes for the node or mirrors an earlier version."""
-    _add_node(choices, draft, node("n1", cpu="1"))
+    _add_node(choices, draft, node_manifest("n1", cpu="1"))
     static = choices.within("nodes.static")
-    spec: Manifest = _lifecycle_spec(static, draft) | {"nodeName": "n1"}
+    spec: Manifest = _lifecycle_pod_spec(static, draft) | {"nodeName": "n1"}
     spec["containers"][0]["resources"] = {"requests": {"cpu": "500m"}}
-    draft.static_pods.append(manifest("Pod", "static", spec=spec))
+    draft.static_pods.append(build_manifest("Pod", "static", spec=spec))
     if name := choices.pick("other", None, "a", "a", "static-n1"):
         other = plain_pod_spec()
         other["containers"][0]["resources"]["requests"]["cpu"] = choices.pick("cpu", "500m", "600m")
         pod = add_bare_pod(choices, draft, name, other, later=choices.flag("later"))
         if name == "static-n1":
-            pod["metadata"]["annotations"] = {MIRROR: "earlier-version"}
+            pod["metadata"]["annotations"] = {MIRROR_ANNOTATION: "earlier-version"}
     draft.emphasis |= {"delete_pod": 3, "remove_node": 4, "container_crashes": 2}
 
 

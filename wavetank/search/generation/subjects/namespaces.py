@@ -3,17 +3,21 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion
-from wavetank.search.generation.bound_pods import add_bound_pod, allow_release, run_only
+from wavetank.search.generation.bound_pods import (
+    add_bound_pod,
+    allow_finalizer_removal,
+    run_only_controllers,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.revisions import HOLD
+from wavetank.search.generation.revisions import HOLD_FINALIZER
 
 NAME, NEIGHBOUR = "shop", "shop2"
 """The namespace that is deleted, and one whose name begins alike."""
 
-CONTENTS: dict[str, Manifest] = {
+NAMESPACED_OBJECTS: dict[str, Manifest] = {
     "Secret": {},
     "ServiceAccount": {},
     "NetworkPolicy": {"spec": {"podSelector": {}}},
@@ -26,29 +30,33 @@ CONTENTS: dict[str, Manifest] = {
 """Objects that a namespace may contain, by kind."""
 
 
-def _held(choices: Choices, name: str, one_in: int) -> Manifest:
-    return {"finalizers": [HOLD] if choices.flag(name, one_in) else None}
+def _maybe_finalizer_metadata(choices: Choices, name: str, one_in: int) -> Manifest:
+    return {"finalizers": [HOLD_FINALIZER] if choices.flag(name, one_in) else None}
 
 
-def namespace_deletion(choices: Choices, draft: Draft) -> None:
+def namespace_deletion(choices: Choices, draft: ClusterDraft) -> None:
     """A namespace with pods, finalizers and a workload, in which users still create objects."""
     controllers = ["namespace-controller"]
     finalizers = ["example.com/cleanup", "kubernetes"] if choices.flag("finalizer", 6) else None
-    metadata = _held(choices, "held", 8)
+    metadata = _maybe_finalizer_metadata(choices, "held", 8)
     draft.add("Namespace", NAME, metadata=metadata, spec={"finalizers": finalizers})
     inside = {"namespace": NAME}
     for name in "ab":
-        draft.add("ConfigMap", name, metadata=inside | _held(choices, f"{name}.held", 4))
+        draft.add(
+            "ConfigMap",
+            name,
+            metadata=inside | _maybe_finalizer_metadata(choices, f"{name}.held", 4),
+        )
     draft.add("ConfigMap", "late", later=True, metadata=inside)
-    kinds = choices.pick("contents", "Secret", *CONTENTS, "all")
-    for kind in CONTENTS if kinds == "all" else (kinds,):
-        metadata = inside | _held(choices, "contents.held", 6)
-        draft.add(kind, "web", metadata=metadata, **CONTENTS[kind])
+    kinds = choices.pick("contents", "Secret", *NAMESPACED_OBJECTS, "all")
+    for kind in NAMESPACED_OBJECTS if kinds == "all" else (kinds,):
+        metadata = inside | _maybe_finalizer_metadata(choices, "contents.held", 6)
+        draft.add(kind, "web", metadata=metadata, **NAMESPACED_OBJECTS[kind])
     if choices.flag("neighbour"):
         draft.add("Namespace", NEIGHBOUR)
         draft.add("ConfigMap", "a", metadata={"namespace": NEIGHBOUR})
     if choices.flag("nodes.present"):
-        draft.nodes.append(node("n1"))
+        draft.nodes.append(node_manifest("n1"))
         for name, presence in (("p", "present"), ("q", "absent")):
             if pod := add_bound_pod(choices, draft, name, presence, "later", namespace=NAME):
                 pod["spec"]["terminationGracePeriodSeconds"] = choices.pick(f"{name}.grace", 30, 6)
@@ -61,8 +69,8 @@ def namespace_deletion(choices: Choices, draft: Draft) -> None:
         controllers.append("serviceaccount-controller")
         draft.extend("deletions", ObjectDeletion("ServiceAccount", f"{NAME}/*"))
     for kind in ("ConfigMap", "Pod", "Secret"):
-        allow_release(draft, kind, f"{NAME}/*")
-    allow_release(draft, "Namespace", NAME)
+        allow_finalizer_removal(draft, kind, f"{NAME}/*")
+    allow_finalizer_removal(draft, "Namespace", NAME)
     draft.extend("deletions", *(ObjectDeletion("Namespace", NAME, p) for p in ("", "Background")))
     draft.settings["user_operations"] = (
         "apply",
@@ -71,7 +79,7 @@ def namespace_deletion(choices: Choices, draft: Draft) -> None:
         "patch_object",
         "delete_matching",
     )
-    run_only(draft, *controllers)
+    run_only_controllers(draft, *controllers)
     draft.emphasis |= {"delete_matching": 6, "apply": 2, "racing_users": 2}
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from wavetank.model.api.selectors import Taint
 from wavetank.model.cluster.edits import ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
-from wavetank.search.generation.bare_pods import ALL_PODS, add_bare_pod, add_pod_operations
+from wavetank.search.generation.bare_pods import ALL_PODS_PATTERN, add_bare_pod, add_pod_operations
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
 
 NODE_LIFECYCLE, CORDON_TAINT = "node-lifecycle-controller", "cordon-taint-controller"
@@ -40,12 +40,12 @@ NODE_FAILURE_TOLERATIONS: dict[str, list[Manifest]] = {
 }
 
 
-def unreachable_nodes(choices: Choices, draft: Draft) -> None:
+def unreachable_nodes(choices: Choices, draft: ClusterDraft) -> None:
     """Nodes in one or two zones that stop reporting or report problems, alone or together."""
     nodes = choices.within("nodes")
     zones = nodes.pick("zones", "aa", "aa", "ab", "a", "aab", "aaa", "aaaa", "aaab")
     for number, zone in enumerate(zones, 1):
-        draft.nodes.append(node(f"n{number}", zone))
+        draft.nodes.append(node_manifest(f"n{number}", zone))
     if nodes.flag("region", 5):
         draft.nodes[-1]["metadata"]["labels"]["topology.kubernetes.io/region"] = "other"
     if nodes.flag("unreported", 6):
@@ -102,15 +102,15 @@ TAINT_SETS: tuple[tuple[tuple[str, str], ...], ...] = (
 """The keys and effects of the taints that a user may give a node, replacing those that it has."""
 
 
-def taint_eviction(choices: Choices, draft: Draft) -> None:
+def taint_eviction(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with time-limited tolerations, on a node whose taints users change."""
     taints = [[{"key": key, "effect": effect} for key, effect in each] for each in TAINT_SETS]
-    draft.nodes += [node(f"n{n + 1}") for n in range(choices.pick("nodes.count", 1, 1, 2))]
+    draft.nodes += [node_manifest(f"n{n + 1}") for n in range(choices.pick("nodes.count", 1, 1, 2))]
     draft.nodes[0]["spec"]["taints"] = taints[choices.pick("nodes.taints", 0, 0, 1, 3)]
     draft.settings["controllers"] = (NODE_LIFECYCLE, CORDON_TAINT)
     draft.extend("patches", *(ObjectPatch("Node", "n*", {"spec": {"taints": e}}) for e in taints))
     tolerate = {"op": "add", "path": "/spec/tolerations/0", "value": {"operator": "Exists"}}
-    draft.extend("patches", ObjectPatch("Pod", ALL_PODS, [tolerate], "json"))
+    draft.extend("patches", ObjectPatch("Pod", ALL_PODS_PATTERN, [tolerate], "json"))
     for name in ("a", "b", "c")[: choices.pick("pods", 1, 2, 3)]:
         pod = choices.within(name)
         spec = _pod_spec(pod) | {"tolerations": pod.choose("tolerates", TAINT_TOLERATIONS)}
@@ -120,11 +120,11 @@ def taint_eviction(choices: Choices, draft: Draft) -> None:
     draft.emphasis |= {"time": 2.5, "patch_object": 2, "cordon": 5}
 
 
-def pod_garbage_collection(choices: Choices, draft: Draft) -> None:
+def pod_garbage_collection(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that have terminated, are stuck terminating, or are bound to a node that is missing."""
     nodes = choices.within("nodes")
-    draft.nodes += [node(f"n{number + 1}") for number in range(nodes.pick("count", 1, 2))]
-    draft.spare_nodes.append(node("n3"))
+    draft.nodes += [node_manifest(f"n{number + 1}") for number in range(nodes.pick("count", 1, 2))]
+    draft.spare_nodes.append(node_manifest("n3"))
     lifecycle = (NODE_LIFECYCLE,) if nodes.flag("lifecycle", 3) else ()
     draft.settings |= {
         "controllers": ("pod-garbage-collector", *lifecycle),
@@ -141,7 +141,7 @@ def pod_garbage_collection(choices: Choices, draft: Draft) -> None:
     draft.extend(
         "patches",
         _condition_patch("Ready", "False"),
-        ObjectPatch("Pod", ALL_PODS, evicted, subresource="status"),
+        ObjectPatch("Pod", ALL_PODS_PATTERN, evicted, subresource="status"),
     )
     draft.emphasis |= {"time": 3, "cut_node": 6, "taint_node": 6, "remove_node": 8, "switch_off": 3}
 

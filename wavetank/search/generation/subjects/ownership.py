@@ -3,20 +3,20 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.search.generation.bound_pods import allow_release, run_only
+from wavetank.search.generation.bound_pods import allow_finalizer_removal, run_only_controllers
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import pod_template
 from wavetank.search.generation.policies import add_service
-from wavetank.search.generation.revisions import HOLD, LABELS
+from wavetank.search.generation.revisions import HOLD_FINALIZER, LABELS
 
-POLICIES = ("Background", "Foreground", "Orphan")
+PROPAGATION_POLICIES = ("Background", "Foreground", "Orphan")
 
 CONFIG_MAPS, CLUSTER_ROLES = "abcd", "rs"
 """The names of the objects in an owner graph, in order of creation."""
 
-OWNERS = {
+OWNER_REFERENCE_OPTIONS = {
     "a": ("", "", "", "B", "C", "R", "A"),
     "b": ("A", "A", "a", "", "AR", "Ax", "x", "y", "Au", "AC"),
     "c": ("", "B", "B", "b", "A", "AB", "Ab", "aB"),
@@ -30,7 +30,7 @@ kind that is not served.
 """
 
 
-def _reference(letter: str, with_uid: bool = True) -> Manifest:
+def _owner_reference(letter: str, with_uid: bool = True) -> Manifest:
     name, names = letter.lower(), CONFIG_MAPS + CLUSTER_ROLES
     api_version, kind = "v1", "ConfigMap"
     if name in CLUSTER_ROLES:
@@ -43,46 +43,55 @@ def _reference(letter: str, with_uid: bool = True) -> Manifest:
     return reference | ({"blockOwnerDeletion": True} if letter.isupper() else {})
 
 
-def _allow_deletions(draft: Draft, kind: str, pattern: str) -> None:
-    draft.extend("deletions", *(ObjectDeletion(kind, pattern, each) for each in POLICIES))
-    allow_release(draft, kind, pattern)
+def _allow_deletions(draft: ClusterDraft, kind: str, pattern: str) -> None:
+    draft.extend(
+        "deletions", *(ObjectDeletion(kind, pattern, each) for each in PROPAGATION_POLICIES)
+    )
+    allow_finalizer_removal(draft, kind, pattern)
 
 
-def owner_graph(choices: Choices, draft: Draft) -> None:
+def owner_graph(choices: Choices, draft: ClusterDraft) -> None:
     """ConfigMaps and ClusterRoles that own each other: chains, diamonds, cycles, invalid owners."""
-    for name, options in OWNERS.items():
+    for name, options in OWNER_REFERENCE_OPTIONS.items():
         own = choices.within(name)
-        finalizer = own.pick("finalizer", *(None,) * 6, HOLD, HOLD, "orphan", "foregroundDeletion")
+        finalizer = own.pick(
+            "finalizer",
+            *(None,) * 6,
+            HOLD_FINALIZER,
+            HOLD_FINALIZER,
+            "orphan",
+            "foregroundDeletion",
+        )
         metadata: Manifest = {
-            "ownerReferences": [_reference(each) for each in own.pick("owners", *options)],
+            "ownerReferences": [_owner_reference(each) for each in own.pick("owners", *options)],
             "finalizers": [finalizer],
         }
         if name == "d" and own.flag("elsewhere", 3):
             metadata["namespace"] = "other"
         draft.add("ConfigMap" if name in CONFIG_MAPS else "ClusterRole", name, metadata=metadata)
     for owners in ("", "A", "a", "B", "D", "AD"):
-        references = [_reference(each, with_uid=False) for each in owners] or None
+        references = [_owner_reference(each, with_uid=False) for each in owners] or None
         body = {"metadata": {"ownerReferences": references}}
         draft.extend("patches", ObjectPatch("ConfigMap", "default/*", body))
     draft.extend("patches", ObjectPatch("ConfigMap", "default/*", {"data": {"edited": "true"}}))
     _allow_deletions(draft, "ConfigMap", "default/*")
     _allow_deletions(draft, "ClusterRole", "r")
-    run_only(draft, "config-garbage-collector")
+    run_only_controllers(draft, "config-garbage-collector")
     draft.emphasis |= {"delete_matching": 4, "time": 0.3}
 
 
-def cascading_deletion(choices: Choices, draft: Draft) -> None:
+def cascading_deletion(choices: Choices, draft: ClusterDraft) -> None:
     """A Deployment whose levels are deleted with every policy, while its controllers work."""
     add_nodes(choices, draft, ("a",))
     web = choices.within("web")
     template = pod_template(web, draft, LABELS)
-    template["metadata"]["finalizers"] = [HOLD] if web.flag("heldPods", 4) else None
+    template["metadata"]["finalizers"] = [HOLD_FINALIZER] if web.flag("heldPods", 4) else None
     spec = {
         "replicas": web.pick("replicas", 1, 1, 2),
         "selector": {"matchLabels": LABELS},
         "template": template,
     }
-    finalizers = [HOLD] if web.flag("held", 5) else None
+    finalizers = [HOLD_FINALIZER] if web.flag("held", 5) else None
     draft.add("Deployment", "web", metadata={"finalizers": finalizers}, spec=spec)
     if choices.flag("service", 3):
         add_service(choices.within("service"), draft, LABELS)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.competing_pods import WEB, add_competing_pods, add_scheduler
-from wavetank.search.generation.draft import Draft, Manifest, manifest
+from wavetank.search.generation.competing_pods import WEB_LABELS, add_competing_pods, add_scheduler
+from wavetank.search.generation.draft import ClusterDraft, Manifest, build_manifest
 from wavetank.search.generation.nodes import NODE_PATCHES, add_varied_nodes
-from wavetank.search.generation.placement import expression
+from wavetank.search.generation.placement import match_expression_selector
 
 PRIORITY_CLASSES: dict[str, Manifest] = {
     "high": {"value": 100},
@@ -17,23 +17,23 @@ PRIORITY_CLASSES: dict[str, Manifest] = {
 }
 
 _BUDGET_SELECTORS: dict[str, Manifest | None] = {
-    "web": {"matchLabels": WEB},
-    "not db": expression("app", "NotIn", "db"),
+    "web": {"matchLabels": WEB_LABELS},
+    "not db": match_expression_selector("app", "NotIn", "db"),
     "all": {},
     "nothing": None,
 }
 
 
-def add_priority(choices: Choices, draft: Draft, spec: Manifest, *classes: str) -> None:
+def add_priority(choices: Choices, draft: ClusterDraft, spec: Manifest, *classes: str) -> None:
     """Give a pod spec one of these priority classes; "" is none."""
     if name := choices.pick("priority", *classes):
-        priority_class = manifest("PriorityClass", name, **PRIORITY_CLASSES[name])
+        priority_class = build_manifest("PriorityClass", name, **PRIORITY_CLASSES[name])
         if priority_class not in draft.objects:
             draft.objects.insert(0, priority_class)  # admission needs it before the pods
         spec["priorityClassName"] = name
 
 
-def preemption(choices: Choices, draft: Draft) -> None:
+def preemption(choices: Choices, draft: ClusterDraft) -> None:
     """Bare pods with priorities, some of them slow to terminate or covered by a budget."""
     add_varied_nodes(choices, draft, ("a", "a", "ab", "aa"), ("small", "one pod", "tainted"))
     draft.extend("patches", *NODE_PATCHES)
@@ -51,7 +51,7 @@ def preemption(choices: Choices, draft: Draft) -> None:
         draft.add("PodDisruptionBudget", "web", metadata={"namespace": namespace}, spec=fields)
     if value := choices.pick("defaultClass", *(None,) * 4, 50, -50):
         fields = {"value": value, "globalDefault": choices.pick("globalDefault", True, False)}
-        draft.objects.insert(0, manifest("PriorityClass", "default", **fields))
+        draft.objects.insert(0, build_manifest("PriorityClass", "default", **fields))
     add_scheduler(choices, draft, "no preemption", "one candidate", "1.20")
     draft.emphasis["apply"] = 6
 

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.search.generation.bound_pods import add_bound_pod, allow_release, run_only
+from wavetank.search.generation.bound_pods import (
+    add_bound_pod,
+    allow_finalizer_removal,
+    run_only_controllers,
+)
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import HOSTNAME, add_nodes, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import HOSTNAME_LABEL, add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec
-from wavetank.search.generation.revisions import HOLD, LABELS
+from wavetank.search.generation.revisions import HOLD_FINALIZER, LABELS
 
-CONTROLLER = "resourcequota-controller"
+RESOURCE_QUOTA_CONTROLLER = "resourcequota-controller"
 
 POD_LIMITS: dict[str, Manifest] = {
     "pods2": {"pods": "2"},
@@ -38,7 +42,7 @@ RESOURCES: dict[str, Manifest] = {
 }
 
 
-def _selector(scope: str, operator: str = "Exists", *values: str) -> Manifest:
+def _scope_selector(scope: str, operator: str = "Exists", *values: str) -> Manifest:
     expression = {"scopeName": scope, "operator": operator, "values": values or None}
     return {"scopeSelector": {"matchExpressions": [expression]}}
 
@@ -47,16 +51,18 @@ SCOPES: dict[str, Manifest] = {
     "none": {},
     **{name: {"scopes": [name]} for name in ("Terminating", "NotTerminating", "NotBestEffort")},
     "BestEffort": {"scopes": ["BestEffort"], "hard": {"pods": "1"}},
-    "both": {"scopes": ["NotTerminating"], **_selector("NotBestEffort")},
-    "high": _selector("PriorityClass", "In", "high"),
-    "notHigh": _selector("PriorityClass", "NotIn", "high"),
-    "anyClass": _selector("PriorityClass"),
-    "noClass": _selector("PriorityClass", "DoesNotExist"),
-    "crossNamespace": _selector("CrossNamespacePodAffinity"),
+    "both": {"scopes": ["NotTerminating"], **_scope_selector("NotBestEffort")},
+    "high": _scope_selector("PriorityClass", "In", "high"),
+    "notHigh": _scope_selector("PriorityClass", "NotIn", "high"),
+    "anyClass": _scope_selector("PriorityClass"),
+    "noClass": _scope_selector("PriorityClass", "DoesNotExist"),
+    "crossNamespace": _scope_selector("CrossNamespacePodAffinity"),
 }
 
 
-def _add_pod_quota(choices: Choices, draft: Draft, name: str, namespace: str = "default") -> None:
+def _add_pod_quota(
+    choices: Choices, draft: ClusterDraft, name: str, namespace: str = "default"
+) -> None:
     scope = choices.choose("scope", SCOPES, first=8)
     hard = choices.choose("hard", POD_LIMITS, first=2)
     if scope:  # validation allows only these entries together with a scope
@@ -64,7 +70,7 @@ def _add_pod_quota(choices: Choices, draft: Draft, name: str, namespace: str = "
     draft.add("ResourceQuota", name, metadata={"namespace": namespace}, spec={"hard": hard} | scope)
 
 
-def _add_counted_pod(choices: Choices, draft: Draft, name: str, *presence: str) -> None:
+def _add_counted_pod(choices: Choices, draft: ClusterDraft, name: str, *presence: str) -> None:
     pod = add_bound_pod(choices, draft, name, *presence)
     if pod is None:
         return
@@ -82,7 +88,7 @@ def _add_counted_pod(choices: Choices, draft: Draft, name: str, *presence: str) 
         spec["resources"] = {"requests": {"cpu": "500m"}, "limits": {"cpu": "1"}}
     if priority := choices.pick("priority", None, None, None, "high", "low"):
         spec["priorityClassName"] = priority
-    term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": "none"}}}
+    term = {"topologyKey": HOSTNAME_LABEL, "labelSelector": {"matchLabels": {"app": "none"}}}
     terms: dict[str, Manifest | None] = {
         "none": None,
         "local": term,
@@ -96,9 +102,9 @@ def _add_counted_pod(choices: Choices, draft: Draft, name: str, *presence: str) 
         }
 
 
-def pod_quota(choices: Choices, draft: Draft) -> None:
+def pod_quota(choices: Choices, draft: ClusterDraft) -> None:
     """Bare pods that users create under one or two quotas, with scopes and compute resources."""
-    draft.nodes.append(node("n1"))
+    draft.nodes.append(node_manifest("n1"))
     draft.nodes[0]["status"]["allocatable"] |= {
         "ephemeral-storage": "100Gi",
         "example.com/gpu": "4",
@@ -117,18 +123,21 @@ def pod_quota(choices: Choices, draft: Draft) -> None:
         _add_counted_pod(choices, draft, name, "later")
     deadline = {"spec": {"activeDeadlineSeconds": 43_200}}
     draft.extend("patches", ObjectPatch("Pod", "default/*", deadline))
-    allow_release(draft, "Pod", "default/*")
-    run_only(draft, CONTROLLER)
+    allow_finalizer_removal(draft, "Pod", "default/*")
+    run_only_controllers(draft, RESOURCE_QUOTA_CONTROLLER)
     draft.emphasis |= {"apply": 4, "racing_users": 4}
 
 
-_FAST = "fast.storageclass.storage.k8s.io"
+_FAST_CLASS_QUOTA_PREFIX = "fast.storageclass.storage.k8s.io"
 
 OBJECT_LIMITS: dict[str, Manifest] = {
     "services": {"services": "2", "services.nodeports": "2", "services.loadbalancers": "1"},
     "noPorts": {"services.nodeports": "0", "count/services": "3"},
     "claims": {"persistentvolumeclaims": "2", "requests.storage": "3Gi"},
-    "class": {f"{_FAST}/persistentvolumeclaims": "1", f"{_FAST}/requests.storage": "2Gi"},
+    "class": {
+        f"{_FAST_CLASS_QUOTA_PREFIX}/persistentvolumeclaims": "1",
+        f"{_FAST_CLASS_QUOTA_PREFIX}/requests.storage": "2Gi",
+    },
     "config": {"configmaps": "1", "count/secrets": "1", "secrets": "2"},
     "workloads": {"count/deployments.apps": "1", "count/replicasets.apps": "3"},
     "sets": {"count/statefulsets.apps": "1"},
@@ -163,23 +172,23 @@ def _counted_objects(choices: Choices, limits: str) -> dict[str, Manifest]:
     return {"Service": {"spec": {"ports": _TWO_PORTS[:1]} | choices.choose("type", SERVICE_SPECS)}}
 
 
-def object_quota(choices: Choices, draft: Draft) -> None:
+def object_quota(choices: Choices, draft: ClusterDraft) -> None:
     """Services, claims and other objects under a quota, whose usage changes on updates too."""
     limits = choices.pick("plane.limits", "services", *OBJECT_LIMITS)
     hard = OBJECT_LIMITS[limits]
     if choices.flag("exhausted", 5):
         hard = dict.fromkeys(hard, "0")
     draft.add("ResourceQuota", "quota", spec={"hard": hard})
-    controllers = [CONTROLLER]
+    controllers = [RESOURCE_QUOTA_CONTROLLER]
     for name in "abc":
         own = choices.within(name)
         metadata = {
-            "finalizers": [HOLD] if own.flag("held", 6) else None,
+            "finalizers": [HOLD_FINALIZER] if own.flag("held", 6) else None,
             "namespace": own.pick("namespace", *("default",) * 7, "other"),
         }
         for kind, fields in _counted_objects(own, limits).items():
             draft.add(kind, name, later=name != "a", metadata=metadata, **fields)
-            allow_release(draft, kind, "default/*")
+            allow_finalizer_removal(draft, kind, "default/*")
     if limits == "workloads":
         controllers += ("deployment-controller", "replicaset-controller", "garbage-collector")
     elif limits == "sets":
@@ -187,12 +196,12 @@ def object_quota(choices: Choices, draft: Draft) -> None:
     elif limits in ("claims", "class") and choices.flag("plane.provisioned"):
         draft.add("StorageClass", "fast", provisioner="example.com/disk", allowVolumeExpansion=True)
         controllers.append("persistentvolume-binder-controller")
-    run_only(draft, *controllers)
+    run_only_controllers(draft, *controllers)
     draft.settings["user_operations"] = ("apply", "delete_object", "patch_object")
     draft.emphasis |= {"apply": 4, "edit": 2, "delete_object": 3, "racing_users": 4}
 
 
-def workload_quota(choices: Choices, draft: Draft) -> None:
+def workload_quota(choices: Choices, draft: ClusterDraft) -> None:
     """Two ReplicaSets that compete for the last pods that one or two quotas allow."""
     add_nodes(choices, draft, ("a",))
     for name in ("quota", "second")[: choices.pick("quotas", 1, 2)]:

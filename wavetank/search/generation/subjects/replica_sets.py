@@ -2,42 +2,42 @@
 
 from __future__ import annotations
 
-from wavetank.model.client.flags import FULL_STATUS
+from wavetank.model.client.flags import FULL_STATUS_FLAG
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
-from wavetank.model.controllers.deletion_ranking import DELETION_COST
+from wavetank.model.controllers.deletion_ranking import DELETION_COST_ANNOTATION
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import add_nodes, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import add_nodes, node_manifest
 from wavetank.search.generation.pods import plain_pod_spec, pod_template
 from wavetank.search.generation.policies import add_policies, add_quota
 
 LABELS = {"app": "web"}
-COLLECTOR = "garbage-collector"
-FINALIZER = "example.com/hold"
+GARBAGE_COLLECTOR = "garbage-collector"
+HOLD_FINALIZER = "example.com/hold"
 
-BEGINS = "2026-01-01T00:00:00Z"
+START_TIME = "2026-01-01T00:00:00Z"
 """The initial time. The default, 0, would read as a missing timestamp."""
 
 
-def add_controller_settings(choices: Choices, draft: Draft) -> None:
+def add_controller_settings(choices: Choices, draft: ClusterDraft) -> None:
     """Usually maintain the conditions that only clients read, and sometimes omit components.
 
     Without a scheduler the pods stay Pending, which makes a run much shorter.
     """
     omitted: dict[str, tuple[str, ...]] = {
         "none": (),
-        "collector": (COLLECTOR,),
+        "collector": (GARBAGE_COLLECTOR,),
         "scheduler": ("scheduler",),
     }
-    omitted |= {"both": (COLLECTOR, "scheduler")}
+    omitted |= {"both": (GARBAGE_COLLECTOR, "scheduler")}
     draft.omitted.update(choices.choose("plane.omitted", omitted, first=6))
     if choices.pick("plane.fullStatus", False, True, True, True):
         flags = draft.settings.get("flags", FrozenMap())
-        draft.settings |= {"flags": flags.set(FULL_STATUS, 1), "begins": BEGINS}
+        draft.settings |= {"flags": flags.set(FULL_STATUS_FLAG, 1), "begins": START_TIME}
 
 
-def selector(choices: Choices) -> Manifest:
+def pick_label_selector(choices: Choices) -> Manifest:
     """Return a selector that matches ``LABELS``."""
     is_web = {"key": "app", "operator": "In", "values": ["web", "www"]}
     not_debugged = {"key": "debug", "operator": "DoesNotExist"}
@@ -49,15 +49,15 @@ def selector(choices: Choices) -> Manifest:
     return choices.choose("selector", options, first=4)
 
 
-def add_metadata_patches(draft: Draft, kind: str, pattern: str) -> None:
+def add_metadata_patches(draft: ClusterDraft, kind: str, pattern: str) -> None:
     """Let users relabel, orphan and hold the objects that a controller manages."""
     changes: tuple[Manifest, ...] = (
         {"labels": {"app": "debug"}},
         {"labels": LABELS},
         {"ownerReferences": None},
-        {"finalizers": [FINALIZER]},
+        {"finalizers": [HOLD_FINALIZER]},
     )
-    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}}
+    release = {"metadata": {"$deleteFromPrimitiveList/finalizers": [HOLD_FINALIZER]}}
     draft.extend(
         "patches",
         *(ObjectPatch(kind, pattern, {"metadata": each}, "strategic") for each in changes),
@@ -65,7 +65,7 @@ def add_metadata_patches(draft: Draft, kind: str, pattern: str) -> None:
     )
 
 
-def add_pod_edits(draft: Draft) -> None:
+def add_pod_edits(draft: ClusterDraft) -> None:
     """Let users change what a ReplicaSet reads of its pods."""
     add_metadata_patches(draft, "Pod", "default/*")
     draft.extend(
@@ -77,34 +77,34 @@ def add_pod_edits(draft: Draft) -> None:
 
 
 def _add_replica_set(
-    choices: Choices, draft: Draft, name: str, *replicas: int, namespace: str = "default"
+    choices: Choices, draft: ClusterDraft, name: str, *replicas: int, namespace: str = "default"
 ) -> None:
     labels = LABELS | ({"tier": "front"} if choices.flag("tier", 3) else {})
     template = pod_template(choices, draft, labels)
-    template["metadata"]["finalizers"] = [FINALIZER] if choices.flag("heldPods", 6) else None
+    template["metadata"]["finalizers"] = [HOLD_FINALIZER] if choices.flag("heldPods", 6) else None
     spec = {
         "replicas": choices.pick("replicas", *replicas),
-        "selector": selector(choices),
+        "selector": pick_label_selector(choices),
         "template": template,
         "minReadySeconds": choices.pick("minReadySeconds", 0, 0, 10, 25),
     }
-    finalizers = [FINALIZER] if choices.flag("finalizer", 6) else None
+    finalizers = [HOLD_FINALIZER] if choices.flag("finalizer", 6) else None
     metadata = {"namespace": namespace, "finalizers": finalizers}
     draft.add("ReplicaSet", name, metadata=metadata, spec=spec)
 
 
-def _add_scaling(draft: Draft, *counts: int) -> None:
+def _add_scale_patches(draft: ClusterDraft, *counts: int) -> None:
     scales = ({"spec": {"replicas": count}} for count in counts)
     draft.extend("patches", *(ObjectPatch("ReplicaSet", "default/*", each) for each in scales))
 
 
-def _add_bare_pod(choices: Choices, draft: Draft, name: str) -> None:
+def _add_bare_pod(choices: Choices, draft: ClusterDraft, name: str) -> None:
     """Add a pod that no controller made, which a ReplicaSet may or may not adopt."""
     owner = {"apiVersion": "example.com/v1", "kind": "ReplicaSet", "name": "web", "uid": "other"}
     options: dict[str, Manifest | None] = {
         "absent": None,
         "orphan": {},
-        "held": {"finalizers": [FINALIZER]},
+        "held": {"finalizers": [HOLD_FINALIZER]},
         "unselected": {"labels": {"app": "debug"}},
         "elsewhere": {"namespace": "other"},
         "owned": {"ownerReferences": [owner]},
@@ -117,7 +117,7 @@ def _add_bare_pod(choices: Choices, draft: Draft, name: str) -> None:
         draft.add("Pod", name, metadata={"labels": LABELS} | metadata, spec=spec)
 
 
-def replica_set(choices: Choices, draft: Draft) -> None:
+def replica_set(choices: Choices, draft: ClusterDraft) -> None:
     """One ReplicaSet that users scale, often against a quota."""
     add_nodes(choices, draft)
     _add_replica_set(choices.within("web"), draft, "web", 1, 2, 2, 3, 0)
@@ -125,12 +125,12 @@ def replica_set(choices: Choices, draft: Draft) -> None:
         add_quota(choices.within("quota"), draft)
     add_policies(choices, draft, LABELS)
     add_controller_settings(choices, draft)
-    _add_scaling(draft, 0, 1, 2, 3, 5)
+    _add_scale_patches(draft, 0, 1, 2, 3, 5)
     add_pod_edits(draft)
     draft.emphasis |= {"delete_pod": 2}
 
 
-def pod_adoption(choices: Choices, draft: Draft) -> None:
+def pod_adoption(choices: Choices, draft: ClusterDraft) -> None:
     """A ReplicaSet among bare pods, and another with the same selector or the same name."""
     add_nodes(choices, draft, ("a",))
     _add_replica_set(choices.within("web"), draft, "web", 1, 2, 0)
@@ -140,17 +140,17 @@ def pod_adoption(choices: Choices, draft: Draft) -> None:
     if rival := choices.choose("rival", rivals, first=2):
         _add_replica_set(choices.within("rival"), draft, rival[1], 1, 0, namespace=rival[0])
     add_controller_settings(choices, draft)
-    _add_scaling(draft, 0, 1, 2)
+    _add_scale_patches(draft, 0, 1, 2)
     add_pod_edits(draft)
     owned = {"ownerReferences": [{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web"}]}
     draft.extend("patches", ObjectPatch("Pod", "default/*", {"metadata": owned}))
     draft.emphasis |= {"delete_with": 3, "take_labels": 2}
 
 
-def scale_down(choices: Choices, draft: Draft) -> None:
+def scale_down(choices: Choices, draft: ClusterDraft) -> None:
     """A workload whose pods differ in node, readiness, deletion cost, restarts and age."""
     capacities = choices.pick("nodes.capacities", "9", "99", "19", "21", "2")
-    draft.nodes += (node(f"n{n}", pods=int(pods)) for n, pods in enumerate(capacities, 1))
+    draft.nodes += (node_manifest(f"n{n}", pods=int(pods)) for n, pods in enumerate(capacities, 1))
     web = choices.within("web")
     spec = {
         "replicas": web.pick("replicas", 2, 3, 3, 4, 1),
@@ -161,14 +161,14 @@ def scale_down(choices: Choices, draft: Draft) -> None:
         draft.add("Deployment", "web", spec=spec)
     else:
         draft.add("ReplicaSet", "web", spec=spec)
-        _add_scaling(draft, 1, 2, 3)
+        _add_scale_patches(draft, 1, 2, 3)
     if choices.flag("neighbour", 3) and draft.nodes:
         other = plain_pod_spec() | {"nodeName": draft.nodes[-1]["metadata"]["name"]}
         draft.add("Pod", "neighbour", spec=other)
-    costs = ({"annotations": {DELETION_COST: cost}} for cost in ("-5", "5", "10"))
+    costs = ({"annotations": {DELETION_COST_ANNOTATION: cost}} for cost in ("-5", "5", "10"))
     draft.extend("patches", *(ObjectPatch("Pod", "default/web-*", {"metadata": c}) for c in costs))
     add_controller_settings(choices, draft)
-    draft.settings |= {"begins": BEGINS, "scales": (1, 2, 3)}
+    draft.settings |= {"begins": START_TIME, "scales": (1, 2, 3)}
     draft.emphasis |= {"scale": 4, "lose_readiness": 3, "container_crashes": 3, "time": 2}
 
 

@@ -8,46 +8,48 @@ from wavetank.search.generation.competing_pods import (
     AFFINITY_RULES,
     PREFERENCE_RULES,
     SPREAD_RULES,
-    WEB,
+    WEB_LABELS,
     add_competing_pods,
     add_scheduler,
-    pick_rules,
+    with_random_placement_rule,
 )
-from wavetank.search.generation.draft import Draft
+from wavetank.search.generation.draft import ClusterDraft
 from wavetank.search.generation.nodes import NODE_PATCHES, add_varied_nodes
 from wavetank.search.generation.placement import (
-    NODE_RULES,
-    PORT_RULES,
-    QUEUE_RULES,
+    HOST_PORT_RULES,
+    NODE_SELECTION_RULES,
     RESOURCE_RULES,
+    SCHEDULING_QUEUE_RULES,
     TOLERATION_RULES,
 )
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_service
 
 
-def _add_nodes(choices: Choices, draft: Draft, zones: tuple[str, ...], *traits: str) -> None:
+def _add_nodes(choices: Choices, draft: ClusterDraft, zones: tuple[str, ...], *traits: str) -> None:
     add_varied_nodes(choices, draft, zones, traits)
     draft.extend("patches", *NODE_PATCHES)
 
 
-def node_capacity(choices: Choices, draft: Draft) -> None:
+def node_capacity(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that compete for the resources and host ports of few nodes."""
     _add_nodes(choices, draft, ("a", "a", "ab"), "small", "large", "one pod", "gpu")
-    rules = (*RESOURCE_RULES, *PORT_RULES, "port", "port", "port")
-    add_competing_pods(choices, draft, rules, QUEUE_RULES, ("1", "1", "2", "500m", "100m", ""))
+    rules = (*RESOURCE_RULES, *HOST_PORT_RULES, "port", "port", "port")
+    add_competing_pods(
+        choices, draft, rules, SCHEDULING_QUEUE_RULES, ("1", "1", "2", "500m", "100m", "")
+    )
     add_scheduler(choices, draft, "1.20")
 
 
-def node_selection(choices: Choices, draft: Draft) -> None:
+def node_selection(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with node selectors, node affinity and tolerations, on labelled and tainted nodes."""
     traits = ("pool", "other pool", "no zone", "tainted", "tainted NoExecute", "cordoned")
     _add_nodes(choices, draft, ("a", "ab"), *traits)
-    add_competing_pods(choices, draft, NODE_RULES, (*TOLERATION_RULES, "gated"))
+    add_competing_pods(choices, draft, NODE_SELECTION_RULES, (*TOLERATION_RULES, "gated"))
     add_scheduler(choices, draft, "requires pool", "1.20")
 
 
-def pod_affinity(choices: Choices, draft: Draft) -> None:
+def pod_affinity(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with required affinity and anti-affinity, within and across namespaces."""
     _add_nodes(choices, draft, ("a", "aa", "ab", "aab"), "pool", "no zone")
     rules = (*AFFINITY_RULES, *("away host", "away zone", "near host") * 3)
@@ -58,7 +60,7 @@ def pod_affinity(choices: Choices, draft: Draft) -> None:
     add_scheduler(choices, draft, "1.20")
 
 
-def topology_spread(choices: Choices, draft: Draft) -> None:
+def topology_spread(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with hard spread constraints, where some domains are full, tainted or not selected."""
     traits = ("pool", "other pool", "no zone", "tainted", "cordoned", "one pod", "avoided")
     _add_nodes(choices, draft, ("ab", "ab", "aab", "abc"), *traits)
@@ -67,7 +69,7 @@ def topology_spread(choices: Choices, draft: Draft) -> None:
     add_scheduler(choices, draft, "1.20")
 
 
-def node_scoring(choices: Choices, draft: Draft) -> None:
+def node_scoring(choices: Choices, draft: ClusterDraft) -> None:
     """Pods with preferences, on several feasible nodes that differ."""
     traits = ("pool", "no zone", "avoided", "large", "much memory", "gpu", "has image")
     _add_nodes(choices, draft, ("ab", "aab"), *traits, "has latest image")
@@ -77,21 +79,23 @@ def node_scoring(choices: Choices, draft: Draft) -> None:
     add_scheduler(choices, draft, *profiles, "no scores", "no taint score")
 
 
-def spread_replicas(choices: Choices, draft: Draft) -> None:
+def spread_replicas(choices: Choices, draft: ClusterDraft) -> None:
     """A ReplicaSet that default constraints spread, or that the descheduler rebalances."""
     _add_nodes(choices, draft, ("ab", "a", "aab"), "no zone", "large")
     web = choices.within("web")
     is_descheduled = choices.flag("descheduler")
     rules = ("spread zone", "spread host", "spread skew 2", "prefers spread zone")
-    spec = pick_rules(web, "rule", rules if is_descheduled else (), plain_pod_spec())
-    template = {"metadata": {"labels": WEB}, "spec": spec}
-    replicas, selector = web.pick("replicas", 2, 3, 4), {"matchLabels": WEB}
+    spec = with_random_placement_rule(
+        web, "rule", rules if is_descheduled else (), plain_pod_spec()
+    )
+    template = {"metadata": {"labels": WEB_LABELS}, "spec": spec}
+    replicas, selector = web.pick("replicas", 2, 3, 4), {"matchLabels": WEB_LABELS}
     if replicas:
         fields = {"replicas": replicas, "selector": selector, "template": template}
         draft.add("ReplicaSet", "web", spec=fields)
     add_competing_pods(choices, draft, (), counts=(0, 1, 2))
     if choices.flag("service", 3):
-        add_service(choices.within("service"), draft, WEB)
+        add_service(choices.within("service"), draft, WEB_LABELS)
     if is_descheduled:
         draft.controllers.add("descheduler")
     add_scheduler(choices, draft, "hard spread", "soft spread", "soft zone spread")

@@ -6,29 +6,29 @@ from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.search.generation.bound_pods import (
     add_bound_pod,
+    allow_finalizer_removal,
     allow_pod_changes,
-    allow_release,
-    run_only,
+    run_only_controllers,
 )
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
-from wavetank.search.generation.nodes import ZONE, add_nodes, node
+from wavetank.search.generation.draft import ClusterDraft, Manifest
+from wavetank.search.generation.nodes import ZONE_LABEL, add_nodes, node_manifest
 from wavetank.search.generation.pods import pod_template
-from wavetank.search.generation.revisions import HOLD, LABELS
+from wavetank.search.generation.revisions import HOLD_FINALIZER, LABELS
 
 SLICES, ENDPOINTS = "endpointslice-controller", "endpoint-controller"
 
 SERVICE_NAME, MANAGED_BY = "kubernetes.io/service-name", "endpointslice.kubernetes.io/managed-by"
 
-_HTTP = {"name": "http", "port": 80, "targetPort": "http"}
-_METRICS = {"name": "metrics", "port": 9090}
+_HTTP_PORT = {"name": "http", "port": 80, "targetPort": "http"}
+_METRICS_PORT = {"name": "metrics", "port": 9090}
 
 PORTS: dict[str, list[Manifest]] = {
     "number": [{"port": 80, "targetPort": 8080}],
-    "named": [_HTTP],
-    "two": [_HTTP, _METRICS],
-    "swapped": [_METRICS, _HTTP],
-    "udp": [_HTTP | {"protocol": "UDP"}, _METRICS],
+    "named": [_HTTP_PORT],
+    "two": [_HTTP_PORT, _METRICS_PORT],
+    "swapped": [_METRICS_PORT, _HTTP_PORT],
+    "udp": [_HTTP_PORT | {"protocol": "UDP"}, _METRICS_PORT],
     "appProtocol": [{"port": 80, "targetPort": 8080, "appProtocol": "http"}],
 }
 
@@ -40,7 +40,9 @@ SELECTORS: dict[str, Manifest | None] = {
 }
 
 
-def _add_service(choices: Choices, draft: Draft, name: str, namespace: str = "default") -> None:
+def _add_service(
+    choices: Choices, draft: ClusterDraft, name: str, namespace: str = "default"
+) -> None:
     spec: Manifest = {
         "selector": choices.choose("selector", SELECTORS, first=9),
         "ports": choices.choose("ports", PORTS, first=2),
@@ -63,12 +65,12 @@ def _add_service(choices: Choices, draft: Draft, name: str, namespace: str = "de
     metadata = {
         "namespace": namespace,
         "labels": choices.choose("labels", labels, first=3),
-        "finalizers": [HOLD] if choices.flag("held", 6) else None,
+        "finalizers": [HOLD_FINALIZER] if choices.flag("held", 6) else None,
     }
     draft.add("Service", name, metadata=metadata, spec=spec | {"trafficDistribution": distribution})
 
 
-def _add_backend(choices: Choices, draft: Draft, name: str, *presence: str) -> None:
+def _add_backend_pod(choices: Choices, draft: ClusterDraft, name: str, *presence: str) -> None:
     pod = add_bound_pod(choices, draft, name, *presence)
     if pod is None:
         return
@@ -94,45 +96,45 @@ def _add_backend(choices: Choices, draft: Draft, name: str, *presence: str) -> N
         spec["nodeName"] = draft.nodes[-1]["metadata"]["name"]
 
 
-def _set_slice_size(choices: Choices, draft: Draft, *sizes: int) -> None:
+def _set_max_endpoints_per_slice(choices: Choices, draft: ClusterDraft, *sizes: int) -> None:
     if size := choices.pick("plane.sliceSize", *sizes):
         draft.settings["flags"] = FrozenMap({"max-endpoints-per-slice": size})
 
 
-def _allow_slice_changes(draft: Draft) -> None:
+def _allow_slice_changes(draft: ClusterDraft) -> None:
     changes: tuple[Manifest, ...] = (
         {"endpoints": []},
         {"metadata": {"labels": {"edited": "true"}}},
         {"metadata": {"labels": {MANAGED_BY: "example.com"}}},
         {"metadata": {"labels": {SERVICE_NAME: None}}},
         {"metadata": {"ownerReferences": None}},
-        {"metadata": {"finalizers": [HOLD]}},
+        {"metadata": {"finalizers": [HOLD_FINALIZER]}},
     )
     draft.extend("patches", *(ObjectPatch("EndpointSlice", "default/*", each) for each in changes))
-    allow_release(draft, "EndpointSlice", "default/*")
+    allow_finalizer_removal(draft, "EndpointSlice", "default/*")
     draft.extend("deletions", ObjectDeletion("EndpointSlice", "default/*"))
 
 
-def service_endpoints(choices: Choices, draft: Draft) -> None:
+def service_endpoints(choices: Choices, draft: ClusterDraft) -> None:
     """A Service and bare pods that differ in ports, readiness, hostname and zone."""
     for number, zone in enumerate(choices.pick("nodes.zones", "a", "a", "ab", "a-"), 1):
-        draft.nodes.append(node(f"n{number}", zone))
+        draft.nodes.append(node_manifest(f"n{number}", zone))
         if zone == "-":
-            del draft.nodes[-1]["metadata"]["labels"][ZONE]
+            del draft.nodes[-1]["metadata"]["labels"][ZONE_LABEL]
     _add_service(choices.within("web"), draft, "web")
     match choices.pick("second", None, None, None, "overlapping", "namesake"):
         case "overlapping":
             _add_service(choices.within("second"), draft, "db")
         case "namesake":
             _add_service(choices.within("second"), draft, "web", "other")
-    _add_backend(choices, draft, "a", "present", "present", "later")
+    _add_backend_pod(choices, draft, "a", "present", "present", "later")
     for name in "bc":
-        _add_backend(choices, draft, name, "absent", "present", "later")
+        _add_backend_pod(choices, draft, name, "absent", "present", "later")
     if len(draft.nodes) > 1 and choices.flag("nodes.late", 4):
         draft.spare_nodes.append(draft.nodes.pop())
-    _set_slice_size(choices, draft, 0, 0, 1, 2)
+    _set_max_endpoints_per_slice(choices, draft, 0, 0, 1, 2)
     allow_pod_changes(draft)
-    allow_release(draft, "Service", "default/*")
+    allow_finalizer_removal(draft, "Service", "default/*")
     _allow_slice_changes(draft)
     controllers = {
         "slices": (SLICES,),
@@ -146,27 +148,27 @@ def service_endpoints(choices: Choices, draft: Draft) -> None:
         draft.extend("deletions", ObjectDeletion("Endpoints", "default/*"))
         if choices.flag("manual", 4):
             draft.add("Endpoints", "manual")
-    run_only(draft, *running)
+    run_only_controllers(draft, *running)
     draft.emphasis |= {"lose_readiness": 3, "edit": 2, "time": 0.5}
 
 
-def slice_packing(choices: Choices, draft: Draft) -> None:
+def slice_packing(choices: Choices, draft: ClusterDraft) -> None:
     """More pods than one EndpointSlice holds, which users move in and out of the Service."""
-    draft.nodes.append(node("n1"))
+    draft.nodes.append(node_manifest("n1"))
     spec = {"selector": LABELS, "ports": choices.choose("ports", PORTS, first=5)}
     draft.add("Service", "web", spec=spec)
     for name in "abcde"[: choices.pick("pods", 3, 4, 5)]:
         labels = {"app": choices.pick(f"{name}.app", "web", "web", "db")}
         pod = {"containers": [{"name": "web", "image": "web:1"}], "nodeName": "n1"}
         draft.add("Pod", name, metadata={"labels": labels}, spec=pod)
-    _set_slice_size(choices, draft, 2, 3, 1)
+    _set_max_endpoints_per_slice(choices, draft, 2, 3, 1)
     allow_pod_changes(draft)
     _allow_slice_changes(draft)
-    run_only(draft, SLICES)
+    run_only_controllers(draft, SLICES)
     draft.emphasis |= {"patch_object": 2, "time": 0.3}
 
 
-def workload_service(choices: Choices, draft: Draft) -> None:
+def workload_service(choices: Choices, draft: ClusterDraft) -> None:
     """A Service in front of a workload that rolls out, or whose pods keep their names."""
     add_nodes(choices, draft)
     web = choices.within("web")
@@ -180,8 +182,8 @@ def workload_service(choices: Choices, draft: Draft) -> None:
     else:
         draft.add("Deployment", "web", spec=spec)
     _add_service(choices.within("service"), draft, "web")
-    _set_slice_size(choices, draft, 0, 1)
-    allow_release(draft, "Service", "default/*")
+    _set_max_endpoints_per_slice(choices, draft, 0, 1)
+    allow_finalizer_removal(draft, "Service", "default/*")
     if choices.flag("plane.endpoints"):
         draft.controllers.add(ENDPOINTS)
     draft.emphasis |= {"roll_out": 2, "delete_pod": 2, "lose_readiness": 2}

@@ -4,25 +4,25 @@ from __future__ import annotations
 
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import add_nodes
 from wavetank.search.generation.pods import plain_pod_spec
 from wavetank.search.generation.policies import add_policies
 from wavetank.search.generation.revisions import (
-    HOLD,
+    HOLD_FINALIZER,
     LABELS,
-    add_namesake,
+    add_copy_in_other_namespace,
     add_old_revisions,
     allow_pod_failures,
     allow_pod_relabelling,
-    change_cause,
-    versioned_spec,
+    change_cause_metadata,
+    revisioned_workload_spec,
 )
 
-CLAIM = "PersistentVolumeClaim"
+CLAIM_KIND = "PersistentVolumeClaim"
 
 
-def _add_stateful_set(choices: Choices, draft: Draft) -> Manifest:
+def _add_stateful_set(choices: Choices, draft: ClusterDraft) -> Manifest:
     add_nodes(choices, draft)
     web = choices.within("web")
     rolling = {
@@ -34,7 +34,7 @@ def _add_stateful_set(choices: Choices, draft: Draft) -> Manifest:
         "OnDelete": {"type": "OnDelete"},
     }
     start = web.pick("start", 0, 0, 0, 0, 1, 9)  # web-10 sorts before web-9
-    spec = versioned_spec(web, draft) | {
+    spec = revisioned_workload_spec(web, draft) | {
         "replicas": web.pick("replicas", 1, 2, 2, 3, 3, 0),
         "serviceName": web.pick("serviceName", "web", "web", ""),
         "podManagementPolicy": "Parallel" if web.flag("parallel") else "OrderedReady",
@@ -42,7 +42,7 @@ def _add_stateful_set(choices: Choices, draft: Draft) -> Manifest:
         "ordinals": {"start": start} if start else None,
     }
     draft.emphasis["scale"] = 3
-    return draft.add("StatefulSet", "web", metadata=change_cause(web), spec=spec)
+    return draft.add("StatefulSet", "web", metadata=change_cause_metadata(web), spec=spec)
 
 
 def _claim_spec() -> Manifest:
@@ -57,7 +57,7 @@ def _add_claim_templates(choices: Choices, spec: Manifest, *options: str) -> Non
     ]
 
 
-def stateful_set(choices: Choices, draft: Draft) -> None:
+def stateful_set(choices: Choices, draft: ClusterDraft) -> None:
     """A StatefulSet with any policy and update strategy, whose pods may fail."""
     _add_stateful_set(choices, draft)
     if choices.flag("failures", 3):
@@ -65,7 +65,7 @@ def stateful_set(choices: Choices, draft: Draft) -> None:
     add_policies(choices, draft, LABELS)
 
 
-def stateful_set_claims(choices: Choices, draft: Draft) -> None:
+def stateful_set_claims(choices: Choices, draft: ClusterDraft) -> None:
     """A StatefulSet with claim templates and a retention policy, and users who edit its claims."""
     spec = _add_stateful_set(choices, draft)["spec"]
     _add_claim_templates(choices, spec, "data", "data", "data logs")
@@ -76,13 +76,13 @@ def stateful_set_claims(choices: Choices, draft: Draft) -> None:
     if volume := choices.pick("web.volume", None, None, "scratch", "data"):
         spec["template"]["spec"]["volumes"] = [{"name": volume, "emptyDir": {}}]
     if choices.flag("existingClaim", 4):
-        draft.add(CLAIM, "data-web-0", spec=_claim_spec())
+        draft.add(CLAIM_KIND, "data-web-0", spec=_claim_spec())
     if choices.flag("provisioner", 5):
         default = {"annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}
         draft.add("StorageClass", "standard", metadata=default, provisioner="example.com/disk")
     if choices.flag("claimEdits"):
         changes: list[Manifest] = [
-            {"finalizers": [HOLD]},
+            {"finalizers": [HOLD_FINALIZER]},
             {"finalizers": None},
             {"ownerReferences": None},
         ]
@@ -90,14 +90,14 @@ def stateful_set_claims(choices: Choices, draft: Draft) -> None:
             owner = {"apiVersion": "v1", "kind": "Node", "name": "n1", "controller": is_controller}
             changes.append({"ownerReferences": [owner]})
         draft.extend(
-            "patches", *(ObjectPatch(CLAIM, "default/*", {"metadata": c}) for c in changes)
+            "patches", *(ObjectPatch(CLAIM_KIND, "default/*", {"metadata": c}) for c in changes)
         )
-        draft.extend("deletions", ObjectDeletion(CLAIM, "default/*"))
+        draft.extend("deletions", ObjectDeletion(CLAIM_KIND, "default/*"))
     if choices.flag("failures", 5):
         allow_pod_failures(draft)
 
 
-def stateful_set_adoption(choices: Choices, draft: Draft) -> None:
+def stateful_set_adoption(choices: Choices, draft: ClusterDraft) -> None:
     """A StatefulSet among orphaned pods and revisions, and others with a similar name."""
     owner = _add_stateful_set(choices, draft)
     _add_claim_templates(choices, owner["spec"], "", "", "", "data")
@@ -111,7 +111,7 @@ def stateful_set_adoption(choices: Choices, draft: Draft) -> None:
     if neighbour == "name":  # its pod is web-1-0
         draft.add("StatefulSet", "web-1", spec=owner["spec"] | {"replicas": 1})
     elif neighbour == "namespace":
-        add_namesake(draft, owner)
+        add_copy_in_other_namespace(draft, owner)
     allow_pod_relabelling(draft)
     for label in ("statefulset.kubernetes.io/pod-name", "controller-revision-hash"):
         removal = {"metadata": {"labels": {label: None}}}

@@ -5,19 +5,28 @@ from __future__ import annotations
 from wavetank.model.cluster.edits import ObjectDeletion, ObjectPatch
 from wavetank.search.generation.choices import Choices
 from wavetank.search.generation.competing_pods import add_competing_pods, add_scheduler
-from wavetank.search.generation.draft import Draft, Manifest
+from wavetank.search.generation.draft import ClusterDraft, Manifest
 from wavetank.search.generation.nodes import NODE_PATCHES, add_nodes, add_varied_nodes
-from wavetank.search.generation.storage import add_attach_limits, add_claim, add_storage, use_claim
+from wavetank.search.generation.storage import (
+    add_attach_limits,
+    add_claim,
+    add_claim_volume,
+    add_storage,
+)
 from wavetank.search.generation.subjects.preemption import add_priority
 
 CLAIM, VOLUME = "PersistentVolumeClaim", "PersistentVolume"
 
-_NOT_SELECTED = {"metadata": {"annotations": {"volume.kubernetes.io/selected-node": None}}}
+_CLEAR_SELECTED_NODE_PATCH = {
+    "metadata": {"annotations": {"volume.kubernetes.io/selected-node": None}}
+}
 
 _PATCHES = (
     ObjectPatch(VOLUME, "*", {"spec": {"persistentVolumeReclaimPolicy": "Retain"}}),
     ObjectPatch(VOLUME, "*", {"spec": {"persistentVolumeReclaimPolicy": "Delete"}}),
-    ObjectPatch(CLAIM, "default/*", _NOT_SELECTED),  # as a provisioner does when it fails
+    ObjectPatch(
+        CLAIM, "default/*", _CLEAR_SELECTED_NODE_PATCH
+    ),  # as a provisioner does when it fails
 )
 
 _INLINE_DISKS: dict[str, Manifest] = {
@@ -28,7 +37,7 @@ _INLINE_DISKS: dict[str, Manifest] = {
 }
 
 
-def _add_claims(choices: Choices, draft: Draft, *counts: int) -> list[str]:
+def _add_claims(choices: Choices, draft: ClusterDraft, *counts: int) -> list[str]:
     names = [f"c{number + 1}" for number in range(choices.pick("claims", *counts))]
     for name in names:
         add_claim(choices, draft, name)
@@ -39,7 +48,7 @@ def _add_claims(choices: Choices, draft: Draft, *counts: int) -> list[str]:
     return names
 
 
-def claim_binding(choices: Choices, draft: Draft) -> None:
+def claim_binding(choices: Choices, draft: ClusterDraft) -> None:
     """Claims that compete for volumes of different sizes, modes and classes. There are no pods."""
     add_nodes(choices, draft, ("a",))
     add_storage(choices, draft, (1, 2, 3, 0))
@@ -47,7 +56,7 @@ def claim_binding(choices: Choices, draft: Draft) -> None:
     draft.emphasis |= {"delete_object": 4, "apply": 2}
 
 
-def volume_scheduling(choices: Choices, draft: Draft) -> None:
+def volume_scheduling(choices: Choices, draft: ClusterDraft) -> None:
     """Pods that share claims and disks, on nodes in different zones with attach limits."""
     add_varied_nodes(choices, draft, ("a", "ab", "ab"), ("no zone", "cordoned"))
     draft.extend("patches", *NODE_PATCHES[2:5])
@@ -61,13 +70,13 @@ def volume_scheduling(choices: Choices, draft: Draft) -> None:
             if name in _INLINE_DISKS:
                 spec["volumes"] = [{"name": "inline", **_INLINE_DISKS[name]}]
             else:
-                use_claim(draft, spec, name)
+                add_claim_volume(draft, spec, name)
         add_priority(own, draft, spec, "", "", "", "high")
     add_scheduler(choices, draft, "short bind timeout")
     draft.emphasis |= {"delete_object": 2, "cut_node": 3, "crash_node": 3}
 
 
-def volume_failover(choices: Choices, draft: Draft) -> None:
+def volume_failover(choices: Choices, draft: ClusterDraft) -> None:
     """A volume whose pod is replaced by one on another node, while the first node may be down."""
     add_nodes(choices, draft, ("aa",))
     add_storage(choices, draft)
@@ -75,7 +84,7 @@ def volume_failover(choices: Choices, draft: Draft) -> None:
     for _, spec in add_competing_pods(
         choices, draft, ("on n1", "on n2"), ("lingers",), counts=(2,)
     ):
-        use_claim(draft, spec, "c1")
+        add_claim_volume(draft, spec, "c1")
     draft.controllers.add("node-lifecycle-controller")
     draft.emphasis |= {"cut_node": 10, "crash_node": 10, "time": 3}
 

@@ -1,8 +1,8 @@
 """Chooses variations and applies them to a draft.
 
-Each group is one choice, ``vary.GROUP``, and a recipe may join several of its options with ``+``.
-``vary.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``, ``field`` has the
-boundary values and ``rule`` the placement rules.
+Each group is one choice, ``apply_variation.GROUP``, and a recipe may join several of its options
+with ``+``. ``apply_variation.GROUP.on`` selects the objects. Besides the groups of ``table.yaml``,
+``field`` has the boundary values and ``rule`` the placement rules.
 
 An initial object stays as it was if a variation would make it invalid. An edit may be invalid.
 """
@@ -17,73 +17,84 @@ from zlib import crc32
 from wavetank.model.api.codec import Undecodable
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.api.kinds import causes_of_new
-from wavetank.model.api.object_codec import as_stored
-from wavetank.model.apiserver.strict_validation import causes_of_manifest
+from wavetank.model.api.kinds import validate_object_create
+from wavetank.model.api.object_codec import prepare_for_storage
+from wavetank.model.apiserver.strict_validation import validate_manifest_object
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.search.generation.choices import Choices
-from wavetank.search.generation.competing_pods import RULES
+from wavetank.search.generation.competing_pods import PLACEMENT_RULES
 from wavetank.search.generation.draft import (
     CONTROLLERS_BY_KIND,
-    Draft,
+    ClusterDraft,
     Manifest,
-    copied,
-    identity,
-    manifest,
-    to_object,
+    build_manifest,
+    deep_copy_json,
+    manifest_identity,
+    manifest_to_object,
 )
-from wavetank.search.generation.placement import with_rule
-from wavetank.search.generation.variations.boundaries import boundary_names, with_boundary
-from wavetank.search.generation.variations.table import set_paths, written_variations
+from wavetank.search.generation.placement import with_placement_rule
+from wavetank.search.generation.variations.boundaries import (
+    boundary_change_names,
+    with_boundary_value,
+)
+from wavetank.search.generation.variations.table import apply_variation_paths, predefined_variations
 
-POD_GROUPS = ("containers", "lifecycle", "placement", "volumes", "rule")
+POD_VARIATION_GROUPS = ("containers", "lifecycle", "placement", "volumes", "rule")
 """The groups that change pods and pod templates."""
 
-ONE_IN = {"field": 3, "volumes": 20, "rule": 12, "metadata": 12}
+VARIATION_ODDS = {"field": 3, "volumes": 20, "rule": 12, "metadata": 12}
 """One in so many random clusters has a variation of a group; one in eight for the others."""
 
-TARGETS = {"all": slice(None), "first": slice(1), "last": slice(-1, None)}
+TARGET_SLICES = {"all": slice(None), "first": slice(1), "last": slice(-1, None)}
 
 _ADMISSION_KINDS = ("PriorityClass", "RuntimeClass", "LimitRange")
 """The kinds that must exist before the pods that they apply to."""
 
 
-def add_variations(choices: Choices, draft: Draft, offered: bool = True) -> None:
+def add_variations(choices: Choices, draft: ClusterDraft, offered: bool = True) -> None:
     """Apply the variations that are chosen. Unless ``offered``, only a recipe can name one."""
     choices = choices.within("vary")
-    for group in groups():
-        if not _targets(draft, group):
+    for group in variation_groups():
+        if not _variation_targets(draft, group):
             continue
-        names = options_of(draft, group) if offered else ()
-        plain = ("",) * (len(names) * (ONE_IN.get(group, 8) - 1) or 1)
+        names = variation_names(draft, group) if offered else ()
+        plain = ("",) * (len(names) * (VARIATION_ODDS.get(group, 8) - 1) or 1)
         for name in filter(None, choices.pick(group, *plain, *names).split("+")):
-            vary(draft, group, name, choices.pick(f"{group}.on", "all", *TARGETS))
+            apply_variation(draft, group, name, choices.pick(f"{group}.on", "all", *TARGET_SLICES))
 
 
-def groups() -> Sequence[str]:
+def variation_groups() -> Sequence[str]:
     """Return the groups, in the order in which they apply."""
-    return (*written_variations(), "rule", "field")
+    return (*predefined_variations(), "rule", "field")
 
 
-def options_of(draft: Draft, group: str) -> Sequence[str]:
+def variation_names(draft: ClusterDraft, group: str) -> Sequence[str]:
     """Return the names of a group's variations, or none if the draft has no object for them."""
-    targets = [manifests[at] for manifests, at in _targets(draft, group)]
+    targets = [manifests[at] for manifests, at in _variation_targets(draft, group)]
     if group == "field":
-        return tuple(dict.fromkeys(name for each in targets for name in boundary_names(each)))
-    return tuple(RULES if group == "rule" else written_variations()[group]) if targets else ()
+        return tuple(
+            dict.fromkeys(name for each in targets for name in boundary_change_names(each))
+        )
+    return (
+        tuple(PLACEMENT_RULES if group == "rule" else predefined_variations()[group])
+        if targets
+        else ()
+    )
 
 
-def vary(draft: Draft, group: str, name: str, on: str = "all", is_edit: bool = False) -> None:
+def apply_variation(
+    draft: ClusterDraft, group: str, name: str, on: str = "all", is_edit: bool = False
+) -> None:
     """Apply a variation to ``all`` objects that it changes, or to the ``first`` or ``last``."""
-    variation = written_variations().get(group, {}).get(name, {})
+    variation = predefined_variations().get(group, {}).get(name, {})
     changes = [
         (manifests, at, new)
-        for manifests, at in _targets(draft, group)
-        if (new := _varied(manifests[at], group, name, variation)) != manifests[at]
+        for manifests, at in _variation_targets(draft, group)
+        if (new := _with_variation(manifests[at], group, name, variation)) != manifests[at]
     ]
-    for manifests, at, new in changes[TARGETS[on]]:
-        is_duplicate = identity(new) in map(identity, manifests)
-        if not _is_usable(json.dumps(new), is_edit):
+    for manifests, at, new in changes[TARGET_SLICES[on]]:
+        is_duplicate = manifest_identity(new) in map(manifest_identity, manifests)
+        if not _is_usable_manifest(json.dumps(new), is_edit):
             continue
         if not variation.get("$copy"):
             manifests[at] = new
@@ -95,65 +106,65 @@ def vary(draft: Draft, group: str, name: str, on: str = "all", is_edit: bool = F
     draft.required.update(variation.get("$controllers", ()))
 
 
-def pod_of(data: Manifest) -> Manifest | None:
+def pod_or_template_of(data: Manifest) -> Manifest | None:
     """Return a pod, or the pod template of a workload."""
     spec = data.get("spec") or {}
     if "jobTemplate" in spec:
-        return pod_of(spec["jobTemplate"])
+        return pod_or_template_of(spec["jobTemplate"])
     return data if "containers" in spec else spec.get("template")
 
 
-def _targets(draft: Draft, group: str) -> list[tuple[list[Manifest], int]]:
+def _variation_targets(draft: ClusterDraft, group: str) -> list[tuple[list[Manifest], int]]:
     lists = [draft.objects, draft.later]
     if group in ("Node", "field"):
         lists += [draft.nodes, draft.spare_nodes]
-    needs_pod = group in POD_GROUPS or group == "neighbours"
+    needs_pod = group in POD_VARIATION_GROUPS or group == "neighbours"
     return [
         (manifests, at)
         for manifests in lists
         for at, each in enumerate(manifests)
-        if (pod_of(each) if needs_pod else group in (each["kind"], "metadata", "field"))
+        if (pod_or_template_of(each) if needs_pod else group in (each["kind"], "metadata", "field"))
     ]
 
 
-def _varied(old: Manifest, group: str, name: str, variation: Manifest) -> Manifest:
+def _with_variation(old: Manifest, group: str, name: str, variation: Manifest) -> Manifest:
     if group == "field":
-        return _with_own_node_ports(with_boundary(old, name))
+        return _with_derived_node_ports(with_boundary_value(old, name))
     if old["kind"] not in variation.get("$kinds", KINDS):
         return old
-    new: Manifest = copied(old)
-    part = (group in POD_GROUPS and pod_of(new)) or new
+    new: Manifest = deep_copy_json(old)
+    part = (group in POD_VARIATION_GROUPS and pod_or_template_of(new)) or new
     if group == "rule":
-        part["spec"] = with_rule(part["spec"], RULES[name])
-    set_paths(part, variation, old["metadata"]["name"])
-    return _with_own_node_ports(new)
+        part["spec"] = with_placement_rule(part["spec"], PLACEMENT_RULES[name])
+    apply_variation_paths(part, variation, old["metadata"]["name"])
+    return _with_derived_node_ports(new)
 
 
-def _with_own_node_ports(new: Manifest) -> Manifest:
+def _with_derived_node_ports(new: Manifest) -> Manifest:
     """Derive a Service's node ports from its name. Simulated users bypass the port allocator."""
     for port in new["spec"].get("ports") or () if new["kind"] == "Service" else ():
         if port.get("nodePort"):
-            port["nodePort"] = 30_000 + crc32(repr(identity(new)).encode()) % 2768
+            port["nodePort"] = 30_000 + crc32(repr(manifest_identity(new)).encode()) % 2768
     return new
 
 
 @lru_cache(2048)
-def _is_usable(text: str, is_edit: bool) -> bool:
+def _is_usable_manifest(text: str, is_edit: bool) -> bool:
     """Return whether a JSON manifest is valid, or is an edit that the simulated API server rejects.
 
     That server validates less for simulated users than for real clients.
     """
     try:
-        obj = as_stored(to_object(json.loads(text)))
+        obj = prepare_for_storage(manifest_to_object(json.loads(text)))
     except Undecodable:
         return False
-    if is_edit and any(causes_of_new(obj)):
+    if is_edit and any(validate_object_create(obj)):
         return True
-    return not any(causes_of_manifest(obj, KINDS[obj.kind].api_version, DISABLED_BY_DEFAULT))
+    return not any(validate_manifest_object(obj, KINDS[obj.kind].api_version, DISABLED_BY_DEFAULT))
 
 
-def _add_objects(draft: Draft, objects: Iterable[Mapping[str, object]]) -> None:
-    for new in (manifest(**copied(each)) for each in objects):
-        if identity(new) not in map(identity, (*draft.objects, *draft.later)):
+def _add_objects(draft: ClusterDraft, objects: Iterable[Mapping[str, object]]) -> None:
+    for new in (build_manifest(**deep_copy_json(each)) for each in objects):
+        if manifest_identity(new) not in map(manifest_identity, (*draft.objects, *draft.later)):
             draft.objects.insert(0 if new["kind"] in _ADMISSION_KINDS else len(draft.objects), new)
             draft.required.update(CONTROLLERS_BY_KIND.get(new["kind"], ()))

@@ -10,23 +10,23 @@ from typing import Any
 import yaml
 
 from wavetank.model.cluster.edits import ObjectPatch
-from wavetank.search.generation.draft import Manifest, copied
+from wavetank.search.generation.draft import Manifest, deep_copy_json
 
 
-def _load(name: str) -> dict[str, Any]:
+def _load_yaml(name: str) -> dict[str, Any]:
     text = Path(__file__).with_name(name).read_text(encoding="utf-8")
     data: dict[str, Any] = yaml.load(text, getattr(yaml, "CSafeLoader", yaml.SafeLoader))
     return data
 
 
 @cache
-def written_variations() -> Mapping[str, Mapping[str, Manifest]]:
+def predefined_variations() -> Mapping[str, Mapping[str, Manifest]]:
     """Return the variations by group and name."""
-    return _load("table.yaml")
+    return _load_yaml("table.yaml")
 
 
 @cache
-def written_patches() -> Mapping[str, Mapping[str, list[ObjectPatch]]]:
+def predefined_patches() -> Mapping[str, Mapping[str, list[ObjectPatch]]]:
     """Return, by kind and name, a patch for any object and perhaps one that undoes it."""
 
     def patch(kind: str, body: Any) -> ObjectPatch:
@@ -36,20 +36,20 @@ def written_patches() -> Mapping[str, Mapping[str, list[ObjectPatch]]]:
 
     return {
         kind: {name: [patch(kind, each) for each in bodies] for name, bodies in entries.items()}
-        for kind, entries in _load("patches.yaml").items()
+        for kind, entries in _load_yaml("patches.yaml").items()
     }
 
 
-def set_paths(data: Manifest, variation: Manifest, name: str) -> None:
+def apply_variation_paths(data: Manifest, variation: Manifest, name: str) -> None:
     """Apply the paths of a variation to part of a manifest, in place. ``name`` is the object's."""
     for path, value in variation.items():
         if not path.startswith("$"):
-            _set(data, path.split("."), _with_name(copied(value), name))
+            _set_at_path(data, path.split("."), _substitute_name(deep_copy_json(value), name))
 
 
-def _with_name(value: Any, name: str) -> Any:
+def _substitute_name(value: Any, name: str) -> Any:
     if isinstance(value, dict):
-        return {key: _with_name(each, name) for key, each in value.items()}
+        return {key: _substitute_name(each, name) for key, each in value.items()}
     if not isinstance(value, str):
         return value
     if value.startswith("$name:"):
@@ -57,17 +57,17 @@ def _with_name(value: Any, name: str) -> Any:
     return value.replace("$name", name)
 
 
-def _set(data: Any, path: Sequence[str], value: Any) -> None:
+def _set_at_path(data: Any, path: Sequence[str], value: Any) -> None:
     step, *rest = path
     key = step.rstrip("?+")
     if step in ("*", "0"):
         for item in data if step == "*" else data[:1]:
-            _set(item, rest, copied(value))
+            _set_at_path(item, rest, deep_copy_json(value))
     elif data.get(key) is None and any(e in ("*", "0") or e.endswith("?") for e in path):
         return
     elif rest:
         data[key] = data.get(key) or ([] if rest[0] in ("*", "0") else {})
-        _set(data[key], rest, value)
+        _set_at_path(data[key], rest, value)
     elif step.endswith("+"):
         data[key] = [*(data.get(key) or ()), *value]
     elif isinstance(value, dict) and isinstance(data.get(key), dict):

@@ -15,7 +15,13 @@ from typing import Any
 GATE_COMMANDS = ("HOLD", "FREE", "REFUSE", "ALLOW")
 """The moves that configure the gate."""
 
-VERBS = {"POST": "create", "PUT": "change", "PATCH": "change", "DELETE": "delete", "GET": "get"}
+VERB_BY_HTTP_METHOD = {
+    "POST": "create",
+    "PUT": "change",
+    "PATCH": "change",
+    "DELETE": "delete",
+    "GET": "get",
+}
 
 
 class FaultGate:

@@ -15,19 +15,19 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from threading import Lock
 from typing import Any
 
-from wavetank.selftest.conformance.cluster.fault_gate import VERBS, FaultGate
+from wavetank.selftest.conformance.cluster.fault_gate import VERB_BY_HTTP_METHOD, FaultGate
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     KIND_BY_PLURAL,
     RealApiServer,
     serve_in_thread,
 )
 
-_PATH = re.compile(
+_API_PATH_PATTERN = re.compile(
     r"/(?:api|apis/[^/]+)/\w+(?:/namespaces/[^/]+(?!/status|/finalize))?/(\w+)(?:/[^/?]+(/\w+)?)?"
 )
 
 
-class GateProxy(ThreadingHTTPServer):
+class FaultInjectingProxy(ThreadingHTTPServer):
     """Forwards requests from ``address`` to the server ``behind``. ``gates`` is by scenario
     name.
     """
@@ -35,7 +35,7 @@ class GateProxy(ThreadingHTTPServer):
     request_queue_size = 512
 
     def __init__(self, behind: RealApiServer) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__(("127.0.0.1", 0), _ProxyRequestHandler)
         self.behind, self.secret = behind, f"/{secrets.token_hex()}"
         self.address = f"http://127.0.0.1:{self.server_port}{self.secret}"
         self.gates: dict[bytes, FaultGate] = {}
@@ -69,16 +69,16 @@ class GateProxy(ThreadingHTTPServer):
 
 
 @contextmanager
-def run_proxy(server: RealApiServer) -> Iterator[GateProxy]:
+def run_proxy(server: RealApiServer) -> Iterator[FaultInjectingProxy]:
     """Run a proxy to the server until the end of the block."""
-    with serve_in_thread(proxy := GateProxy(server)):
+    with serve_in_thread(proxy := FaultInjectingProxy(server)):
         yield proxy
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _ProxyRequestHandler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
-    server: GateProxy
+    server: FaultInjectingProxy
 
     def handle(self) -> None:
         self._behind = self.server.behind.connect()
@@ -94,12 +94,14 @@ class _Handler(BaseHTTPRequestHandler):
         # A watch that ends would lose the events that are held.
         path = re.sub(r"timeoutSeconds=\d+", "timeoutSeconds=86400", self.path)
         path = path.removeprefix(self.server.secret)
-        named = _PATH.match(path)
+        named = _API_PATH_PATTERN.match(path)
         what = KIND_BY_PLURAL.get(named[1], "") + (named[2] or "") if named else ""
         # Event objects are numerous and are not compared.
         if named and named[1] == "events" and self.command in ("POST", "PATCH"):
             return self._answer(403)
-        if not self.server.lets_pass(f"{VERBS[self.command]} {what}", path.encode() + body):
+        if not self.server.lets_pass(
+            f"{VERB_BY_HTTP_METHOD[self.command]} {what}", path.encode() + body
+        ):
             return self._answer(503)
         headers = {
             key: self.headers[key] for key in ("Accept", "Content-Type") if key in self.headers
@@ -110,7 +112,7 @@ class _Handler(BaseHTTPRequestHandler):
         if "watch=true" not in path or response.status != 200:
             return self._answer(response.status, content_type, response.read())
         self._answer(200, content_type, None)
-        while event := _next_event(response, content_type):
+        while event := _read_watch_event(response, content_type):
             self.server.tell(self.wfile, what, event)
         return None
 
@@ -128,7 +130,7 @@ class _Handler(BaseHTTPRequestHandler):
         self.wfile.write(body or b"")
 
 
-def _next_event(response: HTTPResponse, form: str) -> bytes:
+def _read_watch_event(response: HTTPResponse, form: str) -> bytes:
     if "protobuf" not in form:
         return response.readline()
     length = response.read(4)

@@ -14,9 +14,13 @@ from typing import Any
 
 from wavetank.core.support.processes import Process
 from wavetank.selftest.conformance.cluster import replay
-from wavetank.selftest.conformance.cluster.proxy import GateProxy, run_proxy
-from wavetank.selftest.conformance.cluster.replay import FLAGS
-from wavetank.selftest.conformance.cluster.scenario_client import JSON, ScenarioClient, Send
+from wavetank.selftest.conformance.cluster.proxy import FaultInjectingProxy, run_proxy
+from wavetank.selftest.conformance.cluster.replay import CONTROLLER_MANAGER_FLAGS
+from wavetank.selftest.conformance.cluster.scenario_client import (
+    JSON_CONTENT_TYPE,
+    RequestSender,
+    ScenarioClient,
+)
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
 from wavetank.selftest.conformance.cluster.themes import ScenarioSpec
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
@@ -26,7 +30,11 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
     run_api_server,
 )
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
-from wavetank.selftest.conformance.recorder import Script, component, run_scripts
+from wavetank.selftest.conformance.recorder import (
+    TimedCoroutine,
+    control_plane_process,
+    run_timed_coroutines,
+)
 
 CONTROLLERS = (
     "cronjob daemonset deployment disruption endpoint endpointslice garbagecollector job namespace "
@@ -37,48 +45,53 @@ FEATURE_GATES = "--feature-gates=" + ",".join(
     f"{gate}={str(is_on).lower()}" for gate, is_on in replay.FEATURE_GATES.items()
 )
 
-PROGRAMS = {
+FLAGS_BY_PROGRAM = {
     "kube-controller-manager": (
         f"--controllers={','.join(CONTROLLERS.split())}",
         FEATURE_GATES,
         "--pvclaimbinder-sync-period=3s",
         "--concurrent-namespace-syncs=30",
         "--node-monitor-period=2s",
-        *(f"--{flag}={value}{'s' * flag.endswith('period')}" for flag, value in FLAGS.items()),
+        *(
+            f"--{flag}={value}{'s' * flag.endswith('period')}"
+            for flag, value in CONTROLLER_MANAGER_FLAGS.items()
+        ),
     ),
     "kube-scheduler": (),
 }
 """The programs that run beside the API server, with their flags."""
 
-MOVE_INTERVAL = 0.2
+STEP_INTERVAL_SECONDS = 0.2
 """Seconds between two moves of a round, so that controllers can react. Shorter if a round has more
 than ten moves.
 """
 
-STARTS_PER_SECOND = 2
+SCENARIO_STARTS_PER_SECOND = 2
 """Number of scenarios that start per second. The first round causes the most load."""
 
-MAX_DELAY = 2
+MAX_DELAY_SECONDS = 2
 """Maximum delay in seconds. On a busy machine, a scenario whose turn comes later ends there."""
 
 _COMMON_FLAGS = ("--kube-api-qps=500", "--kube-api-burst=500")
 
 
 @contextmanager
-def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[GateProxy]:
+def run_control_plane(folder: Path, besides: Sequence[str] = ()) -> Iterator[FaultInjectingProxy]:
     """Run the programs in this folder until the end of the block. Raises ``BadInput``."""
-    require_programs(folder, "kube-apiserver", *PROGRAMS)
+    require_programs(folder, "kube-apiserver", *FLAGS_BY_PROGRAM)
     with (
         run_api_server(str(folder / "kube-apiserver"), None, FEATURE_GATES) as server,
         ExitStack() as started,
     ):
         proxy = started.enter_context(run_proxy(server))
         path, processes = server.kubeconfig(proxy.address), {}
-        for name, options in PROGRAMS.items():
+        for name, options in FLAGS_BY_PROGRAM.items():
             flags = [f"--kubeconfig={path}", *_COMMON_FLAGS, *options]
             if name == "kube-controller-manager":
                 flags += [f"--controllers={each}" for each in besides]
-            processes[name] = started.enter_context(component(folder / name, path.parent, *flags))
+            processes[name] = started.enter_context(
+                control_plane_process(folder / name, path.parent, *flags)
+            )
         _wait_for_garbage_collector(server, processes["kube-controller-manager"])
         processes["kube-scheduler"].check_running()
         yield proxy
@@ -93,7 +106,9 @@ def _wait_for_garbage_collector(server: RealApiServer, manager: Process) -> None
     manager.wait_until(lambda: send("GET", f"{maps}/left")[0] == 404, TIMEOUT_SECONDS, interval=1)
 
 
-def record_scenarios(proxy: GateProxy, plots: Sequence[ScenarioSpec]) -> Iterator[list[Any]]:
+def record_scenarios(
+    proxy: FaultInjectingProxy, plots: Sequence[ScenarioSpec]
+) -> Iterator[list[Any]]:
     """Record a scenario for each plot. Yield all recordings so far after each move and snapshot.
 
     An unchanged object is stored as its index in the previous snapshot.
@@ -102,7 +117,10 @@ def record_scenarios(proxy: GateProxy, plots: Sequence[ScenarioSpec]) -> Iterato
     send = SequenceRecorder(server, f"from-{start}", managed=False).unrecorded
     stories, scripts, free = [], [], start
     for place, plot in enumerate(plots):
-        name, begins = f"{plot.name}-{len(proxy.gates):04}", start + place // STARTS_PER_SECOND
+        name, begins = (
+            f"{plot.name}-{len(proxy.gates):04}",
+            start + place // SCENARIO_STARTS_PER_SECOND,
+        )
         if plot.alone:
             scripts.append((free, _clear_cluster(send)))
             begins = free + ROUND_SECONDS
@@ -111,28 +129,33 @@ def record_scenarios(proxy: GateProxy, plots: Sequence[ScenarioSpec]) -> Iterato
         stage = ScenarioClient(send, story)
         proxy.gates[name.encode()] = stage.gate
         scripts.append((begins, _record_rounds(stage, plot, story["rounds"])))
-    for _ in run_scripts(scripts, max_delay=MAX_DELAY):
+    for _ in run_timed_coroutines(scripts, max_delay=MAX_DELAY_SECONDS):
         proxy.release()
         yield stories
 
 
-def _clear_cluster(send: Send) -> Script:
+def _clear_cluster(send: RequestSender) -> TimedCoroutine:
     """Delete the nodes and pods of all scenarios so far."""
-    pods = send("GET", "/api/v1/pods", None, JSON)[1]["items"]
+    pods = send("GET", "/api/v1/pods", None, JSON_CONTENT_TYPE)[1]["items"]
     for space in {each["metadata"]["namespace"] for each in pods}:
-        send("DELETE", f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0", None, JSON)
-    send("DELETE", "/api/v1/nodes", None, JSON)
+        send(
+            "DELETE",
+            f"/api/v1/namespaces/{space}/pods?gracePeriodSeconds=0",
+            None,
+            JSON_CONTENT_TYPE,
+        )
+    send("DELETE", "/api/v1/nodes", None, JSON_CONTENT_TYPE)
     yield from ()
 
 
-def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> Script:
+def _record_rounds(stage: ScenarioClient, plot: ScenarioSpec, rounds: list[Any]) -> TimedCoroutine:
     """Alternate moves and snapshots, appending to ``rounds``."""
     before = list[Any]()
     for number in range(plot.rounds):
         made, refused = plot.moves(stage, number), []
         for move in made:
             refused.append(stage.move(*move))
-            yield time.time() + MOVE_INTERVAL * min(1, 10 / len(made))
+            yield time.time() + STEP_INTERVAL_SECONDS * min(1, 10 / len(made))
         ends = stage.begins + ROUND_SECONDS * (number + 1)
         yield ends - 0.5
         now = stage.look()

@@ -51,7 +51,7 @@ def _validate_scenario(story: Any) -> str:
         match each:
             case {"moves": [*moves], "seen": [*seen]} if all(
                 isinstance(obj, dict) or obj in indexes for obj in seen
-            ) and all(_is_move(move, indexes) for move in moves):
+            ) and all(_is_valid_step(move, indexes) for move in moves):
                 indexes = range(len(seen))
             case _:
                 return (
@@ -61,7 +61,7 @@ def _validate_scenario(story: Any) -> str:
     return ""
 
 
-def _is_move(move: Any, indexes: range) -> bool:
+def _is_valid_step(move: Any, indexes: range) -> bool:
     match move:
         case [str(), str(what), str() | int() as which, {}]:
             return what.partition("/")[0] in KINDS and (isinstance(which, str) or which in indexes)

@@ -11,19 +11,19 @@ import re
 from collections.abc import Callable
 from typing import Any
 
-from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, FaultGate
 from wavetank.selftest.conformance.cluster.snapshots import take_snapshot
-from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
 
-Send = Callable[[str, str, Any, str], tuple[int, Any]]
+RequestSender = Callable[[str, str, Any, str], tuple[int, Any]]
 """Sends a request (method, path, body, content type) and returns the status code and body."""
 
-JSON = "application/json"
-LABEL = "story"
-_UID_OF = re.compile(r"uid of (\w+) ([\w-]+)")
+JSON_CONTENT_TYPE = "application/json"
+SCENARIO_LABEL = "story"
+_UID_PLACEHOLDER_PATTERN = re.compile(r"uid of (\w+) ([\w-]+)")
 
 
 class ScenarioClient:
@@ -34,7 +34,7 @@ class ScenarioClient:
     - ``objects``: the objects of the latest snapshot, in its order.
     """
 
-    def __init__(self, send: Send, story: Any) -> None:
+    def __init__(self, send: RequestSender, story: Any) -> None:
         self.send, self.gate = send, FaultGate(story.get("counts", ()))
         self.name, self.kinds, self.begins = story["name"], story["kinds"], story["begins"]
         self._also = tuple(story.get("also", ()))
@@ -50,8 +50,8 @@ class ScenarioClient:
             return []
         found = []
         for kind in self.kinds:
-            own = "" if KINDS[kind].namespaced else f"?labelSelector={LABEL}%3D{self.name}"
-            _, listed = self.send("GET", self._path(kind) + own, None, JSON)
+            own = "" if KINDS[kind].namespaced else f"?labelSelector={SCENARIO_LABEL}%3D{self.name}"
+            _, listed = self.send("GET", self._path(kind) + own, None, JSON_CONTENT_TYPE)
             found += [each | {"kind": kind} for each in listed["items"]]
         self._uids |= {(o["kind"], o["metadata"]["name"]): o["metadata"]["uid"] for o in found}
         seen = take_snapshot(found, self.begins, self._hashes, self._also)
@@ -73,22 +73,26 @@ class ScenarioClient:
             return ""
         kind, _, subresource = what.partition("/")
         name = which if isinstance(which, str) else self.objects[which]["metadata"]["name"]
-        text = _UID_OF.sub(lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body))
+        text = _UID_PLACEHOLDER_PATTERN.sub(
+            lambda of: self._uids.get((of[1], of[2]), "nobody"), json.dumps(body)
+        )
         body = json.loads(text.replace('Z"', '.000000Z"') if kind == "Lease" else text)
         if method == "POST":
             metadata = body.setdefault("metadata", {})
             metadata["name"] = name
             if not KINDS[kind].namespaced:
-                metadata["labels"] = metadata.get("labels", {}) | {LABEL: self.name}
+                metadata["labels"] = metadata.get("labels", {}) | {SCENARIO_LABEL: self.name}
         is_new = method == "POST" and not subresource
         path = (
             self._path(kind) if is_new else f"{self._path(kind)}/{name}/{subresource}".rstrip("/")
         )
-        code, response = self.send(method, path, body, MERGE_PATCH if method == "PATCH" else JSON)
+        code, response = self.send(
+            method, path, body, MERGE_PATCH if method == "PATCH" else JSON_CONTENT_TYPE
+        )
         if is_new and code == 201:
             self._uids[kind, name] = response["metadata"]["uid"]
         return f"{method} {what} {name}: {(response or {}).get('message')}" if code >= 400 else ""
 
     def _path(self, kind: str) -> str:
-        space = NODE_LEASES if kind == "Lease" else self.name
-        return collection_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, space)
+        space = NODE_LEASE_NAMESPACE if kind == "Lease" else self.name
+        return collection_path_of({"kind": kind, "apiVersion": KINDS[kind].api_version}, space)

@@ -50,21 +50,21 @@ import yaml
 
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.model.api.kind_table import KINDS
-from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERBS
+from wavetank.selftest.conformance.cluster.fault_gate import GATE_COMMANDS, VERB_BY_HTTP_METHOD
 from wavetank.selftest.conformance.cluster.replay import OPTIONAL_CONTROLLERS
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.themes import (
-    CREATE_NAMESPACE,
-    STATES,
+    CREATE_NAMESPACE_STEP,
+    OBJECT_STATE_SELECTORS,
     ScenarioSpec,
-    expand_moves,
+    expand_steps,
 )
 
 MAX_MACRO_DEPTH = 20
 """Maximum nesting depth of macro (``words``) expansion."""
 
-_WORD = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
-_FIELD = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
+_MACRO_CALL_PATTERN = re.compile(r"([\w-]+)(?:\((.*)\))?", re.DOTALL)
+_FIELD_ASSIGNMENT_PATTERN = re.compile(r"([\w.-]+)=(.*)", re.DOTALL)
 
 
 def read_script(path: Path) -> list[ScenarioSpec]:
@@ -106,10 +106,10 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
         raise ValueError("expected a string in rounds and only built-in kinds in kinds")
     text = " ".join(_expand_macros(settings["rounds"], words, MAX_MACRO_DEPTH))
     rounds = [
-        [_parse_move(move) for move in _split(each, ";") if move.strip()]
-        for each in _split(text, "|")
+        [_parse_step(move) for move in _split_outside_brackets(each, ";") if move.strip()]
+        for each in _split_outside_brackets(text, "|")
     ]
-    rounds[0].insert(0, CREATE_NAMESPACE)
+    rounds[0].insert(0, CREATE_NAMESPACE_STEP)
     counts, also, besides = [
         list(map(str, settings.get(each, []))) for each in ("counts", "also", "besides")
     ]
@@ -122,7 +122,7 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
         name,
         settings["kinds"],
         len(rounds),
-        partial(_moves, rounds),
+        partial(_steps_of_round, rounds),
         counts,
         also,
         besides,
@@ -130,11 +130,11 @@ def _parse_scenario(name: str, settings: Any, words: Any) -> ScenarioSpec:
     )
 
 
-def _moves(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
-    return [move for line in rounds[number] for move in expand_moves(line, stage, number)]
+def _steps_of_round(rounds: list[Any], stage: ScenarioClient, number: int) -> list[Any]:
+    return [move for line in rounds[number] for move in expand_steps(line, stage, number)]
 
 
-def _split(text: str, at: str) -> list[str]:
+def _split_outside_brackets(text: str, at: str) -> list[str]:
     """Split at any of the characters ``at``, except inside brackets or double quotes."""
     parts, depth, is_quoted = [""], 0, False
     for each in text:
@@ -152,26 +152,26 @@ def _expand_macros(text: str, words: Any, depth: int) -> Iterator[str]:
     if not depth:
         raise ValueError(f"recursive macro in {truncate_name(text)}")
     for mark in ";|":
-        text = f" {mark} ".join(_split(text, mark))
-    for piece in filter(None, _split(text, " \n")):
-        word = _WORD.fullmatch(piece)
+        text = f" {mark} ".join(_split_outside_brackets(text, mark))
+    for piece in filter(None, _split_outside_brackets(text, " \n")):
+        word = _MACRO_CALL_PATTERN.fullmatch(piece)
         if word is None or word[1] not in words:
             yield piece
             continue
         expansion = str(words[word[1]])
-        for number, argument in enumerate(_split(word[2] or "", ","), 1):
+        for number, argument in enumerate(_split_outside_brackets(word[2] or "", ","), 1):
             expansion = expansion.replace(f"${number}", argument.strip())
         yield from _expand_macros(re.sub(r"\$\d", "", expansion), words, depth - 1)
 
 
-def _parse_move(move: str) -> list[Any]:
+def _parse_step(move: str) -> list[Any]:
     head, body = [], dict[str, Any]()
-    for piece in filter(None, _split(move, " ")):
-        if field := _FIELD.fullmatch(piece):
+    for piece in filter(None, _split_outside_brackets(move, " ")):
+        if field := _FIELD_ASSIGNMENT_PATTERN.fullmatch(piece):
             value = yaml.safe_load(field[2])
             for key in reversed(field[1].split(".")):
                 value = {key: value}
-            body = _merge(body, value)
+            body = _deep_merge(body, value)
         else:
             head.append(piece)
     match head:
@@ -180,10 +180,13 @@ def _parse_move(move: str) -> list[Any]:
         case ["HOLD" | "FREE", kind] if kind in KINDS:
             head.append("events")
         case [method, what, which, *states] if (
-            method in (*VERBS, *GATE_COMMANDS)
+            method in (*VERB_BY_HTTP_METHOD, *GATE_COMMANDS)
             and what.partition("/")[0] in KINDS
-            and (method not in GATE_COMMANDS or which in VERBS.values())
-            and all(each in STATES or each[0].isupper() or "~" in each for each in states)
+            and (method not in GATE_COMMANDS or which in VERB_BY_HTTP_METHOD.values())
+            and all(
+                each in OBJECT_STATE_SELECTORS or each[0].isupper() or "~" in each
+                for each in states
+            )
         ):
             pass
         case _:
@@ -191,10 +194,10 @@ def _parse_move(move: str) -> list[Any]:
     return [" ".join(head), body]
 
 
-def _merge(old: Any, new: Any) -> Any:
+def _deep_merge(old: Any, new: Any) -> Any:
     """Merge ``new`` into ``old``. A numeric key is an index into an existing list."""
     if isinstance(old, list) and isinstance(new, dict):
-        return [_merge(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
+        return [_deep_merge(x, new[str(n)]) if str(n) in new else x for n, x in enumerate(old)]
     if isinstance(old, dict) and isinstance(new, dict):
-        return old | {key: _merge(old.get(key), value) for key, value in new.items()}
+        return old | {key: _deep_merge(old.get(key), value) for key, value in new.items()}
     return new

@@ -52,12 +52,19 @@ UNMODELLED_FIELDS = (
 )
 """Fields that real controllers write, and the model's write differently or not at all."""
 
-_IGNORED = re.compile(
+_IGNORED_FIELD_PATTERN = re.compile(
     rf"({'|'.join(NONDETERMINISTIC_FIELDS + API_SERVER_FIELDS + UNMODELLED_FIELDS)})(\.|$)"
 )
-_TIME = re.compile(r"\d{4}-\d\d-\d\dT")
-_HASHED = {"ReplicaSet": "pod-template-hash", "ControllerRevision": "controller"}
-_UNORDERED = ("endpoints", "subsets", "addresses", "notReadyAddresses", "ports", "tolerations")
+_TIMESTAMP_PATTERN = re.compile(r"\d{4}-\d\d-\d\dT")
+_HASH_LABEL_BY_KIND = {"ReplicaSet": "pod-template-hash", "ControllerRevision": "controller"}
+_UNORDERED_LIST_FIELDS = (
+    "endpoints",
+    "subsets",
+    "addresses",
+    "notReadyAddresses",
+    "ports",
+    "tolerations",
+)
 
 
 def take_snapshot(
@@ -74,7 +81,9 @@ def take_snapshot(
         replacements[metadata["uid"]] = "there"
         if metadata.get("generateName") and "statefulset" not in str(metadata.get("labels")):
             replacements[metadata["name"]] = metadata["generateName"] + "*"
-        if obj["kind"] in _HASHED and _HASHED[obj["kind"]] in str(metadata.get("labels")):
+        if obj["kind"] in _HASH_LABEL_BY_KIND and _HASH_LABEL_BY_KIND[obj["kind"]] in str(
+            metadata.get("labels")
+        ):
             template = obj.get("data", obj)["spec"]["template"]
             image = template["spec"]["containers"][0]["image"]
             hashes[metadata["name"]] = f"<{image}>"
@@ -84,7 +93,7 @@ def take_snapshot(
             return value
         if key.endswith("uid"):
             return replacements.get(value, "gone")
-        if _TIME.match(value):
+        if _TIMESTAMP_PATTERN.match(value):
             since = int(datetime.fromisoformat(value).timestamp()) - begins
             return (
                 since
@@ -99,7 +108,7 @@ def take_snapshot(
         return hashes.get(name, name)
 
     def fields(value: Any, path: str, key: str) -> Iterator[tuple[str, Any]]:
-        if _is_ignored(path, also) or value is None:
+        if _is_ignored_field(path, also) or value is None:
             return
         if isinstance(value, list):
             if key == "tolerations":  # the model's pods have these tolerations implicitly
@@ -108,7 +117,7 @@ def take_snapshot(
                 value = sorted(
                     value, key=lambda t: t["key"] + t["effect"] if "timeAdded" in t else ""
                 )
-            if key in _UNORDERED:
+            if key in _UNORDERED_LIST_FIELDS:
                 value = sorted(value, key=lambda each: str(sorted(fields(each, f"{path}.0", ""))))
             by_type = key == "conditions" and len({each["type"] for each in value}) == len(value)
             value = {each["type"] if by_type else str(n): each for n, each in enumerate(value)}
@@ -131,8 +140,10 @@ def take_snapshot(
 
 
 @lru_cache(maxsize=4096)
-def _is_ignored(path: str, also: tuple[str, ...]) -> bool:
-    return _IGNORED.match(path) is not None and not any(re.match(each, path) for each in also)
+def _is_ignored_field(path: str, also: tuple[str, ...]) -> bool:
+    return _IGNORED_FIELD_PATTERN.match(path) is not None and not any(
+        re.match(each, path) for each in also
+    )
 
 
 def _sort_key(shown: Any) -> tuple[str, str, str]:

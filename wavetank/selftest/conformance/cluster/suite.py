@@ -15,7 +15,7 @@ from wavetank.selftest.conformance.cluster.replay import (
     first_difference,
 )
 from wavetank.selftest.conformance.result import ScenarioResult
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 
 class ClusterSuite(Suite[Any, ScenarioResult]):
@@ -40,7 +40,7 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
         replays = [partial(self.locate_difference, each) for each in stories]
         return [*replays, *(partial(_first_violation, each) for each in stories[::3])]
 
-    def table(self, report: Report[Any, ScenarioResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[Any, ScenarioResult]) -> list[dict[str, Any]]:
         return [
             {
                 "theme": theme,
@@ -51,21 +51,21 @@ class ClusterSuite(Suite[Any, ScenarioResult]):
             for theme, n in sorted(_count_by_theme(report).items())
         ]
 
-    def summary(self, report: Report[Any, ScenarioResult]) -> str:
+    def summary(self, report: SuiteReport[Any, ScenarioResult]) -> str:
         agree, total = self.agreement(report)
         some = f"{agree:,} of " if agree < total else ""
         return f"{some}{format_count(total, 'round')} agree; {super().summary(report)}"
 
-    def agreement(self, report: Report[Any, ScenarioResult]) -> tuple[int, int]:
+    def agreement(self, report: SuiteReport[Any, ScenarioResult]) -> tuple[int, int]:
         """Count rounds. Those from a scenario's first difference on do not agree."""
         agree = sum(counts["agree"] for counts in _count_by_theme(report).values())
         return agree, sum(len(story["rounds"]) for story, _ in report.runs)
 
-    def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
+    def as_json(self, report: SuiteReport[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)
 
 
-def _count_by_theme(report: Report[Any, ScenarioResult]) -> dict[str, Counter[str]]:
+def _count_by_theme(report: SuiteReport[Any, ScenarioResult]) -> dict[str, Counter[str]]:
     counts: dict[str, Counter[str]] = defaultdict(Counter)
     for story, (result,) in report.runs:
         rounds = len(story["rounds"]) if result.agrees else result.data["round"]

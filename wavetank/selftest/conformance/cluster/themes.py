@@ -17,11 +17,20 @@ from wavetank.model.api.times import format_time
 from wavetank.selftest.conformance.cluster.scenario_client import ScenarioClient
 from wavetank.selftest.conformance.cluster.snapshots import ROUND_SECONDS
 
-MAX_DRAWS = 50
+MAX_DRAW_ATTEMPTS = 50
 """Maximum number of attempts to draw an applicable move. After that the round has none."""
 
-CREATE_NAMESPACE = ["POST Namespace STORY", {}]
-STATES = ("deleting", "staying", "ended", "live", "ready", "unready", "bound", "unbound")
+CREATE_NAMESPACE_STEP = ["POST Namespace STORY", {}]
+OBJECT_STATE_SELECTORS = (
+    "deleting",
+    "staying",
+    "ended",
+    "live",
+    "ready",
+    "unready",
+    "bound",
+    "unbound",
+)
 
 
 @frozen
@@ -64,29 +73,29 @@ def generate_scenario(theme: str, seed: int, place: int, rounds: int) -> Scenari
     """Return the scenario with this index (``place``) for a theme and a seed."""
     said, random = load_themes()[theme], Random(f"{theme}-{seed}-{place}")
     return ScenarioSpec(
-        f"{theme}-{seed}", said["kinds"], rounds, partial(_generate_moves, said, random)
+        f"{theme}-{seed}", said["kinds"], rounds, partial(_generate_steps, said, random)
     )
 
 
-def _generate_moves(theme: Any, random: Random, stage: ScenarioClient, number: int) -> list[Any]:
+def _generate_steps(theme: Any, random: Random, stage: ScenarioClient, number: int) -> list[Any]:
     def made(line: Any, is_sure: bool = False) -> Iterator[Any]:
         line = resolve_choices(line, random)
         if isinstance(line[0], list):
             yield from (move for each in line for move in made(each, is_sure=True))
             return
         there = [(obj["kind"], obj["metadata"]["name"]) for obj in stage.objects]
-        for method, what, which, body in expand_moves(line, stage, number, random):
+        for method, what, which, body in expand_steps(line, stage, number, random):
             is_there = (what.partition("/")[0], which) in there
             if is_sure or isinstance(which, int) or (method == "POST") != is_there:
                 yield [method, what, which, body]
 
     if not number:
-        return list(made([CREATE_NAMESPACE, *theme["first"]]))
-    draws = (list(made(random.choice(theme["moves"]))) for _ in range(MAX_DRAWS))
+        return list(made([CREATE_NAMESPACE_STEP, *theme["first"]]))
+    draws = (list(made(random.choice(theme["moves"]))) for _ in range(MAX_DRAW_ATTEMPTS))
     return next(filter(None, draws), [])
 
 
-def expand_moves(
+def expand_steps(
     line: Any, stage: ScenarioClient, number: int, random: Random | None = None
 ) -> list[Any]:
     """Expand ``[head, body]`` into arguments for ``Stage.move`` in the round with this number.
@@ -117,10 +126,10 @@ def expand_moves(
 def _matches_state(obj: Any, state: str) -> bool:
     if state.startswith("~"):
         return state[1:] in json.dumps(obj, separators=(",", ":")).replace('"', "")
-    return state in _states(obj)
+    return state in _state_selectors_of(obj)
 
 
-def _states(obj: Any) -> set[str]:
+def _state_selectors_of(obj: Any) -> set[str]:
     """Return the words by which a move can select the object."""
     status, metadata = obj.get("status", {}), obj["metadata"]
     true = {each["type"] for each in status.get("conditions") or () if each["status"] == "True"}

@@ -8,10 +8,10 @@ from typing import Any
 
 from attrs import field, frozen
 
-from wavetank.selftest.conformance.result import Result, diff_json
+from wavetank.selftest.conformance.result import ConformanceResult, diff_json
 
 
-def _unchanged(expected: Any) -> Any:
+def _identity(expected: Any) -> Any:
     return expected
 
 
@@ -31,7 +31,7 @@ class DecisionKind:
     name: str
     fields: frozenset[str]
     decided: Callable[[Any], Any] = field(eq=False)
-    expected: Callable[[Any], Any] = field(default=_unchanged, eq=False)
+    expected: Callable[[Any], Any] = field(default=_identity, eq=False)
     bounded: Callable[[Any, Any], Any] | None = field(default=None, eq=False)
 
 
@@ -53,7 +53,7 @@ class DecisionCase:
 
 
 @frozen
-class DecisionResult(Result):
+class DecisionResult(ConformanceResult):
     """The result of a ``case``: what was ``expected`` and what the model ``decided``, as JSON data.
 
     ``crash`` is the exception if the model failed, otherwise "".

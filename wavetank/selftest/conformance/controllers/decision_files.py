@@ -13,23 +13,25 @@ from wavetank.selftest.conformance.controllers.decision import (
     DecisionKind,
     DecisionResult,
 )
-from wavetank.selftest.conformance.controllers.deployment import DEPLOYMENT
-from wavetank.selftest.conformance.controllers.disruption_budget import DISRUPTION_BUDGET
-from wavetank.selftest.conformance.controllers.horizontal_pod_autoscaler import AUTOSCALER_FUNCTIONS
-from wavetank.selftest.conformance.controllers.job import JOB
-from wavetank.selftest.conformance.controllers.pod_phase import POD_PHASE
-from wavetank.selftest.conformance.controllers.replicaset_scale_down import REPLICASET_SCALE_DOWN
-from wavetank.selftest.conformance.controllers.statefulset import STATEFULSET
-from wavetank.selftest.conformance.json_lines import SUFFIXES, read_json_lines
+from wavetank.selftest.conformance.controllers.deployment import DEPLOYMENT_DECISION
+from wavetank.selftest.conformance.controllers.disruption_budget import DISRUPTION_BUDGET_DECISION
+from wavetank.selftest.conformance.controllers.horizontal_pod_autoscaler import AUTOSCALER_DECISIONS
+from wavetank.selftest.conformance.controllers.job import JOB_DECISION
+from wavetank.selftest.conformance.controllers.pod_phase import POD_PHASE_DECISION
+from wavetank.selftest.conformance.controllers.replicaset_scale_down import (
+    REPLICASET_SCALE_DOWN_DECISION,
+)
+from wavetank.selftest.conformance.controllers.statefulset import STATEFULSET_DECISION
+from wavetank.selftest.conformance.json_lines import RECORDING_SUFFIXES, read_json_lines
 
 DECISION_KINDS: tuple[DecisionKind, ...] = (
-    JOB,
-    POD_PHASE,
-    DISRUPTION_BUDGET,
-    *AUTOSCALER_FUNCTIONS,
-    DEPLOYMENT,
-    REPLICASET_SCALE_DOWN,
-    STATEFULSET,
+    JOB_DECISION,
+    POD_PHASE_DECISION,
+    DISRUPTION_BUDGET_DECISION,
+    *AUTOSCALER_DECISIONS,
+    DEPLOYMENT_DECISION,
+    REPLICASET_SCALE_DOWN_DECISION,
+    STATEFULSET_DECISION,
 )
 """All kinds of recorded controller decision."""
 
@@ -38,10 +40,11 @@ def find_recordings(path: Path) -> tuple[Path, ...]:
     """Return the file itself, or a directory's recordings by name. Raises :class:`BadInput`."""
     if not path.is_dir():
         return (path,)
-    found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(SUFFIXES)))
+    found = tuple(sorted(each for each in path.iterdir() if each.name.endswith(RECORDING_SUFFIXES)))
     if not found:
         raise BadInput(
-            f"{path}: no recordings in this directory; expected files *{' or *'.join(SUFFIXES)}"
+            f"{path}: no recordings in this directory; "
+            f"expected files *{' or *'.join(RECORDING_SUFFIXES)}"
         )
     return found
 

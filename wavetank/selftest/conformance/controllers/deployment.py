@@ -23,7 +23,7 @@ from wavetank.model.api.workloads import (
     ReplicaSet,
     ReplicaSetSpec,
     ReplicaSetStatus,
-    RollingUpdate,
+    RollingUpdateDeployment,
 )
 from wavetank.model.apiserver.requests import Update
 from wavetank.model.controllers import deployment as controllers
@@ -31,23 +31,27 @@ from wavetank.model.controllers import new_replica_set as versions
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.single_reconcile import requests_of
+from wavetank.selftest.conformance.controllers.single_reconcile import reconcile_requests
 
 _LABELS = FrozenMap({"app": "web"})
-_ANNOTATIONS = {
-    "desiredAnnotation": versions.DESIRED,
-    "maxReplicasAnnotation": versions.MOST,
+_ANNOTATION_BY_RECORDED_FIELD = {
+    "desiredAnnotation": versions.DESIRED_REPLICAS_ANNOTATION,
+    "maxReplicasAnnotation": versions.MAX_REPLICAS_ANNOTATION,
 }
 
 
 def sync_deployment(given: Any) -> dict[str, Any]:
     """Return the scaled ReplicaSets by name, and whether the new one or an old one was scaled."""
     rolling = given["mode"] == "rolling"
-    deployment = _deployment(given, paused=not rolling)
-    sets = [_replica_set(each, deployment, annotated=not rolling) for each in given["replicaSets"]]
+    deployment = _build_deployment(given, paused=not rolling)
+    sets = [
+        _build_replica_set(each, deployment, annotated=not rolling) for each in given["replicaSets"]
+    ]
     before = {rs.metadata.name: rs.spec.replicas for rs in sets}
     after = dict(before)
-    requests = requests_of(controllers.DEPLOYMENT, (deployment, *sets), key_of(deployment))
+    requests = reconcile_requests(
+        controllers.DEPLOYMENT_CONTROLLER, (deployment, *sets), key_of(deployment)
+    )
     for request in requests:
         if isinstance(request, Update) and isinstance(request.obj, ReplicaSet):
             after[request.obj.metadata.name] = request.obj.spec.replicas
@@ -65,24 +69,26 @@ def comparable_fields(recorded: Any) -> dict[str, Any]:
     return {key: value for key, value in recorded.items() if key not in bounds}
 
 
-def _deployment(given: Any, *, paused: bool) -> Deployment:
-    bounds = RollingUpdate(given["maxSurge"], given["maxUnavailable"])
+def _build_deployment(given: Any, *, paused: bool) -> Deployment:
+    bounds = RollingUpdateDeployment(given["maxSurge"], given["maxUnavailable"])
     spec = DeploymentSpec(
         given["replicas"],
         LabelSelector(_LABELS),
-        _template("new"),
+        _build_pod_template("new"),
         DeploymentStrategy(rolling_update=bounds),
         paused=paused,
     )
     return Deployment(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
 
 
-def _replica_set(each: Any, deployment: Deployment, *, annotated: bool) -> ReplicaSet:
+def _build_replica_set(each: Any, deployment: Deployment, *, annotated: bool) -> ReplicaSet:
     name, replicas = each["name"], each["replicas"]
-    template = deployment.spec.template if each["new"] else _template(name)
-    labels = _LABELS.set(versions.HASH_LABEL, name)
+    template = deployment.spec.template if each["new"] else _build_pod_template(name)
+    labels = _LABELS.set(versions.POD_TEMPLATE_HASH_LABEL, name)
     notes = {
-        key: str(each[said]) for said, key in _ANNOTATIONS.items() if annotated and said in each
+        key: str(each[said])
+        for said, key in _ANNOTATION_BY_RECORDED_FIELD.items()
+        if annotated and said in each
     }
     metadata = ObjectMeta(
         name=name,
@@ -100,10 +106,10 @@ def _replica_set(each: Any, deployment: Deployment, *, annotated: bool) -> Repli
     )
 
 
-def _template(image: str) -> PodTemplate:
+def _build_pod_template(image: str) -> PodTemplate:
     return pod_template(_LABELS, PodSpec((Container("main", image),)))
 
 
-DEPLOYMENT = DecisionKind(
+DEPLOYMENT_DECISION = DecisionKind(
     "deployment", frozenset({"mode", "replicaSets"}), sync_deployment, comparable_fields
 )

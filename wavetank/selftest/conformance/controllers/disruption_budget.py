@@ -6,7 +6,7 @@ from typing import Any
 
 from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import Pod, PodStatus, pod_template, with_ready
+from wavetank.model.api.pod import Pod, PodStatus, pod_template, with_ready_condition
 from wavetank.model.api.policy import (
     PodDisruptionBudget,
     PodDisruptionBudgetSpec,
@@ -15,16 +15,19 @@ from wavetank.model.api.policy import (
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.controllers.disruption import DISRUPTION_1_20
+from wavetank.model.controllers.disruption import DISRUPTION_CONTROLLER_1_20
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
+from wavetank.selftest.conformance.controllers.single_reconcile import (
+    DEFAULT_RECONCILE_TIME,
+    reconcile_requests,
+)
 
 _LABELS = FrozenMap({"app": "web"})
 
 
-def sync_budget(given: Any) -> dict[str, Any]:
+def sync_disruption_budget(given: Any) -> dict[str, Any]:
     """Return the counts in the written status, or ``unchanged`` if all are 0 and none is
     written.
     """
@@ -35,9 +38,9 @@ def sync_budget(given: Any) -> dict[str, Any]:
         )
         for name, count in given["replicaSets"].items()
     }
-    pods = [_pod(f"pod-{n}", each, sets) for n, each in enumerate(given["pods"] or ())]
+    pods = [_build_pod(f"pod-{n}", each, sets) for n, each in enumerate(given["pods"] or ())]
     evicted = {
-        f"pod-{n}": NOW - int(each["disruptedSecondsAgo"])
+        f"pod-{n}": DEFAULT_RECONCILE_TIME - int(each["disruptedSecondsAgo"])
         for n, each in enumerate(given["pods"] or ())
         if each.get("disruptedSecondsAgo") is not None
     }
@@ -46,7 +49,9 @@ def sync_budget(given: Any) -> dict[str, Any]:
     )
     status = PodDisruptionBudgetStatus(disrupted_pods=FrozenMap(evicted))
     budget = PodDisruptionBudget(ObjectMeta("web", uid=Uid("budget")), spec, status)
-    requests = requests_of(DISRUPTION_1_20, (budget, *sets.values(), *pods), key_of(budget))
+    requests = reconcile_requests(
+        DISRUPTION_CONTROLLER_1_20, (budget, *sets.values(), *pods), key_of(budget)
+    )
     statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
     if not statuses:
         return {"unchanged": True}
@@ -59,18 +64,23 @@ def sync_budget(given: Any) -> dict[str, Any]:
     }
 
 
-def _pod(name: str, each: Any, sets: dict[str, ReplicaSet]) -> Pod:
+def _build_pod(name: str, each: Any, sets: dict[str, ReplicaSet]) -> Pod:
     owner = sets.get(each.get("replicaSet", ""))
     metadata = ObjectMeta(
         name,
         uid=Uid(name),
         labels=_LABELS,
         owner_references=() if owner is None else (owner_of(owner),),
-        deletion_timestamp=NOW if each["terminating"] else None,
+        deletion_timestamp=DEFAULT_RECONCILE_TIME if each["terminating"] else None,
     )
-    return Pod(metadata, status=with_ready(PodStatus("Running"), each["ready"], NOW - 1000))
+    return Pod(
+        metadata,
+        status=with_ready_condition(
+            PodStatus("Running"), each["ready"], DEFAULT_RECONCILE_TIME - 1000
+        ),
+    )
 
 
-DISRUPTION_BUDGET = DecisionKind(
-    "disruption_budget", frozenset({"replicaSets", "pods"}), sync_budget
+DISRUPTION_BUDGET_DECISION = DecisionKind(
+    "disruption_budget", frozenset({"replicaSets", "pods"}), sync_disruption_budget
 )

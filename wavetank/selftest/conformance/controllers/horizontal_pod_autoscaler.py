@@ -22,19 +22,25 @@ from wavetank.model.api.pod import (
     PodSpec,
     PodStatus,
     ResourceRequirements,
-    with_ready,
+    with_ready_condition,
 )
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Update, UpdateStatus
-from wavetank.model.controllers.autoscaling.behavior import History
-from wavetank.model.controllers.autoscaling.controller import AUTOSCALER_1_20
-from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+from wavetank.model.controllers.autoscaling.behavior import RecommendationHistory
+from wavetank.model.controllers.autoscaling.controller import HPA_CONTROLLER_1_20
+from wavetank.model.controllers.autoscaling.metrics import (
+    LOAD_ANNOTATION_PREFIX,
+    USAGE_ANNOTATION_PREFIX,
+)
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.single_reconcile import NOW, run_reconcile
+from wavetank.selftest.conformance.controllers.single_reconcile import (
+    DEFAULT_RECONCILE_TIME,
+    run_reconcile,
+)
 
 _LABELS = FrozenMap({"app": "web"})
 _MAX_REPLICAS = 1_000_000
@@ -56,7 +62,7 @@ def scale_by_metric(given: Any) -> dict[str, Any]:
         goal = {"averageUtilization": given["targetUtilizationPercent"]}
         source = {"name": name, "target": goal}
     metric = {"type": kind.capitalize(), kind: source}
-    pods = [_pod(each, f"{USAGE}{name}", unit) for each in given["pods"]]
+    pods = [_build_pod(each, f"{USAGE_ANNOTATION_PREFIX}{name}", unit) for each in given["pods"]]
     replicas, status = _run_autoscaler(
         given["currentReplicas"], metric, _UNLIMITED_BEHAVIOR, pods=pods
     )
@@ -69,7 +75,7 @@ def scale_by_metric(given: Any) -> dict[str, Any]:
     return {"replicas": replicas, "utilization": used}
 
 
-def _pod(each: Any, usage: str, unit: str) -> Pod:
+def _build_pod(each: Any, usage: str, unit: str) -> Pod:
     value = each["value"]
     notes = {} if value is None else {usage: f"{value}{unit}"}
     container = Container(
@@ -80,24 +86,29 @@ def _pod(each: Any, usage: str, unit: str) -> Pod:
         uid=Uid(each["name"]),
         labels=_LABELS,
         annotations=FrozenMap(notes),
-        deletion_timestamp=NOW if each["terminating"] else None,
+        deletion_timestamp=DEFAULT_RECONCILE_TIME if each["terminating"] else None,
     )
-    status = with_ready(PodStatus(each["phase"], start_time=1), each["ready"], 1)
+    status = with_ready_condition(PodStatus(each["phase"], start_time=1), each["ready"], 1)
     return Pod(metadata, PodSpec((container,)), status)
 
 
 def find_scaling_limits(given: Any) -> dict[str, Any]:
     """Return the sizes reached when the load calls for scaling up, and down, as far as allowed."""
     current = given["currentReplicas"]
-    events = tuple((each["change"], NOW - each["secondsAgo"]) for each in given["events"] or ())
+    events = tuple(
+        (each["change"], DEFAULT_RECONCILE_TIME - each["secondsAgo"])
+        for each in given["events"] or ()
+    )
     rules = {key: {**given[key], "stabilizationWindowSeconds": 0} for key in _UNLIMITED_BEHAVIOR}
     source = {"metric": {"name": "queue"}, "target": {"averageValue": "1"}}
     metric = {"type": "External", "external": source}
     up, _ = _run_autoscaler(
-        current, metric, rules, load=_MAX_REPLICAS, history=History(changes=events)
+        current, metric, rules, load=_MAX_REPLICAS, history=RecommendationHistory(changes=events)
     )
     removed = tuple((-count, at) for count, at in events)
-    down, _ = _run_autoscaler(current, metric, rules, load=0, history=History(changes=removed))
+    down, _ = _run_autoscaler(
+        current, metric, rules, load=0, history=RecommendationHistory(changes=removed)
+    )
     return {"scaleUpLimit": up, "scaleDownLimit": down}
 
 
@@ -115,7 +126,7 @@ def _run_autoscaler(
     *,
     pods: list[Pod] | None = None,
     load: int | None = None,
-    history: History | None = None,
+    history: RecommendationHistory | None = None,
 ) -> tuple[int, Any]:
     """Run the autoscaler once. Return the replicas that it requests and the status that it
     writes.
@@ -126,12 +137,12 @@ def _run_autoscaler(
     spec = HorizontalPodAutoscalerSpec(
         ScaleTarget(target.kind, "web"), 0, 2 * _MAX_REPLICAS, freeze([metric]), freeze(behavior)
     )
-    annotations = FrozenMap({} if load is None else {f"{LOAD}queue": str(load)})
+    annotations = FrozenMap({} if load is None else {f"{LOAD_ANNOTATION_PREFIX}queue": str(load)})
     metadata = ObjectMeta("web", uid=Uid("scaler"), annotations=annotations)
     scaler = HorizontalPodAutoscaler(metadata, spec)
-    memory = FrozenMap({metadata.uid: history or History()})
+    memory = FrozenMap({metadata.uid: history or RecommendationHistory()})
     objects: tuple[KubeObject, ...] = (scaler, target, *(pods or ()))
-    requests = run_reconcile(AUTOSCALER_1_20, objects, key_of(scaler), memory=memory).asked
+    requests = run_reconcile(HPA_CONTROLLER_1_20, objects, key_of(scaler), memory=memory).asked
     sizes = [each.obj.spec.replicas for each in requests if isinstance(each, Update)]
     statuses = [each.obj.status for each in requests if isinstance(each, UpdateStatus)]
     return (sizes or [current])[-1], statuses[-1]
@@ -139,7 +150,7 @@ def _run_autoscaler(
 
 _COMMON_FIELDS = frozenset({"function", "currentReplicas"})
 
-AUTOSCALER_FUNCTIONS = (
+AUTOSCALER_DECISIONS = (
     DecisionKind("horizontal_pod_autoscaler", _COMMON_FIELDS | {"pods"}, scale_by_metric),
     DecisionKind(
         "horizontal_pod_autoscaler limits",

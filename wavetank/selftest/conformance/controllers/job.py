@@ -12,14 +12,14 @@ from wavetank.model.api.kinds import owner_of
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template
 from wavetank.model.apiserver.requests import Create, Delete, UpdateStatus
-from wavetank.model.controllers.job.legacy_tracking import JOB_1_20
+from wavetank.model.controllers.job.legacy_tracking import JOB_CONTROLLER_1_20
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
 from wavetank.selftest.conformance.controllers.single_reconcile import run_reconcile
 
 _LABELS = FrozenMap({"app": "job"})
-_PHASES = ("pending", "running", "succeeded", "failed")
+_POD_PHASES = ("pending", "running", "succeeded", "failed")
 
 
 def sync_job(given: Any) -> dict[str, Any]:
@@ -31,11 +31,11 @@ def sync_job(given: Any) -> dict[str, Any]:
     status = JobStatus(failed=given["statusFailedBefore"])
     job = Job(ObjectMeta("foobar", uid=Uid("job")), spec, status)
     pods = [
-        _pod(job, f"{phase}-{number}", phase.capitalize())
-        for phase in _PHASES
+        _build_pod(job, f"{phase}-{number}", phase.capitalize())
+        for phase in _POD_PHASES
         for number in range(given["pods"][phase])
     ]
-    result = run_reconcile(JOB_1_20, (job, *pods), key_of(job))
+    result = run_reconcile(JOB_CONTROLLER_1_20, (job, *pods), key_of(job))
     counted: dict[str, Any] = {
         "creations": sum(isinstance(each, Create) for each in result.asked),
         "deletions": sum(isinstance(each, Delete) for each in result.asked),
@@ -50,9 +50,9 @@ def sync_job(given: Any) -> dict[str, Any]:
     return counted
 
 
-def _pod(job: Job, name: str, phase: str) -> Pod:
+def _build_pod(job: Job, name: str, phase: str) -> Pod:
     metadata = ObjectMeta(name, uid=Uid(name), labels=_LABELS, owner_references=(owner_of(job),))
     return Pod(metadata, job.spec.template.spec, PodStatus(phase))
 
 
-JOB = DecisionKind("job", frozenset({"backoffLimit", "parallelism", "pods"}), sync_job)
+JOB_DECISION = DecisionKind("job", frozenset({"backoffLimit", "parallelism", "pods"}), sync_job)

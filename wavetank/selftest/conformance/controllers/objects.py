@@ -10,7 +10,7 @@ from wavetank.model.api.codec import Undecodable, decode
 T = TypeVar("T")
 
 
-def decode_recorded(kind: type[T], data: Any) -> T:
+def decode_recorded_object(kind: type[T], data: Any) -> T:
     """Decode an object of this type. Raises :class:`BadInput` with the invalid field."""
     try:
         return decode(kind, data)

@@ -7,16 +7,16 @@ from typing import Any
 from wavetank.model.api.container_status import ContainerStatus
 from wavetank.model.api.meta import ObjectMeta, key_of
 from wavetank.model.api.node import Node
-from wavetank.model.api.pod import TERMINAL, Pod, PodSpec
+from wavetank.model.api.pod import TERMINAL_PHASES, Pod, PodSpec
 from wavetank.model.apiserver.requests import UpdateStatus
-from wavetank.model.kubelet.containers import Memory
-from wavetank.model.kubelet.kubelet import kubelet
-from wavetank.model.kubelet.status import phase_of, still_runs
-from wavetank.model.machines.container import ContainerRun, stage_of
+from wavetank.model.kubelet.containers import KubeletMemory
+from wavetank.model.kubelet.kubelet import kubelet_controller
+from wavetank.model.kubelet.status import compute_pod_phase, has_running_container
+from wavetank.model.machines.container import ContainerRun, container_type_of
 from wavetank.model.machines.machine import Machine, Sandbox
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.objects import decode_recorded
+from wavetank.selftest.conformance.controllers.objects import decode_recorded_object
 from wavetank.selftest.conformance.controllers.single_reconcile import run_reconcile
 
 
@@ -26,23 +26,29 @@ def compute_phase(given: Any) -> dict[str, Any]:
     Like the real kubelet, the model withholds a terminal phase while a container still runs. In
     that case the withheld phase is returned.
     """
-    spec = decode_recorded(PodSpec, given["spec"] | {"nodeName": "n1"})
+    spec = decode_recorded_object(PodSpec, given["spec"] | {"nodeName": "n1"})
     pod = Pod(ObjectMeta("web", uid=Uid("uid-1")), spec)
-    stages = {c.name: stage_of(c, is_init=True) for c in spec.init_containers}
-    statuses = [decode_recorded(ContainerStatus, each) for each in given["containerStatuses"] or ()]
-    containers = tuple(_container_run(each, stages.get(each.name, "main")) for each in statuses)
+    stages = {c.name: container_type_of(c, is_init=True) for c in spec.init_containers}
+    statuses = [
+        decode_recorded_object(ContainerStatus, each) for each in given["containerStatuses"] or ()
+    ]
+    containers = tuple(
+        _runtime_state_from_status(each, stages.get(each.name, "main")) for each in statuses
+    )
     sandbox = Sandbox(key_of(pod), pod.metadata.uid, containers=containers)
-    phase = phase_of(spec, {run.name: run for run in containers})
-    if phase in TERMINAL and still_runs(sandbox):
+    phase = compute_pod_phase(spec, {run.name: run for run in containers})
+    if phase in TERMINAL_PHASES and has_running_container(sandbox):
         return {"phase": phase}
     machine = Machine(Node(ObjectMeta("n1", ""))).with_pod(sandbox)
-    admitted = Memory(has_begun=True)
-    result = run_reconcile(kubelet("n1"), (pod,), key_of(pod), machine=machine, memory=admitted)
+    admitted = KubeletMemory(has_begun=True)
+    result = run_reconcile(
+        kubelet_controller("n1"), (pod,), key_of(pod), machine=machine, memory=admitted
+    )
     phases = [each.obj.status.phase for each in result.asked if isinstance(each, UpdateStatus)]
     return {"phase": phases[0]}
 
 
-def _container_run(status: ContainerStatus, stage: str) -> ContainerRun:
+def _runtime_state_from_status(status: ContainerStatus, stage: str) -> ContainerRun:
     """Return the container's runtime state that corresponds to its status."""
     now, last = status.state, status.last_state.terminated
     ended = last if now.terminated is None else now.terminated
@@ -52,4 +58,6 @@ def _container_run(status: ContainerStatus, stage: str) -> ContainerRun:
     return ContainerRun(status.name, stage, state, started_at=began, exit_code=code)
 
 
-POD_PHASE = DecisionKind("pod_phase", frozenset({"containerStatuses", "spec"}), compute_phase)
+POD_PHASE_DECISION = DecisionKind(
+    "pod_phase", frozenset({"containerStatuses", "spec"}), compute_phase
+)

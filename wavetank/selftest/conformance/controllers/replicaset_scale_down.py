@@ -18,12 +18,12 @@ from wavetank.model.api.pod import Pod, pod_template
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.workloads import Deployment, ReplicaSet, ReplicaSetSpec
 from wavetank.model.apiserver.requests import Delete
-from wavetank.model.controllers.replica_set import REPLICA_SET_1_20
+from wavetank.model.controllers.replica_set import REPLICA_SET_CONTROLLER_1_20
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.objects import decode_recorded
-from wavetank.selftest.conformance.controllers.single_reconcile import requests_of
+from wavetank.selftest.conformance.controllers.objects import decode_recorded_object
+from wavetank.selftest.conformance.controllers.single_reconcile import reconcile_requests
 
 
 def rank_deletions(given: Any) -> dict[str, Any]:
@@ -41,15 +41,20 @@ def _deletion_pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
     """
     deployment = Deployment(ObjectMeta(name="web", uid=Uid("web")))
     original_names = {f"pod-{place}": name for place, name in enumerate(order)}
-    rs, other = (_replica_set(name, deployment) for name in ("ours", "other"))
+    rs, other = (_build_replica_set(name, deployment) for name in ("ours", "other"))
     by_name = {pod["metadata"]["name"]: pod for pod in given["pods"] or ()}
-    pods = [_pod(by_name[name], called_now, rs) for called_now, name in original_names.items()]
+    pods = [
+        _build_pod(by_name[name], called_now, rs) for called_now, name in original_names.items()
+    ]
     related = [
-        _pod(pod, f"related-{place}", other) for place, pod in enumerate(given["related"] or ())
+        _build_pod(pod, f"related-{place}", other)
+        for place, pod in enumerate(given["related"] or ())
     ]
     for size in range(1, len(pods)):
         smaller = evolve(rs, spec=evolve(rs.spec, replicas=size))
-        requests = requests_of(REPLICA_SET_1_20, (smaller, other, *pods, *related), key_of(rs))
+        requests = reconcile_requests(
+            REPLICA_SET_CONTROLLER_1_20, (smaller, other, *pods, *related), key_of(rs)
+        )
         gone = {
             original_names[request.key.partition("/")[2]]
             for request in requests
@@ -60,7 +65,7 @@ def _deletion_pairs(given: Any, order: list[str]) -> Iterator[tuple[str, str]]:
         )
 
 
-def _replica_set(name: str, deployment: Deployment) -> ReplicaSet:
+def _build_replica_set(name: str, deployment: Deployment) -> ReplicaSet:
     labels = FrozenMap({"of": name})
     metadata = ObjectMeta(
         name=name, uid=Uid(name), labels=labels, owner_references=(owner_of(deployment),)
@@ -69,8 +74,8 @@ def _replica_set(name: str, deployment: Deployment) -> ReplicaSet:
     return ReplicaSet(metadata, ReplicaSetSpec(0, LabelSelector(labels), template))
 
 
-def _pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
-    pod = decode_recorded(Pod, data)
+def _build_pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
+    pod = decode_recorded_object(Pod, data)
     metadata = evolve(
         pod.metadata,
         name=name,
@@ -82,6 +87,6 @@ def _pod(data: Any, name: str, rs: ReplicaSet) -> Pod:
     return evolve(pod, metadata=metadata)
 
 
-REPLICASET_SCALE_DOWN = DecisionKind(
+REPLICASET_SCALE_DOWN_DECISION = DecisionKind(
     "replicaset_scale_down", frozenset({"pods", "related"}), rank_deletions
 )

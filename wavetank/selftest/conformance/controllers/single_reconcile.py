@@ -13,16 +13,21 @@ from attrs import evolve, frozen
 
 from wavetank.model.api.meta import KubeObject, key_of
 from wavetank.model.apiserver.requests import Get, Request, Response
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import Controller
-from wavetank.model.client.index import Cache
+from wavetank.model.client.index import InformerCache
 from wavetank.model.client.observed import ReconcileRan
-from wavetank.model.client.process import Around, Process, hear, reconcile
+from wavetank.model.client.process import (
+    Process,
+    ProcessEnvironment,
+    reconcile_queued_key,
+    resume_with_response,
+)
 from wavetank.model.client.view import View
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.machines.machine import Machine
 
-NOW = 1_800_000_000
+DEFAULT_RECONCILE_TIME = 1_800_000_000
 """The default time of the reconcile, in seconds since 1970."""
 
 Responder = Callable[[Request], Response]
@@ -39,11 +44,11 @@ class ReconcileResult:
     note: str
 
 
-def requests_of(
+def reconcile_requests(
     controller: Controller,
     objects: Iterable[KubeObject],
     key: Any,
-    now: int = NOW,
+    now: int = DEFAULT_RECONCILE_TIME,
     answers: Responder | None = None,
 ) -> tuple[Request, ...]:
     """Return the API requests that the controller makes in one reconcile of this key, in order.
@@ -58,19 +63,19 @@ def run_reconcile(
     controller: Controller,
     objects: Iterable[KubeObject],
     key: Any,
-    now: int = NOW,
+    now: int = DEFAULT_RECONCILE_TIME,
     answers: Responder | None = None,
     *,
     memory: Any = None,
     machine: Machine | None = None,
 ) -> ReconcileResult:
-    """Run one reconcile as :func:`requests_of` does, and return the full result.
+    """Run one reconcile as :func:`reconcile_requests` does, and return the full result.
 
     ``memory`` is the process's in-memory state, or None for the initial state. ``machine`` is the
     machine that it runs on.
     """
     by_key = {(obj.kind, key_of(obj)): obj for obj in objects}
-    around = Around(view_of(controller, by_key.values(), now), machine)
+    around = ProcessEnvironment(build_informer_view(controller, by_key.values(), now), machine)
 
     def granted(request: Request) -> Response:
         if isinstance(request, Get):
@@ -80,22 +85,26 @@ def run_reconcile(
 
     start = controller.start if memory is None else memory
     process = evolve(Process(controller.name, start), queue=(key,))
-    stepped = reconcile(controller, process, around)
+    stepped = reconcile_queued_key(controller, process, around)
     requests: list[Request] = []
     while stepped.process.running:
         number, running = next(iter(stepped.process.running.items()))
         requests.append(running.request)
         around = evolve(around, machine=stepped.machine)
-        stepped = hear(stepped.process, around, number, (answers or granted)(running.request))
+        stepped = resume_with_response(
+            stepped.process, around, number, (answers or granted)(running.request)
+        )
     ran = [each for each in stepped.observed if isinstance(each, ReconcileRan)]
     return ReconcileResult(tuple(requests), ran[-1].note)
 
 
-def view_of(controller: Controller, objects: Iterable[KubeObject], now: int = NOW) -> View:
+def build_informer_view(
+    controller: Controller, objects: Iterable[KubeObject], now: int = DEFAULT_RECONCILE_TIME
+) -> View:
     """Return the controller's view after its informers have received these objects."""
-    found: dict[str, dict[str, Cached]] = {kind: {} for kind in controller.kinds}
+    found: dict[str, dict[str, CachedObject]] = {kind: {} for kind in controller.kinds}
     for obj in objects:
         if obj.kind in found:
-            found[obj.kind][key_of(obj)] = Cached(obj, 1)
-    caches = tuple(Cache.of(FrozenMap(found[kind])) for kind in controller.kinds)
+            found[obj.kind][key_of(obj)] = CachedObject(obj, 1)
+    caches = tuple(InformerCache.of(FrozenMap(found[kind])) for kind in controller.kinds)
     return View(controller.kinds, caches, now)

@@ -13,45 +13,56 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.model.api.meta import ObjectMeta, key_of
-from wavetank.model.api.pod import Container, Pod, PodSpec, PodStatus, pod_template, with_ready
+from wavetank.model.api.pod import (
+    Container,
+    Pod,
+    PodSpec,
+    PodStatus,
+    pod_template,
+    with_ready_condition,
+)
 from wavetank.model.api.selectors import LabelSelector
 from wavetank.model.api.stateful_set import (
-    PartitionedUpdate,
+    RollingUpdateStatefulSetStrategy,
     StatefulSet,
     StatefulSetSpec,
     StatefulSetUpdateStrategy,
 )
 from wavetank.model.apiserver.requests import Create, Delete, Request
-from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_1_20
-from wavetank.model.controllers.stateful_set.members import new_pod, revision_of
+from wavetank.model.controllers.stateful_set.controller import STATEFUL_SET_CONTROLLER_1_20
+from wavetank.model.controllers.stateful_set.members import new_pod, pod_revision_name
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.semantic_types import Uid
 from wavetank.selftest.conformance.controllers.decision import DecisionKind
-from wavetank.selftest.conformance.controllers.single_reconcile import NOW, requests_of
+from wavetank.selftest.conformance.controllers.single_reconcile import (
+    DEFAULT_RECONCILE_TIME,
+    reconcile_requests,
+)
 
 _LABELS = FrozenMap({"app": "web"})
 
 
 def sync_stateful_set(given: Any) -> dict[str, Any]:
     """Return the operations on pods, such as ``create web-0 current`` and ``delete web-1``."""
-    owner = _stateful_set(given)
-    pods = [_pod(each, owner) for each in given["pods"]]
-    requests = requests_of(STATEFUL_SET_1_20, (owner, *pods), key_of(owner))
+    owner = _build_stateful_set(given)
+    pods = [_build_pod(each, owner) for each in given["pods"]]
+    requests = reconcile_requests(STATEFUL_SET_CONTROLLER_1_20, (owner, *pods), key_of(owner))
     return {"operations": [words for request in requests for words in _format_operation(request)]}
 
 
 def _format_operation(request: Request) -> Iterator[str]:
     if isinstance(request, Create) and isinstance(request.obj, Pod):
-        version = "update" if revision_of(request.obj) == "update" else "current"
+        version = "update" if pod_revision_name(request.obj) == "update" else "current"
         yield f"create {request.obj.metadata.name} {version}"
     if isinstance(request, Delete) and request.kind == Pod.kind:
         yield f"delete {request.key.partition('/')[2]}"
 
 
-def _stateful_set(given: Any) -> StatefulSet:
+def _build_stateful_set(given: Any) -> StatefulSet:
     rolling = given["updateStrategy"] == "RollingUpdate"
     strategy = StatefulSetUpdateStrategy(
-        given["updateStrategy"], PartitionedUpdate(given["partition"]) if rolling else None
+        given["updateStrategy"],
+        RollingUpdateStatefulSetStrategy(given["partition"]) if rolling else None,
     )
     spec = StatefulSetSpec(
         given["replicas"],
@@ -63,14 +74,16 @@ def _stateful_set(given: Any) -> StatefulSet:
     return StatefulSet(ObjectMeta(name="web", uid=Uid("web"), labels=_LABELS), spec)
 
 
-def _pod(each: Any, owner: StatefulSet) -> Pod:
+def _build_pod(each: Any, owner: StatefulSet) -> Pod:
     pod = new_pod(owner, owner.spec.template, each["revision"], each["ordinal"])
-    gone = NOW if each["terminating"] else None
+    gone = DEFAULT_RECONCILE_TIME if each["terminating"] else None
     metadata = evolve(pod.metadata, uid=Uid(pod.metadata.name), deletion_timestamp=gone)
-    status = with_ready(PodStatus(each["phase"]), each["ready"], NOW - 60)
+    status = with_ready_condition(
+        PodStatus(each["phase"]), each["ready"], DEFAULT_RECONCILE_TIME - 60
+    )
     return evolve(pod, metadata=metadata, status=status)
 
 
-STATEFULSET = DecisionKind(
+STATEFULSET_DECISION = DecisionKind(
     "statefulset", frozenset({"podManagementPolicy", "updateStrategy"}), sync_stateful_set
 )

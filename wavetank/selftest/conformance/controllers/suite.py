@@ -16,11 +16,11 @@ from wavetank.selftest.conformance.controllers.decision_files import (
     read_cases,
     run_decision,
 )
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 
 @frozen
-class Row:
+class AgreementRow:
     """A table row: the decisions that ``agree`` and ``differ``; ``in_what`` counts by field."""
 
     agree: int
@@ -28,14 +28,14 @@ class Row:
     in_what: Mapping[str, int] | None = None
 
 
-def rows_by_kind(outcomes: Sequence[DecisionResult]) -> Mapping[str, Row]:
+def rows_by_kind(outcomes: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
     """Count the results by kind of decision, and the differences by field."""
     rows = {}
     for name in (recording.name for recording in DECISION_KINDS):
         if results := [each for each in outcomes if each.case.recording.name == name]:
             agree = sum(each.agrees for each in results)
             fields = Counter(field for each in results for field in each.differing)
-            rows[name] = Row(agree, len(results) - agree, dict(fields.most_common()))
+            rows[name] = AgreementRow(agree, len(results) - agree, dict(fields.most_common()))
     return rows
 
 
@@ -60,16 +60,16 @@ class ControllersSuite(Suite[DecisionCase, DecisionResult]):
     def run(self, case: DecisionCase) -> list[DecisionResult]:
         return [run_decision(case)]
 
-    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, Row]:
+    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
         """Return the table rows by name."""
         return rows_by_kind(results)
 
-    def table(self, report: Report[DecisionCase, DecisionResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[DecisionCase, DecisionResult]) -> list[dict[str, Any]]:
         return [
             {self.by: name, "agree": row.agree, "differ": row.differ}
             | ({} if row.in_what is None else {"in_what": dict(row.in_what)})
             for name, row in self.count(report.results).items()
         ]
 
-    def as_json(self, report: Report[DecisionCase, DecisionResult]) -> Any:
+    def as_json(self, report: SuiteReport[DecisionCase, DecisionResult]) -> Any:
         return super().as_json(report) | {f"by_{self.by}": self.table(report)}

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from hypothesis import strategies as st
 
-from wavetank.model.etcd.atomic import FIRST
-from wavetank.model.etcd.auth import ROOT
+from wavetank.model.etcd.atomic import DEFAULT_SERVER_ID
+from wavetank.model.etcd.auth import ROOT_ROLE
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     AuthEnable,
@@ -44,30 +44,30 @@ from wavetank.model.etcd.member_requests import (
     Peer,
 )
 from wavetank.model.etcd.requests import Put
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.etcd.steps import FREE_URL, OWN_URL, Step
 
 PASSWORDS = ("secret", "other")
 
-QUOTA = 2_000_000
+BACKEND_QUOTA_BYTES = 2_000_000
 """The server's backend quota in bytes. It is below gRPC's maximum request size."""
 
-_USERS, _ROLES = ("alice", "bob", ROOT), ("reader", "writer", ROOT)
-_RANGES = (("a", ""), ("a", "c"), ("b", "\0"), ("a", "b"), ("c", ""))
-_MEMBERS = tuple(map(MemberId, (1, 2, 3, 9)))
+_USERS, _ROLES = ("alice", "bob", ROOT_ROLE), ("reader", "writer", ROOT_ROLE)
+_KEY_RANGES = (("a", ""), ("a", "c"), ("b", "\0"), ("a", "b"), ("c", ""))
+_MEMBER_IDS = tuple(map(MemberId, (1, 2, 3, 9)))
 
 _grants = st.sampled_from(
     [
         RoleGrantPermission(role, Permission(kind, *keys))
         for role in _ROLES
         for kind in ("readwrite", "read", "write")
-        for keys in _RANGES
+        for keys in _KEY_RANGES
     ]
 )
-LOGINS = st.sampled_from(
+AUTHENTICATE_REQUESTS = st.sampled_from(
     [
-        *[Authenticate(ROOT), Authenticate("alice")] * 4,
+        *[Authenticate(ROOT_ROLE), Authenticate("alice")] * 4,
         *(Authenticate(name, password) for name in _USERS for password in PASSWORDS),
     ]
 )
@@ -87,7 +87,7 @@ AUTH_REQUESTS = (
                 for role in _ROLES
             ),
             *(UserChangePassword(name, PASSWORDS[1]) for name in _USERS),
-            *(RoleRevokePermission(role, *keys) for role in _ROLES[:2] for keys in _RANGES),
+            *(RoleRevokePermission(role, *keys) for role in _ROLES[:2] for keys in _KEY_RANGES),
             *(UserList(), RoleList(), AuthStatus(), AuthEnable()) * 3,
             AuthDisable(),
             Authenticate("alice"),
@@ -98,7 +98,7 @@ AUTH_REQUESTS = (
 
 ENABLE_AUTH_STEPS: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2, max_size=4).map(
     lambda grants: [
-        *(UserAdd(ROOT), UserGrantRole(ROOT, ROOT), UserAdd("alice")),
+        *(UserAdd(ROOT_ROLE), UserGrantRole(ROOT_ROLE, ROOT_ROLE), UserAdd("alice")),
         *(RoleAdd(role) for role in _ROLES[:2]),
         *(UserGrantRole("alice", role) for role in _ROLES[:2]),
         *grants,
@@ -107,14 +107,17 @@ ENABLE_AUTH_STEPS: st.SearchStrategy[list[Step]] = st.lists(_grants, min_size=2,
 )
 """Requests that enable authentication and log in a user with partial permissions."""
 
-_URLS = ((FREE_URL,), (FREE_URL, "http://127.0.0.1:1"), (FREE_URL, OWN_URL))
-_INVALID_URLS = ((), ("127.0.0.1",), ("http://127.0.0.1",), ("ftp://127.0.0.1:1",))
+_PEER_URLS = ((FREE_URL,), (FREE_URL, "http://127.0.0.1:1"), (FREE_URL, OWN_URL))
+_INVALID_PEER_URLS = ((), ("127.0.0.1",), ("http://127.0.0.1",), ("ftp://127.0.0.1:1",))
 MEMBER_REQUESTS = st.sampled_from(
     [
         MemberList(),
-        *(MemberAdd(Peer(NONE, urls, is_learner=True)) for urls in (*_URLS * 2, *_INVALID_URLS)),
-        *(kind(each) for kind in (MemberRemove, MemberPromote, MoveLeader) for each in _MEMBERS),
-        *(MemberUpdate(each, urls) for each in _MEMBERS for urls in _URLS[1:]),
+        *(
+            MemberAdd(Peer(NO_MEMBER, urls, is_learner=True))
+            for urls in (*_PEER_URLS * 2, *_INVALID_PEER_URLS)
+        ),
+        *(kind(each) for kind in (MemberRemove, MemberPromote, MoveLeader) for each in _MEMBER_IDS),
+        *(MemberUpdate(each, urls) for each in _MEMBER_IDS for urls in _PEER_URLS[1:]),
     ]
 )
 """Membership requests. They add only learners, because a voter that is not running would cost the
@@ -136,10 +139,10 @@ def alarm_requests(kind: str) -> st.SearchStrategy[Step]:
 
     For NOSPACE they include a put that exceeds the quota.
     """
-    members = (FIRST, FIRST, _MEMBERS[-1])
+    members = (DEFAULT_SERVER_ID, DEFAULT_SERVER_ID, _MEMBER_IDS[-1])
     requests: list[Step | None] = [Alarm("get", each) for each in ("", NOSPACE, CORRUPT)]
     requests += [
         Alarm(action, kind, each) for action in ("activate", "deactivate") for each in members
     ]
     requests += [None] * (kind == NOSPACE)
-    return st.sampled_from(requests).map(lambda each: each or Put("a", "x" * QUOTA))
+    return st.sampled_from(requests).map(lambda each: each or Put("a", "x" * BACKEND_QUOTA_BYTES))

@@ -26,7 +26,7 @@ from wavetank.model.etcd.lease_requests import (
 )
 from wavetank.model.etcd.maintenance_requests import MoveLeader, StatusReply
 from wavetank.model.etcd.member_requests import MemberAdd, MemberChange, MemberUpdate, Peer
-from wavetank.model.etcd.observed import reply_sentence
+from wavetank.model.etcd.observed import describe_reply
 from wavetank.model.etcd.requests import Compact, DeleteRange, Put, Refused, Reply, Request
 from wavetank.model.etcd.watch_stream import WatchCreate, WatchProgress, WatchRequest
 from wavetank.model.evolve import evolve
@@ -34,16 +34,20 @@ from wavetank.model.semantic_types import MemberId
 from wavetank.model.stored_names import stored_name
 from wavetank.programs.etcd.client import EtcdClient
 from wavetank.programs.etcd.server import RealEtcd
-from wavetank.selftest.conformance.etcd.model_cluster import SPARES, ModelCluster
+from wavetank.selftest.conformance.etcd.model_cluster import SPARE_MEMBER_COUNT, ModelCluster
 from wavetank.selftest.conformance.etcd.real_cluster import UNKNOWN_TOKEN, RealCluster
 from wavetank.selftest.conformance.etcd.recording import (
     UNPREDICTABLE_FIELDS,
     encode_exchange,
     encode_watch_output,
 )
-from wavetank.selftest.conformance.etcd.releases import error_in_release, is_skipped, parse_version
+from wavetank.selftest.conformance.etcd.releases import (
+    error_in_release,
+    is_skipped_for_release,
+    parse_version,
+)
 from wavetank.selftest.conformance.etcd.sequences import shift_revisions
-from wavetank.selftest.conformance.etcd.steps import FREE_URL, OWN_URL, Step, TurnTo, Wait
+from wavetank.selftest.conformance.etcd.steps import FREE_URL, OWN_URL, Step, SwitchToMember, Wait
 from wavetank.selftest.conformance.etcd.watch_comparison import WatchComparison
 
 
@@ -131,9 +135,11 @@ class SequenceComparison:
     def ask(self, step: Step) -> ResponseDifference | None:
         """Run one step on both sides. Return the difference, or None if they agree."""
         self.asked, words = step, ""
-        if isinstance(step, TurnTo | Wait | WatchRequest) and not self._is_passed_over(step):
+        if isinstance(step, SwitchToMember | Wait | WatchRequest) and not self._is_passed_over(
+            step
+        ):
             self._exchanges.append((step, self.user))
-        if isinstance(step, TurnTo):
+        if isinstance(step, SwitchToMember):
             self.real.turn_to(step.member, self.model.store.membership)
             self.model.turn_to(step.member)
         elif isinstance(step, Wait):
@@ -151,13 +157,13 @@ class SequenceComparison:
 
     def _is_passed_over(self, step: Step) -> bool:
         store = self.model.store
-        if isinstance(step, MemberAdd) and len(self.real.ids) > SPARES:
+        if isinstance(step, MemberAdd) and len(self.real.ids) > SPARE_MEMBER_COUNT:
             return True
         if isinstance(step, MemberChange | MoveLeader) and not self.model.agrees_with_raft:
             return True
         if isinstance(step, WatchCreate) and self.listening.has_another_token:
             return True
-        return is_skipped(self._version, step, store, self.user)
+        return is_skipped_for_release(self._version, step, store, self.user)
 
     def _addressed(self, request: Request) -> Request:
         """Return the request with real peer URLs. A new member gets the ID of the next spare."""
@@ -180,7 +186,7 @@ class SequenceComparison:
         reply = self.model.ask(request, self.user)
         if reply is None:
             return ResponseDifference(
-                request, words=f"{reply_sentence(real.reply)}; the model does not respond"
+                request, words=f"{describe_reply(real.reply)}; the model does not respond"
             )
         model = EtcdResponse(reply, "OK")
         if isinstance(reply, Refused):

@@ -21,19 +21,19 @@ from hypothesis import given, settings
 from wavetank.model.evolve import evolve
 from wavetank.programs.etcd.client import EtcdClient, ServerUnavailable
 from wavetank.programs.etcd.server import RealEtcd, run_etcd
-from wavetank.selftest.conformance.etcd.admin_sequences import QUOTA
+from wavetank.selftest.conformance.etcd.admin_sequences import BACKEND_QUOTA_BYTES
 from wavetank.selftest.conformance.etcd.comparison import ResponseDifference, SequenceComparison
 from wavetank.selftest.conformance.etcd.scripted_sequences import SCRIPTED_SEQUENCES, SERVER_FLAGS
-from wavetank.selftest.conformance.etcd.sequences import sequences, shrink_candidates
+from wavetank.selftest.conformance.etcd.sequences import request_sequences, shrink_candidates
 from wavetank.selftest.conformance.etcd.steps import Step
 
-QUOTA_FLAG = f"--quota-backend-bytes={QUOTA}"
+QUOTA_FLAG = f"--quota-backend-bytes={BACKEND_QUOTA_BYTES}"
 """The flag with which the server for random sequences is started."""
 
-RANDOM_BYTES = 8192
+RANDOM_BYTES_PER_SEQUENCE = 8192
 """Number of random bytes from which one sequence is generated."""
 
-ATTEMPTS = 3
+CONFIRMATION_ATTEMPTS = 3
 """Number of attempts in which a sequence must differ to count as a difference."""
 
 
@@ -46,7 +46,7 @@ class DifferingSequence:
 
 
 @frozen
-class CampaignResult:
+class DifferentialTestResult:
     """The result of a differential test run.
 
     - ``seconds``: the duration of the random sequences.
@@ -69,11 +69,11 @@ SequenceCallback = Callable[[SequenceComparison], None]
 """A callback that receives each sequence that ran to its end."""
 
 
-class _Differs(Exception):
+class _ResponseMismatch(Exception):
     """Raised when the real etcd and the model respond differently."""
 
 
-class _Campaign:
+class _DifferentialTest:
     def __init__(
         self,
         server: RealEtcd,
@@ -90,12 +90,15 @@ class _Campaign:
         self.found: DifferingSequence | None = None
 
     def look(self, steps: Sequence[Step]) -> None:
-        """Run the sequence on both sides. Raises :class:`_Differs` if they differ."""
+        """Run the sequence on both sides. Raises :class:`_ResponseMismatch` if they differ."""
         if self.is_gone:
             return
         difference: ResponseDifference | None = None
-        for tried in range(ATTEMPTS):
-            both, earlier = SequenceComparison(self.server, self.client, QUOTA), difference
+        for tried in range(CONFIRMATION_ATTEMPTS):
+            both, earlier = (
+                SequenceComparison(self.server, self.client, BACKEND_QUOTA_BYTES),
+                difference,
+            )
             try:
                 difference = both.run(steps)
             except ServerUnavailable as gone:
@@ -115,12 +118,12 @@ class _Campaign:
                 return
         assert difference is not None
         self.found = DifferingSequence(tuple(steps), difference)
-        raise _Differs
+        raise _ResponseMismatch
 
     def shrink(self) -> None:
         """Shrink the differing sequence until nothing more can be removed."""
         while self.found is not None and not self.is_gone:
-            with suppress(_Differs):
+            with suppress(_ResponseMismatch):
                 for steps in shrink_candidates(self.found.steps):
                     self.look(steps)
                 return
@@ -138,18 +141,18 @@ def start_etcd_with_client(binary: Path, *options: str) -> Iterator[tuple[RealEt
 
 
 def run_scripted_sequences(
-    outcome: CampaignResult,
+    outcome: DifferentialTestResult,
     binary: Path,
     tell: Callable[[str], None],
     keep: SequenceCallback = lambda _: None,
-) -> CampaignResult:
+) -> DifferentialTestResult:
     """Run each scripted sequence on a new server, up to the first difference. Return the updated
     result.
     """
     for name, steps in SCRIPTED_SEQUENCES.items():
         tell(name)
         earlier: tuple[DifferingSequence, ...] = ()
-        for _ in range(ATTEMPTS):
+        for _ in range(CONFIRMATION_ATTEMPTS):
             with start_etcd_with_client(binary, *SERVER_FLAGS) as (server, client):
                 both = SequenceComparison(server, client)
                 try:
@@ -181,19 +184,23 @@ def run_random_sequences(
     first_seed: int,
     tell: Callable[[int], None] = lambda _: None,
     keep: SequenceCallback = lambda _: None,
-) -> CampaignResult:
+) -> DifferentialTestResult:
     """Send at least ``requests`` requests to both sides, or stop at the first difference.
 
     The server must have been started with :data:`QUOTA_FLAG`. ``tell`` receives the number of
     requests so far.
     """
     began = time.monotonic()
-    campaign = _Campaign(server, client, tell, keep)
-    drawn: Any = settings(database=None, deadline=None)(given(sequences())(campaign.look))
+    campaign = _DifferentialTest(server, client, tell, keep)
+    drawn: Any = settings(database=None, deadline=None)(given(request_sequences())(campaign.look))
     random = Random(first_seed)
-    with suppress(_Differs):  # plain random bytes, because Hypothesis's own examples repeat
+    with suppress(
+        _ResponseMismatch
+    ):  # plain random bytes, because Hypothesis's own examples repeat
         while campaign.asked.total() < requests:
-            drawn.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES))
+            drawn.hypothesis.fuzz_one_input(random.randbytes(RANDOM_BYTES_PER_SEQUENCE))
     campaign.shrink()
     seconds = time.monotonic() - began
-    return CampaignResult(seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals)
+    return DifferentialTestResult(
+        seconds, campaign.asked, campaign.once, campaign.found, campaign.refusals
+    )

@@ -13,8 +13,8 @@ from wavetank.model.etcd.lease_requests import LeaseGrant, LeaseRevoke, LeaseTim
 from wavetank.model.etcd.maintenance_requests import Defragment, HashKV
 from wavetank.model.etcd.member_requests import MemberAdd, Peer
 from wavetank.model.etcd.requests import (
-    ORDERS,
-    SORTED_BY,
+    SORT_ORDERS,
+    SORT_TARGETS,
     Compact,
     Compare,
     DeleteRange,
@@ -24,19 +24,19 @@ from wavetank.model.etcd.requests import (
     Txn,
 )
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.selftest.conformance.etcd.steps import FREE_URL, Step, Wait
 
 
-def _limits() -> Iterator[Step]:
+def _txn_size_limit_steps() -> Iterator[Step]:
     get, compare = (Range("a"),), (Compare("a", "version", 0),)
     for count in (128, 129):
         yield from (Txn(compare * count), Txn((), get * count), Txn((), (), get * count))
         yield Txn(compare * 100, (Txn((), get * (count - 100)),))
-    yield MemberAdd(Peer(NONE, (FREE_URL, "127.0.0.1"), is_learner=True))
+    yield MemberAdd(Peer(NO_MEMBER, (FREE_URL, "127.0.0.1"), is_learner=True))
 
 
-def _duplicate_writes() -> Iterator[Step]:
+def _duplicate_write_steps() -> Iterator[Step]:
     writes = (Put("a", "1"), Put("b", "1"), DeleteRange("a"), DeleteRange("a", "b"))
     nested = (*(Txn((), (each,)) for each in writes), Txn((), writes[1:2], writes[:1]))
     every: tuple[Operation, ...] = (*writes, *nested, Txn((), (), writes[:1] * 2))
@@ -44,14 +44,14 @@ def _duplicate_writes() -> Iterator[Step]:
         yield Txn((), pair)
 
 
-def _sort_orders() -> Iterator[Step]:
+def _range_sort_order_steps() -> Iterator[Step]:
     yield from (Put(key, value) for key, value in zip("bcaccb", "123415", strict=True))
-    for order, by, limit in product(ORDERS, SORTED_BY, (0, 2)):
-        if order != ORDERS[0] or not limit:
+    for order, by, limit in product(SORT_ORDERS, SORT_TARGETS, (0, 2)):
+        if order != SORT_ORDERS[0] or not limit:
             yield Range("a", "z", limit=limit, order=order, sorted_by=by)
 
 
-def _sessions() -> Iterator[Step]:
+def _auth_session_steps() -> Iterator[Step]:
     yield from (auth.UserAdd("root"), auth.UserGrantRole("root", "root"), auth.RoleAdd("some"))
     for granted in (("read", "a"), ("read", "b"), ("read", "c"), ("write", "b"), ("write", "a")):
         yield auth.RoleGrantPermission("some", auth.Permission(*granted))
@@ -61,7 +61,7 @@ def _sessions() -> Iterator[Step]:
     yield from (auth.Authenticate("root"), auth.UserChangePassword("root", "other"), Range("a"))
 
 
-def _hashes() -> Iterator[Step]:
+def _hash_kv_steps() -> Iterator[Step]:
     yield from (LeaseGrant(600, 300), LeaseGrant(600, -5), Put("g", "", lease=-5))
     yield Txn((), tuple(Put(key, "x" * size) for size, key in enumerate("abcd", 126)))
     yield Txn((), (Put("d", "1", lease=300), DeleteRange("b"), Put("e", "x" * 20_000)))
@@ -71,7 +71,7 @@ def _hashes() -> Iterator[Step]:
     yield from (Defragment(), HashKV())
 
 
-def _permissions() -> Iterator[Step]:
+def _permission_steps() -> Iterator[Step]:
     yield from (auth.UserAdd("root"), auth.UserGrantRole("root", "root"), auth.UserAdd("alice"))
     yield from (auth.RoleAdd("some"), auth.RoleAdd("more"), auth.UserGrantRole("alice", "some"))
     for granted in (("read", "a", "b"), ("readwrite", "b", "c"), ("write", "c"), ("read", "b")):
@@ -93,7 +93,7 @@ def _permissions() -> Iterator[Step]:
     yield from (auth.UserRevokeRole("root", "root"), auth.AuthDisable(), Range("a"))
 
 
-def _watches() -> Iterator[Step]:
+def _watch_steps() -> Iterator[Step]:
     yield from (WatchCreate("a", watch_id=1), WatchCreate("a"), WatchCreate("b", prev_kv=True))
     yield from (WatchCreate("a", watch_id=1), WatchCreate("a", "a"), Put("a", "1"), Put("b", "1"))
     yield from (Put("b", "2"), Compact(3), WatchCreate("a", "c", start_revision=2))
@@ -101,7 +101,7 @@ def _watches() -> Iterator[Step]:
     yield from (WatchCreate("c", progress_notify=True, watch_id=9), Wait(2), WatchCancel(9))
 
 
-def _deleted_users() -> Iterator[Step]:
+def _deleted_user_steps() -> Iterator[Step]:
     yield from (auth.UserAdd("root"), auth.RoleAdd("root"), auth.UserGrantRole("root", "root"))
     yield from (auth.RoleGet("root"), auth.UserAdd("bob"), auth.UserDelete("bob"), auth.UserList())
     yield from (auth.AuthStatus(), auth.AuthEnable(), auth.Authenticate("bob"))
@@ -112,7 +112,7 @@ def _deleted_users() -> Iterator[Step]:
     yield from (Range(key, end) for key, end in product("abde", ("a", "c", "d", "\0")))
 
 
-def _past_revisions() -> Iterator[Step]:
+def _past_revision_steps() -> Iterator[Step]:
     yield from (Compact(0), HashKV(), HashKV(1), Range("a", revision=-1), LeaseGrant(600, 7))
     yield from (LeaseGrant(9_000_000_000, 8), LeaseGrant(9_000_000_001, 9), Put("a", "1", lease=7))
     yield from (Put("a", "", ignore_value=True, ignore_lease=True), Put("b", "1"), Put("a", "2"))
@@ -125,14 +125,16 @@ def _past_revisions() -> Iterator[Step]:
 
 
 EDGE_CASES: Mapping[str, tuple[Step, ...]] = {
-    "limit of 128 operations per transaction": tuple(_limits()),
-    "duplicate keys in a transaction": tuple(_duplicate_writes()),
-    "range requests in every sort order": tuple(_sort_orders()),
-    "permission changes and token invalidation": tuple(_sessions()),
-    "HashKV after compaction": tuple(_hashes()),
-    "users with partial permissions": tuple(_permissions()),
-    "deleted users and permission range boundaries": tuple(_deleted_users()),
-    "first revision, last revision and revisions around a compaction": tuple(_past_revisions()),
-    "watch IDs, rejected watches and compacted watches": tuple(_watches()),
+    "limit of 128 operations per transaction": tuple(_txn_size_limit_steps()),
+    "duplicate keys in a transaction": tuple(_duplicate_write_steps()),
+    "range requests in every sort order": tuple(_range_sort_order_steps()),
+    "permission changes and token invalidation": tuple(_auth_session_steps()),
+    "HashKV after compaction": tuple(_hash_kv_steps()),
+    "users with partial permissions": tuple(_permission_steps()),
+    "deleted users and permission range boundaries": tuple(_deleted_user_steps()),
+    "first revision, last revision and revisions around a compaction": tuple(
+        _past_revision_steps()
+    ),
+    "watch IDs, rejected watches and compacted watches": tuple(_watch_steps()),
 }
 """The sequences, by a description of what each shows."""

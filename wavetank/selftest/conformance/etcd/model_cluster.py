@@ -7,10 +7,10 @@ from contextlib import suppress
 from attrs import frozen
 
 from wavetank.model.assembled.etcd import ETCD
-from wavetank.model.etcd.atomic import FIRST
-from wavetank.model.etcd.auth import Auth
-from wavetank.model.etcd.call import Call
-from wavetank.model.etcd.cluster import EtcdConfig, send, start_etcd
+from wavetank.model.etcd.atomic import DEFAULT_SERVER_ID
+from wavetank.model.etcd.auth import AuthStore
+from wavetank.model.etcd.call import InFlightCall
+from wavetank.model.etcd.cluster import EtcdConfig, send_call_to_server, start_etcd
 from wavetank.model.etcd.config import ServerConfig
 from wavetank.model.etcd.lease_actions import PassSecond, RunLessor
 from wavetank.model.etcd.member_requests import Peer
@@ -25,7 +25,7 @@ from wavetank.model.raft.group.config import RaftConfig
 from wavetank.model.raft.group.rules import Crash, Restart, Tick, TimeOut
 from wavetank.model.semantic_types import MemberId
 
-SPARES = 3
+SPARE_MEMBER_COUNT = 3
 """Number of members that a sequence can add."""
 
 MAX_REQUEST_BYTES = 3 * 512 * 1024
@@ -47,8 +47,12 @@ class InitialState:
 
     def store(self) -> Store:
         """Return the member's initial store."""
-        alone = Membership(FrozenMap({FIRST: Peer(FIRST, (self.peer_url,))}))
-        store = Store(self.revision - 2, auth=Auth(revision=self.auth_revision), membership=alone)
+        alone = Membership(
+            FrozenMap({DEFAULT_SERVER_ID: Peer(DEFAULT_SERVER_ID, (self.peer_url,))})
+        )
+        store = Store(
+            self.revision - 2, auth=AuthStore(revision=self.auth_revision), membership=alone
+        )
         return store.put("a", "").delete("a").compact(self.revision)
 
 
@@ -62,42 +66,45 @@ class ModelCluster:
         store, quota = beginning.store(), beginning.quota
         servers = ServerConfig(counts_leases=True, quota=quota, max_request_bytes=MAX_REQUEST_BYTES)
         raft = RaftConfig(
-            members=1, spares=SPARES, entries_max=64, faults=FrozenMap({"crash": SPARES})
+            members=1,
+            spares=SPARE_MEMBER_COUNT,
+            entries_max=64,
+            faults=FrozenMap({"crash": SPARE_MEMBER_COUNT}),
         )
-        self.world = start_etcd(EtcdConfig(clients=0, raft=raft, servers=servers), store)
-        self.member = FIRST
-        self._take(*map(Crash, self.world.group.ids[1:]), TimeOut(FIRST), Replicate())
+        self.state = start_etcd(EtcdConfig(clients=0, raft=raft, servers=servers), store)
+        self.member = DEFAULT_SERVER_ID
+        self._take(*map(Crash, self.state.group.ids[1:]), TimeOut(DEFAULT_SERVER_ID), Replicate())
 
     @property
     def store(self) -> Store:
         """The store of the member that receives the requests."""
-        server = self.world.server(self.member)
+        server = self.state.server(self.member)
         assert server is not None
         return server.store
 
     @property
     def agrees_with_raft(self) -> bool:
         """Whether the member list has exactly Raft's voters. A bug in some releases lists more."""
-        return self.store.membership.voters() == newest_configuration(self.world.group).voters
+        return self.store.membership.voters() == newest_configuration(self.state.group).voters
 
     def ask(self, request: Request, user: str) -> Reply | None:
         """Send a request and return the reply, or None if there is none."""
-        call = Call(f"q{self.world.asked}", "client", request, user=user)
-        self.world = send(self.world, call, self.member).world
+        call = InFlightCall(f"q{self.state.asked}", "client", request, user=user)
+        self.state = send_call_to_server(self.state, call, self.member).state
         self._take(Replicate())
-        return self.world.client(call.client).answers.get(call.id)
+        return self.state.client(call.client).answers.get(call.id)
 
     def wait(self, seconds: int) -> None:
         """Advance the clock, so that leases age and expire."""
         for _ in range(seconds):
-            self._take(PassSecond(), *map(RunLessor, self.world.group.ids), Replicate())
+            self._take(PassSecond(), *map(RunLessor, self.state.group.ids), Replicate())
 
     def turn_to(self, member: MemberId) -> None:
         """Start the member, let it hear from the leader, and send further requests to it."""
-        self._take(Restart(member), Tick(self.world.group.running(self.member).leader), Replicate())
+        self._take(Restart(member), Tick(self.state.group.running(self.member).leader), Replicate())
         self.member = member
 
     def _take(self, *actions: Action) -> None:
         for action in actions:
             with suppress(NotEnabled):
-                self.world = ETCD.step(self.world, action).world
+                self.state = ETCD.step(self.state, action).state

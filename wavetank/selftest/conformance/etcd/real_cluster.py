@@ -10,8 +10,8 @@ from contextlib import ExitStack
 from operator import attrgetter
 from typing import Any
 
-from wavetank.model.etcd.atomic import FIRST
-from wavetank.model.etcd.auth import ROOT
+from wavetank.model.etcd.atomic import DEFAULT_SERVER_ID
+from wavetank.model.etcd.auth import ROOT_ROLE
 from wavetank.model.etcd.auth_requests import (
     AuthDisable,
     Authenticate,
@@ -48,7 +48,7 @@ from wavetank.programs.etcd.server import RealEtcd, run_etcd
 from wavetank.selftest.conformance.etcd.admin_sequences import PASSWORDS
 from wavetank.selftest.conformance.etcd.model_cluster import InitialState
 
-_EVERYTHING = DeleteRange("\0", "\0")
+_DELETE_ALL_KEYS = DeleteRange("\0", "\0")
 
 UNKNOWN_TOKEN = "unknown.1"
 """A well-formed token that no server has issued."""
@@ -64,7 +64,7 @@ class RealCluster:
     def __init__(self, first: RealEtcd, client: EtcdClient) -> None:
         self.first, self.client = first, client
         self.ids: dict[int, int] = {}
-        self._clients = {FIRST: client}
+        self._clients = {DEFAULT_SERVER_ID: client}
         self._started = ExitStack()
 
     def ask(self, request: Request) -> tuple[Reply, str]:
@@ -92,17 +92,17 @@ class RealCluster:
         """Empty the first member, whose quota is ``quota``, and return its state."""
         auth_revision = self._without_users()
         self._alone()
-        for member, kind in self._told(Alarm()).alarms:
-            self._told(Alarm("deactivate", kind, member))
-        for lease in self._told(LeaseLeases()).leases:
-            self._told(LeaseRevoke(lease))
-        self._told(_EVERYTHING)
-        self._told(Put("a", ""))
-        revision = self._told(_EVERYTHING).revision
-        self._told(Compact(revision))
+        for member, kind in self._call_ok(Alarm()).alarms:
+            self._call_ok(Alarm("deactivate", kind, member))
+        for lease in self._call_ok(LeaseLeases()).leases:
+            self._call_ok(LeaseRevoke(lease))
+        self._call_ok(_DELETE_ALL_KEYS)
+        self._call_ok(Put("a", ""))
+        revision = self._call_ok(_DELETE_ALL_KEYS).revision
+        self._call_ok(Compact(revision))
         return InitialState(revision, auth_revision, self.first.peer_url, quota)
 
-    def _told(self, request: Request) -> Any:
+    def _call_ok(self, request: Request) -> Any:
         return self._answer(request)[0]
 
     def _answer(self, request: Request) -> tuple[Reply, str]:
@@ -118,23 +118,23 @@ class RealCluster:
 
     def _without_users(self) -> int:
         self.client.token = ""
-        if isinstance(self._told(UserList()), Refused):
+        if isinstance(self._call_ok(UserList()), Refused):
             for password in PASSWORDS:
-                self._told(Authenticate(ROOT, password))
-                self._told(AuthDisable())
+                self._call_ok(Authenticate(ROOT_ROLE, password))
+                self._call_ok(AuthDisable())
             self.client.token = ""
         for users_or_roles, delete in ((UserList(), UserDelete), (RoleList(), RoleDelete)):
-            for name in self._told(users_or_roles).names:
-                self._told(delete(name))
-        return getattr(self._told(AuthStatus()), "auth_revision", 1)
+            for name in self._call_ok(users_or_roles).names:
+                self._call_ok(delete(name))
+        return getattr(self._call_ok(AuthStatus()), "auth_revision", 1)
 
     def _alone(self) -> None:
-        own = self.ids[FIRST] = self._told(Status()).leader
-        for peer in self._told(MemberList()).members:
+        own = self.ids[DEFAULT_SERVER_ID] = self._call_ok(Status()).leader
+        for peer in self._call_ok(MemberList()).members:
             if peer.id != own:
-                self._told(MemberRemove(peer.id))
+                self._call_ok(MemberRemove(peer.id))
             elif peer.peer_urls != (self.first.peer_url,):
-                self._told(MemberUpdate(own, (self.first.peer_url,)))
+                self._call_ok(MemberUpdate(own, (self.first.peer_url,)))
 
 
 def _map_member_ids(message: Any, ids: Mapping[Any, Any]) -> Any:

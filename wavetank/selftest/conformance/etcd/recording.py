@@ -24,11 +24,11 @@ from wavetank.selftest.conformance.etcd.releases import (
     error_in_release,
     parse_version,
 )
-from wavetank.selftest.conformance.etcd.steps import Step, TurnTo, Wait
+from wavetank.selftest.conformance.etcd.steps import Step, SwitchToMember, Wait
 from wavetank.selftest.conformance.etcd.watch_comparison import ModelWatches, WatchOutput
 from wavetank.selftest.conformance.json_lines import read_json_lines
 
-_STEPS = {
+_STEP_TYPES_BY_NAME = {
     stored_name(each): each
     for each in (*get_args(Step), *vars(auth_requests).values())
     if isinstance(each, type) and issubclass(each, Step)
@@ -69,9 +69,9 @@ def _encode_reply(reply: Reply, code: str) -> list[Any]:
 def encode_watch_output(watches: Mapping[int, Sequence[WatchOutput]]) -> dict[str, Any]:
     """Return the output of each watch, by watch ID, as JSON data."""
     return {
-        str(number): to_json_data(tuple(told), terse=True)
-        for number, told in watches.items()
-        if told
+        str(number): to_json_data(tuple(outputs), terse=True)
+        for number, outputs in watches.items()
+        if outputs
     }
 
 
@@ -82,7 +82,7 @@ def read_sequences(path: Path) -> Iterator[RecordedSequence]:
         try:
             exchanges = tuple(
                 (
-                    from_json_data(_STEPS[one["ask"]], one["with"], at, "with"),
+                    from_json_data(_STEP_TYPES_BY_NAME[one["ask"]], one["with"], at, "with"),
                     one["user"],
                     one["answer"],
                 )
@@ -104,7 +104,7 @@ def first_difference(recorded: RecordedSequence) -> str:
             if (modelled := _run_step(model, watches, step, user, recorded.version)) != real:
                 where = f"{recorded.at}, step {number}, {step.sentence():.200}"
                 return f"{where}: etcd returned {real!s:.400}; the model returned {modelled!s:.400}"
-    if (modelled := encode_watch_output(watches.told)) != recorded.watches:
+    if (modelled := encode_watch_output(watches.received)) != recorded.watches:
         return (
             f"{recorded.at}, watches: etcd sent {recorded.watches!s:.400}; the model sent "
             f"{modelled!s:.400}"
@@ -115,7 +115,7 @@ def first_difference(recorded: RecordedSequence) -> str:
 def _run_step(
     model: ModelCluster, watches: ModelWatches, step: Step, user: str, version: str
 ) -> Any:
-    if isinstance(step, TurnTo):
+    if isinstance(step, SwitchToMember):
         model.turn_to(step.member)
     elif isinstance(step, Wait):
         model.wait(step.seconds)

@@ -30,31 +30,31 @@ from wavetank.core.defects.bank import put_back
 from wavetank.core.defects.defect import Defect, Replacement
 from wavetank.core.defects.etcd.e13_watch_at_compact_revision import DEFECT as E13
 from wavetank.core.support.errors import BadInput
-from wavetank.model.etcd.alarms import alarm_reply, cost, cost_of_branch
-from wavetank.model.etcd.auth import ROOT, told_of_role
+from wavetank.model.etcd.alarms import alarm_reply, quota_cost, txn_branch_quota_cost
+from wavetank.model.etcd.auth import ROOT_ROLE, reported_role_permissions
 from wavetank.model.etcd.auth_requests import AuthRequest, AuthStatus
 from wavetank.model.etcd.errors import (
-    COMPACTED,
-    EMPTY_USER,
+    EMPTY_USER_NAME,
     FUTURE_REVISION,
     GRPC_CODES,
     INVALID_TOKEN,
     KEY_NOT_FOUND,
     LEASE_NOT_FOUND,
     PERMISSION_DENIED,
+    REVISION_COMPACTED,
 )
 from wavetank.model.etcd.maintenance_requests import AlarmReply, Defragment, HashKV
 from wavetank.model.etcd.member_requests import Peer
-from wavetank.model.etcd.membership import updated
-from wavetank.model.etcd.mvcc import Store, first_refusal
-from wavetank.model.etcd.permissions import checked_operations
+from wavetank.model.etcd.membership import with_peer_urls
+from wavetank.model.etcd.mvcc import Store, select_txn_error
+from wavetank.model.etcd.permissions import txn_operations_to_check
 from wavetank.model.etcd.records import is_too_old_to_hash
-from wavetank.model.etcd.requests import TO_THE_END, Operation, Put, Range, Request, Txn
+from wavetank.model.etcd.requests import FROM_KEY_RANGE_END, Operation, Put, Range, Request, Txn
 from wavetank.model.etcd.watch_stream import (
-    id_when_denied,
-    is_told_of_progress,
-    reason_when_denied,
-    refuses_to_start,
+    denied_cancel_reason,
+    denied_watch_id,
+    is_start_revision_rejected,
+    should_send_progress,
     watched_range,
 )
 from wavetank.selftest.conformance.etcd.steps import Step
@@ -85,21 +85,25 @@ class ReleaseDifference:
         return (major, minor) < max(self.since) if fixed is None else patch < fixed
 
 
-def _replace(function: Callable[..., Any], by: Callable[..., Any]) -> tuple[Replacement, ...]:
+def _function_replacement(
+    function: Callable[..., Any], by: Callable[..., Any]
+) -> tuple[Replacement, ...]:
     return (Replacement(function.__module__, function.__name__, by),)
 
 
-def _puts_first(refusals: tuple[str, ...], alone: bool) -> str:
+def _pick_error_puts_first(refusals: tuple[str, ...], alone: bool) -> str:
     order = (LEASE_NOT_FOUND, KEY_NOT_FOUND) if alone else ()
-    of_ranges = (COMPACTED, FUTURE_REVISION)
-    return next(iter(sorted(refusals, key=lambda why: (why in of_ranges, *_rank(why, order)))), "")
+    of_ranges = (REVISION_COMPACTED, FUTURE_REVISION)
+    return next(
+        iter(sorted(refusals, key=lambda why: (why in of_ranges, *_error_rank(why, order)))), ""
+    )
 
 
-def _rank(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
+def _error_rank(why: str, order: tuple[str, ...]) -> tuple[int, ...]:
     return (order.index(why),) if why in order else ()
 
 
-def _with_bare_puts(txn: Txn) -> tuple[Operation, ...]:
+def _operations_without_put_options(txn: Txn) -> tuple[Operation, ...]:
     inside = (*txn.success, *txn.failure)
     return tuple(Put(each.key, "") if isinstance(each, Put) else each for each in inside)
 
@@ -108,7 +112,7 @@ def _without_nested_txns(operations: tuple[Operation, ...]) -> tuple[Operation, 
     return tuple(each for each in operations if not isinstance(each, Txn))
 
 
-DIFFERENCES = (
+RELEASE_DIFFERENCES = (
     ReleaseDifference(
         "A watch that starts at the compaction revision misses the delete events of that revision.",
         "etcd issue 19179; CHANGELOG-3.5, v3.5.18",
@@ -119,14 +123,14 @@ DIFFERENCES = (
         "A watch with a negative start revision is created, then cancelled as compacted.",
         "etcd pull request 20709; CHANGELOG-3.5, v3.5.24",
         {(3, 5): 24, (3, 6): 6},
-        _replace(refuses_to_start, lambda start_revision: False),
+        _function_replacement(is_start_revision_rejected, lambda start_revision: False),
     ),
     ReleaseDifference(
         "A progress request gets a response even if a watch starts at a future revision.",
         "etcd pull request 20290; CHANGELOG-3.5, v3.5.22",
         {(3, 5): 22, (3, 6): 1},
-        _replace(
-            is_told_of_progress,
+        _function_replacement(
+            should_send_progress,
             lambda watches, revision: bool(watches) and not any(w.is_cancelled for w in watches),
         ),
     ),
@@ -134,83 +138,93 @@ DIFFERENCES = (
         "A progress request gets a response at once, even if watches still have events to send.",
         "etcd issue 15220; CHANGELOG-3.5, v3.5.8",
         {(3, 4): 25, (3, 5): 8, (3, 6): 0},
-        _replace(is_told_of_progress, lambda watches, revision: True),
+        _function_replacement(should_send_progress, lambda watches, revision: True),
     ),
     ReleaseDifference(
         "RoleGet for the root role returns only the permissions that were explicitly granted.",
         "etcd server/auth/store.go (RoleGet) of 3.5 and of 3.6",
         {(3, 6): 0},
-        _replace(told_of_role, lambda name, held: held),
+        _function_replacement(reported_role_permissions, lambda name, held: held),
     ),
     ReleaseDifference(
         "A transaction validates all puts before any range, and a standalone put validates its "
         "lease before its key.",
         "etcd server/etcdserver/apply.go of release 3.5; server/etcdserver/txn of 3.6",
         {(3, 6): 0},
-        _replace(first_refusal, _puts_first),
+        _function_replacement(select_txn_error, _pick_error_puts_first),
     ),
     ReleaseDifference(
         "HashKV fails at exactly the compaction revision.",
         "etcd server/storage/mvcc/kvstore.go (hashByRev) of 3.5 and of 3.6",
         {(3, 6): 0},
-        _replace(is_too_old_to_hash, lambda revision, compacted: revision <= compacted),
+        _function_replacement(
+            is_too_old_to_hash, lambda revision, compacted: revision <= compacted
+        ),
     ),
     ReleaseDifference(
         "A put in a transaction skips the permission checks for its lease and for prev_kv.",
         "etcd pull request 21677; CHANGELOG-3.5, v3.5.30",
         {(3, 4): 44, (3, 5): 30, (3, 6): 11},
-        _replace(checked_operations, _with_bare_puts),
+        _function_replacement(txn_operations_to_check, _operations_without_put_options),
     ),
     ReleaseDifference(
         "A nested transaction skips all permission checks.",
         "CVE-2026-33343; CHANGELOG-3.5, v3.5.28",
         {(3, 4): 42, (3, 5): 28, (3, 6): 9},
-        _replace(checked_operations, lambda txn: _without_nested_txns(_with_bare_puts(txn))),
+        _function_replacement(
+            txn_operations_to_check,
+            lambda txn: _without_nested_txns(_operations_without_put_options(txn)),
+        ),
     ),
     ReleaseDifference(
         "A nested transaction does not count against the quota, and can write during a NOSPACE "
         "alarm.",
         "etcd pull request 22167; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
-        _replace(
-            cost_of_branch, lambda operations: sum(map(cost, _without_nested_txns(operations)))
+        _function_replacement(
+            txn_branch_quota_cost,
+            lambda operations: sum(map(quota_cost, _without_nested_txns(operations))),
         ),
     ),
     ReleaseDifference(
         "Read permission on one key allows a watch on all keys from that key onwards.",
         "GHSA-xg4h-6gfc-h4m8; CHANGELOG-3.5, v3.5.33",
         {(3, 5): 33, (3, 6): 14},
-        _replace(watched_range, lambda key, end: Range(key, "" if end == TO_THE_END else end)),
+        _function_replacement(
+            watched_range, lambda key, end: Range(key, "" if end == FROM_KEY_RANGE_END else end)
+        ),
     ),
     ReleaseDifference(
         "A denied watch is cancelled with the requested watch ID, and the reason is always "
         "permission denied, even for an invalid token.",
         "etcd server/etcdserver/api/v3rpc/watch.go (InvalidWatchID)",
         {(3, 4): 22, (3, 5): 6},
-        _replace(id_when_denied, lambda asked_for: asked_for)
-        + _replace(reason_when_denied, lambda error: reason_when_denied(PERMISSION_DENIED)),
+        _function_replacement(denied_watch_id, lambda asked_for: asked_for)
+        + _function_replacement(
+            denied_cancel_reason, lambda error: denied_cancel_reason(PERMISSION_DENIED)
+        ),
     ),
     ReleaseDifference(
         "A learner is listed as a voter after its peer URLs are updated.",
         "etcd pull request 21737; CHANGELOG-3.5, v3.5.31",
         {(3, 5): 31, (3, 6): 12},
-        _replace(updated, lambda peer, urls: Peer(peer.id, urls)),
+        _function_replacement(with_peer_urls, lambda peer, urls: Peer(peer.id, urls)),
     ),
     ReleaseDifference(
         "An alarm response has no revision in its header.",
         "etcd server/etcdserver/api/v3rpc/maintenance.go (Alarm) of 3.4 and of 3.5",
         {(3, 5): 0},
-        _replace(alarm_reply, lambda revision, told: AlarmReply(0, told)),
+        _function_replacement(alarm_reply, lambda revision, alarms: AlarmReply(0, alarms)),
     ),
 )
 """All known differences."""
 
-NEWEST_FULLY_TESTED: Version = (3, 5, 1)
+NEWEST_FULLY_TESTED_RELEASE: Version = (3, 5, 1)
 """The newest release that receives every kind of request. Later ones receive fewer."""
 
-_UNTRANSLATED = {
+_UNTRANSLATED_ERROR_MESSAGES = {
     PERMISSION_DENIED: "auth: permission denied",
-    EMPTY_USER: "auth: user name is empty",
+    EMPTY_USER_NAME: "auth: user name is empty",
     INVALID_TOKEN: "auth: invalid auth token",
 }
 
@@ -220,21 +234,27 @@ def error_in_release(version: Version, request: Request, error: str) -> tuple[st
 
     Before 3.6 the maintenance service passes on the auth store's error without a code.
     """
-    if version < (3, 6, 0) and isinstance(request, HashKV | Defragment) and error in _UNTRANSLATED:
-        return _UNTRANSLATED[error], "UNKNOWN"
+    if (
+        version < (3, 6, 0)
+        and isinstance(request, HashKV | Defragment)
+        and error in _UNTRANSLATED_ERROR_MESSAGES
+    ):
+        return _UNTRANSLATED_ERROR_MESSAGES[error], "UNKNOWN"
     return error, GRPC_CODES[error]
 
 
-def is_skipped(version: Version, step: Step, store: Store, user: str) -> bool:
+def is_skipped_for_release(version: Version, step: Step, store: Store, user: str) -> bool:
     """Return whether this user's step is not sent to this release (see the module docstring)."""
     auth = store.auth
     if isinstance(step, AuthStatus) and version < (3, 5, 0):
         return True
     is_compacted = isinstance(step, HashKV) and 0 < step.revision <= store.compact_revision
-    if is_compacted and version > NEWEST_FULLY_TESTED:
+    if is_compacted and version > NEWEST_FULLY_TESTED_RELEASE:
         return True  # a compaction stores its hash, and the model does not
-    is_root = not auth.enabled or (user in auth.sessions and ROOT in auth.users[user])
-    is_unknown = version > NEWEST_FULLY_TESTED and not isinstance(step, Operation | AuthRequest)
+    is_root = not auth.enabled or (user in auth.sessions and ROOT_ROLE in auth.users[user])
+    is_unknown = version > NEWEST_FULLY_TESTED_RELEASE and not isinstance(
+        step, Operation | AuthRequest
+    )
     return not is_root and (is_unknown or _has_inverted_range(step))
 
 
@@ -245,7 +265,10 @@ def _has_inverted_range(step: Any) -> bool:
     """
     if isinstance(step, Txn):
         return any(map(_has_inverted_range, (*step.compares, *step.success, *step.failure)))
-    return getattr(step, "range_end", "") not in ("", TO_THE_END) and step.range_end <= step.key
+    return (
+        getattr(step, "range_end", "") not in ("", FROM_KEY_RANGE_END)
+        and step.range_end <= step.key
+    )
 
 
 def parse_version(text: str) -> Version:
@@ -262,7 +285,7 @@ def parse_version(text: str) -> Version:
 @contextmanager
 def emulate_release(version: str) -> Iterator[tuple[ReleaseDifference, ...]]:
     """Make the model behave like this release within the block. Yields the differences applied."""
-    found = tuple(each for each in DIFFERENCES if each.is_in(parse_version(version)))
+    found = tuple(each for each in RELEASE_DIFFERENCES if each.is_in(parse_version(version)))
     replaces = tuple(one for each in found for one in each.replaces)
     release = Defect(
         id="", name="", title=version, source="", model="etcd", breaks=(), replaces=replaces

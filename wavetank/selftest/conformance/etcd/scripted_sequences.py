@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from wavetank.model.etcd.atomic import FIRST
+from wavetank.model.etcd.atomic import DEFAULT_SERVER_ID
 from wavetank.model.etcd.lease_requests import (
     LeaseGrant,
     LeaseKeepAlive,
@@ -23,10 +23,10 @@ from wavetank.model.etcd.requests import DeleteRange, Put, Range
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.etcd.edge_cases import EDGE_CASES
-from wavetank.selftest.conformance.etcd.steps import FREE_URL, Step, TurnTo, Wait
+from wavetank.selftest.conformance.etcd.steps import FREE_URL, Step, SwitchToMember, Wait
 
-_SECOND = MemberId(2)
-_LARGE = "x" * 800_000
+_SECOND_MEMBER = MemberId(2)
+_LARGE_VALUE = "x" * 800_000
 
 SERVER_FLAGS = ("--experimental-watch-progress-notify-interval=1s",)
 """The flags with which the server for a scripted sequence is started."""
@@ -50,34 +50,45 @@ SCRIPTED_SEQUENCES: Mapping[str, tuple[Step, ...]] = {
         LeaseLeases(),
     ),
     "fragmented watch responses; oversized requests": (
-        *(Put(key, _LARGE) for key in "abcde"),
+        *(Put(key, _LARGE_VALUE) for key in "abcde"),
         WatchCreate("a", "f", prev_kv=True, fragment=True),
         WatchCreate("a", "d", prev_kv=True),
         DeleteRange("a", "f"),
-        Put("a", 2 * _LARGE),
+        Put("a", 2 * _LARGE_VALUE),
     ),
     "a learner joins, is promoted, becomes leader and ends as the only member": (
         Put("a", "1"),
-        MemberAdd(Peer(_SECOND, (FREE_URL,), is_learner=True)),
-        MemberPromote(_SECOND),
-        TurnTo(_SECOND),
+        MemberAdd(Peer(_SECOND_MEMBER, (FREE_URL,), is_learner=True)),
+        MemberPromote(_SECOND_MEMBER),
+        SwitchToMember(_SECOND_MEMBER),
         Wait(2),
         Status(),
         Range("a", serializable=True),
         *(Range("a"), Put("a", "2"), MemberList(), HashKV(), LeaseGrant(60, 1)),
-        TurnTo(FIRST),
-        MoveLeader(_SECOND),
-        MemberPromote(_SECOND),
+        SwitchToMember(DEFAULT_SERVER_ID),
+        MoveLeader(_SECOND_MEMBER),
+        MemberPromote(_SECOND_MEMBER),
         Wait(1),
-        TurnTo(_SECOND),
-        *(Put("b", "1"), HashKV(), LeaseGrant(60, 1), LeaseKeepAlive(1), MoveLeader(_SECOND)),
-        TurnTo(FIRST),
-        MoveLeader(_SECOND),
+        SwitchToMember(_SECOND_MEMBER),
+        *(
+            Put("b", "1"),
+            HashKV(),
+            LeaseGrant(60, 1),
+            LeaseKeepAlive(1),
+            MoveLeader(_SECOND_MEMBER),
+        ),
+        SwitchToMember(DEFAULT_SERVER_ID),
+        MoveLeader(_SECOND_MEMBER),
         Status(),
-        TurnTo(_SECOND),
+        SwitchToMember(_SECOND_MEMBER),
         Wait(4),
-        MemberRemove(FIRST),
-        *(MemberRemove(FIRST), MemberRemove(_SECOND), Put("a", "3"), Range("a", "c")),
+        MemberRemove(DEFAULT_SERVER_ID),
+        *(
+            MemberRemove(DEFAULT_SERVER_ID),
+            MemberRemove(_SECOND_MEMBER),
+            Put("a", "3"),
+            Range("a", "c"),
+        ),
     ),
     **EDGE_CASES,
 }

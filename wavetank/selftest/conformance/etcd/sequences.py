@@ -21,13 +21,13 @@ from wavetank.model.etcd.lease_requests import (
     LeaseRevoke,
     LeaseTimeToLive,
 )
-from wavetank.model.etcd.leases import TTL_MOST
+from wavetank.model.etcd.leases import MAX_LEASE_TTL
 from wavetank.model.etcd.maintenance_requests import CORRUPT, NOSPACE
 from wavetank.model.etcd.requests import (
-    ORDERS,
-    RELATIONS,
-    SORTED_BY,
-    TARGETS,
+    COMPARE_OPERATORS,
+    COMPARE_TARGETS,
+    SORT_ORDERS,
+    SORT_TARGETS,
     Compact,
     Compare,
     DeleteRange,
@@ -39,8 +39,8 @@ from wavetank.model.etcd.requests import (
 from wavetank.model.etcd.watch_stream import WatchCancel, WatchCreate, WatchProgress
 from wavetank.selftest.conformance.etcd.admin_sequences import (
     AUTH_REQUESTS,
+    AUTHENTICATE_REQUESTS,
     ENABLE_AUTH_STEPS,
-    LOGINS,
     MAINTENANCE_REQUESTS,
     MEMBER_REQUESTS,
     alarm_requests,
@@ -49,34 +49,34 @@ from wavetank.selftest.conformance.etcd.admin_sequences import (
 KEYS = ("a", "b", "ab", "c", "b\0", "é")
 """The keys that are written. The order of ties in a sorted range is known for at most six keys."""
 
-ENDS = ("", "c", "\0", "b", "a", "d")
+RANGE_ENDS = ("", "c", "\0", "b", "a", "d")
 VALUES = ("1", "2", "", "10")
-LEASES = (1, 2, 3)
+LEASE_IDS = (1, 2, 3)
 REVISIONS = (1, 2, 3, 4, 5, 6, 8, 10, 15, 20, -1, 100)
-BOUNDS = (1, 2, 3, 4, 6, 9)
+REVISION_FILTER_BOUNDS = (1, 2, 3, 4, 6, 9)
 
-Options = Mapping[str, tuple[Any, ...]]
+OptionChoices = Mapping[str, tuple[Any, ...]]
 
-_RANGE_OPTIONS: Options = {
+_RANGE_OPTIONS: OptionChoices = {
     "revision": REVISIONS,
     "limit": (1, 2, 3),
-    "order": ORDERS[1:],
-    "sorted_by": SORTED_BY[1:],
+    "order": SORT_ORDERS[1:],
+    "sorted_by": SORT_TARGETS[1:],
     "serializable": (True,),
     "keys_only": (True,),
     "count_only": (True,),
-    "min_mod_revision": BOUNDS,
-    "max_mod_revision": BOUNDS,
-    "min_create_revision": BOUNDS,
-    "max_create_revision": BOUNDS,
+    "min_mod_revision": REVISION_FILTER_BOUNDS,
+    "max_mod_revision": REVISION_FILTER_BOUNDS,
+    "min_create_revision": REVISION_FILTER_BOUNDS,
+    "max_create_revision": REVISION_FILTER_BOUNDS,
 }
-_PUT_OPTIONS: Options = {
-    "lease": LEASES,
+_PUT_OPTIONS: OptionChoices = {
+    "lease": LEASE_IDS,
     "prev_kv": (True,),
     "ignore_lease": (True,),
     "ignore_value": (True,),
 }
-_WATCH_OPTIONS: Options = {
+_WATCH_OPTIONS: OptionChoices = {
     "start_revision": (1, 2, 3, 5, 8, 12, 30, -1),
     "prev_kv": (True,),
     "filters": (("put",), ("delete",), ("put", "delete")),
@@ -84,7 +84,7 @@ _WATCH_OPTIONS: Options = {
 }
 
 
-def _option_combinations(options: Options, most: int) -> tuple[dict[str, Any], ...]:
+def _option_combinations(options: OptionChoices, most: int) -> tuple[dict[str, Any], ...]:
     """Return every combination of at most ``most`` of these options, smaller combinations first."""
     names = (each for count in range(most + 1) for each in combinations(options, count))
     return tuple(
@@ -94,37 +94,42 @@ def _option_combinations(options: Options, most: int) -> tuple[dict[str, Any], .
     )
 
 
-def _puts() -> Iterator[Put]:
+def _all_put_requests() -> Iterator[Put]:
     """Yield the puts. With ``ignore_value``, only two of the values are used."""
     for options, key, value in product(_option_combinations(_PUT_OPTIONS, 4), KEYS, VALUES):
         if not options.get("ignore_value") or value in ("", "10"):
             yield Put(key, value, **options)
 
 
-def _compares() -> Iterator[Compare]:
-    for target, end, relation, key in product(TARGETS, ENDS, RELATIONS, KEYS):
-        for value in _operands(target):
+def _all_txn_compares() -> Iterator[Compare]:
+    for target, end, relation, key in product(COMPARE_TARGETS, RANGE_ENDS, COMPARE_OPERATORS, KEYS):
+        for value in _compare_operands(target):
             yield Compare(key, target, value, relation, end)
 
 
-def _operands(target: str) -> Sequence[Any]:
+def _compare_operands(target: str) -> Sequence[Any]:
     if target == "value":
         return VALUES
     if target == "lease":
-        return (0, *LEASES)
+        return (0, *LEASE_IDS)
     return (0, *REVISIONS[:8]) if target.endswith("revision") else range(4)
 
 
 _plain_puts = st.sampled_from([Put(key, value) for value in VALUES for key in KEYS])
-_any_puts = st.sampled_from(tuple(_puts()))
+_any_puts = st.sampled_from(tuple(_all_put_requests()))
 _gets = st.sampled_from([Range(key) for key in KEYS])
 _ranges = st.builds(
     lambda keys, options: Range(*keys, **options),
-    st.sampled_from([(key, end) for end in ENDS for key in KEYS]),
+    st.sampled_from([(key, end) for end in RANGE_ENDS for key in KEYS]),
     st.sampled_from(_option_combinations(_RANGE_OPTIONS, 3)),
 )
 _deletes = st.sampled_from(
-    [DeleteRange(key, end, told) for told in (False, True) for end in ENDS for key in KEYS]
+    [
+        DeleteRange(key, end, prev_kv)
+        for prev_kv in (False, True)
+        for end in RANGE_ENDS
+        for key in KEYS
+    ]
 )
 _without_keys = st.sampled_from(
     [Range(""), Put("", "1"), DeleteRange(""), Txn((Compare("", "version", 0),))]
@@ -134,22 +139,24 @@ _operations: st.SearchStrategy[Operation] = st.one_of(
 )
 
 
-def _txns(operations: st.SearchStrategy[Operation]) -> st.SearchStrategy[Txn]:
+def _txn_strategy(operations: st.SearchStrategy[Operation]) -> st.SearchStrategy[Txn]:
     some = st.lists(operations, max_size=4).map(tuple)
-    compares = st.lists(st.sampled_from(tuple(_compares())), max_size=2).map(tuple)
+    compares = st.lists(st.sampled_from(tuple(_all_txn_compares())), max_size=2).map(tuple)
     return st.builds(Txn, compares, some, some)
 
 
-_plain_txns = _txns(_operations)
-_nested_txns = _txns(st.one_of(_operations, _txns(st.one_of(_operations, _plain_txns))))
+_plain_txns = _txn_strategy(_operations)
+_nested_txns = _txn_strategy(
+    st.one_of(_operations, _txn_strategy(st.one_of(_operations, _plain_txns)))
+)
 _lease_requests = st.sampled_from(
     [
-        *(LeaseGrant(ttl, lease) for ttl in (60, 600) for lease in (*LEASES, 0)),
-        *(LeaseRevoke(lease) for lease in LEASES),
-        *(LeaseTimeToLive(lease, keys) for keys in (True, False) for lease in LEASES),
-        *(LeaseKeepAlive(lease) for lease in LEASES),
+        *(LeaseGrant(ttl, lease) for ttl in (60, 600) for lease in (*LEASE_IDS, 0)),
+        *(LeaseRevoke(lease) for lease in LEASE_IDS),
+        *(LeaseTimeToLive(lease, keys) for keys in (True, False) for lease in LEASE_IDS),
+        *(LeaseKeepAlive(lease) for lease in LEASE_IDS),
         LeaseLeases(),
-        *(LeaseGrant(ttl, 1) for ttl in (0, -1, TTL_MOST + 1)),
+        *(LeaseGrant(ttl, 1) for ttl in (0, -1, MAX_LEASE_TTL + 1)),
         LeaseRevoke(0),
         LeaseTimeToLive(0),
         LeaseKeepAlive(0),
@@ -160,17 +167,17 @@ _watch_requests = st.sampled_from(
         *(
             WatchCreate(key, end, **options)
             for options in _option_combinations(_WATCH_OPTIONS, 4)
-            for key, end in product((*KEYS, ""), ENDS)
+            for key, end in product((*KEYS, ""), RANGE_ENDS)
         ),
         *(WatchCancel(number) for number in range(5) for _ in range(500)),
         *(WatchProgress() for _ in range(500)),
     ]
 )
 
-LENGTH = 40
+MAX_SEQUENCE_LENGTH = 40
 """Maximum number of requests in a sequence, besides those that enable authentication."""
 
-_KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
+_WEIGHTED_REQUEST_TYPES: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "put": (5, _plain_puts),
     "any put": (7, _any_puts),
     "delete": (4, _deletes),
@@ -185,13 +192,13 @@ _KINDS: Mapping[str, tuple[int, st.SearchStrategy[Any]]] = {
     "auth": (2, AUTH_REQUESTS),
     "server": (3, MAINTENANCE_REQUESTS),
     "members": (0, MEMBER_REQUESTS),
-    "login": (0, LOGINS),
+    "login": (0, AUTHENTICATE_REQUESTS),
     NOSPACE: (0, alarm_requests(NOSPACE)),
     CORRUPT: (0, alarm_requests(CORRUPT)),
 }
 """The kinds of request in a sequence, each with its weight."""
 
-_THEMES: tuple[Mapping[str, int], ...] = (
+_WEIGHT_OVERRIDES: tuple[Mapping[str, int], ...] = (
     *({},) * 4,
     *({"login": 6, "auth": 16, "members": 2, "watch": 2},) * 2,
     {"members": 30},
@@ -204,18 +211,24 @@ and alarms of the other kind (etcd pull request 22386), so no theme combines two
 
 _kinds = [
     st.sampled_from(
-        [kind for kind, (often, _) in _KINDS.items() for _ in range(theme.get(kind, often))]
+        [
+            kind
+            for kind, (often, _) in _WEIGHTED_REQUEST_TYPES.items()
+            for _ in range(theme.get(kind, often))
+        ]
     )
-    for theme in _THEMES
+    for theme in _WEIGHT_OVERRIDES
 ]
 
 
 @st.composite
-def sequences(draw: st.DrawFn) -> list[Any]:
-    """Generate a sequence of about :data:`LENGTH` requests."""
-    theme = draw(st.sampled_from(range(len(_THEMES))))
-    drawn: list[Any] = draw(ENABLE_AUTH_STEPS) if "login" in _THEMES[theme] else []
-    drawn += [draw(_KINDS[draw(_kinds[theme])][1]) for _ in range(LENGTH)]
+def request_sequences(draw: st.DrawFn) -> list[Any]:
+    """Generate a sequence of about :data:`MAX_SEQUENCE_LENGTH` requests."""
+    theme = draw(st.sampled_from(range(len(_WEIGHT_OVERRIDES))))
+    drawn: list[Any] = draw(ENABLE_AUTH_STEPS) if "login" in _WEIGHT_OVERRIDES[theme] else []
+    drawn += [
+        draw(_WEIGHTED_REQUEST_TYPES[draw(_kinds[theme])][1]) for _ in range(MAX_SEQUENCE_LENGTH)
+    ]
     return [each for each in drawn if not may_crash_etcd(each)]
 
 
@@ -252,17 +265,17 @@ def may_crash_etcd(request: Any) -> bool:
     deleted its key. etcd rejects such a transaction, except if the deletion extends to the end of
     the key space.
     """
-    done = list(_operations_of(request))
+    done = list(_flatten_txn_operations(request))
     to_the_end = any(isinstance(each, DeleteRange) and each.range_end == "\0" for each in done)
     return to_the_end and any(
         isinstance(each, Put) and (each.ignore_value or each.ignore_lease) for each in done
     )
 
 
-def _operations_of(request: Any) -> Iterator[Any]:
+def _flatten_txn_operations(request: Any) -> Iterator[Any]:
     if isinstance(request, Txn):
         for each in (*request.success, *request.failure):
-            yield from _operations_of(each)
+            yield from _flatten_txn_operations(each)
     else:
         yield request
 

@@ -21,7 +21,7 @@ class Wait:
 
 
 @frozen
-class TurnTo:
+class SwitchToMember:
     """Sends further requests to ``member``, and starts it if it was added and is not running."""
 
     member: MemberId
@@ -31,7 +31,7 @@ class TurnTo:
         return f"switch to member {self.member}"
 
 
-Step = Request | WatchRequest | Wait | TurnTo
+Step = Request | WatchRequest | Wait | SwitchToMember
 """One step. After ``Authenticate`` requests are sent as that user, or anonymously if it failed."""
 
 OWN_URL, FREE_URL = "(that of member 1)", "(a free port)"

@@ -17,7 +17,7 @@ from wavetank.selftest.conformance.etcd.recording import (
     read_sequences,
 )
 from wavetank.selftest.conformance.result import ScenarioResult
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 
 class EtcdSuite(Suite[RecordedSequence, ScenarioResult]):
@@ -34,12 +34,12 @@ class EtcdSuite(Suite[RecordedSequence, ScenarioResult]):
         text = first_difference(case)
         return [ScenarioResult(text.partition(": etcd ")[0] or case.at, text)]
 
-    def summary(self, report: Report[RecordedSequence, ScenarioResult]) -> str:
+    def summary(self, report: SuiteReport[RecordedSequence, ScenarioResult]) -> str:
         return f"{format_count(_count_requests(report), 'request')}; {super().summary(report)}"
 
-    def as_json(self, report: Report[RecordedSequence, ScenarioResult]) -> Any:
+    def as_json(self, report: SuiteReport[RecordedSequence, ScenarioResult]) -> Any:
         return super().as_json(report) | {"requests": _count_requests(report)}
 
 
-def _count_requests(report: Report[RecordedSequence, ScenarioResult]) -> int:
+def _count_requests(report: SuiteReport[RecordedSequence, ScenarioResult]) -> int:
     return sum(len(sequence.exchanges) for sequence, _ in report.runs)

@@ -15,7 +15,7 @@ from attrs import evolve
 
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.watch_stream import (
-    NO_WATCH,
+    INVALID_WATCH_ID,
     WatchCreate,
     WatchedEvent,
     WatchProgress,
@@ -42,7 +42,7 @@ class ModelWatches:
 
     def __init__(self) -> None:
         self._stream: WatchStream | None = None
-        self.told: dict[int, list[WatchOutput]] = defaultdict(list)
+        self.received: dict[int, list[WatchOutput]] = defaultdict(list)
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -71,7 +71,7 @@ class ModelWatches:
 
     def _note(self, responses: Iterable[WatchResponse]) -> None:
         for response in responses:
-            self.told[response.watch_id].extend(_split_response(response))
+            self.received[response.watch_id].extend(_split_response(response))
 
 
 class WatchComparison:
@@ -103,7 +103,7 @@ class WatchComparison:
         """
         heard = self.heard[response.watch_id]
         is_progress = response == WatchResponse(response.watch_id, revision=response.revision)
-        if not (is_progress and response.watch_id != NO_WATCH and heard[-1:] == [response]):
+        if not (is_progress and response.watch_id != INVALID_WATCH_ID and heard[-1:] == [response]):
             heard.extend(_split_response(response))
 
     def say(self, request: WatchRequest, store: Store, user: str) -> str:
@@ -131,7 +131,7 @@ class WatchComparison:
 
     def _is_behind(self) -> bool:
         """Return whether predicted responses are missing, and all others have matched."""
-        pairs = [(self.heard[watch], each) for watch, each in self.expected.told.items()]
+        pairs = [(self.heard[watch], each) for watch, each in self.expected.received.items()]
         is_short = any(len(actual) < len(expected) for actual, expected in pairs)
         return is_short and all(
             received == expected[: len(received)] for received, expected in pairs
@@ -150,8 +150,8 @@ class WatchComparison:
             self._note(response)
         while (response := self._real.hear(0)) is not None:
             self._note(response)
-        for number in sorted({*self.heard, *self.expected.told}):
-            heard, expected = self.heard[number], self.expected.told[number]
+        for number in sorted({*self.heard, *self.expected.received}):
+            heard, expected = self.heard[number], self.expected.received[number]
             if heard != expected:
                 return _format_difference(number, heard, expected)
         return ""

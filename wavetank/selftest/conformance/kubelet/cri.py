@@ -50,7 +50,9 @@ def serve_cri(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
         handlers = {}
         for method in service.methods:
             name = re.sub(r"\B(?=[A-Z])", "_", method.name).lower()
-            handlers[method.name] = _handler(method, getattr(runtime, name, lambda asked: None))
+            handlers[method.name] = _build_grpc_handler(
+                method, getattr(runtime, name, lambda asked: None)
+            )
         generic = grpc.method_handlers_generic_handler(service.full_name, handlers)
         server.add_generic_rpc_handlers([generic])
     server.add_insecure_port(f"unix://{socket}")
@@ -61,7 +63,7 @@ def serve_cri(runtime: object, kubelet: Path, socket: Path) -> Iterator[None]:
         server.stop(0)
 
 
-def _handler(method: Any, answer: Callable[[Any], Any]) -> Any:
+def _build_grpc_handler(method: Any, answer: Callable[[Any], Any]) -> Any:
     request, response = GetMessageClass(method.input_type), GetMessageClass(method.output_type)
     last: list[Any] = [({}, b"")]  # cached: the kubelet requests the same long lists every second
 

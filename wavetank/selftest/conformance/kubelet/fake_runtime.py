@@ -16,7 +16,7 @@ from typing import Any
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.selftest.conformance.kubelet.fake_container import FakeContainer
 
-_NUMBERS = count(1)
+_ID_COUNTER = count(1)
 
 
 class FakeRuntime:
@@ -146,7 +146,7 @@ class FakeRuntime:
 
 def _new_status(config: Any, state: str) -> dict[str, Any]:
     kept = {key: config[key] for key in ("metadata", "labels", "annotations")}
-    return kept | {"id": f"{next(_NUMBERS):016}", "state": state, "created_at": time.time_ns()}
+    return kept | {"id": f"{next(_ID_COUNTER):016}", "state": state, "created_at": time.time_ns()}
 
 
 def _filter_statuses(statuses: Iterable[Any], asked: Any, first_state: str) -> list[Any]:

@@ -13,11 +13,11 @@ from typing import Any
 
 from wavetank.model.cluster.failures import LoseAnswer, RefuseWrite
 from wavetank.model.cluster.process_actions import CatchUp, Receive, Reconcile, Send
-from wavetank.model.kubelet.kubelet import HEARTBEAT
+from wavetank.model.kubelet.kubelet import HEARTBEAT_QUEUE_KEY
 from wavetank.selftest.conformance.kubelet.replay import (
     KubeletReplay,
-    first_unknown_difference,
-    layer,
+    first_unexpected_difference,
+    kubelet_only_model,
     replay_modes,
 )
 from wavetank.selftest.conformance.kubelet.scenarios import read_scenarios
@@ -34,10 +34,10 @@ RACY_SCENARIOS = (
 )
 """The scenarios in which something happens while the kubelet may be waiting for a response."""
 
-SEEDS = 5
+SEEDS_PER_SCENARIO = 5
 """Number of seeds with which each scenario is replayed in mutation testing."""
 
-MAX_REQUESTS = 12
+MAX_REQUESTS_PER_SECOND = 12
 """Maximum number of requests within one second."""
 
 
@@ -51,8 +51,8 @@ class _FaultyReplay(KubeletReplay):
             for informer in self.plane.streams:
                 while self.take(Receive(informer)):
                     pass
-            self.take(Reconcile(self.kubelet, HEARTBEAT))
-        for _ in range(MAX_REQUESTS):
+            self.take(Reconcile(self.kubelet, HEARTBEAT_QUEUE_KEY))
+        for _ in range(MAX_REQUESTS_PER_SECOND):
             request, luck = self._next_request(), self._random.random()
             if request is None or luck < DELAY_RATE:
                 return
@@ -61,13 +61,13 @@ class _FaultyReplay(KubeletReplay):
             )
             self.take(fate(request.process, request.key))
             if self._random.random() < STALE_CACHE_RATE:
-                for key in (HEARTBEAT, *self.plane.processes[self.kubelet].queue):
+                for key in (HEARTBEAT_QUEUE_KEY, *self.plane.processes[self.kubelet].queue):
                     self.take(Reconcile(self.kubelet, str(key)))
 
     def _next_request(self) -> Send | None:
         """Run the kubelet until it is about to send a request, and return that request."""
-        if layer().why_not(self.plane, CatchUp(self.kubelet)) is None:
-            for small, step in layer().transitions(self.plane, CatchUp(self.kubelet)):
+        if kubelet_only_model().why_not(self.plane, CatchUp(self.kubelet)) is None:
+            for small, step in kubelet_only_model().transitions(self.plane, CatchUp(self.kubelet)):
                 if isinstance(small, Send):
                     return small
                 self.go(small, step)
@@ -85,15 +85,15 @@ def find_violation_under_faults(story: Any, driven: bool, seed: int) -> str:
 
 
 def _replay_with_and_without_faults(story: Any, driven: bool) -> str:
-    found = (find_violation_under_faults(story, driven, seed) for seed in range(SEEDS))
-    return first_unknown_difference(story, driven) or next(filter(None, found), "")
+    found = (find_violation_under_faults(story, driven, seed) for seed in range(SEEDS_PER_SCENARIO))
+    return first_unexpected_difference(story, driven) or next(filter(None, found), "")
 
 
-def build_trials(path: Path) -> list[Callable[[], str]]:
+def build_mutation_trials(path: Path) -> list[Callable[[], str]]:
     """Return the trials for mutation testing: every scenario as recorded, then some with faults."""
     ways = [(story, driven) for story in read_scenarios(path) for driven in replay_modes(story)]
     return [
-        *(partial(first_unknown_difference, *each) for each in ways),
+        *(partial(first_unexpected_difference, *each) for each in ways),
         *(
             partial(_replay_with_and_without_faults, story, driven)
             for story, driven in ways

@@ -16,7 +16,7 @@ from typing import Any
 
 from wavetank.core.support.processes import Process, run_program
 from wavetank.selftest.conformance.kubelet.fake_runtime import FakeRuntime
-from wavetank.selftest.conformance.kubelet.scenarios import CPU, DISK, MEMORY, behaviours_in
+from wavetank.selftest.conformance.kubelet.scenarios import CPU, DISK, MEMORY, behaviours_by_image
 
 UNSHARE_COMMAND = ("unshare", "--map-root-user", "--net", "--pid", "--mount-proc", "--kill-child")
 """The command prefix that runs a program in its own namespaces."""
@@ -43,7 +43,7 @@ mount --bind /dev/null /sys/fs/cgroup/memory/memory.stat
 exec "$@"
 """
 
-_DRIVER = """#!/bin/sh
+_FLEXVOLUME_DRIVER_SCRIPT = """#!/bin/sh
 case $1 in
   init) echo '{"status": "Success", "capabilities": {"attach": true}}' ;;
   getvolumename) echo '{"status": "Not supported"}' ;;
@@ -71,7 +71,9 @@ class RealNode:
             start_new_session=True,
         )
         self._used = 0, 0
-        images = {image: does for each in stories for image, does in behaviours_in(each).items()}
+        images = {
+            image: does for each in stories for image, does in behaviours_by_image(each).items()
+        }
         self.runtime = FakeRuntime(images, self.folder / "disk")
         for each in ("disk", "static", "drivers/played~disk"):
             (self.folder / each).mkdir(parents=True)
@@ -80,7 +82,7 @@ class RealNode:
             "config.json": json.dumps(self._config(stories[0].get("pods", 1000))),
             "meminfo": f"MemTotal: {MEMORY >> 10} kB\nSwapTotal: 0 kB\n",
             "used": "0",
-            "drivers/played~disk/disk": _DRIVER,
+            "drivers/played~disk/disk": _FLEXVOLUME_DRIVER_SCRIPT,
         }
         for number, pod in enumerate(stories[0]["static"]):
             files[f"static/{number}.json"] = json.dumps(pod)

@@ -30,11 +30,11 @@ from wavetank.selftest.conformance.kubelet.real_node import (
     RealNode,
 )
 from wavetank.selftest.conformance.kubelet.scenarios import (
-    SETUP_MOVES,
+    SETUP_STEPS,
     SHARED_NODE,
     VOLUME_PREFIX,
-    kinds_in,
-    request_of,
+    compared_kinds,
+    http_request_for_step,
 )
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     TIMEOUT_SECONDS,
@@ -42,10 +42,10 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
     require_programs,
     run_api_server,
 )
-from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON
-from wavetank.selftest.conformance.recorder import Script, run_scripts
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON_CONTENT_TYPE
+from wavetank.selftest.conformance.recorder import TimedCoroutine, run_timed_coroutines
 
-START_INTERVAL = 6
+START_INTERVAL_SECONDS = 6
 """Seconds between the starts of two scenarios."""
 
 MAX_STALL_SECONDS, ATTEMPTS = 2, 3
@@ -53,7 +53,7 @@ MAX_STALL_SECONDS, ATTEMPTS = 2, 3
 the maximum number of attempts.
 """
 
-TICK = 0.25
+POLL_INTERVAL_SECONDS = 0.25
 """Seconds between two observations of the containers."""
 
 
@@ -65,7 +65,7 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, Non
         raise BadInput("--record needs Linux with cgroups v1, and the unshare and ip commands")
     for attempt in range(1, ATTEMPTS + 1):
         disturbed = set()
-        for story in _record_in_child(folder, stories) if stories else ():
+        for story in _record_in_subprocess(folder, stories) if stories else ():
             if (
                 story["stalled"] > max(MAX_STALL_SECONDS, story["seconds"] / 60)
                 and attempt < ATTEMPTS
@@ -76,7 +76,7 @@ def record_scenarios(folder: Path, stories: Sequence[Any]) -> Generator[Any, Non
         stories = [each for each in stories if each["name"] in disturbed]
 
 
-def _record_in_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
+def _record_in_subprocess(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
     inside = [sys.executable, "-m", __name__, str(folder.resolve())]
     command = [*UNSHARE_COMMAND, "sh", "-ec", SANDBOX_SCRIPT, "sh", "env", "TMPDIR=/run", *inside]
     with TemporaryDirectory(prefix="wavetank-kubelet-") as scratch:
@@ -97,7 +97,7 @@ def _record_in_child(folder: Path, stories: Sequence[Any]) -> Iterator[Any]:
             child.wait()
 
 
-class _Recorder:
+class _ScenarioRecorder:
     """Records scenarios in one cluster. ``command`` starts a kubelet of that cluster."""
 
     def __init__(self, server: RealApiServer, stories: Sequence[Any], command: list[str]) -> None:
@@ -116,16 +116,16 @@ class _Recorder:
     def recordings(self) -> Iterator[Any]:
         for kind in ("Pod", "Node", "Lease"):
             Thread(target=self._watch, args=(kind,), daemon=True).start()
-        for move in SETUP_MOVES:
-            self._send(*request_of(self._stories[0], move))
+        for move in SETUP_STEPS:
+            self._send(*http_request_for_step(self._stories[0], move))
         now = time.time()
         scripts = [
-            (now + place * START_INTERVAL, self._record(story))
+            (now + place * START_INTERVAL_SECONDS, self._record(story))
             for place, story in enumerate(self._stories)
         ]
-        yield from filter(None, run_scripts([(now, self._observe_containers()), *scripts]))
+        yield from filter(None, run_timed_coroutines([(now, self._observe_containers()), *scripts]))
 
-    def _record(self, story: Any) -> Script:
+    def _record(self, story: Any) -> TimedCoroutine:
         name, node = story["name"], self.nodes[story["node"]]
         self._send("POST", "/api/v1/namespaces", {"metadata": {"name": name}})
         if node.name not in self._busy:
@@ -136,20 +136,20 @@ class _Recorder:
             node.kubelet.check_running()
             if time.time() > patience:
                 raise node.kubelet.error(f"is not ready after {TIMEOUT_SECONDS} s")
-            yield time.time() + TICK
+            yield time.time() + POLL_INTERVAL_SECONDS
         begins, uid = int(time.time()) + 2, ""
         for second, *move in story["moves"]:
             yield begins + second
             if len(move) == 1:
                 getattr(node, move[0])()
                 continue
-            code, answer = self._send(*request_of(story, move, VOLUME_PREFIX, uid))
+            code, answer = self._send(*http_request_for_step(story, move, VOLUME_PREFIX, uid))
             uid = answer["metadata"].get("uid", "")
             if code in (400, 403, 422):
                 raise BadInput(f"{name}: {answer['message']}")
         yield begins + story["seconds"]
         seen = [[round(when - begins, 1), *what] for when, *what in self._seen.pop(name)]
-        seen = [each for each in seen if each[1].startswith(("Container", *kinds_in(story)))]
+        seen = [each for each in seen if each[1].startswith(("Container", *compared_kinds(story)))]
         if node.name != SHARED_NODE:
             self._busy.pop(node.name).lose_power()
         self._send("DELETE", f"/api/v1/namespaces/{name}/pods", {"gracePeriodSeconds": 0})
@@ -158,14 +158,16 @@ class _Recorder:
         about = {"release": self._server.release, "begins": begins, "stalled": round(stalled, 1)}
         return story | about | {"seen": seen}
 
-    def _send(self, method: str, path: str, body: Any, type: str = JSON) -> tuple[int, Any]:
+    def _send(
+        self, method: str, path: str, body: Any, type: str = JSON_CONTENT_TYPE
+    ) -> tuple[int, Any]:
         with closing(self._server.connect()) as connection:  # the server closes idle connections
             headers = self._server.headers | {"Content-Type": type}
             connection.request(method, path, json.dumps(body), headers)
             response = connection.getresponse()
             return response.status, json.load(response)
 
-    def _observe_containers(self) -> Script:
+    def _observe_containers(self) -> TimedCoroutine:
         while self._seen:
             self._looks.append(time.time())
             now = {key: None for key in list(self._last) if key[1].startswith("Container")}
@@ -174,7 +176,7 @@ class _Recorder:
                 now |= {(story, f"Container {name}"): has for story, name, has in node.running()}
             for (story, what), has in now.items():
                 self._note(story, what, has)
-            yield time.time() + TICK
+            yield time.time() + POLL_INTERVAL_SECONDS
 
     def _watch(self, kind: str) -> None:
         connection = self._server.connect()
@@ -204,11 +206,11 @@ class _Recorder:
             self._seen.get(story, []).append((time.time(), what, now))
 
 
-def _record_in_namespaces(folder: Path) -> None:
+def _record_inside_sandbox(folder: Path) -> None:
     stories = json.load(sys.stdin)
     with run_api_server(str(folder / "kube-apiserver")) as server, ExitStack() as started:
         command = [str(folder / "kubelet"), f"--kubeconfig={server.kubeconfig()}"]
-        recorder = _Recorder(server, stories, command)
+        recorder = _ScenarioRecorder(server, stories, command)
         for node in recorder.nodes.values():
             started.enter_context(serve_cri(node.runtime, folder / "kubelet", node.folder / "cri"))
             started.callback(node.lose_power)
@@ -219,6 +221,6 @@ def _record_in_namespaces(folder: Path) -> None:
 
 if __name__ == "__main__":
     try:
-        _record_in_namespaces(Path(sys.argv[1]))
+        _record_inside_sandbox(Path(sys.argv[1]))
     except BadInput as error:
         sys.exit(str(error))

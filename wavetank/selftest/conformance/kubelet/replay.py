@@ -19,12 +19,12 @@ from wavetank.model.api.object_codec import encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.storage import StorageClass
 from wavetank.model.api.times import format_time
-from wavetank.model.apiserver.kubelet_fields import complete
-from wavetank.model.assembled.served import served_layer
+from wavetank.model.apiserver.kubelet_fields import add_derived_fields
+from wavetank.model.assembled.served import served_model
 from wavetank.model.cluster import containers
 from wavetank.model.cluster.clients import Call, Responded
-from wavetank.model.cluster.clock import PassTime, due_in
-from wavetank.model.cluster.cluster import CLIENTS, ControlPlane
+from wavetank.model.cluster.clock import PassTime, pending_timer_delays
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS, ControlPlane
 from wavetank.model.cluster.config import KubeConfig, example_node
 from wavetank.model.cluster.failures import Crash, CrashNode
 from wavetank.model.cluster.process_actions import CatchUp, Restart
@@ -32,8 +32,8 @@ from wavetank.model.cluster.servers import ServerReceives
 from wavetank.model.evolve import evolve
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.interface import Action, Model, Transition
-from wavetank.model.kubelet.kubelet import kubelet_of
-from wavetank.model.kubelet.probe_manager import is_before_its_probes
+from wavetank.model.kubelet.kubelet import kubelet_process_name
+from wavetank.model.kubelet.probe_manager import is_in_initial_delay
 from wavetank.model.kubelet.starting import container_named
 from wavetank.model.machines.machine import Sandbox
 from wavetank.selftest.conformance.kubelet import scenarios
@@ -41,23 +41,25 @@ from wavetank.selftest.conformance.kubelet.timelines import find_differences
 
 FAULTS = ("crash process", "crash node", "unwell pod", "refuse write", "lose answer")
 
-MAX_PASSES = 20
+MAX_SYNC_PASSES = 20
 """A kubelet that has not converged after this many passes within one second never will."""
 
 
 @cache
-def layer() -> Model[ControlPlane]:
+def kubelet_only_model() -> Model[ControlPlane]:
     """Return a model with an API server, clients and kubelets, and no controllers."""
-    return served_layer(stock=())
+    return served_model(stock=())
 
 
 @cache
-def _checker() -> Checker[ControlPlane]:
-    selected = [each for each in invariants_for(layer()) if subcomponent_of(each) == "kubelet"]
-    return Checker.of(layer(), selected)
+def _kubelet_invariant_checker() -> Checker[ControlPlane]:
+    selected = [
+        each for each in invariants_for(kubelet_only_model()) if subcomponent_of(each) == "kubelet"
+    ]
+    return Checker.of(kubelet_only_model(), selected)
 
 
-def _config(story: Any, driven: bool) -> KubeConfig:
+def _scenario_config(story: Any, driven: bool) -> KubeConfig:
     node = example_node(story["node"], "zone-a")
     has = {"cpu": scenarios.CPU, "memory": scenarios.MEMORY, "ephemeral-storage": scenarios.DISK}
     capacity = FrozenMap(has | {"pods": story.get("pods", 1000)})
@@ -67,11 +69,11 @@ def _config(story: Any, driven: bool) -> KubeConfig:
     return KubeConfig(
         nodes=(evolve(node, status=status),),
         objects=(disks,) if "persistentVolumeClaim" in str(story["moves"]) else (),
-        controllers=(CLIENTS,),
+        controllers=(CLIENTS_PROCESS,),
         watch_window=10_000,
         faults=FrozenMap(dict.fromkeys(FAULTS, 1000)),
         begins=format_time(story["begins"]),
-        behaviours=FrozenMap({} if driven else scenarios.behaviours_in(story)),
+        behaviours=FrozenMap({} if driven else scenarios.behaviours_by_image(story)),
         missing_images=(scenarios.MISSING_IMAGE,)
         if scenarios.MISSING_IMAGE in str(story["moves"])
         else (),
@@ -89,21 +91,24 @@ class KubeletReplay:
     """
 
     def __init__(self, story: Any, driven: bool) -> None:
-        self.story, self.driven, self.kubelet = story, driven, kubelet_of(story["node"])
-        self.plane = layer().start(_config(story, driven))
+        self.story, self.driven, self.kubelet = story, driven, kubelet_process_name(story["node"])
+        self.plane = kubelet_only_model().start(_scenario_config(story, driven))
         self.seen: list[Any] = []
         self.broken: list[str] = []
         self.second, self._uid = 0, ""
-        self._readings = _checker().start(self.plane)[0]
-        self._does, self._kinds = scenarios.behaviours_in(story), scenarios.kinds_in(story)
+        self._readings = _kubelet_invariant_checker().start(self.plane)[0]
+        self._does, self._kinds = (
+            scenarios.behaviours_by_image(story),
+            scenarios.compared_kinds(story),
+        )
         self._shown: dict[str, Any] = {}
         self._values: dict[int, list[str]] = {}
-        self._told_to_stop: dict[str, int] = {}
+        self._stop_requested: dict[str, int] = {}
 
     def live(self) -> None:
         """Replay the scenario from its first second to its last."""
         moves, end = self.story["moves"], self.story["seconds"]
-        for move in (["POST", "Namespace", self.story["name"], {}], *scenarios.SETUP_MOVES):
+        for move in (["POST", "Namespace", self.story["name"], {}], *scenarios.SETUP_STEPS):
             self._ask(move)
         self.work()
         while self.second < end:
@@ -113,28 +118,34 @@ class KubeletReplay:
             while self.driven and any(map(self.take, self._what_containers_do())):
                 self.work()
             later = [each[0] - self.second for each in moves if each[0] > self.second]
-            passing = 1 if self.driven else min((end - self.second, *later, *due_in(self.plane)))
+            passing = (
+                1
+                if self.driven
+                else min((end - self.second, *later, *pending_timer_delays(self.plane)))
+            )
             self.second += passing
             self.take(PassTime(passing))
 
     def take(self, action: Action) -> bool:
         """Take the action if it is enabled, and return whether it was."""
-        if layer().why_not(self.plane, action) is not None:
+        if kubelet_only_model().why_not(self.plane, action) is not None:
             return False
-        for small, step in layer().transitions(self.plane, action):
+        for small, step in kubelet_only_model().transitions(self.plane, action):
             self.go(small, step)
         return True
 
     def go(self, action: Action, step: Transition[ControlPlane]) -> None:
         """Take one small step and check the invariants."""
-        self._readings, found = _checker().read(self._readings, self.plane, action, step)
+        self._readings, found = _kubelet_invariant_checker().read(
+            self._readings, self.plane, action, step
+        )
         self.broken += [f"{each.invariant.name}: {each.evidence[0]}" for each in found]
-        self.plane = step.world
+        self.plane = step.state
         self.look()
 
     def work(self) -> None:
         """Run the kubelet until it has no more work."""
-        if all(self.take(CatchUp(self.kubelet)) for _ in range(MAX_PASSES)):
+        if all(self.take(CatchUp(self.kubelet)) for _ in range(MAX_SYNC_PASSES)):
             self.broken.append(f"{self.kubelet} does not converge")
 
     def _move(self, move: list[Any]) -> None:
@@ -142,7 +153,7 @@ class KubeletReplay:
             while any(self.take(ServerReceives(each)) for each in self.plane.servers):
                 pass  # a starting kubelet lists the current state
             actions = Crash(self.kubelet), Restart(self.kubelet), CrashNode(self.story["node"])
-            self.take(actions[scenarios.NODE_MOVES.index(move[0])])
+            self.take(actions[scenarios.NODE_STEPS.index(move[0])])
             return
         answer = self._ask(move)
         self._uid = answer["metadata"].get("uid", "")
@@ -153,10 +164,10 @@ class KubeletReplay:
         self.look()
 
     def _ask(self, move: list[Any]) -> Any:
-        method, path, body, type = scenarios.request_of(self.story, move, uid=self._uid)
+        method, path, body, type = scenarios.http_request_for_step(self.story, move, uid=self._uid)
         call = Call("story", method, path, content_type=type, body=json.dumps(body))
-        step = layer().step(self.plane, call)
-        self.plane = step.world
+        step = kubelet_only_model().step(self.plane, call)
+        self.plane = step.state
         return thaw(next(e.response.body for e in step.observed if isinstance(e, Responded)))
 
     @property
@@ -181,7 +192,7 @@ class KubeletReplay:
             obj, before = now.get(what), self._shown.get(what)
             if obj is not before and obj != before:
                 if obj is not None and not isinstance(obj, dict):
-                    complete(obj := encode_object(obj))
+                    add_derived_fields(obj := encode_object(obj))
                 self.seen.append((self.second, what, obj))
         self._shown = now
 
@@ -197,7 +208,7 @@ class KubeletReplay:
                 if run.state == "running"
             ]
             if sandbox.state == "stopping":
-                waited = now - self._told_to_stop.setdefault(sandbox.uid, now)
+                waited = now - self._stop_requested.setdefault(sandbox.uid, now)
                 if all(does.stops_in is not None and does.stops_in <= waited for _, does in runs):
                     yield containers.StopContainer(key)
             for age, does in runs:
@@ -205,7 +216,7 @@ class KubeletReplay:
                     badly, well = containers.ContainerCrashes, containers.FinishContainer
                     yield badly(key) if does.exit_code else well(key)
             is_open = all(age >= does.opens_after for age, does in runs)
-            if is_open and not is_before_its_probes(pod, sandbox, now):
+            if is_open and not is_in_initial_delay(pod, sandbox, now):
                 yield containers.BecomeReady(key)
 
 
@@ -221,14 +232,14 @@ def replay_and_compare(story: Any, driven: bool) -> list[str]:
     return [*find_differences(story, life.seen), *life.broken[:1]]
 
 
-def unknown_differences(story: Any, found: list[str]) -> list[str]:
+def unexpected_differences(story: Any, found: list[str]) -> list[str]:
     """Return the differences that the scenario's ``differs`` entry does not list as known."""
     known = story.get("differs", {}).get("in", ())
     fields = (each.rpartition("\n  recorded")[0] for each in found)
     return [each for each, at in zip(found, fields, strict=True) if not any(map(at.count, known))]
 
 
-def first_unknown_difference(story: Any, driven: bool) -> str:
+def first_unexpected_difference(story: Any, driven: bool) -> str:
     """Return the first difference that the scenario does not list as known, or ""."""
-    found = unknown_differences(story, replay_and_compare(story, driven))
+    found = unexpected_differences(story, replay_and_compare(story, driven))
     return f"{story['name']}: {found[0]}" if found else ""

@@ -20,11 +20,11 @@ from typing import Any
 import yaml
 
 from wavetank.core.support.errors import BadInput
-from wavetank.model.api.coordination import NODE_LEASES
+from wavetank.model.api.coordination import NODE_LEASE_NAMESPACE
 from wavetank.model.api.kind_table import KINDS
 from wavetank.model.machines.behaviour import Behaviour
 from wavetank.selftest.conformance.json_lines import read_json_lines
-from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
 
 SCENARIO_FILE = Path(__file__).with_name("stories.yaml")
 
@@ -40,13 +40,13 @@ MISSING_IMAGE = "missing:1"
 VOLUME_PREFIX = "played/disk/"
 """The prefix of a volume's name in a real node's status."""
 
-NODE_MOVES = ("crash", "start", "lose_power")
+NODE_STEPS = ("crash", "start", "lose_power")
 """The moves that act on the node and are not API requests."""
 
-SETUP_MOVES = [["POST", "PriorityClass", "high", {"value": 1000}]]
+SETUP_STEPS = [["POST", "PriorityClass", "high", {"value": 1000}]]
 """The moves that are made before any scenario."""
 
-_IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
+_FIELDS_IN_MEBIBYTES = ("memory", "leaks", "disk", "writes")
 
 
 def bundled_scenarios() -> list[Any]:
@@ -67,20 +67,24 @@ def _expand_scenario(name: str, definition: Any) -> Any:
         "images": {},
         "moves": [],
     }
-    story["static"] = [_pod(story, *each) for each in definition.get("static", {}).items()]
+    story["static"] = [
+        _build_pod_manifest(story, *each) for each in definition.get("static", {}).items()
+    ]
     for second in sorted(key for key in definition if isinstance(key, int)):
         for words, body in definition[second].items():
             match words.split():
-                case [move] if move in NODE_MOVES:
+                case [move] if move in NODE_STEPS:
                     story["moves"].append([second, move])
                 case [pod]:
-                    story["moves"].append([second, "POST", "Pod", pod, _pod(story, pod, body)])
+                    story["moves"].append(
+                        [second, "POST", "Pod", pod, _build_pod_manifest(story, pod, body)]
+                    )
                 case [method, kind, *which]:
                     story["moves"].append([second, method, kind, *(which or [name]), body or {}])
     return story
 
 
-def _pod(story: Any, name: str, definition: Any) -> Any:
+def _build_pod_manifest(story: Any, name: str, definition: Any) -> Any:
     spec: Any = dict(definition or {}) | {"nodeName": story["node"], "dnsPolicy": "Default"}
     metadata = spec.pop("metadata", {}) | {"name": name, "namespace": story["name"]}
     spec.setdefault("containers", {"main": spec.pop("main", {})})
@@ -94,16 +98,16 @@ def _pod(story: Any, name: str, definition: Any) -> Any:
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
 
 
-def behaviours_in(story: Any) -> dict[str, Behaviour]:
+def behaviours_by_image(story: Any) -> dict[str, Behaviour]:
     """Return the behaviours by image. Raises ``TypeError`` or ``ValueError`` for an invalid one."""
     found = {}
     for image, does in story["images"].items():
-        amounts = {key: int(does.get(key, 0) * 2**20) for key in _IN_MEBIBYTES}
+        amounts = {key: int(does.get(key, 0) * 2**20) for key in _FIELDS_IN_MEBIBYTES}
         found[image] = Behaviour(**does | amounts | {"ports": tuple(does.get("ports", ()))})
     return found
 
 
-def request_of(
+def http_request_for_step(
     story: Any, move: Sequence[Any], volume: str = "", uid: str = ""
 ) -> tuple[str, str, Any, str]:
     """Return the method, path, body and content type for a move.
@@ -114,7 +118,7 @@ def request_of(
     method, what, name, body = move
     kind, _, part = what.partition("/")
     of = {"kind": kind, "apiVersion": KINDS[kind].api_version}
-    path = collection_of(of, NODE_LEASES if kind == "Lease" else story["name"])
+    path = collection_path_of(of, NODE_LEASE_NAMESPACE if kind == "Lease" else story["name"])
     body = json.loads(json.dumps(body).replace("$VOLUME", volume).replace("$UID", uid))
     if method == "POST":
         return method, path, of | {"metadata": {"name": name}} | body, "application/json"
@@ -122,7 +126,7 @@ def request_of(
     return method, f"{path}/{name}/{part}".rstrip("/"), body, f"application/{type}"
 
 
-def kinds_in(story: Any) -> list[str]:
+def compared_kinds(story: Any) -> list[str]:
     """Return the kinds to compare: Pod, Node if the scenario has its own, and Lease if it uses
     one.
     """
@@ -141,15 +145,15 @@ def read_scenarios(path: Path) -> Iterator[Any]:
                     f"{path}:{number}: expected an object with the field {name} ({type.__name__})"
                 )
         try:
-            behaviours_in(story)
+            behaviours_by_image(story)
         except (AttributeError, TypeError, ValueError) as error:
             raise BadInput(f"{path}:{number}: images: {error}") from None
-        if not all(map(_is_move, story["moves"])):
+        if not all(map(_is_valid_step, story["moves"])):
             raise BadInput(
                 f"{path}:{number}: moves: expected entries of the form [second, method, kind, "
                 "name, body]"
             )
-        if not all(map(_is_observation, story["seen"])):
+        if not all(map(_is_valid_observation, story["seen"])):
             raise BadInput(
                 f"{path}:{number}: seen: expected entries of the form [second, name, object or "
                 "null]"
@@ -157,16 +161,16 @@ def read_scenarios(path: Path) -> Iterator[Any]:
         yield story
 
 
-def _is_move(move: Any) -> bool:
+def _is_valid_step(move: Any) -> bool:
     match move:
         case [int(), str(), str(what), str(), {}]:
             return what.partition("/")[0] in KINDS
         case [int(), what]:
-            return what in NODE_MOVES
+            return what in NODE_STEPS
     return False
 
 
-def _is_observation(seen: Any) -> bool:
+def _is_valid_observation(seen: Any) -> bool:
     match seen:
         case [
             int() | float(),

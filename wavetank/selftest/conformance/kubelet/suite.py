@@ -8,17 +8,17 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput, truncate_name
-from wavetank.selftest.conformance.kubelet.fault_injection import build_trials
+from wavetank.selftest.conformance.kubelet.fault_injection import build_mutation_trials
 from wavetank.selftest.conformance.kubelet.replay import (
     replay_and_compare,
     replay_modes,
-    unknown_differences,
+    unexpected_differences,
 )
 from wavetank.selftest.conformance.kubelet.scenarios import read_scenarios
 from wavetank.selftest.conformance.result import ScenarioResult
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
-FIELDS_SHOWN = 3
+MAX_SHOWN_FIELDS = 3
 """Number of differing fields that the text output shows for one scenario."""
 
 
@@ -50,27 +50,27 @@ class KubeletSuite(Suite[Any, ScenarioResult]):
         found = [each for driven in replay_modes(case) for each in replay_and_compare(case, driven)]
         if not found:
             return [ScenarioResult(name)]
-        new = unknown_differences(case, found)
+        new = unexpected_differences(case, found)
         reason = "" if new else case["differs"]["why"]
-        text = "\n".join((f"{name}:", *new[:FIELDS_SHOWN])) if new else f"{name}: {reason}"
+        text = "\n".join((f"{name}:", *new[:MAX_SHOWN_FIELDS])) if new else f"{name}: {reason}"
         data = {"story": name, "known": reason, "fields": new or found}
         return [ScenarioResult(name, text, data, known=not new)]
 
     def trials(self, path: Path) -> list[Callable[[], str]]:
         """Known differences are ignored, and some scenarios also run with injected faults."""
-        return build_trials(path)
+        return build_mutation_trials(path)
 
-    def table(self, report: Report[Any, ScenarioResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[Any, ScenarioResult]) -> list[dict[str, Any]]:
         return [
             {"theme": theme, "scenarios": n["stories"], "agree": n["agree"]}
             for theme, n in sorted(_count_by_theme(report).items())
         ]
 
-    def as_json(self, report: Report[Any, ScenarioResult]) -> Any:
+    def as_json(self, report: SuiteReport[Any, ScenarioResult]) -> Any:
         return {"by_theme": _count_by_theme(report)} | super().as_json(report)
 
 
-def _count_by_theme(report: Report[Any, ScenarioResult]) -> dict[str, Counter[str]]:
+def _count_by_theme(report: SuiteReport[Any, ScenarioResult]) -> dict[str, Counter[str]]:
     counts: dict[str, Counter[str]] = defaultdict(Counter)
     for result in report.results:
         counts[result.name.partition("-")[0]].update(stories=1, agree=int(result.agrees))

@@ -28,7 +28,7 @@ floats.
 _NODE_CONDITIONS = ("Ready", "MemoryPressure", "DiskPressure")
 
 
-def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
+def _compared_fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     """Yield the compared fields of a pod, a node, a lease or a running container."""
 
     def second(time: str | None) -> float | None:
@@ -65,14 +65,14 @@ def _fields(what: str, obj: Any, begins: int) -> Iterator[tuple[str, Any]]:
     for each in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
         for key in ("ready", "started", "restartCount"):
             yield f"{each['name']}.{key}", each.get(key)
-        for key, state, details in _states(each, has_ended):
+        for key, state, details in _container_states(each, has_ended):
             yield f"{each['name']}.{key}", _format_state(state, details)
             if details.get("reason") != "Unknown":  # its times are only the runtime's estimate
                 since = details.get("finishedAt") or details.get("startedAt")
                 yield f"{each['name']}.{key} since", second(since)
 
 
-def _states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
+def _container_states(container: Any, has_ended: bool) -> Iterator[tuple[str, str, Any]]:
     """Yield the container's current and last state.
 
     CrashLoopBackOff counts as terminated, because a real kubelet reports it only at its next retry.
@@ -104,7 +104,7 @@ def build_timelines(seen: Iterable[Any], begins: int) -> dict[tuple[str, str], T
     last: dict[str, dict[str, Any]] = {}
     for second, what, obj in seen:
         before = last.get(what, {})
-        now = last[what] = {} if obj is None else dict(_fields(what, obj, begins))
+        now = last[what] = {} if obj is None else dict(_compared_fields(what, obj, begins))
         for name in before | now:
             if before.get(name) != now.get(name):
                 course = courses.setdefault((what, name), [(0, None)])
@@ -120,7 +120,8 @@ def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
         turns = [when for when, what, _ in story["seen"] if what.startswith(f"Container {pod}/")]
         one, other = (each.get(key, [(0, None)]) for each in (real, model))
         if not (
-            _is_covered_by(one, other, story, turns) and _is_covered_by(other, one, story, turns)
+            _timeline_is_covered_by(one, other, story, turns)
+            and _timeline_is_covered_by(other, one, story, turns)
         ):
             yield (
                 f"{key[0]}: {key[1]}\n  recorded {_format_timeline(one)}\n "
@@ -128,31 +129,32 @@ def find_differences(story: Any, ours: Iterable[Any]) -> Iterator[str]:
             )
 
 
-def _intervals(course: Timeline, end: int) -> Iterator[tuple[float, float, Any]]:
+def _timeline_intervals(course: Timeline, end: int) -> Iterator[tuple[float, float, Any]]:
     for (since, value), (until, _) in zip(course, [*course[1:], (end, None)], strict=True):
         yield since, until, value
 
 
-def _is_covered_by(
+def _timeline_is_covered_by(
     one: Timeline, other: Timeline, story: Any, container_changes: list[float]
 ) -> bool:
     """Return whether ``other`` has each lasting value of ``one`` at its start, middle and end."""
     end, moment = story["seconds"], max(TRANSIENT_SECONDS, story.get("slack", 0) / 2)
-    for since, until, value in _intervals(one, end):
+    for since, until, value in _timeline_intervals(one, end):
         for when in (since, (since + until) / 2, until) if until - since > moment else ():
             slack = story.get("slack", TOLERANCE_SECONDS)
             slack += story.get("drift", DRIFT_SECONDS) * sum(
                 each <= when + TOLERANCE_SECONDS for each in container_changes
             )
             if since + slack < end and not any(
-                first - slack <= when <= last + slack and _is_close(value, other_value, slack)
-                for first, last, other_value in _intervals(other, end)
+                first - slack <= when <= last + slack
+                and _is_within_tolerance(value, other_value, slack)
+                for first, last, other_value in _timeline_intervals(other, end)
             ):
                 return False
     return True
 
 
-def _is_close(one: Any, other: Any, slack: float) -> bool:
+def _is_within_tolerance(one: Any, other: Any, slack: float) -> bool:
     if isinstance(one, float) and isinstance(other, float):
         return abs(one - other) <= slack
     return bool(one == other)

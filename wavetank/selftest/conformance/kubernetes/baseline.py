@@ -14,7 +14,7 @@ from wavetank.selftest.conformance.kubernetes.recording import parse_sequence
 from wavetank.selftest.conformance.kubernetes.replay import replay_sequence
 
 
-def mark_responses(data: Any, release: Release) -> None:
+def mark_response_agreement(data: Any, release: Release) -> None:
     """Replace the marks in one line of a recording."""
     responses = [step["response"] for step in data["steps"]]
     for response in responses:

@@ -13,13 +13,13 @@ from typing import Any
 from attrs import evolve
 
 from wavetank.core.defects.bank import defect_named, put_back
-from wavetank.core.models import layer_named
+from wavetank.core.models import model_named
 from wavetank.core.support.errors import BadInput
 from wavetank.core.traces.trace_file import read_trace
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.http import HttpRequest, is_watch
-from wavetank.model.apiserver.options import query_of
-from wavetank.model.cluster.clients import Call, Delivered, Responded, WatchOpened
+from wavetank.model.apiserver.options import parse_query
+from wavetank.model.cluster.clients import Call, Responded, WatchEventsDelivered, WatchOpened
 from wavetank.selftest.conformance.kubernetes.recording import (
     COMPACT,
     FOLLOW,
@@ -27,25 +27,25 @@ from wavetank.selftest.conformance.kubernetes.recording import (
     LAG,
     RELEASE,
     TYPED,
-    Step,
+    RecordedRequest,
     read_recording,
 )
 from wavetank.selftest.conformance.kubernetes.replay import verb_and_kind
 from wavetank.selftest.conformance.kubernetes.storage_states import Exchange
 
-SESSION_MODEL = "served"
+SESSION_MODEL_NAME = "served"
 """The name of the model that sessions are traces of."""
 
 
 def read_exchanges(path: Path) -> tuple[Exchange, ...]:
     """Return the exchanges in a recording or a session. Raises :class:`BadInput`."""
-    if _is_trace(path):
+    if _is_trace_file(path):
         return _read_session(path)
     steps = (step for sequence in read_recording(path) for step in sequence.steps)
     return tuple(found for step in steps if (found := _exchange_of_step(step)) is not None)
 
 
-def _is_trace(path: Path) -> bool:
+def _is_trace_file(path: Path) -> bool:
     """Return whether the file is one JSON object with a ``layer``, and so not a recording."""
     try:
         data = json.loads(path.read_bytes())
@@ -54,7 +54,7 @@ def _is_trace(path: Path) -> bool:
     return isinstance(data, dict) and "layer" in data
 
 
-def _exchange_of_step(step: Step) -> Exchange | None:
+def _exchange_of_step(step: RecordedRequest) -> Exchange | None:
     if step.method in (COMPACT, FOLLOW, HOLD, LAG, RELEASE, TYPED):
         return None
     exchange = Exchange(
@@ -80,28 +80,28 @@ def _storage_exchange(exchange: Exchange, method: str, path: str) -> Exchange | 
 
 def _read_session(path: Path) -> tuple[Exchange, ...]:
     trace = read_trace(path)
-    if trace.layer != SESSION_MODEL:
+    if trace.model != SESSION_MODEL_NAME:
         raise BadInput(
-            f"{path}: a trace of the {trace.layer} model has no client requests; expected a "
+            f"{path}: a trace of the {trace.model} model has no client requests; expected a "
             "session recorded by `wavetank serve`, or recorded requests"
         )
-    layer = layer_named(trace.layer)
+    model = model_named(trace.model)
     found: list[Exchange | None] = []
     watches: dict[str, int] = {}
     with put_back(None if trace.defect is None else defect_named(trace.defect)):
-        world = layer.start(trace.config)
+        state = model.start(trace.config)
         for action in trace.actions:
-            transition = layer.step(world, action)
-            world = transition.world
+            transition = model.step(state, action)
+            state = transition.state
             for seen in transition.observed:
                 match seen:
                     case Responded(request, response):
                         body = None if is_watch(request) else thaw(response.body)
-                        found.append(exchange_of(request, response.code, body))
+                        found.append(exchange_from_http(request, response.code, body))
                     case WatchOpened(watch) if isinstance(action, Call):
                         watches[watch] = len(found)
-                        found.append(exchange_of(action.request, 200, None))
-                    case Delivered(watch, events):
+                        found.append(exchange_from_http(action.request, 200, None))
+                    case WatchEventsDelivered(watch, events):
                         place = watches[watch]
                         known = found[place]
                         if known is not None:
@@ -110,11 +110,11 @@ def _read_session(path: Path) -> tuple[Exchange, ...]:
     return tuple(exchange for exchange in found if exchange is not None)
 
 
-def exchange_of(request: HttpRequest, code: int, answer: Any) -> Exchange | None:
+def exchange_from_http(request: HttpRequest, code: int, answer: Any) -> Exchange | None:
     """Return the exchange for an HTTP request, or None if it is about nothing that is stored."""
     exchange = Exchange(
         "",
-        query_of(request.query),
+        parse_query(request.query),
         _parse_body(request.body),
         request.content_type,
         code,

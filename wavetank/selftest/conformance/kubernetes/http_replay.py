@@ -11,18 +11,18 @@ from typing import Any
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_mapping import freeze
 from wavetank.model.apiserver.http import HttpRequest, HttpResponse
-from wavetank.model.apiserver.release import CURRENT, Release
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
 from wavetank.model.apiserver.watching import WatchEvent
-from wavetank.model.cluster.cluster import CLIENTS
+from wavetank.model.cluster.cluster import CLIENTS_PROCESS
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.programs.serve.cluster import Cluster, serving, with_namespaces
-from wavetank.selftest.conformance.kubernetes.standalone_server import EVENTS_KEPT
+from wavetank.selftest.conformance.kubernetes.standalone_server import WATCH_CACHE_CAPACITY
 
 TIMEOUT_SECONDS = 60
 
 
-class ServedApiServer:
+class HttpApiServerClient:
     """A client of a served cluster, with one connection for requests and one for each watch."""
 
     def __init__(self, cluster: Cluster) -> None:
@@ -81,17 +81,17 @@ def _decode_event(data: dict[str, Any]) -> WatchEvent:
 
 
 @contextmanager
-def serve_api_server(release: Release = CURRENT) -> Iterator[ServedApiServer]:
+def serve_api_server(release: Release = CURRENT_RELEASE) -> Iterator[HttpApiServerClient]:
     """Serve an API server over HTTP, in a cluster without nodes or controllers."""
     alone = KubeConfig(
         objects=(),
         nodes=(),
-        controllers=(CLIENTS,),
-        watch_window=EVENTS_KEPT,
+        controllers=(CLIENTS_PROCESS,),
+        watch_window=WATCH_CACHE_CAPACITY,
         release=release.name,
     )
     with serving(config=with_namespaces(alone), time="manual", as_is=True) as cluster:
-        server = ServedApiServer(cluster)
+        server = HttpApiServerClient(cluster)
         try:
             yield server
         finally:

@@ -22,17 +22,17 @@ from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.model.apiserver.admission.config import plugins
 from wavetank.selftest.conformance.json_lines import read_json_lines
 
-OTHERS = "OTHERS"
-SECOND = "SECOND"
+OTHER_WRITERS_STEP = "OTHERS"
+NEXT_SECOND_STEP = "SECOND"
 """The method of a step in which the server's clock advances to another second."""
-TEXT = "$text"
+LITERAL_TEXT_KEY = "$text"
 """The only key of a body that is sent as literal text."""
 
 
-def text_of_body(body: Any) -> str:
+def serialize_request_body(body: Any) -> str:
     """Return the text to send for the body of a step."""
-    if isinstance(body, dict) and TEXT in body:
-        return str(body[TEXT])
+    if isinstance(body, dict) and LITERAL_TEXT_KEY in body:
+        return str(body[LITERAL_TEXT_KEY])
     return "" if body is None else json.dumps(body, separators=(",", ":"))
 
 
@@ -43,12 +43,12 @@ At HOLD, the request after the next RELEASE starts, and waits before it writes a
 the step's path. From LAG to FOLLOW the server's caches receive no events. From TYPED on, requests
 are also sent through the typed interface that the model's controllers use.
 """
-OPEN = "OPEN"
+OPEN_WATCH_STEP = "OPEN"
 """The method of a watch that stays open until the end. Its events contain whole objects."""
 
 
 @frozen
-class Step:
+class RecordedRequest:
     """A request and its response.
 
     - ``method``, ``path``, ``params``, ``body``, ``content_type``: the request. ``body`` is None if
@@ -89,7 +89,7 @@ class RequestSequence:
 
     name: str
     line: int
-    steps: tuple[Step, ...]
+    steps: tuple[RecordedRequest, ...]
     release: str = ""
     plugins: str = ""
 
@@ -108,11 +108,11 @@ def parse_sequence(data: Any, at: str = "", number: int = 1) -> RequestSequence:
         _parse_step(step, f"{at}: steps[{place}]") for place, step in enumerate(data["steps"])
     )
     name, release = str(data.get("id", number)), str(data.get("release", ""))
-    parse_plugins(plugin_changes := str(data.get("plugins", "")), at)
+    parse_admission_plugins(plugin_changes := str(data.get("plugins", "")), at)
     return RequestSequence(name, number, steps, release, plugin_changes)
 
 
-def parse_plugins(said: str, at: str = "") -> tuple[str, ...]:
+def parse_admission_plugins(said: str, at: str = "") -> tuple[str, ...]:
     """Return the enabled admission plugins for ``+ServiceAccount -Priority``. Raises
     :class:`BadInput`.
     """
@@ -123,7 +123,7 @@ def parse_plugins(said: str, at: str = "") -> tuple[str, ...]:
         raise BadInput(f"{at}: {error}") from None
 
 
-def _parse_step(data: Any, at: str) -> Step:
+def _parse_step(data: Any, at: str) -> RecordedRequest:
     request = data.get("request") if isinstance(data, dict) else None
     response = data.get("response") if isinstance(data, dict) else None
     if not isinstance(request, dict) or not isinstance(response, dict):
@@ -136,7 +136,7 @@ def _parse_step(data: Any, at: str) -> Step:
     events = response.get("events") or []
     if not isinstance(params, dict) or not isinstance(events, list):
         raise BadInput(f"{at}: expected params as an object, and events as a list")
-    return Step(
+    return RecordedRequest(
         method,
         path,
         {str(key): str(value) for key, value in params.items()},

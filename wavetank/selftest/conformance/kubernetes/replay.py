@@ -18,7 +18,7 @@ from urllib.parse import urlencode
 
 from attrs import frozen
 
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput
 from wavetank.model.api.json_mapping import thaw
 from wavetank.model.apiserver.admission.config import Admission
@@ -30,29 +30,29 @@ from wavetank.selftest.conformance.kubernetes.recording import (
     FOLLOW,
     HOLD,
     LAG,
-    OPEN,
-    OTHERS,
+    NEXT_SECOND_STEP,
+    OPEN_WATCH_STEP,
+    OTHER_WRITERS_STEP,
     RELEASE,
-    SECOND,
     TYPED,
+    RecordedRequest,
     RequestSequence,
-    Step,
-    parse_plugins,
-    text_of_body,
+    parse_admission_plugins,
+    serialize_request_body,
     warning_fields,
 )
 from wavetank.selftest.conformance.kubernetes.server_value_mapping import (
-    NameMapping,
+    ServerValueMapping,
     as_recorded_event,
 )
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 from wavetank.selftest.conformance.kubernetes.typed_client import TypedClient
 from wavetank.selftest.conformance.kubernetes.webhooks import WEBHOOKS
-from wavetank.selftest.conformance.result import Result, diff_json
+from wavetank.selftest.conformance.result import ConformanceResult, diff_json
 
 
 @frozen
-class RequestResult(Result):
+class RequestResult(ConformanceResult):
     """The result of one request.
 
     - ``sequence``, ``number``: the sequence's name and the step's number.
@@ -90,7 +90,7 @@ class RequestResult(Result):
         return where | {"recorded": self.expected, "model": self.answered}
 
 
-class Server(Protocol):
+class ReplayTarget(Protocol):
     """A server on which recorded requests can be replayed."""
 
     @property
@@ -108,62 +108,66 @@ class Server(Protocol):
 
 
 def replay_sequence(
-    sequence: RequestSequence, release: Release = V1_20, server: Server | None = None
+    sequence: RequestSequence, release: Release = V1_20, server: ReplayTarget | None = None
 ) -> tuple[RequestResult, ...]:
     """Replay the sequence on the model, or on ``server``, which must be new and of this release."""
-    admission = Admission(parse_plugins(sequence.plugins), WEBHOOKS, rules=cel_rules())
-    model = StandaloneApiServer(release, _NOW, admission=admission)
-    outcomes, others = _replay(sequence, model, None), None
+    admission = Admission(
+        parse_admission_plugins(sequence.plugins), WEBHOOKS, rules=load_cel_evaluator()
+    )
+    model = StandaloneApiServer(release, _SERVER_TIME, admission=admission)
+    outcomes, others = _replay_steps(sequence, model, None), None
     first = next((each for each in outcomes if not each.agrees), None)
     if first is not None and not sequence.release and "resourceVersion" in first.difference():
         # A real server occasionally renews an object of its own. Try whether that explains it.
         for number in range(first.number - 1, 0, -1):
-            tried = _replay(sequence, StandaloneApiServer(release), number)
+            tried = _replay_steps(sequence, StandaloneApiServer(release), number)
             if all(each.agrees for each in tried):
                 outcomes, others = tried, number
                 break
-    return outcomes if server is None else _replay(sequence, server, others)
+    return outcomes if server is None else _replay_steps(sequence, server, others)
 
 
-_NOW = 1_800_000_000
+_SERVER_TIME = 1_800_000_000
 """The server's time. Like a real server's clock, it is later than the times in requests."""
 
-_FOREIGN_WRITE = HttpRequest(
+_OTHER_CLIENT_WRITE = HttpRequest(
     "POST",
     "/api/v1/namespaces/kube-system/events",
     body='{"metadata": {"generateName": "other-"}, "involvedObject": {"namespace": "kube-system"}}',
 )
 
 
-def _replay(
-    sequence: RequestSequence, server: Server, foreign_write_at: int | None
+def _replay_steps(
+    sequence: RequestSequence, server: ReplayTarget, foreign_write_at: int | None
 ) -> tuple[RequestResult, ...]:
     """Replay the sequence. Another client writes once before step ``others``, unless that is
     None.
     """
-    names = NameMapping(is_strict=sequence.release not in ("", V1_20.name))
+    names = ServerValueMapping(is_strict=sequence.release not in ("", V1_20.name))
     is_managed = any("managedFields" in str(step.answer) for step in sequence.steps[:1])
     if is_managed:
         names.left_out = ("selfLink",)
-    for address in () if sequence.release else _preallocated_addresses(sequence):
-        _allocate_address(server, address)
+    for address in () if sequence.release else _preallocated_cluster_ips(sequence):
+        _allocate_cluster_ip(server, address)
     outcomes, watches, held, client = [], [], [], None
     for number, step in enumerate(sequence.steps):
         if number == foreign_write_at:
-            server.answer(_FOREIGN_WRITE)
-        if step.method == OTHERS:
-            _write_until(server, _revision_of(step, names))
+            server.answer(_OTHER_CLIENT_WRITE)
+        if step.method == OTHER_WRITERS_STEP:
+            _advance_to_revision(server, _other_writers_revision(step, names))
             continue
         if step.method == COMPACT:
             server.forget()
             continue
-        if step.method == SECOND:
+        if step.method == NEXT_SECOND_STEP:
             _require_in_process(server).now += 1
             continue
         if step.method == HOLD:
             later = pairwise(sequence.steps[number:])
             for each in [after for before, after in later if before.method == RELEASE][:1]:
-                held.append(_require_in_process(server).hold(_request(each, names), step.path))
+                held.append(
+                    _require_in_process(server).hold(_build_http_request(each, names), step.path)
+                )
         if step.method in (LAG, FOLLOW):
             _require_in_process(server).lags = step.method == LAG
             _require_in_process(server).follow()
@@ -171,12 +175,12 @@ def _replay(
             client = TypedClient(server)
         if step.method in (HOLD, RELEASE, LAG, FOLLOW, TYPED):
             continue
-        request = _request(step, names)
-        if step.method == OPEN:
+        request = _build_http_request(step, names)
+        if step.method == OPEN_WATCH_STEP:
             watches.append((number + 1, step, _require_in_process(server).open(request)))
             continue
         if is_watch(request):
-            expected, actual = _watch_outputs(step, server.watch(request), names)
+            expected, actual = _recorded_and_model_events(step, server.watch(request), names)
             if client:
                 expected["typed"], heard = client.heard(request, step)
                 actual["typed"] = names.to_recorded(heard)
@@ -186,7 +190,9 @@ def _replay(
             response = (
                 _require_in_process(server).finish(held.pop())
                 if is_held
-                else _answer(server, request, sequence.steps[number + 1 : number + 2], names)
+                else _get_model_response(
+                    server, request, sequence.steps[number + 1 : number + 2], names
+                )
             )
             if not number:
                 names.base = server.revision
@@ -194,7 +200,7 @@ def _replay(
                 step.answer, thaw(response.body), is_generated='"generateName"' in request.body
             )
             actual = _normalise_response(response, names)
-            expected = {"code": step.code, "body": _comparable(step.answer)}
+            expected = {"code": step.code, "body": _comparable_body(step.answer)}
             if step.answer is None:  # the recorded body was not JSON
                 actual["body"] = None
             if typed is not None:
@@ -205,7 +211,11 @@ def _replay(
             if step.warnings is not None:
                 expected["warnings"] = step.warnings
                 actual["warnings"] = warning_fields(response.headers.get("Warning", ""))
-            if not sequence.release and _was_overwritten(sequence, number) and response.code == 200:
+            if (
+                not sequence.release
+                and _was_response_overwritten(sequence, number)
+                and response.code == 200
+            ):
                 version = {"resourceVersion": actual["body"]["metadata"]["resourceVersion"]}
                 expected["body"]["spec"] = actual["body"]["spec"]
                 expected["body"]["metadata"] = expected["body"]["metadata"] | version
@@ -218,24 +228,29 @@ def _replay(
         if not step.differs:
             called = verb_and_kind("WATCH", step.path)
             outcomes.append(
-                RequestResult(sequence.name, number, *called, *_watch_outputs(step, seen, names))
+                RequestResult(
+                    sequence.name, number, *called, *_recorded_and_model_events(step, seen, names)
+                )
             )
     return tuple(outcomes)
 
 
-def _revision_of(others: Step, names: NameMapping) -> int:
+def _other_writers_revision(others: RecordedRequest, names: ServerValueMapping) -> int:
     """Return the model's revision up to which the real server's controllers have written."""
-    until = _params(others, names).get("resourceVersion", "")
+    until = _translate_query_params(others, names).get("resourceVersion", "")
     return int(until) if until.isdecimal() else 0
 
 
-def _write_until(server: Server, revision: int) -> None:
+def _advance_to_revision(server: ReplayTarget, revision: int) -> None:
     for _ in range(min(revision - server.revision, 100)):
-        server.answer(_FOREIGN_WRITE)
+        server.answer(_OTHER_CLIENT_WRITE)
 
 
-def _answer(
-    server: Server, request: HttpRequest, following: Iterable[Step], names: NameMapping
+def _get_model_response(
+    server: ReplayTarget,
+    request: HttpRequest,
+    following: Iterable[RecordedRequest],
+    names: ServerValueMapping,
 ) -> HttpResponse:
     """Return the response to a request, with the real server's unmodelled writes in their place.
 
@@ -243,15 +258,15 @@ def _answer(
     and registers an APIService for each version. The model makes neither write.
     """
     defines = request.method == "POST" and request.path.endswith("/customresourcedefinitions")
-    others = next((each for each in following if each.method == OTHERS), None)
+    others = next((each for each in following if each.method == OTHER_WRITERS_STEP), None)
     if not defines or others is None or not isinstance(server, StandaloneApiServer):
         return server.answer(request)
     establishing = server.hold(request, "customresourcedefinitions", after=1)
-    _write_until(server, _revision_of(others, names) - 1)
+    _advance_to_revision(server, _other_writers_revision(others, names) - 1)
     return server.finish(establishing)
 
 
-def _require_in_process(server: Server) -> StandaloneApiServer:
+def _require_in_process(server: ReplayTarget) -> StandaloneApiServer:
     """Return the in-process server, for operations that no HTTP client can request."""
     if not isinstance(server, StandaloneApiServer):
         raise BadInput(
@@ -261,22 +276,22 @@ def _require_in_process(server: Server) -> StandaloneApiServer:
     return server
 
 
-def _request(step: Step, names: NameMapping) -> HttpRequest:
-    watches = step.method in ("WATCH", OPEN)
+def _build_http_request(step: RecordedRequest, names: ServerValueMapping) -> HttpRequest:
+    watches = step.method in ("WATCH", OPEN_WATCH_STEP)
     return HttpRequest(
         "GET" if watches else step.method,
         step.path,
-        urlencode(_params(step, names) | ({"watch": "true"} if watches else {})),
+        urlencode(_translate_query_params(step, names) | ({"watch": "true"} if watches else {})),
         step.content_type,
-        body=text_of_body(names.to_ours(step.body)),
+        body=serialize_request_body(names.to_ours(step.body)),
     )
 
 
-def _watch_outputs(
-    step: Step, seen: HttpResponse | Iterable[WatchEvent], names: NameMapping
+def _recorded_and_model_events(
+    step: RecordedRequest, seen: HttpResponse | Iterable[WatchEvent], names: ServerValueMapping
 ) -> tuple[Any, Any]:
     """Return the events that a watch received in the recording, and in the model."""
-    is_open = step.method == OPEN
+    is_open = step.method == OPEN_WATCH_STEP
     if isinstance(seen, HttpResponse):
         actual: Any = _normalise_response(seen, names)
     else:
@@ -287,7 +302,7 @@ def _watch_outputs(
         }
     expected: Any = {"code": step.code, "events": list(step.events)}
     if step.code != 200:
-        expected = {"code": step.code, "body": _comparable(step.answer)}
+        expected = {"code": step.code, "body": _comparable_body(step.answer)}
     if not is_open and (
         step.params.get("resourceVersion", "0") == "0"
         or step.params.get("sendInitialEvents") == "true"
@@ -296,15 +311,15 @@ def _watch_outputs(
     return expected, actual
 
 
-def _params(step: Step, names: NameMapping) -> dict[str, str]:
+def _translate_query_params(step: RecordedRequest, names: ServerValueMapping) -> dict[str, str]:
     """Return the query with the model's names and versions. resourceVersion 0 is not shifted."""
     is_zero = step.params.get("resourceVersion") == "0"
     params: dict[str, str] = names.to_ours(step.params)
     return params | ({"resourceVersion": "0"} if is_zero else {})
 
 
-def _normalise_response(response: HttpResponse, names: NameMapping) -> dict[str, Any]:
-    return {"code": response.code, "body": _comparable(names.to_recorded(thaw(response.body)))}
+def _normalise_response(response: HttpResponse, names: ServerValueMapping) -> dict[str, Any]:
+    return {"code": response.code, "body": _comparable_body(names.to_recorded(thaw(response.body)))}
 
 
 def _sort_managed_fields(value: Any, key: str = "") -> Any:
@@ -334,7 +349,7 @@ def _initial_event_key(event: dict[str, Any]) -> tuple[bool, str]:
     return name is None, name or ""
 
 
-def _comparable(body: Any) -> Any:
+def _comparable_body(body: Any) -> Any:
     """Return a response body without human-readable messages and opaque continue tokens."""
     if not isinstance(body, dict):
         return body
@@ -353,7 +368,7 @@ def _comparable(body: Any) -> Any:
     return body
 
 
-def _was_overwritten(sequence: RequestSequence, number: int) -> bool:
+def _was_response_overwritten(sequence: RequestSequence, number: int) -> bool:
     """Return whether the recorder overwrote this response.
 
     To change a scale, it modified the replicas and resourceVersion in the response to its GET, sent
@@ -375,7 +390,13 @@ def verb_and_kind(method: str, path: str) -> tuple[str, str]:
         parts = parts[2:]
     kind = "/".join([parts[0], *parts[2:3]]) if parts else path
     is_one = len(parts) > 1
-    words = {"POST": "create", "PUT": "update", "PATCH": "patch", "WATCH": "watch", OPEN: "watch"}
+    words = {
+        "POST": "create",
+        "PUT": "update",
+        "PATCH": "patch",
+        "WATCH": "watch",
+        OPEN_WATCH_STEP: "watch",
+    }
     words |= (
         {"GET": "get", "DELETE": "delete"}
         if is_one
@@ -384,7 +405,7 @@ def verb_and_kind(method: str, path: str) -> tuple[str, str]:
     return words.get(method, method.lower()), kind
 
 
-def _preallocated_addresses(sequence: RequestSequence) -> tuple[str, ...]:
+def _preallocated_cluster_ips(sequence: RequestSequence) -> tuple[str, ...]:
     """Return the cluster IPs that Services request and that were allocated outside the sequence.
 
     The first response that depends on an address shows whether it was taken.
@@ -402,7 +423,7 @@ def _preallocated_addresses(sequence: RequestSequence) -> tuple[str, ...]:
     return tuple(address for address, is_taken in known.items() if is_taken)
 
 
-def _allocate_address(server: Server, address: str) -> None:
+def _allocate_cluster_ip(server: ReplayTarget, address: str) -> None:
     """Allocate this cluster IP to a Service outside the sequence."""
     service = {
         "metadata": {"name": f"holds-{address.replace('.', '-')}"},

@@ -14,16 +14,16 @@ from typing import Any
 from attrs import define, field
 
 TIME_PLACEHOLDER = "<time>"
-TIME = re.compile(r"(?!2019)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
+TIMESTAMP_PATTERN = re.compile(r"(?!2019)\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z\Z")
 """Matches a timestamp. Times in 2019 are not replaced, so that cases can test whose time is
 kept.
 """
-_PORTS = ("nodePort", "healthCheckNodePort")
-_SERVER_ASSIGNED = ("uid", "clusterIP", "clusterIPs", "continue", *_PORTS)
+_NODE_PORT_FIELDS = ("nodePort", "healthCheckNodePort")
+_SERVER_ASSIGNED_FIELDS = ("uid", "clusterIP", "clusterIPs", "continue", *_NODE_PORT_FIELDS)
 
 
 @define
-class NameMapping:
+class ServerValueMapping:
     """The mapping between a recording's values and the model's.
 
     - ``base``: the model's revision from which the recording counts.
@@ -58,7 +58,7 @@ class NameMapping:
         elif isinstance(recorded, list) and isinstance(ours, list):
             for left, right in zip(recorded, ours, strict=False):
                 self.learn(left, right, key)
-        elif key in _SERVER_ASSIGNED and (
+        elif key in _SERVER_ASSIGNED_FIELDS and (
             not self.is_strict or self._may_pair(key, recorded, ours)
         ):
             self._pair(recorded, ours)
@@ -70,7 +70,10 @@ class NameMapping:
             return True
         if key == "uid":
             return ours not in self.recorded and recorded not in self.ours
-        return recorded not in self._sent and _band(recorded) == _band(ours) != ""
+        return (
+            recorded not in self._sent
+            and _allocation_band(recorded) == _allocation_band(ours) != ""
+        )
 
     def _pair_generated(self, recorded: str, ours: str) -> None:
         if len(recorded) > 5 and re.fullmatch(re.escape(recorded[:-5]) + r"x?\d+", ours):
@@ -98,18 +101,18 @@ class NameMapping:
         if isinstance(value, list):
             return [self._renamed(item, is_sent, key) for item in value]
         names = self.ours if is_sent else self.recorded
-        if is_sent and key in _SERVER_ASSIGNED and value not in names:
+        if is_sent and key in _SERVER_ASSIGNED_FIELDS and value not in names:
             self._sent.add(value)
         if not isinstance(value, str):
-            return names.get(value, value) if key in _PORTS else value
+            return names.get(value, value) if key in _NODE_PORT_FIELDS else value
         if key == "resourceVersion" and is_numeric_version(value):
             return str(int(value) + (self.base if is_sent else -self.base))
         if is_sent:
             return self.now if value == TIME_PLACEHOLDER else names.get(value, value)
-        return TIME_PLACEHOLDER if TIME.match(value) else names.get(value, value)
+        return TIME_PLACEHOLDER if TIMESTAMP_PATTERN.match(value) else names.get(value, value)
 
 
-def _band(given: Any) -> str:
+def _allocation_band(given: Any) -> str:
     """Return the allocation band of a node port or an address (KEP-3070, KEP-3668), or ""."""
     if isinstance(given, int):
         return "upper" if 30086 <= given <= 32767 else ""
@@ -126,7 +129,7 @@ def is_numeric_version(version: str) -> bool:
 def relative_deletion_time(metadata: dict[str, Any]) -> dict[str, str]:
     """Return ``deletionTimestamp`` as hours after creation, if that is at least one hour."""
     times = [metadata.get("deletionTimestamp"), metadata.get("creationTimestamp")]
-    if not all(isinstance(each, str) and TIME.match(each) for each in times):
+    if not all(isinstance(each, str) and TIMESTAMP_PATTERN.match(each) for each in times):
         return {}
     end, begin = (datetime.fromisoformat(str(each)) for each in times)
     hours = int((end - begin).total_seconds() / 3600)

@@ -7,18 +7,23 @@ from typing import Any
 from attrs import define, field
 
 from wavetank.model.apiserver.admission.config import Admission
-from wavetank.model.apiserver.api_server import ApiServer, follow
-from wavetank.model.apiserver.atomic_runner import Handled, Running, ask_itself, to_the_end
-from wavetank.model.apiserver.http import ON_BY_DEFAULT, HttpRequest, HttpResponse, serve
-from wavetank.model.apiserver.release import CURRENT, Release
-from wavetank.model.apiserver.transaction import Mint
-from wavetank.model.apiserver.watch_cache import WatchCache, fill
+from wavetank.model.apiserver.api_server import ApiServer, advance_watch_cache
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    HandlerState,
+    run_local_effects,
+    run_to_completion,
+)
+from wavetank.model.apiserver.http import DEFAULT_ADMISSION, HttpRequest, HttpResponse, serve_http
+from wavetank.model.apiserver.release import CURRENT_RELEASE, Release
+from wavetank.model.apiserver.transaction import IdGenerator
+from wavetank.model.apiserver.watch_cache import WatchCache, init_watch_cache
 from wavetank.model.apiserver.watching import Watch, WatchEvent, next_events, open_watch
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.etcd.requests import Txn
-from wavetank.model.program import Waiting, begin, resume
+from wavetank.model.program import SuspendedProgram, resume_program, start_program
 
-EVENTS_KEPT = 10_000
+WATCH_CACHE_CAPACITY = 10_000
 
 
 @define
@@ -33,12 +38,12 @@ class StandaloneApiServer:
     - ``lags``: while true, the watch cache receives no events.
     """
 
-    release: Release = CURRENT
+    release: Release = CURRENT_RELEASE
     now: int = 1_000_000_000
     store: Store = Store()
-    mint: Mint = Mint()
+    mint: IdGenerator = IdGenerator()
     cache: WatchCache = WatchCache()
-    admission: Admission = ON_BY_DEFAULT
+    admission: Admission = DEFAULT_ADMISSION
     lags: bool = False
     _open: list[tuple[Watch, list[WatchEvent]]] = field(factory=list)
 
@@ -49,30 +54,32 @@ class StandaloneApiServer:
 
     def answer(self, request: HttpRequest) -> HttpResponse:
         """Handle a request, making all its writes at once, and return the response."""
-        return self.finish(begin(serve, request, self.now, self.release, self.admission))
+        return self.finish(
+            start_program(serve_http, request, self.now, self.release, self.admission)
+        )
 
-    def hold(self, request: HttpRequest, key: str, after: int = 0) -> Running:
+    def hold(self, request: HttpRequest, key: str, after: int = 0) -> HandlerState:
         """Run a request's handler until it is about to write a key that contains ``key``.
 
         The first ``after`` such writes go through.
         """
-        running: Any = begin(serve, request, self.now, self.release, self.admission)
+        running: Any = start_program(serve_http, request, self.now, self.release, self.admission)
         while True:
-            handled = ask_itself(Handled(running, self.mint), self.cache)
+            handled = run_local_effects(HandlerProgress(running, self.mint), self.cache)
             running, self.mint = handled.running, handled.mint
-            pending: Any = running.asked if isinstance(running, Waiting) else None
+            pending: Any = running.asked if isinstance(running, SuspendedProgram) else None
             writes: Any = pending.success if isinstance(pending, Txn) else ()
             after -= any(key in each.key for each in writes)
             if pending is None or after < 0:
                 self.follow()
                 return handled.running
             self.store, reply = self.store.do(pending)
-            running = resume(running, reply)
+            running = resume_program(running, reply)
 
-    def finish(self, running: Running) -> HttpResponse:
+    def finish(self, running: HandlerState) -> HttpResponse:
         """Run a started handler to its end and return the response."""
-        handled = Handled(running, self.mint)
-        self.store, self.mint, response = to_the_end(self.store, self.cache, handled)
+        handled = HandlerProgress(running, self.mint)
+        self.store, self.mint, response = run_to_completion(self.store, self.cache, handled)
         self.follow()
         found: HttpResponse = response
         return found
@@ -80,7 +87,9 @@ class StandaloneApiServer:
     def follow(self) -> None:
         """Deliver new events to the watch cache and to the open watches."""
         while not self.lags and self.store.events_after(self.cache.revision):
-            followed: Any = follow(ApiServer("", self.cache), self.store, EVENTS_KEPT)
+            followed: Any = advance_watch_cache(
+                ApiServer("", self.cache), self.store, WATCH_CACHE_CAPACITY
+            )
             self.cache = followed.cache
         for place, (watch, received) in enumerate(self._open):
             further, events = next_events(watch, self.cache)
@@ -99,7 +108,7 @@ class StandaloneApiServer:
     def forget(self) -> None:
         """Compact etcd and restart the server."""
         self.store = self.store.compact(self.store.revision)
-        self.cache = fill(self.store.revision, self.store.keys.values())
+        self.cache = init_watch_cache(self.store.revision, self.store.keys.values())
 
     def watch(self, request: HttpRequest) -> HttpResponse | tuple[WatchEvent, ...]:
         """Return the events that a new watch receives immediately, or the error response."""

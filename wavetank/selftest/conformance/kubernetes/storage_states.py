@@ -39,7 +39,7 @@ Classifier = Callable[[Exchange], Iterable[str]]
 
 
 @frozen
-class Aspect:
+class CoverageDimension:
     """One classification of a verb's exchanges: its ``name``, its ``states``, and the function
     ``sort`` that returns the states of an exchange.
     """
@@ -63,12 +63,12 @@ class StorageState:
         return f"{self.verb}, {self.aspect}: {self.name}"
 
 
-def _metadata(data: Any) -> Mapping[str, Any]:
+def _metadata_of(data: Any) -> Mapping[str, Any]:
     found = data.get("metadata") if isinstance(data, dict) else None
     return found if isinstance(found, dict) else {}
 
 
-def _is_expired(exchange: Exchange) -> bool:
+def _is_revision_compacted(exchange: Exchange) -> bool:
     """Return whether the requested revision was compacted: 410 as the response or as a watch's
     error event.
     """
@@ -76,7 +76,7 @@ def _is_expired(exchange: Exchange) -> bool:
     return exchange.code == 410 or any(isinstance(o, dict) and o.get("code") == 410 for o in last)
 
 
-def _version(exchange: Exchange) -> Iterator[str]:
+def _classify_resource_version(exchange: Exchange) -> Iterator[str]:
     version = exchange.query.get("resourceVersion", "")
     if not version:
         yield "unset"
@@ -84,19 +84,22 @@ def _version(exchange: Exchange) -> Iterator[str]:
         yield "malformed"
     elif exchange.code == 504:
         yield "still to come"
-    elif _is_expired(exchange):
+    elif _is_revision_compacted(exchange):
         yield "compacted"
     elif exchange.code == 200:
         yield "0" if int(version) == 0 else "known"
 
 
-def _match(exchange: Exchange) -> Iterator[str]:
+def _classify_version_match(exchange: Exchange) -> Iterator[str]:
     requested = exchange.query.get("resourceVersionMatch", "")
     yield "refused" if requested and exchange.code in (400, 422) else requested or "unset"
 
 
-def _page(exchange: Exchange) -> Iterator[str]:
-    token, more = exchange.query.get("continue"), bool(_metadata(exchange.answer).get("continue"))
+def _classify_pagination(exchange: Exchange) -> Iterator[str]:
+    token, more = (
+        exchange.query.get("continue"),
+        bool(_metadata_of(exchange.answer).get("continue")),
+    )
     if token and exchange.code != 200:
         yield "token compacted" if exchange.code == 410 else "token refused"
     elif token:
@@ -107,42 +110,42 @@ def _page(exchange: Exchange) -> Iterator[str]:
         yield "the first of several" if more else "all on one"
 
 
-def _selector(exchange: Exchange) -> Iterator[str]:
+def _classify_selectors(exchange: Exchange) -> Iterator[str]:
     words = {"labelSelector": "labels", "fieldSelector": "fields"}
     selectors = [word for key, word in words.items() if exchange.query.get(key)]
     yield "refused" if selectors and exchange.code == 400 else " and ".join(selectors) or "none"
 
 
-def _items(exchange: Exchange) -> Iterator[str]:
+def _classify_list_items(exchange: Exchange) -> Iterator[str]:
     if exchange.code == 200 and isinstance(exchange.answer, dict):
         yield "some" if exchange.answer.get("items") else "none"
 
 
-def _found(exchange: Exchange) -> Iterator[str]:
+def _classify_existence(exchange: Exchange) -> Iterator[str]:
     if exchange.code in (200, 404):
         yield "found" if exchange.code == 200 else "not found"
 
 
-def _initial_events(exchange: Exchange) -> Iterator[str]:
+def _classify_initial_events(exchange: Exchange) -> Iterator[str]:
     yield exchange.query.get("sendInitialEvents", "unset").lower()
 
 
-def _event_types(exchange: Exchange) -> Iterator[str]:
+def _classify_event_types(exchange: Exchange) -> Iterator[str]:
     return (event.get("type", "") for event in exchange.events)
 
 
-def _dry_run(exchange: Exchange) -> Iterator[str]:
+def _classify_dry_run(exchange: Exchange) -> Iterator[str]:
     body = exchange.body if exchange.verb.startswith("delete") else None
     requested = exchange.query.get("dryRun") or (isinstance(body, dict) and body.get("dryRun"))
     if exchange.code < 300:
         yield "asked for" if requested else "not asked for"
 
 
-_OUTCOMES = {400: "refused", 404: "not found", 422: "invalid"}
+_OUTCOME_BY_STATUS_CODE = {400: "refused", 404: "not found", 422: "invalid"}
 """The outcomes that follow from the status code alone."""
 
 
-def _outcome(exchange: Exchange) -> Iterator[str]:
+def _classify_write_outcome(exchange: Exchange) -> Iterator[str]:
     """Yield the outcome of a write."""
     code, answer = exchange.code, exchange.answer
     reason = answer.get("reason") if isinstance(answer, dict) else None
@@ -151,26 +154,28 @@ def _outcome(exchange: Exchange) -> Iterator[str]:
     elif code == 201:
         yield "created"
     elif code != 200:
-        yield _OUTCOMES.get(code, "failed")
+        yield _OUTCOME_BY_STATUS_CODE.get(code, "failed")
     elif exchange.verb == "delete":
-        yield "marked" if _metadata(answer).get("deletionTimestamp") else "removed"
+        yield "marked" if _metadata_of(answer).get("deletionTimestamp") else "removed"
     else:
-        was = _metadata(exchange.body).get("resourceVersion")
-        yield "unchanged" if was and was == _metadata(answer).get("resourceVersion") else "changed"
+        was = _metadata_of(exchange.body).get("resourceVersion")
+        yield (
+            "unchanged" if was and was == _metadata_of(answer).get("resourceVersion") else "changed"
+        )
 
 
 def _preconditions_of(exchange: Exchange) -> Mapping[str, Any]:
     """Return the preconditions of a write."""
     if exchange.verb == "update":
-        return _metadata(exchange.body)
+        return _metadata_of(exchange.body)
     if exchange.verb == "patch":  # a UID in a patch is an invalid change, not a precondition
-        version = _metadata(exchange.body).get("resourceVersion")
+        version = _metadata_of(exchange.body).get("resourceVersion")
         return {"resourceVersion": version}
     found = exchange.body.get("preconditions") if isinstance(exchange.body, dict) else None
     return found if isinstance(found, dict) else {}
 
 
-def _precondition(exchange: Exchange) -> Iterator[str]:
+def _classify_preconditions(exchange: Exchange) -> Iterator[str]:
     """Yield which preconditions the write had, and whether they were met."""
     wanted = _preconditions_of(exchange)
     present = [key for key in ("uid", "resourceVersion") if wanted.get(key)]
@@ -183,20 +188,20 @@ def _precondition(exchange: Exchange) -> Iterator[str]:
         yield f"{words} failed"
 
 
-def _name(exchange: Exchange) -> Iterator[str]:
+def _classify_name_generation(exchange: Exchange) -> Iterator[str]:
     if exchange.code == 201:
-        yield "given" if _metadata(exchange.body).get("name") else "generated"
+        yield "given" if _metadata_of(exchange.body).get("name") else "generated"
 
 
-def _patch(exchange: Exchange) -> Iterator[str]:
+def _classify_patch_type(exchange: Exchange) -> Iterator[str]:
     kind = exchange.content_type.partition(";")[0]
     yield kind.removeprefix("application/").removesuffix("+json").removesuffix("+yaml")
 
 
-_VERSIONS = ("unset", "0", "known", "still to come", "compacted", "malformed")
-_SELECTORS = ("none", "labels", "fields", "labels and fields", "refused")
-_DRY_RUNS = ("asked for", "not asked for")
-_PRECONDITIONS = (
+_RESOURCE_VERSION_STATES = ("unset", "0", "known", "still to come", "compacted", "malformed")
+_SELECTOR_STATES = ("none", "labels", "fields", "labels and fields", "refused")
+_DRY_RUN_STATES = ("asked for", "not asked for")
+_PRECONDITION_STATES = (
     "none",
     *(
         f"{what} {how}"
@@ -204,7 +209,7 @@ _PRECONDITIONS = (
         for how in ("met", "failed")
     ),
 )
-_PAGES = (
+_PAGINATION_STATES = (
     "not asked for",
     "all on one",
     "the first of several",
@@ -213,69 +218,89 @@ _PAGES = (
     "token compacted",
     "token refused",
 )
-_PATCHES = ("json-patch", "merge-patch", "strategic-merge-patch", "apply-patch")
-_EVENTS = ("ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR")
+_PATCH_TYPES = ("json-patch", "merge-patch", "strategic-merge-patch", "apply-patch")
+_WATCH_EVENT_TYPES = ("ADDED", "MODIFIED", "DELETED", "BOOKMARK", "ERROR")
 _UPDATE_OUTCOMES = ("changed", "unchanged", "conflict", "not found", "invalid", "refused")
 
-ASPECTS: tuple[Aspect, ...] = (
-    Aspect("get", "resourceVersion", tuple(v for v in _VERSIONS if v != "compacted"), _version),
-    Aspect("get", "outcome", ("found", "not found"), _found),
-    Aspect("list", "resourceVersion", _VERSIONS, _version),
-    Aspect("list", "match", ("unset", "Exact", "NotOlderThan", "refused"), _match),
-    Aspect("list", "page", _PAGES, _page),
-    Aspect("list", "selector", _SELECTORS, _selector),
-    Aspect("list", "items", ("some", "none"), _items),
-    Aspect("watch", "resourceVersion", tuple(v for v in _VERSIONS if v[:5] != "still"), _version),
-    Aspect("watch", "selector", _SELECTORS, _selector),
-    Aspect("watch", "sendInitialEvents", ("unset", "true", "false"), _initial_events),
-    Aspect("watch", "events", _EVENTS, _event_types),
-    Aspect("create", "name", ("given", "generated"), _name),
-    Aspect(
+COVERAGE_DIMENSIONS: tuple[CoverageDimension, ...] = (
+    CoverageDimension(
+        "get",
+        "resourceVersion",
+        tuple(v for v in _RESOURCE_VERSION_STATES if v != "compacted"),
+        _classify_resource_version,
+    ),
+    CoverageDimension("get", "outcome", ("found", "not found"), _classify_existence),
+    CoverageDimension(
+        "list", "resourceVersion", _RESOURCE_VERSION_STATES, _classify_resource_version
+    ),
+    CoverageDimension(
+        "list", "match", ("unset", "Exact", "NotOlderThan", "refused"), _classify_version_match
+    ),
+    CoverageDimension("list", "page", _PAGINATION_STATES, _classify_pagination),
+    CoverageDimension("list", "selector", _SELECTOR_STATES, _classify_selectors),
+    CoverageDimension("list", "items", ("some", "none"), _classify_list_items),
+    CoverageDimension(
+        "watch",
+        "resourceVersion",
+        tuple(v for v in _RESOURCE_VERSION_STATES if v[:5] != "still"),
+        _classify_resource_version,
+    ),
+    CoverageDimension("watch", "selector", _SELECTOR_STATES, _classify_selectors),
+    CoverageDimension(
+        "watch", "sendInitialEvents", ("unset", "true", "false"), _classify_initial_events
+    ),
+    CoverageDimension("watch", "events", _WATCH_EVENT_TYPES, _classify_event_types),
+    CoverageDimension("create", "name", ("given", "generated"), _classify_name_generation),
+    CoverageDimension(
         "create",
         "outcome",
         ("created", "already exists", "not found", "invalid", "refused"),
-        _outcome,
+        _classify_write_outcome,
     ),
-    Aspect("create", "dryRun", _DRY_RUNS, _dry_run),
-    Aspect("update", "precondition", _PRECONDITIONS, _precondition),
-    Aspect("update", "outcome", _UPDATE_OUTCOMES, _outcome),
-    Aspect("update", "dryRun", _DRY_RUNS, _dry_run),
-    Aspect("patch", "kind", _PATCHES, _patch),
-    Aspect(
+    CoverageDimension("create", "dryRun", _DRY_RUN_STATES, _classify_dry_run),
+    CoverageDimension("update", "precondition", _PRECONDITION_STATES, _classify_preconditions),
+    CoverageDimension("update", "outcome", _UPDATE_OUTCOMES, _classify_write_outcome),
+    CoverageDimension("update", "dryRun", _DRY_RUN_STATES, _classify_dry_run),
+    CoverageDimension("patch", "kind", _PATCH_TYPES, _classify_patch_type),
+    CoverageDimension(
         "patch",
         "precondition",
         ("none", "resourceVersion met", "resourceVersion failed"),
-        _precondition,
+        _classify_preconditions,
     ),
-    Aspect(
+    CoverageDimension(
         "patch",
         "outcome",
         ("changed", "created", "conflict", "not found", "invalid", "refused"),
-        _outcome,
+        _classify_write_outcome,
     ),
-    Aspect("patch", "dryRun", _DRY_RUNS, _dry_run),
-    Aspect("delete", "precondition", _PRECONDITIONS, _precondition),
-    Aspect("delete", "outcome", ("removed", "marked", "conflict", "not found"), _outcome),
-    Aspect("delete", "dryRun", _DRY_RUNS, _dry_run),
-    Aspect("deletecollection", "selector", _SELECTORS, _selector),
-    Aspect("deletecollection", "items", ("some", "none"), _items),
+    CoverageDimension("patch", "dryRun", _DRY_RUN_STATES, _classify_dry_run),
+    CoverageDimension("delete", "precondition", _PRECONDITION_STATES, _classify_preconditions),
+    CoverageDimension(
+        "delete", "outcome", ("removed", "marked", "conflict", "not found"), _classify_write_outcome
+    ),
+    CoverageDimension("delete", "dryRun", _DRY_RUN_STATES, _classify_dry_run),
+    CoverageDimension("deletecollection", "selector", _SELECTOR_STATES, _classify_selectors),
+    CoverageDimension("deletecollection", "items", ("some", "none"), _classify_list_items),
 )
 """All aspects, grouped by verb."""
 
 
-STATES: tuple[StorageState, ...] = tuple(
-    StorageState(aspect.verb, aspect.name, name) for aspect in ASPECTS for name in aspect.states
+ALL_STORAGE_STATES: tuple[StorageState, ...] = tuple(
+    StorageState(aspect.verb, aspect.name, name)
+    for aspect in COVERAGE_DIMENSIONS
+    for name in aspect.states
 )
 """All states, in the order of the aspects."""
 
 
-def states_of(exchange: Exchange) -> frozenset[StorageState]:
+def storage_states_of(exchange: Exchange) -> frozenset[StorageState]:
     """Return the states that an exchange was in. Most aspects of its verb contribute at most
     one.
     """
     return frozenset(
         StorageState(aspect.verb, aspect.name, name)
-        for aspect in ASPECTS
+        for aspect in COVERAGE_DIMENSIONS
         if aspect.verb == exchange.verb
         for name in aspect.sort(exchange)
         if name in aspect.states
@@ -286,5 +311,5 @@ def count_states(exchanges: Iterable[Exchange]) -> dict[StorageState, int]:
     """Return the number of exchanges in each state, which is 0 for a state that is not covered."""
     counts: Counter[StorageState] = Counter()
     for exchange in exchanges:
-        counts.update(states_of(exchange))
-    return {state: counts[state] for state in STATES}
+        counts.update(storage_states_of(exchange))
+    return {state: counts[state] for state in ALL_STORAGE_STATES}

@@ -12,7 +12,7 @@ from wavetank.invariants.plurals import format_count
 from wavetank.model.apiserver.release import RELEASES, V1_20, Release
 from wavetank.selftest.conformance.kubernetes.recording import RequestSequence, read_recording
 from wavetank.selftest.conformance.kubernetes.replay import RequestResult, replay_sequence
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 
 class ApiServerSuite(Suite[RequestSequence, RequestResult]):
@@ -27,11 +27,11 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
     json_keys = ("sequences", "requests", "agree", "differ", "seconds", "differences")
 
     def __init__(self, release: str | None = None, http: bool = False) -> None:
-        self.release, self.http = None if release is None else _release_named(release), http
+        self.release, self.http = None if release is None else _lookup_release(release), http
 
     def release_for(self, recorded: str) -> Release:
         """Return the release to model for a sequence that names this release, or none ("")."""
-        return self.release or _release_named(recorded or V1_20.name)
+        return self.release or _lookup_release(recorded or V1_20.name)
 
     def read(self, path: Path) -> Iterator[RequestSequence]:
         return read_recording(path)
@@ -49,7 +49,7 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
         with serve_api_server(release) as server:
             return replay_sequence(case, release, server)
 
-    def table(self, report: Report[RequestSequence, RequestResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[RequestSequence, RequestResult]) -> list[dict[str, Any]]:
         total = Counter((each.kind, each.verb) for each in report.results)
         differ = Counter((each.kind, each.verb) for each in report.differing)
         return [
@@ -57,21 +57,21 @@ class ApiServerSuite(Suite[RequestSequence, RequestResult]):
             for key, count in sorted(total.items())
         ]
 
-    def summary(self, report: Report[RequestSequence, RequestResult]) -> str:
-        known = _count_known(report)
+    def summary(self, report: SuiteReport[RequestSequence, RequestResult]) -> str:
+        known = _count_known_differences(report)
         note = f"not compared: {format_count(known, 'request')} marked as known to differ\n"
         return (note if known else "") + super().summary(report)
 
-    def as_json(self, report: Report[RequestSequence, RequestResult]) -> Any:
-        more = {"by_verb_and_kind": self.table(report), "known": _count_known(report)}
+    def as_json(self, report: SuiteReport[RequestSequence, RequestResult]) -> Any:
+        more = {"by_verb_and_kind": self.table(report), "known": _count_known_differences(report)}
         return super().as_json(report) | more
 
 
-def _count_known(report: Report[RequestSequence, RequestResult]) -> int:
+def _count_known_differences(report: SuiteReport[RequestSequence, RequestResult]) -> int:
     return sum(step.differs for sequence, _ in report.runs for step in sequence.steps)
 
 
-def _release_named(name: str) -> Release:
+def _lookup_release(name: str) -> Release:
     if name not in RELEASES:
         name, known = truncate_name(name), ", ".join(sorted(RELEASES))
         raise BadInput(

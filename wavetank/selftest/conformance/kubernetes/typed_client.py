@@ -13,21 +13,36 @@ from typing import Any
 from attrs import define
 
 from wavetank.model.apiserver import requests
-from wavetank.model.apiserver.atomic_runner import Handled, handle, to_the_end
-from wavetank.model.apiserver.body_decoding import read_object
+from wavetank.model.apiserver.atomic_runner import (
+    HandlerProgress,
+    handle_atomically,
+    run_to_completion,
+)
+from wavetank.model.apiserver.body_decoding import decode_request_object
 from wavetank.model.apiserver.http import HttpRequest, find_route
-from wavetank.model.apiserver.options import delete_options, query_of
-from wavetank.model.apiserver.rendering import object_data
+from wavetank.model.apiserver.options import parse_delete_options, parse_query
+from wavetank.model.apiserver.rendering import render_object
 from wavetank.model.apiserver.routes import Route
-from wavetank.model.apiserver.verbs import in_namespace, with_managers
-from wavetank.model.apiserver.watch_cache import EVERYTHING, Change, WatchCache, kind_and_key
+from wavetank.model.apiserver.verbs import ensure_request_namespace, with_managed_fields
+from wavetank.model.apiserver.watch_cache import (
+    ALL_KINDS_STREAM,
+    WatchCache,
+    WatchCacheEvent,
+    split_stream_key,
+)
 from wavetank.model.etcd.mvcc import Store
 from wavetank.model.evolve import evolve
-from wavetank.model.program import begin, program
-from wavetank.selftest.conformance.kubernetes.recording import Step
+from wavetank.model.program import program, start_program
+from wavetank.selftest.conformance.kubernetes.recording import RecordedRequest
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
 
-_METADATA = ("labels", "annotations", "finalizers", "generation", "deletionGracePeriodSeconds")
+_COMPARED_METADATA_FIELDS = (
+    "labels",
+    "annotations",
+    "finalizers",
+    "generation",
+    "deletionGracePeriodSeconds",
+)
 
 
 _IGNORED_CONDITIONS = (["PodScheduled", "True"], ["DisruptionTarget", "True"])
@@ -44,7 +59,7 @@ def summarise_response(code: int, body: Any, is_update: bool = False) -> Any:
         return "done"
     if "items" in body:
         return [each["metadata"]["name"] for each in body["items"]]
-    metadata = {key: body["metadata"].get(key) for key in _METADATA}
+    metadata = {key: body["metadata"].get(key) for key in _COMPARED_METADATA_FIELDS}
     spec = {key: value for key, value in body.get("spec", {}).items() if key != "tolerations"}
     spec = {key: value for key, value in spec.items() if value and key != "preemptionPolicy"}
     if "deletionTimestamp" not in body["metadata"] and is_update:
@@ -62,7 +77,7 @@ class TypedClient:
     server: StandaloneApiServer
     _written: Store | None = None
 
-    def gists(self, request: HttpRequest, step: Step) -> tuple[Any, Any] | None:
+    def gists(self, request: HttpRequest, step: RecordedRequest) -> tuple[Any, Any] | None:
         """Return summaries of the recorded and the typed response, or None if there is no typed
         request.
         """
@@ -74,9 +89,11 @@ class TypedClient:
             cached := server.cache.list(route.row.name).get(route.key)
         ):
             managers = cached.obj.metadata.rest.get("managedFields")  # recordings never send these
-            typed = evolve(typed, obj=with_managers(typed.obj, managers))
+            typed = evolve(typed, obj=with_managed_fields(typed.obj, managers))
         store = written if written and isinstance(typed, requests.Get) else server.store
-        self._written, _, answer = handle(store, server.mint, typed, server.now, server.cache)
+        self._written, _, answer = handle_atomically(
+            store, server.mint, typed, server.now, server.cache
+        )
         is_update = request.method == "PUT"
         recorded = summarise_response(step.code, step.answer, is_update)
         if not answer.ok:
@@ -88,23 +105,25 @@ class TypedClient:
             return "done" if step.code < 400 else recorded, "done"
         if isinstance(typed, requests.List):
             return recorded, [each.value.metadata.name for each in answer.obj]
-        data = object_data(answer.obj, answer.resource_version, route.api_version, server.release)
+        data = render_object(answer.obj, answer.resource_version, route.api_version, server.release)
         return recorded, summarise_response(answer.code, data, is_update)
 
-    def heard(self, request: HttpRequest, step: Step) -> tuple[Any, Any]:
+    def heard(self, request: HttpRequest, step: RecordedRequest) -> tuple[Any, Any]:
         """Return the events of a recorded watch, and those from each way in which informers read
         the cache.
         """
-        route, query, cache = self._route(request), query_of(request.query), self.server.cache
+        route, query, cache = self._route(request), parse_query(request.query), self.server.cache
         if route is None:
             return None, None
         node = query.get("fieldSelector", "").partition("=")[2]
-        streams = [f"{route.row.name}@{node}"] if node else [route.row.name, EVERYTHING]
+        streams = [f"{route.row.name}@{node}"] if node else [route.row.name, ALL_KINDS_STREAM]
         since = query.get("resourceVersion")
-        modelled = [each for stream in streams for each in _read_cache(cache, stream, since, route)]
+        modelled = [
+            each for stream in streams for each in _read_watch_cache(cache, stream, since, route)
+        ]
         events = [(each["type"], each["object"].get("metadata", {})) for each in step.events]
         recorded = [
-            _event(type == "DELETED", metadata["name"], metadata["resourceVersion"])
+            _summarise_event(type == "DELETED", metadata["name"], metadata["resourceVersion"])
             if metadata
             else type
             for type, metadata in events
@@ -113,16 +132,18 @@ class TypedClient:
 
     def _route(self, request: HttpRequest) -> Route | None:
         server = self.server
-        finding = Handled(begin(_routed, request.path, server.release), server.mint)
-        route: Route | None = to_the_end(server.store, server.cache, finding)[2]
+        finding = HandlerProgress(
+            start_program(_resolve_route, request.path, server.release), server.mint
+        )
+        route: Route | None = run_to_completion(server.store, server.cache, finding)[2]
         return route
 
 
-def _event(is_gone: bool, name: str, version: int | str) -> dict[str, Any]:
+def _summarise_event(is_gone: bool, name: str, version: int | str) -> dict[str, Any]:
     return {"gone": is_gone, "name": name, "resourceVersion": str(version)}
 
 
-def _read_cache(
+def _read_watch_cache(
     cache: WatchCache, stream: str, since: str | None, route: Route
 ) -> Iterator[list[Any]]:
     """Yield the current objects if ``since`` is None, otherwise the later changes.
@@ -130,17 +151,19 @@ def _read_cache(
     The changes are read in three ways: one by one, all at once, and by their count.
     """
 
-    def of_route(changes: Iterable[Change]) -> list[Any]:
-        named = ((*kind_and_key(stream, each.key), each) for each in changes)
+    def of_route(changes: Iterable[WatchCacheEvent]) -> list[Any]:
+        named = ((*split_stream_key(stream, each.key), each) for each in changes)
         return [
-            _event(each.deleted, key.removeprefix(route.key), each.resource_version)
+            _summarise_event(each.deleted, key.removeprefix(route.key), each.resource_version)
             for kind, key, each in named
             if kind == route.row.name and key.startswith(route.key)
         ]
 
     if since is None:
         there = cache.list(stream).items()
-        yield of_route(Change(False, key, each.obj, each.resource_version) for key, each in there)
+        yield of_route(
+            WatchCacheEvent(False, key, each.obj, each.resource_version) for key, each in there
+        )
         return
     position, received = int(since), []
     while change := cache.next_change(stream, position):
@@ -156,12 +179,12 @@ def _read_cache(
 
 
 @program
-def _routed(path: str, release: Any) -> Any:
+def _resolve_route(path: str, release: Any) -> Any:
     return (yield from find_route(path, release))
 
 
 def _typed_request(request: HttpRequest, route: Route) -> requests.Request | None:
-    kind, key, query = route.row.name, route.key, query_of(request.query)
+    kind, key, query = route.row.name, route.key, parse_query(request.query)
     data = json.loads(request.body or "{}")
     if request.method == "PATCH" or query.keys() - {"resourceVersion", "resourceVersionMatch"}:
         return None
@@ -175,7 +198,7 @@ def _typed_request(request: HttpRequest, route: Route) -> requests.Request | Non
         case "GET", "":
             return requests.List(kind, key, version, "Exact" in query.values())
         case "DELETE", "" if route.name:
-            options = delete_options(query, data)
+            options = parse_delete_options(query, data)
             return requests.Delete(
                 kind, key, options.uid, options.version, options.grace, options.propagation
             )
@@ -187,7 +210,7 @@ def _typed_request(request: HttpRequest, route: Route) -> requests.Request | Non
             return requests.Finalize(key, tuple(data["spec"].get("finalizers", ())))
         case "POST" | "PUT", "" | "status":
             unpruned = evolve(route, row=evolve(route.row, schema=None))
-            obj = in_namespace(read_object(data, unpruned)[0], route)
+            obj = ensure_request_namespace(decode_request_object(data, unpruned)[0], route)
             if request.method == "POST":
                 return requests.Create(obj)
             return (requests.UpdateStatus if route.subresource else requests.Update)(obj, version)

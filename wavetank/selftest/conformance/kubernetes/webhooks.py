@@ -9,19 +9,23 @@ from typing import Any
 from attrs import frozen
 
 from wavetank.model.api.json_mapping import freeze
-from wavetank.model.apiserver.admission.simulated_webhooks import Answers, Slow, Verdict
+from wavetank.model.apiserver.admission.simulated_webhooks import (
+    FixedVerdictWebhook,
+    SlowWebhook,
+    WebhookVerdict,
+)
 from wavetank.model.frozen_map import FrozenMap
 
 
 @frozen
-class SigningWebhook:
+class CallRecordingWebhook:
     """Appends its ``name`` and the request's attributes to an annotation, to show call order and
     repetition.
     """
 
     name: str
 
-    def answer(self, review: Any) -> Verdict:
+    def answer(self, review: Any) -> WebhookVerdict:
         """Allow the request, with a patch."""
         metadata = (review.get("object") or {}).get("metadata") or {}
         before = (metadata.get("annotations") or {}).get("signed", "")
@@ -35,7 +39,7 @@ class SigningWebhook:
         ]
         signed = {"signed": f"{before[-100:]} {self.name}({' '.join(map(str, attributes))})"}
         patch = [{"op": "add", "path": "/metadata/annotations", "value": signed}]
-        return Verdict(patch=freeze(patch))
+        return WebhookVerdict(patch=freeze(patch))
 
 
 @frozen
@@ -46,27 +50,27 @@ class ScriptedWebhook:
     ``$namespace`` in the annotation stands for that field of the review.
     """
 
-    def answer(self, review: Any) -> Verdict:
+    def answer(self, review: Any) -> WebhookVerdict:
         """Return the annotated verdict. Without the annotation, allow the request."""
         metadata = (review["object"] or review["oldObject"])["metadata"]
         verdict = metadata.get("annotations", {}).get("verdict", "{}")
-        return Verdict(**freeze(json.loads(Template(verdict).safe_substitute(review))))
+        return WebhookVerdict(**freeze(json.loads(Template(verdict).safe_substitute(review))))
 
 
-def _patching_webhook(**operation: Any) -> Answers:
-    return Answers(Verdict(patch=freeze([operation])))
+def _patching_webhook(**operation: Any) -> FixedVerdictWebhook:
+    return FixedVerdictWebhook(WebhookVerdict(patch=freeze([operation])))
 
 
 WEBHOOKS = FrozenMap[str, Any](
     {
-        "a.example.com": SigningWebhook("a"),
-        "b.example.com": SigningWebhook("b"),
-        "allows.example.com": Answers(),
-        "denies.example.com": Answers(Verdict(False, "no", "Forbidden", 403)),
+        "a.example.com": CallRecordingWebhook("a"),
+        "b.example.com": CallRecordingWebhook("b"),
+        "allows.example.com": FixedVerdictWebhook(),
+        "denies.example.com": FixedVerdictWebhook(WebhookVerdict(False, "no", "Forbidden", 403)),
         "obeys.example.com": ScriptedWebhook(),
-        "slow.example.com": Slow(2),
-        "sleeps.example.com": Slow(30),
-        "curt.example.com": Answers(Verdict(False)),
+        "slow.example.com": SlowWebhook(2),
+        "sleeps.example.com": SlowWebhook(30),
+        "curt.example.com": FixedVerdictWebhook(WebhookVerdict(False)),
         "spoils.example.com": _patching_webhook(op="remove", path="/nothing"),
         "injects.example.com": _patching_webhook(
             op="add", path="/spec/containers/-", value={"name": "side", "image": "side:1"}

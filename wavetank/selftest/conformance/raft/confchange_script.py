@@ -4,11 +4,17 @@ from __future__ import annotations
 
 from wavetank.model.frozen_map import FrozenMap
 from wavetank.model.raft.conf_change import ConfChangeSingle, Configuration
-from wavetank.model.raft.membership import Refused, Roster, enter_joint, leave_joint, simple
+from wavetank.model.raft.membership import (
+    ConfChangeRejected,
+    ConfigAndProgress,
+    apply_simple_change,
+    enter_joint,
+    leave_joint,
+)
 from wavetank.model.semantic_types import Index
-from wavetank.selftest.conformance.raft.conf_changes import parse_changes
+from wavetank.selftest.conformance.raft.conf_changes import parse_conf_changes
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_bool
-from wavetank.selftest.conformance.raft.script import Block
+from wavetank.selftest.conformance.raft.script import ScriptBlock
 
 INFLIGHT_LIMITS = (10, None)
 """The inflight limits of the upstream test's tracker, in messages and bytes."""
@@ -18,22 +24,22 @@ class ConfChangeInterpreter:
     """The configuration that results from the commands of one script."""
 
     def __init__(self) -> None:
-        self.roster = Roster(Configuration(), FrozenMap())
+        self.roster = ConfigAndProgress(Configuration(), FrozenMap())
         self.last_index = 0
 
-    def run(self, block: Block) -> str:
+    def run(self, block: ScriptBlock) -> str:
         """Run a command and return its output. Every command advances the last index, even if it
         fails.
         """
         try:
-            changed = self._changed(block, parse_changes(block.input))
+            changed = self._changed(block, parse_conf_changes(block.input))
         except ParseError as error:
             return f"{error}\n"
         finally:
             self.last_index += 1
         if changed is None:
             return "unknown command\n"
-        if isinstance(changed, Refused):
+        if isinstance(changed, ConfChangeRejected):
             return f"{changed.why}\n"
         self.roster = changed
         lines = [changed.configuration.sentence()]
@@ -42,23 +48,23 @@ class ConfChangeInterpreter:
         return "".join(f"{line}\n" for line in lines)
 
     def _changed(
-        self, block: Block, changes: tuple[ConfChangeSingle, ...]
-    ) -> Roster | Refused | None:
+        self, block: ScriptBlock, changes: tuple[ConfChangeSingle, ...]
+    ) -> ConfigAndProgress | ConfChangeRejected | None:
         """Return the new configuration, or the rejection, or None for an unknown command."""
         if block.command == "simple":
-            return simple(self.roster, changes, Index(self.last_index))
+            return apply_simple_change(self.roster, changes, Index(self.last_index))
         if block.command == "enter-joint":
             return enter_joint(
-                self.roster, changes, Index(self.last_index), auto_leave=_auto_leave(block)
+                self.roster, changes, Index(self.last_index), auto_leave=_parse_auto_leave(block)
             )
         if block.command == "leave-joint":
             if changes:
-                return Refused("this command takes no input")
+                return ConfChangeRejected("this command takes no input")
             return leave_joint(self.roster)
         return None
 
 
-def _auto_leave(block: Block) -> bool:
+def _parse_auto_leave(block: ScriptBlock) -> bool:
     if not block.arguments:
         return False
     try:

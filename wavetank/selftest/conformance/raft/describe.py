@@ -3,20 +3,24 @@
 from __future__ import annotations
 
 from wavetank.model.raft.conf_change import Configuration
-from wavetank.model.raft.log import Entry, Snapshot, unplaced
+from wavetank.model.raft.log import Entry, Snapshot, new_proposal_entry
 from wavetank.model.raft.message import APPEND_THREAD, APPLY_THREAD, Message, MessageType
-from wavetank.model.raft.node import NONE
+from wavetank.model.raft.node import NO_MEMBER
 from wavetank.model.raft.ready import HardState, Ready, SoftState
-from wavetank.model.raft.transfer import role_in_words
+from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.go_text import quote
 
-TARGETS = {APPEND_THREAD: "AppendThread", APPLY_THREAD: "ApplyThread", NONE: "None"}
+THREAD_TARGET_NAMES = {
+    APPEND_THREAD: "AppendThread",
+    APPLY_THREAD: "ApplyThread",
+    NO_MEMBER: "None",
+}
 
 
 def describe_target(target: MemberId) -> str:
     """Format a target: ``1``, ``AppendThread`` or ``ApplyThread``."""
-    return TARGETS.get(target) or f"{target:x}"
+    return THREAD_TARGET_NAMES.get(target) or f"{target:x}"
 
 
 def describe_entry(entry: Entry) -> str:
@@ -58,10 +62,10 @@ def describe_snapshot(snapshot: Snapshot) -> str:
     )
 
 
-def _entries(message: Message) -> tuple[Entry, ...]:
+def _message_entries(message: Message) -> tuple[Entry, ...]:
     """Return the entries of etcd's message. A read's context is sent as an entry too."""
     if message.type in (MessageType.READ_INDEX, MessageType.READ_INDEX_RESP):
-        return (unplaced(message.context),)
+        return (new_proposal_entry(message.context),)
     return message.entries
 
 
@@ -80,7 +84,7 @@ def describe_message(message: Message, indent: str = "") -> str:
         text += f" Commit:{message.commit}"
     if message.vote:
         text += f" Vote:{message.vote}"
-    entries = _entries(message)
+    entries = _message_entries(message)
     if len(entries) == 1:
         text += f" Entries:[{describe_entry(entries[0])}]"
     elif entries:
@@ -95,7 +99,7 @@ def describe_message(message: Message, indent: str = "") -> str:
 
 
 def _describe_soft_state(soft: SoftState) -> str:
-    return f"Lead:{soft.leader} State:{role_in_words(soft.role)}\n"
+    return f"Lead:{soft.leader} State:{role_display_name(soft.role)}\n"
 
 
 def _describe_hard_state(hard: HardState) -> str:

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 import re
 
-DIGITS = re.compile(r"[0-9]+")
-SIGNED = re.compile(r"[+-]?[0-9]+")
-BOOLS = {
+UNSIGNED_INT_PATTERN = re.compile(r"[0-9]+")
+SIGNED_INT_PATTERN = re.compile(r"[+-]?[0-9]+")
+BOOL_LITERALS = {
     **dict.fromkeys(("1", "t", "T", "TRUE", "true", "True"), True),
     **dict.fromkeys(("0", "f", "F", "FALSE", "false", "False"), False),
 }
@@ -32,7 +32,7 @@ class ParseError(ValueError):
 
 def parse_uint(text: str) -> int:
     """Parse a 64-bit decimal number as ``strconv.ParseUint`` does."""
-    if DIGITS.fullmatch(text) is None:
+    if UNSIGNED_INT_PATTERN.fullmatch(text) is None:
         raise ParseError(f"strconv.ParseUint: parsing {quote(text)}: invalid syntax")
     if int(text) >= 2**64:
         raise ParseError(f"strconv.ParseUint: parsing {quote(text)}: value out of range")
@@ -41,7 +41,7 @@ def parse_uint(text: str) -> int:
 
 def parse_int(text: str, function: str = "ParseInt") -> int:
     """Parse a 64-bit decimal number as ``strconv.ParseInt`` does. Errors name ``function``."""
-    if SIGNED.fullmatch(text) is None:
+    if SIGNED_INT_PATTERN.fullmatch(text) is None:
         raise ParseError(f"strconv.{function}: parsing {quote(text)}: invalid syntax")
     if not -(2**63) <= int(text) < 2**63:
         raise ParseError(f"strconv.{function}: parsing {quote(text)}: value out of range")
@@ -50,17 +50,17 @@ def parse_int(text: str, function: str = "ParseInt") -> int:
 
 def parse_bool(text: str) -> bool:
     """Parse a boolean as ``strconv.ParseBool`` does."""
-    if text not in BOOLS:
+    if text not in BOOL_LITERALS:
         raise ParseError(f"strconv.ParseBool: parsing {quote(text)}: invalid syntax")
-    return BOOLS[text]
+    return BOOL_LITERALS[text]
 
 
 def quote(text: str) -> str:
     """Quote a string as Go's ``%q`` does, with escapes for unprintable characters."""
-    return '"' + "".join(map(_escape, text)) + '"'
+    return '"' + "".join(map(_escape_character, text)) + '"'
 
 
-def _escape(letter: str) -> str:
+def _escape_character(letter: str) -> str:
     if letter in ESCAPES:
         return ESCAPES[letter]
     if letter.isprintable():

@@ -15,17 +15,17 @@ from wavetank.model.raft.log import Entry
 from wavetank.model.raft.message import Message, MessageType, is_local_target
 from wavetank.model.raft.node import Role
 from wavetank.model.raft.ready import HardState, has_ready
-from wavetank.model.raft.transfer import role_in_words
+from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import MemberId
 from wavetank.selftest.conformance.raft.describe import (
     describe_entries,
     describe_message,
     describe_ready,
 )
-from wavetank.selftest.conformance.raft.output import Output
+from wavetank.selftest.conformance.raft.output import ScriptOutput
 from wavetank.selftest.conformance.raft.scripted_node import RaftError, ScriptedNode
 
-ROUNDS_MAX = 1_000
+MAX_STABILIZE_ROUNDS = 1_000
 """A group that is still busy after this many rounds never stabilises. Scripts need tens."""
 
 
@@ -33,13 +33,13 @@ class NoSuchNode(LookupError):
     """A command names a node that has not been added."""
 
 
-class Group:
+class RaftGroup:
     """A group of nodes, numbered 1, 2, ... in the order in which they were added."""
 
     def __init__(self) -> None:
         self.machines: list[ScriptedNode] = []
         self.messages: list[Message] = []
-        self.output = Output()
+        self.output = ScriptOutput()
 
     def machine(self, number: MemberId) -> ScriptedNode:
         """Return the node with this number. Raises :class:`NoSuchNode`."""
@@ -85,7 +85,7 @@ class Group:
             node = machine.node
             votes = "Voter" if node.id in node.configuration.all_voters() else "Non-Voter"
             self.output.line(
-                f"{node.id}: {role_in_words(node.role)} ({votes}) "
+                f"{node.id}: {role_display_name(node.role)} ({votes}) "
                 f"Term:{node.term} Lead:{node.leader}"
             )
 
@@ -115,7 +115,9 @@ class Group:
         left: list[Message] = []
         for message in self.messages:
             matches = message.target == target and kind in (None, message.type)
-            (taken if matches and not (drop and _is_local(message)) else left).append(message)
+            (taken if matches and not (drop and _is_local_message(message)) else left).append(
+                message
+            )
         self.messages = left
         for message in taken:
             self.output.line(f"{'dropped: ' if drop else ''}{describe_message(message)}")
@@ -199,10 +201,10 @@ class Group:
         """Let these nodes handle their Readys and receive their messages until no work is left."""
         for number in numbers:
             self.machine(number)
-        for _ in range(ROUNDS_MAX):
+        for _ in range(MAX_STABILIZE_ROUNDS):
             if not self._round(numbers):
                 return
-        raise AssertionError(f"the nodes do not stabilize within {ROUNDS_MAX:,} rounds")
+        raise AssertionError(f"the nodes do not stabilize within {MAX_STABILIZE_ROUNDS:,} rounds")
 
     def _round(self, numbers: Sequence[MemberId]) -> bool:
         """Do all current work of each node, one kind of work at a time. Return whether there was
@@ -236,6 +238,6 @@ class Group:
             self.process_apply(number)
 
 
-def _is_local(message: Message) -> bool:
+def _is_local_message(message: Message) -> bool:
     """Return whether the message stays within one member, where it cannot be dropped."""
     return message.source == message.target or is_local_target(message.source)

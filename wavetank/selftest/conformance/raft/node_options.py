@@ -13,7 +13,7 @@ from attrs import evolve, frozen
 
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.log import Snapshot
-from wavetank.model.raft.node import NodeConfig, ReadOnly
+from wavetank.model.raft.node import NodeConfig, ReadOnlyOption
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft.go_text import (
     ParseError,
@@ -22,10 +22,10 @@ from wavetank.selftest.conformance.raft.go_text import (
     parse_uint,
     quote,
 )
-from wavetank.selftest.conformance.raft.script import Block
+from wavetank.selftest.conformance.raft.script import ScriptBlock
 from wavetank.selftest.conformance.raft.scripted_node import RaftError
 
-INFLIGHT_DEFAULT = 2**31 - 1
+DEFAULT_MAX_INFLIGHT = 2**31 - 1
 
 
 @frozen
@@ -36,24 +36,24 @@ class NodeOptions:
     snapshot: Snapshot
 
 
-def _parse_limit(text: str) -> int | None:
+def _parse_byte_limit(text: str) -> int | None:
     """Parse a limit in bytes. 0 means no limit."""
     return parse_uint(text) or None
 
 
-def _parse_read_only(text: str) -> ReadOnly:
-    for each in ReadOnly:
+def _parse_read_only(text: str) -> ReadOnlyOption:
+    for each in ReadOnlyOption:
         if each.value == text:
             return each
     raise RaftError(f"invalid read-only option {quote(text)}")
 
 
-CONFIG: dict[str, tuple[str, Callable[[str], Any]]] = {
+CONFIG_OPTION_PARSERS: dict[str, tuple[str, Callable[[str], Any]]] = {
     "inflight": ("max_inflight", parse_int),
     "async-storage-writes": ("async_storage_writes", parse_bool),
     "prevote": ("pre_vote", parse_bool),
     "checkquorum": ("check_quorum", parse_bool),
-    "max-committed-size-per-ready": ("max_committed_size_per_ready", _parse_limit),
+    "max-committed-size-per-ready": ("max_committed_size_per_ready", _parse_byte_limit),
     "disable-conf-change-validation": ("disable_conf_change_validation", parse_bool),
     "read-only": ("read_only", _parse_read_only),
     "step-down-on-removal": ("step_down_on_removal", parse_bool),
@@ -61,22 +61,22 @@ CONFIG: dict[str, tuple[str, Callable[[str], Any]]] = {
     "election-tick": ("election_timeout", parse_int),
     # The following options are not in etcd's suite.
     "disable-proposal-forwarding": ("disable_proposal_forwarding", parse_bool),
-    "max-size-per-msg": ("max_size_per_msg", _parse_limit),
-    "max-inflight-bytes": ("max_inflight_bytes", _parse_limit),
-    "max-uncommitted-size": ("max_uncommitted_size", _parse_limit),
+    "max-size-per-msg": ("max_size_per_msg", _parse_byte_limit),
+    "max-inflight-bytes": ("max_inflight_bytes", _parse_byte_limit),
+    "max-uncommitted-size": ("max_uncommitted_size", _parse_byte_limit),
 }
 """The options that set a configuration field, each with the field's name and its parser."""
 
 
-def read_options(block: Block) -> NodeOptions:
+def parse_node_options(block: ScriptBlock) -> NodeOptions:
     """Parse the block's options. If one is repeated, the last value counts."""
-    settings: dict[str, Any] = {"max_inflight": INFLIGHT_DEFAULT, "logs": True}
+    settings: dict[str, Any] = {"max_inflight": DEFAULT_MAX_INFLIGHT, "logs": True}
     voters: list[MemberId] = []
     learners: list[MemberId] = []
     snapshot = Snapshot()
     for key, value in block.options():
-        if key in CONFIG:
-            name, read = CONFIG[key]
+        if key in CONFIG_OPTION_PARSERS:
+            name, read = CONFIG_OPTION_PARSERS[key]
             settings[name] = read(value)
         elif key == "voters":
             voters.append(MemberId(parse_uint(value)))
@@ -114,5 +114,5 @@ def _validate_config(config: NodeConfig) -> None:
     inflight, message = config.max_inflight_bytes, config.max_size_per_msg
     if inflight is not None and (message is None or inflight < message):
         raise ParseError("max-inflight-bytes must be at least max-size-per-msg")
-    if config.read_only is ReadOnly.LEASE_BASED and not config.check_quorum:
+    if config.read_only is ReadOnlyOption.LEASE_BASED and not config.check_quorum:
         raise ParseError("read-only=lease-based needs checkquorum=true")

@@ -5,20 +5,20 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from wavetank.model.raft.logger import DEBUG, LEVELS, Note
+from wavetank.model.raft.logger import DEBUG, LOG_LEVELS, LogRecord
 
 
-class Output:
+class ScriptOutput:
     """Collects text. At level NONE it keeps only errors (etcd-io/raft ``rafttest``)."""
 
     def __init__(self) -> None:
-        self.level = LEVELS.index(DEBUG)
+        self.level = LOG_LEVELS.index(DEBUG)
         self._text: list[str] = []
 
     @property
     def is_quiet(self) -> bool:
         """Whether all output is turned off."""
-        return self.level == len(LEVELS) - 1
+        return self.level == len(LOG_LEVELS) - 1
 
     def write(self, text: str) -> None:
         """Write text without adding a newline."""
@@ -29,10 +29,10 @@ class Output:
         """Write a line of text."""
         self.write(f"{text}\n")
 
-    def notes(self, notes: tuple[Note, ...]) -> None:
+    def notes(self, notes: tuple[LogRecord, ...]) -> None:
         """Write a node's log lines that are at or above the log level."""
         for note in notes:
-            if LEVELS.index(note.level) >= self.level:
+            if LOG_LEVELS.index(note.level) >= self.level:
                 self.line(note.sentence())
 
     @contextmanager

@@ -12,7 +12,7 @@ from attrs import evolve, frozen
 
 from wavetank.model.raft.conf_change import Configuration
 from wavetank.model.raft.quorum import (
-    UNBOUNDED,
+    MAX_INDEX,
     committed_index,
     joint_committed_index,
     joint_vote_result,
@@ -20,9 +20,9 @@ from wavetank.model.raft.quorum import (
 )
 from wavetank.model.semantic_types import Index, MemberId
 from wavetank.selftest.conformance.raft.go_text import ParseError, parse_uint
-from wavetank.selftest.conformance.raft.script import Block
+from wavetank.selftest.conformance.raft.script import ScriptBlock
 
-VOTES = {"_": 0, "n": 1, "y": 2}
+VOTE_BY_SYMBOL = {"_": 0, "n": 1, "y": 2}
 
 
 @frozen
@@ -45,18 +45,18 @@ class QuorumCase:
 
     def configuration(self) -> Configuration:
         """Return the two majorities as a joint configuration."""
-        return Configuration(_ascending(self.voters), _ascending(self.outgoing))
+        return Configuration(_sorted_unique_ids(self.voters), _sorted_unique_ids(self.outgoing))
 
     def swapped(self) -> Configuration:
         """Return the joint configuration with its two majorities swapped."""
-        return Configuration(_ascending(self.outgoing), _ascending(self.voters))
+        return Configuration(_sorted_unique_ids(self.outgoing), _sorted_unique_ids(self.voters))
 
 
-def _ascending(ids: tuple[MemberId, ...]) -> tuple[MemberId, ...]:
+def _sorted_unique_ids(ids: tuple[MemberId, ...]) -> tuple[MemberId, ...]:
     return tuple(sorted(set(ids)))
 
 
-def _with_value(case: QuorumCase, key: str, value: str) -> QuorumCase:
+def _with_argument_value(case: QuorumCase, key: str, value: str) -> QuorumCase:
     """Return the case with one more value of an argument."""
     if key == "cfg":
         return evolve(case, voters=(*case.voters, MemberId(parse_uint(value))))
@@ -69,13 +69,13 @@ def _with_value(case: QuorumCase, key: str, value: str) -> QuorumCase:
             raise ParseError("idx cannot be 0; expected _ or a positive integer")
         return evolve(case, indexes=(*case.indexes, Index(index)))
     if key == "votes":
-        if value not in VOTES:
+        if value not in VOTE_BY_SYMBOL:
             raise ParseError(f"unknown vote {value!r}; expected y, n or _")
-        return evolve(case, votes=(*case.votes, VOTES[value]))
+        return evolve(case, votes=(*case.votes, VOTE_BY_SYMBOL[value]))
     raise ParseError(f"unknown argument {key!r}; expected cfg, cfgj, idx or votes")
 
 
-def _parse_case(block: Block) -> QuorumCase:
+def _parse_case(block: ScriptBlock) -> QuorumCase:
     case = QuorumCase()
     for argument in block.arguments:
         if argument.key == "cfgj" and "zero" in argument.values and len(argument.values) > 1:
@@ -84,13 +84,13 @@ def _parse_case(block: Block) -> QuorumCase:
             )
         for value in argument.values:
             try:
-                case = _with_value(case, argument.key, value)
+                case = _with_argument_value(case, argument.key, value)
             except ParseError as error:
                 raise block.bad(error) from None
     return case
 
 
-def run_quorum(block: Block) -> str:
+def run_quorum_command(block: ScriptBlock) -> str:
     """Return the output of a ``committed`` or ``vote`` command."""
     case = _parse_case(block)
     given: tuple[int, ...] = case.votes if block.command == "vote" else case.indexes
@@ -100,7 +100,9 @@ def run_quorum(block: Block) -> str:
         return f"error: mismatched input (explicit or _) for voters map[{voters}]: [{values}]\n"
     known = {node: Index(value) for node, value in zip(case.ids, given, strict=True) if value}
     if block.command == "vote":
-        lines = _run_vote(case, {node: value == VOTES["y"] for node, value in known.items()})
+        lines = _run_vote(
+            case, {node: value == VOTE_BY_SYMBOL["y"] for node, value in known.items()}
+        )
     elif block.command == "committed":
         lines = _run_joint_committed(case, known) if case.joint else _run_committed(case, known)
     else:
@@ -110,7 +112,7 @@ def run_quorum(block: Block) -> str:
 
 def _run_vote(case: QuorumCase, votes: Mapping[MemberId, bool]) -> Iterator[str]:
     if not case.joint:
-        yield f"{vote_result(_ascending(case.voters), votes).value}\n"
+        yield f"{vote_result(_sorted_unique_ids(case.voters), votes).value}\n"
         return
     result = joint_vote_result(case.configuration(), votes)
     swapped = joint_vote_result(case.swapped(), votes)
@@ -129,11 +131,11 @@ def _run_joint_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index
 
 
 def _run_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> Iterator[str]:
-    voters = _ascending(case.voters)
+    voters = _sorted_unique_ids(case.voters)
     index = committed_index(voters, acknowledged)
     yield describe_indexes(voters, acknowledged)
     others = (
-        (count_committed(voters, acknowledged), "alternative computation"),
+        (committed_index_by_counting(voters, acknowledged), "alternative computation"),
         (joint_committed_index(Configuration(voters), acknowledged), "zero-joint quorum"),
         (joint_committed_index(Configuration(voters, voters), acknowledged), "self-joint quorum"),
     )
@@ -152,10 +154,12 @@ def _run_committed(case: QuorumCase, acknowledged: Mapping[MemberId, Index]) -> 
     yield f"{_format_index(index)}\n"
 
 
-def count_committed(voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> int:
+def committed_index_by_counting(
+    voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]
+) -> int:
     """Return the highest index that a majority has acknowledged, computed by counting."""
     if not voters:
-        return UNBOUNDED
+        return MAX_INDEX
     reached = [
         index
         for index in acknowledged.values()
@@ -165,7 +169,7 @@ def count_committed(voters: tuple[MemberId, ...], acknowledged: Mapping[MemberId
 
 
 def _format_index(index: Index) -> str:
-    return "∞" if index == UNBOUNDED else str(index)
+    return "∞" if index == MAX_INDEX else str(index)
 
 
 def describe_indexes(ids: tuple[MemberId, ...], acknowledged: Mapping[MemberId, Index]) -> str:

@@ -13,10 +13,10 @@ from attrs import frozen
 
 from wavetank.core.support.errors import BadInput
 from wavetank.selftest.conformance.raft.confchange_script import ConfChangeInterpreter
-from wavetank.selftest.conformance.raft.interaction import Interaction
-from wavetank.selftest.conformance.raft.quorum_script import run_quorum
-from wavetank.selftest.conformance.raft.script import Block, read_script
-from wavetank.selftest.conformance.result import Result
+from wavetank.selftest.conformance.raft.interaction import InteractionEnv
+from wavetank.selftest.conformance.raft.quorum_script import run_quorum_command
+from wavetank.selftest.conformance.raft.script import ScriptBlock, read_script
+from wavetank.selftest.conformance.result import ConformanceResult
 
 COMMANDS_BY_KIND = {
     "quorum": ("committed", "vote"),
@@ -26,17 +26,17 @@ COMMANDS_BY_KIND = {
 nodes.
 """
 
-TEMPORARY = re.compile(r"\..*|.*~|#.*#")
+EDITOR_TEMP_FILE_PATTERN = re.compile(r"\..*|.*~|#.*#")
 """Matches the temporary files of editors."""
 
 
 @frozen
-class BlockResult(Result):
+class BlockResult(ConformanceResult):
     """A block and the model's output. ``crash`` describes the exception that ended the script, or
     is "".
     """
 
-    block: Block
+    block: ScriptBlock
     printed: str
     crash: str = ""
 
@@ -97,7 +97,7 @@ def find_scripts(path: Path) -> list[Path]:
     if not path.is_dir():
         raise BadInput(f"{path}: no such file or directory; expected data-driven scripts")
     found = sorted(
-        each for each in path.rglob("*.txt") if each.is_file() and not _is_temporary(each)
+        each for each in path.rglob("*.txt") if each.is_file() and not _is_editor_temp_file(each)
     )
     checkout = [each for each in found if "testdata" in each.relative_to(path).parts[:-1]]
     if not found:
@@ -108,20 +108,20 @@ def find_scripts(path: Path) -> list[Path]:
     return checkout or found
 
 
-def _is_temporary(path: Path) -> bool:
-    return TEMPORARY.fullmatch(path.name) is not None
+def _is_editor_temp_file(path: Path) -> bool:
+    return EDITOR_TEMP_FILE_PATTERN.fullmatch(path.name) is not None
 
 
-def script_kind(blocks: tuple[Block, ...]) -> str:
+def script_kind(blocks: tuple[ScriptBlock, ...]) -> str:
     """Return ``raft``, ``quorum`` or ``confchange``, depending on the script's first command."""
     first = blocks[0].command if blocks else ""
     return next((suite for suite, known in COMMANDS_BY_KIND.items() if first in known), "raft")
 
 
-def _interpreter(suite: str) -> Callable[[Block], str]:
+def _interpreter_for_suite(suite: str) -> Callable[[ScriptBlock], str]:
     if suite == "quorum":
-        return run_quorum
-    return ConfChangeInterpreter().run if suite == "confchange" else Interaction().run
+        return run_quorum_command
+    return ConfChangeInterpreter().run if suite == "confchange" else InteractionEnv().run
 
 
 def run_script(path: Path) -> ScriptResult:
@@ -136,7 +136,7 @@ def run_script(path: Path) -> ScriptResult:
             f"{path}: no blocks; expected commands, each followed by a '----' line and its output"
         )
     suite = script_kind(blocks)
-    run = _interpreter(suite)
+    run = _interpreter_for_suite(suite)
     outcomes: list[BlockResult] = []
     crash = ""
     for block in blocks:

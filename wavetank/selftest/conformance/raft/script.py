@@ -21,7 +21,7 @@ SEPARATOR = "----"
 
 
 @frozen
-class Block:
+class ScriptBlock:
     """One test case of a script. ``line`` is the line of its command, counted from 1."""
 
     file: str
@@ -59,18 +59,18 @@ class Block:
         return values[0]
 
 
-def read_script(path: Path) -> tuple[Block, ...]:
+def read_script(path: Path) -> tuple[ScriptBlock, ...]:
     """Return the blocks of a script, in order. Raises :class:`BadInput` if it is malformed."""
     try:
         text = path.read_bytes().decode("utf-8-sig")
     except (OSError, UnicodeDecodeError) as error:
         raise BadInput(f"{path}: cannot be read: {error}") from None
     lines = tuple(line.removesuffix("\r") for line in text.split("\n"))
-    return _Reader(str(path), lines[:-1] if lines[-1] == "" else lines).blocks()
+    return _ScriptParser(str(path), lines[:-1] if lines[-1] == "" else lines).blocks()
 
 
 @mutable
-class _Reader:
+class _ScriptParser:
     """Parses the lines of one file. ``position`` is the index of the next line."""
 
     file: str
@@ -78,7 +78,7 @@ class _Reader:
     position: int = 0
     subtests: list[str] = field(factory=list)
 
-    def blocks(self) -> tuple[Block, ...]:
+    def blocks(self) -> tuple[ScriptBlock, ...]:
         found = []
         while self.position < len(self.lines):
             line = self.lines[self.position].strip()
@@ -92,7 +92,7 @@ class _Reader:
             raise BadInput(f"{self.file}: subtest {self.subtests[-1]!r} has no 'subtest end'")
         return tuple(found)
 
-    def _block(self) -> Block | None:
+    def _block(self) -> ScriptBlock | None:
         """Parse the block that starts at the next line. Return None for a ``subtest`` line."""
         number = self.position + 1
         where = f"{self.file}:{number}"
@@ -115,7 +115,7 @@ class _Reader:
         text = "\n".join(self.lines[given : self.position]).strip()
         self.position += 1
         expected = self._expected(where)
-        return Block(self.file, number, directive, command, arguments, text, expected)
+        return ScriptBlock(self.file, number, directive, command, arguments, text, expected)
 
     def _directive(self) -> str:
         text = self._next().strip()

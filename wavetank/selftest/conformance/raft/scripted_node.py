@@ -12,9 +12,9 @@ from attrs import define, evolve, field
 from wavetank.model.evolve import evolve as evolve_node
 from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.log import Entry, Log, Snapshot
-from wavetank.model.raft.logger import Note
+from wavetank.model.raft.logger import LogRecord
 from wavetank.model.raft.message import Message, MessageType, is_local_target
-from wavetank.model.raft.node import Node, NodeConfig, Stable
+from wavetank.model.raft.node import Node, NodeConfig, PersistentState
 from wavetank.model.raft.proposal import propose_entries
 from wavetank.model.raft.ready import (
     HardState,
@@ -28,7 +28,7 @@ from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.semantic_types import Index, MemberId
 
-RESPONSES = (
+RESPONSE_MESSAGE_TYPES = (
     MessageType.APP_RESP,
     MessageType.VOTE_RESP,
     MessageType.HEARTBEAT_RESP,
@@ -38,7 +38,7 @@ RESPONSES = (
     MessageType.STORAGE_APPEND_RESP,
     MessageType.STORAGE_APPLY_RESP,
 )
-LOCAL = (
+LOCAL_MESSAGE_TYPES = (
     MessageType.HUP,
     MessageType.BEAT,
     MessageType.UNREACHABLE,
@@ -55,12 +55,12 @@ class RaftError(Exception):
     """An error that etcd would return. Its message is part of the output."""
 
 
-PROPOSAL_DROPPED = "raft proposal dropped"
-LOCAL_MESSAGE = "raft: cannot step raft local message"
-PEER_NOT_FOUND = "raft: cannot step as peer not found"
-COMPACTED = "requested index is unavailable due to compaction"
-SNAPSHOT_OUT_OF_DATE = "requested index is older than the existing snapshot"
-SNAPSHOT_AND_ENTRIES = "can't apply snapshot and entries at the same time"
+ERR_PROPOSAL_DROPPED = "raft proposal dropped"
+ERR_STEP_LOCAL_MSG = "raft: cannot step raft local message"
+ERR_STEP_PEER_NOT_FOUND = "raft: cannot step as peer not found"
+ERR_COMPACTED = "requested index is unavailable due to compaction"
+ERR_SNAP_OUT_OF_DATE = "requested index is older than the existing snapshot"
+ERR_SNAPSHOT_WITH_ENTRIES = "can't apply snapshot and entries at the same time"
 
 
 @define
@@ -68,14 +68,14 @@ class ScriptedNode:
     """A node, its storage, and the pending work of its append and apply threads."""
 
     raw: RawNode
-    stable: Stable
+    stable: PersistentState
     append_work: list[Message] = field(factory=list)
     apply_work: list[Message] = field(factory=list)
 
     @classmethod
     def start(cls, node_id: MemberId, config: NodeConfig, snapshot: Snapshot) -> ScriptedNode:
         """Start a node from a snapshot, which may be empty."""
-        stable = Stable(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
+        stable = PersistentState(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
         node = start_node(node_id, config, stable)
         return cls(RawNode(node, hard_state=hard_state(node)), stable)
 
@@ -92,7 +92,7 @@ class ScriptedNode:
         """The application's latest snapshot."""
         return self.node.snapshot
 
-    def take_notes(self) -> tuple[Note, ...]:
+    def take_notes(self) -> tuple[LogRecord, ...]:
         """Return and clear the node's log lines."""
         notes = self.node.notes
         if notes:
@@ -106,10 +106,10 @@ class ScriptedNode:
         ``RawNode.Step``).
         """
         if not is_local_target(message.source):
-            if message.type in LOCAL:
-                raise RaftError(LOCAL_MESSAGE)
-            if message.type in RESPONSES and message.source not in self.node.progress:
-                raise RaftError(PEER_NOT_FOUND)
+            if message.type in LOCAL_MESSAGE_TYPES:
+                raise RaftError(ERR_STEP_LOCAL_MSG)
+            if message.type in RESPONSE_MESSAGE_TYPES and message.source not in self.node.progress:
+                raise RaftError(ERR_STEP_PEER_NOT_FOUND)
         if message.type is MessageType.PROP:
             self.propose(message.entries, message.source)
         else:
@@ -119,7 +119,7 @@ class ScriptedNode:
         """Propose entries, from this node's application or forwarded by another node."""
         self.node, accepted = propose_entries(self.node, entries, source)
         if not accepted:
-            raise RaftError(PROPOSAL_DROPPED)
+            raise RaftError(ERR_PROPOSAL_DROPPED)
 
     # -- handling a Ready ---------------------------------------------------------------------
 
@@ -149,9 +149,9 @@ class ScriptedNode:
             self.stable = evolve(stable, log=_append_entries(stable.log, entries))
             return
         if entries:
-            raise RaftError(SNAPSHOT_AND_ENTRIES)
+            raise RaftError(ERR_SNAPSHOT_WITH_ENTRIES)
         if snapshot.index <= stable.snapshot.index:
-            raise RaftError(SNAPSHOT_OUT_OF_DATE)
+            raise RaftError(ERR_SNAP_OUT_OF_DATE)
         log = Log((), snapshot.index, snapshot.term)
         self.stable = evolve(stable, log=log, snapshot=snapshot)
 
@@ -170,7 +170,7 @@ class ScriptedNode:
         """Discard the entries up to ``upto``, from the storage and from the node's log."""
         log = self.stable.log
         if upto <= log.compacted:
-            raise RaftError(COMPACTED)
+            raise RaftError(ERR_COMPACTED)
         self.stable = evolve(self.stable, log=log.compact(upto))
         self.node = evolve_node(self.node, log=self.node.log.compact(upto))
 

@@ -12,7 +12,7 @@ from wavetank.selftest.conformance.raft.runner import (
     run_script,
     script_kind,
 )
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
 
 class RaftSuite(Suite[Path, BlockResult]):
@@ -35,20 +35,20 @@ class RaftSuite(Suite[Path, BlockResult]):
     def run(self, case: Path) -> tuple[BlockResult, ...]:
         return run_script(case).outcomes
 
-    def table(self, report: Report[Path, BlockResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[Path, BlockResult]) -> list[dict[str, Any]]:
         return [
             {"suite": script_kind((results[0].block,)), "script": self._short(path)}
-            | _counts(results)
+            | _count_agreement(results)
             for path, results in report.runs
         ]
 
     def _short(self, path: Path) -> str:
         return path.name if self.root in (None, path) else str(path.relative_to(self.root or ""))
 
-    def as_json(self, report: Report[Path, BlockResult]) -> Any:
+    def as_json(self, report: SuiteReport[Path, BlockResult]) -> Any:
         scripts = [
             {"suite": script_kind((results[0].block,)), "file": str(path)}
-            | _counts(results)
+            | _count_agreement(results)
             | {"differences": [each.as_json() for each in results if not each.agrees]}
             for path, results in report.runs
         ]
@@ -56,6 +56,6 @@ class RaftSuite(Suite[Path, BlockResult]):
         return super().as_json(report) | {"bad_input": errors, "scripts": scripts}
 
 
-def _counts(results: Sequence[BlockResult]) -> dict[str, Any]:
+def _count_agreement(results: Sequence[BlockResult]) -> dict[str, Any]:
     agree = sum(each.agrees for each in results)
     return {"blocks": len(results), "agree": agree, "differ": len(results) - agree}

@@ -12,5 +12,5 @@ with are assumed to have equal terms; an event that contradicts this makes the v
 Older versions of the tracer are recognised from their events.
 """
 
-MAX_STATES = 2000
+MAX_CANDIDATE_STATES = 2000
 """Default number of simultaneously possible node states at which validation gives up."""

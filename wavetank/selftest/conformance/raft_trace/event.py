@@ -12,7 +12,7 @@ from attrs import field, frozen
 
 from wavetank.model.semantic_types import Index, MemberId, Term
 
-NAMES = (
+EVENT_NAMES = (
     "InitState",
     "BecomeCandidate",
     "BecomeFollower",
@@ -35,7 +35,7 @@ NAMES = (
 )
 """The event names. Only some versions of the tracer write the last two."""
 
-NAME_ALIASES = {
+EVENT_NAME_ALIASES = {
     "SendSnapshot": "SendAppendEntriesRequest",
     "ReceiveSnapshot": "ReceiveAppendEntriesRequest",
 }
@@ -58,7 +58,7 @@ MESSAGE_TYPES = (
 not.
 """
 
-ACTIONS = ("AddNewServer", "RemoveServer", "AddLearner")
+CONF_CHANGE_ACTIONS = ("AddNewServer", "RemoveServer", "AddLearner")
 """The actions of a ChangeConf event, each for one member."""
 
 
@@ -86,13 +86,13 @@ class TraceMessage:
         words = [f"{self.type} {self.source}->{self.target} term {self.term}"]
         for name in ("index", "log_term", "entries", "commit"):
             if getattr(self, name):
-                words.append(f"{JSON_NAMES.get(name, name)} {getattr(self, name)}")
+                words.append(f"{JSON_FIELD_NAMES.get(name, name)} {getattr(self, name)}")
         if self.reject:
             words.append(f"rejected, hint {self.reject_hint}")
         return " ".join(words)
 
 
-JSON_NAMES = {
+JSON_FIELD_NAMES = {
     "log_term": "logTerm",
     "source": "from",
     "target": "to",
@@ -115,7 +115,7 @@ class SourceLocation:
 
 
 @frozen
-class Event:
+class TracingEvent:
     """One line of a trace.
 
     - ``conf``: the voters, and the outgoing voters of a joint configuration.
@@ -166,7 +166,7 @@ def _format_ids(ids: tuple[MemberId, ...]) -> str:
 
 
 STATE_FIELDS = ("term", "vote", "commit", "role", "log", "conf")
-FIELDS = ("name", "node", *STATE_FIELDS, "changes", "newconf", "match", "next")
+EVENT_FIELDS = ("name", "node", *STATE_FIELDS, "changes", "newconf", "match", "next")
 MESSAGE_FIELDS = (
     "type",
     "term",
@@ -182,37 +182,37 @@ MESSAGE_FIELDS = (
 )
 
 
-def agrees(logged: Event, possible: Event) -> bool:
+def events_match(logged: TracingEvent, possible: TracingEvent) -> bool:
     """Return whether the logged event equals the model's. ``applied`` is compared only if it was
     logged.
     """
     return logged == possible and (logged.applied is None or logged.applied == possible.applied)
 
 
-def differences(logged: Event, possible: Event) -> Iterator[str]:
+def describe_event_differences(logged: TracingEvent, possible: TracingEvent) -> Iterator[str]:
     """Yield a line such as ``commit 5 logged; possible: 4`` for each field that differs."""
-    for name in FIELDS:
-        yield from _difference(name, getattr(logged, name), getattr(possible, name))
+    for name in EVENT_FIELDS:
+        yield from _describe_field_difference(name, getattr(logged, name), getattr(possible, name))
     if logged.applied is not None:
-        yield from _difference("applied", logged.applied, possible.applied)
+        yield from _describe_field_difference("applied", logged.applied, possible.applied)
     logged_message, possible_message = logged.message, possible.message
     if logged_message is None or possible_message is None:
         if logged_message is not possible_message:
-            yield from _difference(
+            yield from _describe_field_difference(
                 "msg",
                 logged_message and logged_message.sentence(),
                 possible_message and possible_message.sentence(),
             )
         return
     for name in MESSAGE_FIELDS:
-        yield from _difference(
+        yield from _describe_field_difference(
             f"msg {name}", getattr(logged_message, name), getattr(possible_message, name)
         )
 
 
-def _difference(name: str, logged: object, possible: object) -> Iterator[str]:
+def _describe_field_difference(name: str, logged: object, possible: object) -> Iterator[str]:
     if logged != possible:
-        words = " ".join(JSON_NAMES.get(word, word) for word in name.split(" "))
+        words = " ".join(JSON_FIELD_NAMES.get(word, word) for word in name.split(" "))
         yield f"{words} {_format_value(logged)} logged; possible: {_format_value(possible)}"
 
 

@@ -11,21 +11,21 @@ from collections.abc import Sequence
 
 from wavetank.model.raft.message import MessageType
 from wavetank.model.semantic_types import MemberId
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 
 DEFAULT_MAX_INFLIGHT = 256
 """The etcd server's own limit (``maxInflightMsgs``)."""
 
-Pair = tuple[MemberId, MemberId]
+LeaderFollowerPair = tuple[MemberId, MemberId]
 
 
-def infer_max_inflight(events: Sequence[Event]) -> tuple[int, ...]:
+def infer_max_inflight(events: Sequence[TracingEvent]) -> tuple[int, ...]:
     """Return the largest number of unacknowledged appends at which a leader withheld an update.
 
     The result is empty if it never withheld one with appends in flight.
     """
-    waiting: dict[Pair, list[int]] = defaultdict(list)
-    withheld: set[Pair] = set()
+    waiting: dict[LeaderFollowerPair, list[int]] = defaultdict(list)
+    withheld: set[LeaderFollowerPair] = set()
     commit: dict[MemberId, int] = {}
     limits: set[int] = set()
     for event in events:

@@ -17,22 +17,22 @@ from wavetank.model.raft.conf_change import ChangeType, ConfChange, ConfChangeSi
 from wavetank.model.raft.configure import apply_conf_change
 from wavetank.model.raft.log import Entry, Log, Snapshot
 from wavetank.model.raft.message import Message
-from wavetank.model.raft.node import NONE, Node, NodeConfig, Stable, Unstable
+from wavetank.model.raft.node import NO_MEMBER, Node, NodeConfig, PersistentState, Unstable
 from wavetank.model.raft.ready import HardState, RawNode, Ready, hard_state, take_ready
 from wavetank.model.raft.roles import become_follower
 from wavetank.model.raft.start import start_node
 from wavetank.model.raft.step import step
 from wavetank.model.semantic_types import Index, MemberId, Term
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.tracer import (
-    Dialect,
-    applied_events,
+    TracerDialect,
+    apply_conf_change_events,
     node_event,
     start_events,
     step_events,
 )
 
-History = tuple[tuple[int, Configuration], ...]
+ConfigurationHistory = tuple[tuple[int, Configuration], ...]
 
 
 @frozen(slots=False)
@@ -50,11 +50,11 @@ class Member:
     """
 
     raw: RawNode
-    disk: Stable
-    history: History
+    disk: PersistentState
+    history: ConfigurationHistory
     out: bool = False
     ready: int = 0
-    writing: Stable | None = None
+    writing: PersistentState | None = None
     to_apply: tuple[Entry, ...] = ()
     lost: tuple[int, ...] = ()
 
@@ -64,7 +64,7 @@ class Member:
         return self.raw.node
 
 
-StepResult = tuple[Member, tuple[Event, ...]]
+StepResult = tuple[Member, tuple[TracingEvent, ...]]
 
 
 def with_node(member: Member, node: Node) -> Member:
@@ -73,18 +73,18 @@ def with_node(member: Member, node: Node) -> Member:
     return evolve(member, raw=RawNode(node, raw.soft_state, raw.hard_state, raw.steps_on_advance))
 
 
-def deliver_message(member: Member, message: Message, dialect: Dialect) -> StepResult:
+def deliver_message(member: Member, message: Message, dialect: TracerDialect) -> StepResult:
     """Step the node with a message from another node or from its own application."""
     before = member.raw.node
     after = step(before, message)
     return with_node(member, after), step_events(before, message, after, dialect)
 
 
-def start(
+def start_member(
     id_: MemberId,
     config: NodeConfig,
-    stable: Stable,
-    dialect: Dialect,
+    stable: PersistentState,
+    dialect: TracerDialect,
     applied: Index | None = None,
     *,
     after: Member | None = None,
@@ -105,14 +105,14 @@ def start(
     return member, start_events(node, dialect)
 
 
-def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> StepResult:
+def bootstrap(member: Member, peers: Iterable[MemberId], dialect: TracerDialect) -> StepResult:
     """Give a new node its initial peers (etcd-io/raft ``bootstrap.go``).
 
     The peers become committed entries and are applied immediately. The application applies them
     again when they appear in a Ready.
     """
-    node = become_follower(member.node, Term(1), NONE)
-    events: tuple[Event, ...] = (node_event("BecomeFollower", node),)
+    node = become_follower(member.node, Term(1), NO_MEMBER)
+    events: tuple[TracingEvent, ...] = (node_event("BecomeFollower", node),)
     changes = [
         ConfChange((ConfChangeSingle(ChangeType.ADD_NODE, peer),), v1=True) for peer in peers
     ]
@@ -122,14 +122,14 @@ def bootstrap(member: Member, peers: Iterable[MemberId], dialect: Dialect) -> St
     node = evolve(node, log=Log(entries), unstable=Unstable(), commit=len(entries))
     for change in changes:
         before, node = node, apply_conf_change(node, change)
-        events = (*events, *applied_events(before, node))
+        events = (*events, *apply_conf_change_events(before, node))
     if dialect.bootstrap:
         events = (*events, node_event("Bootstrap", node))
     history = _add_configuration(member.history, Index(len(entries)), node.configuration)
     return evolve(member, raw=RawNode(node, hard_state=HardState()), history=history), events
 
 
-def take_next_ready(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Message, ...]]:
+def take_next_ready(member: Member) -> tuple[Member, tuple[TracingEvent, ...], tuple[Message, ...]]:
     """Take a Ready. Also returns the messages that the application will send."""
     ready, raw = take_ready(member.raw)
     history, to_apply = member.history, member.to_apply
@@ -149,7 +149,7 @@ def take_next_ready(member: Member) -> tuple[Member, tuple[Event, ...], tuple[Me
     return taken, (node_event("Ready", raw.node),), ready.messages
 
 
-def _write_ready(disk: Stable, ready: Ready) -> Stable:
+def _write_ready(disk: PersistentState, ready: Ready) -> PersistentState:
     """Return the durable state after a Ready is written."""
     snapshot, log = disk.snapshot, disk.log
     if ready.snapshot is not None:
@@ -158,28 +158,28 @@ def _write_ready(disk: Stable, ready: Ready) -> Stable:
     if ready.entries:
         log = log.overwritten(ready.entries)
     hard = ready.hard_state or HardState(disk.term, disk.vote, disk.commit)
-    return Stable(hard.term, hard.vote, hard.commit, log, snapshot)
+    return PersistentState(hard.term, hard.vote, hard.commit, log, snapshot)
 
 
-def persist(member: Member) -> Member:
+def persist_ready(member: Member) -> Member:
     """Return the member with the latest Ready's writes made durable."""
     return member if member.writing is None else evolve(member, disk=member.writing)
 
 
-def advance(member: Member, dialect: Dialect) -> StepResult:
+def advance(member: Member, dialect: TracerDialect) -> StepResult:
     """Finish the latest Ready, and deliver the node's pending messages to itself."""
     node = member.node
-    events: tuple[Event, ...] = ()
+    events: tuple[TracingEvent, ...] = ()
     for message in member.raw.steps_on_advance:
         before, node = node, step(node, message)
         events = (*events, *step_events(before, message, node, dialect))
     if dialect.advance:
         events = (*events, node_event("Advance", node))
     raw = attrs_evolve(member.raw, node=node, steps_on_advance=())
-    return evolve(persist(member), raw=raw, out=False, writing=None), events
+    return evolve(persist_ready(member), raw=raw, out=False, writing=None), events
 
 
-def apply_next(member: Member, skipped: int = 0) -> StepResult:
+def apply_next_conf_change(member: Member, skipped: int = 0) -> StepResult:
     """Apply the next configuration change, after ignoring ``skipped`` of them.
 
     A change that has no effect produces no events.
@@ -193,10 +193,12 @@ def apply_next(member: Member, skipped: int = 0) -> StepResult:
     if after is before:
         return left, ()
     history = _add_configuration(member.history, entry.index, after.configuration)
-    return evolve(with_node(left, after), history=history), applied_events(before, after)
+    return evolve(with_node(left, after), history=history), apply_conf_change_events(before, after)
 
 
-def _add_configuration(history: History, index: Index, configuration: Configuration) -> History:
+def _add_configuration(
+    history: ConfigurationHistory, index: Index, configuration: Configuration
+) -> ConfigurationHistory:
     """Add a configuration to the history, unless it is there: entries are applied again after a
     restart.
     """
@@ -251,7 +253,7 @@ def compact_log(member: Member, index: Index, upto: Index) -> Member | None:
     return evolve(shorter, disk=disk, writing=writing)
 
 
-def _compact_disk(disk: Stable, snapshot: Snapshot, upto: Index) -> Stable:
+def _compact_disk(disk: PersistentState, snapshot: Snapshot, upto: Index) -> PersistentState:
     if disk.log.term_at(snapshot.index) != snapshot.term:
         return disk  # the disk has not reached the snapshot yet
     return attrs_evolve(disk, log=disk.log.compact(upto), snapshot=snapshot)

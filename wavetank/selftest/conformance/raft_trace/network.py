@@ -11,9 +11,9 @@ from attrs import define, evolve, field, frozen
 from wavetank.model.raft import ready
 from wavetank.model.raft.message import Message, MessageType
 from wavetank.selftest.conformance.raft_trace.event import TraceMessage
-from wavetank.selftest.conformance.raft_trace.tracer import trace_message
+from wavetank.selftest.conformance.raft_trace.tracer import to_trace_message
 
-HEARTBEATS = (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP)
+HEARTBEAT_MESSAGE_TYPES = (MessageType.HEARTBEAT, MessageType.HEARTBEAT_RESP)
 
 
 @frozen
@@ -28,10 +28,12 @@ class SentMessage:
     durable: bool
 
 
-def without_context(message: Message) -> Message:
+def without_read_context(message: Message) -> Message:
     """Drop the read context from a heartbeat. Reads are not traced and affect nothing that is."""
     return (
-        evolve(message, context="") if message.type in HEARTBEATS and message.context else message
+        evolve(message, context="")
+        if message.type in HEARTBEAT_MESSAGE_TYPES and message.context
+        else message
     )
 
 
@@ -51,8 +53,8 @@ class Network:
         """Add the messages of the Ready with this number. ``lost`` has the Readys that crashes have
         undone.
         """
-        for message in map(without_context, messages):
-            shown = trace_message(message)
+        for message in map(without_read_context, messages):
+            shown = to_trace_message(message)
             before = self.sent.get(shown, ())
             # The earliest copy suffices, because it requires the least on disk, unless a crash
             # undid it.

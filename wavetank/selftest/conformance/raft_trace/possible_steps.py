@@ -17,28 +17,28 @@ from wavetank.model.raft.conf_change import (
     ChangeType,
     ConfChange,
     ConfChangeSingle,
+    ConfChangeTransition,
     Configuration,
-    Transition,
 )
-from wavetank.model.raft.log import Entry, Log, Snapshot, unplaced
+from wavetank.model.raft.log import Entry, Log, Snapshot, new_proposal_entry
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, NodeConfig, Role, Stable
+from wavetank.model.raft.node import NO_MEMBER, NodeConfig, PersistentState, Role
 from wavetank.model.semantic_types import Index, MemberId, Term
-from wavetank.selftest.conformance.raft_trace.event import Event, TraceMessage
+from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,
     advance,
-    apply_next,
+    apply_next_conf_change,
     bootstrap,
     compact_log,
     deliver_message,
-    persist,
+    persist_ready,
     snapshot_at,
-    start,
+    start_member,
     take_next_ready,
 )
 from wavetank.selftest.conformance.raft_trace.network import Network, SentMessage
-from wavetank.selftest.conformance.raft_trace.tracer import Dialect, trace_message
+from wavetank.selftest.conformance.raft_trace.tracer import TracerDialect, to_trace_message
 
 
 @frozen
@@ -50,7 +50,7 @@ class PossibleStep:
     """
 
     member: Member
-    events: tuple[Event, ...]
+    events: tuple[TracingEvent, ...]
     messages: tuple[Message, ...] = ()
     received: SentMessage | None = None
 
@@ -62,11 +62,11 @@ class StepContext:
     If the event is the receipt of a snapshot, ``senders`` has the possible states of its sender.
     """
 
-    event: Event
-    coming: Sequence[Event]
+    event: TracingEvent
+    coming: Sequence[TracingEvent]
     network: Network
     config: NodeConfig
-    dialect: Dialect
+    dialect: TracerDialect
     senders: tuple[Member, ...] = ()
 
 
@@ -108,7 +108,7 @@ def _application_snapshots(message: TraceMessage, here: StepContext) -> Iterator
         own = Message(
             MessageType.SNAP, message.source, message.target, message.term, snapshot=snapshot
         )
-        if trace_message(own) == message:
+        if to_trace_message(own) == message:
             yield SentMessage(own, 0, durable=False)
 
 
@@ -122,7 +122,7 @@ def _ready_steps(member: Member, _: StepContext) -> PossibleSteps:
         yield PossibleStep(*take_next_ready(member))
 
 
-def _step_with(member: Member, here: StepContext, message: Message) -> PossibleSteps:
+def _step_with_message(member: Member, here: StepContext, message: Message) -> PossibleSteps:
     after, events = deliver_message(member, message, here.dialect)
     if events:
         yield PossibleStep(after, events)
@@ -133,17 +133,17 @@ def _become_candidate_steps(member: Member, here: StepContext) -> PossibleSteps:
     yield from _advance_steps(member, here)  # a sole voter wins immediately
     node = member.node
     if node.role is Role.PRE_CANDIDATE:
-        yield from _pre_votes(member, here, granted=True)
+        yield from _pre_vote_steps(member, here, granted=True)
     elif node.config.pre_vote:
         member, _ = deliver_message(
             member, Message(MessageType.HUP, node.id, node.id), here.dialect
         )
-        yield from _pre_votes(member, here, granted=True)
+        yield from _pre_vote_steps(member, here, granted=True)
     else:
-        yield from _step_with(member, here, Message(MessageType.HUP, node.id, node.id))
+        yield from _step_with_message(member, here, Message(MessageType.HUP, node.id, node.id))
 
 
-def _pre_votes(member: Member, here: StepContext, *, granted: bool) -> PossibleSteps:
+def _pre_vote_steps(member: Member, here: StepContext, *, granted: bool) -> PossibleSteps:
     """Deliver as many untraced pre-vote responses as it takes to produce an event."""
     node = member.node
     if node.role is not Role.PRE_CANDIDATE:
@@ -167,17 +167,17 @@ def _become_follower_steps(member: Member, here: StepContext) -> PossibleSteps:
         return  # it has sent no request yet, so there is no response
     if node.role is Role.LEADER and node.config.check_quorum:
         check = Message(MessageType.CHECK_QUORUM, node.id, node.id)
-        yield from _step_with(member, here, check)
+        yield from _step_with_message(member, here, check)
         # An earlier, untraced check may have been the last to find the quorum active.
-        yield from _step_with(deliver_message(member, check, here.dialect)[0], here, check)
-    yield from _pre_votes(member, here, granted=False)
+        yield from _step_with_message(deliver_message(member, check, here.dialect)[0], here, check)
+    yield from _pre_vote_steps(member, here, granted=False)
     term, network = here.event.term, here.network
     if term > node.term and term in (network.terms if node.config.pre_vote else network.led):
         # An untraced message brought the newer term: with PreVote from any node that rejects a
         # pre-vote, otherwise from a leader.
         kind = MessageType.PRE_VOTE_RESP if node.config.pre_vote else MessageType.READ_INDEX_RESP
-        news = Message(kind, NONE, node.id, term, reject=node.config.pre_vote)
-        yield from _step_with(member, here, news)
+        news = Message(kind, NO_MEMBER, node.id, term, reject=node.config.pre_vote)
+        yield from _step_with_message(member, here, news)
 
 
 def _bootstrap_steps(member: Member, here: StepContext) -> PossibleSteps:
@@ -208,32 +208,34 @@ def _proposal_steps(member: Member, here: StepContext) -> PossibleSteps:
     if count < len(changes) or (count > written and not here.dialect.one_replicate):
         count = written
     normal = count - len(changes)
-    plain = (unplaced(),) * normal
+    plain = (new_proposal_entry(),) * normal
     if not changes:
         yield from _propose_entries(member, here, plain)
         if here.dialect.one_replicate and node.configuration.is_joint:
             yield from _self_ack_steps(member, here)
         return
-    for change in possible_changes(changes[0]):
+    for change in possible_conf_changes(changes[0]):
         for position in range(normal + 1):
-            entries = (*plain[:position], unplaced(change=change), *plain[position:])
+            entries = (*plain[:position], new_proposal_entry(change=change), *plain[position:])
             yield from _propose_entries(member, here, entries)
 
 
-ACTIONS = {
+CHANGE_TYPE_BY_ACTION = {
     "AddNewServer": ChangeType.ADD_NODE,
     "RemoveServer": ChangeType.REMOVE_NODE,
     "AddLearner": ChangeType.ADD_LEARNER_NODE,
 }
 
 
-def possible_changes(changes: tuple[tuple[int, str], ...]) -> Iterator[ConfChange]:
+def possible_conf_changes(changes: tuple[tuple[int, str], ...]) -> Iterator[ConfChange]:
     """Yield the change with each possible transition, because the trace does not show which was
     used.
     """
-    singles = tuple(ConfChangeSingle(ACTIONS[action], MemberId(node)) for node, action in changes)
-    for transition in Transition:
-        if len(singles) == 1 or transition is not Transition.AUTO:
+    singles = tuple(
+        ConfChangeSingle(CHANGE_TYPE_BY_ACTION[action], MemberId(node)) for node, action in changes
+    )
+    for transition in ConfChangeTransition:
+        if len(singles) == 1 or transition is not ConfChangeTransition.AUTO:
             # several changes always need a joint configuration
             yield ConfChange(singles, transition)
 
@@ -242,7 +244,7 @@ def _propose_entries(
     member: Member, here: StepContext, entries: tuple[Entry, ...]
 ) -> PossibleSteps:
     node = member.node
-    yield from _step_with(
+    yield from _step_with_message(
         member, here, Message(MessageType.PROP, node.id, node.id, entries=entries)
     )
 
@@ -259,9 +261,9 @@ def _self_ack_steps(member: Member, here: StepContext) -> PossibleSteps:
     changes = [ConfChange()] if is_joint or accepts_any else []
     if not is_joint or accepts_any:
         update = (ConfChangeSingle(ChangeType.UPDATE_NODE, member.node.id),)
-        changes += [ConfChange(update, transition) for transition in Transition]
+        changes += [ConfChange(update, transition) for transition in ConfChangeTransition]
     for change in changes:
-        yield from _propose_entries(member, here, (unplaced(change=change),))
+        yield from _propose_entries(member, here, (new_proposal_entry(change=change),))
 
 
 def _leader_send_steps(member: Member, here: StepContext) -> PossibleSteps:
@@ -273,10 +275,10 @@ def _leader_send_steps(member: Member, here: StepContext) -> PossibleSteps:
     node = member.node
     yield from _advance_steps(member, here)
     if message.type == MessageType.HEARTBEAT.value:
-        yield from _step_with(member, here, Message(MessageType.BEAT, node.id, node.id))
+        yield from _step_with_message(member, here, Message(MessageType.BEAT, node.id, node.id))
     else:
         transfer = Message(MessageType.TRANSFER_LEADER, message.target, node.id)
-        yield from _step_with(member, here, transfer)
+        yield from _step_with_message(member, here, transfer)
 
 
 def _apply_steps(member: Member, _: StepContext) -> PossibleSteps:
@@ -284,7 +286,7 @@ def _apply_steps(member: Member, _: StepContext) -> PossibleSteps:
     ones.
     """
     for skipped in range(len(member.to_apply)):
-        after, events = apply_next(member, skipped)
+        after, events = apply_next_conf_change(member, skipped)
         if events:
             yield PossibleStep(after, events)
 
@@ -310,13 +312,13 @@ STEPS_BY_EVENT: Mapping[str, Callable[[Member, StepContext], PossibleSteps]] = {
 # -- starting -------------------------------------------------------------------------------------
 
 
-def restarts(member: Member, here: StepContext) -> PossibleSteps:
+def restart_steps(member: Member, here: StepContext) -> PossibleSteps:
     """Yield the restarts of a known node, with or without its pending write.
 
     An unfinished write may also survive in part, with only its first entries.
     """
-    whole = persist(member).disk
-    disks: list[tuple[Stable, tuple[int, ...]]] = [(whole, ())]
+    whole = persist_ready(member).disk
+    disks: list[tuple[PersistentState, tuple[int, ...]]] = [(whole, ())]
     if member.writing is not None and member.writing != member.disk:
         undone = (member.ready,)
         disks.append((member.disk, undone))
@@ -332,14 +334,14 @@ def restarts(member: Member, here: StepContext) -> PossibleSteps:
             if shorter is None:
                 continue
             stable = shorter.disk
-        for configuration in _configurations(member):
+        for configuration in _stored_configurations(member):
             snapshot = attrs_evolve(stable.snapshot, configuration=configuration)
             start_from = attrs_evolve(stable, snapshot=snapshot)
             latest = min(member.node.applying.index, stable.commit)
             for applied in sorted(
                 {stable.log.compacted, latest} if shown is None else {Index(shown)}
             ):
-                started = start(
+                started = start_member(
                     member.node.id,
                     here.config,
                     start_from,
@@ -351,13 +353,13 @@ def restarts(member: Member, here: StepContext) -> PossibleSteps:
                 yield PossibleStep(*started)
 
 
-def _configurations(member: Member) -> list[Configuration]:
+def _stored_configurations(member: Member) -> list[Configuration]:
     """Return the configurations that the node's storage may have kept, latest first."""
     kept = [configuration for _, configuration in reversed(member.history)]
     return list(dict.fromkeys((*kept, member.node.configuration)))
 
 
-def _initial_log_terms(following: Event, here: StepContext) -> Iterator[Term]:
+def _initial_log_terms(following: TracingEvent, here: StepContext) -> Iterator[Term]:
     """Yield the possible terms of the last entry of a log of which only the length is known.
 
     They are at most the node's own term, latest first. A storage with a snapshot and no hard state
@@ -377,7 +379,9 @@ def _initial_log_terms(following: Event, here: StepContext) -> Iterator[Term]:
         yield from dict.fromkeys((*revealed, Term(1)))
 
 
-def _learners(voters: tuple[MemberId, ...], here: StepContext) -> Iterator[tuple[MemberId, ...]]:
+def _possible_learner_sets(
+    voters: tuple[MemberId, ...], here: StepContext
+) -> Iterator[tuple[MemberId, ...]]:
     """Yield the possible sets of initial learners. Learners are not traced, but a leader sends to
     them.
 
@@ -402,7 +406,7 @@ MAX_INITIAL_ENTRIES = 1_000_000
 """Maximum number of entries beyond its snapshot with which a node may start."""
 
 
-def first_starts(here: StepContext) -> PossibleSteps:
+def first_start_steps(here: StepContext) -> PossibleSteps:
     """Yield the starts of a node that is new in the trace, whose storage is therefore unknown.
 
     The entries of its initial log are assumed to have one term: the latest possible, or an earlier
@@ -417,12 +421,14 @@ def first_starts(here: StepContext) -> PossibleSteps:
     base, last = event.commit, event.log
     if last - base > MAX_INITIAL_ENTRIES:
         return
-    for term, learners in product(_initial_log_terms(following, here), _learners(voters, here)):
+    for term, learners in product(
+        _initial_log_terms(following, here), _possible_learner_sets(voters, here)
+    ):
         configuration = Configuration(voters, following.conf[1], learners)
         entries = tuple(Entry(Term(term), Index(index)) for index in range(base + 1, last + 1))
         log = Log(entries, base, Term(term if base else 0))
         snapshot = Snapshot(base, Term(term if base else 0), configuration)
-        vote = following.vote if following.term else NONE
+        vote = following.vote if following.term else NO_MEMBER
         commit = max(base, min(following.commit, last))
-        stable = Stable(following.term, vote, Index(commit), log, snapshot)
-        yield PossibleStep(*start(event.node, here.config, stable, here.dialect))
+        stable = PersistentState(following.term, vote, Index(commit), log, snapshot)
+        yield PossibleStep(*start_member(event.node, here.config, stable, here.dialect))

@@ -15,22 +15,22 @@ from typing import Any
 from wavetank.core.support.errors import BadInput, did_you_mean
 from wavetank.model.semantic_types import Index, MemberId, Term
 from wavetank.selftest.conformance.raft_trace.event import (
-    ACTIONS,
+    CONF_CHANGE_ACTIONS,
+    EVENT_NAME_ALIASES,
+    EVENT_NAMES,
     MESSAGE_TYPES,
-    NAME_ALIASES,
-    NAMES,
     ROLES,
-    Event,
     SourceLocation,
     TraceMessage,
+    TracingEvent,
 )
 
-KNOWN_NAMES = (*NAMES, *NAME_ALIASES)
+KNOWN_EVENT_NAMES = (*EVENT_NAMES, *EVENT_NAME_ALIASES)
 
-WITH_MESSAGE = tuple(name for name in NAMES if name.startswith(("Send", "Receive")))
+EVENTS_WITH_MESSAGE = tuple(name for name in EVENT_NAMES if name.startswith(("Send", "Receive")))
 
 
-def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Event, ...]:
+def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[TracingEvent, ...]:
     """Return the events of a file, in order. Raises ``BadInput`` with the line and the field.
 
     If ``passed_over`` is given, events with names unknown to etcd's tracer are counted in it
@@ -45,21 +45,21 @@ def read_trace(path: str, passed_over: Counter[str] | None = None) -> tuple[Even
 
 def parse_trace(
     lines: Iterable[str], file: str, passed_over: Counter[str] | None = None
-) -> tuple[Event, ...]:
+) -> tuple[TracingEvent, ...]:
     """Return the events in ``lines``. ``file`` is the name to use in errors."""
     events = []
     for number, line in enumerate(lines, start=1):
         if not line.strip():
             continue
         place = SourceLocation(file, number)
-        found = _event_of(line, place)
+        found = _extract_event_json(line, place)
         if found is None:
             continue
         name = found.get("name") if isinstance(found, dict) else None
-        if passed_over is not None and isinstance(name, str) and name not in KNOWN_NAMES:
+        if passed_over is not None and isinstance(name, str) and name not in KNOWN_EVENT_NAMES:
             passed_over[name] += 1
             continue
-        events.append(_Reader(place).event(found))
+        events.append(_EventFieldReader(place).event(found))
     if not events:
         raise BadInput(
             f"{file}: no state trace events; expected lines like "
@@ -68,7 +68,7 @@ def parse_trace(
     return tuple(events)
 
 
-def _event_of(line: str, place: SourceLocation) -> Any:
+def _extract_event_json(line: str, place: SourceLocation) -> Any:
     """Return the event in a line as JSON data, or None if the line has none."""
     try:
         value = json.loads(line)
@@ -96,7 +96,7 @@ def _describe_value(value: object) -> str:
     return kinds.get(type(value), f"the number {value}")
 
 
-class _Reader:
+class _EventFieldReader:
     """Parses the fields of one line, and reports errors with its location."""
 
     def __init__(self, place: SourceLocation) -> None:
@@ -144,22 +144,22 @@ class _Reader:
             )
         return found
 
-    def event(self, found: Any) -> Event:
+    def event(self, found: Any) -> TracingEvent:
         value = self.object(found, "event")
-        name = self.word(self.get(value, "name", "event"), "event.name", KNOWN_NAMES)
-        name = NAME_ALIASES.get(name, name)
+        name = self.word(self.get(value, "name", "event"), "event.name", KNOWN_EVENT_NAMES)
+        name = EVENT_NAME_ALIASES.get(name, name)
         state = self.object(self.get(value, "state", "event"), "event.state")
         conf = self.get(value, "conf", "event")
         if not isinstance(conf, list) or len(conf) != 2:
             raise self.wrong("event.conf", "two lists of IDs", conf)
         message = value.get("msg")
-        if (message is not None) != (name in WITH_MESSAGE):
+        if (message is not None) != (name in EVENTS_WITH_MESSAGE):
             words = "must have a 'msg' field" if message is None else "must not have a 'msg' field"
             raise BadInput(f"{self.place.sentence()}: event.msg: a {name} event {words}")
         properties = self.object(value.get("prop") or {}, "event.prop")
         change = value.get("cc") or properties.get("cc") or {}
         applied = "applied" if "applied" in value else "Applied"
-        return Event(
+        return TracingEvent(
             name,
             self.id(self.get(value, "nid", "event"), "event.nid"),
             Term(self.number(state, "term", "event.state")),
@@ -206,4 +206,6 @@ class _Reader:
     def change(self, value: dict[str, Any]) -> tuple[int, str]:
         where = "cc.changes"
         member = self.id(self.get(value, "nid", where), f"{where}.nid")
-        return member, self.word(self.get(value, "action", where), f"{where}.action", ACTIONS)
+        return member, self.word(
+            self.get(value, "action", where), f"{where}.action", CONF_CHANGE_ACTIONS
+        )

@@ -18,27 +18,27 @@ from wavetank.model.raft.conf_change import (
     ChangeType,
     ConfChange,
     ConfChangeSingle,
+    ConfChangeTransition,
     Configuration,
-    Transition,
 )
-from wavetank.model.raft.log import Log, Snapshot, unplaced
+from wavetank.model.raft.log import Log, Snapshot, new_proposal_entry
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NodeConfig, Role, Stable
+from wavetank.model.raft.node import NodeConfig, PersistentState, Role
 from wavetank.model.semantic_types import Index, MemberId
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,
     advance,
-    apply_next,
+    apply_next_conf_change,
     bootstrap,
     compact_log,
     deliver_message,
-    persist,
-    start,
+    persist_ready,
+    start_member,
     take_next_ready,
     with_node,
 )
-from wavetank.selftest.conformance.raft_trace.tracer import NEWEST, Dialect
+from wavetank.selftest.conformance.raft_trace.tracer import NEWEST_DIALECT, TracerDialect
 
 RESPONSE_TYPES = (
     MessageType.APP_RESP,
@@ -49,7 +49,7 @@ RESPONSE_TYPES = (
 )
 """The responses that a node accepts only from known members (etcd-io/raft ``RawNode.Step``)."""
 
-DEFAULT_WEIGHTS = (
+DEFAULT_ACTION_WEIGHTS = (
     ("work", 40),
     ("deliver", 30),
     ("propose", 3),
@@ -58,10 +58,10 @@ DEFAULT_WEIGHTS = (
     ("crash", 0.15),
 )
 """Default weights of the actions. Any other action that a plan does not name has
-:data:`OTHER_WEIGHT`.
+:data:`FALLBACK_ACTION_WEIGHT`.
 """
 
-OTHER_WEIGHT = 0.3
+FALLBACK_ACTION_WEIGHT = 0.3
 
 
 @frozen
@@ -80,13 +80,13 @@ class Plan:
     snapshot: Snapshot = Snapshot()
     actions: int = 600
     config: NodeConfig = NodeConfig()
-    dialect: Dialect = NEWEST
+    dialect: TracerDialect = NEWEST_DIALECT
     often: tuple[tuple[str, float], ...] = ()
 
 
-def record(plan: Plan) -> tuple[Event, ...]:
+def record(plan: Plan) -> tuple[TracingEvent, ...]:
     """Run the model and return its trace."""
-    recorder = _Recorder(plan, Random(plan.seed))
+    recorder = _ModelTraceRecorder(plan, Random(plan.seed))
     recorder.start_all()
     actions: dict[str, Callable[[MemberId], None]] = {
         name.removeprefix("do_"): getattr(recorder, name)
@@ -94,8 +94,8 @@ def record(plan: Plan) -> tuple[Event, ...]:
         if name.startswith("do_")
     }
     names = list(actions)
-    often = dict((*DEFAULT_WEIGHTS, *plan.often))
-    weights = [often.get(name, OTHER_WEIGHT) for name in names]
+    often = dict((*DEFAULT_ACTION_WEIGHTS, *plan.often))
+    weights = [often.get(name, FALLBACK_ACTION_WEIGHT) for name in names]
     for _ in range(plan.actions):
         name = recorder.rng.choices(names, weights)[0]
         actions[name](recorder.rng.choice(recorder.ids))
@@ -103,7 +103,7 @@ def record(plan: Plan) -> tuple[Event, ...]:
 
 
 @define
-class _Recorder:
+class _ModelTraceRecorder:
     """The nodes, the messages in flight, and the events so far. An inapplicable action does
     nothing.
     """
@@ -112,7 +112,7 @@ class _Recorder:
     rng: Random
     members: dict[MemberId, Member] = field(factory=dict)
     down: dict[MemberId, Member] = field(factory=dict)
-    events: list[Event] = field(factory=list)
+    events: list[TracingEvent] = field(factory=list)
     flight: list[Message] = field(factory=list)
     held: dict[MemberId, tuple[Message, ...]] = field(factory=dict)
 
@@ -123,8 +123,8 @@ class _Recorder:
     def start_all(self) -> None:
         for id_ in self.ids:
             snapshot = self.plan.snapshot if id_ <= self.plan.nodes else Snapshot()
-            stable = Stable(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
-            member, events = start(id_, self.plan.config, stable, self.plan.dialect)
+            stable = PersistentState(log=Log((), snapshot.index, snapshot.term), snapshot=snapshot)
+            member, events = start_member(id_, self.plan.config, stable, self.plan.dialect)
             self.events.extend(events)
             if id_ <= self.plan.nodes and not snapshot.index:
                 peers = self.ids[: self.plan.nodes]
@@ -132,7 +132,7 @@ class _Recorder:
                 self.events.extend(events)
             self.members[id_] = member
 
-    def put(self, id_: MemberId, happened: tuple[Member, tuple[Event, ...]]) -> None:
+    def put(self, id_: MemberId, happened: tuple[Member, tuple[TracingEvent, ...]]) -> None:
         self.members[id_], events = happened
         self.events.extend(events)
 
@@ -150,10 +150,10 @@ class _Recorder:
         if member is None:
             return
         if member.out and id_ in self.held:
-            self.members[id_] = persist(member)
+            self.members[id_] = persist_ready(member)
             self.flight.extend(self.held.pop(id_))
         elif member.to_apply and self.rng.random() < 0.8:
-            self.put(id_, apply_next(member))
+            self.put(id_, apply_next_conf_change(member))
         elif member.out:
             self.put(id_, advance(member, self.plan.dialect))
         elif ready.has_ready(member.raw):
@@ -183,7 +183,7 @@ class _Recorder:
 
     def do_propose(self, id_: MemberId) -> None:
         if id_ in self.members:
-            entries = (unplaced("x"),) * self.rng.choice((1, 1, 1, 2, 3))
+            entries = (new_proposal_entry("x"),) * self.rng.choice((1, 1, 1, 2, 3))
             self.tell(id_, Message(MessageType.PROP, id_, id_, entries=entries))
 
     def do_read(self, id_: MemberId) -> None:
@@ -220,7 +220,7 @@ class _Recorder:
     def do_change_conf(self, id_: MemberId) -> None:
         if self.leads(id_):
             change = self.some_change(self.members[id_].node.configuration)
-            entry = unplaced(change=change)
+            entry = new_proposal_entry(change=change)
             self.tell(id_, Message(MessageType.PROP, id_, id_, entries=(entry,)))
 
     def some_change(self, now: Configuration) -> ConfChange:
@@ -237,7 +237,7 @@ class _Recorder:
                 kind = ChangeType.ADD_NODE
             voters = voters | {node} if kind is ChangeType.ADD_NODE else voters - {node}
             singles.append(ConfChangeSingle(kind, node))
-        return ConfChange(tuple(singles), self.rng.choice(list(Transition)))
+        return ConfChange(tuple(singles), self.rng.choice(list(ConfChangeTransition)))
 
     # -- network and machine actions ----------------------------------------------------------
 
@@ -269,4 +269,6 @@ class _Recorder:
             stable = before.disk
             if before.writing is not None and self.rng.random() < 0.5:
                 stable = before.writing
-            self.put(id_, start(id_, self.plan.config, stable, self.plan.dialect, after=before))
+            self.put(
+                id_, start_member(id_, self.plan.config, stable, self.plan.dialect, after=before)
+            )

@@ -7,17 +7,17 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.core.support.errors import BadInput
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.read import read_trace
-from wavetank.selftest.conformance.raft_trace.validate import Assumptions, validate
+from wavetank.selftest.conformance.raft_trace.validate import Assumptions, validate_trace
 from wavetank.selftest.conformance.raft_trace.verdict import (
     TraceResult,
     TraceStatus,
     format_summary,
 )
-from wavetank.selftest.conformance.suite import Report, Suite
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
 
-TraceFile = tuple[str, tuple[Event, ...]]
+TraceFile = tuple[str, tuple[TracingEvent, ...]]
 """The name of a file and its events."""
 
 
@@ -43,9 +43,9 @@ class TraceSuite(Suite[TraceFile, TraceResult]):
 
     def run(self, case: TraceFile) -> list[TraceResult]:
         file, events = case
-        return [validate(events, file, self.assumptions)]
+        return [validate_trace(events, file, self.assumptions)]
 
-    def summary(self, report: Report[TraceFile, TraceResult]) -> str:
+    def summary(self, report: SuiteReport[TraceFile, TraceResult]) -> str:
         """Return a line for each trace and, if there are several, a line with the totals."""
         verdicts = report.results
         lines = list(map(format_summary, verdicts))
@@ -58,5 +58,5 @@ class TraceSuite(Suite[TraceFile, TraceResult]):
             )
         return "\n".join(lines)
 
-    def as_json(self, report: Report[TraceFile, TraceResult]) -> Any:
+    def as_json(self, report: SuiteReport[TraceFile, TraceResult]) -> Any:
         return [each.as_json() for each in report.results]

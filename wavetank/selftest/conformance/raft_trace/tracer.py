@@ -21,17 +21,17 @@ from attrs import frozen
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.conf_change import ChangeType, ConfChange, Configuration
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Node, Role
-from wavetank.model.raft.progress import Progress, ProgressState, update
-from wavetank.model.raft.transfer import role_in_words
+from wavetank.model.raft.node import NO_MEMBER, Node, Role
+from wavetank.model.raft.progress import Progress, ProgressState, maybe_update
+from wavetank.model.raft.transfer import role_display_name
 from wavetank.model.semantic_types import Index, Term
-from wavetank.selftest.conformance.raft_trace.event import Event, TraceMessage
+from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 
-Events = tuple[Event, ...]
+Events = tuple[TracingEvent, ...]
 
 
 @frozen
-class Dialect:
+class TracerDialect:
     """The differences between versions of the tracer.
 
     - ``conf_at_start``: a node writes ApplyConfChange when it takes its configuration from storage
@@ -47,11 +47,11 @@ class Dialect:
     advance: bool = False
 
 
-NEWEST = Dialect()
+NEWEST_DIALECT = TracerDialect()
 
-ROLE_NAMES = {role: role_in_words(role) for role in Role}
+ROLE_NAMES = {role: role_display_name(role) for role in Role}
 
-RECEIVED = {
+RECEIVE_EVENT_NAMES = {
     MessageType.APP: "ReceiveAppendEntriesRequest",
     MessageType.HEARTBEAT: "ReceiveAppendEntriesRequest",
     MessageType.SNAP: "ReceiveAppendEntriesRequest",
@@ -60,19 +60,23 @@ RECEIVED = {
     MessageType.VOTE: "ReceiveRequestVoteRequest",
     MessageType.VOTE_RESP: "ReceiveRequestVoteResponse",
 }
-SENT = {kind: name.replace("Receive", "Send") for kind, name in RECEIVED.items()}
+SEND_EVENT_NAMES = {
+    kind: name.replace("Receive", "Send") for kind, name in RECEIVE_EVENT_NAMES.items()
+}
 
-ACTION_NAMES = {
+CONF_CHANGE_ACTION_NAMES = {
     ChangeType.ADD_NODE: "AddNewServer",
     ChangeType.REMOVE_NODE: "RemoveServer",
     ChangeType.ADD_LEARNER_NODE: "AddLearner",
 }
 
 
-def node_event(name: str, node: Node, message: TraceMessage | None = None, **more: Any) -> Event:
+def node_event(
+    name: str, node: Node, message: TraceMessage | None = None, **more: Any
+) -> TracingEvent:
     """Return an event with the node's current state. ``more`` sets further fields."""
     configuration = node.configuration
-    return Event(
+    return TracingEvent(
         name,
         node.id,
         node.term,
@@ -87,7 +91,7 @@ def node_event(name: str, node: Node, message: TraceMessage | None = None, **mor
     )
 
 
-def trace_message(message: Message) -> TraceMessage:
+def to_trace_message(message: Message) -> TraceMessage:
     """Return the traced fields of a message."""
     snapshot = message.snapshot if message.type is MessageType.SNAP else None
     return TraceMessage(
@@ -105,21 +109,21 @@ def trace_message(message: Message) -> TraceMessage:
     )
 
 
-def step_events(before: Node, message: Message, after: Node, dialect: Dialect) -> Events:
+def step_events(before: Node, message: Message, after: Node, dialect: TracerDialect) -> Events:
     """Return the events written while ``before`` handles ``message`` and becomes ``after``."""
     events: Events = ()
-    received = RECEIVED.get(message.type)
+    received = RECEIVE_EVENT_NAMES.get(message.type)
     if received is not None:
-        events = (node_event(received, before, trace_message(message)),)
+        events = (node_event(received, before, to_trace_message(message)),)
     if after is before:
         return events
     now = before
     if entered_newer_term(before, message, after):
-        now = evolve(before, term=message.term, vote=NONE, role=Role.FOLLOWER)
+        now = evolve(before, term=message.term, vote=NO_MEMBER, role=Role.FOLLOWER)
         events = (*events, node_event("BecomeFollower", now))
     return (
         *events,
-        *role_events(now, after),
+        *role_change_events(now, after),
         *snapshot_events(message, before, after, dialect),
         *appended_events(now, after, dialect),
         *commit_events(now, message, after),
@@ -140,7 +144,7 @@ def entered_newer_term(before: Node, message: Message, after: Node) -> bool:
     )
 
 
-def role_events(now: Node, after: Node) -> Events:
+def role_change_events(now: Node, after: Node) -> Events:
     """Return the event for the role that was entered, if any. Becoming a pre-candidate is not
     traced.
     """
@@ -156,7 +160,7 @@ def role_events(now: Node, after: Node) -> Events:
     return ()
 
 
-def snapshot_events(message: Message, before: Node, after: Node, dialect: Dialect) -> Events:
+def snapshot_events(message: Message, before: Node, after: Node, dialect: TracerDialect) -> Events:
     """Return the event for an installed snapshot's configuration, which replaces an empty one."""
     if message.type is not MessageType.SNAP or not dialect.conf_at_start:
         return ()
@@ -166,7 +170,7 @@ def snapshot_events(message: Message, before: Node, after: Node, dialect: Dialec
     return (node_event("ApplyConfChange", empty, newconf=after.configuration.voters),)
 
 
-def appended_events(now: Node, after: Node, dialect: Dialect) -> Events:
+def appended_events(now: Node, after: Node, dialect: TracerDialect) -> Events:
     """Return the events for the entries that a leader appends, with its log before the append."""
     if after.role is not Role.LEADER or after.log is now.log:
         return ()
@@ -177,21 +181,21 @@ def appended_events(now: Node, after: Node, dialect: Dialect) -> Events:
         if entry.change is None:
             normal += 1
             continue
-        changes = traced_changes(entry.change)
+        changes = traced_conf_changes(entry.change)
         if changes:
             events = (*events, node_event("ChangeConf", leading, changes=changes))
     count = 1 if dialect.one_replicate else normal
     return (*events, *(node_event("Replicate", leading) for _ in range(count)))
 
 
-def traced_changes(change: ConfChange) -> tuple[tuple[int, str], ...]:
+def traced_conf_changes(change: ConfChange) -> tuple[tuple[int, str], ...]:
     """Return the traced part of a change, which omits the transition and members that are only
     updated.
     """
     return tuple(
-        (single.node, ACTION_NAMES[single.type])
+        (single.node, CONF_CHANGE_ACTION_NAMES[single.type])
         for single in change.changes
-        if single.type in ACTION_NAMES
+        if single.type in CONF_CHANGE_ACTION_NAMES
     )
 
 
@@ -204,7 +208,7 @@ def commit_events(now: Node, message: Message, after: Node) -> Events:
     progress: Progress | None = now.progress.get(message.source)
     if progress is None:
         return ()
-    if update(progress, message.index) is None and not (
+    if maybe_update(progress, message.index) is None and not (
         progress.match == message.index and progress.state is ProgressState.PROBE
     ):
         return ()
@@ -223,7 +227,7 @@ def sent_events(before: Node, now: Node, after: Node) -> Events:
         messages = tuple(sorted(messages, key=lambda message: message.target))
     events = []
     for message in messages:
-        name = SENT.get(message.type)
+        name = SEND_EVENT_NAMES.get(message.type)
         if name is None:
             continue
         sender = after
@@ -231,16 +235,16 @@ def sent_events(before: Node, now: Node, after: Node) -> Events:
             sender = evolve(after, vote=now.vote)
         own = after.progress.get(after.id) if message.type is MessageType.APP else None
         more = {} if own is None else {"match": own.match, "next": own.next}
-        events.append(node_event(name, sender, trace_message(message), **more))
+        events.append(node_event(name, sender, to_trace_message(message), **more))
     return tuple(events)
 
 
-def applied_events(before: Node, after: Node) -> Events:
+def apply_conf_change_events(before: Node, after: Node) -> Events:
     """Return the events written while a node applies a configuration change."""
     changed = evolve(before, configuration=after.configuration)
     events: Events = (
         node_event("ApplyConfChange", before, newconf=after.configuration.voters),
-        *role_events(changed, after),
+        *role_change_events(changed, after),
     )
     is_voter = after.id in after.progress and not after.is_learner
     if after.role is Role.LEADER and is_voter:
@@ -248,14 +252,14 @@ def applied_events(before: Node, after: Node) -> Events:
     return (*events, *sent_events(before, before, after))
 
 
-def start_events(node: Node, dialect: Dialect) -> Events:
+def start_events(node: Node, dialect: TracerDialect) -> Events:
     """Return the events written while a node starts from storage. At first it knows only its
     log.
     """
     first = evolve(
         node,
         term=0,
-        vote=NONE,
+        vote=NO_MEMBER,
         commit=node.log.compacted,
         applied=node.log.compacted,
         configuration=Configuration(),

@@ -11,12 +11,12 @@ from collections.abc import Iterator
 
 from wavetank.model.evolve import evolve
 from wavetank.model.raft.message import Message, MessageType
-from wavetank.model.raft.node import NONE, Role
+from wavetank.model.raft.node import NO_MEMBER, Role
 from wavetank.model.raft.progress import Progress, ProgressState, become_probe
 from wavetank.model.raft.read import may_serve_reads
 from wavetank.model.raft.transfer import abort_transfer
 from wavetank.model.semantic_types import Index, MemberId
-from wavetank.selftest.conformance.raft_trace.event import Event
+from wavetank.selftest.conformance.raft_trace.event import TracingEvent
 from wavetank.selftest.conformance.raft_trace.member import (
     Member,
     advance,
@@ -26,33 +26,33 @@ from wavetank.selftest.conformance.raft_trace.member import (
 )
 from wavetank.selftest.conformance.raft_trace.possible_steps import StepContext
 
-Members = Iterator[Member]
+MemberStates = Iterator[Member]
 
 
-def levels(member: Member, here: StepContext) -> Iterator[list[Member]]:
+def states_by_untraced_step_count(member: Member, here: StepContext) -> Iterator[list[Member]]:
     """Yield the node as it is, then its states after one untraced step, then after two."""
     yield [member]
-    first = list(_after_one_step(member, here))
+    first = list(_states_after_untraced_step(member, here))
     yield first
-    yield [twice for once in first for twice in _after_one_step(once, here)]
+    yield [twice for once in first for twice in _states_after_untraced_step(once, here)]
 
 
-def _after_one_step(member: Member, here: StepContext) -> Members:
-    yield from after_advance(member, here)
-    yield from as_pre_candidate(member, here)
-    yield from with_size_limit(member, here)
-    yield from after_lease_expiry(member)
-    yield from with_step_down_on_removal(member, here)
+def _states_after_untraced_step(member: Member, here: StepContext) -> MemberStates:
+    yield from states_after_advance(member, here)
+    yield from states_as_pre_candidate(member, here)
+    yield from states_with_message_size_limit(member, here)
+    yield from states_after_lease_expiry(member)
+    yield from states_with_removal_step_down(member, here)
     if member.node.role is Role.LEADER:
-        yield from after_transport_reports(member, here)
-        yield from after_compaction(member, here)
-        yield from after_transfer_timeout(member)
-        yield from during_transfer(member)
-        yield from after_quorum_check(member, here)
-        yield from with_pending_reads(member, here)
+        yield from states_after_transport_reports(member, here)
+        yield from states_after_compaction(member, here)
+        yield from states_after_transfer_timeout(member)
+        yield from states_during_transfer(member)
+        yield from states_after_quorum_check(member, here)
+        yield from states_with_pending_reads(member, here)
 
 
-def after_advance(member: Member, here: StepContext) -> Members:
+def states_after_advance(member: Member, here: StepContext) -> MemberStates:
     """Yield the node after Advance, if that writes no event."""
     if member.out:
         after, events = advance(member, here.dialect)
@@ -60,7 +60,7 @@ def after_advance(member: Member, here: StepContext) -> Members:
             yield after
 
 
-def as_pre_candidate(member: Member, here: StepContext) -> Members:
+def states_as_pre_candidate(member: Member, here: StepContext) -> MemberStates:
     """Yield the node after its election timer has fired, which is not traced with PreVote."""
     node = member.node
     if node.config.pre_vote and here.event.role == "StatePreCandidate":
@@ -71,7 +71,7 @@ def as_pre_candidate(member: Member, here: StepContext) -> Members:
             yield after
 
 
-def events_of_step(here: StepContext) -> Iterator[Event]:
+def events_of_step(here: StepContext) -> Iterator[TracingEvent]:
     """Yield the events that the node writes in one step from here, as far as the trace shows."""
     yield here.event
     for event in here.coming[1:]:
@@ -80,7 +80,7 @@ def events_of_step(here: StepContext) -> Iterator[Event]:
         yield event
 
 
-def with_size_limit(member: Member, here: StepContext) -> Members:
+def states_with_message_size_limit(member: Member, here: StepContext) -> MemberStates:
     """Yield the node with a message size limit. The trace shows entry counts, not sizes."""
     if member.node.role is Role.FOLLOWER:
         return
@@ -94,14 +94,14 @@ def with_size_limit(member: Member, here: StepContext) -> Members:
         yield with_node(member, evolve(member.node, config=config))
 
 
-def after_lease_expiry(member: Member) -> Members:
+def states_after_lease_expiry(member: Member) -> MemberStates:
     """Yield the node after the leader's lease has expired without contact."""
     node = member.node
     if node.config.check_quorum and node.election_elapsed < node.config.election_timeout:
         yield with_node(member, evolve(node, election_elapsed=node.config.election_timeout))
 
 
-def with_step_down_on_removal(member: Member, here: StepContext) -> Members:
+def states_with_removal_step_down(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader configured to step down when it is removed."""
     node = member.node
     if here.event.name == "ApplyConfChange" and node.role is Role.LEADER:
@@ -109,7 +109,7 @@ def with_step_down_on_removal(member: Member, here: StepContext) -> Members:
         yield with_node(member, evolve(node, config=config))
 
 
-def after_transport_reports(member: Member, here: StepContext) -> Members:
+def states_after_transport_reports(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader after the transport has reported unreachable peers or a snapshot's
     status.
     """
@@ -117,7 +117,7 @@ def after_transport_reports(member: Member, here: StepContext) -> Members:
     if here.event.name in ("Ready", "Advance", "BecomeFollower"):
         return
     lost: list[MemberId] = []
-    for peer, progress in _followers(member):
+    for peer, progress in _follower_progress(member):
         if progress.state is ProgressState.SNAPSHOT:
             for reject in (False, True):
                 message = Message(MessageType.SNAP_STATUS, peer, node.id, reject=reject)
@@ -125,26 +125,26 @@ def after_transport_reports(member: Member, here: StepContext) -> Members:
         elif progress.state is ProgressState.REPLICATE:
             lost.append(peer)
     for peer in lost:
-        yield _unreachable(member, [peer], here)
-        yield from _unreachable_before(member, peer)
+        yield _report_unreachable(member, [peer], here)
+        yield from _states_if_unreachable_earlier(member, peer)
     if len(lost) > 1:
-        yield _unreachable(member, lost, here)
+        yield _report_unreachable(member, lost, here)
 
 
-def _followers(member: Member) -> Iterator[tuple[MemberId, Progress]]:
+def _follower_progress(member: Member) -> Iterator[tuple[MemberId, Progress]]:
     for peer, progress in member.node.progress.items():
         if peer != member.node.id:
             yield peer, progress
 
 
-def _unreachable(member: Member, peers: list[MemberId], here: StepContext) -> Member:
+def _report_unreachable(member: Member, peers: list[MemberId], here: StepContext) -> Member:
     for peer in peers:
         message = Message(MessageType.UNREACHABLE, peer, member.node.id)
         member, _ = deliver_message(member, message, here.dialect)
     return member
 
 
-def _unreachable_before(member: Member, peer: MemberId) -> Members:
+def _states_if_unreachable_earlier(member: Member, peer: MemberId) -> MemberStates:
     """Yield the leader as if the report preceded its latest message, which was then an identical
     probe.
     """
@@ -155,7 +155,7 @@ def _unreachable_before(member: Member, peer: MemberId) -> Members:
         yield with_node(member, node)
 
 
-def after_compaction(member: Member, here: StepContext) -> Members:
+def states_after_compaction(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader after a log compaction, so that it sends a snapshot or nothing at all.
 
     The compaction index is not traced. Both the lowest required and the highest possible index are
@@ -166,11 +166,11 @@ def after_compaction(member: Member, here: StepContext) -> Members:
         for e in events_of_step(here)
         if e.message is not None and e.message.type == MessageType.SNAP.value
     ]
-    followers = [progress for _, progress in _followers(member)]
+    followers = [progress for _, progress in _follower_progress(member)]
     if snapshots:
         index = max(snapshots)
         ends = {index, *(p.next for p in followers), *(p.match + 1 for p in followers)}
-        ends |= {1 + previous for previous in _previous_indexes(member, here)}
+        ends |= {1 + previous for previous in _indexes_needed_for_append(member, here)}
         places = [(index, end) for end in sorted(ends) if end <= index]
     else:
         # A follower that has not been active recently is sent no snapshot.
@@ -185,7 +185,7 @@ def after_compaction(member: Member, here: StepContext) -> Members:
             yield shorter
 
 
-def _previous_indexes(member: Member, here: StepContext) -> Iterator[Index]:
+def _indexes_needed_for_append(member: Member, here: StepContext) -> Iterator[Index]:
     """Yield the indexes that the log would need to contain to send a MsgApp instead."""
     message = here.event.message
     if message is None or not here.event.name.startswith("Receive"):
@@ -196,24 +196,24 @@ def _previous_indexes(member: Member, here: StepContext) -> Iterator[Index]:
                 yield event.message.index
 
 
-def after_transfer_timeout(member: Member) -> Members:
+def states_after_transfer_timeout(member: Member) -> MemberStates:
     """Yield the leader after a leadership transfer has timed out."""
     node = abort_transfer(member.node)
     if node is not member.node:
         yield with_node(member, node)
 
 
-def during_transfer(member: Member) -> Members:
+def states_during_transfer(member: Member) -> MemberStates:
     """Yield the leader during a leadership transfer, which delays leaving a joint configuration."""
     node = member.node
-    if node.configuration.auto_leave and node.transferee == NONE:
+    if node.configuration.auto_leave and node.transferee == NO_MEMBER:
         for peer in node.configuration.voters:
             if peer != node.id:
                 yield with_node(member, evolve(node, transferee=peer))
                 return
 
 
-def after_quorum_check(member: Member, here: StepContext) -> Members:
+def states_after_quorum_check(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader after a quorum check that found the quorum active."""
     node = member.node
     if node.config.check_quorum:
@@ -223,7 +223,7 @@ def after_quorum_check(member: Member, here: StepContext) -> Members:
             yield after
 
 
-def with_pending_reads(member: Member, here: StepContext) -> Members:
+def states_with_pending_reads(member: Member, here: StepContext) -> MemberStates:
     """Yield the leader with reads that arrived before it could serve any.
 
     Once it commits an entry, it resumes those reads by sending heartbeats.

@@ -11,26 +11,30 @@ from attrs import evolve, frozen
 
 from wavetank.model.raft.node import NodeConfig
 from wavetank.model.semantic_types import MemberId
-from wavetank.selftest.conformance.raft_trace import MAX_STATES
-from wavetank.selftest.conformance.raft_trace.event import Event, agrees, differences
+from wavetank.selftest.conformance.raft_trace import MAX_CANDIDATE_STATES
+from wavetank.selftest.conformance.raft_trace.event import (
+    TracingEvent,
+    describe_event_differences,
+    events_match,
+)
 from wavetank.selftest.conformance.raft_trace.inflight_limit import (
     DEFAULT_MAX_INFLIGHT,
     infer_max_inflight,
 )
 from wavetank.selftest.conformance.raft_trace.possible_steps import (
-    first_starts,
+    first_start_steps,
     possible_steps,
-    restarts,
+    restart_steps,
 )
 from wavetank.selftest.conformance.raft_trace.search import (
     APPEND_EVENTS,
-    Candidate,
-    Hypothesis,
-    Search,
+    CandidateNodeState,
+    ClusterHypothesis,
+    TraceSearch,
     with_lookahead,
 )
-from wavetank.selftest.conformance.raft_trace.tracer import Dialect, node_event
-from wavetank.selftest.conformance.raft_trace.untraced_steps import levels
+from wavetank.selftest.conformance.raft_trace.tracer import TracerDialect, node_event
+from wavetank.selftest.conformance.raft_trace.untraced_steps import states_by_untraced_step_count
 from wavetank.selftest.conformance.raft_trace.verdict import PossibleState, TraceResult, TraceStatus
 
 START_EVENTS = ("InitState", "ApplyConfChange", "BecomeFollower")
@@ -51,12 +55,12 @@ class Assumptions:
 
     check_quorum: bool | None = None
     max_inflight: int | None = None
-    states: int = MAX_STATES
+    states: int = MAX_CANDIDATE_STATES
     conf_change_validation: bool | None = None
 
 
-def validate(
-    events: Sequence[Event], file: str, assumptions: Assumptions = Assumptions()
+def validate_trace(
+    events: Sequence[TracingEvent], file: str, assumptions: Assumptions = Assumptions()
 ) -> TraceResult:
     """Return whether the model can produce the trace and, if not, the first event that it
     cannot.
@@ -69,8 +73,8 @@ def validate(
             each.event and each.event.name in APPEND_EVENTS for each in verdicts
         ):
             break  # validation decides only what a leader appends
-        for config in _configs(events, assumptions, validates=validates):
-            verdict = _search(events, file, config, assumptions, started)
+        for config in _candidate_node_configs(events, assumptions, validates=validates):
+            verdict = _validate_with_config(events, file, config, assumptions, started)
             if verdict.outcome is TraceStatus.EXPLAINED:
                 is_assumed = given is None and not validates
                 return evolve(verdict, assumed="Config.DisableConfChangeValidation" * is_assumed)
@@ -79,8 +83,8 @@ def validate(
     return max(undecided or verdicts, key=lambda verdict: verdict.explained)
 
 
-def _configs(
-    events: Sequence[Event], assumptions: Assumptions, *, validates: bool
+def _candidate_node_configs(
+    events: Sequence[TracingEvent], assumptions: Assumptions, *, validates: bool
 ) -> Iterator[NodeConfig]:
     """Yield the configurations that the nodes may have used. PreVote is visible in the trace."""
     pre_vote = any(event.role == "StatePreCandidate" for event in events)
@@ -98,9 +102,9 @@ def _configs(
         )
 
 
-def dialect_of(events: Sequence[Event]) -> Dialect:
+def detect_tracer_dialect(events: Sequence[TracingEvent]) -> TracerDialect:
     """Return the version of the tracer that best matches the trace."""
-    before: dict[MemberId, Event] = {}
+    before: dict[MemberId, TracingEvent] = {}
     run: dict[MemberId, list[str]] = defaultdict(list)
     starts_with_conf: Counter[bool] = Counter()
     each_entry = each_append = 0
@@ -117,7 +121,7 @@ def dialect_of(events: Sequence[Event]) -> Dialect:
                 each_append += names.count("Replicate") == 1
         before[event.node] = event
     found = {event.name for event in events}
-    return Dialect(
+    return TracerDialect(
         starts_with_conf[True] > starts_with_conf[False],
         each_append > each_entry,
         "Bootstrap" in found,
@@ -125,14 +129,14 @@ def dialect_of(events: Sequence[Event]) -> Dialect:
     )
 
 
-def _search(
-    events: Sequence[Event],
+def _validate_with_config(
+    events: Sequence[TracingEvent],
     file: str,
     config: NodeConfig,
     assumptions: Assumptions,
     started: float,
 ) -> TraceResult:
-    search = Search(config, dialect_of(events))
+    search = TraceSearch(config, detect_tracer_dialect(events))
     nodes = len({event.node for event in events})
     most = 0
     seen: Counter[MemberId] = Counter()
@@ -174,7 +178,7 @@ def _search(
     return TraceResult(TraceStatus.EXPLAINED, file, len(events), len(events), nodes, most, seconds)
 
 
-def nodes_with_unknown_logs(events: Sequence[Event]) -> set[MemberId]:
+def nodes_with_unknown_logs(events: Sequence[TracingEvent]) -> set[MemberId]:
     """Return the nodes that first appear with log entries whose terms are unknown."""
     seen: set[MemberId] = set()
     found = set()
@@ -186,24 +190,24 @@ def nodes_with_unknown_logs(events: Sequence[Event]) -> set[MemberId]:
 
 
 def _explain_failure(
-    search: Search, coming: Sequence[Event]
+    search: TraceSearch, coming: Sequence[TracingEvent]
 ) -> tuple[str, tuple[PossibleState, ...]]:
     """Return why the event is not explained, and the node's possible states."""
     event = coming[0]
     possible: list[PossibleState] = []
-    for world in search.worlds:
-        candidates = world.nodes.get(event.node, ())
+    for hypothesis in search.hypotheses:
+        candidates = hypothesis.nodes.get(event.node, ())
         if not candidates:
-            possible.extend(_closest_start(search, world, coming))
+            possible.extend(_closest_start(search, hypothesis, coming))
         for candidate in candidates:
-            possible.extend(_nearest_alternative(search, world, candidate, coming))
+            possible.extend(_nearest_alternative(search, hypothesis, candidate, coming))
     found = tuple(dict.fromkeys(possible))
     if not found:
         return f"node {event.node} has not started", ()
     if any(each.event is not None for each in found):
         return "no candidate state logs this event", found
     if event.name.startswith("Receive") and event.message is not None:
-        if any(world.network.matching(event.message) for world in search.worlds):
+        if any(hypothesis.network.matching(event.message) for hypothesis in search.hypotheses):
             return (
                 "a crash lost data that the sender had to persist before sending this message",
                 found,
@@ -213,7 +217,10 @@ def _explain_failure(
 
 
 def _nearest_alternative(
-    search: Search, world: Hypothesis, candidate: Candidate, coming: Sequence[Event]
+    search: TraceSearch,
+    hypothesis: ClusterHypothesis,
+    candidate: CandidateNodeState,
+    coming: Sequence[TracingEvent],
 ) -> Iterator[PossibleState]:
     """Yield the event nearest to the logged one that the candidate could have written."""
     member, event = candidate.member, coming[0]
@@ -221,13 +228,13 @@ def _nearest_alternative(
         yield PossibleState(candidate.expected[0].state(), candidate.expected[0])
         return
     state = node_event(event.name, member.node).state()
-    here = search.situation(world, coming)
+    here = search.situation(hypothesis, coming)
     if event.name == "InitState":
-        found = [option.events[0] for option in restarts(member, here)]
+        found = [option.events[0] for option in restart_steps(member, here)]
     else:
         found = [
             option.events[0]
-            for level in levels(member, here)
+            for level in states_by_untraced_step_count(member, here)
             for each in level
             for option in possible_steps(each, here)
             if option.events
@@ -235,20 +242,22 @@ def _nearest_alternative(
     if not found and event.message is not None and event.name.startswith("Receive"):
         found = [
             node_event(event.name, member.node, shown)
-            for shown in world.network.sent
+            for shown in hypothesis.network.sent
             if (shown.type, shown.source, shown.target)
             == (event.message.type, event.message.source, event.message.target)
         ]
-    nearest = min(found, key=lambda other: len(list(differences(event, other))), default=None)
-    if nearest is not None and agrees(event, nearest):
+    nearest = min(
+        found, key=lambda other: len(list(describe_event_differences(event, other))), default=None
+    )
+    if nearest is not None and events_match(event, nearest):
         nearest = None  # the node could write this, but the sender cannot have sent the message
     yield PossibleState(state, nearest)
 
 
 def _closest_start(
-    search: Search, world: Hypothesis, coming: Sequence[Event]
+    search: TraceSearch, hypothesis: ClusterHypothesis, coming: Sequence[TracingEvent]
 ) -> Iterator[PossibleState]:
     """Yield the ways in which a node that is new in the trace could have started."""
     if coming[0].name == "InitState":
-        for option in first_starts(search.situation(world, coming)):
+        for option in first_start_steps(search.situation(hypothesis, coming)):
             yield PossibleState(option.events[0].state(), option.events[0])

@@ -9,10 +9,14 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.selftest.conformance.raft_trace.event import Event, SourceLocation, differences
-from wavetank.selftest.conformance.result import Result
+from wavetank.selftest.conformance.raft_trace.event import (
+    SourceLocation,
+    TracingEvent,
+    describe_event_differences,
+)
+from wavetank.selftest.conformance.result import ConformanceResult
 
-STATES_SHOWN = 5
+MAX_SHOWN_STATES = 5
 """Number of possible states in the text output. The JSON output has all of them."""
 
 
@@ -35,11 +39,11 @@ class PossibleState:
     """
 
     state: str
-    event: Event | None = None
+    event: TracingEvent | None = None
 
 
 @frozen
-class TraceResult(Result):
+class TraceResult(ConformanceResult):
     """The result of validating one trace.
 
     ``most`` is the largest number of states that were possible at once, over all nodes. ``event``,
@@ -54,7 +58,7 @@ class TraceResult(Result):
     nodes: int
     most: int
     seconds: float
-    event: Event | None = None
+    event: TracingEvent | None = None
     possible: tuple[PossibleState, ...] = ()
     why: str = ""
     assumed: str = ""
@@ -80,7 +84,7 @@ class TraceResult(Result):
         return "\n".join(describe_result(self))
 
     def as_json(self) -> dict[str, Any]:
-        return as_json(self)
+        return result_to_json(self)
 
 
 def describe_result(verdict: TraceResult) -> Iterator[str]:
@@ -91,12 +95,14 @@ def describe_result(verdict: TraceResult) -> Iterator[str]:
     where = verdict.file if event.place is None else event.place.sentence()
     yield f"{where}: {verdict.outcome.value}: {verdict.why}"
     yield f"  logged:   {event.sentence()}"
-    for possible in verdict.possible[:STATES_SHOWN]:
+    for possible in verdict.possible[:MAX_SHOWN_STATES]:
         yield f"  possible: {possible.state}"
         if possible.event is not None:
             yield f"            which logs {possible.event.sentence()}"
-            yield from (f"            {line}" for line in differences(event, possible.event))
-    hidden = len(verdict.possible) - STATES_SHOWN
+            yield from (
+                f"            {line}" for line in describe_event_differences(event, possible.event)
+            )
+    hidden = len(verdict.possible) - MAX_SHOWN_STATES
     if hidden > 0:
         yield f"  ... and {hidden} more (use --json to list all)"
 
@@ -114,7 +120,7 @@ def format_summary(verdict: TraceResult) -> str:
     )
 
 
-def as_json(verdict: TraceResult) -> dict[str, Any]:
+def result_to_json(verdict: TraceResult) -> dict[str, Any]:
     """Return the result as JSON data. ``unexplained`` is null if the whole trace is explained."""
     event = verdict.event
     value: dict[str, Any] = {
@@ -142,7 +148,7 @@ def as_json(verdict: TraceResult) -> dict[str, Any]:
                     "event": None if each.event is None else each.event.sentence(),
                     "differences": []
                     if each.event is None
-                    else list(differences(event, each.event)),
+                    else list(describe_event_differences(event, each.event)),
                 }
                 for each in verdict.possible
             ],

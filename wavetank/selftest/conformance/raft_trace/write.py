@@ -6,20 +6,20 @@ import json
 from collections.abc import Iterable
 from typing import Any
 
-from wavetank.selftest.conformance.raft_trace.event import Event, TraceMessage
+from wavetank.selftest.conformance.raft_trace.event import TraceMessage, TracingEvent
 
 
-def as_lines(events: Iterable[Event]) -> str:
+def as_lines(events: Iterable[TracingEvent]) -> str:
     """Return the trace as text, with one event per line."""
-    return "".join(as_line(event) + "\n" for event in events)
+    return "".join(format_event_line(event) + "\n" for event in events)
 
 
-def as_line(event: Event) -> str:
+def format_event_line(event: TracingEvent) -> str:
     """Return one event as a line, with the tag that the library's TLA+ specification expects."""
     return json.dumps({"tag": "trace", "event": _encode_event(event)}, separators=(",", ":"))
 
 
-def _encode_event(event: Event) -> dict[str, Any]:
+def _encode_event(event: TracingEvent) -> dict[str, Any]:
     value: dict[str, Any] = {
         "name": event.name,
         "nid": str(event.node),
@@ -36,7 +36,7 @@ def _encode_event(event: Event) -> dict[str, Any]:
     return value
 
 
-def _encode_properties(event: Event) -> dict[str, Any]:
+def _encode_properties(event: TracingEvent) -> dict[str, Any]:
     if event.name in ("ChangeConf", "ApplyConfChange"):
         change: dict[str, Any] = {}
         if event.changes:

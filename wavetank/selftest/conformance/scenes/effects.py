@@ -12,7 +12,7 @@ from typing import Any
 
 from wavetank.model.api.quantity import parse_quantity
 
-IGNORED_FIELDS = re.compile(
+IGNORED_FIELD_PATTERN = re.compile(
     r".*(resourceVersion|observedGeneration|lastPhaseTransitionTime)"
     r"|status\.(message|conditions\.(?!PodScheduled)\w+\.message)"
     r"|status\.conditions\.DisruptionTarget\.lastTransitionTime"
@@ -21,7 +21,7 @@ IGNORED_FIELDS = re.compile(
 """Human-readable messages, and fields that the model does not write."""
 
 CYCLE, NO_OP_WRITE, READ = "cycle of ", "written as it was", "is read"
-INVALID_CONFIG = "it refuses its configuration"
+INVALID_CONFIG_MESSAGE = "it refuses its configuration"
 
 ALWAYS_RUN_PLUGINS = ("Filter NodeName", "Score ImageLocality")
 """Plugins that the real scheduler runs for every pod, and the model's skips where they do not
@@ -35,22 +35,24 @@ def changed_fields(old: Any, new: Any) -> Iterator[str]:
         yield "removed"
         return
     parts = [part for part in ("metadata", "spec", "status") if old.get(part) != new.get(part)]
-    was, now = (dict(f for p in parts for f in _fields(obj.get(p), p)) for obj in (old, new))
+    was, now = (
+        dict(f for p in parts for f in _flatten_fields(obj.get(p), p)) for obj in (old, new)
+    )
     if was == now:
         yield NO_OP_WRITE
     for path in sorted({*was, *now}):
         before, after = _normalise_value(path, was.get(path)), _normalise_value(path, now.get(path))
-        if before != after and not IGNORED_FIELDS.fullmatch(path):
+        if before != after and not IGNORED_FIELD_PATTERN.fullmatch(path):
             yield f"{path} = {'now' if after and 'Time' in path else after}"
 
 
-def _fields(value: Any, path: str) -> Iterator[tuple[str, Any]]:
+def _flatten_fields(value: Any, path: str) -> Iterator[tuple[str, Any]]:
     if isinstance(value, list):
         by = {"conditions": "type", "volumesAttached": "name"}.get(path.rpartition(".")[2])
         value = {each[by] if by else place: each for place, each in enumerate(value)}
     if isinstance(value, dict):
         for key, each in value.items():
-            yield from _fields(each, f"{path}.{key}")
+            yield from _flatten_fields(each, f"{path}.{key}")
     elif value:
         yield path, value
 
@@ -74,7 +76,7 @@ def sort_effects(done: list[str]) -> list[str]:
     return sorted(done, key=lambda each: "" if each.startswith(CYCLE) else each)
 
 
-def with_scores(
+def with_scheduler_scores(
     done: list[str], scores: Mapping[str, Mapping[str, Mapping[str, int]]]
 ) -> list[str]:
     """Add the scores (by pod, node and plugin). If several nodes tie for best, a binding names them

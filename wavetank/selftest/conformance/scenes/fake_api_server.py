@@ -13,14 +13,16 @@ from urllib.parse import unquote
 
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.kubernetes.record.real_server import KIND_BY_PLURAL
-from wavetank.selftest.conformance.scenes.metrics import GROUPS, metric_items
+from wavetank.selftest.conformance.scenes.metrics import LIST_KIND_BY_METRICS_API, metric_items
 from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
 
-_PATH = re.compile(r"/(?:api|apis/(?=[^/]+/v))/?((?:[^/]+/)??v\w+)(?:/namespaces/([^/]+))?/?(.*)")
-_DISCOVERABLE_KINDS = {"v1": ("Pod", "Service"), "apps/v1": ("Deployment",)} | dict.fromkeys(
-    GROUPS, ("Pod",)
+_API_PATH_PATTERN = re.compile(
+    r"/(?:api|apis/(?=[^/]+/v))/?((?:[^/]+/)??v\w+)(?:/namespaces/([^/]+))?/?(.*)"
 )
-_REASONS = {404: "NotFound", 409: "Conflict"}
+_DISCOVERABLE_KINDS = {"v1": ("Pod", "Service"), "apps/v1": ("Deployment",)} | dict.fromkeys(
+    LIST_KIND_BY_METRICS_API, ("Pod",)
+)
+_REASON_BY_STATUS_CODE = {404: "NotFound", 409: "Conflict"}
 _FIBRE_CHANNEL_PREFIX = "kubernetes.io/fc/"
 """The name prefix of Fibre Channel volumes, which need no attacher. The model uses only the part in
 brackets after it.
@@ -38,7 +40,7 @@ class FakeApiServer(ThreadingHTTPServer):
     request_queue_size = 64
 
     def __init__(self, store: SceneStore) -> None:
-        super().__init__(("127.0.0.1", 0), _Handler)
+        super().__init__(("127.0.0.1", 0), _ApiRequestHandler)
         self.store, self.lock = store, Condition()
         self.stirred = self.did = time.time()
         self.is_watched = self.is_over = False
@@ -46,16 +48,20 @@ class FakeApiServer(ThreadingHTTPServer):
     def answer(self, method: str, target: str, body: Any) -> tuple[int, Any]:
         """Return the status code and body for any request except a watch."""
         path, _, query = target.partition("?")
-        if not (found := _PATH.match(path)):
-            return 200, _groups(path)
+        if not (found := _API_PATH_PATTERN.match(path)):
+            return 200, _api_group_discovery(path)
         version, space, rest = found.groups()
         if not rest:
-            return 200, _resources(version)
+            return 200, _api_resource_discovery(version)
         plural, name, part, *_ = f"{rest}//".split("/")
         objects = list(self.store.objects.values())
-        if version in GROUPS:
+        if version in LIST_KIND_BY_METRICS_API:
             items = metric_items(objects, rest.split("/"), query.partition("app=")[2].split("&")[0])
-            return 200, {"apiVersion": version, "kind": GROUPS[version], "items": items}
+            return 200, {
+                "apiVersion": version,
+                "kind": LIST_KIND_BY_METRICS_API[version],
+                "items": items,
+            }
         if plural == "events":
             return 201, body
         kind = KIND_BY_PLURAL.get(plural, "")
@@ -73,18 +79,22 @@ class FakeApiServer(ThreadingHTTPServer):
         if verb not in ("get", "list"):
             self.lock.notify_all()
         if obj is None:
-            failure = {"status": "Failure", "code": code, "reason": _REASONS.get(code, "")}
+            failure = {
+                "status": "Failure",
+                "code": code,
+                "reason": _REASON_BY_STATUS_CODE.get(code, ""),
+            }
             return code, {"apiVersion": "v1", "kind": "Status"} | failure
         if verb == "list":
-            items = [each for each in obj if _is_selected(each, query)]
+            items = [each for each in obj if _matches_field_selector(each, query)]
             return 200, {
                 "metadata": {"resourceVersion": str(len(self.store.events))},
                 "items": items,
             }
-        return code, _scale(obj) if part == "scale" else obj
+        return code, _scale_subresource(obj) if part == "scale" else obj
 
 
-def _groups(path: str) -> Any:
+def _api_group_discovery(path: str) -> Any:
     if path == "/api":
         return {"versions": ["v1"]}
     versions = [
@@ -100,7 +110,7 @@ def _groups(path: str) -> Any:
     }
 
 
-def _resources(version: str) -> Any:
+def _api_resource_discovery(version: str) -> Any:
     rows = [
         {"name": KINDS[e].plural, "kind": e, "namespaced": True}
         for e in _DISCOVERABLE_KINDS.get(version, ())
@@ -109,7 +119,7 @@ def _resources(version: str) -> Any:
     return {"groupVersion": version, "resources": [*rows, scale] if "apps" in version else rows}
 
 
-def _scale(obj: Any) -> Any:
+def _scale_subresource(obj: Any) -> Any:
     spec = {"replicas": obj["spec"]["replicas"]}
     status = (
         spec
@@ -119,21 +129,21 @@ def _scale(obj: Any) -> Any:
     return obj | {"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": spec, "status": status}
 
 
-def _is_selected(obj: Any, query: str) -> bool:
+def _matches_field_selector(obj: Any, query: str) -> bool:
     """Return whether the object passes the field selector. A scheduler selects non-terminal
     pods.
     """
     return bool(obj) and f"status.phase!={obj.get('status', {}).get('phase')}" not in query
 
 
-def _encode(data: Any) -> bytes:
-    def in_full(told: re.Match[str]) -> str:
-        return re.sub(r'"(v\d+)"', rf'"{_FIBRE_CHANNEL_PREFIX}[\1]"', told[0])
+def _encode_response(data: Any) -> bytes:
+    def in_full(match: re.Match[str]) -> str:
+        return re.sub(r'"(v\d+)"', rf'"{_FIBRE_CHANNEL_PREFIX}[\1]"', match[0])
 
     return re.sub(r'"volumes(Attached|InUse)": \[.*?\]', in_full, json.dumps(data)).encode() + b"\n"
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _ApiRequestHandler(BaseHTTPRequestHandler):
     server: FakeApiServer
 
     def log_message(self, format: str, *args: Any) -> None:
@@ -149,7 +159,7 @@ class _Handler(BaseHTTPRequestHandler):
                 return self._watch(target)
             code, answer = served.answer(self.command, target, body)
             self._begin(code)
-            self.wfile.write(_encode(answer))
+            self.wfile.write(_encode_response(answer))
             served.stirred = time.time()
         return None
 
@@ -170,10 +180,10 @@ class _Handler(BaseHTTPRequestHandler):
         served.is_watched = True
         while not served.is_over:
             for type, obj, old in served.store.events[position:]:
-                if obj["kind"] == kind and _is_selected(obj, target):
-                    self.wfile.write(_encode({"type": type, "object": obj}))
-                elif obj["kind"] == kind and _is_selected(old, target):
-                    self.wfile.write(_encode({"type": "DELETED", "object": old}))
+                if obj["kind"] == kind and _matches_field_selector(obj, target):
+                    self.wfile.write(_encode_response({"type": type, "object": obj}))
+                elif obj["kind"] == kind and _matches_field_selector(old, target):
+                    self.wfile.write(_encode_response({"type": "DELETED", "object": old}))
                 served.stirred = time.time()
             position = len(served.store.events)
             served.lock.wait()

@@ -8,9 +8,12 @@ from typing import Any
 
 from wavetank.model.api.quantity import parse_quantity
 from wavetank.model.api.times import format_time
-from wavetank.model.controllers.autoscaling.metrics import LOAD, USAGE
+from wavetank.model.controllers.autoscaling.metrics import (
+    LOAD_ANNOTATION_PREFIX,
+    USAGE_ANNOTATION_PREFIX,
+)
 
-GROUPS = {
+LIST_KIND_BY_METRICS_API = {
     "metrics.k8s.io/v1beta1": "PodMetricsList",
     "custom.metrics.k8s.io/v1beta2": "MetricValueList",
     "external.metrics.k8s.io/v1beta1": "ExternalMetricValueList",
@@ -25,7 +28,7 @@ def metric_items(objects: list[Any], path: list[str], app: str) -> list[Any]:
     now = {"timestamp": format_time(int(time.time()))}
     match path:
         case ["pods"]:
-            used = {name: _usage(objects, app, name) for name in ("cpu", "memory")}
+            used = {name: _pod_usage_values(objects, app, name) for name in ("cpu", "memory")}
             return [
                 now | {"metadata": {"name": pod}, "window": "30s", "containers": [container]}
                 for pod in used["cpu"] | used["memory"]
@@ -34,13 +37,17 @@ def metric_items(objects: list[Any], path: list[str], app: str) -> list[Any]:
                 ]
             ]
         case ["pods", "*", metric]:
-            values = _usage(objects, app, metric)
+            values = _pod_usage_values(objects, app, metric)
         case [plural, name, metric]:
             such = [each for each in objects if plural.startswith(each["kind"].lower())]
-            values = {k: v for k, v in _annotated_values(such, LOAD + metric).items() if k == name}
+            values = {
+                k: v
+                for k, v in _annotated_values(such, LOAD_ANNOTATION_PREFIX + metric).items()
+                if k == name
+            }
         case _:
             scalers = [each for each in objects if each["kind"] == "HorizontalPodAutoscaler"]
-            values = _annotated_values(scalers, LOAD + path[0])
+            values = _annotated_values(scalers, LOAD_ANNOTATION_PREFIX + path[0])
     return [now | {"describedObject": {"name": k}, "value": v} for k, v in values.items()]
 
 
@@ -53,7 +60,7 @@ def _annotated_values(objects: list[Any], annotation: str) -> dict[str, str]:
     }
 
 
-def _usage(objects: list[Any], app: str, metric: str) -> dict[str, str]:
+def _pod_usage_values(objects: list[Any], app: str, metric: str) -> dict[str, str]:
     pods = [e for e in objects if e["kind"] == "Pod" and e["metadata"]["labels"]["app"] == app]
     takes_load = {
         each["metadata"]["name"]: "deletionTimestamp" not in each["metadata"]
@@ -61,7 +68,7 @@ def _usage(objects: list[Any], app: str, metric: str) -> dict[str, str]:
         for each in pods
         if each["status"]["phase"] == "Running"
     }
-    load = _annotated_values(objects, LOAD + metric).get(app)
+    load = _annotated_values(objects, LOAD_ANNOTATION_PREFIX + metric).get(app)
     share = ceil(parse_quantity(load or "0", 1000) / max(1, sum(takes_load.values())))
     shares = {name: f"{share * does}m" for name, does in takes_load.items() if load}
-    return shares | _annotated_values(pods, USAGE + metric)
+    return shares | _annotated_values(pods, USAGE_ANNOTATION_PREFIX + metric)

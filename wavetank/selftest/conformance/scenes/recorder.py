@@ -18,22 +18,29 @@ from wavetank.core.support.errors import BadInput
 from wavetank.core.support.processes import free_ports
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,
-    add_scores,
+    collect_scheduler_scores,
     require_programs,
     serve_in_thread,
 )
-from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON
-from wavetank.selftest.conformance.recorder import Script, component, run_scripts
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON_CONTENT_TYPE
+from wavetank.selftest.conformance.recorder import (
+    TimedCoroutine,
+    control_plane_process,
+    run_timed_coroutines,
+)
 from wavetank.selftest.conformance.scenes.effects import (
     ALWAYS_RUN_PLUGINS,
     CYCLE,
-    INVALID_CONFIG,
+    INVALID_CONFIG_MESSAGE,
     sort_effects,
-    with_scores,
+    with_scheduler_scores,
 )
 from wavetank.selftest.conformance.scenes.fake_api_server import FakeApiServer
 from wavetank.selftest.conformance.scenes.store import SceneStore
-from wavetank.selftest.conformance.scenes.tested_components import QUEUES_ROLE, ROLES
+from wavetank.selftest.conformance.scenes.tested_components import (
+    SCHEDULER_QUEUES_COMPONENT,
+    TESTED_COMPONENTS,
+)
 
 QUIET_SECONDS, STARTUP_QUIET_SECONDS, TIMEOUT_SECONDS = 0.4, 2.0, 90
 """Seconds of silence required after a move and after the start, and the timeout for both."""
@@ -41,8 +48,8 @@ QUIET_SECONDS, STARTUP_QUIET_SECONDS, TIMEOUT_SECONDS = 0.4, 2.0, 90
 MAX_CONCURRENT, START_INTERVAL = 60, 0.7
 """Maximum number of programs that run concurrently, and the seconds between their starts."""
 
-_CYCLE = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
-_EVALUATED = re.compile(
+_SCHEDULING_CYCLE_PATTERN = re.compile(r'"Attempting to schedule pod" .*?pod="\w+/(.+?)"')
+_PLUGIN_EVALUATION_PATTERN = re.compile(
     r'evaluation_total\{extension_point="(Filter|Score)",plugin="(\w+)".* (\d+)'
 )
 
@@ -54,32 +61,38 @@ class _RunningProgram:
         self.served, self.last = served, ""
         self.scores: dict[str, Any] = {}
         self.moved = time.time()
-        (self.port,) = free_ports(1) if scene["role"] == QUEUES_ROLE else (0,)
-        role, config = ROLES[scene["role"]], None
+        (self.port,) = free_ports(1) if scene["role"] == SCHEDULER_QUEUES_COMPONENT else (0,)
+        role, config = TESTED_COMPONENTS[scene["role"]], None
         flags = [f"--master=http://127.0.0.1:{served.server_port}", *role.options]
         flags.append("--authorization-always-allow-paths=/metrics")
         if role.program == "kube-scheduler":
-            config = {"clientConnection": {"contentType": JSON}, "parallelism": 1} | scene["config"]
+            config = {
+                "clientConnection": {"contentType": JSON_CONTENT_TYPE},
+                "parallelism": 1,
+            } | scene["config"]
         else:
-            flags += [f"--kube-api-content-type={JSON}", "--feature-gates=WatchListClient=false"]
+            flags += [
+                f"--kube-api-content-type={JSON_CONTENT_TYPE}",
+                "--feature-gates=WatchListClient=false",
+            ]
         options: dict[str, Any] = {"on_line": self.parse_line, "env": {"GOGC": "400"}}
-        self.process = component(
+        self.process = control_plane_process(
             programs / role.program, folder, *flags, port=self.port, config=config, **options
         )
 
     def parse_line(self, line: str) -> None:
         """Extract a scheduling cycle or a score from one line of the program's log."""
         self.last = line
-        if found := _CYCLE.search(line):
+        if found := _SCHEDULING_CYCLE_PATTERN.search(line):
             with self.served.lock:
                 self.served.store.done.append(CYCLE + found[1])
                 self.served.stirred = self.served.did = time.time()
-        add_scores(self.scores, line)
+        collect_scheduler_scores(self.scores, line)
 
-    def settle(self, quiet: float = QUIET_SECONDS) -> Script:
+    def settle(self, quiet: float = QUIET_SECONDS) -> TimedCoroutine:
         """Wait until the program is idle. Raises ``BadInput`` if it exits or stays busy."""
-        until, calm = time.time() + TIMEOUT_SECONDS, 0
-        while calm < 2:
+        until, idle_rounds = time.time() + TIMEOUT_SECONDS, 0
+        while idle_rounds < 2:
             yield max(time.time() + 0.05, self.served.stirred + quiet)
             self.process.check_running()
             if time.time() > until:
@@ -87,9 +100,9 @@ class _RunningProgram:
             threads = Path(f"/proc/{self.process.pid}/task").iterdir()
             sleeps = all(b") S " in (each / "stat").read_bytes() for each in threads)
             is_silent = self.served.is_watched and time.time() > self.served.stirred + quiet
-            calm = calm + 1 if sleeps and is_silent else 0
+            idle_rounds = idle_rounds + 1 if sleeps and is_silent else 0
 
-    def play(self, move: list[Any]) -> Script:
+    def play(self, move: list[Any]) -> TimedCoroutine:
         """Make a move. For ``next``, return ``after`` how many seconds the program acted again."""
         served, store, timing = self.served, self.served.store, {}
         if move[0] == "wait":
@@ -115,12 +128,14 @@ class _RunningProgram:
 
 def record_scenes(programs: Path, scenes: Sequence[Any]) -> Generator[Any, None, None]:
     """Yield each finished scene, with the effects (``done``) of its lines. Raises ``BadInput``."""
-    require_programs(programs, *sorted({ROLES[each["role"]].program for each in scenes}))
+    require_programs(
+        programs, *sorted({TESTED_COMPONENTS[each["role"]].program for each in scenes})
+    )
     scripts = [
-        (time.time() + place * START_INTERVAL, _record(programs, scene))
+        (time.time() + place * START_INTERVAL, _record_scene_steps(programs, scene))
         for place, scene in enumerate(scenes)
     ]
-    with closing(run_scripts(scripts, max_concurrent=MAX_CONCURRENT)) as steps:
+    with closing(run_timed_coroutines(scripts, max_concurrent=MAX_CONCURRENT)) as steps:
         yield from filter(None, steps)
 
 
@@ -130,7 +145,7 @@ def record_scene(programs: Path, scene: Any) -> Any:
     return recording
 
 
-def _record(programs: Path, scene: Any) -> Script:
+def _record_scene_steps(programs: Path, scene: Any) -> TimedCoroutine:
     store, lines = SceneStore(int(time.time())), []
     for move in scene["lines"][0]["moves"]:
         store.move(move)
@@ -144,7 +159,7 @@ def _record(programs: Path, scene: Any) -> Script:
         except BadInput:
             if not re.search("Invalid value|Required value|initializing profiles", take.last):
                 raise
-            return scene | {"lines": [scene["lines"][0] | {"done": [INVALID_CONFIG]}]}
+            return scene | {"lines": [scene["lines"][0] | {"done": [INVALID_CONFIG_MESSAGE]}]}
         evaluated: set[tuple[str, ...]] = set()
         for number, line in enumerate(scene["lines"]):
             timing = {}
@@ -152,7 +167,7 @@ def _record(programs: Path, scene: Any) -> Script:
                 if number or move[0] == "next":
                     timing = yield from take.play(move)
             with served.lock:
-                done = sort_effects(with_scores(store.done, take.scores))
+                done = sort_effects(with_scheduler_scores(store.done, take.scores))
                 store.done, take.scores = [], {}
             counted = _read_scheduler_metrics(take.port, folder, evaluated) if take.port else {}
             lines.append(line | counted | {"done": done} | (timing if number else {}))
@@ -169,7 +184,7 @@ def _read_scheduler_metrics(
         asking.request("GET", "/metrics")
         text = asking.getresponse().read().decode()
     found = re.findall(r'scheduler_pending_pods\{queue="(\w+)"\} ([1-9]\d*)', text)
-    new = set(_EVALUATED.findall(text)) - evaluated
+    new = set(_PLUGIN_EVALUATION_PATTERN.findall(text)) - evaluated
     evaluated |= new
     asked = {f"{point} {plugin}" for point, plugin, _ in new}.difference(ALWAYS_RUN_PLUGINS)
     return {"queues": {name: int(count) for name, count in found}, "asked": sorted(asked)}

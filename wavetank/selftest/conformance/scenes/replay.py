@@ -13,37 +13,43 @@ from wavetank.model.api.meta import key_of
 from wavetank.model.api.object_codec import decode_object, encode_object
 from wavetank.model.api.pod import Pod
 from wavetank.model.apiserver import requests
-from wavetank.model.apiserver.watch_cache import Cached
+from wavetank.model.apiserver.watch_cache import CachedObject
 from wavetank.model.client.controller import WatchEvent
-from wavetank.model.client.index import Cache
-from wavetank.model.client.lifecycle import due, notice
-from wavetank.model.client.process import Around, Process, hear, reconcile, why_not_reconcile
+from wavetank.model.client.index import InformerCache
+from wavetank.model.client.lifecycle import enqueue_due_keys, run_event_handlers
+from wavetank.model.client.process import (
+    Process,
+    ProcessEnvironment,
+    reconcile_queued_key,
+    resume_with_response,
+    why_not_reconcile,
+)
 from wavetank.model.client.view import View
 from wavetank.model.cluster.config import KubeConfig
 from wavetank.model.etcd.requests import KeyValue
 from wavetank.model.evolve import evolve
 from wavetank.model.scheduler.plugin import Plugin
-from wavetank.model.scheduler.profile import prepared
-from wavetank.model.scheduler.queue import profile_for, queue_of
+from wavetank.model.scheduler.profile import run_pre_filter_plugins
+from wavetank.model.scheduler.queue import pod_queue_state, profile_for_pod
 from wavetank.model.scheduler.snapshot import NodeInfo, Snapshot
 from wavetank.model.stored_names import stored_name
 from wavetank.selftest.conformance.scenes.effects import (
     ALWAYS_RUN_PLUGINS,
     CYCLE,
-    INVALID_CONFIG,
+    INVALID_CONFIG_MESSAGE,
     NO_OP_WRITE,
     READ,
     sort_effects,
-    with_scores,
+    with_scheduler_scores,
 )
 from wavetank.selftest.conformance.scenes.store import SceneStore, merge_patch
-from wavetank.selftest.conformance.scenes.tested_components import ROLES
+from wavetank.selftest.conformance.scenes.tested_components import TESTED_COMPONENTS
 
 START_TIME = 1_800_000_000
-MAX_STEPS = 500
+MAX_STEPS_PER_SECOND = 500
 """Maximum number of steps within one second. A controller that needs more does not converge."""
 
-EARLY_TOLERANCE = 0.5
+EARLY_TOLERANCE_SECONDS = 0.5
 """Seconds by which the recorder may have noted the start of a real timer too late."""
 
 
@@ -53,9 +59,14 @@ class _SceneReplay:
     """
 
     def __init__(self, scene: Any) -> None:
-        self.store, self.controller = SceneStore(START_TIME), ROLES[scene["role"]].controller
+        self.store, self.controller = (
+            SceneStore(START_TIME),
+            TESTED_COMPONENTS[scene["role"]].controller,
+        )
         self.scores: dict[str, Any] = {}
-        self._caches = dict.fromkeys((*self.controller.kinds, *self.controller.may_watch), Cache())
+        self._caches = dict.fromkeys(
+            (*self.controller.kinds, *self.controller.may_watch), InformerCache()
+        )
         self.asked: list[str] = []
         self._heard = 0
         self._plain: Any = self.controller.start
@@ -69,10 +80,12 @@ class _SceneReplay:
         self.process = Process(self.controller.name, memory)
 
     def _note_scores(self, pod: Pod, nodes: Sequence[NodeInfo], snapshot: Snapshot) -> None:
-        profile = profile_for(self._plain, pod)
+        profile = profile_for_pod(self._plain, pod)
         assert profile is not None
         self.scores[pod.metadata.name] = profile.weighed(pod, nodes, snapshot)
-        asked = {f"Filter {plugin.name}" for plugin, *_ in prepared(profile, pod, snapshot)}
+        asked = {
+            f"Filter {plugin.name}" for plugin, *_ in run_pre_filter_plugins(profile, pod, snapshot)
+        }
         asked |= {f"Score {name}" for name, _ in profile.scores(pod, nodes, snapshot)}
         self.asked = sorted(asked.difference(ALWAYS_RUN_PLUGINS))
 
@@ -87,13 +100,13 @@ class _SceneReplay:
         store, began, done = self.store, self.store.now, len(self.store.done)
         while store.now < began + seconds and not (until_done and len(store.done) > done):
             store.now = min((began + seconds, *(when for when, _ in self.process.later)))
-            self.process = due(self.process, store.now)
+            self.process = enqueue_due_keys(self.process, store.now)
             self.settle()
         return store.now - began
 
     def settle(self) -> None:
         """Run the process until it can only wait."""
-        for _ in range(MAX_STEPS):
+        for _ in range(MAX_STEPS_PER_SECOND):
             self._receive()
             if not self._is_answered():
                 if why_not_reconcile(self.controller, self.process):
@@ -103,12 +116,14 @@ class _SceneReplay:
 
     def queues(self) -> dict[str, int]:
         """Return the number of pods in each of a scheduler's queues."""
-        where = (queue_of(self.process, self._view, pod) for pod in self._view.list(Pod))
+        where = (pod_queue_state(self.process, self._view, pod) for pod in self._view.list(Pod))
         return dict(Counter(sorted(e for e in where if e not in ("", "waiting", "binding"))))
 
     def _reconcile(self) -> None:
         was = self.process.memory
-        stepped = reconcile(self.controller, self.process, Around(self._view))
+        stepped = reconcile_queued_key(
+            self.controller, self.process, ProcessEnvironment(self._view)
+        )
         self.process, now = stepped.process, stepped.process.memory
         if self.controller.configured is not None:
             began: Any = stepped.observed[0]
@@ -121,36 +136,42 @@ class _SceneReplay:
     def _receive(self) -> None:
         for type, data, _ in self.store.events[self._heard :]:
             if (cache := self._caches.get(data["kind"])) is not None:
-                obj, version = _decode(data)
+                obj, version = _decode_store_response(data)
                 key = key_of(obj)
                 event = WatchEvent(type, obj.kind, key, obj, self._view.get(obj.kind, key), version)
                 self._caches[obj.kind] = (
                     cache.discard(key)
                     if type == "DELETED"
-                    else cache.set(key, Cached(obj, version))
+                    else cache.set(key, CachedObject(obj, version))
                 )
-                self.process = notice(self.controller, self.process, self._view, (event,))
+                self.process = run_event_handlers(
+                    self.controller, self.process, self._view, (event,)
+                )
         self._heard = len(self.store.events)
 
     def _is_answered(self) -> bool:
         for number, running in self.process.running.items():
             (kind, key), (verb, body) = (
-                requests.target_of(running.request),
+                requests.request_target(running.request),
                 _verb_and_body(running.request),
             )
             if (verb, key.rpartition("/")[2]) not in self.store.held:
                 code, data = self.store.ask(verb, kind, key, body)
                 answer = requests.Response(
-                    code, "", "", *((None, 0) if data is None else _decode(data))
+                    code, "", "", *((None, 0) if data is None else _decode_store_response(data))
                 )
-                self.process = hear(self.process, Around(self._view), number, answer).process
+                self.process = resume_with_response(
+                    self.process, ProcessEnvironment(self._view), number, answer
+                ).process
                 return True
         return False
 
 
-def _decode(data: Any) -> tuple[Any, int]:
+def _decode_store_response(data: Any) -> tuple[Any, int]:
     if isinstance(data, list):
-        return tuple(KeyValue("", obj, at, at, 1) for obj, at in map(_decode, data)), 0
+        return tuple(
+            KeyValue("", obj, at, at, 1) for obj, at in map(_decode_store_response, data)
+        ), 0
     obj = decode_object(merge_patch(data, {"metadata": {"resourceVersion": None}}))
     return obj, int(data["metadata"]["resourceVersion"])
 
@@ -179,10 +200,10 @@ def differences(scene: Any) -> Iterator[str]:
     The model may omit a read or a no-op write, but must not add one.
     """
     try:
-        player, late = _SceneReplay(scene), ROLES[scene["role"]].late
+        player, late = _SceneReplay(scene), TESTED_COMPONENTS[scene["role"]].late
     except BadInput as error:
-        if scene["lines"][0]["done"] != [INVALID_CONFIG]:
-            yield f"{scene['name']}\n+{INVALID_CONFIG}: {error}"
+        if scene["lines"][0]["done"] != [INVALID_CONFIG_MESSAGE]:
+            yield f"{scene['name']}\n+{INVALID_CONFIG_MESSAGE}: {error}"
         return
     for number, line in enumerate(scene["lines"]):
         waited = 0
@@ -193,7 +214,10 @@ def differences(scene: Any) -> Iterator[str]:
                 if move[0] in ("wait", "next"):
                     waited = player.wait(move[1], until_done=move[0] == "next")
         player.settle()
-        actual, expected = sort_effects(with_scores(player.store.done, player.scores)), line["done"]
+        actual, expected = (
+            sort_effects(with_scheduler_scores(player.store.done, player.scores)),
+            line["done"],
+        )
         if player.scores and "asked" in line:
             actual, expected = actual + player.asked, expected + line["asked"]
         player.store.done, player.scores = [], {}
@@ -208,7 +232,7 @@ def differences(scene: Any) -> Iterator[str]:
                 [*actual, f"queues {player.queues()}"],
                 [*expected, f"queues {line['queues']}"],
             )
-        if not -EARLY_TOLERANCE <= line.get("after", waited) - waited <= late:
+        if not -EARLY_TOLERANCE_SECONDS <= line.get("after", waited) - waited <= late:
             actual, expected = (
                 [*actual, f"after {waited} s"],
                 [*expected, f"after {line['after']} s"],

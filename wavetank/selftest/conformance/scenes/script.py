@@ -34,7 +34,7 @@ from wavetank.core.support.errors import BadInput
 from wavetank.model.api.kind_table import KINDS
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.scenes.store import merge_patch
-from wavetank.selftest.conformance.scenes.tested_components import ROLES
+from wavetank.selftest.conformance.scenes.tested_components import TESTED_COMPONENTS
 
 
 @cache
@@ -54,22 +54,22 @@ def bundled_scenes() -> Iterator[dict[str, Any]]:
                     config = _expand_macros("config", "", lines.pop(0).split()[1:])
                 existing: set[tuple[str, str]] = set()
                 parsed = [
-                    {"said": line, "moves": list(_parse_moves(line, existing))} for line in lines
+                    {"said": line, "moves": list(_parse_steps(line, existing))} for line in lines
                 ]
                 yield {"name": f"{role}: {name}", "role": role, "config": config, "lines": parsed}
 
 
-def _parse_moves(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
+def _parse_steps(line: str, existing: set[tuple[str, str]]) -> Iterator[list[Any]]:
     known = _load_yaml("words")
     for move in line.split(";"):
         first, *words = move.split()
         if numbers := re.search(r"\{(\d+)\.\.(\d+)\}", move):
             for number in range(int(numbers[1]), int(numbers[2]) + 1):
-                yield from _parse_moves(
+                yield from _parse_steps(
                     move.replace(numbers[0], "#").replace("#", str(number)), existing
                 )
         elif first in known["moves"]:
-            yield from _parse_moves(known["moves"][first].replace("$", " ".join(words)), existing)
+            yield from _parse_steps(known["moves"][first].replace("$", " ".join(words)), existing)
         elif first in known:
             kind, name = known["kinds"].get(first, first), words.pop(0)
             start = [] if (kind, name) in existing else ["new"]
@@ -88,14 +88,14 @@ def _expand_macros(kind: str, name: str, words: list[str]) -> Any:
         text = known[word].replace("$0", name)
         for number, value in enumerate([*values.split(":"), "", "", ""], 1):
             text = text.replace(f"${number}", value)
-        for path, value in json.loads(_as_json(text)).items():
+        for path, value in json.loads(_shorthand_to_json(text)).items():
             nested = reduce(lambda inner, key: {key: inner}, reversed(path.split(".")), value)
             found = merge_patch(found, nested, is_patch=True)
     return found
 
 
 @cache
-def _as_json(text: str) -> str:
+def _shorthand_to_json(text: str) -> str:
     for short, long in _load_yaml("words")["short"].items():
         text = text.replace(short, long)
     return json.dumps(yaml.safe_load(f"{{{text}}}"))
@@ -106,25 +106,26 @@ def read_scenes(path: Path) -> Iterator[Any]:
     for number, scene in read_json_lines(path, "one recorded scene"):
         match scene:
             case {"name": str(), "role": str(role), "config": {}, "lines": [_, *_]} if (
-                role in ROLES and all(map(_is_line, scene["lines"]))
+                role in TESTED_COMPONENTS and all(map(_is_valid_recorded_line, scene["lines"]))
             ):
                 yield scene
             case _:
                 raise BadInput(
-                    f"{path}:{number}: expected a scene with name, role ({', '.join(ROLES)}), "
+                    f"{path}:{number}: expected a scene with "
+                    f"name, role ({', '.join(TESTED_COMPONENTS)}), "
                     "config, and lines with said, moves and done"
                 )
 
 
-def _is_line(line: Any) -> bool:
+def _is_valid_recorded_line(line: Any) -> bool:
     match line:
         case {"said": str(), "moves": [*moves], "done": [*done]}:
-            return all(isinstance(each, str) for each in done) and all(map(_is_move, moves))
+            return all(isinstance(each, str) for each in done) and all(map(_is_valid_step, moves))
         case _:
             return False
 
 
-def _is_move(move: Any) -> bool:
+def _is_valid_step(move: Any) -> bool:
     match move:
         case ["put", str(kind), str(), {}] | ["delete" | "replace", str(kind), str()]:
             return kind in KINDS

@@ -18,7 +18,7 @@ MERGE_KEYS = {"conditions": "type"} | dict.fromkeys(
 )
 """The lists that are merged item by item, each with its merge key."""
 
-_FROM_NOW = re.compile(r"T([+-]\d+)")
+_RELATIVE_TIME_PATTERN = re.compile(r"T([+-]\d+)")
 
 
 def merge_patch(old: Any, new: Any, key: str = "", *, is_patch: bool = False) -> Any:
@@ -66,11 +66,11 @@ class SceneStore:
         """
         match move:
             case ["put", kind, name, fields]:
-                self._put(kind, _key(kind, name), self._dated(fields))
+                self._put(kind, _object_key(kind, name), self._dated(fields))
             case ["delete", kind, name]:
-                self._set(kind, _key(kind, name), None)
+                self._set(kind, _object_key(kind, name), None)
             case ["replace", kind, name]:
-                self._replaced.add((kind, _key(kind, name)))
+                self._replaced.add((kind, _object_key(kind, name)))
             case ["refuse", verb, name, code]:
                 self._refused.setdefault((verb, name), []).append(code)
             case ["hold", verb, name]:
@@ -158,9 +158,9 @@ class SceneStore:
             return {key: self._dated(each) for key, each in value.items()}
         if isinstance(value, list):
             return list(map(self._dated, value))
-        found = _FROM_NOW.fullmatch(value) if isinstance(value, str) else None
+        found = _RELATIVE_TIME_PATTERN.fullmatch(value) if isinstance(value, str) else None
         return format_time(self.now + int(found[1])) if found else value
 
 
-def _key(kind: str, name: str) -> str:
+def _object_key(kind: str, name: str) -> str:
     return f"default/{name}" if KINDS[kind].namespaced and "/" not in name else name

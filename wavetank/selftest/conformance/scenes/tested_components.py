@@ -5,15 +5,18 @@ from __future__ import annotations
 from attrs import frozen
 
 from wavetank.model.client.controller import Controller
-from wavetank.model.controllers.attach_detach import ATTACH_DETACH
-from wavetank.model.controllers.autoscaling.controller import AUTOSCALER
-from wavetank.model.controllers.persistent_volume import BINDER
-from wavetank.model.controllers.volume_protection import CLAIM_PROTECTION, VOLUME_PROTECTION
-from wavetank.model.scheduler.scheduler import SCHEDULER_IN_FULL
+from wavetank.model.controllers.attach_detach import ATTACH_DETACH_CONTROLLER
+from wavetank.model.controllers.autoscaling.controller import HPA_CONTROLLER
+from wavetank.model.controllers.persistent_volume import PV_CONTROLLER
+from wavetank.model.controllers.volume_protection import (
+    PV_PROTECTION_CONTROLLER,
+    PVC_PROTECTION_CONTROLLER,
+)
+from wavetank.model.scheduler.scheduler import FULL_STATUS_SCHEDULER
 
 
 @frozen
-class Role:
+class TestedComponent:
     """The model's ``controller``, and the real ``program`` with its ``options``.
 
     ``late`` is the number of seconds by which the program's timers may fire late.
@@ -25,19 +28,25 @@ class Role:
     late: float = 0.9
 
 
-_SCHEDULER = Role(SCHEDULER_IN_FULL, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5)
+_SCHEDULER_COMPONENT = TestedComponent(
+    FULL_STATUS_SCHEDULER, ("--vmodule=schedule_one=10",), "kube-scheduler", 1.5
+)
 
-QUEUES_ROLE = "queues"
+SCHEDULER_QUEUES_COMPONENT = "queues"
 """The role of a scheduler whose queue lengths are compared too, using its metrics."""
 
-ROLES = {
-    "scheduler": _SCHEDULER,
-    QUEUES_ROLE: _SCHEDULER,
-    "autoscaler": Role(AUTOSCALER, ("--controllers=horizontalpodautoscaling",)),
-    "binder": Role(
-        BINDER, ("--controllers=persistentvolume-binder", "--pvclaimbinder-sync-period=2s")
+TESTED_COMPONENTS = {
+    "scheduler": _SCHEDULER_COMPONENT,
+    SCHEDULER_QUEUES_COMPONENT: _SCHEDULER_COMPONENT,
+    "autoscaler": TestedComponent(HPA_CONTROLLER, ("--controllers=horizontalpodautoscaling",)),
+    "binder": TestedComponent(
+        PV_CONTROLLER, ("--controllers=persistentvolume-binder", "--pvclaimbinder-sync-period=2s")
     ),
-    "attacher": Role(ATTACH_DETACH, ("--controllers=attachdetach",)),
-    "claim protection": Role(CLAIM_PROTECTION, ("--controllers=pvc-protection",)),
-    "volume protection": Role(VOLUME_PROTECTION, ("--controllers=pv-protection",)),
+    "attacher": TestedComponent(ATTACH_DETACH_CONTROLLER, ("--controllers=attachdetach",)),
+    "claim protection": TestedComponent(
+        PVC_PROTECTION_CONTROLLER, ("--controllers=pvc-protection",)
+    ),
+    "volume protection": TestedComponent(
+        PV_PROTECTION_CONTROLLER, ("--controllers=pv-protection",)
+    ),
 }

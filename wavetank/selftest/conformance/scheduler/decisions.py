@@ -17,62 +17,68 @@ from wavetank.model.api.node import Node
 from wavetank.model.api.pod import Pod
 from wavetank.model.api.policy import PodDisruptionBudget
 from wavetank.model.api.service import Service
-from wavetank.model.scheduler.preemption import Preemption, best
-from wavetank.model.scheduler.profile import RELEASE_1_20
+from wavetank.model.scheduler.preemption import PreemptionEvaluator, best_preemption_nodes
+from wavetank.model.scheduler.profile import PROFILE_1_20
 from wavetank.model.scheduler.rejection import Refusal
 from wavetank.model.scheduler.snapshot import NodeInfo, take_snapshot
 from wavetank.selftest.conformance.controllers.decision import DecisionKind, DecisionResult
-from wavetank.selftest.conformance.controllers.objects import decode_recorded
+from wavetank.selftest.conformance.controllers.objects import decode_recorded_object
 
 
 def schedule_pod(given: Any) -> dict[str, Any]:
     """Return the feasible nodes and each plugin's result, or the preemption if no node is
     feasible.
     """
-    pod = decode_recorded(Pod, given["pod"])
+    pod = decode_recorded_object(Pod, given["pod"])
     snapshot = take_snapshot(
-        [decode_recorded(Node, each) for each in given["nodes"]],
-        [decode_recorded(Pod, each) for each in given["pods"] or ()],
-        [decode_recorded(Service, each) for each in given.get("services") or ()],
+        [decode_recorded_object(Node, each) for each in given["nodes"]],
+        [decode_recorded_object(Pod, each) for each in given["pods"] or ()],
+        [decode_recorded_object(Service, each) for each in given.get("services") or ()],
     )
-    preemption = Preemption(
+    preemption = PreemptionEvaluator(
         pod,
         snapshot,
-        tuple(decode_recorded(Pod, each) for each in given.get("nominated") or ()),
+        tuple(decode_recorded_object(Pod, each) for each in given.get("nominated") or ()),
         tuple(
-            decode_recorded(PodDisruptionBudget, e) for e in given.get("podDisruptionBudgets") or ()
+            decode_recorded_object(PodDisruptionBudget, e)
+            for e in given.get("podDisruptionBudgets") or ()
         ),
-        RELEASE_1_20,
+        PROFILE_1_20,
     )
     fitting = [info for info in snapshot.nodes if preemption.refuses(info) is None]
     nodes = {
-        info.name: _node_result(preemption, info, fits=info in fitting) for info in snapshot.nodes
+        info.name: _node_filter_result(preemption, info, fits=info in fitting)
+        for info in snapshot.nodes
     }
     if not fitting:
-        return {"nodes": nodes, "preemption": _preemption(preemption)}
+        return {"nodes": nodes, "preemption": _encode_preemption(preemption)}
     scores = preemption.profile.weighed(pod, fitting, snapshot)
     total = {name: sum(points.values()) for name, points in scores.items()}
     return {"nodes": nodes, "scores": scores, "total": total}
 
 
-def _node_result(preemption: Preemption, info: NodeInfo, *, fits: bool) -> dict[str, Any]:
+def _node_filter_result(
+    preemption: PreemptionEvaluator, info: NodeInfo, *, fits: bool
+) -> dict[str, Any]:
     if fits:
         return {"fits": True}
     results = {
         name: check(preemption.pod, info, preemption.snapshot)
         for name, check in preemption.profile.filters
     }
-    failures = {name: _status(each) for name, each in results.items() if each is not None}
+    failures = {
+        name: _encode_filter_status(each) for name, each in results.items() if each is not None
+    }
     # A node that is blocked only by nominated pods has no failures.
     return {"fits": False, "failures": failures} if failures else {"fits": False}
 
 
-def _status(refusal: Refusal) -> dict[str, Any]:
+def _encode_filter_status(refusal: Refusal) -> dict[str, Any]:
     code = "UnschedulableAndUnresolvable" if refusal.unresolvable else "Unschedulable"
     return {"code": code, "reasons": list(refusal.reasons)}
 
 
-def _preemption(preemption: Preemption) -> dict[str, Any]:
+def _encode_preemption(preemption: PreemptionEvaluator) -> dict[str, Any]:
     eligible = preemption.is_eligible()
     found = preemption.candidates() if eligible else ()
     return {
@@ -85,7 +91,7 @@ def _preemption(preemption: Preemption) -> dict[str, Any]:
             }
             for each in found
         ],
-        "picked": list(best(found)),
+        "picked": list(best_preemption_nodes(found)),
     }
 
 

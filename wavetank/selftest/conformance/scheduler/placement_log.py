@@ -12,19 +12,19 @@ from collections.abc import Iterator
 from typing import Any
 
 from wavetank.manifests.scheduler_config import parse_scheduler_config
-from wavetank.model.api.object_codec import as_stored, decode_object
+from wavetank.model.api.object_codec import decode_object, prepare_for_storage
 from wavetank.model.evolve import evolve
-from wavetank.model.scheduler.node_selection import decide
-from wavetank.model.scheduler.profile import profile_of
-from wavetank.model.scheduler.rejection import explain
+from wavetank.model.scheduler.node_selection import select_node
+from wavetank.model.scheduler.profile import build_profile
+from wavetank.model.scheduler.rejection import format_fit_error
 from wavetank.model.scheduler.snapshot import (
     snapshot_of_objects,
-    with_assumed,
+    with_assumed_pods,
     with_node,
     without_pod,
 )
 
-FIELDS = frozenset({"config", "objects", "decisions"})
+RECORDING_FIELDS = frozenset({"config", "objects", "decisions"})
 """The fields of a recording."""
 
 
@@ -36,30 +36,33 @@ def differences(recorded: Any) -> Iterator[str]:
 def differences_by_decision(recorded: Any) -> Iterator[tuple[Any, list[str]]]:
     """Yield each recorded decision with the model's differences from it."""
     config = parse_scheduler_config(recorded["config"], "config")
-    profiles = {each.scheduler_name: profile_of(each) for each in config.profiles}
-    objects = [as_stored(decode_object(each)) for each in recorded["objects"]]
+    profiles = {each.scheduler_name: build_profile(each) for each in config.profiles}
+    objects = [prepare_for_storage(decode_object(each)) for each in recorded["objects"]]
     snapshot = snapshot_of_objects(objects)
     running: dict[str, Any] = {}
     for real in recorded["decisions"]:
-        pod: Any = as_stored(decode_object(real["pod"]))
+        pod: Any = prepare_for_storage(decode_object(real["pod"]))
         name, profile = pod.metadata.name, profiles[pod.spec.scheduler_name]
-        yield real, list(_compare(real, pod, profile, snapshot))
+        yield real, list(_compare_decision(real, pod, profile, snapshot))
         if real["node"]:
             running[name] = evolve(pod, spec=evolve(pod.spec, node_name=real["node"]))
-            snapshot = with_assumed(snapshot, [(running[name], real["node"])])
+            snapshot = with_assumed_pods(snapshot, [(running[name], real["node"])])
         for gone in map(running.pop, real["then_deleted"]):
             if info := snapshot.named(gone.spec.node_name):
                 snapshot = with_node(snapshot, without_pod(info, gone))
 
 
-def _compare(real: Any, pod: Any, profile: Any, snapshot: Any) -> Iterator[str]:
+def _compare_decision(real: Any, pod: Any, profile: Any, snapshot: Any) -> Iterator[str]:
     name = pod.metadata.name
-    refusals = decide(pod, snapshot, (), profile).refusals
+    refusals = select_node(pod, snapshot, (), profile).refusals
     fitting = [info for info in snapshot.nodes if not profile.refuses(pod, info, snapshot)]
     if {info.name for info in fitting} != {*real["scores"], real["node"]} - {""}:
-        yield f"{name}: recorded feasible nodes: {list(real['scores'])}; model: {explain(refusals)}"
-    elif not fitting and not real["message"].startswith(explain(refusals)):
-        yield f"{name}: recorded: {real['message']}\n  model: {explain(refusals)}"
+        yield (
+            f"{name}: recorded feasible nodes: {list(real['scores'])}; "
+            f"model: {format_fit_error(refusals)}"
+        )
+    elif not fitting and not real["message"].startswith(format_fit_error(refusals)):
+        yield f"{name}: recorded: {real['message']}\n  model: {format_fit_error(refusals)}"
     elif not fitting:
         hopeless = re.findall(r"(\d+) Preemption is not helpful", real["message"])
         if sum(map(int, hopeless)) != sum(each.unresolvable for each in refusals.values()):

@@ -21,24 +21,24 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
     SCHEDULER_CONFIG,
     TIMEOUT_SECONDS,
     RealApiServer,
-    add_scores,
+    collect_scheduler_scores,
     require_programs,
     run_api_server,
 )
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
-from wavetank.selftest.conformance.recorder import component
+from wavetank.selftest.conformance.recorder import control_plane_process
 
 NODES, MAX_RUNNING = 10, 30
 """The number of nodes, and the number of pods above which a random one is deleted."""
 
-MAX_DRAWS = 50
+MAX_DRAW_ATTEMPTS = 50
 """Maximum number of attempts to draw a valid object. Pod-level requests can be too small."""
 
 POLL_SECONDS = 0.02
 
 _NAMESPACE = "placements"
-_PODS = f"/api/v1/namespaces/{_NAMESPACE}/pods"
-_DELETION = re.compile(r'Delete event for scheduled pod" .*?pod="\w+/(.+?)"')
+_PODS_API_PATH = f"/api/v1/namespaces/{_NAMESPACE}/pods"
+_POD_DELETION_LOG_PATTERN = re.compile(r'Delete event for scheduled pod" .*?pod="\w+/(.+?)"')
 
 
 def record_decisions(folder: Path, seed: int, count: int) -> Generator[dict[str, Any], None, None]:
@@ -50,18 +50,18 @@ def record_decisions(folder: Path, seed: int, count: int) -> Generator[dict[str,
         objects = [cluster.create_node(f"n{number}") for number in range(NODES)]
         objects.append(cluster.create(f"/api/v1/namespaces/{_NAMESPACE}/services", "service", "s"))
         decisions: list[Any] = []
-        with _scheduler(folder, server, config) as process:
+        with _scheduler_process(folder, server, config) as process:
             log = _SchedulerLog(process)
             for number in range(count):
                 decisions.append(cluster.place_pod(f"p{number}", log))
                 yield {"config": config, "objects": objects, "decisions": decisions}
 
 
-def _scheduler(folder: Path, server: RealApiServer, config: dict[str, Any]) -> Process:
+def _scheduler_process(folder: Path, server: RealApiServer, config: dict[str, Any]) -> Process:
     kubeconfig = server.kubeconfig()
     connection = {"clientConnection": {"kubeconfig": str(kubeconfig)}}
     logging = "--vmodule=schedule_one=10,eventhandlers=3"
-    return component(
+    return control_plane_process(
         folder / "kube-scheduler", kubeconfig.parent, logging, config=config | connection
     )
 
@@ -81,8 +81,8 @@ class _SchedulerLog:
             data = file.read().rpartition(b"\n")[0]
         self._offset += len(data)
         text = data.decode(errors="replace")
-        add_scores(self.scores, text)
-        self.deleted.update(_DELETION.findall(text))
+        collect_scheduler_scores(self.scores, text)
+        self.deleted.update(_POD_DELETION_LOG_PATTERN.findall(text))
         return self
 
 
@@ -101,7 +101,7 @@ class _RandomCluster:
         return json.loads(json.dumps(drawn).replace("NAME", name))
 
     def create(self, path: str, sample: str, name: str) -> Any:
-        for _ in range(MAX_DRAWS):
+        for _ in range(MAX_DRAW_ATTEMPTS):
             code, answer = self._send("POST", path, self.draw(sample, name))
             if code == 201:
                 return _without_server_fields(answer)
@@ -118,7 +118,7 @@ class _RandomCluster:
 
     def place_pod(self, name: str, log: _SchedulerLog) -> dict[str, Any]:
         """Create a pod and return the decision. A pod that fits nowhere is deleted again."""
-        pod = self.create(_PODS, "pod", name) | {"status": {}}
+        pod = self.create(_PODS_API_PATH, "pod", name) | {"status": {}}
         log.process.wait_until(lambda: any(self._outcome(name)), TIMEOUT_SECONDS, POLL_SECONDS)
         node, message = self._outcome(name)
         deleted = []
@@ -135,12 +135,12 @@ class _RandomCluster:
 
     def _outcome(self, name: str) -> tuple[str, str]:
         """Return the pod's node and why it has none. Both are empty until it is tried."""
-        pod = self._send("GET", f"{_PODS}/{name}")[1]
+        pod = self._send("GET", f"{_PODS_API_PATH}/{name}")[1]
         messages = (each.get("message", "") for each in pod["status"].get("conditions", ()))
         return pod["spec"].get("nodeName", ""), "".join(messages)
 
     def _delete(self, name: str) -> None:
-        self._send("DELETE", f"{_PODS}/{name}?gracePeriodSeconds=0")
+        self._send("DELETE", f"{_PODS_API_PATH}/{name}?gracePeriodSeconds=0")
 
 
 def _without_server_fields(obj: Any) -> Any:

@@ -15,18 +15,22 @@ from wavetank.selftest.conformance.controllers.decision import (
     DecisionResult,
 )
 from wavetank.selftest.conformance.controllers.decision_files import parse_case
-from wavetank.selftest.conformance.controllers.suite import ControllersSuite, Row
+from wavetank.selftest.conformance.controllers.suite import AgreementRow, ControllersSuite
 from wavetank.selftest.conformance.json_lines import read_json_lines
 from wavetank.selftest.conformance.scheduler.decisions import SCHEDULER_DECISION, count_by_plugin
-from wavetank.selftest.conformance.scheduler.placement_log import FIELDS, differences_by_decision
+from wavetank.selftest.conformance.scheduler.placement_log import (
+    RECORDING_FIELDS,
+    differences_by_decision,
+)
 
-_LOG = DecisionKind("scheduler log", FIELDS, differences_by_decision)
+_PLACEMENT_LOG_DECISION = DecisionKind("scheduler log", RECORDING_FIELDS, differences_by_decision)
 
 
-def rows_by_plugin(outcomes: Sequence[DecisionResult]) -> Mapping[str, Row]:
+def rows_by_plugin(outcomes: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
     """Count, for each plugin, the nodes on which its result agrees and differs."""
     return {
-        name: Row(each.agrees, each.differs) for name, each in count_by_plugin(outcomes).items()
+        name: AgreementRow(each.agrees, each.differs)
+        for name, each in count_by_plugin(outcomes).items()
     }
 
 
@@ -36,18 +40,18 @@ class SchedulerSuite(ControllersSuite):
     recordings, by = (SCHEDULER_DECISION,), "plugin"
 
     def recognises(self, path: Path, first_line: Mapping[str, Any] | None) -> bool:
-        return FIELDS.issubset(first_line or ()) or super().recognises(path, first_line)
+        return RECORDING_FIELDS.issubset(first_line or ()) or super().recognises(path, first_line)
 
     def read(self, path: Path) -> Iterator[DecisionCase]:
         for number, data in read_json_lines(path, "one recorded decision"):
             at = f"{path}:{number}"
-            if isinstance(data, dict) and FIELDS.issubset(data):
-                yield DecisionCase(_LOG, str(number), at, data, [])
+            if isinstance(data, dict) and RECORDING_FIELDS.issubset(data):
+                yield DecisionCase(_PLACEMENT_LOG_DECISION, str(number), at, data, [])
             else:
                 yield parse_case(data, at, number, self.recordings)
 
     def run(self, case: DecisionCase) -> list[DecisionResult]:
-        if case.recording != _LOG:
+        if case.recording != _PLACEMENT_LOG_DECISION:
             return super().run(case)
         try:
             return [
@@ -60,5 +64,7 @@ class SchedulerSuite(ControllersSuite):
             what = f"{type(error).__name__}: {error}"
             raise BadInput(f"{case.at}: not a valid scheduler log ({what})") from error
 
-    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, Row]:
-        return rows_by_plugin([each for each in results if each.case.recording.name != _LOG.name])
+    def count(self, results: Sequence[DecisionResult]) -> Mapping[str, AgreementRow]:
+        return rows_by_plugin(
+            [each for each in results if each.case.recording.name != _PLACEMENT_LOG_DECISION.name]
+        )

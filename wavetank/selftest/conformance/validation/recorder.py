@@ -15,17 +15,20 @@ from typing import Any
 
 from wavetank.core.support.processes import run_program
 from wavetank.model.api.feature_gates import DISABLED_BY_DEFAULT, FEATURE_GATES
-from wavetank.selftest.conformance.kubernetes.record.client import collection_of
+from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
 from wavetank.selftest.conformance.kubernetes.record.real_server import run_api_server
 from wavetank.selftest.conformance.validation.mutations import (
     NAMESPACE,
-    mutated,
-    mutations,
+    apply_mutation,
+    generate_mutations,
     valid_objects,
 )
-from wavetank.selftest.conformance.validation.suite import PLUGINS, QUERY
+from wavetank.selftest.conformance.validation.suite import (
+    DISABLED_ADMISSION_PLUGINS,
+    STRICT_DRY_RUN_QUERY,
+)
 
-MESSAGE_CHARS = 120
+MAX_MESSAGE_CHARS = 120
 
 
 def record_mutations(
@@ -36,30 +39,30 @@ def record_mutations(
     gates = [gate for gate in off if gate in FEATURE_GATES.keys() - DISABLED_BY_DEFAULT]
     flags = (f"--feature-gates={gate}=true" for gate in gates)
     with (
-        run_api_server(binary, etcd, *flags, plugins=PLUGINS) as server,
+        run_api_server(binary, etcd, *flags, plugins=DISABLED_ADMISSION_PLUGINS) as server,
         closing(server.connect()) as connection,
     ):
         headers = server.headers | {"Content-Type": "application/json"}
         for name, obj in valid_objects().items():
-            target, answers = f"{collection_of(obj, NAMESPACE)}?{QUERY}", []
-            for edits in mutations(obj, Random(f"{seed} {name}"), rounds):
-                connection.request("POST", target, json.dumps(mutated(obj, edits)), headers)
-                answers.append([edits, *_decision(connection)])
+            target, answers = f"{collection_path_of(obj, NAMESPACE)}?{STRICT_DRY_RUN_QUERY}", []
+            for edits in generate_mutations(obj, Random(f"{seed} {name}"), rounds):
+                connection.request("POST", target, json.dumps(apply_mutation(obj, edits)), headers)
+                answers.append([edits, *_dry_run_status_and_error(connection)])
             yield {"id": name, "release": server.release, "object": obj, "mutations": answers}
 
 
-def _decision(connection: HTTPConnection) -> tuple[int, str]:
+def _dry_run_status_and_error(connection: HTTPConnection) -> tuple[int, str]:
     """Return the status code and the first error. A handler that panics sends no response."""
     try:
         response = connection.getresponse()
     except RemoteDisconnected:
         return 500, "the server closed the connection"
-    return response.status, _reason(json.load(response))
+    return response.status, _first_error_message(json.load(response))
 
 
-def _reason(body: Any) -> str:
+def _first_error_message(body: Any) -> str:
     """Return the first error of a response, without the long value that it may quote."""
     causes = (body.get("details") or {}).get("causes") or [{"message": body.get("message", "")}]
     text = ": ".join(filter(None, (causes[0].get("field"), causes[0].get("message"))))
     is_error = body.get("kind") == "Status"
-    return re.sub(r'"[^"]{40,}"|\{.{40,}\}', "...", text)[:MESSAGE_CHARS] if is_error else ""
+    return re.sub(r'"[^"]{40,}"|\{.{40,}\}', "...", text)[:MAX_MESSAGE_CHARS] if is_error else ""

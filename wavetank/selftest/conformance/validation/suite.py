@@ -15,26 +15,26 @@ from typing import Any
 
 from attrs import frozen
 
-from wavetank.core.support.cel import cel_rules
+from wavetank.core.support.cel import load_cel_evaluator
 from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.manifests.read import read_manifests_text
 from wavetank.model.apiserver.admission.config import Admission
 from wavetank.model.apiserver.http import HttpRequest
 from wavetank.selftest.conformance.json_lines import read_json_lines
-from wavetank.selftest.conformance.kubernetes.record.client import collection_of
-from wavetank.selftest.conformance.kubernetes.recording import parse_plugins
+from wavetank.selftest.conformance.kubernetes.record.client import collection_path_of
+from wavetank.selftest.conformance.kubernetes.recording import parse_admission_plugins
 from wavetank.selftest.conformance.kubernetes.standalone_server import StandaloneApiServer
-from wavetank.selftest.conformance.result import Result
-from wavetank.selftest.conformance.suite import Report, Suite
-from wavetank.selftest.conformance.validation.mutations import NAMESPACE, Edit, mutated
+from wavetank.selftest.conformance.result import ConformanceResult
+from wavetank.selftest.conformance.suite import Suite, SuiteReport
+from wavetank.selftest.conformance.validation.mutations import NAMESPACE, FieldEdit, apply_mutation
 
-QUERY = "dryRun=All&fieldValidation=Strict"
-PLUGINS = "-PodSecurity -Priority -RuntimeClass"
+STRICT_DRY_RUN_QUERY = "dryRun=All&fieldValidation=Strict"
+DISABLED_ADMISSION_PLUGINS = "-PodSecurity -Priority -RuntimeClass"
 """These plugins are off, because their decisions are about the cluster, not the object."""
 
 
 @frozen
-class MutationResult(Result):
+class MutationResult(ConformanceResult):
     """The decisions about mutation ``number`` of the object ``name``, which makes ``edits``.
 
     ``real``, ``server``, ``reader``: the error of the real server, of the model's and of the
@@ -43,7 +43,7 @@ class MutationResult(Result):
 
     name: str
     number: int
-    edits: list[Edit]
+    edits: list[FieldEdit]
     real: str
     server: str
     reader: str
@@ -76,40 +76,46 @@ class ValidationSuite(Suite[dict[str, Any], MutationResult]):
     def read(self, path: Path) -> Iterator[dict[str, Any]]:
         for number, data in read_json_lines(path, "one object with its mutations"):
             try:
-                collection_of(data["object"], NAMESPACE)
+                collection_path_of(data["object"], NAMESPACE)
                 for edits, _, _ in data["mutations"]:
-                    mutated(data["object"], edits)
+                    apply_mutation(data["object"], edits)
             except (AttributeError, LookupError, TypeError, ValueError):
                 expected = "expected an object and its mutations, each as [edits, code, error]"
                 raise BadInput(f"{path}:{number}: {expected}") from None
             yield {"id": str(number)} | data
 
     def run(self, case: dict[str, Any]) -> list[MutationResult]:
-        admission = Admission(parse_plugins(PLUGINS), rules=cel_rules())
+        admission = Admission(
+            parse_admission_plugins(DISABLED_ADMISSION_PLUGINS), rules=load_cel_evaluator()
+        )
         server, results = StandaloneApiServer(admission=admission), []
         namespace = json.dumps({"metadata": {"name": NAMESPACE}})
         server.answer(HttpRequest("POST", "/api/v1/namespaces", body=namespace))
-        path = collection_of(case["object"], NAMESPACE)
+        path = collection_path_of(case["object"], NAMESPACE)
         for number, (edits, code, error) in enumerate(case["mutations"], 1):
-            text = json.dumps(mutated(case["object"], edits))
-            response = server.answer(HttpRequest("POST", path, QUERY, body=text))
+            text = json.dumps(apply_mutation(case["object"], edits))
+            response = server.answer(HttpRequest("POST", path, STRICT_DRY_RUN_QUERY, body=text))
             real = "" if code == 201 else f"{code} {error}"
             ours = "" if response.code == 201 else f"{response.code} {response.body['message']}"
-            results.append(MutationResult(case["id"], number, edits, real, ours, _read(text)))
+            results.append(
+                MutationResult(case["id"], number, edits, real, ours, _manifest_reader_error(text))
+            )
         return results
 
-    def table(self, report: Report[dict[str, Any], MutationResult]) -> list[dict[str, Any]]:
+    def table(self, report: SuiteReport[dict[str, Any], MutationResult]) -> list[dict[str, Any]]:
         rows: dict[str, Counter[str]] = {}
         for case, results in report.runs:
-            row = rows.setdefault(case["object"]["kind"], Counter(dict.fromkeys(_COLUMNS, 0)))
-            row.update(_COLUMNS[2 * (not each.agrees) + bool(each.real)] for each in results)
+            row = rows.setdefault(
+                case["object"]["kind"], Counter(dict.fromkeys(_REPORT_COLUMNS, 0))
+            )
+            row.update(_REPORT_COLUMNS[2 * (not each.agrees) + bool(each.real)] for each in results)
         return [{"kind": kind, **row} for kind, row in sorted(rows.items())]
 
 
-_COLUMNS = ("both accept", "both reject", "wrongly rejected", "wrongly accepted")
+_REPORT_COLUMNS = ("both accept", "both reject", "wrongly rejected", "wrongly accepted")
 
 
-def _read(text: str) -> str:
+def _manifest_reader_error(text: str) -> str:
     try:
         read_manifests_text([("object.json", text)])
     except BadInput as error:

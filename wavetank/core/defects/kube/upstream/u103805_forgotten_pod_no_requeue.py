@@ -14,14 +14,14 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.binding",
-            "give_up",
-            "yield Enqueue(woken_by_room(memory, latest, pod, node))",
+            "handle_binding_failure",
+            "yield Enqueue(pods_to_requeue_on_forget(memory, latest, pod, node))",
             "pass",
         ),
         SourceEdit(
             "wavetank.model.scheduler.queue",
-            "woken",
-            "event = _leaving(event.old, memory.assumed[event.key].node_name)",
+            "pods_to_requeue",
+            "event = _pod_deleted_event(event.old, memory.assumed[event.key].node_name)",
             "pass",
         ),
     ),

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.preemption_executor",
-            "make_room",
+            "try_preemption",
             'yield Remember(nominate(memory, key, pod, ""))',
             "if snapshot.nodes and not any(map(preemption._may_help, "
             "snapshot.nodes)):\n"

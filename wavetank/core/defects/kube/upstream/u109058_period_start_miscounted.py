@@ -17,9 +17,9 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.autoscaling.behavior",
-            "_step",
-            "count for count, _ in _since(",
-            "count * (count * sign > 0) for count, _ in _since(",
+            "_max_replica_change",
+            "count for count, _ in _events_since(",
+            "count * (count * sign > 0) for count, _ in _events_since(",
         ),
     ),
     is_benchmark=True,

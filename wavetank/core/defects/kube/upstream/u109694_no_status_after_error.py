@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.stateful_set.controller",
-            "_sync",
+            "_sync_stateful_set",
             "if status != owner.status:",
             "if status != owner.status and (failed is None or failed.ok):",
         ),

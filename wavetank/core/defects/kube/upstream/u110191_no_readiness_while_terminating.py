@@ -17,20 +17,20 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "stop",
-            "yield from note_verdicts(pod, (yield Inspect()).pods[uid], now)",
-            "(yield Inspect()).pods[uid]",
+            "advance_pod_shutdown",
+            "yield from record_probe_results(pod, (yield InspectMachine()).pods[uid], now)",
+            "(yield InspectMachine()).pods[uid]",
         ),
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "stop",
+            "advance_pod_shutdown",
             "is_probed or not (sandbox.is_known and is_deleting(pod))",
             "not is_deleting(pod)",
         ),
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "stop",
-            "min((deadline - now, *until_probes_turn(pod, sandbox, now)))",
+            "advance_pod_shutdown",
+            "min((deadline - now, *seconds_until_probe_changes(pod, sandbox, now)))",
             "deadline - now",
         ),
     ),

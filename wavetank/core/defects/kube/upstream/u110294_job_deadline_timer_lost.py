@@ -13,7 +13,10 @@ DEFECT = Defect(
     faults="no pod event after the deadline",
     edits=(
         SourceEdit(
-            "wavetank.model.controllers.job.controller", "sync", "seconds_left(job, view.now), ", ""
+            "wavetank.model.controllers.job.controller",
+            "sync_job",
+            "seconds_to_active_deadline(job, view.now), ",
+            "",
         ),
     ),
     is_benchmark=True,

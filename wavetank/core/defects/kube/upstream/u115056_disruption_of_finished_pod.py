@@ -17,13 +17,13 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.pod_gc",
-            "remove",
+            "mark_failed_and_delete_pod",
             "if not is_terminal(pod):",
             "if not is_terminal(pod) or status != pod.status:",
         ),
         SourceEdit(
             "wavetank.model.controllers.pod_gc",
-            "remove",
+            "mark_failed_and_delete_pod",
             'phase="Failed"',
             'phase=status.phase if is_terminal(pod) else "Failed"',
         ),

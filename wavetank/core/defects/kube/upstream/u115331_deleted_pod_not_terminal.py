@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "terminate",
+            "terminate_deleted_pod",
             "if needs_status:\n",
             'if needs_status and pod.spec.restart_policy == "Never" and '
             'pod.status.phase != "Pending":\n',

@@ -22,8 +22,10 @@ DEFECT = Defect(
             "wavetank.model.kubelet.kubelet",
             "sync_pod",
             "if pod.metadata.deletion_timestamp is not None:",
-            "if pod.metadata.deletion_timestamp is not None and not (yield from "
-            "refused_again(view, pod)):",
+            (
+                "if pod.metadata.deletion_timestamp is not None and not (yield from "
+                "startup_rejection_reason(view, pod)):"
+            ),
         ),
     ),
     is_benchmark=True,

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.daemon_set.planning",
-            "to_update",
+            "plan_rolling_update",
             "wanted, unwanted, is_up",
             "[*wanted, *sorted(unwanted)], set(), is_up",
         ),

@@ -14,9 +14,9 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.pod_counts",
-            "tally",
+            "count_job_pods",
             "        failures,\n",
-            "        tuple(pod for pod in failures if counts(job, pod)),\n",
+            "        tuple(pod for pod in failures if is_failure_counted(job, pod)),\n",
         ),
     ),
     is_benchmark=True,

@@ -19,7 +19,7 @@ DEFECT = Defect(
             "wavetank.model.controllers.cron_job.controller",
             "reconcile",
             "created = yield Get(Job.kind, key_of(job))",
-            "return again_after(created)",
+            "return requeue_after_error(created)",
         ),
     ),
     is_benchmark=True,

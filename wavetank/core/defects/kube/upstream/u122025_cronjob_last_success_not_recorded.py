@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.cron_job.controller",
-            "_noted",
+            "_sync_active_jobs",
             "    ends = (",
             (
                 "    listed = {each.uid for each in status.active}\n"

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.stateful_set.claims",
-            "own_claims",
+            "update_claim_owners",
             "others if any(each.controller for each in others) else (*others, *wanted)",
             "(*others, *(evolve(each, controller=False) for each in wanted))",
         ),

@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.daemon_set.planning",
-            "_one_by_one",
+            "_plan_update_without_surge",
             "- unavailable - len(",
             "- unavailable - 0 * len(",
         ),

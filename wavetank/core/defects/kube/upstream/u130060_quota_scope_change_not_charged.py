@@ -17,8 +17,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.admission.quota",
-            "_may_use_more",
-            "has_deadline(about.obj) != has_deadline(about.old)",
+            "_may_increase_usage",
+            "has_active_deadline(about.obj) != has_active_deadline(about.old)",
             "False",
         ),
     ),

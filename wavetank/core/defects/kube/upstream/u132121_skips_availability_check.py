@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "_sync",
-            "    wait = available_in(active, rs.spec.min_ready_seconds, view.now)\n",
+            "_sync_replica_set",
+            "    wait = seconds_until_available(active, rs.spec.min_ready_seconds, view.now)\n",
             "    due, delay = 0, rs.spec.min_ready_seconds\n"
             "    ready = [pod for pod in active if pod.status.ready]\n"
             "    for since in sorted(pod.status.ready_since or 0 for pod in ready):\n"

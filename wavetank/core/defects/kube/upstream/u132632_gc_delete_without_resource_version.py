@@ -14,14 +14,14 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.garbage_collector",
-            "_delete",
+            "_delete_object",
             "response: Response = yield Delete(kind, key, uid, version, propagation=policy)",
             (
                 "latest = yield Get(kind, key)\n"
                 "    if is_owner_gone(latest, uid):\n"
                 "        return None\n"
                 "    if not latest.ok:\n"
-                "        return again_after(latest)\n"
+                "        return requeue_after_error(latest)\n"
                 "    if latest.obj.metadata.owner_references != obj.metadata.owner_references:\n"
                 "        return None\n"
                 "    response = yield Delete(kind, key, uid, propagation=policy)"

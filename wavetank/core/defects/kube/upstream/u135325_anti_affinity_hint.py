@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.queueing_hints",
-            "neighbours_change",
+            "inter_pod_affinity_hint",
             "(pod, other), (other, pod)",
             "((pod, other),)",
         ),

@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.job.controller",
-            "sync",
+            "sync_job",
             "if not response.ok:",
             "if not response.ok and job is not None:",
         ),

@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.static_pods",
-            "is_outdated",
+            "is_mirror_outdated",
             " or is_deleting(mirror)",
             "",
         ),

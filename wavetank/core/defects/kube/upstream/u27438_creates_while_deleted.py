@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "_sync",
+            "_sync_replica_set",
             "not is_deleting(rs) and ",
             "",
         ),

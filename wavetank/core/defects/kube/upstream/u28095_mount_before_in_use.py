@@ -17,24 +17,26 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.volume_manager",
-            "mount",
-            "response.ok and not set(volumes) <= set(in_use_on(response.obj))",
+            "mount_pod_volumes",
+            "response.ok and not set(volumes) <= set(volumes_in_use_on(response.obj))",
             "False",
         ),
         SourceEdit(
             "wavetank.model.kubelet.volume_manager",
-            "mount",
-            "yield Note(evolve(sandbox, volumes=tuple(volumes)))",
+            "mount_pod_volumes",
+            "yield UpdateSandbox(evolve(sandbox, volumes=tuple(volumes)))",
             "pass",
         ),
         SourceEdit(
             "wavetank.model.kubelet.volume_manager",
-            "mount",
-            "not in attached_to(response.obj)]",
-            "not in attached_to(response.obj)]\n"
-            "    sandbox = (yield Inspect()).pods.get(pod.metadata.uid)\n"
-            "    if sandbox is not None and not unattached:\n"
-            "        yield Note(evolve(sandbox, volumes=tuple(volumes)))",
+            "mount_pod_volumes",
+            "not in volumes_attached_to(response.obj)]",
+            (
+                "not in volumes_attached_to(response.obj)]\n"
+                "    sandbox = (yield InspectMachine()).pods.get(pod.metadata.uid)\n"
+                "    if sandbox is not None and not unattached:\n"
+                "        yield UpdateSandbox(evolve(sandbox, volumes=tuple(volumes)))"
+            ),
         ),
     ),
     is_benchmark=True,

@@ -13,7 +13,10 @@ DEFECT = Defect(
     faults="a NodePort Service with several ports under a services.nodeports quota",
     edits=(
         SourceEdit(
-            "wavetank.model.apiserver.admission.quota_usage", "_ports", "len(spec.ports)", "1"
+            "wavetank.model.apiserver.admission.quota_usage",
+            "_node_port_usage",
+            "len(spec.ports)",
+            "1",
         ),
     ),
     is_benchmark=True,

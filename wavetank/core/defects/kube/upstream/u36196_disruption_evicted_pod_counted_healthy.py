@@ -17,13 +17,13 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.eviction",
-            "spent",
+            "prepare_budget_decrement",
             "status.disrupted_pods.set(pod.metadata.name, now)",
             "status.disrupted_pods",
         ),
         SourceEdit(
             "wavetank.model.controllers.pdb_status",
-            "budget_status",
+            "compute_pdb_status",
             " and not pod.terminating and pod.name not in disrupted",
             "",
         ),

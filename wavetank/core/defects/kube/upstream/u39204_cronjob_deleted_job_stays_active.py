@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.cron_job.controller",
-            "_noted",
+            "_sync_active_jobs",
             "job = by_uid.get(each.uid)",
             (
                 "job = by_uid.get(each.uid)\n"

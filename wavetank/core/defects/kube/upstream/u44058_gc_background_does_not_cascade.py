@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.garbage_collector",
-            "_policy_of",
+            "_propagation_policy",
             'else "Background"',
             "else None",
         ),

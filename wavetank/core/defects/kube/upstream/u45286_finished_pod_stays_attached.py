@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.attach_detach",
-            "_wanted",
+            "_desired_volumes_by_node",
             "if is_terminal(pod):",
             "if False:",
         ),

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.garbage_collector",
-            "_on_its_way_out",
+            "_process_gc_finalizers",
             "if failed is not None:",
             "if False:",
         ),

@@ -15,7 +15,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.starting",
-            "found_again",
+            "restore_container_from_status",
             'run.stage == "init" and pod.spec.restart_policy != "Never"',
             'run.stage == "init" and last.exit_code and pod.spec.restart_policy != "Never"',
         ),

@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.daemon_set.nodes",
-            "should_run",
-            'untolerated(node.spec.taints, tolerations, ("NoExecute",)) is None',
+            "node_should_run_daemon_pod",
+            'find_untolerated_taint(node.spec.taints, tolerations, ("NoExecute",)) is None',
             "False",
         ),
     ),

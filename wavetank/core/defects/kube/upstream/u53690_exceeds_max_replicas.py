@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.autoscaling.behavior",
-            "limited",
+            "apply_scaling_limits",
             "if highest < most else",
             "if wanted > highest else",
         ),

@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.volumes",
-            "storage_for",
+            "pre_filter_volume_binding",
             "claim is None or is_deleting(claim)",
             "claim is None",
         ),

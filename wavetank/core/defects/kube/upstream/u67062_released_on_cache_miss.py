@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.persistent_volume",
-            "_release",
+            "_sync_volume",
             "response: Response = yield Get(PersistentVolumeClaim.kind, key)",
             "response: Response = Response(404)",
         ),

@@ -14,9 +14,9 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.autoscaling.controller",
-            "_sync",
-            "History(((current, now),))",
-            "History()",
+            "_sync_autoscaler",
+            "RecommendationHistory(((current, now),))",
+            "RecommendationHistory()",
         ),
     ),
     is_benchmark=True,

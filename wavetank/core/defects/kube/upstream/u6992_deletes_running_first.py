@@ -14,8 +14,8 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "victims",
-            "ranked(active, related, now)[:count]",
+            "pods_to_delete",
+            "pods_in_deletion_order(active, related, now)[:count]",
             "active[:count]",
         ),
     ),

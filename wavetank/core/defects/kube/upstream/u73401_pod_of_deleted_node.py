@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.daemon_set.planning",
-            "to_place",
+            "plan_pod_placement",
             "if name not in known",
             "if False",
         ),

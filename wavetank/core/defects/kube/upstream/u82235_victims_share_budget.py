@@ -17,13 +17,13 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.preemption",
-            "_by_budget",
+            "_split_by_pdb_violation",
             "allowed[number] -= 1",
             "pass",
         ),
         SourceEdit(
             "wavetank.model.scheduler.preemption",
-            "_by_budget",
+            "_split_by_pdb_violation",
             "allowed[number] < 0",
             "allowed[number] <= 0",
         ),

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.expectations",
-            "observe",
+            "update_expectations",
             "        return memory.discard(gone.metadata.uid) if gone else memory",
             '        if gone and gone.kind == "ReplicaSet" and gone.metadata.uid in memory:\n'
             "            memory = memory.set(key_of(gone), memory[gone.metadata.uid])\n"
@@ -26,27 +26,27 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.controllers.replica_set",
             "reconcile",
-            "    return (yield from _sync(",
+            "    return (\n        yield from _sync_replica_set(",
             "    from wavetank.model.client.effects import Remember\n"
             "    if view.get(ReplicaSet, key) is None:\n"
             "        yield Remember((yield Recall()).discard(key))\n"
-            "    return (yield from _sync(",
+            "    return (yield from _sync_replica_set(",
         ),
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "_sync",
+            "_sync_replica_set",
             "    uid = rs.metadata.uid\n",
             '    uid = rs.metadata.uid\n    key = f"{rs.metadata.namespace}/{rs.metadata.name}"\n',
         ),
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "_sync",
+            "_sync_replica_set",
             "memory.get(uid)",
             "memory.get(uid, memory.get(key))",
         ),
         SourceEdit(
             "wavetank.model.controllers.replica_set",
-            "_sync",
+            "_sync_replica_set",
             "if uid in memory",
             "if uid in memory or key in memory",
         ),

@@ -18,9 +18,9 @@ DEFECT = Defect(
         SourceEdit(
             "wavetank.model.cluster.informers",
             "relist",
-            "current = _indexed(cache.list(stream))",
+            "current = _build_shared_cache(cache.list(stream))",
             (
-                "current = _indexed(cache.list(stream))\n"
+                "current = _build_shared_cache(cache.list(stream))\n"
                 "    for key, known in before.items():\n"
                 "        fresh = current.get(key)\n"
                 "        if fresh and fresh.obj.metadata.uid != known.obj.metadata.uid:\n"

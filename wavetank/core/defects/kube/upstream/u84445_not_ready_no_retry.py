@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.node_lifecycle",
-            "_health",
+            "_mark_unresponsive_nodes",
             'elif said != "Unknown":',
             "else:",
         ),

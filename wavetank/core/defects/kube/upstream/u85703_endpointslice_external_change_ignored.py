@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.endpoint_slices",
-            "_keys",
+            "_keys_for_event",
             "return tuple(dict.fromkeys(filter(None, keys)))",
             "return ()",
         ),

@@ -14,33 +14,36 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.kubelet.status_manager",
-            "report",
-            "yield UpdateStatus(told(new))",
+            "report_pod_status",
+            "yield UpdateStatus(pod_for_status_write(new))",
             'yield UpdateStatus(evolve(new, metadata=evolve(new.metadata, uid="")))',
         ),
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "terminate",
+            "terminate_deleted_pod",
             "UpdateStatus(evolve(pod, status=status))",
             'UpdateStatus(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=status))',
         ),
         SourceEdit(
             "wavetank.model.kubelet.termination",
-            "wind_down",
-            "told(evolve(pod, status=",
-            'told(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=',
+            "terminate_undeleted_pod",
+            "pod_for_status_write(evolve(pod, status=",
+            'pod_for_status_write(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=',
         ),
         SourceEdit(
             "wavetank.model.kubelet.kubelet",
             "run_pod",
-            "UpdateStatus(evolve(pod, status=",
+            "UpdateStatus(\n            evolve(pod, status=",
             'UpdateStatus(evolve(pod, metadata=evolve(pod.metadata, uid=""), status=',
         ),
         SourceEdit(
             "wavetank.model.kubelet.kubelet",
-            "report_rejected",
-            "UpdateStatus(told(pod))",
-            'UpdateStatus(evolve(told(pod), metadata=evolve(pod.metadata, uid="")))',
+            "report_rejected_pod",
+            "UpdateStatus(pod_for_status_write(pod))",
+            (
+                "UpdateStatus(evolve(pod_for_status_write(pod), metadata=evolve(pod.metadata, "
+                'uid="")))'
+            ),
         ),
     ),
     is_benchmark=True,

@@ -14,13 +14,15 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.adoption",
-            "claim",
+            "claim_objects",
             "    for obj in filter(wanted,",
-            '    if (owner.kind, kind.kind) == ("StatefulSet", "ControllerRevision"):\n'
-            "        loose = list(orphans_of(view, owner, selector, kind))\n"
-            "        if loose and list(view.managed_by(kind, owner.metadata.uid)):\n"
-            '            return Response(500, "InternalError", "revision already owned")\n'
-            "    for obj in filter(wanted,",
+            (
+                '    if (owner.kind, kind.kind) == ("StatefulSet", "ControllerRevision"):\n'
+                "        loose = list(adoptable_orphans(view, owner, selector, kind))\n"
+                "        if loose and list(view.managed_by(kind, owner.metadata.uid)):\n"
+                '            return Response(500, "InternalError", "revision already owned")\n'
+                "    for obj in filter(wanted,"
+            ),
         ),
     ),
     is_benchmark=True,

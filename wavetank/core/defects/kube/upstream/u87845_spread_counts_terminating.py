@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.spread",
-            "_there",
+            "_count_matching_pods",
             " and pod.metadata.deletion_timestamp is None",
             "",
         ),

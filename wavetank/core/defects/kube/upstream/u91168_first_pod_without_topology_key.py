@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.scheduler.affinity",
-            "inter_pod_affinity",
+            "filter_inter_pod_affinity",
             "key not in labels or not (counts.is_first or labels[key] in pods)",
             "not counts.is_first and labels.get(key) not in pods",
         ),

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.taint_eviction",
-            "evictions_of",
+            "schedule_evictions",
             "if seconds is None:",
             "if seconds is None:\n"
             "                pending = known.get(key_of(pod))\n"

@@ -17,7 +17,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.apiserver.eviction",
-            "may_go_unready",
+            "can_evict_unready_pod",
             "budget.status.current_healthy >= budget.status.desired_healthy > 0",
             "False",
         ),

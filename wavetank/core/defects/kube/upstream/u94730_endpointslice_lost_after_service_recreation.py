@@ -17,17 +17,17 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.endpoint_slices",
-            "is_owned",
+            "is_slice_owned_by",
             "owner is not None and owner.uid == service.metadata.uid",
             "True",
         ),
         SourceEdit(
             "wavetank.model.controllers.endpoint_slices",
-            "_keys",
+            "_keys_for_event",
             "if event.kind == EndpointSlice.kind:",
             (
                 "if event.kind == EndpointSlice.kind:\n"
-                "        key = key_of_service(event.obj)\n"
+                "        key = service_key_of_slice(event.obj)\n"
                 "        current, owner = view.get(Service, key), controller_of(event.obj)\n"
                 '        if event.type == "DELETED" and current and owner:\n'
                 "            if owner.uid != current.metadata.uid:\n"

@@ -14,7 +14,7 @@ DEFECT = Defect(
     edits=(
         SourceEdit(
             "wavetank.model.controllers.autoscaling.controller",
-            "_decided",
+            "_compute_desired_replicas",
             "all(count < current for count in proposals)",
             "not proposals",
         ),

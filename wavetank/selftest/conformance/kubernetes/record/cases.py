@@ -14,8 +14,8 @@ Steps:
 - ``HOLD text``, ``RELEASE``: the next request pauses before writing an etcd key that contains text.
 - ``LAG``, ``FOLLOW``: in between, the server's caches receive no events.
 - ``COMPACT``: compacts etcd. Events, which have no watch cache, show the effect.
-- ``WAIT``, ``WAIT 2``, ``SECOND``, ``OTHERS``: wait for the caches, for two seconds, for the clock
-  to advance, or for the server's own controllers.
+- ``WAIT``, ``WAIT 2``, ``NEXT_SECOND_STEP``, ``OTHERS``: wait for the caches, for two seconds, for
+  the clock to advance, or for the server's own controllers.
 - ``MANAGED``, ``WARNINGS``: also compare managed fields, or warnings.
 - ``PLUGINS +ServiceAccount -Priority``: use a server with other admission plugins.
 - ``TYPED``: from here on, also send the model the typed requests that its controllers use.
@@ -51,31 +51,39 @@ from wavetank.core.support.errors import BadInput, short_repr
 from wavetank.selftest.conformance.kubernetes.record.client import strip_server_fields
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
-from wavetank.selftest.conformance.kubernetes.record.themes import encode_sequences, path_of, send
+from wavetank.selftest.conformance.kubernetes.record.themes import (
+    encode_sequences,
+    resolve_request_path,
+    send_request_line,
+)
 from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
 from wavetank.selftest.conformance.kubernetes.recording import (
     COMPACT,
     FOLLOW,
     HOLD,
     LAG,
+    LITERAL_TEXT_KEY,
+    NEXT_SECOND_STEP,
     RELEASE,
-    SECOND,
-    TEXT,
     TYPED,
-    parse_plugins,
+    parse_admission_plugins,
 )
 
-_NAME = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
-_RESPONSE_FIELD = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
-_REPEATED = re.compile(r"<([^<>*\"]+)\*(\d+)>")
-_SHORT = {"rv": "metadata.resourceVersion", "uid": "metadata.uid", "continue": "metadata.continue"}
-_KEYWORDS = (
+_DNS_LABEL_PATTERN = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+_RESPONSE_FIELD_PATTERN = re.compile(r"<([a-z]\w*)((?:\.[\w-]+)+)>")
+_REPEATED_TEXT_PATTERN = re.compile(r"<([^<>*\"]+)\*(\d+)>")
+_FIELD_ABBREVIATIONS = {
+    "rv": "metadata.resourceVersion",
+    "uid": "metadata.uid",
+    "continue": "metadata.continue",
+}
+_STEP_KEYWORDS = (
     "MANAGED",
     "WARNINGS",
     "WAIT",
     "OTHERS",
     "PLUGINS",
-    SECOND,
+    NEXT_SECOND_STEP,
     COMPACT,
     RELEASE,
     LAG,
@@ -85,45 +93,45 @@ _KEYWORDS = (
 
 
 @frozen
-class _Each:
+class _EachTag:
     among: list[Any]
 
 
-class _Loader(yaml.SafeLoader):
+class _CaseYamlLoader(yaml.SafeLoader):
     pass
 
 
 def _construct_tagged(loader: Any, node: Any) -> Any:
     if node.tag == "!text":
-        return {TEXT: loader.construct_scalar(node)}
+        return {LITERAL_TEXT_KEY: loader.construct_scalar(node)}
     if node.tag == "!numbered":
         count, value = loader.construct_sequence(node, deep=True)
         return {f"k{number}": value for number in range(int(str(count)))}
-    return _Each(loader.construct_sequence(node, deep=True))
+    return _EachTag(loader.construct_sequence(node, deep=True))
 
 
-_Loader.add_constructor("!each", _construct_tagged)
-_Loader.add_constructor("!text", _construct_tagged)
-_Loader.add_constructor("!numbered", _construct_tagged)
+_CaseYamlLoader.add_constructor("!each", _construct_tagged)
+_CaseYamlLoader.add_constructor("!text", _construct_tagged)
+_CaseYamlLoader.add_constructor("!numbered", _construct_tagged)
 
 
 def read_cases(path: Path) -> dict[str, list[list[Any]]]:
     """Return the steps of each case, by name. Raises ``BadInput`` if the file is malformed."""
     try:
-        data = yaml.load(path.read_text(encoding="utf-8"), _Loader)
+        data = yaml.load(path.read_text(encoding="utf-8"), _CaseYamlLoader)
     except (OSError, ValueError, yaml.YAMLError) as error:
         raise BadInput(f"{path}: {' '.join(str(error).split())}") from None
     if not isinstance(data, dict):
         raise BadInput(f"{path}: expected a mapping from case names to lists of requests")
     cases = {}
     for name, steps in data.items():
-        if not _NAME.fullmatch(str(name)) or not isinstance(steps, list):
+        if not _DNS_LABEL_PATTERN.fullmatch(str(name)) or not isinstance(steps, list):
             raise BadInput(
                 f"{path}: {short_repr(name)}: expected a valid namespace name as the key and a "
                 "list of requests as the value"
             )
         if name != "parts":
-            every = (each for step in steps for each in _expand_each(step))
+            every = (each for step in steps for each in _expand_each_tags(step))
             cases[str(name)] = [_parse_step(each, f"{path}: {name}") for each in every]
     return cases
 
@@ -133,10 +141,10 @@ def _parse_step(data: Any, at: str) -> list[Any]:
     line = step[0] if 1 <= len(step) <= 3 else None
     if isinstance(line, list):
         line = "".join(map(str, line))
-    if not isinstance(line, str) or not (line in _KEYWORDS or re.match(r"[A-Z]+ \S", line)):
+    if not isinstance(line, str) or not (line in _STEP_KEYWORDS or re.match(r"[A-Z]+ \S", line)):
         raise BadInput(f"{at}: expected [METHOD target, body, type], found {short_repr(data)}")
     if line.startswith("PLUGINS"):
-        parse_plugins(line.partition(" ")[2], at)
+        parse_admission_plugins(line.partition(" ")[2], at)
     if line.startswith("WAIT ") and not re.fullmatch(r"WAIT \d{1,3}(\.\d+)?", line):
         raise BadInput(f"{at}: expected WAIT and a number of seconds, found {short_repr(line)}")
     return [line, *step[1:]]
@@ -151,16 +159,18 @@ def group_by_plugins(cases: dict[str, list[list[Any]]]) -> dict[str, dict[str, l
     return found
 
 
-def _expand_each(data: Any) -> list[Any]:
+def _expand_each_tags(data: Any) -> list[Any]:
     """Expand every combination of ``!each`` values. Fields whose value is ``omit`` are removed."""
-    if isinstance(data, _Each):
-        return [each for value in data.among for each in _expand_each(value)]
+    if isinstance(data, _EachTag):
+        return [each for value in data.among for each in _expand_each_tags(value)]
     if isinstance(data, dict):
         return [
             {key: value for key, value in zip(data, values, strict=True) if value != "omit"}
-            for values in _expand_each(list(data.values()))
+            for values in _expand_each_tags(list(data.values()))
         ]
-    return [*map(list, product(*map(_expand_each, data)))] if isinstance(data, list) else [data]
+    return (
+        [*map(list, product(*map(_expand_each_tags, data)))] if isinstance(data, list) else [data]
+    )
 
 
 def needs_etcd_proxy(cases: dict[str, list[list[Any]]]) -> bool:
@@ -184,16 +194,22 @@ def _run_case(
     responses: dict[str, Any] = {}
     proxy, key, held = server.proxy, "", Thread()
     for step in steps:
-        text = _REPEATED.sub(lambda found: found[1] * int(found[2]), json.dumps(step, default=str))
+        text = _REPEATED_TEXT_PATTERN.sub(
+            lambda found: found[1] * int(found[2]), json.dumps(step, default=str)
+        )
         for word, value in (words | {"NAMESPACE": name}).items():
             text = text.replace(word, value)
-        line, *more = json.loads(_RESPONSE_FIELD.sub(lambda found: _field(responses, found), text))
+        line, *more = json.loads(
+            _RESPONSE_FIELD_PATTERN.sub(
+                lambda found: _earlier_response_field(responses, found), text
+            )
+        )
         word, _, target = line.partition(" ")
         if word == "AS":
             responses[target] = responses.get("last")
         elif word == "WAIT":
             time.sleep(float(target or 0.3))
-        elif word == SECOND:
+        elif word == NEXT_SECOND_STEP:
             time.sleep(1.1)
             tape.note(word)
         elif word == "OTHERS":
@@ -216,7 +232,7 @@ def _run_case(
             tape.note(word)
         elif key:
             held, key = _start_held_request(tape, key, line, *more), ""
-        elif word not in _KEYWORDS:
+        elif word not in _STEP_KEYWORDS:
             responses["last"] = _send_step(tape, line, *more)
     return tape
 
@@ -224,11 +240,13 @@ def _run_case(
 def _send_step(tape: SequenceRecorder, line: str, *more: Any) -> Any:
     word, _, target = line.partition(" ")
     if word != "EDIT":
-        return send(tape, line, *more)
+        return send_request_line(tape, line, *more)
     found = tape.unrecorded(
-        "GET", path_of(tape, target.partition("?")[0].removesuffix("/finalize"))
+        "GET", resolve_request_path(tape, target.partition("?")[0].removesuffix("/finalize"))
     )[1]
-    return send(tape, f"PUT {target}", _apply_edit(strip_server_fields(found), *more[:1]))
+    return send_request_line(
+        tape, f"PUT {target}", _apply_edit(strip_server_fields(found), *more[:1])
+    )
 
 
 def _start_held_request(tape: SequenceRecorder, key: str, *request: Any) -> Thread:
@@ -248,10 +266,10 @@ def _start_held_request(tape: SequenceRecorder, key: str, *request: Any) -> Thre
     return client
 
 
-def _field(responses: dict[str, Any], found: re.Match[str]) -> str:
+def _earlier_response_field(responses: dict[str, Any], found: re.Match[str]) -> str:
     """Return a field of an earlier response, or "" if it is absent."""
     value, path = responses.get(found[1]), found[2][1:]
-    for key in _SHORT.get(path, path).split("."):
+    for key in _FIELD_ABBREVIATIONS.get(path, path).split("."):
         if isinstance(value, list):
             value = {str(place): each for place, each in enumerate(value)}
         value = value.get(key) if isinstance(value, dict) else None

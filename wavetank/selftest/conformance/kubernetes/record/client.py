@@ -9,7 +9,7 @@ from random import Random
 from typing import Any
 
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.apiserver.json_patch import copied
+from wavetank.model.apiserver.json_patch import deep_copy_json
 from wavetank.model.apiserver.patch import (
     APPLY_PATCH,
     JSON_PATCH,
@@ -17,20 +17,23 @@ from wavetank.model.apiserver.patch import (
     STRATEGIC_MERGE_PATCH,
 )
 from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
+    create_merge_patch,
     field_paths,
-    merge_patch_to,
-    value_at,
-    vary_field,
+    mutate_field,
+    value_at_path,
 )
-from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import JSON, SequenceRecorder
+from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import (
+    JSON_CONTENT_TYPE,
+    SequenceRecorder,
+)
 
 UNKNOWN_UID = "11111111-2222-3333-4444-555555555555"
 """A UID that no object has."""
-_APPS = ("web", "db")
+_APP_LABEL_VALUES = ("web", "db")
 _SELECTORS = ("app", "app=web", "app in (web,db)", "app!=web", "!app")
 
 
-def collection_of(obj: Any, namespace: str) -> str:
+def collection_path_of(obj: Any, namespace: str) -> str:
     """Return the path of the collection that this object belongs to."""
     row, version = KINDS.get(obj["kind"]), obj["apiVersion"]
     inside = f"/namespaces/{namespace}" if row is None or row.namespaced else ""
@@ -38,9 +41,9 @@ def collection_of(obj: Any, namespace: str) -> str:
     return f"/{'apis' if '/' in version else 'api'}/{version}{inside}/{plural}"
 
 
-def strip_server_fields(told: Any) -> Any:
+def strip_server_fields(body: Any) -> Any:
     """Return a copy of a received object without server-set times, managed fields and self link."""
-    obj = copied(told)
+    obj = deep_copy_json(body)
     for key in ("creationTimestamp", "deletionTimestamp", "managedFields", "selfLink"):
         obj["metadata"].pop(key, None)
     return obj
@@ -56,8 +59,8 @@ class RandomClient:
     ) -> None:
         self.tape, self.random, self.samples, self.wide = tape, random, samples, wide
         self.kind = samples[0]["kind"]
-        self.path = collection_of(samples[0], tape.namespace)
-        self.told: dict[str, list[Any]] = {"x": [], "y": []}
+        self.path = collection_path_of(samples[0], tape.namespace)
+        self.received: dict[str, list[Any]] = {"x": [], "y": []}
 
     def act(self) -> None:
         """Send one more random request."""
@@ -67,7 +70,7 @@ class RandomClient:
         verbs += [self.get, self.list, self.watch, *[self.apply] * 4 * self.wide]
         verbs += [getattr(self, each) for each in has if hasattr(self, each)] * 2
         name = self.random.choice("xxy")
-        is_new = not self.told[name] and self._at_times(0.7)
+        is_new = not self.received[name] and self._at_times(0.7)
         (self.create if is_new else self.random.choice(verbs))(name)
 
     def _at_times(self, share: float) -> bool:
@@ -77,34 +80,40 @@ class RandomClient:
         """Pick each keyword with probability ``share``, with one of its values."""
         return {k: self.random.choice(v) for k, v in choices.items() if self._at_times(share)}
 
-    def _write(self, method: str, way: str, body: Any, type: str = JSON, **params: str) -> None:
+    def _write(
+        self, method: str, way: str, body: Any, type: str = JSON_CONTENT_TYPE, **params: str
+    ) -> None:
         if self.wide:
             params = self._some(0.1, dryRun=["All"]) | self._some(0.5, fieldManager="ab") | params
         answer = self.tape.ask(method, f"{self.path}/{way}".rstrip("/"), body, type, **params)
         if answer and answer["kind"] == self.kind and "dryRun" not in params:
-            self.told.setdefault(answer["metadata"]["name"], []).append(strip_server_fields(answer))
+            self.received.setdefault(answer["metadata"]["name"], []).append(
+                strip_server_fields(answer)
+            )
 
     def _new(self, name: str) -> Any:
-        obj = copied(self.random.choice(self.samples))
+        obj = deep_copy_json(self.random.choice(self.samples))
         obj["metadata"] = obj.get("metadata", {}) | {"name": name} | self._about()
         if not (self.wide and self._at_times(0.2)):
             obj.pop("status", None)
         return obj
 
     def _about(self) -> dict[str, Any]:
-        about = self._some(0.7, labels=[{"app": app} for app in _APPS])
+        about = self._some(0.7, labels=[{"app": app} for app in _APP_LABEL_VALUES])
         held = [["example.com/f"], ["example.com/g"], []]
         return about | self._some(0.3, finalizers=held, annotations=[{"a": "1"}, {"b": "2"}])
 
     def _known(self, name: str) -> Any:
         """Return the latest or an earlier received version of the object, or a new object."""
-        versions = self.told[name]
+        versions = self.received[name]
         if not versions or self._at_times(0.1):
             return self._new(name)
-        return copied(self.random.choice(versions) if self._at_times(0.15) else versions[-1])
+        return deep_copy_json(
+            self.random.choice(versions) if self._at_times(0.15) else versions[-1]
+        )
 
     def _changed(self, obj: Any) -> Any:
-        obj = copied(obj)
+        obj = deep_copy_json(obj)
         if self._at_times(0.5):
             obj["metadata"] |= self._about()
         if self._at_times(0.4):
@@ -152,7 +161,7 @@ class RandomClient:
 
     def watch(self, name: str) -> None:
         """Watch from the first received version of the object."""
-        for first in self.told[name][:1]:
+        for first in self.received[name][:1]:
             version = first["metadata"]["resourceVersion"]
             since = {"resourceVersion": "0" if self.wide and self._at_times(0.2) else version}
             self.tape.watch(self.path, **self._selecting(), **since)
@@ -171,12 +180,12 @@ class RandomClient:
             for way in self.random.choices([*field_paths(old)] or [("kind",)], k=4 * self.wide):
                 if way[-1] not in ("nodePort", "healthCheckNodePort"):
                     pointer = "".join("/" + str(key).replace("/", "~1") for key in way)
-                    places.append((pointer, value_at(old, way)))
+                    places.append((pointer, value_at_path(old, way)))
             path, value = self.random.choice(places)
             op = self.random.choice(("add", "remove", "replace", "test"))
             self._write("PATCH", name, [{"op": op, "path": path, "value": value}], type)
             return
-        patch = merge_patch_to(old, self._changed(old))
+        patch = create_merge_patch(old, self._changed(old))
         gone = self._some(0.2, finalizers=[None], labels=[{"app": None}])
         version = self._some(0.2, resourceVersion=[self._version(name)])
         patch["metadata"] = patch.get("metadata", {}) | gone | version
@@ -187,7 +196,7 @@ class RandomClient:
         obj = self._new(name) | (self._status() if part else {})
         for _ in range(self.random.randrange(3)):
             for way in self.random.sample(every := [*field_paths(obj)], min(len(every), 1)):
-                obj = vary_field(self.random, obj, way)
+                obj = mutate_field(self.random, obj, way)
         params = self._some(1, fieldManager="abc") | self._some(0.4, force=["true"])
         self._write("PATCH", name + part, obj, APPLY_PATCH, **params)
 
@@ -226,8 +235,17 @@ class RandomClient:
         about |= self._some(0.4, resourceVersion=[self._version(name)])
         body = {"apiVersion": "autoscaling/v1", "kind": "Scale", "metadata": about}
         spec = {"spec": {"replicas": self.random.randrange(-1, 5)}}
-        type = self.random.choice((JSON, JSON, MERGE_PATCH, APPLY_PATCH if self.wide else JSON))
-        self._write("PUT" if type == JSON else "PATCH", f"{name}/scale", body | spec, type)
+        type = self.random.choice(
+            (
+                JSON_CONTENT_TYPE,
+                JSON_CONTENT_TYPE,
+                MERGE_PATCH,
+                APPLY_PATCH if self.wide else JSON_CONTENT_TYPE,
+            )
+        )
+        self._write(
+            "PUT" if type == JSON_CONTENT_TYPE else "PATCH", f"{name}/scale", body | spec, type
+        )
         self.tape.ask("GET", f"{self.path}/{name}/scale")
         self.get(name)
 

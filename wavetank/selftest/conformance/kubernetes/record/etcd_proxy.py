@@ -13,7 +13,7 @@ from typing import Any
 
 import grpc
 
-_MAX_CALLS = 500
+_MAX_CONCURRENT_CALLS = 500
 """Maximum number of concurrent calls. The API server has one watch per kind."""
 
 
@@ -21,7 +21,7 @@ class EtcdProxy:
     """A proxy that listens at ``address`` until it is closed.
 
     The next transaction that contains the bytes ``wanted`` sets ``is_holding`` and waits for
-    ``may_write``. Watch responses wait for ``may_follow``.
+    ``may_write``. Watch responses wait for ``can_catch_up_with_etcd``.
     """
 
     def __init__(self, etcd: str) -> None:
@@ -31,7 +31,9 @@ class EtcdProxy:
         self._etcd = etcd
         self._channel = grpc.insecure_channel(etcd, [("grpc.enable_http_proxy", 0)])
         options = [("grpc.http2.max_ping_strikes", 0)]
-        self._server = grpc.server(ThreadPoolExecutor(_MAX_CALLS), [self], options=options)
+        self._server = grpc.server(
+            ThreadPoolExecutor(_MAX_CONCURRENT_CALLS), [self], options=options
+        )
         self.address = f"127.0.0.1:{self._server.add_insecure_port('127.0.0.1:0')}"
         self._server.start()
 

@@ -28,10 +28,10 @@ from attrs import frozen
 from wavetank.core.support.errors import BadInput, truncate_name
 from wavetank.core.support.processes import Process, free_ports, run_program
 from wavetank.model.api.kind_table import KINDS
-from wavetank.model.apiserver.admission.config import PLUGINS
-from wavetank.model.apiserver.range_allocator import NETWORKS
+from wavetank.model.apiserver.admission.config import ALL_ORDERED_PLUGINS
+from wavetank.model.apiserver.range_allocator import SERVICE_CIDRS
 from wavetank.programs.etcd import server as etcd
-from wavetank.selftest.conformance.kubernetes.recording import parse_plugins
+from wavetank.selftest.conformance.kubernetes.recording import parse_admission_plugins
 
 TIMEOUT_SECONDS = 120
 
@@ -40,7 +40,7 @@ SCHEDULER_CONFIG = {
     "apiVersion": "kubescheduler.config.k8s.io/v1",
     "kind": "KubeSchedulerConfiguration",
 }
-_SCORE = re.compile(
+_SCHEDULER_SCORE_PATTERN = re.compile(
     r'scored node for pod" .*?pod="\w+/(.+?)" plugin="(\w+)" node="(.+?)" score=(\d+)'
 )
 
@@ -91,7 +91,7 @@ class RealApiServer:
         return {"Authorization": f"Bearer {self.token}", "Accept": "application/json"}
 
 
-def release_of(binary: str) -> str:
+def binary_release(binary: str) -> str:
     """Return the release that the binary reports, such as ``1.34``. Raises ``BadInput``."""
     if shutil.which(binary) is None:
         raise BadInput(f"--record {truncate_name(binary)}: not found or not executable")
@@ -110,7 +110,7 @@ def run_api_server(
     proxied: bool = False,
 ) -> Iterator[RealApiServer]:
     """Start a new server, wait until it is ready, and stop it at the end of the block."""
-    release = release_of(binary)
+    release = binary_release(binary)
     if shutil.which("openssl") is None:
         raise BadInput(
             "--record needs the openssl command to generate the service account signing key"
@@ -118,7 +118,7 @@ def run_api_server(
     with (
         tempfile.TemporaryDirectory(prefix="wavetank-apiserver-") as folder,
         etcd.run_etcd(etcd.find_binary(etcd_binary), "--unsafe-no-fsync") as store,
-        _start_proxy(store.address) if proxied else nullcontext() as proxy,
+        _start_etcd_proxy(store.address) if proxied else nullcontext() as proxy,
         socket.socket() as reserved,
     ):
         reserved.bind(("127.0.0.1", 0))  # it never listens, and no other program can
@@ -137,7 +137,7 @@ def run_api_server(
             yield server
 
 
-def _start_proxy(etcd_address: str) -> closing[Any]:
+def _start_etcd_proxy(etcd_address: str) -> closing[Any]:
     try:
         from wavetank.selftest.conformance.kubernetes.record.etcd_proxy import EtcdProxy
     except ImportError:
@@ -148,8 +148,10 @@ def _start_proxy(etcd_address: str) -> closing[Any]:
 
 
 def _server_flags(server: RealApiServer, folder: str, store: str) -> list[str]:
-    networks = [NETWORKS["IPv4"]] if server.release == "1.20" else NETWORKS.values()
-    off = [name for name in PLUGINS if name not in parse_plugins(server.plugins)]
+    networks = [SERVICE_CIDRS["IPv4"]] if server.release == "1.20" else SERVICE_CIDRS.values()
+    off = [
+        name for name in ALL_ORDERED_PLUGINS if name not in parse_admission_plugins(server.plugins)
+    ]
     return [
         f"--etcd-servers=http://{store}",
         "--etcd-compaction-interval=0",
@@ -196,7 +198,7 @@ def serve_in_thread(server: BaseServer) -> Iterator[None]:
             server.shutdown()
 
 
-def add_scores(scores: dict[str, Any], log: str) -> None:
+def collect_scheduler_scores(scores: dict[str, Any], log: str) -> None:
     """Add the scores in a part of a kube-scheduler's log, by pod, node and plugin."""
-    for pod, plugin, node, points in _SCORE.findall(log):
+    for pod, plugin, node, points in _SCHEDULER_SCORE_PATTERN.findall(log):
         scores.setdefault(pod, {}).setdefault(node, {})[plugin] = int(points)

@@ -9,8 +9,8 @@ from collections.abc import Iterator
 from random import Random
 from typing import Any
 
-from wavetank.model.apiserver.json_patch import copied
-from wavetank.search.generation.api.samples import samples as samples
+from wavetank.model.apiserver.json_patch import deep_copy_json
+from wavetank.search.generation.api.samples import load_samples as load_samples
 
 FieldPath = tuple[Any, ...]
 """The keys and indexes that lead to a part of an object."""
@@ -21,30 +21,30 @@ def field_paths(value: Any, way: FieldPath = ()) -> Iterator[FieldPath]:
     if isinstance(value, dict | list):
         for key in list(value) if isinstance(value, dict) else range(len(value)):
             below = (*way, key)
-            if below not in _IDENTITY:
+            if below not in _IDENTITY_FIELD_PATHS:
                 if below != ("metadata",):
                     yield below
                 yield from field_paths(value[key], below)
 
 
-_IDENTITY = {("apiVersion",), ("kind",)} | {
+_IDENTITY_FIELD_PATHS = {("apiVersion",), ("kind",)} | {
     ("metadata", key) for key in ("name", "namespace", "uid", "resourceVersion", "generation")
 }
 
 
-def value_at(value: Any, way: FieldPath) -> Any:
+def value_at_path(value: Any, way: FieldPath) -> Any:
     """Return the part of an object at this path."""
     for key in way:
         value = value[key]
     return value
 
 
-def vary_field(random: Random, obj: Any, way: FieldPath, *, spoiled: bool = False) -> Any:
+def mutate_field(random: Random, obj: Any, way: FieldPath, *, spoiled: bool = False) -> Any:
     """Return the object with this part removed or changed. With ``spoiled``, the new value is
     probably invalid.
     """
-    obj = copied(obj)
-    around, key = value_at(obj, way[:-1]), way[-1]
+    obj = deep_copy_json(obj)
+    around, key = value_at_path(obj, way[:-1]), way[-1]
     others = _invalid_values(around[key]) if spoiled else _similar_values(around[key])
     if not others or random.random() < 0.25:
         del around[key]
@@ -78,9 +78,9 @@ def _invalid_values(value: Any) -> list[Any]:
     return [[], [*value, *value[:1]]] if isinstance(value, list) else [{}]
 
 
-def merge_patch_to(old: Any, new: Any) -> Any:
+def create_merge_patch(old: Any, new: Any) -> Any:
     """Return the merge patch that turns ``old`` into ``new``."""
     if not isinstance(old, dict) or not isinstance(new, dict):
         return new
     changed = (key for key in old | new if old.get(key) != new.get(key))
-    return {key: merge_patch_to(old.get(key), new.get(key)) for key in changed}
+    return {key: create_merge_patch(old.get(key), new.get(key)) for key in changed}

@@ -17,17 +17,21 @@ from urllib.parse import urlencode
 
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
-from wavetank.selftest.conformance.kubernetes.recording import OTHERS, text_of_body, warning_fields
+from wavetank.selftest.conformance.kubernetes.recording import (
+    OTHER_WRITERS_STEP,
+    serialize_request_body,
+    warning_fields,
+)
 from wavetank.selftest.conformance.kubernetes.server_value_mapping import (
-    TIME,
     TIME_PLACEHOLDER,
+    TIMESTAMP_PATTERN,
     as_recorded_event,
     is_numeric_version,
     relative_deletion_time,
 )
 
-JSON = "application/json"
-_UID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")
+JSON_CONTENT_TYPE = "application/json"
+_UID_PATTERN = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[0-9a-f]{4}-[0-9a-f]{12}")
 _CLIENT_TIME_PREFIX = "2020-"
 """The prefix of the times in ``objects.yaml``."""
 
@@ -48,7 +52,9 @@ class SequenceRecorder:
         first = self.ask("POST", "/api/v1/namespaces", {"metadata": {"name": namespace}})
         self._base = self._end = int(first["metadata"]["resourceVersion"])
 
-    def ask(self, method: str, path: str, body: Any = None, type: str = JSON, **params: str) -> Any:
+    def ask(
+        self, method: str, path: str, body: Any = None, type: str = JSON_CONTENT_TYPE, **params: str
+    ) -> Any:
         """Send and record a request, and return the response body. ``type`` is the content type."""
         try:
             code, answer = self.unrecorded(method, f"{path}?{urlencode(params)}", body, type)
@@ -56,7 +62,7 @@ class SequenceRecorder:
         except RemoteDisconnected:
             return None
         request = {"method": method, "path": path, "body": body, "params": params or None}
-        request["contentType"] = None if type == JSON else type
+        request["contentType"] = None if type == JSON_CONTENT_TYPE else type
         sent = {key: value for key, value in request.items() if value is not None}
         step = {"request": sent, "response": {"code": code, "body": answer}}
         if self.keeps_warnings:
@@ -68,12 +74,12 @@ class SequenceRecorder:
         return answer
 
     def unrecorded(
-        self, method: str, target: str, body: Any = None, type: str = JSON
+        self, method: str, target: str, body: Any = None, type: str = JSON_CONTENT_TYPE
     ) -> tuple[int, Any]:
         """Send a request without recording it. Return the code, and the body or None if it is not
         JSON.
         """
-        text = text_of_body(body) or None
+        text = serialize_request_body(body) or None
         self._connection.request(method, target, text, self.server.headers | {"Content-Type": type})
         response = self._connection.getresponse()
         answer, self._warned = response.read(), response.getheader("Warning", "")
@@ -122,7 +128,7 @@ class SequenceRecorder:
         while now != before:
             time.sleep(0.3)
             before, now = now, self.revision()
-        self.note(OTHERS, resourceVersion=str(now))
+        self.note(OTHER_WRITERS_STEP, resourceVersion=str(now))
 
     def let_caches_follow(self) -> None:
         """Wait long enough for the server's watch caches and informers to see the latest write."""
@@ -161,7 +167,7 @@ class SequenceRecorder:
         ]
         data = {"id": self.namespace, "release": self.server.release, "steps": steps}
         data |= {"plugins": self.server.plugins} if self.server.plugins else {}
-        return _UID.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
+        return _UID_PATTERN.sub(self._uid, json.dumps(data, separators=(",", ":"))) + "\n"
 
     def _uid(self, found: re.Match[str]) -> str:
         return self._uids.setdefault(found[0], f"uid-{len(self._uids) + 1}")
@@ -177,7 +183,7 @@ class SequenceRecorder:
             return value
         if key == "resourceVersion" and is_numeric_version(value) and value != "0":
             return str(int(value) - self._base)
-        return TIME_PLACEHOLDER if TIME.match(value) else value
+        return TIME_PLACEHOLDER if TIMESTAMP_PATTERN.match(value) else value
 
 
 def _is_periodic_bookmark(event: Any) -> bool:

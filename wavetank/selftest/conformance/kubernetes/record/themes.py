@@ -20,34 +20,34 @@ from wavetank.model.api.kind_table import KINDS
 from wavetank.model.apiserver.patch import MERGE_PATCH
 from wavetank.selftest.conformance.kubernetes.record.client import (
     RandomClient,
-    collection_of,
+    collection_path_of,
     strip_server_fields,
 )
 from wavetank.selftest.conformance.kubernetes.record.real_server import RealApiServer
 from wavetank.selftest.conformance.kubernetes.record.sample_objects import (
     field_paths,
-    samples,
-    vary_field,
+    load_samples,
+    mutate_field,
 )
 from wavetank.selftest.conformance.kubernetes.record.sequence_recorder import SequenceRecorder
 from wavetank.selftest.conformance.kubernetes.record.webhook_server import serve_webhooks
 
-STEPS = 25
+REQUESTS_PER_SEQUENCE = 25
 """Approximate number of requests in a sequence."""
 
 
-def _by_kind(objects: list[Any]) -> list[list[Any]]:
+def _group_by_kind(objects: list[Any]) -> list[list[Any]]:
     found: dict[tuple[str, str], list[Any]] = {}
     for obj in objects:
         found.setdefault((obj["apiVersion"], obj["kind"]), []).append(obj)
     return list(found.values())
 
 
-def _run_clients(
+def _run_random_clients(
     tape: SequenceRecorder, random: Random, kinds: list[list[Any]], *, wide: bool
 ) -> None:
     clients = [RandomClient(tape, random, each, wide=wide) for each in kinds]
-    for _ in range(STEPS):
+    for _ in range(REQUESTS_PER_SEQUENCE):
         random.choice(clients).act()
         if random.random() < 0.006:
             tape.ask("DELETE", f"/api/v1/namespaces/{tape.namespace}")
@@ -58,55 +58,63 @@ def _run_clients(
 
 def lives(tape: SequenceRecorder, random: Random) -> None:
     """Exercise small objects of common kinds, from creation to deletion."""
-    objects = samples("small", tape.namespace)
+    objects = load_samples("small", tape.namespace)
     for obj in objects:
         if obj["apiVersion"] == "policy/v1" and tape.server.release == "1.20":
             obj["apiVersion"] = "policy/v1beta1"
-    every = _by_kind(objects)
-    _run_clients(
+    every = _group_by_kind(objects)
+    _run_random_clients(
         tape, random, every[:2] if random.random() < 0.2 else [random.choice(every)], wide=False
     )
 
 
 def kinds(tape: SequenceRecorder, random: Random) -> None:
     """Exercise all kinds, with server-side apply, managed fields and dry runs."""
-    every = _by_kind(samples("small", tape.namespace) + samples("large", tape.namespace))
-    _run_clients(tape, random, [random.choice(every)], wide=True)
+    every = _group_by_kind(
+        load_samples("small", tape.namespace) + load_samples("large", tape.namespace)
+    )
+    _run_random_clients(tape, random, [random.choice(every)], wide=True)
 
 
 def fields(tape: SequenceRecorder, random: Random) -> None:
     """Exercise defaulting and validation, with dry runs in which one field is invalid or
     changed.
     """
-    every = samples("large", tape.namespace) + samples("custom", tape.namespace)
+    every = load_samples("large", tape.namespace) + load_samples("custom", tape.namespace)
     (obj,) = random.choices(every, [len([*field_paths(each)]) + 10 for each in every])
     if obj["kind"] == "Ship":
         _create_crd(tape)
-    path, status = collection_of(obj, tape.namespace), obj.pop("status", None)
+    path, status = collection_path_of(obj, tape.namespace), obj.pop("status", None)
     name = obj.setdefault("metadata", {}).setdefault("name", "x")
 
     def try_out(method: str, path: str, obj: Any, count: int, of_status: bool = False) -> None:
         found = [way for way in field_paths(obj) if (way[0] == "status") is of_status]
         for way in random.sample(found, min(count, len(found))):
-            tape.ask(method, path, vary_field(random, obj, way, spoiled=True), dryRun="All")
+            tape.ask(method, path, mutate_field(random, obj, way, spoiled=True), dryRun="All")
 
-    try_out("POST", path, obj, STEPS)
+    try_out("POST", path, obj, REQUESTS_PER_SEQUENCE)
     if obj["kind"] != "CustomResourceDefinition":
         made = strip_server_fields(tape.ask("POST", path, obj))
-        try_out("PUT", f"{path}/{name}", made, STEPS // 3)
+        try_out("PUT", f"{path}/{name}", made, REQUESTS_PER_SEQUENCE // 3)
         if status:
-            try_out("PUT", f"{path}/{name}/status", made | {"status": status}, STEPS // 4, True)
+            try_out(
+                "PUT",
+                f"{path}/{name}/status",
+                made | {"status": status},
+                REQUESTS_PER_SEQUENCE // 4,
+                True,
+            )
 
 
 def _create_crd(tape: SequenceRecorder, spec: Any = None) -> list[Any]:
     """Create the custom resource definition and return sample objects. ``spec`` replaces its
     schema.
     """
-    definition, *objects = samples("custom", tape.namespace)
+    definition, *objects = load_samples("custom", tape.namespace)
     if spec is not None:
         definition["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"] = spec
-    tape.ask("POST", collection_of(definition, ""), definition)
-    while tape.unrecorded("GET", collection_of(objects[0], tape.namespace))[0] != 200:
+    tape.ask("POST", collection_path_of(definition, ""), definition)
+    while tape.unrecorded("GET", collection_path_of(objects[0], tape.namespace))[0] != 200:
         tape.let_caches_follow()
     tape.let_others_write()
     return objects
@@ -114,16 +122,16 @@ def _create_crd(tape: SequenceRecorder, spec: Any = None) -> list[Any]:
 
 def custom(tape: SequenceRecorder, random: Random) -> None:
     """Exercise custom resources with a schema, in two versions."""
-    every = _by_kind(_create_crd(tape))
-    _run_clients(tape, random, every[: random.choice((1, 1, 2))], wide=True)
+    every = _group_by_kind(_create_crd(tape))
+    _run_random_clients(tape, random, every[: random.choice((1, 1, 2))], wide=True)
 
 
 def rules(tape: SequenceRecorder, random: Random) -> None:
     """Exercise CEL validation rules and transition rules."""
-    ruled = dict(zip("abcd", random.sample(samples("ruled", ""), 4), strict=True))
+    ruled = dict(zip("abcd", random.sample(load_samples("ruled", ""), 4), strict=True))
     schemas = {field: schema for field, (schema, *_) in ruled.items()}
     ship = _create_crd(tape, {"type": "object", "properties": schemas})[0]
-    path = collection_of(ship, tape.namespace)
+    path = collection_path_of(ship, tape.namespace)
     for field, (_, *values) in ruled.items():
         for value in random.sample(values, len(values)):
             tape.ask("POST", path, ship | {"metadata": {"name": field}, "spec": {field: value}})
@@ -138,13 +146,13 @@ def watches(tape: SequenceRecorder, random: Random) -> None:
     maps = f"/api/v1/namespaces/{tape.namespace}/configmaps"
     made = [tape.ask("POST", maps, {"metadata": {"name": "early"}})]
     ship = _create_crd(tape)[0]
-    path = collection_of(ship, tape.namespace)
+    path = collection_path_of(ship, tape.namespace)
     for name in "abcd":
         about = {"name": name, "labels": {"app": random.choice("xy")}}
         made.append(tape.ask("POST", path, ship | {"metadata": about}))
     tape.ask("DELETE", f"{path}/{random.choice('abcd')}")
     tape.let_caches_follow()
-    for _ in range(STEPS // 2):
+    for _ in range(REQUESTS_PER_SEQUENCE // 2):
         version = random.choice(made)["metadata"]["resourceVersion"]
         params = {"resourceVersion": random.choice(("", "0", version, version, version))}
         params["labelSelector"] = random.choice(("", "app=x"))
@@ -158,17 +166,17 @@ def watches(tape: SequenceRecorder, random: Random) -> None:
 
 def admission(tape: SequenceRecorder, random: Random) -> None:
     """Exercise pods, claims and Services under limits, quotas and classes."""
-    for obj in random.sample(samples("governing", tape.namespace), 4):
-        path = collection_of(obj, tape.namespace)
+    for obj in random.sample(load_samples("governing", tape.namespace), 4):
+        path = collection_path_of(obj, tape.namespace)
         tape.ask("POST", path, obj)
         if obj["kind"] == "ResourceQuota":
             hard = obj["spec"]["hard"]
             status = {"status": {"hard": hard, "used": dict.fromkeys(hard, "0")}}
             tape.ask("PATCH", f"{path}/{obj['metadata']['name']}/status", status, MERGE_PATCH)
-    for number, obj in enumerate(random.choices(samples("governed", tape.namespace), k=10)):
+    for number, obj in enumerate(random.choices(load_samples("governed", tape.namespace), k=10)):
         tape.let_caches_follow()
         named = obj | {"metadata": {"name": f"o{number}"}}
-        tape.ask("POST", collection_of(obj, tape.namespace), named)
+        tape.ask("POST", collection_path_of(obj, tape.namespace), named)
     tape.ask("GET", f"/api/v1/namespaces/{tape.namespace}/resourcequotas")
 
 
@@ -176,15 +184,15 @@ def oddities(tape: SequenceRecorder, random: Random) -> None:
     """Send invalid and unusual paths, options and bodies. None of these requests writes
     anything.
     """
-    for objects in _by_kind(samples("small", tape.namespace)):
+    for objects in _group_by_kind(load_samples("small", tape.namespace)):
         obj = objects[0] | {"metadata": {"name": "x", "labels": {"app": "web"}}}
         if obj["kind"] in ("Pod", "ConfigMap", "Deployment"):
-            tape.ask("POST", collection_of(obj, tape.namespace), obj)
-    for request in random.sample(samples("odd", tape.namespace), 2 * STEPS):
-        send(tape, *request, dryRun="All")
+            tape.ask("POST", collection_path_of(obj, tape.namespace), obj)
+    for request in random.sample(load_samples("odd", tape.namespace), 2 * REQUESTS_PER_SEQUENCE):
+        send_request_line(tape, *request, dryRun="All")
 
 
-def send(
+def send_request_line(
     tape: SequenceRecorder, line: str, body: Any = None, type: str = "json", **of_writes: str
 ) -> Any:
     """Send ``METHOD target`` and return the response. A target without a leading slash is in the
@@ -192,7 +200,7 @@ def send(
     """
     method, target = line.split(" ", 1)
     path, _, query = target.partition("?")
-    path = path_of(tape, path)
+    path = resolve_request_path(tape, path)
     params = dict(each.split("=", 1) for each in query.split("&") if each)
     if method in ("WATCH", "OPEN"):
         return tape.watch(path, method, **params)
@@ -202,7 +210,7 @@ def send(
     return tape.ask(method, path, body, f"application/{type}", **params)
 
 
-def path_of(tape: SequenceRecorder, target: str) -> str:
+def resolve_request_path(tape: SequenceRecorder, target: str) -> str:
     """Return the full path of a target such as ``pods/x`` or ``nodes``."""
     if target.startswith("/"):
         return target
@@ -211,25 +219,27 @@ def path_of(tape: SequenceRecorder, target: str) -> str:
     if row is None:
         return f"/api/v1/namespaces/{tape.namespace}/{target}"
     obj = {"kind": row.kind, "apiVersion": row.api_version}
-    return f"{collection_of(obj, tape.namespace)}{slash}{rest}"
+    return f"{collection_path_of(obj, tape.namespace)}{slash}{rest}"
 
 
-SCRIPTS = load_yaml_with_choices(Path(__file__).with_name("scripts.yaml"))
+SCRIPTED_THEMES = load_yaml_with_choices(Path(__file__).with_name("scripts.yaml"))
 """The themes that are defined in ``scripts.yaml``, by name."""
 
 
 def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> None:
     """Send the requests of a theme in ``scripts.yaml``."""
-    script, versions = SCRIPTS[name], ["0"]
+    script, versions = SCRIPTED_THEMES[name], ["0"]
     tape.keeps_warnings = name == "warnings"
     with serve_webhooks(tape.server) as words:
-        for request in (*script["first"], *random.choices(script["then"], k=STEPS)):
+        for request in (*script["first"], *random.choices(script["then"], k=REQUESTS_PER_SEQUENCE)):
             text = json.dumps(resolve_choices(request, random))
             words |= {"NAMESPACE": tape.namespace, "VERSION": random.choice(versions[-2:])}
             for word, value in words.items():
                 text = text.replace(word, value)
             version = (
-                (send(tape, *json.loads(text)) or {}).get("metadata", {}).get("resourceVersion")
+                (send_request_line(tape, *json.loads(text)) or {})
+                .get("metadata", {})
+                .get("resourceVersion")
             )
             if version and "dryRun" not in text and not text.startswith('["GET'):
                 versions.append(version)
@@ -242,7 +252,7 @@ def run_scripted_theme(name: str, tape: SequenceRecorder, random: Random) -> Non
 THEMES: Mapping[str, Callable[[SequenceRecorder, Random], None]] = {
     theme.__name__: theme
     for theme in (lives, kinds, fields, custom, admission, oddities, rules, watches)
-} | {name: partial(run_scripted_theme, name) for name in SCRIPTS if name != "parts"}
+} | {name: partial(run_scripted_theme, name) for name in SCRIPTED_THEMES if name != "parts"}
 
 
 def record_sequences(
@@ -253,7 +263,7 @@ def record_sequences(
     def asked(number: int) -> SequenceRecorder:
         theme = themes[number % len(themes)]
         name = f"{theme}-{seed}-{number}"
-        managed = theme in ("kinds", "custom") or "managed" in SCRIPTS.get(theme, ())
+        managed = theme in ("kinds", "custom") or "managed" in SCRIPTED_THEMES.get(theme, ())
         tape = SequenceRecorder(server, name, managed=managed)
         THEMES[theme](tape, Random(name))
         return tape
@@ -264,9 +274,9 @@ def record_sequences(
 def encode_sequences(server: RealApiServer, tapes: Iterator[SequenceRecorder]) -> Iterator[str]:
     """Yield the lines of the sequences. Each sequence runs when it is taken from ``tapes``."""
     first = SequenceRecorder(server, f"before-{uuid4()}", managed=False)
-    for gag in samples("gag", ""):
+    for gag in load_samples("gag", ""):
         gag["webhooks"][0]["clientConfig"]["url"] = server.refusing_url
-        first.unrecorded("POST", collection_of(gag, ""), gag)
+        first.unrecorded("POST", collection_path_of(gag, ""), gag)
     first.let_others_write()
     waiting: deque[SequenceRecorder] = deque()  # waiting for their watches to end
     for tape in tapes:

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from wavetank.model.api.json_mapping import freeze, thaw
-from wavetank.model.apiserver.admission.simulated_webhooks import Unanswered
+from wavetank.model.apiserver.admission.simulated_webhooks import NoResponse
 from wavetank.selftest.conformance.kubernetes.record.real_server import (
     RealApiServer,
     serve_in_thread,
@@ -21,12 +21,12 @@ from wavetank.selftest.conformance.kubernetes.record.real_server import (
 from wavetank.selftest.conformance.kubernetes.webhooks import WEBHOOKS
 
 
-class _Handler(BaseHTTPRequestHandler):
+class _AdmissionReviewHandler(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         review = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
         request = review.pop("request")
         verdict: Any = WEBHOOKS[self.path[1:].partition("?")[0]].answer(freeze(request))
-        if isinstance(verdict, Unanswered):
+        if isinstance(verdict, NoResponse):
             time.sleep((verdict.after or 0) + 0.2)
             verdict = verdict.late
         status = {"message": verdict.message, "reason": verdict.reason, "code": verdict.code}
@@ -58,7 +58,7 @@ def serve_webhooks(server: RealApiServer) -> Iterator[dict[str, str]]:
     certificate = Path(server.certificate)
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(certificate, certificate.with_suffix(".key"))
-    hooks = ThreadingHTTPServer(("127.0.0.1", 0), _Handler)
+    hooks = ThreadingHTTPServer(("127.0.0.1", 0), _AdmissionReviewHandler)
     hooks.socket = context.wrap_socket(hooks.socket, server_side=True)
     with serve_in_thread(hooks):
         bundle = b64encode(certificate.read_bytes()).decode()
